@@ -58,6 +58,8 @@ type Member struct {
 	DefinitionsRefused bool `json:"definitions_refused,omitempty"`
 	// Ephemeral reports that it joined with --forget-after, so the cluster forgets it once it stays down.
 	Ephemeral bool `json:"ephemeral,omitempty"`
+	// Copy is the last other machine that has used the identity of this worker; absent if none has.
+	Copy *WorkerCopy `json:"copy,omitempty"`
 }
 
 // ScaledIn reports whether m is a worker with --forget-after whose node was shut down in order. That is

@@ -2,6 +2,7 @@ package api
 
 import (
 	"slices"
+	"time"
 )
 
 // RoleWorker is the role of a machine that only runs tasks.
@@ -13,6 +14,12 @@ type WorkerRights struct {
 	AnyTask bool     `json:"any_task"` // they also get tasks that name no pool
 	Secrets []string `json:"secrets"`  // the keys of the secrets that their tasks may get
 	Values  []string `json:"values"`   // prefixes of the keys that they may read
+}
+
+// WorkerCopy is a machine that has used the identity of a worker, and was told to stop.
+type WorkerCopy struct {
+	Address string    `json:"address"` // the IP address from which it connected
+	Seen    time.Time `json:"seen"`
 }
 
 // All returns the members, followed by the workers.

@@ -128,6 +128,7 @@ func memberOf(v *status.MemberView) Member {
 
 		DefinitionsRefused: ledger.WasRefused(v.Offer),
 		Ephemeral:          v.Ephemeral,
+		Copy:               workerCopyOf(v.Record.GetRow().GetCopy()),
 	}
 }
 

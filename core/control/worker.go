@@ -6,8 +6,10 @@ import (
 	"slices"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/node/status"
 	"hb/core/node/workers"
+	"hb/core/wire"
 	"hb/core/worker"
 )
 
@@ -44,6 +46,15 @@ func addWorkerLoads(ctx context.Context, s server, v *status.MembersView) {
 			m.Load, m.Loaded = load, true
 		}
 	}
+}
+
+// workerCopyOf converts c, which may be nil.
+func workerCopyOf(c *wire.WorkerCopy) *api.WorkerCopy {
+	seen := wallTime(c.GetSeenNanos())
+	if seen == nil {
+		return nil
+	}
+	return &api.WorkerCopy{Address: c.Addr, Seen: *seen}
 }
 
 // addContacts sets list.Contacts to the known members if this node is a worker.

@@ -9,6 +9,7 @@ import (
 	"hb/core/membership"
 	"hb/core/membership/discover"
 	"hb/core/node/tasks"
+	"hb/core/node/workers"
 	"hb/core/tasks/runner"
 	"hb/core/wire"
 )
@@ -93,7 +94,7 @@ func (n *Node) outer(ev Event) {
 	case Frame:
 		n.frame(ev)
 	case WorkerFrame:
-		if err := n.workers.HandleFrame(ev.Peer, ev.Key, ev.Data); err != nil {
+		if err := n.workers.HandleFrame(workers.Peer{ID: ev.Peer, Key: ev.Key, Conn: ev.From}, ev.Data); err != nil {
 			n.complainOnce(ev.From.Addr(), err)
 		}
 	case Knocked:

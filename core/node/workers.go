@@ -12,11 +12,12 @@ type (
 	// WorkerFrame is a frame from a connection with a worker's certificate. It is a type of its
 	// own, so that it never meets the rights of members.
 	WorkerFrame Frame
-	// SendToWorker sends a frame on the connection of the worker with this ID and key. Without
-	// one, the frame is lost.
+	// SendToWorker sends a frame to the worker with this ID and key, on its connection from the
+	// address On. Without that, the frame is lost. If On is zero, all its connections get it.
 	SendToWorker struct {
 		Node core.NodeID
 		Key  [32]byte
+		On   netip.AddrPort
 		Data []byte
 	}
 	// DisconnectWorker closes a worker's connections, after the frames that were sent to it.
@@ -46,8 +47,8 @@ func (KeepOutput) effect()       {}
 
 type workersHost struct{ n *Node }
 
-func (h workersHost) Send(id core.NodeID, key workers.Key, data []byte) {
-	h.n.put(SendToWorker{id, key, data})
+func (h workersHost) Send(to workers.Peer, data []byte) {
+	h.n.put(SendToWorker{to.ID, to.Key, to.Conn, data})
 }
 func (h workersHost) Disconnect(id core.NodeID, key workers.Key)       { h.n.put(DisconnectWorker{id, key}) }
 func (h workersHost) HandleTaskFrame(id core.NodeID, e *wire.Envelope) { h.n.taskFrame(id, e) }

@@ -130,6 +130,7 @@ func (j *judge) members() {
 		j.cut(m)
 		j.absence(m)
 		j.fitness(m)
+		j.copied(m)
 		if m.Status != "alive" {
 			continue
 		}

@@ -50,6 +50,7 @@ var Kinds = []Kind{
 	{"member-impaired", api.Warning, Cluster, "impaired", "A member does not start its tasks, or does not keep up with the log.", "run hb doctor there"},
 	{"member-unfit", api.Warning, Cluster, "unfit", "A member cannot start tasks, for example because its disk is full. hb status there names the cause.", "remove that cause; the node takes tasks again within ten seconds"},
 	{"member-name", api.Warning, Cluster, "", "A member has the name of another, so the cluster does not count it.", "on that machine, set name under [node] in hb.toml to one that no member has; then restart its node"},
+	{"worker-copied", api.Warning, Cluster, "", "Within the last hour, a second machine used the identity of a worker, and was told to stop. Usually both have booted from an image that was taken after hb join.", "on the machine that has stopped, run hb join --new-machine with a name of its own; take images before hb join"},
 	{"definitions-refused", api.Warning, Cluster, "", "Another member defines more tasks than the cluster accepts. Its earlier definitions stay in force.", "remove definitions there, or create the users that they lack, and reload its node"},
 	{"clock", api.Warning, Cluster, "", "The clock of a voter or of this node is more than 10 s from those of most voters.", "let NTP set that clock"},
 	{"round-trip", api.Warning, Cluster, "rtt", "A round trip to the leader or to a majority takes over 450 ms. hb is made for up to 600 ms.", "see which links are slow: hb probe --mesh"},

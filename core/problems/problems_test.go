@@ -102,6 +102,7 @@ var incidents = []struct {
 	{"member-unfit", "on c: hb status", func(f *Facts) { f.Members[2].Tasks.Slots, f.Status.Impaired = new(0), []api.Impaired{{ID: "c"}} }},
 	{"disk-full", "which takes no new tasks", func(f *Facts) { f.Status.Unfit, f.Machine.Free = "its disk is full", new(uint64(0)) }},
 	{"member-name", "another: b", func(f *Facts) { f.Members[2].Name, f.Members[2].Agreed = "b", nil }},
+	{"worker-copied", "10.0.0.9", func(f *Facts) { f.Members[1].Copy = &api.WorkerCopy{Address: "10.0.0.9", Seen: f.Now} }},
 	{"definitions-refused", "c defines", func(f *Facts) { f.Members[2].DefinitionsRefused = true }},
 	{"clock", "b is 2m behind", func(f *Facts) { f.Status.WrongClocks = []api.WrongClock{{Name: "b", Ahead: -120}} }},
 	{"round-trip", "500 ms", func(f *Facts) { f.Status.RoundTrip = 0.5 }},

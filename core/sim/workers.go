@@ -52,7 +52,7 @@ func (h *host) buildWorker(from node.Restored, luck *rand.Rand) machine {
 // sendToWorker sends a frame on the stream that a worker has opened to this host.
 func (h *host) sendToWorker(e node.SendToWorker) {
 	for _, to := range h.w.hosts {
-		if s := h.w.network.backTo(to, h, e.Node); s != nil {
+		if s := h.w.network.backTo(to, h, e.Node); s != nil && (e.On == ephemeral(to) || !e.On.IsValid()) {
 			if to.isLiar() {
 				h.w.checkDisclosure(e.Data)
 			}
@@ -103,6 +103,7 @@ func (l *lyingWorker) Step(now core.Instant, ev node.Event) []node.Effect {
 		if hello, _ := wire.DecodeEnvelope(f.Data); hello.GetWorkerHello() != nil {
 			for _, e := range append(l.invent(), l.exaggerate()...) {
 				e.From, e.Instance, e.Epoch = hello.From, hello.Instance, hello.Epoch
+				e.Mark = hello.Mark
 				f.Data = wire.EncodeEnvelope(e)
 				effects = append(effects, f)
 			}

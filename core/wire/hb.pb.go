@@ -37,6 +37,7 @@ type Envelope struct {
 	Epoch        uint64                 `protobuf:"fixed64,72,opt,name=epoch,proto3" json:"epoch,omitempty"`                 // of the cluster, as the sender has it
 	To           uint64                 `protobuf:"fixed64,180,opt,name=to,proto3" json:"to,omitempty"`                      // NodeID for whom it is; 0: for whoever hears at the address
 	Endorsements []*Endorsement         `protobuf:"bytes,1500,rep,name=endorsements,proto3" json:"endorsements,omitempty"`   // the sender's, with a pre-vote
+	Mark         uint64                 `protobuf:"fixed64,1520,opt,name=mark,proto3" json:"mark,omitempty"`                 // from a worker: a random number that its process has chosen
 	Secrets      []*TaskSecret          `protobuf:"bytes,1410,rep,name=secrets,proto3" json:"secrets,omitempty"`             // with a grant to a worker, which does not store them
 	// Types that are valid to be assigned to Body:
 	//
@@ -170,6 +171,13 @@ func (x *Envelope) GetEndorsements() []*Endorsement {
 		return x.Endorsements
 	}
 	return nil
+}
+
+func (x *Envelope) GetMark() uint64 {
+	if x != nil {
+		return x.Mark
+	}
+	return 0
 }
 
 func (x *Envelope) GetSecrets() []*TaskSecret {
@@ -1605,6 +1613,8 @@ type Row struct {
 	Features      uint32                 `protobuf:"varint,190,opt,name=features,proto3" json:"features,omitempty"`                      // core.Features of its program
 	Pool          string                 `protobuf:"bytes,1400,opt,name=pool,proto3" json:"pool,omitempty"`                              // of a worker; the ledger sets it from the credential
 	AnyTask       bool                   `protobuf:"varint,1401,opt,name=any_task,json=anyTask,proto3" json:"any_task,omitempty"`        // likewise
+	Mark          uint64                 `protobuf:"fixed64,1520,opt,name=mark,proto3" json:"mark,omitempty"`                            // of the worker's process that has this instance; since feature level 10
+	Copy          *WorkerCopy            `protobuf:"bytes,1521,opt,name=copy,proto3" json:"copy,omitempty"`                              // the last that was refused; since feature level 10
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1742,6 +1752,20 @@ func (x *Row) GetAnyTask() bool {
 		return x.AnyTask
 	}
 	return false
+}
+
+func (x *Row) GetMark() uint64 {
+	if x != nil {
+		return x.Mark
+	}
+	return 0
+}
+
+func (x *Row) GetCopy() *WorkerCopy {
+	if x != nil {
+		return x.Copy
+	}
+	return nil
 }
 
 // Echo is a probe over a stream, answered with the same nonce.
@@ -4540,6 +4564,59 @@ func (x *WorkerProfile) GetOffer() *Offer {
 	return nil
 }
 
+// WorkerCopy is a second machine that has used the identity of a worker.
+type WorkerCopy struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Addr          string                 `protobuf:"bytes,1,opt,name=addr,proto3" json:"addr,omitempty"` // the IP address from which it connected
+	SeenNanos     int64                  `protobuf:"varint,2,opt,name=seen_nanos,json=seenNanos,proto3" json:"seen_nanos,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WorkerCopy) Reset() {
+	*x = WorkerCopy{}
+	mi := &file_hb_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WorkerCopy) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WorkerCopy) ProtoMessage() {}
+
+func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WorkerCopy.ProtoReflect.Descriptor instead.
+func (*WorkerCopy) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *WorkerCopy) GetAddr() string {
+	if x != nil {
+		return x.Addr
+	}
+	return ""
+}
+
+func (x *WorkerCopy) GetSeenNanos() int64 {
+	if x != nil {
+		return x.SeenNanos
+	}
+	return 0
+}
+
 // WorkerLoad is a core.Load.
 type WorkerLoad struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4558,7 +4635,7 @@ type WorkerLoad struct {
 
 func (x *WorkerLoad) Reset() {
 	*x = WorkerLoad{}
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4570,7 +4647,7 @@ func (x *WorkerLoad) String() string {
 func (*WorkerLoad) ProtoMessage() {}
 
 func (x *WorkerLoad) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4583,7 +4660,7 @@ func (x *WorkerLoad) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerLoad.ProtoReflect.Descriptor instead.
 func (*WorkerLoad) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{49}
+	return file_hb_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *WorkerLoad) GetNode() uint64 {
@@ -4671,7 +4748,7 @@ type WorkerStatus struct {
 
 func (x *WorkerStatus) Reset() {
 	*x = WorkerStatus{}
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4683,7 +4760,7 @@ func (x *WorkerStatus) String() string {
 func (*WorkerStatus) ProtoMessage() {}
 
 func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4696,7 +4773,7 @@ func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerStatus.ProtoReflect.Descriptor instead.
 func (*WorkerStatus) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{50}
+	return file_hb_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *WorkerStatus) GetLeader() *Contact {
@@ -4805,7 +4882,7 @@ type Contact struct {
 
 func (x *Contact) Reset() {
 	*x = Contact{}
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4817,7 +4894,7 @@ func (x *Contact) String() string {
 func (*Contact) ProtoMessage() {}
 
 func (x *Contact) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4830,7 +4907,7 @@ func (x *Contact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contact.ProtoReflect.Descriptor instead.
 func (*Contact) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{51}
+	return file_hb_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Contact) GetNode() uint64 {
@@ -4887,7 +4964,7 @@ type WorkerAsk struct {
 
 func (x *WorkerAsk) Reset() {
 	*x = WorkerAsk{}
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4899,7 +4976,7 @@ func (x *WorkerAsk) String() string {
 func (*WorkerAsk) ProtoMessage() {}
 
 func (x *WorkerAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4912,7 +4989,7 @@ func (x *WorkerAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerAsk.ProtoReflect.Descriptor instead.
 func (*WorkerAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{52}
+	return file_hb_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *WorkerAsk) GetId() uint64 {
@@ -4949,7 +5026,7 @@ type WorkerAnswer struct {
 
 func (x *WorkerAnswer) Reset() {
 	*x = WorkerAnswer{}
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4961,7 +5038,7 @@ func (x *WorkerAnswer) String() string {
 func (*WorkerAnswer) ProtoMessage() {}
 
 func (x *WorkerAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4974,7 +5051,7 @@ func (x *WorkerAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerAnswer.ProtoReflect.Descriptor instead.
 func (*WorkerAnswer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{53}
+	return file_hb_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *WorkerAnswer) GetId() uint64 {
@@ -5019,7 +5096,7 @@ type WorkerCall struct {
 
 func (x *WorkerCall) Reset() {
 	*x = WorkerCall{}
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5031,7 +5108,7 @@ func (x *WorkerCall) String() string {
 func (*WorkerCall) ProtoMessage() {}
 
 func (x *WorkerCall) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5044,7 +5121,7 @@ func (x *WorkerCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerCall.ProtoReflect.Descriptor instead.
 func (*WorkerCall) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{54}
+	return file_hb_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *WorkerCall) GetWorker() uint64 {
@@ -5087,7 +5164,7 @@ type WorkerLoads struct {
 
 func (x *WorkerLoads) Reset() {
 	*x = WorkerLoads{}
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5099,7 +5176,7 @@ func (x *WorkerLoads) String() string {
 func (*WorkerLoads) ProtoMessage() {}
 
 func (x *WorkerLoads) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5112,7 +5189,7 @@ func (x *WorkerLoads) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerLoads.ProtoReflect.Descriptor instead.
 func (*WorkerLoads) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{55}
+	return file_hb_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *WorkerLoads) GetId() uint64 {
@@ -5148,7 +5225,7 @@ type TaskSecret struct {
 
 func (x *TaskSecret) Reset() {
 	*x = TaskSecret{}
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5160,7 +5237,7 @@ func (x *TaskSecret) String() string {
 func (*TaskSecret) ProtoMessage() {}
 
 func (x *TaskSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5173,7 +5250,7 @@ func (x *TaskSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskSecret.ProtoReflect.Descriptor instead.
 func (*TaskSecret) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{56}
+	return file_hb_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *TaskSecret) GetKey() string {
@@ -5201,15 +5278,16 @@ func (x *TaskSecret) GetRefused() *Verdict {
 type WorkerState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Voters        []*Contact             `protobuf:"bytes,1,rep,name=voters,proto3" json:"voters,omitempty"`
-	Stopped       uint32                 `protobuf:"varint,2,opt,name=stopped,proto3" json:"stopped,omitempty"` // the last instance that ended in order
-	Void          uint64                 `protobuf:"varint,3,opt,name=void,proto3" json:"void,omitempty"`       // the journal's attempts up to this fence belong to an earlier epoch
+	Stopped       uint32                 `protobuf:"varint,2,opt,name=stopped,proto3" json:"stopped,omitempty"`       // the last instance that ended in order
+	Void          uint64                 `protobuf:"varint,3,opt,name=void,proto3" json:"void,omitempty"`             // the journal's attempts up to this fence belong to an earlier epoch
+	Witnesses     []*Contact             `protobuf:"bytes,1520,rep,name=witnesses,proto3" json:"witnesses,omitempty"` // the voters that it asks whether its leader still leads
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *WorkerState) Reset() {
 	*x = WorkerState{}
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5221,7 +5299,7 @@ func (x *WorkerState) String() string {
 func (*WorkerState) ProtoMessage() {}
 
 func (x *WorkerState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5234,7 +5312,7 @@ func (x *WorkerState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerState.ProtoReflect.Descriptor instead.
 func (*WorkerState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{57}
+	return file_hb_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *WorkerState) GetVoters() []*Contact {
@@ -5256,6 +5334,13 @@ func (x *WorkerState) GetVoid() uint64 {
 		return x.Void
 	}
 	return 0
+}
+
+func (x *WorkerState) GetWitnesses() []*Contact {
+	if x != nil {
+		return x.Witnesses
+	}
+	return nil
 }
 
 // Enroll is the only frame that a machine without certificate may send: on a
@@ -5282,7 +5367,7 @@ type Enroll struct {
 
 func (x *Enroll) Reset() {
 	*x = Enroll{}
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5294,7 +5379,7 @@ func (x *Enroll) String() string {
 func (*Enroll) ProtoMessage() {}
 
 func (x *Enroll) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5307,7 +5392,7 @@ func (x *Enroll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enroll.ProtoReflect.Descriptor instead.
 func (*Enroll) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{58}
+	return file_hb_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Enroll) GetVersion() uint32 {
@@ -5429,7 +5514,7 @@ type Enrolled struct {
 
 func (x *Enrolled) Reset() {
 	*x = Enrolled{}
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5441,7 +5526,7 @@ func (x *Enrolled) String() string {
 func (*Enrolled) ProtoMessage() {}
 
 func (x *Enrolled) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5454,7 +5539,7 @@ func (x *Enrolled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrolled.ProtoReflect.Descriptor instead.
 func (*Enrolled) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{59}
+	return file_hb_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Enrolled) GetVersion() uint32 {
@@ -5552,7 +5637,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5564,7 +5649,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5577,7 +5662,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{60}
+	return file_hb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Entry) GetWallNanos() int64 {
@@ -5652,7 +5737,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5664,7 +5749,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5677,7 +5762,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{61}
+	return file_hb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Command) GetProposer() uint64 {
@@ -6338,7 +6423,7 @@ type Deed struct {
 
 func (x *Deed) Reset() {
 	*x = Deed{}
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6350,7 +6435,7 @@ func (x *Deed) String() string {
 func (*Deed) ProtoMessage() {}
 
 func (x *Deed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6363,7 +6448,7 @@ func (x *Deed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deed.ProtoReflect.Descriptor instead.
 func (*Deed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{62}
+	return file_hb_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Deed) GetSubject() string {
@@ -6396,7 +6481,7 @@ type Act struct {
 
 func (x *Act) Reset() {
 	*x = Act{}
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6408,7 +6493,7 @@ func (x *Act) String() string {
 func (*Act) ProtoMessage() {}
 
 func (x *Act) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6421,7 +6506,7 @@ func (x *Act) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Act.ProtoReflect.Descriptor instead.
 func (*Act) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{63}
+	return file_hb_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Act) GetIndex() uint64 {
@@ -6488,7 +6573,7 @@ type Value struct {
 
 func (x *Value) Reset() {
 	*x = Value{}
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6500,7 +6585,7 @@ func (x *Value) String() string {
 func (*Value) ProtoMessage() {}
 
 func (x *Value) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6513,7 +6598,7 @@ func (x *Value) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Value.ProtoReflect.Descriptor instead.
 func (*Value) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{64}
+	return file_hb_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Value) GetKey() string {
@@ -6574,7 +6659,7 @@ type SetValue struct {
 
 func (x *SetValue) Reset() {
 	*x = SetValue{}
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6586,7 +6671,7 @@ func (x *SetValue) String() string {
 func (*SetValue) ProtoMessage() {}
 
 func (x *SetValue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6599,7 +6684,7 @@ func (x *SetValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetValue.ProtoReflect.Descriptor instead.
 func (*SetValue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{65}
+	return file_hb_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *SetValue) GetKey() string {
@@ -6664,7 +6749,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6676,7 +6761,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6689,7 +6774,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{66}
+	return file_hb_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Verdict) GetCode() uint32 {
@@ -6731,7 +6816,7 @@ type MemberUp struct {
 
 func (x *MemberUp) Reset() {
 	*x = MemberUp{}
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6743,7 +6828,7 @@ func (x *MemberUp) String() string {
 func (*MemberUp) ProtoMessage() {}
 
 func (x *MemberUp) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6756,7 +6841,7 @@ func (x *MemberUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberUp.ProtoReflect.Descriptor instead.
 func (*MemberUp) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{67}
+	return file_hb_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *MemberUp) GetRows() []*Row {
@@ -6784,7 +6869,7 @@ type Absence struct {
 
 func (x *Absence) Reset() {
 	*x = Absence{}
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6796,7 +6881,7 @@ func (x *Absence) String() string {
 func (*Absence) ProtoMessage() {}
 
 func (x *Absence) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6809,7 +6894,7 @@ func (x *Absence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Absence.ProtoReflect.Descriptor instead.
 func (*Absence) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{68}
+	return file_hb_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Absence) GetOutages() uint32 {
@@ -6841,7 +6926,7 @@ type AddressMove struct {
 
 func (x *AddressMove) Reset() {
 	*x = AddressMove{}
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6853,7 +6938,7 @@ func (x *AddressMove) String() string {
 func (*AddressMove) ProtoMessage() {}
 
 func (x *AddressMove) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6866,7 +6951,7 @@ func (x *AddressMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddressMove.ProtoReflect.Descriptor instead.
 func (*AddressMove) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{69}
+	return file_hb_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *AddressMove) GetId() int64 {
@@ -6922,7 +7007,7 @@ type VoteMoves struct {
 
 func (x *VoteMoves) Reset() {
 	*x = VoteMoves{}
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6934,7 +7019,7 @@ func (x *VoteMoves) String() string {
 func (*VoteMoves) ProtoMessage() {}
 
 func (x *VoteMoves) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6947,7 +7032,7 @@ func (x *VoteMoves) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VoteMoves.ProtoReflect.Descriptor instead.
 func (*VoteMoves) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{70}
+	return file_hb_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *VoteMoves) GetWallNanos() int64 {
@@ -6976,7 +7061,7 @@ type MemberSettings struct {
 
 func (x *MemberSettings) Reset() {
 	*x = MemberSettings{}
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6988,7 +7073,7 @@ func (x *MemberSettings) String() string {
 func (*MemberSettings) ProtoMessage() {}
 
 func (x *MemberSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7001,7 +7086,7 @@ func (x *MemberSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberSettings.ProtoReflect.Descriptor instead.
 func (*MemberSettings) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{71}
+	return file_hb_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *MemberSettings) GetDrained() bool {
@@ -7037,7 +7122,7 @@ type MemberDown struct {
 
 func (x *MemberDown) Reset() {
 	*x = MemberDown{}
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7049,7 +7134,7 @@ func (x *MemberDown) String() string {
 func (*MemberDown) ProtoMessage() {}
 
 func (x *MemberDown) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7062,7 +7147,7 @@ func (x *MemberDown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberDown.ProtoReflect.Descriptor instead.
 func (*MemberDown) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{72}
+	return file_hb_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *MemberDown) GetIds() []uint64 {
@@ -7096,7 +7181,7 @@ type SetVoters struct {
 
 func (x *SetVoters) Reset() {
 	*x = SetVoters{}
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7108,7 +7193,7 @@ func (x *SetVoters) String() string {
 func (*SetVoters) ProtoMessage() {}
 
 func (x *SetVoters) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7121,7 +7206,7 @@ func (x *SetVoters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVoters.ProtoReflect.Descriptor instead.
 func (*SetVoters) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{73}
+	return file_hb_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *SetVoters) GetTarget() uint32 {
@@ -7142,7 +7227,7 @@ type SetVote struct {
 
 func (x *SetVote) Reset() {
 	*x = SetVote{}
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7154,7 +7239,7 @@ func (x *SetVote) String() string {
 func (*SetVote) ProtoMessage() {}
 
 func (x *SetVote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7167,7 +7252,7 @@ func (x *SetVote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVote.ProtoReflect.Descriptor instead.
 func (*SetVote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{74}
+	return file_hb_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *SetVote) GetNode() uint64 {
@@ -7195,7 +7280,7 @@ type RaiseFeatures struct {
 
 func (x *RaiseFeatures) Reset() {
 	*x = RaiseFeatures{}
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7207,7 +7292,7 @@ func (x *RaiseFeatures) String() string {
 func (*RaiseFeatures) ProtoMessage() {}
 
 func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7220,7 +7305,7 @@ func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseFeatures.ProtoReflect.Descriptor instead.
 func (*RaiseFeatures) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{75}
+	return file_hb_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *RaiseFeatures) GetTo() uint32 {
@@ -7243,7 +7328,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7255,7 +7340,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7268,7 +7353,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{76}
+	return file_hb_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *Forget) GetNode() uint64 {
@@ -7315,7 +7400,7 @@ type AcquireLock struct {
 
 func (x *AcquireLock) Reset() {
 	*x = AcquireLock{}
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7327,7 +7412,7 @@ func (x *AcquireLock) String() string {
 func (*AcquireLock) ProtoMessage() {}
 
 func (x *AcquireLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7340,7 +7425,7 @@ func (x *AcquireLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLock.ProtoReflect.Descriptor instead.
 func (*AcquireLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{77}
+	return file_hb_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *AcquireLock) GetName() string {
@@ -7403,7 +7488,7 @@ type LockService struct {
 
 func (x *LockService) Reset() {
 	*x = LockService{}
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7415,7 +7500,7 @@ func (x *LockService) String() string {
 func (*LockService) ProtoMessage() {}
 
 func (x *LockService) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7428,7 +7513,7 @@ func (x *LockService) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockService.ProtoReflect.Descriptor instead.
 func (*LockService) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{78}
+	return file_hb_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *LockService) GetAddresses() []string {
@@ -7459,7 +7544,7 @@ type SetLockReady struct {
 
 func (x *SetLockReady) Reset() {
 	*x = SetLockReady{}
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7471,7 +7556,7 @@ func (x *SetLockReady) String() string {
 func (*SetLockReady) ProtoMessage() {}
 
 func (x *SetLockReady) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7484,7 +7569,7 @@ func (x *SetLockReady) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLockReady.ProtoReflect.Descriptor instead.
 func (*SetLockReady) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{79}
+	return file_hb_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *SetLockReady) GetName() string {
@@ -7528,7 +7613,7 @@ type MoveLock struct {
 
 func (x *MoveLock) Reset() {
 	*x = MoveLock{}
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7540,7 +7625,7 @@ func (x *MoveLock) String() string {
 func (*MoveLock) ProtoMessage() {}
 
 func (x *MoveLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7553,7 +7638,7 @@ func (x *MoveLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLock.ProtoReflect.Descriptor instead.
 func (*MoveLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{80}
+	return file_hb_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *MoveLock) GetName() string {
@@ -7597,7 +7682,7 @@ type ReleaseLock struct {
 
 func (x *ReleaseLock) Reset() {
 	*x = ReleaseLock{}
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7609,7 +7694,7 @@ func (x *ReleaseLock) String() string {
 func (*ReleaseLock) ProtoMessage() {}
 
 func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7622,7 +7707,7 @@ func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLock.ProtoReflect.Descriptor instead.
 func (*ReleaseLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{81}
+	return file_hb_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *ReleaseLock) GetSession() []byte {
@@ -7664,7 +7749,7 @@ type SetSchedule struct {
 
 func (x *SetSchedule) Reset() {
 	*x = SetSchedule{}
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7676,7 +7761,7 @@ func (x *SetSchedule) String() string {
 func (*SetSchedule) ProtoMessage() {}
 
 func (x *SetSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7689,7 +7774,7 @@ func (x *SetSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSchedule.ProtoReflect.Descriptor instead.
 func (*SetSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{82}
+	return file_hb_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *SetSchedule) GetSchedule() *Schedule {
@@ -7716,7 +7801,7 @@ type DropSchedule struct {
 
 func (x *DropSchedule) Reset() {
 	*x = DropSchedule{}
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7728,7 +7813,7 @@ func (x *DropSchedule) String() string {
 func (*DropSchedule) ProtoMessage() {}
 
 func (x *DropSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7741,7 +7826,7 @@ func (x *DropSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropSchedule.ProtoReflect.Descriptor instead.
 func (*DropSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{83}
+	return file_hb_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *DropSchedule) GetName() string {
@@ -7762,7 +7847,7 @@ type ChangeSchedules struct {
 
 func (x *ChangeSchedules) Reset() {
 	*x = ChangeSchedules{}
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7774,7 +7859,7 @@ func (x *ChangeSchedules) String() string {
 func (*ChangeSchedules) ProtoMessage() {}
 
 func (x *ChangeSchedules) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7787,7 +7872,7 @@ func (x *ChangeSchedules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeSchedules.ProtoReflect.Descriptor instead.
 func (*ChangeSchedules) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{84}
+	return file_hb_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *ChangeSchedules) GetDrop() []string {
@@ -7815,7 +7900,7 @@ type PauseSchedule struct {
 
 func (x *PauseSchedule) Reset() {
 	*x = PauseSchedule{}
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7827,7 +7912,7 @@ func (x *PauseSchedule) String() string {
 func (*PauseSchedule) ProtoMessage() {}
 
 func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7840,7 +7925,7 @@ func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSchedule.ProtoReflect.Descriptor instead.
 func (*PauseSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{85}
+	return file_hb_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *PauseSchedule) GetName() string {
@@ -7874,7 +7959,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7886,7 +7971,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7899,7 +7984,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{86}
+	return file_hb_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Fire) GetName() string {
@@ -7967,7 +8052,7 @@ type Unpause struct {
 
 func (x *Unpause) Reset() {
 	*x = Unpause{}
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7979,7 +8064,7 @@ func (x *Unpause) String() string {
 func (*Unpause) ProtoMessage() {}
 
 func (x *Unpause) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7992,7 +8077,7 @@ func (x *Unpause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unpause.ProtoReflect.Descriptor instead.
 func (*Unpause) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{87}
+	return file_hb_proto_rawDescGZIP(), []int{88}
 }
 
 // Release lets the tasks begin whose time has come.
@@ -8004,7 +8089,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8016,7 +8101,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8029,7 +8114,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{88}
+	return file_hb_proto_rawDescGZIP(), []int{89}
 }
 
 // Schedule is a task that is made again and again. What is in the record from paused to
@@ -8072,7 +8157,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8084,7 +8169,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8097,7 +8182,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{89}
+	return file_hb_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Schedule) GetName() string {
@@ -8318,7 +8403,7 @@ type LastEnd struct {
 
 func (x *LastEnd) Reset() {
 	*x = LastEnd{}
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8330,7 +8415,7 @@ func (x *LastEnd) String() string {
 func (*LastEnd) ProtoMessage() {}
 
 func (x *LastEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8343,7 +8428,7 @@ func (x *LastEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastEnd.ProtoReflect.Descriptor instead.
 func (*LastEnd) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{90}
+	return file_hb_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *LastEnd) GetTask() []byte {
@@ -8403,7 +8488,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8415,7 +8500,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8428,7 +8513,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{91}
+	return file_hb_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *CreateToken) GetId() []byte {
@@ -8483,7 +8568,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8495,7 +8580,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8508,7 +8593,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{92}
+	return file_hb_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *RevokeToken) GetId() []byte {
@@ -8536,7 +8621,7 @@ type Admit struct {
 
 func (x *Admit) Reset() {
 	*x = Admit{}
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8548,7 +8633,7 @@ func (x *Admit) String() string {
 func (*Admit) ProtoMessage() {}
 
 func (x *Admit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8561,7 +8646,7 @@ func (x *Admit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admit.ProtoReflect.Descriptor instead.
 func (*Admit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{93}
+	return file_hb_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Admit) GetToken() []byte {
@@ -8633,7 +8718,7 @@ type Certify struct {
 
 func (x *Certify) Reset() {
 	*x = Certify{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8645,7 +8730,7 @@ func (x *Certify) String() string {
 func (*Certify) ProtoMessage() {}
 
 func (x *Certify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8658,7 +8743,7 @@ func (x *Certify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certify.ProtoReflect.Descriptor instead.
 func (*Certify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Certify) GetNode() uint64 {
@@ -8701,7 +8786,7 @@ type Recertify struct {
 
 func (x *Recertify) Reset() {
 	*x = Recertify{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8713,7 +8798,7 @@ func (x *Recertify) String() string {
 func (*Recertify) ProtoMessage() {}
 
 func (x *Recertify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8726,7 +8811,7 @@ func (x *Recertify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recertify.ProtoReflect.Descriptor instead.
 func (*Recertify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Recertify) GetNode() uint64 {
@@ -8756,7 +8841,7 @@ type Entrust struct {
 
 func (x *Entrust) Reset() {
 	*x = Entrust{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8768,7 +8853,7 @@ func (x *Entrust) String() string {
 func (*Entrust) ProtoMessage() {}
 
 func (x *Entrust) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8781,7 +8866,7 @@ func (x *Entrust) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entrust.ProtoReflect.Descriptor instead.
 func (*Entrust) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Entrust) GetNode() uint64 {
@@ -8826,7 +8911,7 @@ type RotateKey struct {
 
 func (x *RotateKey) Reset() {
 	*x = RotateKey{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8838,7 +8923,7 @@ func (x *RotateKey) String() string {
 func (*RotateKey) ProtoMessage() {}
 
 func (x *RotateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8851,7 +8936,7 @@ func (x *RotateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKey.ProtoReflect.Descriptor instead.
 func (*RotateKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *RotateKey) GetGeneration() uint32 {
@@ -8893,7 +8978,7 @@ type WrapKey struct {
 
 func (x *WrapKey) Reset() {
 	*x = WrapKey{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8905,7 +8990,7 @@ func (x *WrapKey) String() string {
 func (*WrapKey) ProtoMessage() {}
 
 func (x *WrapKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8918,7 +9003,7 @@ func (x *WrapKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrapKey.ProtoReflect.Descriptor instead.
 func (*WrapKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *WrapKey) GetGeneration() uint32 {
@@ -8947,7 +9032,7 @@ type WrappedKey struct {
 
 func (x *WrappedKey) Reset() {
 	*x = WrappedKey{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8959,7 +9044,7 @@ func (x *WrappedKey) String() string {
 func (*WrappedKey) ProtoMessage() {}
 
 func (x *WrappedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8972,7 +9057,7 @@ func (x *WrappedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrappedKey.ProtoReflect.Descriptor instead.
 func (*WrappedKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *WrappedKey) GetNode() uint64 {
@@ -9011,7 +9096,7 @@ type DatagramKey struct {
 
 func (x *DatagramKey) Reset() {
 	*x = DatagramKey{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9023,7 +9108,7 @@ func (x *DatagramKey) String() string {
 func (*DatagramKey) ProtoMessage() {}
 
 func (x *DatagramKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9036,7 +9121,7 @@ func (x *DatagramKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatagramKey.ProtoReflect.Descriptor instead.
 func (*DatagramKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *DatagramKey) GetGeneration() uint32 {
@@ -9099,7 +9184,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9111,7 +9196,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9124,7 +9209,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *JoinToken) GetId() []byte {
@@ -9213,7 +9298,7 @@ type Credential struct {
 
 func (x *Credential) Reset() {
 	*x = Credential{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9225,7 +9310,7 @@ func (x *Credential) String() string {
 func (*Credential) ProtoMessage() {}
 
 func (x *Credential) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9238,7 +9323,7 @@ func (x *Credential) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credential.ProtoReflect.Descriptor instead.
 func (*Credential) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Credential) GetNode() uint64 {
@@ -9354,7 +9439,7 @@ type Endorsement struct {
 
 func (x *Endorsement) Reset() {
 	*x = Endorsement{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9366,7 +9451,7 @@ func (x *Endorsement) String() string {
 func (*Endorsement) ProtoMessage() {}
 
 func (x *Endorsement) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9379,7 +9464,7 @@ func (x *Endorsement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Endorsement.ProtoReflect.Descriptor instead.
 func (*Endorsement) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Endorsement) GetBy() uint64 {
@@ -9427,7 +9512,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9439,7 +9524,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9452,7 +9537,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Note) GetText() []byte {
@@ -9485,7 +9570,7 @@ type StateMachine struct {
 
 func (x *StateMachine) Reset() {
 	*x = StateMachine{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9497,7 +9582,7 @@ func (x *StateMachine) String() string {
 func (*StateMachine) ProtoMessage() {}
 
 func (x *StateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9510,7 +9595,7 @@ func (x *StateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMachine.ProtoReflect.Descriptor instead.
 func (*StateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *StateMachine) GetName() string {
@@ -9617,7 +9702,7 @@ type ReplicaFailure struct {
 
 func (x *ReplicaFailure) Reset() {
 	*x = ReplicaFailure{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9629,7 +9714,7 @@ func (x *ReplicaFailure) String() string {
 func (*ReplicaFailure) ProtoMessage() {}
 
 func (x *ReplicaFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9642,7 +9727,7 @@ func (x *ReplicaFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaFailure.ProtoReflect.Descriptor instead.
 func (*ReplicaFailure) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ReplicaFailure) GetText() string {
@@ -9687,7 +9772,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9699,7 +9784,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9712,7 +9797,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Batch) GetWriter() uint64 {
@@ -9767,7 +9852,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9779,7 +9864,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9792,7 +9877,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Checkpoint) GetWriter() uint64 {
@@ -9868,7 +9953,7 @@ type ChangeStateMachine struct {
 
 func (x *ChangeStateMachine) Reset() {
 	*x = ChangeStateMachine{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9880,7 +9965,7 @@ func (x *ChangeStateMachine) String() string {
 func (*ChangeStateMachine) ProtoMessage() {}
 
 func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9893,7 +9978,7 @@ func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeStateMachine.ProtoReflect.Descriptor instead.
 func (*ChangeStateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ChangeStateMachine) GetName() string {
@@ -9994,7 +10079,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10006,7 +10091,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10019,7 +10104,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -10104,7 +10189,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10116,7 +10201,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10129,7 +10214,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Unable) GetWhy() string {
@@ -10173,7 +10258,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10185,7 +10270,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10198,7 +10283,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Definition) GetName() string {
@@ -10286,7 +10371,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10298,7 +10383,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10311,7 +10396,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -10413,7 +10498,7 @@ type Spec struct {
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10425,7 +10510,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10438,7 +10523,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Spec) GetName() string {
@@ -10790,7 +10875,7 @@ type FetchPlan struct {
 
 func (x *FetchPlan) Reset() {
 	*x = FetchPlan{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10802,7 +10887,7 @@ func (x *FetchPlan) String() string {
 func (*FetchPlan) ProtoMessage() {}
 
 func (x *FetchPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10815,7 +10900,7 @@ func (x *FetchPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchPlan.ProtoReflect.Descriptor instead.
 func (*FetchPlan) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *FetchPlan) GetPaths() []string {
@@ -10860,7 +10945,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10872,7 +10957,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10885,7 +10970,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Turns) GetBare() bool {
@@ -10928,7 +11013,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10940,7 +11025,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10953,7 +11038,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Amount) GetName() string {
@@ -10983,7 +11068,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10995,7 +11080,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11008,7 +11093,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Share) GetName() string {
@@ -11046,7 +11131,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11058,7 +11143,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11071,7 +11156,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Place) GetTo() string {
@@ -11121,7 +11206,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11133,7 +11218,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11146,7 +11231,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Blob) GetId() []byte {
@@ -11178,7 +11263,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11190,7 +11275,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11203,7 +11288,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -11260,7 +11345,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11272,7 +11357,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11285,7 +11370,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -11324,7 +11409,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11336,7 +11421,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11349,7 +11434,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -11401,7 +11486,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11413,7 +11498,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11426,7 +11511,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -11475,7 +11560,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11487,7 +11572,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11500,7 +11585,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -11529,7 +11614,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11541,7 +11626,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11554,7 +11639,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -11581,7 +11666,7 @@ type DeleteTask struct {
 
 func (x *DeleteTask) Reset() {
 	*x = DeleteTask{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11593,7 +11678,7 @@ func (x *DeleteTask) String() string {
 func (*DeleteTask) ProtoMessage() {}
 
 func (x *DeleteTask) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11606,7 +11691,7 @@ func (x *DeleteTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTask.ProtoReflect.Descriptor instead.
 func (*DeleteTask) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *DeleteTask) GetTask() []byte {
@@ -11646,7 +11731,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11658,7 +11743,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11671,7 +11756,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Result) GetExit() int32 {
@@ -11841,7 +11926,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11853,7 +11938,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11866,7 +11951,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -11996,7 +12081,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12008,7 +12093,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12021,7 +12106,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -12049,7 +12134,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12061,7 +12146,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12074,7 +12159,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{131}
+	return file_hb_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -12105,7 +12190,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12117,7 +12202,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12130,7 +12215,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{132}
+	return file_hb_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -12188,7 +12273,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12200,7 +12285,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12213,7 +12298,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{133}
+	return file_hb_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -12335,7 +12420,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12347,7 +12432,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12360,7 +12445,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{134}
+	return file_hb_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -12596,7 +12681,7 @@ type HeldKey struct {
 
 func (x *HeldKey) Reset() {
 	*x = HeldKey{}
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12608,7 +12693,7 @@ func (x *HeldKey) String() string {
 func (*HeldKey) ProtoMessage() {}
 
 func (x *HeldKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12621,7 +12706,7 @@ func (x *HeldKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
 func (*HeldKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{135}
+	return file_hb_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *HeldKey) GetName() []byte {
@@ -12688,7 +12773,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12700,7 +12785,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12713,7 +12798,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{136}
+	return file_hb_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Lock) GetName() string {
@@ -12769,7 +12854,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12781,7 +12866,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12794,7 +12879,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{137}
+	return file_hb_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -12829,7 +12914,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12841,7 +12926,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12854,7 +12939,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{138}
+	return file_hb_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -12936,7 +13021,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12948,7 +13033,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12961,7 +13046,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{139}
+	return file_hb_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -13039,7 +13124,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13051,7 +13136,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13064,7 +13149,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{140}
+	return file_hb_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -13197,7 +13282,7 @@ type Losses struct {
 
 func (x *Losses) Reset() {
 	*x = Losses{}
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13209,7 +13294,7 @@ func (x *Losses) String() string {
 func (*Losses) ProtoMessage() {}
 
 func (x *Losses) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13222,7 +13307,7 @@ func (x *Losses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Losses.ProtoReflect.Descriptor instead.
 func (*Losses) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{141}
+	return file_hb_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Losses) GetCount() uint32 {
@@ -13252,7 +13337,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13264,7 +13349,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13277,7 +13362,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{142}
+	return file_hb_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -13347,7 +13432,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13359,7 +13444,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13372,7 +13457,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{143}
+	return file_hb_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Task) GetId() []byte {
@@ -13598,7 +13683,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13610,7 +13695,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13623,7 +13708,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{144}
+	return file_hb_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -13675,7 +13760,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13687,7 +13772,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13700,7 +13785,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{145}
+	return file_hb_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -13813,7 +13898,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13825,7 +13910,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13838,7 +13923,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{146}
+	return file_hb_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -14038,7 +14123,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14050,7 +14135,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14063,7 +14148,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{147}
+	return file_hb_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -14195,7 +14280,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14207,7 +14292,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14220,7 +14305,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{148}
+	return file_hb_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -14270,7 +14355,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14282,7 +14367,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14295,7 +14380,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{149}
+	return file_hb_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -14340,7 +14425,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14352,7 +14437,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14365,7 +14450,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{150}
+	return file_hb_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -14520,7 +14605,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14532,7 +14617,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14545,7 +14630,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{151}
+	return file_hb_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -14582,7 +14667,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14594,7 +14679,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14607,7 +14692,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{152}
+	return file_hb_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -14648,7 +14733,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14660,7 +14745,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14673,7 +14758,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{153}
+	return file_hb_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -14702,7 +14787,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14714,7 +14799,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14727,7 +14812,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{154}
+	return file_hb_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -14764,7 +14849,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14776,7 +14861,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14789,7 +14874,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{155}
+	return file_hb_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -14841,7 +14926,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14853,7 +14938,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14866,7 +14951,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{156}
+	return file_hb_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -14921,7 +15006,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14933,7 +15018,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14946,7 +15031,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{157}
+	return file_hb_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -14967,7 +15052,7 @@ var File_hb_proto protoreflect.FileDescriptor
 
 const file_hb_proto_rawDesc = "" +
 	"\n" +
-	"\bhb.proto\x12\x02hb\"\xf9\x0f\n" +
+	"\bhb.proto\x12\x02hb\"\x8e\x10\n" +
 	"\bEnvelope\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12\x12\n" +
@@ -14976,7 +15061,8 @@ const file_hb_proto_rawDesc = "" +
 	"\breply_to\x18\x05 \x01(\tR\areplyTo\x12\x14\n" +
 	"\x05epoch\x18H \x01(\x06R\x05epoch\x12\x0f\n" +
 	"\x02to\x18\xb4\x01 \x01(\x06R\x02to\x124\n" +
-	"\fendorsements\x18\xdc\v \x03(\v2\x0f.hb.EndorsementR\fendorsements\x12)\n" +
+	"\fendorsements\x18\xdc\v \x03(\v2\x0f.hb.EndorsementR\fendorsements\x12\x13\n" +
+	"\x04mark\x18\xf0\v \x01(\x06R\x04mark\x12)\n" +
 	"\asecrets\x18\x82\v \x03(\v2\x0e.hb.TaskSecretR\asecrets\x12\x1e\n" +
 	"\x04join\x18\n" +
 	" \x01(\v2\b.hb.JoinH\x00R\x04join\x12'\n" +
@@ -15096,7 +15182,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x05reply\x18\x02 \x01(\bR\x05reply\x12\x17\n" +
 	"\x06digest\x18\xb6\x02 \x03(\x06R\x06digest\x12\x15\n" +
 	"\x05parts\x18\xb7\x02 \x03(\rR\x05parts\x12\x0f\n" +
-	"\x02of\x18\xb8\x02 \x01(\rR\x02of\"\xbc\x03\n" +
+	"\x02of\x18\xb8\x02 \x01(\rR\x02of\"\xf6\x03\n" +
 	"\x03Row\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -15116,7 +15202,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x04pool\x18\xf8\n" +
 	" \x01(\tR\x04pool\x12\x1a\n" +
 	"\bany_task\x18\xf9\n" +
-	" \x01(\bR\aanyTask\x1a7\n" +
+	" \x01(\bR\aanyTask\x12\x13\n" +
+	"\x04mark\x18\xf0\v \x01(\x06R\x04mark\x12#\n" +
+	"\x04copy\x18\xf1\v \x01(\v2\x0e.hb.WorkerCopyR\x04copy\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"2\n" +
@@ -15361,7 +15449,12 @@ const file_hb_proto_rawDesc = "" +
 	"\x05offer\x18\x04 \x01(\v2\t.hb.OfferR\x05offer\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x87\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"?\n" +
+	"\n" +
+	"WorkerCopy\x12\x12\n" +
+	"\x04addr\x18\x01 \x01(\tR\x04addr\x12\x1d\n" +
+	"\n" +
+	"seen_nanos\x18\x02 \x01(\x03R\tseenNanos\"\x87\x02\n" +
 	"\n" +
 	"WorkerLoad\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x16\n" +
@@ -15418,11 +15511,12 @@ const file_hb_proto_rawDesc = "" +
 	"TaskSecret\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12%\n" +
-	"\arefused\x18\x03 \x01(\v2\v.hb.VerdictR\arefused\"`\n" +
+	"\arefused\x18\x03 \x01(\v2\v.hb.VerdictR\arefused\"\x8c\x01\n" +
 	"\vWorkerState\x12#\n" +
 	"\x06voters\x18\x01 \x03(\v2\v.hb.ContactR\x06voters\x12\x18\n" +
 	"\astopped\x18\x02 \x01(\rR\astopped\x12\x12\n" +
-	"\x04void\x18\x03 \x01(\x04R\x04void\"\xe7\x02\n" +
+	"\x04void\x18\x03 \x01(\x04R\x04void\x12*\n" +
+	"\twitnesses\x18\xf0\v \x03(\v2\v.hb.ContactR\twitnesses\"\xe7\x02\n" +
 	"\x06Enroll\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x18\n" +
 	"\aprogram\x18\x02 \x01(\tR\aprogram\x12\x14\n" +
@@ -16349,7 +16443,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 162)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 163)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -16400,123 +16494,124 @@ var file_hb_proto_goTypes = []any{
 	(*WorkerRights)(nil),       // 46: hb.WorkerRights
 	(*WorkerHello)(nil),        // 47: hb.WorkerHello
 	(*WorkerProfile)(nil),      // 48: hb.WorkerProfile
-	(*WorkerLoad)(nil),         // 49: hb.WorkerLoad
-	(*WorkerStatus)(nil),       // 50: hb.WorkerStatus
-	(*Contact)(nil),            // 51: hb.Contact
-	(*WorkerAsk)(nil),          // 52: hb.WorkerAsk
-	(*WorkerAnswer)(nil),       // 53: hb.WorkerAnswer
-	(*WorkerCall)(nil),         // 54: hb.WorkerCall
-	(*WorkerLoads)(nil),        // 55: hb.WorkerLoads
-	(*TaskSecret)(nil),         // 56: hb.TaskSecret
-	(*WorkerState)(nil),        // 57: hb.WorkerState
-	(*Enroll)(nil),             // 58: hb.Enroll
-	(*Enrolled)(nil),           // 59: hb.Enrolled
-	(*Entry)(nil),              // 60: hb.Entry
-	(*Command)(nil),            // 61: hb.Command
-	(*Deed)(nil),               // 62: hb.Deed
-	(*Act)(nil),                // 63: hb.Act
-	(*Value)(nil),              // 64: hb.Value
-	(*SetValue)(nil),           // 65: hb.SetValue
-	(*Verdict)(nil),            // 66: hb.Verdict
-	(*MemberUp)(nil),           // 67: hb.MemberUp
-	(*Absence)(nil),            // 68: hb.Absence
-	(*AddressMove)(nil),        // 69: hb.AddressMove
-	(*VoteMoves)(nil),          // 70: hb.VoteMoves
-	(*MemberSettings)(nil),     // 71: hb.MemberSettings
-	(*MemberDown)(nil),         // 72: hb.MemberDown
-	(*SetVoters)(nil),          // 73: hb.SetVoters
-	(*SetVote)(nil),            // 74: hb.SetVote
-	(*RaiseFeatures)(nil),      // 75: hb.RaiseFeatures
-	(*Forget)(nil),             // 76: hb.Forget
-	(*AcquireLock)(nil),        // 77: hb.AcquireLock
-	(*LockService)(nil),        // 78: hb.LockService
-	(*SetLockReady)(nil),       // 79: hb.SetLockReady
-	(*MoveLock)(nil),           // 80: hb.MoveLock
-	(*ReleaseLock)(nil),        // 81: hb.ReleaseLock
-	(*SetSchedule)(nil),        // 82: hb.SetSchedule
-	(*DropSchedule)(nil),       // 83: hb.DropSchedule
-	(*ChangeSchedules)(nil),    // 84: hb.ChangeSchedules
-	(*PauseSchedule)(nil),      // 85: hb.PauseSchedule
-	(*Fire)(nil),               // 86: hb.Fire
-	(*Unpause)(nil),            // 87: hb.Unpause
-	(*Release)(nil),            // 88: hb.Release
-	(*Schedule)(nil),           // 89: hb.Schedule
-	(*LastEnd)(nil),            // 90: hb.LastEnd
-	(*CreateToken)(nil),        // 91: hb.CreateToken
-	(*RevokeToken)(nil),        // 92: hb.RevokeToken
-	(*Admit)(nil),              // 93: hb.Admit
-	(*Certify)(nil),            // 94: hb.Certify
-	(*Recertify)(nil),          // 95: hb.Recertify
-	(*Entrust)(nil),            // 96: hb.Entrust
-	(*RotateKey)(nil),          // 97: hb.RotateKey
-	(*WrapKey)(nil),            // 98: hb.WrapKey
-	(*WrappedKey)(nil),         // 99: hb.WrappedKey
-	(*DatagramKey)(nil),        // 100: hb.DatagramKey
-	(*JoinToken)(nil),          // 101: hb.JoinToken
-	(*Credential)(nil),         // 102: hb.Credential
-	(*Endorsement)(nil),        // 103: hb.Endorsement
-	(*Note)(nil),               // 104: hb.Note
-	(*StateMachine)(nil),       // 105: hb.StateMachine
-	(*ReplicaFailure)(nil),     // 106: hb.ReplicaFailure
-	(*Batch)(nil),              // 107: hb.Batch
-	(*Checkpoint)(nil),         // 108: hb.Checkpoint
-	(*ChangeStateMachine)(nil), // 109: hb.ChangeStateMachine
-	(*Offer)(nil),              // 110: hb.Offer
-	(*Unable)(nil),             // 111: hb.Unable
-	(*Definition)(nil),         // 112: hb.Definition
-	(*Submit)(nil),             // 113: hb.Submit
-	(*Spec)(nil),               // 114: hb.Spec
-	(*FetchPlan)(nil),          // 115: hb.FetchPlan
-	(*Turns)(nil),              // 116: hb.Turns
-	(*Amount)(nil),             // 117: hb.Amount
-	(*Share)(nil),              // 118: hb.Share
-	(*Place)(nil),              // 119: hb.Place
-	(*Blob)(nil),               // 120: hb.Blob
-	(*Assign)(nil),             // 121: hb.Assign
-	(*Finish)(nil),             // 122: hb.Finish
-	(*Requeue)(nil),            // 123: hb.Requeue
-	(*Drain)(nil),              // 124: hb.Drain
-	(*Cancel)(nil),             // 125: hb.Cancel
-	(*Expire)(nil),             // 126: hb.Expire
-	(*DeleteTask)(nil),         // 127: hb.DeleteTask
-	(*Result)(nil),             // 128: hb.Result
-	(*Record)(nil),             // 129: hb.Record
-	(*Mark)(nil),               // 130: hb.Mark
-	(*Intent)(nil),             // 131: hb.Intent
-	(*Started)(nil),            // 132: hb.Started
-	(*Identity)(nil),           // 133: hb.Identity
-	(*Ledger)(nil),             // 134: hb.Ledger
-	(*HeldKey)(nil),            // 135: hb.HeldKey
-	(*Lock)(nil),               // 136: hb.Lock
-	(*Succession)(nil),         // 137: hb.Succession
-	(*LockSession)(nil),        // 138: hb.LockSession
-	(*Tombstone)(nil),          // 139: hb.Tombstone
-	(*Agreed)(nil),             // 140: hb.Agreed
-	(*Losses)(nil),             // 141: hb.Losses
-	(*TurnState)(nil),          // 142: hb.TurnState
-	(*Task)(nil),               // 143: hb.Task
-	(*Missing)(nil),            // 144: hb.Missing
-	(*Attempt)(nil),            // 145: hb.Attempt
-	(*ToRunner)(nil),           // 146: hb.ToRunner
-	(*FromRunner)(nil),         // 147: hb.FromRunner
-	(*RunnerHello)(nil),        // 148: hb.RunnerHello
-	(*RunnerAdopt)(nil),        // 149: hb.RunnerAdopt
-	(*RunnerExec)(nil),         // 150: hb.RunnerExec
-	(*RunnerUser)(nil),         // 151: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 152: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 153: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 154: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 155: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 156: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 157: hb.RunnerNote
-	nil,                        // 158: hb.Row.TagsEntry
-	nil,                        // 159: hb.WorkerProfile.TagsEntry
-	nil,                        // 160: hb.MemberSettings.TagsEntry
-	nil,                        // 161: hb.Identity.TagsEntry
+	(*WorkerCopy)(nil),         // 49: hb.WorkerCopy
+	(*WorkerLoad)(nil),         // 50: hb.WorkerLoad
+	(*WorkerStatus)(nil),       // 51: hb.WorkerStatus
+	(*Contact)(nil),            // 52: hb.Contact
+	(*WorkerAsk)(nil),          // 53: hb.WorkerAsk
+	(*WorkerAnswer)(nil),       // 54: hb.WorkerAnswer
+	(*WorkerCall)(nil),         // 55: hb.WorkerCall
+	(*WorkerLoads)(nil),        // 56: hb.WorkerLoads
+	(*TaskSecret)(nil),         // 57: hb.TaskSecret
+	(*WorkerState)(nil),        // 58: hb.WorkerState
+	(*Enroll)(nil),             // 59: hb.Enroll
+	(*Enrolled)(nil),           // 60: hb.Enrolled
+	(*Entry)(nil),              // 61: hb.Entry
+	(*Command)(nil),            // 62: hb.Command
+	(*Deed)(nil),               // 63: hb.Deed
+	(*Act)(nil),                // 64: hb.Act
+	(*Value)(nil),              // 65: hb.Value
+	(*SetValue)(nil),           // 66: hb.SetValue
+	(*Verdict)(nil),            // 67: hb.Verdict
+	(*MemberUp)(nil),           // 68: hb.MemberUp
+	(*Absence)(nil),            // 69: hb.Absence
+	(*AddressMove)(nil),        // 70: hb.AddressMove
+	(*VoteMoves)(nil),          // 71: hb.VoteMoves
+	(*MemberSettings)(nil),     // 72: hb.MemberSettings
+	(*MemberDown)(nil),         // 73: hb.MemberDown
+	(*SetVoters)(nil),          // 74: hb.SetVoters
+	(*SetVote)(nil),            // 75: hb.SetVote
+	(*RaiseFeatures)(nil),      // 76: hb.RaiseFeatures
+	(*Forget)(nil),             // 77: hb.Forget
+	(*AcquireLock)(nil),        // 78: hb.AcquireLock
+	(*LockService)(nil),        // 79: hb.LockService
+	(*SetLockReady)(nil),       // 80: hb.SetLockReady
+	(*MoveLock)(nil),           // 81: hb.MoveLock
+	(*ReleaseLock)(nil),        // 82: hb.ReleaseLock
+	(*SetSchedule)(nil),        // 83: hb.SetSchedule
+	(*DropSchedule)(nil),       // 84: hb.DropSchedule
+	(*ChangeSchedules)(nil),    // 85: hb.ChangeSchedules
+	(*PauseSchedule)(nil),      // 86: hb.PauseSchedule
+	(*Fire)(nil),               // 87: hb.Fire
+	(*Unpause)(nil),            // 88: hb.Unpause
+	(*Release)(nil),            // 89: hb.Release
+	(*Schedule)(nil),           // 90: hb.Schedule
+	(*LastEnd)(nil),            // 91: hb.LastEnd
+	(*CreateToken)(nil),        // 92: hb.CreateToken
+	(*RevokeToken)(nil),        // 93: hb.RevokeToken
+	(*Admit)(nil),              // 94: hb.Admit
+	(*Certify)(nil),            // 95: hb.Certify
+	(*Recertify)(nil),          // 96: hb.Recertify
+	(*Entrust)(nil),            // 97: hb.Entrust
+	(*RotateKey)(nil),          // 98: hb.RotateKey
+	(*WrapKey)(nil),            // 99: hb.WrapKey
+	(*WrappedKey)(nil),         // 100: hb.WrappedKey
+	(*DatagramKey)(nil),        // 101: hb.DatagramKey
+	(*JoinToken)(nil),          // 102: hb.JoinToken
+	(*Credential)(nil),         // 103: hb.Credential
+	(*Endorsement)(nil),        // 104: hb.Endorsement
+	(*Note)(nil),               // 105: hb.Note
+	(*StateMachine)(nil),       // 106: hb.StateMachine
+	(*ReplicaFailure)(nil),     // 107: hb.ReplicaFailure
+	(*Batch)(nil),              // 108: hb.Batch
+	(*Checkpoint)(nil),         // 109: hb.Checkpoint
+	(*ChangeStateMachine)(nil), // 110: hb.ChangeStateMachine
+	(*Offer)(nil),              // 111: hb.Offer
+	(*Unable)(nil),             // 112: hb.Unable
+	(*Definition)(nil),         // 113: hb.Definition
+	(*Submit)(nil),             // 114: hb.Submit
+	(*Spec)(nil),               // 115: hb.Spec
+	(*FetchPlan)(nil),          // 116: hb.FetchPlan
+	(*Turns)(nil),              // 117: hb.Turns
+	(*Amount)(nil),             // 118: hb.Amount
+	(*Share)(nil),              // 119: hb.Share
+	(*Place)(nil),              // 120: hb.Place
+	(*Blob)(nil),               // 121: hb.Blob
+	(*Assign)(nil),             // 122: hb.Assign
+	(*Finish)(nil),             // 123: hb.Finish
+	(*Requeue)(nil),            // 124: hb.Requeue
+	(*Drain)(nil),              // 125: hb.Drain
+	(*Cancel)(nil),             // 126: hb.Cancel
+	(*Expire)(nil),             // 127: hb.Expire
+	(*DeleteTask)(nil),         // 128: hb.DeleteTask
+	(*Result)(nil),             // 129: hb.Result
+	(*Record)(nil),             // 130: hb.Record
+	(*Mark)(nil),               // 131: hb.Mark
+	(*Intent)(nil),             // 132: hb.Intent
+	(*Started)(nil),            // 133: hb.Started
+	(*Identity)(nil),           // 134: hb.Identity
+	(*Ledger)(nil),             // 135: hb.Ledger
+	(*HeldKey)(nil),            // 136: hb.HeldKey
+	(*Lock)(nil),               // 137: hb.Lock
+	(*Succession)(nil),         // 138: hb.Succession
+	(*LockSession)(nil),        // 139: hb.LockSession
+	(*Tombstone)(nil),          // 140: hb.Tombstone
+	(*Agreed)(nil),             // 141: hb.Agreed
+	(*Losses)(nil),             // 142: hb.Losses
+	(*TurnState)(nil),          // 143: hb.TurnState
+	(*Task)(nil),               // 144: hb.Task
+	(*Missing)(nil),            // 145: hb.Missing
+	(*Attempt)(nil),            // 146: hb.Attempt
+	(*ToRunner)(nil),           // 147: hb.ToRunner
+	(*FromRunner)(nil),         // 148: hb.FromRunner
+	(*RunnerHello)(nil),        // 149: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 150: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 151: hb.RunnerExec
+	(*RunnerUser)(nil),         // 152: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 153: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 154: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 155: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 156: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 157: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 158: hb.RunnerNote
+	nil,                        // 159: hb.Row.TagsEntry
+	nil,                        // 160: hb.WorkerProfile.TagsEntry
+	nil,                        // 161: hb.MemberSettings.TagsEntry
+	nil,                        // 162: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
-	103, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
-	56,  // 1: hb.Envelope.secrets:type_name -> hb.TaskSecret
+	104, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
+	57,  // 1: hb.Envelope.secrets:type_name -> hb.TaskSecret
 	8,   // 2: hb.Envelope.join:type_name -> hb.Join
 	9,   // 3: hb.Envelope.welcome:type_name -> hb.Welcome
 	10,  // 4: hb.Envelope.refusal:type_name -> hb.Refusal
@@ -16552,11 +16647,11 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 34: hb.Envelope.key_given:type_name -> hb.KeyGiven
 	4,   // 35: hb.Envelope.path_probe:type_name -> hb.PathProbe
 	47,  // 36: hb.Envelope.worker_hello:type_name -> hb.WorkerHello
-	50,  // 37: hb.Envelope.worker_status:type_name -> hb.WorkerStatus
-	52,  // 38: hb.Envelope.worker_ask:type_name -> hb.WorkerAsk
-	53,  // 39: hb.Envelope.worker_answer:type_name -> hb.WorkerAnswer
-	54,  // 40: hb.Envelope.worker_call:type_name -> hb.WorkerCall
-	55,  // 41: hb.Envelope.worker_loads:type_name -> hb.WorkerLoads
+	51,  // 37: hb.Envelope.worker_status:type_name -> hb.WorkerStatus
+	53,  // 38: hb.Envelope.worker_ask:type_name -> hb.WorkerAsk
+	54,  // 39: hb.Envelope.worker_answer:type_name -> hb.WorkerAnswer
+	55,  // 40: hb.Envelope.worker_call:type_name -> hb.WorkerCall
+	56,  // 41: hb.Envelope.worker_loads:type_name -> hb.WorkerLoads
 	5,   // 42: hb.PathProbe.links:type_name -> hb.BrokenLink
 	5,   // 43: hb.Health.links:type_name -> hb.BrokenLink
 	6,   // 44: hb.Health.members:type_name -> hb.Impaired
@@ -16565,177 +16660,179 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 47: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 48: hb.Welcome.log:type_name -> hb.Page
 	12,  // 49: hb.Rows.rows:type_name -> hb.Row
-	158, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
-	21,  // 51: hb.Page.digest:type_name -> hb.Digest
-	61,  // 52: hb.Propose.command:type_name -> hb.Command
-	66,  // 53: hb.Proposed.verdict:type_name -> hb.Verdict
-	21,  // 54: hb.ReadIndexed.digest:type_name -> hb.Digest
-	23,  // 55: hb.Position.standings:type_name -> hb.Standing
-	21,  // 56: hb.Position.digest:type_name -> hb.Digest
-	26,  // 57: hb.Mesh.views:type_name -> hb.MeshView
-	27,  // 58: hb.MeshView.counts:type_name -> hb.LinkCounts
-	28,  // 59: hb.LinkCounts.out:type_name -> hb.LinkDirection
-	28,  // 60: hb.LinkCounts.back:type_name -> hb.LinkDirection
-	114, // 61: hb.Grant.spec:type_name -> hb.Spec
-	118, // 62: hb.Grant.has:type_name -> hb.Share
-	114, // 63: hb.Explain.spec:type_name -> hb.Spec
-	38,  // 64: hb.Explained.candidates:type_name -> hb.Candidate
-	37,  // 65: hb.Explained.problems:type_name -> hb.TaskProblem
-	128, // 66: hb.Done.result:type_name -> hb.Result
-	49,  // 67: hb.WorkerHello.load:type_name -> hb.WorkerLoad
-	48,  // 68: hb.WorkerHello.profile:type_name -> hb.WorkerProfile
-	159, // 69: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
-	110, // 70: hb.WorkerProfile.offer:type_name -> hb.Offer
-	51,  // 71: hb.WorkerStatus.leader:type_name -> hb.Contact
-	51,  // 72: hb.WorkerStatus.members:type_name -> hb.Contact
-	124, // 73: hb.WorkerAsk.drain:type_name -> hb.Drain
-	66,  // 74: hb.WorkerAnswer.refused:type_name -> hb.Verdict
-	64,  // 75: hb.WorkerAnswer.values:type_name -> hb.Value
-	51,  // 76: hb.WorkerCall.member:type_name -> hb.Contact
-	44,  // 77: hb.WorkerCall.pull:type_name -> hb.OutputPull
-	49,  // 78: hb.WorkerLoads.loads:type_name -> hb.WorkerLoad
-	66,  // 79: hb.TaskSecret.refused:type_name -> hb.Verdict
-	51,  // 80: hb.WorkerState.voters:type_name -> hb.Contact
-	66,  // 81: hb.Enrolled.refused:type_name -> hb.Verdict
-	71,  // 82: hb.Enrolled.replaced:type_name -> hb.MemberSettings
-	61,  // 83: hb.Entry.commands:type_name -> hb.Command
-	67,  // 84: hb.Command.member_up:type_name -> hb.MemberUp
-	72,  // 85: hb.Command.member_down:type_name -> hb.MemberDown
-	113, // 86: hb.Command.submit:type_name -> hb.Submit
-	121, // 87: hb.Command.assign:type_name -> hb.Assign
-	122, // 88: hb.Command.finish:type_name -> hb.Finish
-	125, // 89: hb.Command.cancel:type_name -> hb.Cancel
-	104, // 90: hb.Command.note:type_name -> hb.Note
-	123, // 91: hb.Command.requeue:type_name -> hb.Requeue
-	126, // 92: hb.Command.expire:type_name -> hb.Expire
-	124, // 93: hb.Command.drain:type_name -> hb.Drain
-	73,  // 94: hb.Command.set_voters:type_name -> hb.SetVoters
-	74,  // 95: hb.Command.set_vote:type_name -> hb.SetVote
-	76,  // 96: hb.Command.forget:type_name -> hb.Forget
-	75,  // 97: hb.Command.raise_features:type_name -> hb.RaiseFeatures
-	82,  // 98: hb.Command.set_schedule:type_name -> hb.SetSchedule
-	83,  // 99: hb.Command.drop_schedule:type_name -> hb.DropSchedule
-	85,  // 100: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
-	86,  // 101: hb.Command.fire:type_name -> hb.Fire
-	88,  // 102: hb.Command.release:type_name -> hb.Release
-	110, // 103: hb.Command.offer:type_name -> hb.Offer
-	91,  // 104: hb.Command.create_token:type_name -> hb.CreateToken
-	92,  // 105: hb.Command.revoke_token:type_name -> hb.RevokeToken
-	93,  // 106: hb.Command.admit:type_name -> hb.Admit
-	94,  // 107: hb.Command.certify:type_name -> hb.Certify
-	95,  // 108: hb.Command.recertify:type_name -> hb.Recertify
-	96,  // 109: hb.Command.entrust:type_name -> hb.Entrust
-	97,  // 110: hb.Command.rotate_key:type_name -> hb.RotateKey
-	98,  // 111: hb.Command.wrap_key:type_name -> hb.WrapKey
-	77,  // 112: hb.Command.acquire_lock:type_name -> hb.AcquireLock
-	81,  // 113: hb.Command.release_lock:type_name -> hb.ReleaseLock
-	79,  // 114: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
-	80,  // 115: hb.Command.move_lock:type_name -> hb.MoveLock
-	65,  // 116: hb.Command.set_value:type_name -> hb.SetValue
-	62,  // 117: hb.Command.deed:type_name -> hb.Deed
-	69,  // 118: hb.Command.move_address:type_name -> hb.AddressMove
-	87,  // 119: hb.Command.unpause:type_name -> hb.Unpause
-	7,   // 120: hb.Command.set_health:type_name -> hb.Health
-	127, // 121: hb.Command.delete_task:type_name -> hb.DeleteTask
-	84,  // 122: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
-	109, // 123: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
-	12,  // 124: hb.MemberUp.rows:type_name -> hb.Row
-	62,  // 125: hb.VoteMoves.moves:type_name -> hb.Deed
-	160, // 126: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
-	78,  // 127: hb.AcquireLock.service:type_name -> hb.LockService
-	89,  // 128: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	82,  // 129: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
-	114, // 130: hb.Schedule.spec:type_name -> hb.Spec
-	90,  // 131: hb.Schedule.ended:type_name -> hb.LastEnd
-	90,  // 132: hb.Schedule.runs:type_name -> hb.LastEnd
-	46,  // 133: hb.CreateToken.worker:type_name -> hb.WorkerRights
-	103, // 134: hb.Entrust.endorsements:type_name -> hb.Endorsement
-	99,  // 135: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	99,  // 136: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	99,  // 137: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	46,  // 138: hb.JoinToken.worker:type_name -> hb.WorkerRights
-	71,  // 139: hb.Credential.inherited:type_name -> hb.MemberSettings
-	103, // 140: hb.Credential.endorsements:type_name -> hb.Endorsement
-	46,  // 141: hb.Credential.worker:type_name -> hb.WorkerRights
-	108, // 142: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
-	107, // 143: hb.StateMachine.batches:type_name -> hb.Batch
-	107, // 144: hb.StateMachine.writers:type_name -> hb.Batch
-	108, // 145: hb.StateMachine.upload:type_name -> hb.Checkpoint
-	106, // 146: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
-	106, // 147: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
-	107, // 148: hb.ChangeStateMachine.batch:type_name -> hb.Batch
-	108, // 149: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
-	106, // 150: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
-	112, // 151: hb.Offer.tasks:type_name -> hb.Definition
-	111, // 152: hb.Offer.unable:type_name -> hb.Unable
-	117, // 153: hb.Offer.has:type_name -> hb.Amount
-	117, // 154: hb.Definition.need:type_name -> hb.Amount
-	114, // 155: hb.Submit.spec:type_name -> hb.Spec
-	120, // 156: hb.Spec.files:type_name -> hb.Blob
-	120, // 157: hb.Spec.input:type_name -> hb.Blob
-	119, // 158: hb.Spec.place:type_name -> hb.Place
-	117, // 159: hb.Spec.need:type_name -> hb.Amount
-	117, // 160: hb.Spec.at_most:type_name -> hb.Amount
-	120, // 161: hb.Spec.items:type_name -> hb.Blob
-	116, // 162: hb.Spec.turns:type_name -> hb.Turns
-	115, // 163: hb.Spec.fetch:type_name -> hb.FetchPlan
-	128, // 164: hb.Finish.result:type_name -> hb.Result
-	131, // 165: hb.Record.intent:type_name -> hb.Intent
-	132, // 166: hb.Record.started:type_name -> hb.Started
-	42,  // 167: hb.Record.ended:type_name -> hb.Done
-	130, // 168: hb.Record.mark:type_name -> hb.Mark
-	30,  // 169: hb.Intent.grant:type_name -> hb.Grant
-	161, // 170: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	57,  // 171: hb.Identity.worker:type_name -> hb.WorkerState
-	140, // 172: hb.Ledger.members:type_name -> hb.Agreed
-	143, // 173: hb.Ledger.tasks:type_name -> hb.Task
-	139, // 174: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	89,  // 175: hb.Ledger.schedules:type_name -> hb.Schedule
-	101, // 176: hb.Ledger.tokens:type_name -> hb.JoinToken
-	102, // 177: hb.Ledger.credentials:type_name -> hb.Credential
-	100, // 178: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	136, // 179: hb.Ledger.locks:type_name -> hb.Lock
-	64,  // 180: hb.Ledger.values:type_name -> hb.Value
-	63,  // 181: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 182: hb.Ledger.health:type_name -> hb.Health
-	135, // 183: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	105, // 184: hb.Ledger.state_machines:type_name -> hb.StateMachine
-	138, // 185: hb.Lock.sessions:type_name -> hb.LockSession
-	137, // 186: hb.Lock.succession:type_name -> hb.Succession
-	80,  // 187: hb.Lock.move:type_name -> hb.MoveLock
-	78,  // 188: hb.LockSession.service:type_name -> hb.LockService
-	71,  // 189: hb.Tombstone.settings:type_name -> hb.MemberSettings
-	12,  // 190: hb.Agreed.row:type_name -> hb.Row
-	110, // 191: hb.Agreed.offer:type_name -> hb.Offer
-	142, // 192: hb.Agreed.turn_state:type_name -> hb.TurnState
-	68,  // 193: hb.Agreed.absence:type_name -> hb.Absence
-	69,  // 194: hb.Agreed.move:type_name -> hb.AddressMove
-	141, // 195: hb.Agreed.losses:type_name -> hb.Losses
-	114, // 196: hb.Task.spec:type_name -> hb.Spec
-	145, // 197: hb.Task.attempts:type_name -> hb.Attempt
-	128, // 198: hb.Task.result:type_name -> hb.Result
-	144, // 199: hb.Task.missing:type_name -> hb.Missing
-	128, // 200: hb.Attempt.result:type_name -> hb.Result
-	118, // 201: hb.Attempt.has:type_name -> hb.Share
-	148, // 202: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	149, // 203: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	150, // 204: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	153, // 205: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	154, // 206: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	155, // 207: hb.ToRunner.read:type_name -> hb.RunnerRead
-	148, // 208: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	132, // 209: hb.FromRunner.started:type_name -> hb.Started
-	42,  // 210: hb.FromRunner.ended:type_name -> hb.Done
-	156, // 211: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	157, // 212: hb.FromRunner.note:type_name -> hb.RunnerNote
-	132, // 213: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	151, // 214: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	152, // 215: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	216, // [216:216] is the sub-list for method output_type
-	216, // [216:216] is the sub-list for method input_type
-	216, // [216:216] is the sub-list for extension type_name
-	216, // [216:216] is the sub-list for extension extendee
-	0,   // [0:216] is the sub-list for field type_name
+	159, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	49,  // 51: hb.Row.copy:type_name -> hb.WorkerCopy
+	21,  // 52: hb.Page.digest:type_name -> hb.Digest
+	62,  // 53: hb.Propose.command:type_name -> hb.Command
+	67,  // 54: hb.Proposed.verdict:type_name -> hb.Verdict
+	21,  // 55: hb.ReadIndexed.digest:type_name -> hb.Digest
+	23,  // 56: hb.Position.standings:type_name -> hb.Standing
+	21,  // 57: hb.Position.digest:type_name -> hb.Digest
+	26,  // 58: hb.Mesh.views:type_name -> hb.MeshView
+	27,  // 59: hb.MeshView.counts:type_name -> hb.LinkCounts
+	28,  // 60: hb.LinkCounts.out:type_name -> hb.LinkDirection
+	28,  // 61: hb.LinkCounts.back:type_name -> hb.LinkDirection
+	115, // 62: hb.Grant.spec:type_name -> hb.Spec
+	119, // 63: hb.Grant.has:type_name -> hb.Share
+	115, // 64: hb.Explain.spec:type_name -> hb.Spec
+	38,  // 65: hb.Explained.candidates:type_name -> hb.Candidate
+	37,  // 66: hb.Explained.problems:type_name -> hb.TaskProblem
+	129, // 67: hb.Done.result:type_name -> hb.Result
+	50,  // 68: hb.WorkerHello.load:type_name -> hb.WorkerLoad
+	48,  // 69: hb.WorkerHello.profile:type_name -> hb.WorkerProfile
+	160, // 70: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
+	111, // 71: hb.WorkerProfile.offer:type_name -> hb.Offer
+	52,  // 72: hb.WorkerStatus.leader:type_name -> hb.Contact
+	52,  // 73: hb.WorkerStatus.members:type_name -> hb.Contact
+	125, // 74: hb.WorkerAsk.drain:type_name -> hb.Drain
+	67,  // 75: hb.WorkerAnswer.refused:type_name -> hb.Verdict
+	65,  // 76: hb.WorkerAnswer.values:type_name -> hb.Value
+	52,  // 77: hb.WorkerCall.member:type_name -> hb.Contact
+	44,  // 78: hb.WorkerCall.pull:type_name -> hb.OutputPull
+	50,  // 79: hb.WorkerLoads.loads:type_name -> hb.WorkerLoad
+	67,  // 80: hb.TaskSecret.refused:type_name -> hb.Verdict
+	52,  // 81: hb.WorkerState.voters:type_name -> hb.Contact
+	52,  // 82: hb.WorkerState.witnesses:type_name -> hb.Contact
+	67,  // 83: hb.Enrolled.refused:type_name -> hb.Verdict
+	72,  // 84: hb.Enrolled.replaced:type_name -> hb.MemberSettings
+	62,  // 85: hb.Entry.commands:type_name -> hb.Command
+	68,  // 86: hb.Command.member_up:type_name -> hb.MemberUp
+	73,  // 87: hb.Command.member_down:type_name -> hb.MemberDown
+	114, // 88: hb.Command.submit:type_name -> hb.Submit
+	122, // 89: hb.Command.assign:type_name -> hb.Assign
+	123, // 90: hb.Command.finish:type_name -> hb.Finish
+	126, // 91: hb.Command.cancel:type_name -> hb.Cancel
+	105, // 92: hb.Command.note:type_name -> hb.Note
+	124, // 93: hb.Command.requeue:type_name -> hb.Requeue
+	127, // 94: hb.Command.expire:type_name -> hb.Expire
+	125, // 95: hb.Command.drain:type_name -> hb.Drain
+	74,  // 96: hb.Command.set_voters:type_name -> hb.SetVoters
+	75,  // 97: hb.Command.set_vote:type_name -> hb.SetVote
+	77,  // 98: hb.Command.forget:type_name -> hb.Forget
+	76,  // 99: hb.Command.raise_features:type_name -> hb.RaiseFeatures
+	83,  // 100: hb.Command.set_schedule:type_name -> hb.SetSchedule
+	84,  // 101: hb.Command.drop_schedule:type_name -> hb.DropSchedule
+	86,  // 102: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
+	87,  // 103: hb.Command.fire:type_name -> hb.Fire
+	89,  // 104: hb.Command.release:type_name -> hb.Release
+	111, // 105: hb.Command.offer:type_name -> hb.Offer
+	92,  // 106: hb.Command.create_token:type_name -> hb.CreateToken
+	93,  // 107: hb.Command.revoke_token:type_name -> hb.RevokeToken
+	94,  // 108: hb.Command.admit:type_name -> hb.Admit
+	95,  // 109: hb.Command.certify:type_name -> hb.Certify
+	96,  // 110: hb.Command.recertify:type_name -> hb.Recertify
+	97,  // 111: hb.Command.entrust:type_name -> hb.Entrust
+	98,  // 112: hb.Command.rotate_key:type_name -> hb.RotateKey
+	99,  // 113: hb.Command.wrap_key:type_name -> hb.WrapKey
+	78,  // 114: hb.Command.acquire_lock:type_name -> hb.AcquireLock
+	82,  // 115: hb.Command.release_lock:type_name -> hb.ReleaseLock
+	80,  // 116: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
+	81,  // 117: hb.Command.move_lock:type_name -> hb.MoveLock
+	66,  // 118: hb.Command.set_value:type_name -> hb.SetValue
+	63,  // 119: hb.Command.deed:type_name -> hb.Deed
+	70,  // 120: hb.Command.move_address:type_name -> hb.AddressMove
+	88,  // 121: hb.Command.unpause:type_name -> hb.Unpause
+	7,   // 122: hb.Command.set_health:type_name -> hb.Health
+	128, // 123: hb.Command.delete_task:type_name -> hb.DeleteTask
+	85,  // 124: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
+	110, // 125: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
+	12,  // 126: hb.MemberUp.rows:type_name -> hb.Row
+	63,  // 127: hb.VoteMoves.moves:type_name -> hb.Deed
+	161, // 128: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
+	79,  // 129: hb.AcquireLock.service:type_name -> hb.LockService
+	90,  // 130: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	83,  // 131: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
+	115, // 132: hb.Schedule.spec:type_name -> hb.Spec
+	91,  // 133: hb.Schedule.ended:type_name -> hb.LastEnd
+	91,  // 134: hb.Schedule.runs:type_name -> hb.LastEnd
+	46,  // 135: hb.CreateToken.worker:type_name -> hb.WorkerRights
+	104, // 136: hb.Entrust.endorsements:type_name -> hb.Endorsement
+	100, // 137: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	100, // 138: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	100, // 139: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	46,  // 140: hb.JoinToken.worker:type_name -> hb.WorkerRights
+	72,  // 141: hb.Credential.inherited:type_name -> hb.MemberSettings
+	104, // 142: hb.Credential.endorsements:type_name -> hb.Endorsement
+	46,  // 143: hb.Credential.worker:type_name -> hb.WorkerRights
+	109, // 144: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
+	108, // 145: hb.StateMachine.batches:type_name -> hb.Batch
+	108, // 146: hb.StateMachine.writers:type_name -> hb.Batch
+	109, // 147: hb.StateMachine.upload:type_name -> hb.Checkpoint
+	107, // 148: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
+	107, // 149: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
+	108, // 150: hb.ChangeStateMachine.batch:type_name -> hb.Batch
+	109, // 151: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
+	107, // 152: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
+	113, // 153: hb.Offer.tasks:type_name -> hb.Definition
+	112, // 154: hb.Offer.unable:type_name -> hb.Unable
+	118, // 155: hb.Offer.has:type_name -> hb.Amount
+	118, // 156: hb.Definition.need:type_name -> hb.Amount
+	115, // 157: hb.Submit.spec:type_name -> hb.Spec
+	121, // 158: hb.Spec.files:type_name -> hb.Blob
+	121, // 159: hb.Spec.input:type_name -> hb.Blob
+	120, // 160: hb.Spec.place:type_name -> hb.Place
+	118, // 161: hb.Spec.need:type_name -> hb.Amount
+	118, // 162: hb.Spec.at_most:type_name -> hb.Amount
+	121, // 163: hb.Spec.items:type_name -> hb.Blob
+	117, // 164: hb.Spec.turns:type_name -> hb.Turns
+	116, // 165: hb.Spec.fetch:type_name -> hb.FetchPlan
+	129, // 166: hb.Finish.result:type_name -> hb.Result
+	132, // 167: hb.Record.intent:type_name -> hb.Intent
+	133, // 168: hb.Record.started:type_name -> hb.Started
+	42,  // 169: hb.Record.ended:type_name -> hb.Done
+	131, // 170: hb.Record.mark:type_name -> hb.Mark
+	30,  // 171: hb.Intent.grant:type_name -> hb.Grant
+	162, // 172: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	58,  // 173: hb.Identity.worker:type_name -> hb.WorkerState
+	141, // 174: hb.Ledger.members:type_name -> hb.Agreed
+	144, // 175: hb.Ledger.tasks:type_name -> hb.Task
+	140, // 176: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	90,  // 177: hb.Ledger.schedules:type_name -> hb.Schedule
+	102, // 178: hb.Ledger.tokens:type_name -> hb.JoinToken
+	103, // 179: hb.Ledger.credentials:type_name -> hb.Credential
+	101, // 180: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	137, // 181: hb.Ledger.locks:type_name -> hb.Lock
+	65,  // 182: hb.Ledger.values:type_name -> hb.Value
+	64,  // 183: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 184: hb.Ledger.health:type_name -> hb.Health
+	136, // 185: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	106, // 186: hb.Ledger.state_machines:type_name -> hb.StateMachine
+	139, // 187: hb.Lock.sessions:type_name -> hb.LockSession
+	138, // 188: hb.Lock.succession:type_name -> hb.Succession
+	81,  // 189: hb.Lock.move:type_name -> hb.MoveLock
+	79,  // 190: hb.LockSession.service:type_name -> hb.LockService
+	72,  // 191: hb.Tombstone.settings:type_name -> hb.MemberSettings
+	12,  // 192: hb.Agreed.row:type_name -> hb.Row
+	111, // 193: hb.Agreed.offer:type_name -> hb.Offer
+	143, // 194: hb.Agreed.turn_state:type_name -> hb.TurnState
+	69,  // 195: hb.Agreed.absence:type_name -> hb.Absence
+	70,  // 196: hb.Agreed.move:type_name -> hb.AddressMove
+	142, // 197: hb.Agreed.losses:type_name -> hb.Losses
+	115, // 198: hb.Task.spec:type_name -> hb.Spec
+	146, // 199: hb.Task.attempts:type_name -> hb.Attempt
+	129, // 200: hb.Task.result:type_name -> hb.Result
+	145, // 201: hb.Task.missing:type_name -> hb.Missing
+	129, // 202: hb.Attempt.result:type_name -> hb.Result
+	119, // 203: hb.Attempt.has:type_name -> hb.Share
+	149, // 204: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	150, // 205: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	151, // 206: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	154, // 207: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	155, // 208: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	156, // 209: hb.ToRunner.read:type_name -> hb.RunnerRead
+	149, // 210: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	133, // 211: hb.FromRunner.started:type_name -> hb.Started
+	42,  // 212: hb.FromRunner.ended:type_name -> hb.Done
+	157, // 213: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	158, // 214: hb.FromRunner.note:type_name -> hb.RunnerNote
+	133, // 215: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	152, // 216: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	153, // 217: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	218, // [218:218] is the sub-list for method output_type
+	218, // [218:218] is the sub-list for method input_type
+	218, // [218:218] is the sub-list for extension type_name
+	218, // [218:218] is the sub-list for extension extendee
+	0,   // [0:218] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -16786,7 +16883,7 @@ func file_hb_proto_init() {
 		(*Envelope_WorkerCall)(nil),
 		(*Envelope_WorkerLoads)(nil),
 	}
-	file_hb_proto_msgTypes[61].OneofWrappers = []any{
+	file_hb_proto_msgTypes[62].OneofWrappers = []any{
 		(*Command_MemberUp)(nil),
 		(*Command_MemberDown)(nil),
 		(*Command_Submit)(nil),
@@ -16828,13 +16925,13 @@ func file_hb_proto_init() {
 		(*Command_ChangeSchedules)(nil),
 		(*Command_ChangeStateMachine)(nil),
 	}
-	file_hb_proto_msgTypes[109].OneofWrappers = []any{
+	file_hb_proto_msgTypes[110].OneofWrappers = []any{
 		(*ChangeStateMachine_Batch)(nil),
 		(*ChangeStateMachine_Checkpoint)(nil),
 		(*ChangeStateMachine_Delete)(nil),
 		(*ChangeStateMachine_Failure)(nil),
 	}
-	file_hb_proto_msgTypes[129].OneofWrappers = []any{
+	file_hb_proto_msgTypes[130].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -16843,7 +16940,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[146].OneofWrappers = []any{
+	file_hb_proto_msgTypes[147].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -16856,7 +16953,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[147].OneofWrappers = []any{
+	file_hb_proto_msgTypes[148].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -16871,7 +16968,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   162,
+			NumMessages:   163,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -33,7 +33,8 @@ type Worker struct {
 	opts     Options
 	identity *wire.Identity // replaced, never changed, once it has been saved
 	instance core.Instance
-	unsaved  int // identities on their way to the disk
+	mark     uint64 // tells this process from those of copies, which may have the same instance
+	unsaved  int    // identities on their way to the disk
 
 	now, started core.Instant
 	clock        time.Duration // Unix time minus now
@@ -50,6 +51,7 @@ type Worker struct {
 func New(o Options, from node.Restored) *Worker {
 	o.Features, o.Slots = cmp.Or(o.Features, core.FeaturesNow), max(1, o.Slots)
 	w := &Worker{opts: o, instance: from.Instance, identity: proto.CloneOf(cmp.Or(from.Identity, node.Mint(o.ID, o.Rand)))}
+	w.mark = o.Rand.Uint64() | 1
 	w.identity.Worker = cmp.Or(w.identity.Worker, &wire.WorkerState{})
 	if from.Damaged != nil { // of the empty log; the store replaces it under a new Raft ID
 		w.identity.Raft = node.Mint(o.ID, o.Rand).Raft

@@ -61,7 +61,7 @@ func (s *State) rowUp(o *Outcome, row *wire.Row, leaderUptime time.Duration) {
 	case !known:
 	case row.Instance < old.Row.Instance, row.Instance == old.Row.Instance && old.State == Left:
 		return
-	case old.State == Up && proto.Equal(old.Row, lasting):
+	case old.State == Up && proto.Equal(old.Row, lasting), Workers{s}.HeldByOther(lasting):
 		return
 	}
 	m := &wire.Agreed{Row: lasting, State: Up, SinceNanos: s.wall, Index: s.applied}

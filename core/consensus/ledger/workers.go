@@ -270,6 +270,7 @@ func WorkerRow(c *wire.Credential, proposed *wire.Row) *wire.Row {
 	return &wire.Row{
 		Id: c.Node, Name: c.Name, Pool: c.Worker.Pool, AnyTask: c.Worker.AnyTask,
 		Instance: proposed.Instance, Version: proposed.Version, Features: proposed.Features, Tags: proposed.Tags,
+		Mark: proposed.Mark, Copy: proposed.Copy,
 	}
 }
 

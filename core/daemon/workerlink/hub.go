@@ -56,14 +56,14 @@ type identity struct {
 
 // A worker has at least one connection.
 type worker struct {
-	conns   []*conn // oldest first
-	session *conn   // the one that has last brought a frame, or nil
+	conns []*conn // oldest first
 }
 
 // A conn is an accepted connection. Hub.mu guards all but Guest.
 type conn struct {
 	stream.Guest
-	frames           bool
+	frames           bool // it brings frames
+	session          bool // and takes them
 	queued           []byte
 	writing, closing bool
 }
@@ -122,16 +122,14 @@ func (h *Hub) remove(who identity, c *conn) {
 	w := h.workers[who]
 	if w.conns = slices.DeleteFunc(w.conns, func(other *conn) bool { return other == c }); len(w.conns) == 0 {
 		delete(h.workers, who)
-	} else if w.session == c {
-		w.session = nil
 	}
 }
 
 // limitSessions marks c as carrying frames, and closes the worker's oldest such connection if it has too many.
-func (h *Hub) limitSessions(who identity, c *conn) {
+func (h *Hub) limitSessions(who identity, c *conn, session bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	c.frames = true
+	c.frames, c.session = true, session
 	if all := slices.DeleteFunc(slices.Clone(h.workers[who].conns), func(c *conn) bool { return !c.frames }); len(all) > maxSessions {
 		all[0].frames = false
 		_ = all[0].Close()
@@ -141,7 +139,7 @@ func (h *Hub) limitSessions(who identity, c *conn) {
 // readFrames passes the frames of c to the node. Few of them wait there at a time, so a worker
 // that floods this member does not crowd out the others.
 func (h *Hub) readFrames(ctx context.Context, who identity, c *conn, session bool) {
-	h.limitSessions(who, c)
+	h.limitSessions(who, c, session)
 	r, handled := stream.NewFrameReader(c), make(chan struct{}, window)
 	r.Limit = maxFrame
 	done := func() { handled <- struct{}{} }
@@ -150,11 +148,6 @@ func (h *Hub) readFrames(ctx context.Context, who identity, c *conn, session boo
 		data, err := r.Next()
 		if err != nil {
 			return
-		}
-		if session {
-			h.mu.Lock()
-			h.workers[who].session = c
-			h.mu.Unlock()
 		}
 		if !h.deliver(node.WorkerFrame{From: c.From(), Peer: who.id, Key: who.key, Data: data}, done) {
 			return
@@ -173,12 +166,20 @@ func (h *Hub) readFrames(ctx context.Context, who identity, c *conn, session boo
 func (h *Hub) Send(f node.SendToWorker) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	w := h.workers[identity{f.Node, f.Key}]
-	if w == nil || w.session == nil || w.session.closing || len(w.session.queued) > maxQueued {
+	for _, c := range cmp.Or(h.workers[identity{f.Node, f.Key}], &worker{}).conns {
+		if c.session && (c.From() == f.On || !f.On.IsValid()) {
+			h.queue(c, f.Data)
+		}
+	}
+}
+
+// queue adds a frame to those that wait for c. The caller holds h.mu.
+func (h *Hub) queue(c *conn, frame []byte) {
+	if c.closing || len(c.queued) > maxQueued {
 		return
 	}
-	c := w.session
-	if c.queued = stream.AppendFrame(c.queued, f.Data); !c.writing {
+	c.queued = stream.AppendFrame(c.queued, frame)
+	if !c.writing {
 		c.writing = true
 		h.env.Go(func() { h.write(c) })
 	}

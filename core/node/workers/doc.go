@@ -8,7 +8,14 @@
 // Everything from a worker is untrusted. frames.go lists what passes in each direction, and
 // clean.go what is removed from it.
 //
+// # Copies
+//
+// Machines that boot from one image have the same ID and key. The leader tells their processes apart
+// by instance and mark, gives the session to one of them, and stops the others (copies.go). The log
+// has that mark, so the next leader chooses the same process.
+//
 // Invariants:
+//   - A grant goes to one process of the instance for which it was made.
 //   - A frame counts only if the ledger has a worker with the ID and key of its connection.
 //   - A worker proposes nothing. For its row, offer and drain, and the attempts that it gives back,
 //     the leader proposes at a bounded rate, and for each other attempt one result.

@@ -21,9 +21,10 @@ var (
 
 // HandleFrame handles a frame from a connection with a worker's certificate. It returns an error
 // if it has refused the frame.
-func (p *Part) HandleFrame(id core.NodeID, key Key, data []byte) error {
+func (p *Part) HandleFrame(from Peer, data []byte) error {
+	id, key := from.ID, from.Key
 	if p.authenticate(id, key) == nil {
-		p.refuse(id, key)
+		p.refuse(from)
 		return errNotAdmitted
 	}
 	p.keys[id] = key
@@ -35,17 +36,26 @@ func (p *Part) HandleFrame(id core.NodeID, key Key, data []byte) error {
 	s, current := p.sessions[id], core.Epoch(e.Epoch) == p.view.Self().Epoch
 	switch body := e.Body.(type) {
 	case *wire.Envelope_WorkerHello:
-		p.handleHello(id, e, body.WorkerHello)
+		p.handleHello(from, e, body.WorkerHello)
 	case *wire.Envelope_OutputChunk: // its reader checks the sender
 		p.host.HandleTaskFrame(id, e)
 	case *wire.Envelope_WorkerAsk, *wire.Envelope_Running, *wire.Envelope_Done, *wire.Envelope_Refused, *wire.Envelope_LeaseAsk:
-		if s != nil && current && s.instance == e.Instance {
+		if s != nil && current && s.isFrom(from, e) && !p.isDisplaced(s) {
 			return p.handleInSession(s, e)
 		}
 	default:
 		return errNotAllowed
 	}
 	return nil
+}
+
+// isFrom reports whether the session's process has sent a frame. Of a worker that sends no mark,
+// only the connection tells that.
+func (s *session) isFrom(from Peer, e *wire.Envelope) bool {
+	if e.Mark == 0 {
+		return e.Instance == s.instance && from.Conn == s.conn
+	}
+	return process{e.Instance, e.Mark} == s.process
 }
 
 func (p *Part) handleInSession(s *session, e *wire.Envelope) error {
@@ -77,8 +87,20 @@ func (p *Part) handleInSession(s *session, e *wire.Envelope) error {
 			return nil
 		}
 	}
-	p.host.HandleTaskFrame(s.id, e)
+	p.passTaskFrame(s, e)
 	return nil
+}
+
+// passTaskFrame passes a frame to the dispatcher, unless checkLoss drops it.
+func (p *Part) passTaskFrame(s *session, e *wire.Envelope) {
+	if r := e.GetRefused(); r != nil {
+		e = p.checkLoss(s, e, r.Fence)
+	} else if d := e.GetDone(); d.GetResult().GetLost() {
+		e = p.checkLoss(s, e, d.Fence)
+	}
+	if e != nil {
+		p.host.HandleTaskFrame(s.id, e)
+	}
 }
 
 // acceptResult reports whether the ledger lacks this result of one of the worker's own attempts,
@@ -139,7 +161,8 @@ func (p *Part) authenticate(id core.NodeID, key Key) *wire.Credential {
 }
 
 // refuse tells a machine that it is no worker of this cluster, and disconnects it.
-func (p *Part) refuse(id core.NodeID, key Key) {
+func (p *Part) refuse(to Peer) {
+	id, key := to.ID, to.Key
 	r := &wire.Refusal{
 		Final:  p.view.Leading(), // another member may lag
 		Reason: "the cluster does not know this worker: it has left, or the cluster was restored from an earlier backup",
@@ -149,18 +172,19 @@ func (p *Part) refuse(id core.NodeID, key Key) {
 		r.Final, r.Forgotten = true, true
 		r.Reason = fmt.Sprintf("%s (%v) was forgotten by its cluster, in log entry %d", t.Name, id, t.Index)
 	}
-	p.sendTo(id, key, &wire.Envelope{Body: &wire.Envelope_Refusal{Refusal: r}})
+	p.sendTo(to, &wire.Envelope{Body: &wire.Envelope_Refusal{Refusal: r}})
 	p.host.Disconnect(id, key)
 }
 
+// send sends a frame to the one process that has a worker's session.
 func (p *Part) send(id core.NodeID, e *wire.Envelope) {
-	if key, connected := p.keys[id]; connected {
-		p.sendTo(id, key, e)
+	if s := p.sessions[id]; s != nil && s.began != 0 && !p.isDisplaced(s) {
+		p.sendTo(Peer{id, p.keys[id], s.conn}, e)
 	}
 }
 
-func (p *Part) sendTo(id core.NodeID, key Key, e *wire.Envelope) {
+func (p *Part) sendTo(to Peer, e *wire.Envelope) {
 	self := p.view.Self()
-	e.From, e.To, e.Epoch = uint64(self.ID), uint64(id), uint64(self.Epoch)
-	p.host.Send(id, key, wire.EncodeEnvelope(e))
+	e.From, e.To, e.Epoch = uint64(self.ID), uint64(to.ID), uint64(self.Epoch)
+	p.host.Send(to, wire.EncodeEnvelope(e))
 }

@@ -29,8 +29,22 @@ func (p *Part) currentRoster() *roster {
 	}
 	sum := fnv.New64a()
 	sum.Write(wire.Marshal(all))
-	p.roster = roster{all.Members, sum.Sum64(), p.view.Now().Add(checkInterval)}
+	p.roster = roster{all.Members, sum.Sum64() & digestBits, p.view.Now().Add(checkInterval)}
 	return &p.roster
+}
+
+// addRoster completes a status with the digest of the roster, which carries an assigned mark, and
+// with the roster itself unless the worker has that digest.
+func (p *Part) addRoster(s *session, st *wire.WorkerStatus, mark, has uint64) {
+	st.Roster = mark | p.currentRoster().digest
+	if st.Roster == has {
+		return
+	}
+	c, _ := p.view.Workers().Admitted(s.id)
+	st.Members = p.roster.members
+	st.ClusterName = p.view.Ledger().Name()
+	st.Pool = c.GetWorker().GetPool()
+	st.Features = uint32(p.view.Ledger().Features())
 }
 
 // contact describes a member, or returns nil if there is none with this ID.

@@ -2,7 +2,7 @@ package workers
 
 import (
 	"cmp"
-	"fmt"
+	"net/netip"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -32,14 +32,27 @@ type session struct {
 	heard     core.Instant
 	proposing int // open proposals
 
-	entries, reports, leases, values, returns bucket
+	assigned assignment
+	parted   parting
+	rivals   map[process]core.Instant // when each was first heard
+	copy     *wire.WorkerCopy         // the last that was refused, or nil
+
+	entries, reports, others, leases, values, returns bucket
+}
+
+// A parting is the last word of a process that has stopped in order. It has ignored later grants.
+type parting struct {
+	instance uint32
+	granted  core.Fence
 }
 
 // A run is the part of a session that ends when the worker's node restarts.
 type run struct {
-	instance uint32
-	goodbye  string
-	roster   uint64 // the digest of the roster that the worker has
+	process
+	began   core.Instant   // when this leader first heard the process
+	conn    netip.AddrPort // of its last heartbeat; only that connection gets frames
+	goodbye string
+	roster  uint64 // the digest of the roster that the worker has
 
 	revision uint64
 	profile  *wire.WorkerProfile // cleaned; nil until it has come
@@ -54,31 +67,35 @@ type run struct {
 	passedAt     core.Instant
 }
 
-func (p *Part) handleHello(id core.NodeID, e *wire.Envelope, h *wire.WorkerHello) {
+func (p *Part) handleHello(from Peer, e *wire.Envelope, h *wire.WorkerHello) {
 	if !p.view.Leading() {
-		p.redirect(id)
+		p.redirect(from)
 		return
 	}
-	s := p.sessions[id]
+	s := p.sessions[from.ID]
 	if s == nil {
-		s = &session{id: id}
-		p.sessions[id] = s
+		s = &session{id: from.ID}
+		p.sessions[from.ID] = s
 	}
-	m, _ := p.view.Ledger().Member(id)
-	switch latest := max(s.instance, m.GetRow().GetInstance()); {
-	case !s.reports.take(p.view.Now(), reportRate):
+	now := p.view.Now()
+	who := process{e.Instance, cmp.Or(e.Mark, assignedMark(h.Roster))}
+	unsettled := e.Mark == 0 && who != s.process && now < s.assigned.settled
+	if who.mark == 0 || unsettled || !p.mayOwn(s, who) {
+		if s.others.take(now, reportRate) {
+			p.handleOther(s, from, who, h)
+		}
 		return
-	case e.Instance < latest:
-		p.send(id, &wire.Envelope{Body: &wire.Envelope_Refusal{Refusal: &wire.Refusal{
-			Start:  e.Instance,
-			Reason: fmt.Sprintf("the cluster knows start %d of this worker, and this is start %d: its data directory is a copy, or was put back", latest, e.Instance),
-			Hint:   "hb join --new-machine --replace TOKEN HOST makes it a new worker",
-		}}})
-		return
-	case e.Instance > s.instance:
-		s.run = run{instance: e.Instance}
 	}
-	if s.roster = h.Roster; core.Epoch(e.Epoch) == p.view.Self().Epoch {
+	if !s.reports.take(now, reportRate) {
+		return
+	}
+	if who != s.process {
+		s.run = run{process: who, began: now}
+		delete(s.rivals, who)
+	}
+	s.conn = from.Conn
+	s.roster = h.Roster
+	if core.Epoch(e.Epoch) == p.view.Self().Epoch {
 		p.update(s, h)
 		p.record(s)
 	}
@@ -90,6 +107,9 @@ func (p *Part) update(s *session, h *wire.WorkerHello) {
 	s.heard, s.load, s.goodbye = p.view.Now(), h.Load.Load(), ""
 	if h.Goodbye == ledger.Shutdown || h.Goodbye == ledger.Restart || h.Goodbye == ledger.Left {
 		s.goodbye = h.Goodbye
+	}
+	if h.Goodbye == ledger.Shutdown || h.Goodbye == ledger.Restart {
+		s.parted = parting{s.instance, s.load.Granted}
 	}
 	if h.Profile != nil && h.Revision > s.revision {
 		s.revision, s.profile, s.rejected, s.row = h.Revision, h.Profile, "", nil
@@ -111,10 +131,10 @@ func (p *Part) passLoad(s *session) {
 	}
 }
 
-// isUp reports whether the ledger has the session's instance as up.
+// isUp reports whether the ledger has the session's process as up.
 func (p *Part) isUp(s *session) bool {
 	m, _ := p.view.Ledger().Member(s.id)
-	return m.GetState() == ledger.Up && m.Row.Instance == s.instance
+	return m.GetState() == ledger.Up && m.Row.Instance == s.instance && !p.isDisplaced(s)
 }
 
 // missing returns the commands that would make the ledger agree with a session.
@@ -122,14 +142,22 @@ func (p *Part) missing(s *session) (commands []*wire.Command) {
 	state := p.view.Ledger()
 	m, known := state.Member(s.id)
 	c, admitted := p.view.Workers().Admitted(s.id)
+	marked := state.Features() >= core.FeaturesWorkerCopies
+	unchanged := known && m == s.row && c == s.credential && (m.Row.Mark != 0 || !marked)
 	switch {
+	case p.isDisplaced(s):
+		return nil
 	case known && m.State != ledger.Left && s.goodbye == ledger.Left, s.goodbye != "" && p.isUp(s):
 		down := &wire.MemberDown{Ids: []uint64{m.Row.Id}, Instances: []uint32{m.Row.Instance}, Reason: s.goodbye}
 		return []*wire.Command{{Body: &wire.Command_MemberDown{MemberDown: down}}}
-	case !admitted, s.profile == nil, known && (s.goodbye != "" || m == s.row && c == s.credential):
+	case !admitted, s.profile == nil, known && s.goodbye != "", unchanged:
 		return nil
 	}
 	row := ledger.WorkerRow(c, &wire.Row{Instance: s.instance, Version: s.profile.Version, Features: s.profile.Features, Tags: s.profile.Tags})
+	if marked {
+		row.Mark = s.mark
+		row.Copy = cmp.Or(s.copy, m.GetRow().GetCopy())
+	}
 	if !p.isUp(s) || !proto.Equal(row, m.Row) {
 		commands = append(commands, &wire.Command{Body: &wire.Command_MemberUp{MemberUp: &wire.MemberUp{Rows: []*wire.Row{row}}}})
 	}
@@ -160,29 +188,32 @@ func (p *Part) record(s *session) {
 }
 
 func (p *Part) sendStatus(s *session) {
+	st := p.status(s)
+	p.addRoster(s, st, assignedMark(s.roster), s.roster)
+	p.send(s.id, &wire.Envelope{Body: &wire.Envelope_WorkerStatus{WorkerStatus: st}})
+}
+
+// status returns what a worker is told of itself.
+func (p *Part) status(s *session) *wire.WorkerStatus {
 	state := p.view.Ledger()
 	m, _ := state.Member(s.id)
 	st := &wire.WorkerStatus{
 		Term: p.view.Leader().Term, Revision: s.revision, Up: p.isUp(s),
-		Recorded: s.profile != nil && p.missing(s) == nil, Drained: m.GetDrained(), Roster: p.currentRoster().digest,
+		Recorded: s.profile != nil && p.missing(s) == nil, Drained: m.GetDrained(),
 	}
 	if st.Rejected = cmp.Or(s.rejected, s.refused); st.Drained {
 		st.Open = uint32(len(state.OpenOn(s.id)))
 	}
-	if st.Roster != s.roster {
-		c, _ := p.view.Workers().Admitted(s.id)
-		st.Members, st.ClusterName, st.Pool, st.Features = p.roster.members, state.Name(), c.GetWorker().GetPool(), uint32(state.Features())
-	}
-	p.send(s.id, &wire.Envelope{Body: &wire.Envelope_WorkerStatus{WorkerStatus: st}})
+	return st
 }
 
 // redirect tells a worker that this node does not lead, and which member does.
-func (p *Part) redirect(id core.NodeID) {
+func (p *Part) redirect(to Peer) {
 	st := &wire.WorkerStatus{}
 	if leader := p.view.Leader().ID; leader != p.view.ID() {
 		st.Leader = p.contact(leader)
 	}
-	p.send(id, &wire.Envelope{Body: &wire.Envelope_WorkerStatus{WorkerStatus: st}})
+	p.sendTo(to, &wire.Envelope{Body: &wire.Envelope_WorkerStatus{WorkerStatus: st}})
 }
 
 // Silence returns for how long this leader has not heard from a worker.
@@ -199,7 +230,7 @@ func (p *Part) proposeSilent() {
 	down := &wire.MemberDown{Reason: ledger.Crash}
 	for _, m := range p.view.Workers().Rows() {
 		id, limit := core.NodeID(m.Row.Id), findLeader
-		if p.sessions[id] != nil {
+		if s := p.sessions[id]; s != nil && s.began != 0 {
 			limit = downAfter
 		}
 		if m.State == ledger.Up && p.Silence(id) >= limit+cluster.TimeoutTrips*p.view.Overload.Slack() {

@@ -3,6 +3,7 @@ package workers
 import (
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 
 	"hb/core"
@@ -16,10 +17,18 @@ import (
 // A Key is the public key with which a peer has authenticated.
 type Key = [32]byte
 
+// A Peer is a worker at the other end of a connection.
+type Peer struct {
+	ID  core.NodeID
+	Key Key
+	// Conn is the remote address of the connection. The zero value stands for all that carry frames.
+	Conn netip.AddrPort
+}
+
 // Host is what the part needs of its node.
 type Host interface {
-	// Send sends a frame on the connection of the worker with this ID and key, if there is one.
-	Send(core.NodeID, Key, []byte)
+	// Send sends a frame to a worker, if its connection is still open.
+	Send(Peer, []byte)
 	// Disconnect closes that worker's connections, after the frames that were sent.
 	Disconnect(core.NodeID, Key)
 	// HandleTaskFrame handles a frame about attempts or output as if a member had sent it.
@@ -62,7 +71,7 @@ func (p *Part) Led() { p.led, p.due, p.roster = p.view.Now(), core.Never, roster
 // Deposed sends the workers to the next leader.
 func (p *Part) Deposed() {
 	for _, id := range slices.Sorted(maps.Keys(p.sessions)) {
-		p.redirect(id)
+		p.redirect(Peer{ID: id, Key: p.keys[id]})
 	}
 	clear(p.sessions)
 	p.due = core.Never
@@ -71,7 +80,7 @@ func (p *Part) Deposed() {
 // Changed notes that a worker's row has changed, and disconnects one that has left.
 func (p *Part) Changed(id core.NodeID) {
 	if key, connected := p.keys[id]; connected && p.authenticate(id, key) == nil {
-		p.refuse(id, key)
+		p.refuse(Peer{ID: id, Key: key})
 		delete(p.keys, id)
 		delete(p.sessions, id)
 	} else if p.sessions[id] != nil {

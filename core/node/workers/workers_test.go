@@ -33,7 +33,7 @@ type fixture struct {
 	disconnected []core.NodeID
 }
 
-func (f *fixture) Send(_ core.NodeID, _ Key, data []byte) {
+func (f *fixture) Send(_ Peer, data []byte) {
 	e, _ := wire.DecodeEnvelope(data)
 	f.sent = append(f.sent, e)
 }
@@ -88,13 +88,14 @@ func ask(q *wire.WorkerAsk) *wire.Envelope {
 
 func encode(e *wire.Envelope) []byte {
 	e.Cluster, e.Epoch, e.Instance = nil, 0, 1
+	e.Mark = 1
 	return wire.EncodeEnvelope(e)
 }
 
 // say reports whether a worker's frame is accepted.
 func (f *fixture) say(id core.NodeID, e *wire.Envelope) bool {
 	defer f.Settle()
-	return f.part.HandleFrame(id, Key(keyOf(id)), encode(e)) == nil
+	return f.part.HandleFrame(Peer{ID: id, Key: Key(keyOf(id))}, encode(e)) == nil
 }
 
 func TestEveryFrameFromAWorkerIsRefusedUnlessListed(t *testing.T) {
@@ -109,7 +110,7 @@ func TestEveryFrameFromAWorkerIsRefusedUnlessListed(t *testing.T) {
 		if heard != slices.Contains(listed, kind) {
 			t.Errorf("%s: heard is %t", kind, heard)
 		}
-		if f.part.HandleFrame(gpu, Key(keyOf(other)), encode(e)) == nil || f.say(1, e) || f.say(99, e) {
+		if f.part.HandleFrame(Peer{ID: gpu, Key: Key(keyOf(other))}, encode(e)) == nil || f.say(1, e) || f.say(99, e) {
 			t.Errorf("%s is heard with another key, or with the ID of no worker", kind)
 		}
 		if f.Ledger = ledger.New(f.Self.Cluster, "test"); f.say(gpu, e) {
@@ -223,7 +224,7 @@ func FuzzFrames(z *testing.F) {
 	z.Fuzz(func(t *testing.T, data []byte) {
 		f := newFixture(t)
 		before := f.View.Workers().AndMembers()
-		_ = f.part.HandleFrame(gpu, Key(keyOf(gpu)), data)
+		_ = f.part.HandleFrame(Peer{ID: gpu, Key: Key(keyOf(gpu))}, data)
 		f.Settle()
 		entry := &wire.Entry{Commands: f.Committed}
 		for _, e := range f.passed {

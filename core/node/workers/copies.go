@@ -1,0 +1,182 @@
+package workers
+
+import (
+	"fmt"
+	"hash/fnv"
+	"net/netip"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/text/shellwords"
+	"hb/core/wire"
+)
+
+const (
+	// copyAfter is how long a second process must send heartbeats to count as a copy. The last
+	// frames of a process that has ended may arrive after the first of its successor.
+	copyAfter = 2 * time.Second
+	// copyInterval is how often a further copy of one worker is recorded.
+	copyInterval = 10 * time.Minute
+	// maxRivals limits the processes that a session remembers beside its own.
+	maxRivals = 256
+	// leaseMargin allows for a worker whose clock runs slower than the leader's.
+	leaseMargin = time.Second
+)
+
+// A process is one start of a worker's node on one machine. Copies of a data directory count their
+// instances alike, so only the mark tells them apart.
+type process struct {
+	instance uint32
+	mark     uint64
+}
+
+// A worker of hb 0.6 sends no mark. But it keeps the digest of its roster in memory, and repeats it
+// to each leader. So the leader assigns it a mark in the upper bits of that digest.
+const (
+	digestBits   = 1<<24 - 1
+	assignedBits = digestBits << 24
+	assignedTag  = 0x6d6b << 48 // tells a mark from the digest of a leader that assigns none
+)
+
+// assignedMark returns the mark in a roster's digest, or 0.
+func assignedMark(digest uint64) uint64 {
+	if digest&^(assignedBits|digestBits) != assignedTag {
+		return 0
+	}
+	return digest &^ digestBits
+}
+
+// An assignment records the marks that the leader has sent to one instance.
+type assignment struct {
+	instance uint32
+	conn     netip.AddrPort // on which the last one went out
+	// settled is when they have all arrived. One process may get two marks on two connections, and
+	// keeps only the later.
+	settled core.Instant
+}
+
+// owner returns the process that has the right to a worker's identity, as far as one is known.
+func (p *Part) owner(s *session) process {
+	m, _ := p.view.Ledger().Member(s.id)
+	if m.GetRow().GetInstance() > s.instance || p.isDisplaced(s) {
+		return process{m.Row.Instance, m.Row.Mark}
+	}
+	return s.process
+}
+
+// isDisplaced reports whether the ledger has given the session's instance to another process.
+func (p *Part) isDisplaced(s *session) bool {
+	return p.view.Workers().HeldByOther(&wire.Row{Id: uint64(s.id), Instance: s.instance, Mark: s.mark})
+}
+
+// mayOwn reports whether a process has the worker's identity, or may take it. A later instance
+// always may. Another process of the same instance may once the first has gone and left no grant.
+func (p *Part) mayOwn(s *session, who process) bool {
+	owner := p.owner(s)
+	switch {
+	case who.instance != owner.instance:
+		return who.instance > owner.instance
+	case who.mark == owner.mark, owner.mark == 0:
+		return true
+	case p.view.Workers().InUse(s.id, who.instance):
+		return false
+	}
+	return s.process != owner || s.goodbye != "" || p.Silence(s.id) >= downAfter
+}
+
+// handleOther answers the heartbeat of a process that cannot have the session now.
+func (p *Part) handleOther(s *session, from Peer, who process, h *wire.WorkerHello) {
+	st := p.status(s)
+	st.Revision, st.Recorded, st.Rejected = 0, false, ""
+	// A worker repeats its reports when it comes up. One that stops waits until it is down.
+	st.Up = st.Up && h.Goodbye != ""
+	owner := p.owner(s)
+	switch {
+	case who.mark == 0 && who.instance == owner.instance && h.Profile == nil:
+		// It looks for the leader, and may have a mark that it sends only to that.
+	case who.mark == 0 && who.instance >= owner.instance:
+		p.addRoster(s, st, p.assignMark(s, from, who.instance), 0)
+	case p.mayOwn(s, who):
+		// Its mark has yet to settle.
+	case h.Goodbye == "" && p.isCopy(s, who):
+		p.refuseCopy(s, from, who)
+		return
+	default:
+		st.Rejected = "another process has the identity of this worker"
+	}
+	p.sendTo(from, &wire.Envelope{Body: &wire.Envelope_WorkerStatus{WorkerStatus: st}})
+}
+
+// assignMark returns the mark for the process at the other end of a connection.
+func (p *Part) assignMark(s *session, from Peer, instance uint32) uint64 {
+	a := &s.assigned
+	if a.instance == instance && a.conn != from.Conn {
+		a.settled = p.view.Now().Add(copyAfter)
+	}
+	a.instance, a.conn = instance, from.Conn
+	sum := fnv.New64a()
+	fmt.Fprint(sum, from.Conn, instance, p.view.Leader().Term)
+	return assignedTag | sum.Sum64()&digestBits<<24
+}
+
+// isCopy reports whether a rival has surely run beside the owner, or is behind it. It starts the
+// rival's time at its first heartbeat.
+func (p *Part) isCopy(s *session, who process) bool {
+	now := p.view.Now()
+	since, known := s.rivals[who]
+	if !known {
+		if s.rivals == nil || len(s.rivals) == maxRivals {
+			s.rivals = map[process]core.Instant{}
+		}
+		s.rivals[who] = now
+		return false
+	}
+	if who.instance < p.owner(s).instance {
+		return now.Sub(since) >= copyAfter
+	}
+	return s.goodbye == "" && s.heard.Sub(since) >= copyAfter
+}
+
+// refuseCopy stops a copy, and reports it.
+func (p *Part) refuseCopy(s *session, from Peer, who process) {
+	reason := fmt.Sprintf("another machine runs as this worker, also in start %d: the data directory of one is a copy", who.instance)
+	if latest := p.owner(s).instance; latest > who.instance {
+		reason = fmt.Sprintf("the cluster knows start %d of this worker, and this is start %d: its data directory is a copy, or was put back", latest, who.instance)
+	}
+	name := p.view.Name(s.id)
+	hint := fmt.Sprintf("hb join --new-machine --name NAME TOKEN HOST makes it a new worker; if no other machine runs as %s, use --replace instead of --name", shellwords.Quote(name))
+	p.sendTo(from, &wire.Envelope{Body: &wire.Envelope_Refusal{Refusal: &wire.Refusal{Start: who.instance, Reason: reason, Hint: hint}}})
+
+	wall := p.view.ClusterWall()
+	if s.copy != nil && time.Duration(wall-s.copy.SeenNanos) < copyInterval {
+		return
+	}
+	s.copy = &wire.WorkerCopy{Addr: from.Conn.Addr().WithZone("").String(), SeenNanos: wall}
+	s.row = nil
+	p.out.Log(true, fmt.Sprintf("the machine at %s has a copy of the identity of the worker %s, and was told to stop", s.copy.Addr, name))
+}
+
+// mayHaveStarted reports whether an earlier process of the worker may have started the open attempt
+// of t. The session's process cannot know: it may descend from another copy.
+func mayHaveStarted(s *session, t *wire.Task) bool {
+	a := ledger.OpenAttempt(t)
+	neverArrived := a.Instance == s.parted.instance && core.Fence(a.Fence) > s.parted.granted
+	return a.Instance != s.instance && !neverArrived
+}
+
+// checkLoss checks a frame that gives an attempt back or calls it lost. If an earlier process may
+// have started an attempt that must not run twice, the frame is dropped until that process has lost
+// its lease, and then the attempt counts as lost. The result is the frame to use, or nil.
+func (p *Part) checkLoss(s *session, e *wire.Envelope, fence uint64) *wire.Envelope {
+	t, open := p.view.Ledger().OpenGrant(core.Fence(fence))
+	switch {
+	case !open, t.Spec.Repeatable(), !mayHaveStarted(s, t):
+		return e
+	case p.view.Now().Sub(s.began) < core.Lease+leaseMargin:
+		return nil // the worker repeats it
+	case e.GetRefused() != nil:
+		e.Body = &wire.Envelope_Done{Done: &wire.Done{Task: t.Id, Fence: fence, Result: &wire.Result{Lost: true}}}
+	}
+	return e
+}

@@ -1,0 +1,204 @@
+package sim
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/node"
+	"hb/core/node/tasks"
+	"hb/core/wire"
+	"hb/core/worker"
+)
+
+// The hosts of a pool that share one identity.
+const (
+	original = 3
+	theCopy  = 4
+)
+
+// A spiedWorker counts the starts of attempts. With old, it sends no mark, like hb 0.6.
+type spiedWorker struct {
+	*worker.Worker
+	old    bool
+	starts map[string]int // by task
+}
+
+func (s *spiedWorker) Step(now core.Instant, ev node.Event) []node.Effect {
+	effects := s.Worker.Step(now, ev)
+	for i, effect := range effects {
+		switch f := effect.(type) {
+		case node.SendFrame:
+			if e, _ := wire.DecodeEnvelope(f.Data); s.old {
+				e.Mark = 0
+				f.Data = wire.EncodeEnvelope(e)
+				effects[i] = f
+			}
+		case node.RunnerOrder:
+			if _, starts := f.Body.(*wire.ToRunner_Exec); starts {
+				s.starts[string(f.Grant.GetTask())]++
+			}
+		}
+	}
+	return effects
+}
+
+// twins is a pool whose second worker is off, and will start as a copy of the first.
+type twins struct {
+	pool
+	starts   map[string]int
+	instance core.Instance // of the next start of the copy
+}
+
+func startTwins(t *testing.T, old bool) *twins {
+	w := &twins{pool: startPool(t), starts: map[string]int{}}
+	w.build = func(h *host) (machine, error) {
+		if h.i == theCopy {
+			return w.buildCopy(h, old)
+		}
+		m, err := buildNode(h)
+		if real, ok := m.(*worker.Worker); ok {
+			m = &spiedWorker{real, old, w.starts}
+		}
+		return m, err
+	}
+	w.Kill(original)
+	w.Kill(theCopy)
+	w.Restart(original)
+	w.pass(15 * time.Second)
+	return w
+}
+
+// buildCopy returns a worker with the ID of the original, whose last start has ended in order.
+func (w *twins) buildCopy(h *host, old bool) (machine, error) {
+	disk, err := h.storage.open()
+	if err != nil {
+		return nil, err
+	}
+	disk.Identity.Worker.Stopped = uint32(w.instance) - 1
+	copied := worker.New(worker.Options{
+		ID: w.hosts[original].workerID(), Cluster: w.referee.ledger.Cluster(),
+		Options: node.Options{Name: "n4", Version: "sim", Slots: w.options.Slots, Boot: h.children.boot(), Rand: w.chance("copy")},
+	}, node.Restored{Identity: disk.Identity, Instance: w.instance})
+	return &spiedWorker{copied, old, w.starts}, nil
+}
+
+func (w *twins) row() *wire.Row {
+	m, _ := w.referee.ledger.Member(w.hosts[original].workerID())
+	return m.Row
+}
+
+// boot starts the copy with an instance that is so much above that of the original.
+func (w *twins) boot(above int) {
+	w.instance = core.Instance(int(w.row().Instance) + above)
+	w.Foresee(original, core.CodeBadInput)
+	w.Foresee(theCopy, core.CodeBadInput)
+	w.Restart(theCopy)
+}
+
+func (w *twins) startOnce() core.TaskID {
+	return w.start(&wire.Spec{Argv: []string{Work, "8s"}, Once: true})
+}
+
+// isolate cuts a worker off from the members for a while.
+func (w *twins) isolate(host int, d time.Duration) {
+	for member := range poolMembers {
+		w.Cut(host, member)
+		w.after(d, func() { w.network.unblock(host, member) })
+	}
+}
+
+func TestOfTwoCopiesOfAWorkerOneGetsTasks(t *testing.T) {
+	for _, old := range []bool{false, true} {
+		for above := -1; above <= 1; above++ {
+			for _, failover := range []bool{false, true} {
+				t.Run(fmt.Sprintf("old %t, instance %+d, failover %t", old, above, failover), func(t *testing.T) {
+					w := startTwins(t, old)
+					w.startOnce()
+					if failover { // the next leader hears the copy first
+						w.isolate(theCopy, 2*time.Second)
+						w.boot(above)
+						w.pass(time.Second)
+						w.isolate(original, 9*time.Second)
+						w.Kill(w.Leader())
+						w.pass(5 * time.Second)
+					} else {
+						w.boot(above)
+					}
+					for range 4 {
+						w.startOnce()
+					}
+					w.pass(40 * time.Second)
+					for task, n := range w.starts {
+						if n != 1 {
+							t.Errorf("the task %x has started %d times, want once", task, n)
+						}
+					}
+					stopped := theCopy
+					if above > 0 {
+						stopped = original
+					}
+					if f := w.Fault(stopped); f == nil || !strings.Contains(f.Message, "copy") {
+						t.Errorf("host %d has stopped with %v, want it refused as a copy", stopped, f)
+					}
+					if got, want := w.row().Copy.GetAddr(), w.hosts[stopped].addr.Addr().String(); got != want {
+						t.Errorf("the log has a copy at %q, want %s", got, want)
+					}
+					w.wantOneAttempt(w.startOnce())
+				})
+			}
+		}
+	}
+}
+
+func TestACopyOfAWorkerTakesOverWhenTheOriginalHasGone(t *testing.T) {
+	for _, old := range []bool{false, true} {
+		w := startTwins(t, old)
+		first := w.startOnce()
+		w.PowerCut(original)
+		w.boot(0)
+		w.pass(20 * time.Second)
+		w.wantOneAttempt(w.startOnce())
+		if n, status := w.starts[string(first[:])], w.Task(first).Status; n != 1 || status != ledger.Unknown || w.row().Copy != nil {
+			t.Errorf("old %t: got %d starts, the status %s and the copy %v; want 1, unknown and none", old, n, status, w.row().Copy)
+		}
+	}
+}
+
+func TestACopyOfAWorkerFreesNoKeyWithinItsLease(t *testing.T) {
+	w := startTwins(t, false)
+	id := w.start(&wire.Spec{Argv: []string{Work, "30s"}, Exclusive: "k"})
+	process := w.referee.runs.runs[core.Fence(w.Task(id).Attempts[0].Fence)]
+	w.isolate(original, time.Minute)
+	w.boot(1)
+	if err := w.Until(func() bool { return len(w.Task(id).Attempts) > 1 }, time.Minute); err != nil || process.alive {
+		t.Errorf("got %v, and the first attempt runs: %t; want a second attempt after the end of the first", err, process.alive)
+	}
+}
+
+func TestAWorkerIsNoCopyOfItself(t *testing.T) {
+	for name, fault := range map[string]func(*twins){
+		"it restarts":      func(w *twins) { w.ShutdownToRestart(original); w.pass(time.Second); w.Restart(original) },
+		"it crashes":       func(w *twins) { w.Kill(original); w.Restart(original) },
+		"it is cut off":    func(w *twins) { w.isolate(original, 6*time.Second) },
+		"the leader fails": func(w *twins) { w.Kill(w.Leader()); w.pass(4 * time.Second) },
+	} {
+		for _, old := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, old %t", name, old), func(t *testing.T) {
+				w := startTwins(t, old)
+				before := w.startOnce()
+				fault(w)
+				w.wantOneAttempt(before)
+				after := w.mintTask()
+				w.insist(w.Leader(), tasks.Submit{Task: after, Spec: &wire.Spec{Name: "job", Pool: honestPool, Argv: []string{Work, "8s"}, Once: true}})
+				w.wantOneAttempt(after)
+				if got := w.row().Copy; got != nil {
+					t.Errorf("got the copy %v, want none", got)
+				}
+			})
+		}
+	}
+}
