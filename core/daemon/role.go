@@ -68,6 +68,8 @@ func (n memberNetwork) perform(f node.Effect) bool {
 		n.Bar(f.Node)
 	case node.SendToWorker:
 		n.hub.Send(f)
+	case node.PauseWorker:
+		n.hub.Pause(f)
 	case node.DisconnectWorker:
 		n.hub.Disconnect(f)
 	default:

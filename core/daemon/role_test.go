@@ -42,6 +42,11 @@ var grantedBlob = blobs.ID{7}
 func openDoorway(t *testing.T) *doorway {
 	d := &doorway{t: t, ca: servicetest.NewCA(t, core.ClusterID{1})}
 	d.env, d.events = servicetest.NewEnv(t, func(q node.Request) any {
+		if a, ok := q.(workers.Admit); ok && a.Peer.ID == 9 {
+			return workers.Admission{Pool: "spot"}
+		} else if ok {
+			return workers.Admission{Refusal: []byte("forgotten")}
+		}
 		caller, _ := q.(node.CheckCaller)
 		if blob, _ := q.(workers.CheckBlob); caller.Peer == 2 || blob.Worker == 9 && bytes.Equal(blob.Blob, grantedBlob[:]) {
 			return nil
@@ -129,6 +134,20 @@ func TestRolesLeaveAWorkerOnlyItsBlobs(t *testing.T) {
 				t.Errorf("%s %s: status %d", method, path, got)
 			}
 		}
+	}
+}
+
+func TestRolesAForgottenWorkerOnlyReadsItsRefusal(t *testing.T) {
+	d := openDoorway(t)
+	u := workerlink.NewUplink(d.env, d.guard(pki.RoleWorker, 8), d.deliver)
+	u.SendFrame(node.SendFrame{To: d.Addr(), Data: []byte("hello")})
+	ev := servicetest.AwaitEvent[node.Event](t, d.events)
+	if f, ok := ev.(node.Frame); !ok || string(f.Data) != "forgotten" {
+		t.Fatalf("got %+v, want the refusal", ev)
+	}
+	servicetest.AwaitEvent[node.StreamLost](t, d.events)
+	if got := d.status(u.Call, "GET /blobs/"+grantedBlob.String()); got != 0 {
+		t.Errorf("got the status %d, want a closed connection", got)
 	}
 }
 

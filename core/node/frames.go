@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"time"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -218,10 +219,12 @@ func (n *Node) taskFrame(from core.NodeID, e *wire.Envelope) {
 func (n *Node) complainOnce(from netip.Addr, err error) {
 	n.countRefused(err)
 	key := complaint{from, err.Error()}
-	if errors.Is(err, wire.ErrMalformed) {
-		key.what = wire.ErrMalformed.Error()
+	for _, kind := range []error{wire.ErrMalformed, wire.ErrVersion} { // their texts repeat the input
+		if errors.Is(err, kind) {
+			key.what = kind.Error()
+		}
 	}
-	if n.strangers.complaints[key] == 0 && len(n.strangers.complaints) >= complaintsMost {
+	if n.strangers.complaints[key] == 0 && !n.roomForComplaint() {
 		return
 	}
 	n.strangers.complaints[key]++
@@ -230,16 +233,38 @@ func (n *Node) complainOnce(from netip.Addr, err error) {
 	}
 }
 
+// roomForComplaint reports whether another complaint may be logged. A full table is emptied after
+// complaintsPause, so that a flood does not silence the node for good.
+func (n *Node) roomForComplaint() bool {
+	s := &n.strangers
+	switch {
+	case len(s.complaints) < complaintsMost:
+		return true
+	case s.silentUntil == 0:
+		s.silentUntil = n.now.Add(complaintsPause)
+		n.log(true, fmt.Sprintf("dropped input of %d kinds and senders; for %s, further ones are only counted", complaintsMost, core.FormatDuration(complaintsPause)))
+	case n.now >= s.silentUntil:
+		s.silentUntil = 0
+		clear(s.complaints)
+		return true
+	}
+	return false
+}
+
 // strangers is what the node remembers of senders whose input it has refused.
 type strangers struct {
-	complaints map[complaint]int
-	told       map[core.NodeID]core.Instant // when each was last sent a refusal
-	sourceTold core.Instant                 // when one last went to an address of no member
-	doubted    map[core.NodeID]doubtful     // those that act as voters, and are none in this node's log
+	complaints  map[complaint]int
+	silentUntil core.Instant                 // when a full table of complaints is emptied, or 0
+	told        map[core.NodeID]core.Instant // when each was last sent a refusal
+	sourceTold  core.Instant                 // when one last went to an address of no member
+	doubted     map[core.NodeID]doubtful     // those that act as voters, and are none in this node's log
 }
 
 // complaintsMost bounds what strangers can make this node remember.
 const complaintsMost = 1000
+
+// complaintsPause is how long the node logs no new complaint once it has complaintsMost.
+const complaintsPause = 10 * time.Minute
 
 type complaint struct {
 	from netip.Addr

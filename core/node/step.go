@@ -95,7 +95,7 @@ func (n *Node) outer(ev Event) {
 		n.frame(ev)
 	case WorkerFrame:
 		if err := n.workers.HandleFrame(workers.Peer{ID: ev.Peer, Key: ev.Key, Conn: ev.From}, ev.Data); err != nil {
-			n.complainOnce(ev.From.Addr(), err)
+			n.countRefused(err)
 		}
 	case Knocked:
 		to, _ := n.view.Addr(ev.Peer)

@@ -53,10 +53,16 @@ func allRequests(self core.NodeID) []Request {
 		locks.End{Session: ledger.LockSession{2}}, locks.List{}, locks.Renew{}, locks.Move{Name: "a", Forget: true}, SetTags{Set: map[string]string{"a": "b"}}, lifecycle.Leave{}, lifecycle.ResultsRead{},
 		admitOf(42, "n2"), admission.TryEnroll{Admit: admitOf(43, "n3").Admit}, admission.GetTokens{},
 		admission.Readmit{Admit: admitOf(44, "n4").Admit}, admission.Certified{Until: 1}, Forgotten{Why: core.Faultf(core.CodeBadInput, "forgotten")}, values.Get{Agreed: true}, values.Set{Command: &wire.SetValue{Key: "a"}}, values.Watch{Keys: []string{"a"}, Follow: true}, Moved{Addr: netip.MustParseAddrPort("10.0.0.1:7117")}, GetFound{},
-		CheckCaller{Peer: unheardOf}, workers.Call{}, workers.CheckBlob{}, workers.GetLoads{},
+		CheckCaller{Peer: unheardOf}, workers.Call{}, workers.CheckBlob{}, workers.GetLoads{}, workers.Admit{Confirm: true}, workers.Crowded{Pool: "spot"}, workerEnroll(),
 		replicas.List{}, replicas.Next{Name: "a"}, replicas.Change{Command: &wire.ChangeStateMachine{Name: "a"}},
 		admission.ChangeToken{Command: &wire.Command{Body: &wire.Command_RevokeToken{RevokeToken: &wire.RevokeToken{Id: []byte("token")}}}},
 	}
+}
+
+func workerEnroll() admission.Enroll {
+	q := admitOf(45, "w")
+	q.Admit.Token = []byte("spot1")
+	return q
 }
 
 // patient are those that wait as long as their client does.
@@ -69,6 +75,17 @@ var worlds = map[string]func(*testing.T) *solo{
 	"disk hangs": func(t *testing.T) *solo {
 		s := leadsBusy(t)
 		s.hangs = true
+		return s
+	},
+	"a token is used often": func(t *testing.T) *solo {
+		s := leadsBusy(t)
+		a := workerEnroll().Admit
+		token := &wire.CreateToken{Id: a.Token, Hash: a.Hash, TtlNanos: int64(time.Hour), Worker: &wire.WorkerRights{Pool: "spot"}}
+		s.one(admission.ChangeToken{Command: &wire.Command{Body: &wire.Command_CreateToken{CreateToken: token}}})
+		for id := range uint64(110) {
+			s.tell(Asked{ID: 5000 + id, Body: workerEnroll()})
+			s.tell(Gone{ID: 5000 + id})
+		}
 		return s
 	},
 	"no leader": crowded,

@@ -2,6 +2,7 @@ package node
 
 import (
 	"net/netip"
+	"time"
 
 	"hb/core"
 	"hb/core/node/workers"
@@ -25,6 +26,12 @@ type (
 		Node core.NodeID
 		Key  [32]byte
 	}
+	// PauseWorker makes the driver read no frames of a worker for a while.
+	PauseWorker struct {
+		Node core.NodeID
+		Key  [32]byte
+		For  time.Duration
+	}
 	// KeepOutput tells a worker's driver when the output of an attempt expires, in Unix nanoseconds.
 	KeepOutput struct {
 		Fence   core.Fence
@@ -42,6 +49,7 @@ type (
 func (WorkerFrame) event()       {}
 func (SendToWorker) effect()     {}
 func (DisconnectWorker) effect() {}
+func (PauseWorker) effect()      {}
 func (AnswerCall) effect()       {}
 func (KeepOutput) effect()       {}
 
@@ -51,6 +59,8 @@ func (h workersHost) Send(to workers.Peer, data []byte) {
 	h.n.put(SendToWorker{to.ID, to.Key, to.Conn, data})
 }
 func (h workersHost) Disconnect(id core.NodeID, key workers.Key)       { h.n.put(DisconnectWorker{id, key}) }
+func (h workersHost) Pause(w workers.Peer, d time.Duration)            { h.n.put(PauseWorker{w.ID, w.Key, d}) }
+func (h workersHost) ShareUsedUp(pool, resource string)                { h.n.shareUsedUp(pool, resource) }
 func (h workersHost) HandleTaskFrame(id core.NodeID, e *wire.Envelope) { h.n.taskFrame(id, e) }
 func (h workersHost) HandleLoad(id core.NodeID, load core.Load)        { h.n.work.HandleLoad(id, load) }
 func (h workersHost) Secret(key string) ([]byte, *core.Fault)          { return h.n.keys.Secret(key) }

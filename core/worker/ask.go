@@ -43,6 +43,9 @@ func (q *question) Serve() core.Instant {
 	if q.ask == nil {
 		q.between()
 	}
+	if q.ask != nil && q.ask.Drain == nil { // a leader that answers heartbeats only delays a read
+		q.deadline = max(q.deadline, w.link.heard.Add(askTimeout))
+	}
 	switch {
 	case q.ask == nil:
 		return core.Never

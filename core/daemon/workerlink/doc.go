@@ -9,8 +9,10 @@
 //	'b'  HTTP, with which the worker reads blobs
 //	'c'  HTTP, with which the member reads a task's files; the number is that of its call
 //
-// A hub knows workers by ID and key, never by address, so several may share one.
+// A hub knows workers by ID and key, never by address, so several may share one. It asks the node
+// for the pool of each new connection, and shares its connections, the node's queue and the slots
+// for files among the pools (admit.go). A machine that the log does not have only reads its refusal.
 //
 // Goroutines: one or two for each connection, and an HTTP server. The loop calls Hub.Send,
-// Hub.Disconnect, Uplink.SendFrame and Uplink.AnswerCall.
+// Hub.Pause, Hub.Disconnect, Uplink.SendFrame and Uplink.AnswerCall.
 package workerlink

@@ -24,6 +24,8 @@ const (
 	// shortTimeout replaces callTimeout for missedMemory after a call has timed out.
 	shortTimeout = 3 * time.Second
 	missedMemory = time.Minute
+	// refusalDelay slows a worker that asks for the blobs of others: each refusal takes a read from a quorum.
+	refusalDelay = 100 * time.Millisecond
 )
 
 var errNoAnswer = errors.New("it does not connect to this member; a worker must reach the TCP port of every member")
@@ -41,10 +43,11 @@ func (h *Hub) routes(members http.Handler) http.Handler {
 		if err != nil || strings.Trim(r.PathValue("piece"), "0123456789") != "" {
 			http.Error(w, "expected the ID of a blob, and the number of a piece", http.StatusForbidden)
 		} else if f := h.env.Check(r.Context(), workers.CheckBlob{Worker: core.NodeID(peer), Key: key, Blob: id[:]}); f != nil {
+			h.env.Sleep(refusalDelay)
 			http.Error(w, f.Message, http.StatusForbidden)
 		} else {
 			r.Header = http.Header{} // they would influence where members get pieces
-			members.ServeHTTP(w, r)
+			members.ServeHTTP(w, r.WithContext(blobs.WithGroup(r.Context(), h.groupOf(identity{core.NodeID(peer), key}))))
 		}
 	}
 	mux := http.NewServeMux()
@@ -54,6 +57,20 @@ func (h *Hub) routes(members http.Handler) http.Handler {
 	mux.HandleFunc("GET /blobs/{id}/from", func(http.ResponseWriter, *http.Request) {}) // all pieces come from here
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "not for workers", http.StatusForbidden) })
 	return mux
+}
+
+// groupOf returns the group whose slots a worker uses for files: its pool, and never the members'.
+func (h *Hub) groupOf(who identity) string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if w := h.workers[who]; w != nil {
+		for _, c := range w.conns {
+			if c.pool != nil {
+				return c.pool.name
+			}
+		}
+	}
+	return who.id.String() // it has just been disconnected
 }
 
 // A call waits for a worker to connect.

@@ -29,9 +29,8 @@ const (
 	smallFrame = 16 << 10
 	// maxQueued is how many bytes may wait for a worker. Further frames are lost.
 	maxQueued = 2 << 20
-	// maxPerWorker limits the connections of one worker, and maxSessions those for frames among them.
-	maxPerWorker = 48
-	maxSessions  = 6
+	// maxSessions limits a worker's connections for frames.
+	maxSessions = 6
 	// reservedFiles is how many file descriptors the rest of a member may need.
 	reservedFiles = 8192
 )
@@ -45,6 +44,8 @@ type Hub struct {
 	mu      sync.Mutex
 	free    int // connections
 	workers map[identity]*worker
+	pools   map[string]*pool
+	refused []*conn // oldest first
 	calls   map[uint64]*call
 	missed  map[core.NodeID]time.Time // when a call last timed out, unless the worker has answered since
 }
@@ -56,12 +57,17 @@ type identity struct {
 
 // A worker has at least one connection.
 type worker struct {
-	conns []*conn // oldest first
+	conns  []*conn   // oldest first
+	resume time.Time // before this, its frames are not read
 }
 
-// A conn is an accepted connection. Hub.mu guards all but Guest.
+// A conn is an accepted connection. Hub.mu guards all but Guest and who.
 type conn struct {
 	stream.Guest
+	who      identity
+	pool     *pool // nil until it is admitted
+	released bool  // it has lost its place in the pool
+
 	frames           bool // it brings frames
 	session          bool // and takes them
 	queued           []byte
@@ -73,83 +79,80 @@ func NewHub(env service.Env, deliver Deliver) *Hub {
 	files := linux.MaxOpenFiles()
 	return &Hub{
 		env: env, deliver: deliver, blobs: stream.NewCalls(&net.TCPAddr{}), free: min(max(files/8, files-reservedFiles), 3*ledger.MaxWorkers),
-		workers: map[identity]*worker{}, calls: map[uint64]*call{}, missed: map[core.NodeID]time.Time{},
+		workers: map[identity]*worker{}, pools: map[string]*pool{}, calls: map[uint64]*call{}, missed: map[core.NodeID]time.Time{},
 	}
 }
 
-// Serve serves a worker's connection until it ends. It returns an error if it refuses it.
+// Serve serves a worker's connection until it ends. It returns an error if it refuses it, unless
+// the node has logged that.
 func (h *Hub) Serve(ctx context.Context, g stream.Guest) error {
-	who, c := identity{core.NodeID(g.Peer), g.Key}, &conn{Guest: g}
-	if err := h.add(who, c); err != nil {
+	c := &conn{Guest: g, who: identity{core.NodeID(g.Peer), g.Key}}
+	if err := h.add(c); err != nil {
 		return err
 	}
-	defer h.remove(who, c)
-	var head [9]byte
-	_ = c.SetReadDeadline(time.Now().Add(openTimeout))
-	if _, err := io.ReadFull(c, head[:]); err != nil {
+	defer h.remove(c)
+	head, err := h.open(ctx, c)
+	if errors.Is(err, errRefused) {
+		return nil
+	}
+	if err != nil {
 		return err
 	}
-	_ = c.SetReadDeadline(time.Time{})
-	switch head[0] {
+	switch head.kind {
 	case forSession, forOutput:
-		h.readFrames(ctx, who, c, head[0] == forSession)
+		h.readFrames(ctx, c, head.kind == forSession)
 	case forBlobs:
 		h.blobs.ServeGuest(ctx, g)
 	case forCall:
-		h.answered(ctx, who, g, binary.BigEndian.Uint64(head[1:]))
+		h.answered(ctx, c.who, g, head.number)
 	default:
-		return fmt.Errorf("a worker asks for a connection of the unknown kind %q", head[0])
+		return fmt.Errorf("a worker asks for a connection of the unknown kind %q", head.kind)
 	}
 	return nil
 }
 
-func (h *Hub) add(who identity, c *conn) error {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	w := cmp.Or(h.workers[who], &worker{})
-	if h.free == 0 || len(w.conns) >= maxPerWorker {
-		return errors.New("this worker, or all workers together, have too many connections")
-	}
-	h.free--
-	h.workers[who], w.conns = w, append(w.conns, c)
-	return nil
+// A head is what a worker sends first.
+type head struct {
+	kind   byte
+	number uint64
 }
 
-func (h *Hub) remove(who identity, c *conn) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.free++
-	w := h.workers[who]
-	if w.conns = slices.DeleteFunc(w.conns, func(other *conn) bool { return other == c }); len(w.conns) == 0 {
-		delete(h.workers, who)
-	}
+func readHead(c *conn, timeout time.Duration) (head, error) {
+	var b [9]byte
+	_ = c.SetReadDeadline(time.Now().Add(timeout))
+	_, err := io.ReadFull(c, b[:])
+	_ = c.SetReadDeadline(time.Time{})
+	return head{b[0], binary.BigEndian.Uint64(b[1:])}, err
 }
 
 // limitSessions marks c as carrying frames, and closes the worker's oldest such connection if it has too many.
-func (h *Hub) limitSessions(who identity, c *conn, session bool) {
+func (h *Hub) limitSessions(c *conn, session bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	c.frames, c.session = true, session
-	if all := slices.DeleteFunc(slices.Clone(h.workers[who].conns), func(c *conn) bool { return !c.frames }); len(all) > maxSessions {
+	if all := slices.DeleteFunc(slices.Clone(h.workers[c.who].conns), func(c *conn) bool { return !c.frames }); len(all) > maxSessions {
 		all[0].frames = false
 		_ = all[0].Close()
 	}
 }
 
-// readFrames passes the frames of c to the node. Few of them wait there at a time, so a worker
-// that floods this member does not crowd out the others.
-func (h *Hub) readFrames(ctx context.Context, who identity, c *conn, session bool) {
-	h.limitSessions(who, c, session)
+// readFrames passes the frames of c to the node. Few of them wait there at a time, and
+// few of its pool, so a worker that floods this member does not crowd out the others.
+func (h *Hub) readFrames(ctx context.Context, c *conn, session bool) {
+	h.limitSessions(c, session)
 	r, handled := stream.NewFrameReader(c), make(chan struct{}, window)
 	r.Limit = maxFrame
-	done := func() { handled <- struct{}{} }
+	done := func() {
+		<-c.pool.window
+		handled <- struct{}{}
+	}
 	for waiting := 0; ; {
 		_ = c.SetReadDeadline(time.Now().Add(3 * idleTimeout))
 		data, err := r.Next()
-		if err != nil {
+		if err != nil || !h.awaitTurn(ctx, c) {
 			return
 		}
-		if !h.deliver(node.WorkerFrame{From: c.From(), Peer: who.id, Key: who.key, Data: data}, done) {
+		if !h.deliver(node.WorkerFrame{From: c.From(), Peer: c.who.id, Key: c.who.key, Data: data}, done) {
 			return
 		}
 		for waiting++; waiting == window || waiting > 0 && len(data) > smallFrame; waiting-- {
@@ -159,6 +162,32 @@ func (h *Hub) readFrames(ctx context.Context, who identity, c *conn, session boo
 				return
 			}
 		}
+	}
+}
+
+// awaitTurn waits until the worker's pause is over, and takes a place in its pool's window. It
+// reports false if ctx ends first.
+func (h *Hub) awaitTurn(ctx context.Context, c *conn) bool {
+	h.mu.Lock()
+	pause := time.Until(h.workers[c.who].resume)
+	h.mu.Unlock()
+	if pause > 0 && !h.env.Sleep(pause) {
+		return false
+	}
+	select {
+	case c.pool.window <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// Pause delays the further frames of a worker.
+func (h *Hub) Pause(f node.PauseWorker) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if w := h.workers[identity{f.Node, f.Key}]; w != nil {
+		w.resume = time.Now().Add(f.For)
 	}
 }
 

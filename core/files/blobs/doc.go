@@ -15,6 +15,7 @@
 //	clear.go    which blobs are dropped
 //	crowd.go    who is sent to whom for a piece
 //	serve.go    what other members may ask
+//	slots.go    how many pieces are sent at a time
 //	place.go    which members keep a blob
 //	disk.go     the file system, as far as it may be full
 //

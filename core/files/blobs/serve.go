@@ -19,11 +19,6 @@ const (
 	vainHeader = "Hb-In-Vain"
 	// crowdFor is how long it is remembered who has got what.
 	crowdFor = 5 * time.Minute
-	// sending is how many pieces are on their way from here at a time: so the first of them
-	// are soon whole where they go, and are passed on. Nobody waits longer than sendingWait
-	// for that: some who get one may be slow, or without power.
-	sending     = 4
-	sendingWait = 2 * time.Second
 )
 
 // server answers other members. What it may be asked:
@@ -40,7 +35,7 @@ type server struct {
 	*Fetcher
 	mu     sync.Mutex
 	crowds map[ID]*gathering
-	slots  chan struct{} // as many as pieces may be sent at a time
+	slots  sendSlots
 }
 
 // gathering is a crowd, and when somebody asked last.
@@ -51,7 +46,7 @@ type gathering struct {
 
 // Handler answers other members.
 func (f *Fetcher) Handler() http.Handler {
-	s := &server{Fetcher: f, crowds: map[ID]*gathering{}, slots: make(chan struct{}, sending)}
+	s := &server{Fetcher: f, crowds: map[ID]*gathering{}}
 
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /blobs/{id}", s.sums)
@@ -114,15 +109,7 @@ func (s *server) piece(w http.ResponseWriter, r *http.Request) {
 	}
 	s.given.Add(int64(len(b)))
 	w.Header()["Content-Length"] = []string{strconv.Itoa(len(b))}
-	late := time.NewTimer(sendingWait)
-	defer late.Stop()
-	select {
-	case s.slots <- struct{}{}:
-		defer func() { <-s.slots }()
-	case <-late.C:
-	case <-r.Context().Done():
-	}
-	w.Write(b)
+	s.slots.run(r.Context(), func() { w.Write(b) })
 }
 
 // from says who is to give some pieces.

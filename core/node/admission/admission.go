@@ -20,6 +20,8 @@ const checkInterval = time.Hour
 type Host interface {
 	// SaveCertificate stores this node's next certificate (DER), and uses it from now on.
 	SaveCertificate([]byte)
+	// ShareUsedUp reports that a pool exceeds its share of a resource.
+	ShareUsedUp(pool, resource string)
 }
 
 // Options configures the part.
@@ -44,6 +46,7 @@ type Part struct {
 	due      core.Instant // when Advance checks the CA key and the certificates
 	own      ownCertificate
 	endorsed map[core.NodeID]*wire.Endorsement // accepted ones
+	paces    map[source]*pace
 
 	openKey   []byte // the CA key that the notary has open, as sealed in the log, or nil
 	lastError string // the last error of the notary that was logged
@@ -55,6 +58,7 @@ func New(env part.Env, host Host, o Options) *Part {
 	return &Part{
 		view: env.View, out: env.Out, clients: env.Clients, commit: env.Commit, host: host, notary: o.Notary,
 		own: ownCertificate{expires: o.CertifiedUntil, renewBefore: o.RenewBefore}, endorsed: map[core.NodeID]*wire.Endorsement{},
+		paces: map[source]*pace{},
 	}
 }
 

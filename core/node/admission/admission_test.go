@@ -25,6 +25,7 @@ const (
 type fakeNotary struct {
 	open, broken bool
 	signed       int
+	last         *wire.Credential
 }
 
 func (n *fakeNotary) Open(_, _ []byte) error { n.open = true; return nil }
@@ -35,6 +36,7 @@ func (n *fakeNotary) Certify(c *wire.Credential, wall int64) ([]byte, int64, err
 		return nil, 0, errors.New("no key")
 	}
 	n.signed++
+	n.last = c
 	return fmt.Appendf(nil, "%s#%d", c.Name, n.signed), wall + int64(lifetime), nil
 }
 
@@ -49,9 +51,12 @@ type scene struct {
 	part   *admission.Part
 	notary fakeNotary
 	saved  []string
+	usedUp []string // pools
 }
 
 func (s *scene) SaveCertificate(der []byte) { s.saved = append(s.saved, string(der)) }
+
+func (s *scene) ShareUsedUp(pool, _ string) { s.usedUp = append(s.usedUp, pool) }
 
 // newScene returns the founder and only voter of a cluster. Its certificate is new and is
 // renewed after 60 days, and its token is valid for an hour.

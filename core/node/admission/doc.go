@@ -7,6 +7,8 @@
 // enters the log: by the member, and again by the leader, which does not trust members'
 // proposals. A token can still be used up or revoked between these checks and the entry.
 //
+// The requests of workers are paced for each token, and their renewals for each pool (pace.go).
+//
 // # Certificates
 //
 // Every voter holds the private key of the cluster's certificate authority (CA), sealed for

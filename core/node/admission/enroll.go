@@ -32,7 +32,8 @@ type Enrolled struct {
 	Detector    string
 	ForgetAfter time.Duration        // how long it may be down before it is forgotten; 0 is forever
 	Replaced    *wire.MemberSettings // of the member whose name it has taken, if any
-	// Routine marks what a worker can repeat at will, which is therefore not logged.
+	// Routine marks what a worker can repeat at will, or a join beyond its token's rate,
+	// which is therefore not logged.
 	Routine bool
 }
 
@@ -48,20 +49,27 @@ func (p *Part) handleEnroll(id uint64, q Enroll) {
 			p.clients.Reply(id, refusal)
 			return
 		}
-		if p.view.Ledger().Features() < core.FeaturesRejoin {
-			q.Admit.Previous = 0
-		}
-		if p.view.Workers().Repeats(q.Admit) { // a worker must not be able to fill the log
-			p.commit.ReadFor(id, func() {
-				p.clients.Wait(&enrollment{Pending: requests.Pending{ID: id}, part: p, admit: q.Admit, repeated: true, deadline: p.view.Now().Add(certifyTimeout)})
-			})
-			return
-		}
-		replaced := ledger.Replaced(p.view.Ledger(), q.Admit)
-		p.commit.ProposeFor(id, &wire.Command{Body: &wire.Command_Admit{Admit: q.Admit}}, func(commit.Result) {
-			p.clients.Wait(&enrollment{Pending: requests.Pending{ID: id}, part: p, admit: q.Admit, replaced: replaced, deadline: p.view.Now().Add(certifyTimeout)})
-		})
+		p.paced(id, p.tokenSource(q.Admit), func(delayed bool) { p.enroll(id, q.Admit, delayed) })
 	})
+}
+
+// enroll proposes an Admit that has been checked, unless the ledger has it already.
+func (p *Part) enroll(id uint64, a *wire.Admit, delayed bool) {
+	if p.view.Ledger().Features() < core.FeaturesRejoin {
+		a.Previous = 0
+	}
+	w := &enrollment{Pending: requests.Pending{ID: id}, part: p, admit: a, routine: delayed}
+	wait := func() {
+		w.deadline = p.view.Now().Add(certifyTimeout)
+		p.clients.Wait(w)
+	}
+	if p.view.Workers().Repeats(a) { // a worker must not be able to fill the log
+		w.routine = true
+		p.commit.ReadFor(id, wait)
+		return
+	}
+	w.replaced = ledger.Replaced(p.view.Ledger(), a)
+	p.commit.ProposeFor(id, &wire.Command{Body: &wire.Command_Admit{Admit: a}}, func(commit.Result) { wait() })
 }
 
 // An enrollment is the waiter of an Enroll whose Admit is committed.
@@ -70,7 +78,7 @@ type enrollment struct {
 	part     *Part
 	admit    *wire.Admit
 	replaced *wire.MemberSettings
-	repeated bool
+	routine  bool
 	deadline core.Instant
 }
 
@@ -80,7 +88,7 @@ func (w *enrollment) Serve() core.Instant {
 	c, known := p.view.Workers().Admitted(core.NodeID(w.admit.Node))
 	switch {
 	case known && len(c.Certificate) > 0 && bytes.Equal(c.SignKey, w.admit.SignKey):
-		p.clients.Reply(w.ID, Enrolled{Certificate: c.Certificate, Cluster: self.Info(), Detector: self.Detector, ForgetAfter: time.Duration(c.ForgetAfterNanos), Replaced: w.replaced, Routine: w.repeated})
+		p.clients.Reply(w.ID, Enrolled{Certificate: c.Certificate, Cluster: self.Info(), Detector: self.Detector, ForgetAfter: time.Duration(c.ForgetAfterNanos), Replaced: w.replaced, Routine: w.routine})
 	case p.view.Now() >= w.deadline:
 		p.clients.Reply(w.ID, core.Faultf(core.CodeNoQuorum, "this machine is let in, but has no certificate yet: no voter with the key of the cluster's certificate authority has made one").
 			WithHint("try again with the same token, which counts this machine only once"))

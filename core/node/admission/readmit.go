@@ -28,6 +28,14 @@ func (p *Part) handleReadmit(id uint64, q Readmit) {
 		p.clients.Reply(id, unconfirmed(wire.VerdictOf(f)))
 		return
 	}
+	var from source
+	if c, _ := p.view.Workers().Admitted(core.NodeID(q.Admit.Node)); p.checkMember(q.Admit) == nil {
+		from.pool = c.Worker.GetPool()
+	}
+	p.paced(id, from, func(bool) { p.readmit(id, q) })
+}
+
+func (p *Part) readmit(id uint64, q Readmit) {
 	// The member may have left or been forgotten in an entry that this node has not applied.
 	p.commit.Read(func(r commit.ReadIndex) {
 		if !r.OK {

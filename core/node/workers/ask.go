@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node/commit"
@@ -15,6 +17,9 @@ const (
 	maxAnswer = 1 << 20
 	// maxAnswerValues limits their number, so that the worker can decode them within wire.MaxWeight.
 	maxAnswerValues = 300_000
+	// readUnit is how many bytes count as a further read, and maxReadCost the most that one read counts.
+	readUnit    = 4 << 10
+	maxReadCost = 50
 )
 
 // handleAsk answers the request of a worker's local client. It drops one that exceeds the worker's
@@ -40,15 +45,26 @@ func (p *Part) handleAsk(s *session, q *wire.WorkerAsk) {
 				reply(r.Err())
 			}
 		})
-	case s.values.take(p.view.Now(), valueRate):
+	case p.mayRead(s):
 		p.commit.Read(func(r commit.ReadIndex) {
-			if r.OK {
+			if r.OK && p.mayRead(s) {
 				var f *core.Fault
 				answer.Values, f = p.readValues(s.id, q.Keys)
+				s.values.Charge(p.view.Now(), valueRate.limits(), readCost(q, answer))
 				reply(f)
 			}
 		})
 	}
+}
+
+func (p *Part) mayRead(s *session) bool { return s.values.Delay(p.view.Now(), valueRate.limits()) == 0 }
+
+// readCost returns for how many small reads a read counts. One of all values looks at each.
+func readCost(q *wire.WorkerAsk, answer *wire.WorkerAnswer) int {
+	if len(q.Keys) == 0 {
+		return maxReadCost
+	}
+	return min(1+(proto.Size(q)+proto.Size(answer))/readUnit, maxReadCost)
 }
 
 // readValues returns the values of keys for a worker, or all that it may read. It omits secrets,

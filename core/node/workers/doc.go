@@ -14,7 +14,14 @@
 // by instance and mark, gives the session to one of them, and stops the others (copies.go). The log
 // has that mark, so the next leader chooses the same process.
 //
+// # Shares
+//
+// What a member has only once is shared out: its connections (admit.go, and package workerlink), and
+// the time of its loop and the lines of its journal (shares.go). A limit delays honest work, but
+// does not fail it.
+//
 // Invariants:
+//   - All that the part holds for a worker is bounded, and is freed when its credential has gone.
 //   - A grant goes to one process of the instance for which it was made.
 //   - A frame counts only if the ledger has a worker with the ID and key of its connection.
 //   - A worker proposes nothing. For its row, offer and drain, and the attempts that it gives back,

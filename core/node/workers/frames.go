@@ -3,7 +3,6 @@ package workers
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"time"
 
 	"hb/core"
@@ -19,19 +18,28 @@ var (
 	errNotAllowed  = errors.New("frame that a worker may not send")
 )
 
-// HandleFrame handles a frame from a connection with a worker's certificate. It returns an error
-// if it has refused the frame.
+// HandleFrame handles a frame from a connection with a worker's certificate. If it refuses the
+// frame, it logs that and returns the reason.
 func (p *Part) HandleFrame(from Peer, data []byte) error {
-	id, key := from.ID, from.Key
-	if p.authenticate(id, key) == nil {
+	if p.authenticate(from.ID, from.Key) == nil {
 		p.refuse(from)
+		p.complain(from, errNotAdmitted)
 		return errNotAdmitted
 	}
-	p.keys[id] = key
+	p.keys[from.ID] = from.Key
 	e, err := wire.DecodeEnvelope(data)
-	if err != nil {
-		return err
+	if err == nil {
+		err = p.handleEnvelope(from, e)
 	}
+	if err != nil {
+		p.complain(from, err)
+	}
+	p.pace(from, e, len(data))
+	return err
+}
+
+func (p *Part) handleEnvelope(from Peer, e *wire.Envelope) error {
+	id := from.ID
 	// During a change of leader or epoch, honest workers send frames that have no session.
 	s, current := p.sessions[id], core.Epoch(e.Epoch) == p.view.Self().Epoch
 	switch body := e.Body.(type) {
@@ -98,9 +106,13 @@ func (p *Part) passTaskFrame(s *session, e *wire.Envelope) {
 	} else if d := e.GetDone(); d.GetResult().GetLost() {
 		e = p.checkLoss(s, e, d.Fence)
 	}
-	if e != nil {
-		p.host.HandleTaskFrame(s.id, e)
+	if e == nil {
+		return
 	}
+	if e.GetDone() != nil {
+		p.expect(s.id)
+	}
+	p.host.HandleTaskFrame(s.id, e)
 }
 
 // acceptResult reports whether the ledger lacks this result of one of the worker's own attempts,
@@ -141,6 +153,7 @@ func (p *Part) Send(id core.NodeID, e *wire.Envelope) bool {
 	case *wire.Envelope_DoneAck, *wire.Envelope_LeaseGiven:
 		p.send(id, e)
 	case *wire.Envelope_OutputPull:
+		p.expect(id)
 		p.call(&wire.WorkerCall{Worker: uint64(id), Pull: body.OutputPull})
 	}
 	return true
@@ -160,22 +173,6 @@ func (p *Part) authenticate(id core.NodeID, key Key) *wire.Credential {
 	return nil
 }
 
-// refuse tells a machine that it is no worker of this cluster, and disconnects it.
-func (p *Part) refuse(to Peer) {
-	id, key := to.ID, to.Key
-	r := &wire.Refusal{
-		Final:  p.view.Leading(), // another member may lag
-		Reason: "the cluster does not know this worker: it has left, or the cluster was restored from an earlier backup",
-		Hint:   "hb join TOKEN HOST makes this machine a worker again",
-	}
-	if t, ok := p.view.Ledger().Forgotten(id); ok {
-		r.Final, r.Forgotten = true, true
-		r.Reason = fmt.Sprintf("%s (%v) was forgotten by its cluster, in log entry %d", t.Name, id, t.Index)
-	}
-	p.sendTo(to, &wire.Envelope{Body: &wire.Envelope_Refusal{Refusal: r}})
-	p.host.Disconnect(id, key)
-}
-
 // send sends a frame to the one process that has a worker's session.
 func (p *Part) send(id core.NodeID, e *wire.Envelope) {
 	if s := p.sessions[id]; s != nil && s.began != 0 && !p.isDisplaced(s) {
@@ -183,8 +180,10 @@ func (p *Part) send(id core.NodeID, e *wire.Envelope) {
 	}
 }
 
-func (p *Part) sendTo(to Peer, e *wire.Envelope) {
+func (p *Part) sendTo(to Peer, e *wire.Envelope) { p.host.Send(to, p.encode(to.ID, e)) }
+
+func (p *Part) encode(to core.NodeID, e *wire.Envelope) []byte {
 	self := p.view.Self()
-	e.From, e.To, e.Epoch = uint64(self.ID), uint64(to.ID), uint64(self.Epoch)
-	p.host.Send(to, wire.EncodeEnvelope(e))
+	e.From, e.To, e.Epoch = uint64(self.ID), uint64(to), uint64(self.Epoch)
+	return wire.EncodeEnvelope(e)
 }

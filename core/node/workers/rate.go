@@ -4,41 +4,42 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/overload"
 )
 
-// A rate allows a burst of events, and after that one in each interval.
+// A rate names one of the limits on a worker or a pool.
 type rate int
 
 const (
 	entryRate  rate = iota // changes of a worker's row, offer and drain
 	reportRate             // heartbeats and lists of attempts
 	leaseRate              // renewals of leases, one of which precedes each exclusive attempt
-	valueRate              // reads of values
+	valueRate              // reads of values, weighed by readCost
 	returnRate             // attempts that are given back or cut short, and so granted again
+	frameRate              // frames that no member has asked for, weighed by frameUnit
+	lineRate               // complaints about the workers of a pool
 )
 
-func (r rate) limits() (burst int, interval time.Duration) {
+func (r rate) limits() overload.Rate {
 	switch r {
 	case entryRate:
-		return 20, 3 * time.Second
+		return overload.Rate{Burst: 20, Interval: 3 * time.Second}
 	case returnRate:
-		return 2048, 100 * time.Millisecond
+		return overload.Rate{Burst: 2048, Interval: 100 * time.Millisecond}
 	case leaseRate:
-		return 1000, 2 * time.Millisecond
+		return overload.Rate{Burst: 1000, Interval: 2 * time.Millisecond}
+	case valueRate:
+		return overload.Rate{Burst: 100 * maxReadCost, Interval: time.Millisecond}
+	case frameRate:
+		return overload.Rate{Burst: 10_000, Interval: 500 * time.Microsecond}
+	case lineRate:
+		return overload.Rate{Burst: 20, Interval: time.Minute}
 	}
-	return 100, 50 * time.Millisecond
+	return overload.Rate{Burst: 100, Interval: 50 * time.Millisecond}
 }
 
-// A bucket is a token bucket, stored as the time at which it is full. The zero value is full.
-type bucket struct{ full core.Instant }
+// A bucket counts the events of one rate.
+type bucket struct{ overload.Bucket }
 
 // take reports whether r allows another event, and counts it if so.
-func (b *bucket) take(now core.Instant, r rate) bool {
-	burst, interval := r.limits()
-	full := max(b.full, now).Add(interval)
-	if full.Sub(now) > time.Duration(burst)*interval {
-		return false
-	}
-	b.full = full
-	return true
-}
+func (b *bucket) take(now core.Instant, r rate) bool { return b.Take(now, r.limits()) }

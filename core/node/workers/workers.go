@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"time"
 
 	"hb/core"
 	"hb/core/node/cluster"
@@ -31,6 +32,10 @@ type Host interface {
 	Send(Peer, []byte)
 	// Disconnect closes that worker's connections, after the frames that were sent.
 	Disconnect(core.NodeID, Key)
+	// Pause makes the driver read no frames of a worker for a while.
+	Pause(Peer, time.Duration)
+	// ShareUsedUp reports that a pool exceeds its share of a resource.
+	ShareUsedUp(pool, resource string)
 	// HandleTaskFrame handles a frame about attempts or output as if a member had sent it.
 	HandleTaskFrame(core.NodeID, *wire.Envelope)
 	// HandleLoad passes a worker's load to the dispatcher.
@@ -47,7 +52,11 @@ type Part struct {
 	commit  *commit.Pipeline
 	host    Host
 
-	keys map[core.NodeID]Key // of the admitted workers that have connected
+	keys     map[core.NodeID]Key // of the admitted workers that have connected
+	traffic  map[core.NodeID]*traffic
+	journals map[string]*journal // by pool
+	swept    uint64              // the applied index at which keys was last checked
+	sweepAt  core.Instant        // when it is checked next
 
 	// The rest is used only while this node leads.
 	sessions map[core.NodeID]*session
@@ -62,6 +71,7 @@ func New(env part.Env, host Host) *Part {
 	return &Part{
 		view: env.View, out: env.Out, clients: env.Clients, commit: env.Commit, host: host,
 		keys: map[core.NodeID]Key{}, sessions: map[core.NodeID]*session{}, due: core.Never,
+		traffic: map[core.NodeID]*traffic{}, journals: map[string]*journal{}, sweepAt: core.Never,
 	}
 }
 
@@ -81,10 +91,37 @@ func (p *Part) Deposed() {
 func (p *Part) Changed(id core.NodeID) {
 	if key, connected := p.keys[id]; connected && p.authenticate(id, key) == nil {
 		p.refuse(Peer{ID: id, Key: key})
-		delete(p.keys, id)
-		delete(p.sessions, id)
+		p.release(id)
 	} else if p.sessions[id] != nil {
 		p.changed = append(p.changed, id)
+	}
+}
+
+// release frees all that the part holds for a worker.
+func (p *Part) release(id core.NodeID) {
+	delete(p.keys, id)
+	delete(p.sessions, id)
+	delete(p.traffic, id)
+	for _, j := range p.journals {
+		maps.DeleteFunc(j.logged, func(c complaint, _ bool) bool { return c.worker == id })
+	}
+}
+
+// sweep disconnects, soon after the ledger has changed, the workers that have lost their credential.
+// Changed misses one that was replaced or forgotten before it had a row.
+func (p *Part) sweep() {
+	now, applied := p.view.Now(), p.view.Ledger().Applied()
+	if p.sweepAt == core.Never && len(p.keys) > 0 && applied != p.swept {
+		p.sweepAt = now.Add(checkInterval)
+	}
+	if now < p.sweepAt {
+		return
+	}
+	p.sweepAt, p.swept = core.Never, applied
+	for _, id := range slices.Sorted(maps.Keys(p.keys)) {
+		if p.authenticate(id, p.keys[id]) == nil {
+			p.Changed(id)
+		}
 	}
 }
 
@@ -104,6 +141,7 @@ func (p *Part) Advance() {
 		}
 	}
 	p.changed = nil
+	p.sweep()
 	if now := p.view.Now(); !p.view.Leading() || !p.view.Workers().Any() {
 		p.due = core.Never
 	} else if p.due == core.Never || now >= p.due {
@@ -116,7 +154,7 @@ func (p *Part) Advance() {
 }
 
 // Next returns when Advance must be called.
-func (p *Part) Next() core.Instant { return p.due }
+func (p *Part) Next() core.Instant { return min(p.due, p.sweepAt) }
 
 // A Request is a request that the part handles.
 type Request interface {
@@ -132,6 +170,11 @@ func (request) forWorkers() {}
 // Handle answers an open request, now or later.
 func (p *Part) Handle(id uint64, q Request) {
 	switch q := q.(type) {
+	case Admit:
+		p.handleAdmit(id, q)
+	case Crowded:
+		p.host.ShareUsedUp(q.Pool, ShareConnections)
+		p.clients.Reply(id, nil)
 	case GetLoads:
 		p.handleGetLoads(id)
 	case Call:

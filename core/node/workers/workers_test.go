@@ -31,6 +31,8 @@ type fixture struct {
 	fences       map[core.NodeID]uint64
 	sent, passed []*wire.Envelope
 	disconnected []core.NodeID
+	paused       map[core.NodeID]time.Duration
+	usedUp       map[string]bool // by pool/resource
 }
 
 func (f *fixture) Send(_ Peer, data []byte) {
@@ -39,6 +41,8 @@ func (f *fixture) Send(_ Peer, data []byte) {
 }
 func (f *fixture) Disconnect(id core.NodeID, _ Key)                { f.disconnected = append(f.disconnected, id) }
 func (f *fixture) HandleTaskFrame(_ core.NodeID, e *wire.Envelope) { f.passed = append(f.passed, e) }
+func (f *fixture) Pause(w Peer, d time.Duration)                   { f.paused[w.ID] = d }
+func (f *fixture) ShareUsedUp(pool, resource string)               { f.usedUp[pool+"/"+resource] = true }
 func (f *fixture) HandleLoad(core.NodeID, core.Load)               {}
 func (f *fixture) Secret(key string) ([]byte, *core.Fault)         { return []byte("plain " + key), nil }
 
@@ -46,7 +50,7 @@ func keyOf(id core.NodeID) []byte  { return bytes.Repeat([]byte{byte(id)}, 32) }
 func taskOf(id core.NodeID) []byte { return keyOf(id)[:16] }
 
 func newFixture(t testing.TB) *fixture {
-	f := &fixture{fences: map[core.NodeID]uint64{}}
+	f := &fixture{fences: map[core.NodeID]uint64{}, paused: map[core.NodeID]time.Duration{}, usedUp: map[string]bool{}}
 	f.Cluster = parttest.New(1, func(s *ledger.State) {
 		rights := &wire.WorkerRights{Pool: "gpu", Secrets: []string{"db", "unused"}, Values: []string{"app/"}}
 		s.Trust([]byte("ca"), &wire.Credential{Node: 1, Name: "n1", SignKey: keyOf(1), WrapKey: keyOf(1)},

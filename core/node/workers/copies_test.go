@@ -1,0 +1,105 @@
+package workers
+
+import (
+	"net/netip"
+	"slices"
+	"testing"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+// sayAs passes a frame of a process of the worker gpu, and returns the last frame that the part has sent.
+func (f *fixture) sayAs(who process, port uint16, e *wire.Envelope) *wire.Envelope {
+	e.Instance, e.Mark = who.instance, who.mark
+	from := peerOf(gpu)
+	from.Conn = netip.AddrPortFrom(netip.MustParseAddr("10.0.0.9"), port)
+	_ = f.part.HandleFrame(from, wire.EncodeEnvelope(e))
+	f.Settle()
+	return f.sent[len(f.sent)-1]
+}
+
+func (f *fixture) row() *wire.Row {
+	m, _ := f.Ledger.Member(gpu)
+	return m.Row
+}
+
+func TestAnOldWorkerThatGetsTwoMarksIsOneProcess(t *testing.T) {
+	f, old := newFixture(t), process{instance: 2}
+	echo := func(port uint16, digest uint64) {
+		e := hello(1, &wire.WorkerProfile{})
+		e.GetWorkerHello().Roster = digest
+		f.sayAs(old, port, e)
+	}
+	first := f.sayAs(old, 1, hello(1, nil)).GetWorkerStatus().Roster
+	second := f.sayAs(old, 2, hello(1, nil)).GetWorkerStatus().Roster
+	echo(1, first)
+	for range 3 {
+		f.Pass(time.Second)
+		echo(2, second)
+	}
+	if got := f.row(); first == second || got.Mark != assignedMark(second) || got.Copy != nil {
+		t.Errorf("got the row %v after the digests %x and %x, want the second mark and no copy", got, first, second)
+	}
+}
+
+func TestLateFramesOfTheLastStartAreNoCopy(t *testing.T) {
+	f := newFixture(t)
+	f.sayAs(process{2, 2}, 2, hello(1, &wire.WorkerProfile{}))
+	f.Pass(5 * time.Second)
+	for range 5 {
+		if r := f.sayAs(process{1, 1}, 1, hello(1, nil)).GetRefusal(); r != nil {
+			t.Errorf("got %v, want no refusal", r)
+		}
+	}
+}
+
+func TestALaterStartGivesBackOnlyWhatNeverArrived(t *testing.T) {
+	for _, arrived := range []bool{false, true} {
+		f, task := newFixture(t), taskOf(77)
+		fence := f.Apply(&wire.Command{Body: &wire.Command_Submit{Submit: &wire.Submit{Task: task, Spec: &wire.Spec{Argv: []string{"true"}, Pool: "gpu", Once: true}}}},
+			&wire.Command{Body: &wire.Command_Assign{Assign: &wire.Assign{Task: task, Attempt: 1, Node: uint64(gpu), Instance: 1}}})[1].Fence
+		goodbye := &wire.WorkerHello{Goodbye: ledger.Restart, Load: &wire.WorkerLoad{Granted: f.fences[gpu]}}
+		if arrived {
+			goodbye.Load.Granted = uint64(fence)
+		}
+		f.sayAs(process{1, 1}, 1, &wire.Envelope{Body: &wire.Envelope_WorkerHello{WorkerHello: goodbye}})
+		f.sayAs(process{2, 2}, 2, hello(1, &wire.WorkerProfile{}))
+		f.Now = f.Now.Add(core.Lease + leaseMargin)
+		f.sayAs(process{2, 2}, 2, &wire.Envelope{Body: &wire.Envelope_Refused{Refused: &wire.Refused{Task: task, Fence: uint64(fence)}}})
+		if len(f.passed) != 1 || f.passed[0].GetDone().GetResult().GetLost() != arrived {
+			t.Errorf("the grant had arrived: %t; got %v, want one frame that is a loss only then", arrived, f.passed)
+		}
+	}
+}
+
+func TestTheLogKeepsTheProcessThatHasGrants(t *testing.T) {
+	f := newFixture(t)
+	f.Apply(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: &wire.MemberDown{Ids: []uint64{uint64(gpu)}, Instances: []uint32{1}, Reason: ledger.Restart}}})
+	late := &wire.Row{Id: uint64(gpu), Name: f.row().Name, Instance: 1, Mark: 2}
+	f.Apply(&wire.Command{Body: &wire.Command_MemberUp{MemberUp: &wire.MemberUp{Rows: []*wire.Row{late}}}})
+	if got := f.row().Mark; got != 1 {
+		t.Errorf("got the mark %d, want 1", got)
+	}
+}
+
+func TestBelowItsLevelTheLogGetsNoMark(t *testing.T) {
+	f := newFixture(t)
+	f.Ledger = ledger.Found(f.Self.Cluster, "test", 0)
+	f.Ledger.Trust([]byte("ca"), &wire.Credential{Node: 1, Name: "n1", SignKey: keyOf(1), WrapKey: keyOf(1)}, &wire.JoinToken{Id: []byte("first")})
+	member := &wire.Row{Id: 1, Name: "n1", Instance: 1, Features: uint32(core.FeaturesWorkers)}
+	f.Apply(&wire.Command{Body: &wire.Command_MemberUp{MemberUp: &wire.MemberUp{Rows: []*wire.Row{member}}}},
+		&wire.Command{Body: &wire.Command_RaiseFeatures{RaiseFeatures: &wire.RaiseFeatures{To: member.Features}}})
+	f.join(gpu, "w", "spot")
+	for range 4 {
+		f.sayAs(process{2, 2}, 2, hello(1, &wire.WorkerProfile{}))
+		f.sayAs(process{2, 3}, 3, hello(1, &wire.WorkerProfile{}))
+		f.Pass(time.Second)
+	}
+	refused := slices.ContainsFunc(f.sent, func(e *wire.Envelope) bool { return e.GetRefusal().GetStart() == 2 })
+	if got := f.row(); got.Mark != 0 || got.Copy != nil || !refused {
+		t.Errorf("got the row %v, and a refusal: %t; want a refusal, but neither mark nor copy", got, refused)
+	}
+}
