@@ -15,6 +15,9 @@
 // whose keys its last leader has listed, and those that they name. It believes any certified
 // member at the address of a seed only at its first start, or after abandonAfter without a leader.
 //
+// A leader that was forgotten could go on answering, and list only itself. So every few minutes a
+// worker asks the voters that it knew before who leads, and believes their majority (witness.go).
+//
 // # Epochs
 //
 // After a restore or recovery, a worker that has had no leader for abandonAfter follows the later

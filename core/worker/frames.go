@@ -1,11 +1,8 @@
 package worker
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
-
-	"google.golang.org/protobuf/proto"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -18,9 +15,15 @@ import (
 func (w *Worker) handleFrame(f node.Frame) {
 	l, from := &w.link, peer{f.Peer, f.From, f.Key}
 	seed := slices.Contains(l.seeds, from.addr)
-	believed := from == l.leader || l.find(from) != nil || seed && (!w.joined() || w.leaderless() >= abandonAfter)
 	e, err := wire.DecodeEnvelope(f.Data)
-	if err != nil || !believed || !w.acceptsEpoch(core.Epoch(e.Epoch)) {
+	if err != nil {
+		return
+	}
+	if st := e.GetWorkerStatus(); st != nil && e.Epoch == w.identity.Epoch {
+		w.handleWitness(from, st)
+	}
+	believed := from == l.leader || l.find(from) != nil || seed && (!w.joined() || w.leaderless() >= abandonAfter)
+	if !believed || !w.acceptsEpoch(core.Epoch(e.Epoch)) {
 		return
 	}
 	if seed {
@@ -85,6 +88,10 @@ func (w *Worker) handleStatus(from peer, epoch uint64, st *wire.WorkerStatus) {
 	if st.Pool != "" || fresh {
 		w.saveCluster(epoch)
 	}
+	if w.poll.leader != 0 && w.poll.leader != from.id && w.poll.unanswered {
+		w.poll = poll{}
+		w.trustVoters() // most witnesses have gone for good
+	}
 	if fresh && st.Revision != w.profile.revision {
 		w.helloSoon()
 	}
@@ -94,29 +101,29 @@ func (w *Worker) handleStatus(from peer, epoch uint64, st *wire.WorkerStatus) {
 	if st.Rejected != "" {
 		w.logChange(true, "this worker gets no tasks: "+st.Rejected)
 	} else if fresh {
-		w.logChange(false, fmt.Sprintf("worker of cluster %s in pool %s; %s leads", w.identity.ClusterName, l.roster.GetPool(), cmp.Or(l.find(from).GetName(), from.id.String())))
+		w.logChange(false, fmt.Sprintf("worker of cluster %s in pool %s; %s leads", w.identity.ClusterName, l.roster.GetPool(), w.leaderName()))
 	}
 }
 
 // saveCluster writes the epoch and the voters to the disk if they have changed.
 func (w *Worker) saveCluster(epoch uint64) {
-	var voters []*wire.Contact
-	for _, c := range w.link.roster.GetMembers() {
-		if c.Voter {
-			voters = append(voters, &wire.Contact{Node: c.Node, Name: c.Name, Addr: c.Addr, SignKey: c.SignKey, Voter: true})
-		}
-	}
-	same := func(a, b *wire.Contact) bool { return proto.Equal(a, b) }
+	voters := votersOf(w.link.roster.GetMembers())
 	restored := w.joined() && epoch != w.identity.Epoch
-	if w.joined() && !restored && slices.EqualFunc(voters, w.identity.Worker.Voters, same) {
+	if w.joined() && !restored && sameContacts(voters, w.identity.Worker.Voters) && len(w.identity.Worker.Witnesses) > 0 {
 		return
 	}
 	w.save(func(id *wire.Identity) {
 		id.Cluster, id.ClusterName, id.Epoch, id.Worker.Voters = w.opts.Cluster[:], w.link.roster.GetClusterName(), epoch, voters
+		if restored || len(id.Worker.Witnesses) == 0 {
+			id.Worker.Witnesses = voters
+		}
 		if restored {
 			id.Worker.Void = max(id.Worker.Void, uint64(w.work.runner.LastGrant()))
 		}
 	})
+	if !sameContacts(voters, w.identity.Worker.Witnesses) {
+		w.schedulePoll(pollSoon)
+	}
 	if restored {
 		w.logf(true, "the cluster was restored or recovered, to epoch %v: this worker ends its earlier tasks", core.Epoch(epoch))
 		w.newRunner(nil, w.instance)

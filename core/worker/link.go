@@ -67,13 +67,19 @@ func (l *link) peerOf(c *wire.Contact) peer {
 }
 
 // find returns the member with the ID and key of p, or nil.
-func (l *link) find(p peer) *wire.Contact {
-	for _, c := range l.members {
+func (l *link) find(p peer) *wire.Contact { return findContact(l.members, p) }
+
+func findContact(contacts []*wire.Contact, p peer) *wire.Contact {
+	for _, c := range contacts {
 		if core.NodeID(c.Node) == p.id && bytes.Equal(c.SignKey, p.key[:]) {
 			return c
 		}
 	}
 	return nil
+}
+
+func (w *Worker) leaderName() string {
+	return cmp.Or(w.link.find(w.link.leader).GetName(), w.link.leader.id.String())
 }
 
 // leaderless returns for how long no leader has answered.

@@ -41,6 +41,7 @@ type Worker struct {
 	effects      []node.Effect
 
 	link    link
+	poll    poll
 	profile profile
 	work    attempts
 	clients *requests.Table
@@ -94,6 +95,7 @@ func (w *Worker) Step(now core.Instant, ev node.Event) []node.Effect {
 	}
 	w.handle(ev)
 	w.advanceLink()
+	w.advancePoll()
 	w.advanceAttempts()
 	w.clients.Advance()
 	w.advanceEnd()
