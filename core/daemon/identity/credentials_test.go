@@ -26,6 +26,26 @@ func TestCredentialsOfAnotherNodeAreNotUsed(t *testing.T) {
 	}
 }
 
+func TestAWorkerGetsOnlyAWorkersCertificate(t *testing.T) {
+	cluster := core.ClusterID{1}
+	a := servicetest.NewCA(t, cluster)
+	own := a.Issue(pki.RoleWorker, 7, cluster, time.Now())
+	n := &notary{keys: own.Keys, cluster: cluster, authority: a.Authority}
+	public := own.Keys.Public()
+	c := &wire.Credential{Node: 7, Name: "n", SignKey: public.Sign, WrapKey: public.Wrap, Worker: &wire.WorkerRights{Pool: "spot"}}
+	der, _, err := n.Certify(c, time.Now().UnixNano())
+	if err != nil {
+		t.Fatal(err)
+	}
+	made, err := pki.NewCredentials(own.Keys, der, own.CA)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := made.Identity.Role; got != pki.RoleWorker {
+		t.Errorf("got the role %s, want %s", got, pki.RoleWorker)
+	}
+}
+
 // A certificate that was made while the clock was years ahead holds when that is right.
 func TestCertificateSurvivesAClockCorrection(t *testing.T) {
 	cluster := core.ClusterID{1}
