@@ -19,7 +19,7 @@ type poolShare struct{ pool, resource string }
 // String says that the share is used up, and with what effect.
 func (s poolShare) String() string {
 	effect := map[string]string{
-		workers.ShareConnections: "connections, so further ones are refused",
+		workers.ShareConnections: "connections, so further ones are delayed or refused",
 		workers.ShareFrames:      "frames, so one of its workers is read more slowly",
 		workers.ShareJournal:     "the journal, so not all of its faults are logged",
 		admission.ShareJoins:     "joins, so they are delayed, and not logged one by one",

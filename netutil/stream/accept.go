@@ -54,6 +54,8 @@ type Incoming struct {
 	Calls *Calls
 	// Guest serves a guest, barred or not, and must limit their number. If it is nil, they are rejected.
 	Guest func(context.Context, Guest) error
+	// Delay, if not nil, returns how long a connection from an address waits for its handshake.
+	Delay func(netip.Addr) time.Duration
 	// Reject is called, if not nil, when this side ends a stream. The address is invalid if accepting
 	// has failed.
 	Reject func(from netip.AddrPort, why error)
@@ -129,6 +131,9 @@ func (in Incoming) serve(ctx context.Context, conn net.Conn, place *slot) error 
 		}
 		_ = conn.SetReadDeadline(time.Time{})
 		return in.Calls.serve(ctx, conn, b, peer{})
+	}
+	if d := in.delay(conn); d > 0 {
+		pause(ctx, d)
 	}
 	sealed, who, err := in.Guard.accept(ctx, conn, in.Anonymous != nil)
 	switch {
@@ -219,6 +224,13 @@ func nextWithin(conn net.Conn, r *FrameReader, limit time.Duration) ([]byte, err
 	_ = conn.SetReadDeadline(time.Now().Add(limit))
 	defer func() { _ = conn.SetReadDeadline(time.Time{}) }()
 	return r.Next()
+}
+
+func (in Incoming) delay(conn net.Conn) time.Duration {
+	if in.Delay == nil {
+		return 0
+	}
+	return in.Delay(remote(conn).Addr())
 }
 
 func (in Incoming) reject(from netip.AddrPort, why error) {

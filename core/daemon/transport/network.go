@@ -58,6 +58,9 @@ func (n *Network) Flush() { n.pool.Flush() }
 // Rejections returns how many streams peers have closed right after the handshake.
 func (n *Network) Rejections() uint64 { return n.guard.Rejections() }
 
+// refusalsKept is how long a flood of refused connections can keep other addresses out of the log.
+const refusalsKept = 10 * time.Minute
+
 // receive starts the goroutines that read the sockets.
 func (n *Network) receive(ctx context.Context, spawn func(func())) {
 	for _, udp := range n.udp {
@@ -70,7 +73,12 @@ func (n *Network) receive(ctx context.Context, spawn func(func())) {
 		told := service.LogOnce{}
 		rejected := make(chan refusedStream, 16)
 		spawn(func() {
+			began := time.Now()
 			for r := range rejected {
+				if told.Full() && time.Since(began) >= refusalsKept {
+					clear(told)
+					began = time.Now()
+				}
 				switch {
 				case !told.First(r.from.Addr().String()):
 				case r.from.IsValid():
@@ -92,7 +100,7 @@ func (n *Network) receive(ctx context.Context, spawn func(func())) {
 		spawn(func() {
 			defer close(rejected)
 			err := stream.Serve(ctx, tcp, stream.Incoming{
-				Guard: n.guard, Calls: n.calls, Guest: n.options.ServeWorker,
+				Guard: n.guard, Calls: n.calls, Guest: n.options.ServeWorker, Delay: n.options.HandshakeDelay,
 				Anonymous: func(ctx context.Context, from netip.AddrPort, conn *tls.Conn) {
 					if err := n.options.ServeAnonymous(ctx, from, conn); err != nil && ctx.Err() == nil {
 						reject(from, err)

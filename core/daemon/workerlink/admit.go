@@ -69,6 +69,9 @@ func (h *Hub) open(ctx context.Context, c *conn) (head, error) {
 	if err != nil {
 		return head{}, err
 	}
+	if h.countDial(c, a.Pool) && a.Pool != "" {
+		h.env.Check(ctx, workers.Crowded{Pool: a.Pool})
+	}
 	if a.Pool == "" {
 		return h.openUnknown(ctx, c, a.Refusal)
 	}

@@ -22,7 +22,7 @@ type Admission struct {
 	Refusal []byte
 }
 
-// Crowded reports that the driver has refused or closed a connection of a pool for lack of room.
+// Crowded reports that the driver has refused, closed or delayed connections of a pool that has too many.
 // The answer is nil.
 type Crowded struct {
 	request
