@@ -33,7 +33,7 @@ type Impaired struct {
 // FullShare says that a pool of workers has used up its share of one of the cluster's limits.
 type FullShare struct {
 	Pool     string `json:"pool"`
-	Resource string `json:"resource"` // queue, records, offers or workers
+	Resource string `json:"resource"` // queue, records, offers or workers; of this member: connections, frames, joins or journal
 	Text     string `json:"text"`     // the same for people
 }
 

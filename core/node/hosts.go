@@ -77,7 +77,7 @@ func (h keysHost) FetchLog(from core.NodeID, commit uint64) {
 type admissionHost struct{ n *Node }
 
 func (h admissionHost) SaveCertificate(der []byte)        { h.n.put(SaveCertificate{Certificate: der}) }
-func (h admissionHost) ShareUsedUp(pool, resource string) { h.n.shareUsedUp(pool, resource) }
+func (h admissionHost) ShareUsedUp(pool, resource string) { h.n.status.ShareUsedUp(pool, resource) }
 
 type probeHost struct{ n *Node }
 

@@ -120,8 +120,6 @@ type Node struct {
 	hint       cluster.Leader // according to heartbeats
 	lastLeader cluster.Leader
 
-	usedUp map[poolShare]core.Instant // until when each counts as used up
-
 	// What the parts share.
 	view    cluster.View
 	out     cluster.Out
@@ -150,7 +148,6 @@ func New(o Options, from Restored) *Node {
 	o = o.withDefaults()
 	n := &Node{
 		opts:      o,
-		usedUp:    map[poolShare]core.Instant{},
 		unmet:     map[core.NodeID]*unmet{},
 		peers:     map[core.NodeID]cluster.Peer{},
 		refusals:  refusals{seen: map[core.NodeID]core.Instant{}, asked: map[core.NodeID]core.Instant{}},

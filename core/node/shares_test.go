@@ -4,7 +4,23 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
+
+	"hb/core/node/status"
+	"hb/core/node/workers"
 )
+
+func TestTheStatusNamesAUsedUpShareForAMinute(t *testing.T) {
+	s := found(t)
+	s.one(workers.Crowded{Pool: "spot"})
+	if got := s.one(status.Get{}).(status.View).Faults.FullShares; len(got) != 1 || got[0].Pool != "spot" || got[0].Resource != "connections" {
+		t.Errorf("got %v, want the connections of spot", got)
+	}
+	s.pass(time.Minute)
+	if got := s.one(status.Get{}).(status.View).Faults.FullShares; len(got) != 0 {
+		t.Errorf("got %v a minute later, want none", got)
+	}
+}
 
 func TestAFloodOfBadInputSilencesANodeOnlyForAWhile(t *testing.T) {
 	s := found(t)

@@ -60,7 +60,7 @@ func (h workersHost) Send(to workers.Peer, data []byte) {
 }
 func (h workersHost) Disconnect(id core.NodeID, key workers.Key)       { h.n.put(DisconnectWorker{id, key}) }
 func (h workersHost) Pause(w workers.Peer, d time.Duration)            { h.n.put(PauseWorker{w.ID, w.Key, d}) }
-func (h workersHost) ShareUsedUp(pool, resource string)                { h.n.shareUsedUp(pool, resource) }
+func (h workersHost) ShareUsedUp(pool, resource string)                { h.n.status.ShareUsedUp(pool, resource) }
 func (h workersHost) HandleTaskFrame(id core.NodeID, e *wire.Envelope) { h.n.taskFrame(id, e) }
 func (h workersHost) HandleLoad(id core.NodeID, load core.Load)        { h.n.work.HandleLoad(id, load) }
 func (h workersHost) Secret(key string) ([]byte, *core.Fault)          { return h.n.keys.Secret(key) }

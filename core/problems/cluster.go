@@ -359,6 +359,11 @@ func (j *judge) shares() {
 		ledger.ShareRecords: "its workers give tasks back again and again, or report very much; the details of their attempts are dropped",
 		ledger.ShareOffers:  "its workers may be unable to define further tasks",
 		ledger.ShareWorkers: "no further worker can join the pool",
+
+		ledger.ShareConnections: "further connections of its workers are delayed or refused",
+		ledger.ShareFrames:      "a worker of the pool sends too much, and is read more slowly",
+		ledger.ShareJoins:       "its joins and renewals are delayed, and not logged one by one",
+		ledger.ShareJournal:     "not all faults of its workers are logged",
 	}
 	for _, f := range j.Status.FullShares {
 		j.add("pool-share", f.Pool+"/"+f.Resource, "%s", f.Text).because("%s", effects[f.Resource])

@@ -138,7 +138,7 @@ func TestOfTwoCopiesOfAWorkerOneGetsTasks(t *testing.T) {
 						}
 					}
 					stopped := theCopy
-					if above > 0 {
+					if above > 0 && failover {
 						stopped = original
 					}
 					if f := w.Fault(stopped); f == nil || !strings.Contains(f.Message, "copy") {

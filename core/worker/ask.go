@@ -58,9 +58,27 @@ func (q *question) Serve() core.Instant {
 	return min(q.due, q.deadline)
 }
 
+// settles reports whether the answer to ask also answers other. A read answers the earlier ones of the
+// same keys, so many tasks that want one value need few answers.
+func settles(ask, other *wire.WorkerAsk) bool {
+	if ask.Drain != nil || other.Drain != nil {
+		return ask.Id == other.Id
+	}
+	return other.Id <= ask.Id && slices.Equal(ask.Keys, other.Keys)
+}
+
 func (w *Worker) handleAnswer(a *wire.WorkerAnswer) {
+	var ask *wire.WorkerAsk
 	for q := range requests.Waiting[*question](w.clients) {
-		if q.ask == nil || q.ask.Id != a.Id {
+		if q.ask != nil && q.ask.Id == a.Id {
+			ask = q.ask
+		}
+	}
+	if ask == nil {
+		return
+	}
+	for q := range requests.Waiting[*question](w.clients) {
+		if q.ask == nil || !settles(ask, q.ask) {
 			continue
 		}
 		if q.ask = nil; a.Refused.Fault() != nil {

@@ -38,7 +38,7 @@ func timeLists(c *cluster, n *node, d time.Duration) time.Duration {
 
 func TestABadWorkerHardlySlowsAnotherPool(t *testing.T) {
 	if *badWorker == 0 {
-		t.Skip("it measures time: scripts/soak badworker")
+		t.Skip("SKIPPED without -badworker, since it measures time: how much a bad worker slows another pool is NOT tested")
 	}
 	program := filepath.Join(t.TempDir(), "badworker")
 	if out, err := exec.Command("go", "build", "-o", program, "hb/scripts/cmd/badworker").CombinedOutput(); err != nil {

@@ -32,6 +32,12 @@ const (
 	ShareRecords = "records"
 	ShareOffers  = "offers"
 	ShareWorkers = "workers"
+
+	// Each member has these of its own, and the ledger knows nothing of their use.
+	ShareConnections = "connections"
+	ShareFrames      = "frames"
+	ShareJoins       = "joins"
+	ShareJournal     = "journal"
 )
 
 // Pools is a ledger's view of what each pool holds.

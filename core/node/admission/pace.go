@@ -13,9 +13,6 @@ import (
 	"hb/core/wire"
 )
 
-// ShareJoins names the share that a pool uses up by joining or renewing too often.
-const ShareJoins = "joins"
-
 const (
 	// joinBurst and joinInterval limit the requests of one source that are served without delay.
 	joinBurst    = 100
@@ -62,7 +59,7 @@ func (p *Part) paced(id uint64, from source, serve func(delayed bool)) {
 	prompt := overload.Rate{Burst: joinBurst, Interval: joinInterval}
 	delay := c.prompt.Delay(now, prompt)
 	if delay > 0 {
-		p.host.ShareUsedUp(from.pool, ShareJoins)
+		p.host.ShareUsedUp(from.pool, ledger.ShareJoins)
 	}
 	if !c.served.Take(now, overload.Rate{Burst: floodBurst, Interval: floodInterval}) {
 		p.clients.Reply(id, core.Faultf(core.CodeBusy, "the workers of the pool %s join too often", from.pool).WithHint("try again in a moment"))

@@ -140,7 +140,7 @@ func (p *Part) faultsView() FaultsView {
 		report = &wire.Health{Links: p.host.BrokenLinks(), Members: report.Members}
 	}
 	v := FaultsView{Clocks: p.WrongClocks(), Impaired: report.Members, Unfit: p.host.Obstacle(), EphemeralMajority: p.ephemeralMajority(), Fallbacks: p.fallbacks()}
-	v.FullShares = ledger.Pools{Of: p.view.Ledger()}.Full()
+	v.FullShares = append(ledger.Pools{Of: p.view.Ledger()}.Full(), p.fullShares()...)
 	if p.view.Ledger().QueueFull() {
 		v.QueueFull = fmt.Sprintf("the queue is full with %d open tasks", p.view.Ledger().Open())
 		if user, open := p.view.Ledger().Busiest(); user != "" {

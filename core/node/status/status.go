@@ -108,6 +108,8 @@ type Part struct {
 	headlines headlines
 	counters  counters
 	refusals  refusals
+
+	usedUp map[poolShare]core.Instant // until when each counts as used up
 }
 
 // New returns a Part whose journal has the stored events of earlier starts.

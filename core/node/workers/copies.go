@@ -16,6 +16,9 @@ const (
 	// copyAfter is how long a second process must send heartbeats to count as a copy. The last
 	// frames of a process that has ended may arrive after the first of its successor.
 	copyAfter = 2 * time.Second
+	// contestAfter is how long a process must be silent before a later instance from elsewhere
+	// replaces it. That is two heartbeats of an idle worker, and some delay.
+	contestAfter = 5 * time.Second
 	// copyInterval is how often a further copy of one worker is recorded.
 	copyInterval = 10 * time.Minute
 	// maxRivals limits the processes that a session remembers beside its own.
@@ -70,19 +73,26 @@ func (p *Part) isDisplaced(s *session) bool {
 	return p.view.Workers().HeldByOther(&wire.Row{Id: uint64(s.id), Instance: s.instance, Mark: s.mark})
 }
 
-// mayOwn reports whether a process has the worker's identity, or may take it. A later instance
-// always may. Another process of the same instance may once the first has gone and left no grant.
-func (p *Part) mayOwn(s *session, who process) bool {
+// mayOwn reports whether a process has the worker's identity, or may take it. Another process
+// of the same instance may once the first has gone and left no grant.
+func (p *Part) mayOwn(s *session, from Peer, who process) bool {
 	owner := p.owner(s)
 	switch {
 	case who.instance != owner.instance:
-		return who.instance > owner.instance
+		return who.instance > owner.instance && !p.isContested(s, from)
 	case who.mark == owner.mark, owner.mark == 0:
 		return true
 	case p.view.Workers().InUse(s.id, who.instance):
 		return false
 	}
 	return s.process != owner || s.goodbye != "" || p.Silence(s.id) >= downAfter
+}
+
+// isContested reports whether a later instance must wait, because the session's process may still
+// run on another machine. A restart at the same address does not wait, unless a copy is known.
+func (p *Part) isContested(s *session, from Peer) bool {
+	runs := s.heard != 0 && s.goodbye == "" && p.view.Now().Sub(s.heard) < contestAfter
+	return runs && (from.Conn.Addr() != s.conn.Addr() || s.copy != nil)
 }
 
 // handleOther answers the heartbeat of a process that cannot have the session now.
@@ -97,7 +107,7 @@ func (p *Part) handleOther(s *session, from Peer, who process, h *wire.WorkerHel
 		// It looks for the leader, and may have a mark that it sends only to that.
 	case who.mark == 0 && who.instance >= owner.instance:
 		p.addRoster(s, st, p.assignMark(s, from, who.instance), 0)
-	case p.mayOwn(s, who):
+	case p.mayOwn(s, from, who):
 		// Its mark has yet to settle.
 	case h.Goodbye == "" && p.isCopy(s, who):
 		p.refuseCopy(s, from, who)
@@ -140,7 +150,7 @@ func (p *Part) isCopy(s *session, who process) bool {
 
 // refuseCopy stops a copy, and reports it.
 func (p *Part) refuseCopy(s *session, from Peer, who process) {
-	reason := fmt.Sprintf("another machine runs as this worker, also in start %d: the data directory of one is a copy", who.instance)
+	reason := "another machine runs as this worker: the data directory of one is a copy"
 	if latest := p.owner(s).instance; latest > who.instance {
 		reason = fmt.Sprintf("the cluster knows start %d of this worker, and this is start %d: its data directory is a copy, or was put back", latest, who.instance)
 	}

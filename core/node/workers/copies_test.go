@@ -15,7 +15,7 @@ import (
 func (f *fixture) sayAs(who process, port uint16, e *wire.Envelope) *wire.Envelope {
 	e.Instance, e.Mark = who.instance, who.mark
 	from := peerOf(gpu)
-	from.Conn = netip.AddrPortFrom(netip.MustParseAddr("10.0.0.9"), port)
+	from.Conn = netip.AddrPortFrom(from.Conn.Addr(), port)
 	_ = f.part.HandleFrame(from, wire.EncodeEnvelope(e))
 	f.Settle()
 	return f.sent[len(f.sent)-1]
@@ -52,6 +52,21 @@ func TestLateFramesOfTheLastStartAreNoCopy(t *testing.T) {
 	for range 5 {
 		if r := f.sayAs(process{1, 1}, 1, hello(1, nil)).GetRefusal(); r != nil {
 			t.Errorf("got %v, want no refusal", r)
+		}
+	}
+}
+
+func TestACopyThatIsStartedAgainStaysACopy(t *testing.T) {
+	f := newFixture(t)
+	for instance := uint32(1); instance <= 3; instance++ {
+		var last *wire.Envelope
+		for range 4 {
+			f.Pass(time.Second)
+			f.sayAs(process{1, 1}, 1, hello(1, nil))
+			last = f.sayAs(process{instance, 2}, 2, hello(1, &wire.WorkerProfile{}))
+		}
+		if last.GetRefusal().GetStart() != instance || f.row().Mark != 1 {
+			t.Errorf("start %d of the copy got %v, and the row is %v; want a refusal, and the mark 1", instance, last, f.row())
 		}
 	}
 }

@@ -20,6 +20,14 @@ const (
 	lineRate               // complaints about the workers of a pool
 )
 
+// The figures of the rates that hb-limits(7) states.
+const (
+	readsPerSecond  = 1000
+	frameBurst      = 10_000
+	framesPerSecond = 2000
+	lineBurst       = 20
+)
+
 func (r rate) limits() overload.Rate {
 	switch r {
 	case entryRate:
@@ -29,11 +37,11 @@ func (r rate) limits() overload.Rate {
 	case leaseRate:
 		return overload.Rate{Burst: 1000, Interval: 2 * time.Millisecond}
 	case valueRate:
-		return overload.Rate{Burst: 100 * maxReadCost, Interval: time.Millisecond}
+		return overload.Rate{Burst: 100 * maxReadCost, Interval: time.Second / readsPerSecond}
 	case frameRate:
-		return overload.Rate{Burst: 10_000, Interval: 500 * time.Microsecond}
+		return overload.Rate{Burst: frameBurst, Interval: time.Second / framesPerSecond}
 	case lineRate:
-		return overload.Rate{Burst: 20, Interval: time.Minute}
+		return overload.Rate{Burst: lineBurst, Interval: time.Minute}
 	}
 	return overload.Rate{Burst: 100, Interval: 50 * time.Millisecond}
 }

@@ -80,7 +80,7 @@ func (p *Part) handleHello(from Peer, e *wire.Envelope, h *wire.WorkerHello) {
 	now := p.view.Now()
 	who := process{e.Instance, cmp.Or(e.Mark, assignedMark(h.Roster))}
 	unsettled := e.Mark == 0 && who != s.process && now < s.assigned.settled
-	if who.mark == 0 || unsettled || !p.mayOwn(s, who) {
+	if who.mark == 0 || unsettled || !p.mayOwn(s, from, who) {
 		if s.others.take(now, reportRate) {
 			p.handleOther(s, from, who, h)
 		}

@@ -6,14 +6,8 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/wire"
-)
-
-// The resources of a member of which a pool can use up its share.
-const (
-	ShareConnections = "connections"
-	ShareFrames      = "frames"
-	ShareJournal     = "journal"
 )
 
 const (
@@ -65,7 +59,7 @@ func (p *Part) pace(from Peer, e *wire.Envelope, size int) {
 	}
 	if pause := t.frames.Delay(now, r); pause > 0 {
 		p.host.Pause(from, min(pause, maxPause))
-		p.host.ShareUsedUp(p.poolOf(from), ShareFrames)
+		p.host.ShareUsedUp(p.poolOf(from), ledger.ShareFrames)
 	}
 }
 
@@ -104,7 +98,7 @@ func (p *Part) complain(from Peer, err error) {
 	now := p.view.Now()
 	if !j.lines.take(now, lineRate) {
 		if pool != "" {
-			p.host.ShareUsedUp(pool, ShareJournal)
+			p.host.ShareUsedUp(pool, ledger.ShareJournal)
 		}
 		return
 	}

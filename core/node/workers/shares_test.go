@@ -3,6 +3,7 @@ package workers
 import (
 	"fmt"
 	"math"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -12,7 +13,9 @@ import (
 	"hb/core/wire"
 )
 
-func peerOf(id core.NodeID) Peer { return Peer{ID: id, Key: Key(keyOf(id))} }
+func peerOf(id core.NodeID) Peer {
+	return Peer{ID: id, Key: Key(keyOf(id)), Conn: netip.MustParseAddrPort("10.0.0.9:1")}
+}
 
 // join admits a worker of a pool, which does not start.
 func (f *fixture) join(id core.NodeID, name, pool string) {

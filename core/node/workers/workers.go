@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
 	"hb/core/node/part"
@@ -102,7 +103,7 @@ func (p *Part) release(id core.NodeID) {
 	delete(p.keys, id)
 	delete(p.sessions, id)
 	delete(p.traffic, id)
-	for _, j := range p.journals {
+	for _, j := range p.journals { // the order does not matter: it only deletes
 		maps.DeleteFunc(j.logged, func(c complaint, _ bool) bool { return c.worker == id })
 	}
 }
@@ -173,7 +174,7 @@ func (p *Part) Handle(id uint64, q Request) {
 	case Admit:
 		p.handleAdmit(id, q)
 	case Crowded:
-		p.host.ShareUsedUp(q.Pool, ShareConnections)
+		p.host.ShareUsedUp(q.Pool, ledger.ShareConnections)
 		p.clients.Reply(id, nil)
 	case GetLoads:
 		p.handleGetLoads(id)

@@ -99,7 +99,7 @@ func encode(e *wire.Envelope) []byte {
 // say reports whether a worker's frame is accepted.
 func (f *fixture) say(id core.NodeID, e *wire.Envelope) bool {
 	defer f.Settle()
-	return f.part.HandleFrame(Peer{ID: id, Key: Key(keyOf(id))}, encode(e)) == nil
+	return f.part.HandleFrame(peerOf(id), encode(e)) == nil
 }
 
 func TestEveryFrameFromAWorkerIsRefusedUnlessListed(t *testing.T) {

@@ -58,8 +58,8 @@ var workerBugs = []bug{
 		"known && was != pool && pool != \"\" {",
 	}}}, "core/consensus/ledger.TestWorkersNeverChangeTheirRoleOrDisplaceOthers"},
 	{mutant{"worker: it stays connected when forgotten", []change{{
-		"core/node/workers/frames.go",
-		"\tp.host.Disconnect(id, key)\n",
+		"core/node/workers/admit.go",
+		"\tp.host.Disconnect(to.ID, to.Key)\n",
 		"",
 	}}}, "core/node/workers.TestAForgottenWorkerIsDisconnectedAtOnce"},
 	{mutant{"worker: a new leader calls it down", []change{{
@@ -68,9 +68,9 @@ var workerBugs = []bug{
 		"findLeader = 0 * time.Second",
 	}}}, "TestWorkersKeepTasksAndLeases"},
 	{mutant{"worker: each heartbeat lists the members", []change{{
-		"core/node/workers/session.go",
-		"if st.Roster != s.roster {",
-		"if true {",
+		"core/node/workers/roster.go",
+		"if st.Roster == has {",
+		"if false {",
 	}}}, "TestWorkersIdleTrafficIgnoresTheTasksOfOthers"},
 	{mutant{"worker: its files land beside their target", []change{{
 		"core/fetch/transfer.go",
