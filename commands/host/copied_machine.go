@@ -68,7 +68,7 @@ func ownerName(data string) string {
 // hb wrote hb.toml and may therefore write it anew. A new cluster needs no seeds either.
 func (s *setup) dropCopiedSettings() {
 	data, err := s.DataDir()
-	if err != nil || !s.Bool("new-machine") || !machine.Compare(data, machine.Local()).IsCopy() || !s.isGenerated() {
+	if err != nil || !s.Bool("new-machine") || !s.isCopy(data) || !s.isGenerated() {
 		return
 	}
 	own, _ := s.conf.Own(s.path) // without hb.d
@@ -81,6 +81,14 @@ func (s *setup) dropCopiedSettings() {
 	if len(own.Cluster.Seeds) > 0 && s.Command.Name == "init" {
 		s.conf.Cluster.Seeds = nil
 	}
+}
+
+// isCopy reports whether a data directory is another machine's: hb has noticed that, or --name
+// differs from the name in its credentials.
+func (s *setup) isCopy(data string) bool {
+	own, err := pki.Load(data)
+	renamed := err == nil && s.IsSet("name") && s.String("name") != own.Identity.Name
+	return renamed || machine.Compare(data, machine.Local()).IsCopy()
 }
 
 // isNewMachine reports whether hb init or hb join must give up the credentials in the data
