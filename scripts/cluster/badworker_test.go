@@ -38,7 +38,7 @@ func timeLists(c *cluster, n *node, d time.Duration) time.Duration {
 
 func TestABadWorkerHardlySlowsAnotherPool(t *testing.T) {
 	if *badWorker == 0 {
-		t.Skip("SKIPPED without -badworker, since it measures time: how much a bad worker slows another pool is NOT tested")
+		t.Skip("SKIPPED: it measures time, so how much a bad worker slows another pool is NOT tested in this run; see scripts/soak badworker")
 	}
 	program := filepath.Join(t.TempDir(), "badworker")
 	if out, err := exec.Command("go", "build", "-o", program, "hb/scripts/cmd/badworker").CombinedOutput(); err != nil {
