@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/overload"
 )
 
 const (
@@ -25,13 +26,13 @@ const (
 type joinLimiter struct {
 	mu      sync.Mutex
 	buckets map[netip.Addr]*bucket
+	began   time.Time // of the first refusal
 	due     time.Time // no summary is due before this
 }
 
 // bucket is the state of one address.
 type bucket struct {
-	tokens   float64 // refusals left
-	filled   time.Time
+	refusals overload.Bucket
 	logged   time.Time
 	unlogged int
 }
@@ -55,14 +56,13 @@ func (k *joinLimiter) exceeded(from netip.Addr, now time.Time) bool {
 	if who == nil {
 		return false
 	}
-	who.fill(now)
-	return who.tokens < 1
+	return who.refusals.Delay(k.instant(now), refusalRate()) > 0
 }
 
-func (w *bucket) fill(now time.Time) {
-	w.tokens = min(refusalBurst, w.tokens+now.Sub(w.filled).Seconds()/refusalEvery.Seconds())
-	w.filled = now
-}
+func refusalRate() overload.Rate { return overload.Rate{Burst: refusalBurst, Interval: refusalEvery} }
+
+// instant converts a time to the clock of the buckets.
+func (k *joinLimiter) instant(t time.Time) core.Instant { return core.Instant(t.Sub(k.began)) }
 
 // refused counts a refusal and returns the lines to log: the summaries that are due, and text if
 // the address is new.
@@ -78,15 +78,15 @@ func (k *joinLimiter) refused(from netip.Addr, now time.Time, text string) (line
 	if who == nil {
 		if k.buckets == nil {
 			k.buckets = map[netip.Addr]*bucket{}
+			k.began = now
 		}
-		who = &bucket{tokens: refusalBurst, filled: now, logged: now}
+		who = &bucket{logged: now}
 		k.buckets[at] = who
 		lines = append(lines, text)
 	} else {
 		who.unlogged++
 	}
-	who.fill(now)
-	who.tokens = max(0, who.tokens-1)
+	who.refusals.Take(k.instant(now), refusalRate()) // an empty bucket stays empty
 	return lines
 }
 
@@ -114,8 +114,7 @@ func (k *joinLimiter) summarise(now time.Time) (lines []string) {
 		if who.unlogged > 0 {
 			lines = append(lines, fmt.Sprintf("refused %d more requests to join from %s in %v", who.unlogged, where, core.FormatDuration(now.Sub(who.logged).Round(time.Second))))
 		}
-		who.fill(now)
-		if who.tokens >= refusalBurst {
+		if who.refusals.Full(k.instant(now)) {
 			delete(k.buckets, at)
 			continue
 		}

@@ -18,6 +18,10 @@ import (
 // Before a node returns to an earlier address, it asks members to dial it there. Its own
 // connections would prove too little: a firewall may pass only those, and if all members
 // have left a network, no route to them begins in it.
+//
+// ReturnCall also has a member dial back, but for the opposite purpose. It gets a connection to a member
+// by whatever address works, and hands it to a waiting caller. This is a test of one given address, over
+// TCP and UDP, whose failure is the answer and whose connection is thrown away.
 
 const (
 	// dialBackPath answers 204 if the member at the address "member" also answers at the IP
