@@ -20,6 +20,7 @@ import (
 	"hb/commands/host"
 	"hb/commands/inspect"
 	"hb/commands/locks"
+	"hb/commands/maintain"
 	"hb/commands/render"
 	"hb/commands/tasks"
 	"hb/commands/values"
@@ -80,28 +81,28 @@ func makers() []maker {
 		{"Run tasks", "copy", tasks.CopyCommand},
 		{"Run tasks", "schedule", tasks.ScheduleCommand},
 		{"See what happens", "members", cluster.MembersCommand},
-		{"See what happens", "leader", locks.LeaderCommand},
+		{"See what happens", "leader", cluster.LeaderCommand},
 		{"See what happens", "status", cluster.StatusCommand},
-		{"See what happens", "top", inspect.TopCommand},
-		{"See what happens", "web", inspect.WebCommand},
-		{"See what happens", "events", values.EventsCommand},
+		{"See what happens", "top", cluster.TopCommand},
+		{"See what happens", "web", cluster.WebCommand},
+		{"See what happens", "events", cluster.EventsCommand},
 		{"See what happens", "wait", cluster.WaitCommand},
 		{"Coordinate programs", "lock", locks.LockCommand},
 		{"Coordinate programs", "set", values.SetCommand},
 		{"Coordinate programs", "get", values.GetCommand},
 		{"Coordinate programs", "unset", values.UnsetCommand},
-		{"Maintain members", "drain", cluster.DrainCommand},
-		{"Maintain members", "resume", cluster.ResumeCommand},
-		{"Maintain members", "tag", cluster.TagCommand},
-		{"Maintain members", "leave", cluster.LeaveCommand},
-		{"Maintain members", "forget", cluster.ForgetCommand},
-		{"Maintain members", "voters", cluster.VotersCommand},
-		{"Maintain members", "keys", host.KeysCommand},
+		{"Maintain members", "drain", maintain.DrainCommand},
+		{"Maintain members", "resume", maintain.ResumeCommand},
+		{"Maintain members", "tag", maintain.TagCommand},
+		{"Maintain members", "leave", maintain.LeaveCommand},
+		{"Maintain members", "forget", maintain.ForgetCommand},
+		{"Maintain members", "voters", maintain.VotersCommand},
+		{"Maintain members", "keys", maintain.KeysCommand},
 		{"Find and fix problems", "check", inspect.CheckCommand},
 		{"Find and fix problems", "doctor", inspect.DoctorCommand},
 		{"Find and fix problems", "probe", inspect.ProbeCommand},
 		{"Find and fix problems", "report", inspect.ReportCommand},
-		{"Find and fix problems", "log", values.LogCommand},
+		{"Find and fix problems", "log", inspect.LogCommand},
 		{"Find and fix problems", "snapshot", host.SnapshotCommand},
 		{"Find and fix problems", "recover", host.RecoverCommand},
 		{"Rarely needed", "config", host.ConfigCommand},

@@ -2,15 +2,21 @@
 // the completion. Its tests run whole command lines, and generate the manual.
 //
 // The commands are in subjects, one file a command. A file declares the flags and the text of the
-// manual. Its action turns the flags into options, calls hb/core/client, and prints.
+// manual. Its action turns the flags into options, calls hb/core/client, and prints. The subjects
+// follow the groups of hb help:
 //
-//	tasks     run, submit, tasks, logs, fetch, copy, schedule
-//	host      init, join, node, config, token, keys, snapshot, recover
-//	cluster   members, status, wait, drain, resume, tag, leave, forget, voters
-//	inspect   check, doctor, probe, report, top, web
-//	values    set, get, unset, events, log
-//	locks     lock, leader
-//	demo      demo, simulate
+//	host       Start a cluster: init, join, token, node
+//	demo       Start a cluster: demo
+//	tasks      Run tasks: run, submit, tasks, logs, fetch, copy, schedule
+//	cluster    See what happens: members, leader, status, top, web, events, wait
+//	locks      Coordinate programs: lock
+//	values     Coordinate programs: set, get, unset
+//	maintain   Maintain members: drain, resume, tag, leave, forget, voters, keys
+//	inspect    Find and fix problems: check, doctor, probe, report, log
+//
+// The commands snapshot and recover are in host, because only that subject may change a node's
+// data directory and keys. Of the rarely needed commands, config is in host, simulate is in demo,
+// and the others are in this package.
 //
 // The subjects share these packages:
 //

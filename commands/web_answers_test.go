@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"hb/commands/cluster/web"
 	"hb/commands/doctor/judge"
-	"hb/commands/inspect/web"
 )
 
 // reader is a browser without a page: what it gets is what the page shows.

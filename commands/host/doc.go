@@ -1,3 +1,3 @@
-// Package host implements the commands that set up, run and restore this machine's node, and
-// those that manage credentials: init, join, node, config, token, keys, snapshot and recover.
+// Package host implements the commands that set up, run and restore this machine's node: init,
+// join, token, node, config, snapshot and recover.
 package host

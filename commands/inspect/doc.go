@@ -1,3 +1,3 @@
-// Package inspect implements the commands that monitor and diagnose a cluster: check, doctor,
-// probe, report, top and web. Its subpackages do the work of the commands with their names.
+// Package inspect implements the commands that find problems: check, doctor, probe, report and
+// log. Its subpackage check does the work of hb check.
 package inspect

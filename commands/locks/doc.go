@@ -1,2 +1,3 @@
-// Package locks implements hb lock and hb leader. Its subpackage holdd runs a program under a lock.
+// Package locks implements hb lock and hb leader run. Its subpackage holdd runs a program under
+// a lock.
 package locks

@@ -132,7 +132,8 @@ func conflictCode(c *call.Call) (call.Exit, error) {
 	return call.Exit(code), nil
 }
 
-func leaderRunCommand() *cli.Command {
+// LeaderRunCommand returns hb leader run, which holds a lock as hb lock does.
+func LeaderRunCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "run",
 		Usage:     "run CMD only while this node leads",

@@ -1,3 +1,2 @@
-// Package values implements the commands that read and write replicated data: set, get, unset,
-// events and log.
+// Package values implements the commands that read and write replicated values: set, get and unset.
 package values

@@ -181,7 +181,7 @@ func takeValue(ctx context.Context, c *call.Call, cl *client.Client, v *api.Valu
 		return secretValue(v.Key)
 	case command != "":
 		outdated := func() bool { return hasNewer(ctx, cl, v) }
-		return execUntilDone(ctx, c, command, v.Key, string(v.Bytes()), []string{"HB_KEY=" + v.Key, "HB_INDEX=" + v.Index}, outdated)
+		return c.ExecUntilDone(ctx, command, v.Key, string(v.Bytes()), []string{"HB_KEY=" + v.Key, "HB_INDEX=" + v.Index}, outdated)
 	case c.IsJSON():
 		return render.JSON(c.Stdout, v)
 	case len(c.Words) == 1 && c.Format == "table":

@@ -31,7 +31,7 @@ func allowedSideways() []sideways {
 		detectors = detect + "/central " + detect + "/ring " + detect + "/alltoall " + detect + "/gossip"
 		base      = "node/cluster node/requests node/commit"
 		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/workers node/turns node/paths node/fitness node/lifecycle node/status"
-		subjects  = "commands/tasks commands/host commands/cluster commands/inspect commands/values commands/locks commands/demo"
+		subjects  = "commands/tasks commands/host commands/cluster commands/maintain commands/inspect commands/values commands/locks commands/demo"
 		services  = "daemon/access daemon/disk daemon/executor daemon/identity daemon/policy daemon/results daemon/transport daemon/workerlink"
 		output    = "commands/console commands/render"
 	)
@@ -80,13 +80,14 @@ func allowedSideways() []sideways {
 		{"daemon/executor", "daemon/policy", "it runs only what that allows"},
 
 		{subjects, output + " commands/call", "every command has a call, and prints"},
-		{"commands/cluster", "commands/host commands/locks", "it names the tokens and locks that a member leaves behind"},
+		{"commands/maintain", "commands/host commands/locks", "it names the tokens and locks that a member leaves behind"},
+		{"commands/cluster", "commands/locks", "hb leader run holds a lock"},
 		{"commands/inspect", "commands/host commands/cluster commands/cmdline", "it takes the flags of a node, and patterns for members"},
-		{"commands/call commands/cluster commands/host commands/inspect commands/inspect/web", "commands/doctor commands/doctor/judge commands/doctor/probe", "they examine this machine or its network"},
+		{"commands/call commands/maintain commands/host commands/inspect commands/cluster/web", "commands/doctor commands/doctor/judge commands/doctor/probe", "they examine this machine or its network"},
 		{"commands/call", output + " commands/cmdline", "it prints, and corrects command lines"},
-		{"commands/call commands/cluster commands/inspect/top", "commands/console/live", "they show live views"},
-		{"commands/console commands/cmdline commands/inspect/check commands/inspect/web", "commands/render", "they print tables or quote command lines"},
-		{"commands/console/live commands/demo/simulate commands/inspect/top commands/tasks/follow", output, "they print"},
+		{"commands/call commands/cluster commands/cluster/top", "commands/console/live", "they show live views"},
+		{"commands/console commands/cmdline commands/inspect/check commands/cluster/web", "commands/render", "they print tables or quote command lines"},
+		{"commands/console/live commands/demo/simulate commands/cluster/top commands/tasks/follow", output, "they print"},
 		{"commands/locks/holdd", "commands/console", "it asks for the terminal"},
 		{"commands/tasks/taskopt", output + " commands/call commands/tasks/follow", "it reads flags, also those of waiting"},
 		{"commands/tasks/schedule", output + " commands/cmdline commands/tasks/follow commands/tasks/taskopt", "its files have the flags of tasks"},

@@ -1,4 +1,4 @@
-package values
+package cluster
 
 import (
 	"context"
@@ -6,10 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"strings"
-	"syscall"
-	"time"
 
 	"hb/commands/call"
 	"hb/commands/render"
@@ -20,10 +17,6 @@ import (
 	"hb/core/text/textfile"
 )
 
-// firstRetry is after how long a command is run again that failed for an event;
-// each further pause is twice as long, up to lastRetry.
-const firstRetry, lastRetry = time.Second, time.Minute
-
 // execForEvent runs the user's command for an event until it succeeds.
 func execForEvent(ctx context.Context, c *call.Call, command string, e *api.Event) error {
 	var event strings.Builder
@@ -32,46 +25,7 @@ func execForEvent(ctx context.Context, c *call.Call, command string, e *api.Even
 	}
 	// A name from elsewhere may hold a zero byte, which an environment cannot.
 	env := []string{"HB_EVENT_KIND=" + e.Kind, "HB_EVENT_SUBJECT=" + strings.ReplaceAll(e.Subject, "\x00", "")}
-	return execUntilDone(ctx, c, command, e.Kind+" "+e.Subject, event.String(), env, func() bool { return false })
-}
-
-// execUntilDone runs a command again and again until it succeeds, or until outdated
-// reports that it need not any more.
-func execUntilDone(ctx context.Context, c *call.Call, command, what, stdin string, env []string, outdated func() bool) error {
-	for pause := firstRetry; !outdated(); pause = min(2*pause, lastRetry) {
-		err := execOnce(ctx, c, command, stdin, env)
-		if err == nil || ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if !c.Quiet {
-			fmt.Fprintf(c.Stderr, "hb: %s, for %s: trying again in %v\n", render.Safe(err.Error()), render.Safe(what), pause)
-		}
-		for left := pause; left > 0 && !outdated(); left -= firstRetry {
-			select {
-			case <-time.After(min(left, firstRetry)):
-			case <-ctx.Done():
-				return ctx.Err()
-			}
-		}
-	}
-	return nil
-}
-
-func execOnce(ctx context.Context, c *call.Call, command, stdin string, env []string) error {
-	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", command)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), c.App.Writer, c.App.ErrWriter
-	cmd.Env = append(os.Environ(), env...)
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.WaitDelay = 10 * time.Second
-	err := cmd.Run()
-	var ended *exec.ExitError
-	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, &ended):
-		return fmt.Errorf("the command ended with %v", ended)
-	}
-	return fmt.Errorf("the command cannot be run: %w", err)
+	return c.ExecUntilDone(ctx, command, e.Kind+" "+e.Subject, event.String(), env, func() bool { return false })
 }
 
 // readCursor resumes at the cursor that is saved in a file. Without the file, the flags decide

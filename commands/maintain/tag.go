@@ -1,7 +1,8 @@
-package cluster
+package maintain
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -86,7 +87,7 @@ func runTag(c *call.Call) error {
 	if c.IsJSON() {
 		return render.JSON(c.Stdout, tags)
 	}
-	for _, k := range sortedKeys(tags.Tags) {
+	for _, k := range slices.Sorted(maps.Keys(tags.Tags)) {
 		if _, err := fmt.Fprintln(c.Stdout, render.Safe(k+"="+tags.Tags[k])); err != nil {
 			return err
 		}

@@ -1,4 +1,4 @@
-package inspect
+package cluster
 
 import (
 	"slices"
@@ -8,7 +8,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/call"
-	"hb/commands/inspect/top"
+	"hb/commands/cluster/top"
 	"hb/core"
 )
 

@@ -1,4 +1,4 @@
-package inspect
+package cluster
 
 import (
 	"cmp"
@@ -16,7 +16,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/call"
-	"hb/commands/inspect/web"
+	"hb/commands/cluster/web"
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/client"

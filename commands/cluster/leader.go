@@ -1,4 +1,4 @@
-package locks
+package cluster
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/call"
+	"hb/commands/locks"
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
@@ -43,7 +44,7 @@ Examples:
 			&cli.BoolFlag{Name: "watch", Usage: "print the time and the leader at each change"},
 		}, call.StreamFlags()...),
 		Action: call.PlainAction(0, runLeader),
-		Subcommands: []*cli.Command{leaderRunCommand(), {
+		Subcommands: []*cli.Command{locks.LeaderRunCommand(), {
 			Name:      "transfer",
 			Usage:     "make another voter the leader",
 			ArgsUsage: "[NODE]",

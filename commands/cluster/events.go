@@ -1,4 +1,4 @@
-package values
+package cluster
 
 import (
 	"context"
