@@ -10,7 +10,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/apptest"
 	"hb/commands/cmdline"
+	"hb/commands/fakenode"
 	"hb/commands/tasks"
 	"hb/core/control"
 )
@@ -27,11 +29,11 @@ func shell(t *testing.T, name string, args ...string) []string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	if err := os.Symlink(program(), filepath.Join(dir, "hb")); err != nil {
+	if err := os.Symlink(apptest.Program(), filepath.Join(dir, "hb")); err != nil {
 		t.Fatal(err)
 	}
 	socket := filepath.Join(dir, "three")
-	_, stop, err := startFake("three", socket)
+	_, stop, err := fakenode.Start("three", socket)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,6 +26,11 @@
 //	render    tables, JSON, and numbers as text
 //	doctor    examines this machine and its network
 //
+// Only tests import these:
+//
+//	fakenode   a node without a cluster, which gives any answer that a test needs
+//	apptest    runs hb as a process, with pipes or on a terminal
+//
 // # The library's traps
 //
 // urfave/cli stops reading flags at the first argument, prints usage errors on

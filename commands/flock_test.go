@@ -12,13 +12,15 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"hb/commands/apptest"
 )
 
 // aNode starts a node that leads its cluster, and is gone after the test, and gives its
 // socket.
 func aNode(t *testing.T) string {
 	t.Helper()
-	node := exec.Command(program(), "node", "--dev", "--name", "a", "--slots", "32", "--data", filepath.Join(t.TempDir(), "a"))
+	node := exec.Command(apptest.Program(), "node", "--dev", "--name", "a", "--slots", "32", "--data", filepath.Join(t.TempDir(), "a"))
 	node.Args[0] = "hb"
 	out, err := node.StdoutPipe()
 	if err != nil {
@@ -36,7 +38,7 @@ func aNode(t *testing.T) string {
 	if err != nil || !is {
 		t.Fatalf("the node said %q, %v", line, err)
 	}
-	ready := exec.Command(program(), "wait", "ready", "leader", "--socket", socket, "--timeout", "60s")
+	ready := exec.Command(apptest.Program(), "wait", "ready", "leader", "--socket", socket, "--timeout", "60s")
 	ready.Args[0] = "hb"
 	if out, err := ready.CombinedOutput(); err != nil {
 		t.Fatalf("the node is not ready: %v: %s", err, out)
@@ -73,14 +75,14 @@ func situations() map[string]situation {
 	const begins, all = "first\n", "first\nsecond 0\nthird 3\n"
 	return map[string]situation{
 		"an interrupt stops the script": {untilGo, "SCRIPT", func(s *sitting) {
-			s.until("begun")
+			s.Until("begun")
 			s.types("\x03")
 			s.awaitFile("stopped")
 		}, begins},
 		"^Z stops the job, and fg lets it go on": {untilGo, "SCRIPT", func(s *sitting) {
-			s.until("begun")
+			s.Until("begun")
 			s.types("\x1a")
-			s.until("Stopped")
+			s.Until("Stopped")
 			if s.under != "run" { // whose task runs under the node
 				s.awaitStop()
 			}
@@ -88,8 +90,8 @@ func situations() map[string]situation {
 			s.told(all)
 		}, all},
 		"a terminal that is closed ends it": {untilGo, "SCRIPT", func(s *sitting) {
-			s.until("begun")
-			s.control.Close()
+			s.Until("begun")
+			s.Control.Close()
 			if s.under != "run" {
 				s.awaitFile("stopped")
 				return
@@ -99,7 +101,7 @@ func situations() map[string]situation {
 		}, begins},
 		"nohup outlives the terminal": {untilGo, "nohup SCRIPT >/dev/null 2>&1 &", func(s *sitting) {
 			s.awaitFile("begun")
-			s.control.Close()
+			s.Control.Close()
 			s.release()
 		}, all},
 		"a reader that has enough ends the command": {
@@ -108,7 +110,7 @@ func situations() map[string]situation {
 		"a pager reads its keys": {
 			`"$@" seq 3 | { read -rsn1 key </dev/tty; echo "key $key"; cat; }`, "SCRIPT", func(s *sitting) {
 				s.types("q")
-				s.until("key q", "3")
+				s.Until("key q", "3")
 				s.told("first\nsecond 0 0\nthird 3\n")
 			}, "first\nsecond 0 0\nthird 3\n",
 		},
@@ -116,7 +118,7 @@ func situations() map[string]situation {
 			`"$@" cat </dev/null`, "SCRIPT", func(s *sitting) { s.told(all) }, all,
 		},
 		"an interrupt leaves a job in the background alone": {untilGo + " &\nwait", "SCRIPT", func(s *sitting) {
-			s.until("begun")
+			s.Until("begun")
 			s.types("\x03")
 			s.awaitShell()
 			s.release()
@@ -127,14 +129,15 @@ func situations() map[string]situation {
 
 // sitting is somebody at a terminal with an interactive bash.
 type sitting struct {
-	*pty
+	*apptest.Terminal
+	t     *testing.T
 	under string // what stands before the steps
 	dir   string
 	tells chan string
 	heard string
 }
 
-func (s *sitting) types(keys string) { s.control.WriteString(keys) }
+func (s *sitting) types(keys string) { s.Control.WriteString(keys) }
 
 // hear takes what the script tells until enough says so, or nothing of it runs any more.
 func (s *sitting) hear(enough func() bool) {
@@ -148,7 +151,7 @@ func (s *sitting) hear(enough func() bool) {
 			}
 			s.heard += line
 		case <-limit:
-			s.t.Fatalf("the script goes on, and told no more than %q; on the terminal %q", s.heard, s.seen)
+			s.t.Fatalf("the script goes on, and told no more than %q; on the terminal %q", s.heard, s.Seen)
 		}
 	}
 }
@@ -187,7 +190,7 @@ func (s *sitting) awaitShell() {
 	s.t.Helper()
 	await(s.t, "the shell has the terminal", func() bool {
 		var group int
-		s.ask(func(fd int) (err error) {
+		s.Ioctl(func(fd int) (err error) {
 			group, err = unix.IoctlGetInt(fd, unix.TIOCGPGRP)
 			return err
 		})
@@ -212,8 +215,8 @@ func (s *sitting) awaitStop() {
 // descriptor 3.
 func sit(t *testing.T, socket string) *sitting {
 	t.Helper()
-	interruptible(t)
-	s := &sitting{dir: t.TempDir(), tells: make(chan string, 100)}
+	apptest.Interruptible(t)
+	s := &sitting{t: t, dir: t.TempDir(), tells: make(chan string, 100)}
 	r, w, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -221,7 +224,7 @@ func sit(t *testing.T, socket string) *sitting {
 	shell := exec.Command("bash", "--norc", "--noprofile", "-i")
 	shell.ExtraFiles = []*os.File{w}
 	shell.Env = append(os.Environ(), "HB_SOCKET="+socket, "DIR="+s.dir, "PS1=", "TERM=dumb", "LC_ALL=C", "HISTFILE=")
-	s.pty = onTerminal(t, 80, 24, shell)
+	s.Terminal = apptest.OnTerminal(t, 80, 24, shell)
 	w.Close()
 	go func() {
 		defer close(s.tells)
@@ -245,7 +248,7 @@ func TestAScriptBehavesAsUnderFlock(t *testing.T) {
 		}
 	}
 	socket, hb := aNode(t), filepath.Join(t.TempDir(), "hb")
-	if err := os.Symlink(program(), hb); err != nil {
+	if err := os.Symlink(apptest.Program(), hb); err != nil {
 		t.Fatal(err)
 	}
 	for what, is := range situations() {
@@ -255,13 +258,13 @@ func TestAScriptBehavesAsUnderFlock(t *testing.T) {
 				s := sit(t, socket)
 				s.under = name
 				script := filepath.Join(s.dir, "steps")
-				if err := writeProgram(script, strings.Replace(threeSteps, "MIDDLE", is.middle, 1)); err != nil {
+				if err := apptest.WriteProgram(script, strings.Replace(threeSteps, "MIDDLE", is.middle, 1)); err != nil {
 					t.Fatal(err)
 				}
 				command := script + " " + strings.Replace(under, "HB", hb, 1)
 				s.types(strings.Replace(is.typed, "SCRIPT", command, 1) + "\n")
 				is.do(s)
-				io.WriteString(s.control, "exit\n") // where there is a terminal still
+				io.WriteString(s.Control, "exit\n") // where there is a terminal still
 				s.hear(func() bool { return false })
 				if s.heard != is.want {
 					t.Errorf("the script told %q, want %q", s.heard, is.want)
@@ -284,10 +287,10 @@ func TestWhoWaitsForALockAtATerminalIsToldSo(t *testing.T) {
 	s.types(strings.Replace(untilGo, `"$@"`, hb+" lock db --", 1) + " &\n")
 	s.awaitFile("begun")
 	s.types(hb + " lock db -- echo 'g'ot it\n")
-	s.until("waiting for the lock db")
+	s.Until("waiting for the lock db")
 	s.types("\x03")
 	s.awaitShell()
 	s.release()
 	s.types(hb + " lock db -- echo 'g'ot it\n")
-	s.until("got it")
+	s.Until("got it")
 }

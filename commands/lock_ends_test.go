@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"hb/commands/apptest"
 	"hb/core/proc"
 )
 
@@ -52,7 +53,7 @@ func TestWhatEndsWithTheCommandOfALock(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
 			lock := func(command ...string) *exec.Cmd {
-				args := []string{"--default-signal", "bash", "-c", `exec -a hb "$0" "$@"`, program(), "--socket", socket, "lock", fmt.Sprint("l", i), "-w", "60", "--"}
+				args := []string{"--default-signal", "bash", "-c", `exec -a hb "$0" "$@"`, apptest.Program(), "--socket", socket, "lock", fmt.Sprint("l", i), "-w", "60", "--"}
 				cmd := exec.CommandContext(t.Context(), "env", append(args, command...)...)
 				cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 				return cmd
@@ -96,7 +97,7 @@ func TestTheWaitForALockIncludesSSH(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "ssh"), []byte(hangs), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), program(), "--via", "nowhere.invalid", "lock", "x", "-w", "0.1", "--", "true")
+	cmd := exec.CommandContext(t.Context(), apptest.Program(), "--via", "nowhere.invalid", "lock", "x", "-w", "0.1", "--", "true")
 	cmd.Args[0], cmd.SysProcAttr = "hb", &syscall.SysProcAttr{Setsid: true}
 	cmd.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "XDG_RUNTIME_DIR="+dir, "HB_TIMEOUT=1m")
 	stderr, err := os.Create(filepath.Join(dir, "stderr"))

@@ -1,25 +1,15 @@
 package commands
 
 import (
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"hb/commands/apptest"
 )
 
-func crowdSocket(t *testing.T) string {
-	t.Helper()
-	socket := filepath.Join(t.TempDir(), "s")
-	_, stop, err := startFake("crowd-200", socket)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(stop)
-	return socket
-}
-
 func TestATerminalShowsOfACrowdWhoVotesOrIsNotWell(t *testing.T) {
-	socket := crowdSocket(t)
+	socket := apptest.FakeSocket(t, "crowd-200")
 	for _, c := range []struct {
 		args        string
 		last        string
@@ -36,8 +26,8 @@ func TestATerminalShowsOfACrowdWhoVotesOrIsNotWell(t *testing.T) {
 		{"probe --mesh --timeout 2m", "hb: 2 dead, so not tested: web[0191-0192]", []string{"128 of 200 members take part", "128 of 128 members hear each other"}, []string{"web0001 does"}},
 	} {
 		// Not under the race detector, with which the mesh's 16,000 pairs take many seconds.
-		p := startProgram(t, program(), socket, "xterm", 100, 60, strings.Fields(c.args)...)
-		seen := p.until(append(slices.Clone(c.shown), c.last)...)
+		p := apptest.StartProgram(t, apptest.Program(), socket, "xterm", 100, 60, strings.Fields(c.args)...)
+		seen := p.Until(append(slices.Clone(c.shown), c.last)...)
 		for _, word := range c.left {
 			if strings.Contains(seen, word) {
 				t.Errorf("hb %s shows %s: %q", c.args, word, seen)
@@ -49,14 +39,14 @@ func TestATerminalShowsOfACrowdWhoVotesOrIsNotWell(t *testing.T) {
 // On a small screen there is room for what is wrong, and nothing moves with the next look,
 // which is the first to know rates.
 func TestTopOfACrowdFitsASmallScreen(t *testing.T) {
-	p := startOnTerminal(t, crowdSocket(t), "xterm", 80, 24, "top", "--every", "100ms")
-	seen := p.until("ended 0  per second -", "warning: dead: web0191", "\x1b[9;1H\x1b[2Kweb0191", "\x1b[10;1H\x1b[2Kweb0192", "ended 0  per second 0",
+	p := apptest.StartOnTerminal(t, apptest.FakeSocket(t, "crowd-200"), "xterm", 80, 24, "top", "--every", "100ms")
+	seen := p.Until("ended 0  per second -", "warning: dead: web0191", "\x1b[9;1H\x1b[2Kweb0191", "\x1b[10;1H\x1b[2Kweb0192", "ended 0  per second 0",
 		"leader              web0002     term 4", "member-dead         20 members  web[0181-0200]: no answer", "1-9 of 200")
 	if strings.Contains(seen, "▁") {
 		t.Errorf("plots make the head longer: %q", seen)
 	}
-	p.control.WriteString("G") // the columns stay where they were for those who are all well
-	p.until("web0200  alive          member  199")
-	p.control.WriteString("q")
-	p.ended(0)
+	p.Control.WriteString("G") // the columns stay where they were for those who are all well
+	p.Until("web0200  alive          member  199")
+	p.Control.WriteString("q")
+	p.Ended(0)
 }

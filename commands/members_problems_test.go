@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"hb/commands/apptest"
 )
 
 func TestMembersShowsProblemsOfAnOlderNodeEscaped(t *testing.T) {
@@ -28,7 +30,7 @@ func TestMembersShowsProblemsOfAnOlderNodeEscaped(t *testing.T) {
 	go func() { _ = server.Serve(listener) }()
 	defer func() { _ = server.Close() }()
 
-	cmd := exec.Command(program(), "--socket", socket, "members", "-o", "table")
+	cmd := exec.Command(apptest.Program(), "--socket", socket, "members", "-o", "table")
 	cmd.Args[0] = "hb"
 	out, err := cmd.CombinedOutput()
 	for _, want := range []string{`no answer\x1b[2J`, "the clock of b is 2m ahead"} {

@@ -17,6 +17,8 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"hb/commands/apptest"
 )
 
 // TestRealScripts runs the command line against real nodes, each a process of
@@ -120,7 +122,7 @@ func (s *stages) start(ts *testscript.TestScript, neg bool, args []string) {
 	if len(args) == 3 && args[1] == "with" {
 		node = []string{"node", "--config", ts.MkAbs(args[2])}
 	}
-	p := exec.Command(program(), node...)
+	p := exec.Command(apptest.Program(), node...)
 	p.Args[0] = "hb"
 	p.Env = []string{"PATH=" + ts.Getenv("PATH"), "HOME=" + ts.Getenv("HOME"), "TMPDIR=" + ts.Getenv("TMPDIR")}
 	for _, name := range []string{"NOTIFY_SOCKET", "WATCHDOG_USEC"} {
@@ -237,9 +239,9 @@ func lines(ts *testscript.TestScript, neg bool, args []string) {
 
 func TestTheDemoCleansUpAfterAnInterrupt(t *testing.T) {
 	t.Parallel()
-	interruptible(t)
+	apptest.Interruptible(t)
 	dir := t.TempDir()
-	cmd := exec.Command(program(), "demo", "--yes")
+	cmd := exec.Command(apptest.Program(), "demo", "--yes")
 	cmd.Args[0], cmd.Env = "hb", append(os.Environ(), "TMPDIR="+dir)
 	out, err := cmd.StdoutPipe()
 	if err != nil {
@@ -317,7 +319,7 @@ func TestTheDemoIsTrueAndLeavesNothing(t *testing.T) {
 func TestADemoNobodyReadsLeavesNothing(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	cmd := exec.Command(program(), "demo", "--yes")
+	cmd := exec.Command(apptest.Program(), "demo", "--yes")
 	cmd.Args[0], cmd.Env = "hb", append(os.Environ(), "TMPDIR="+dir)
 	out, err := cmd.StdoutPipe()
 	if err != nil {

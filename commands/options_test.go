@@ -19,9 +19,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/diff"
 
-	"hb/core"
+	"hb/commands/fakenode"
 	"hb/core/control"
-	"hb/core/wire"
 )
 
 // optionSamples returns a use of each option of a task, with the options that it depends on.
@@ -73,8 +72,8 @@ func newRecorder(t *testing.T) *recorder {
 func (r *recorder) reset(refuse bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	f := &fake{tasks: map[core.TaskID]*wire.Task{}, asked: map[string]int{}, news: make(chan struct{})}
-	r.node, r.refuse = &fakeFiles{inner: control.NewServer(f), blobs: map[string][]byte{}, specs: map[string]control.Spec{}}, refuse
+	r.node = fakenode.New("").Handler()
+	r.refuse = refuse
 }
 
 func (r *recorder) ServeHTTP(w http.ResponseWriter, req *http.Request) {
@@ -84,7 +83,7 @@ func (r *recorder) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	var doc any
 	if r.refuse && json.Unmarshal(body, &doc) == nil {
 		r.fields = append(flatten("", doc), req.URL.RequestURI())
-		fakeFault(w, http.StatusForbidden, `{"code":77,"message":"recorded","hint":null}`)
+		fakenode.WriteFault(w, http.StatusForbidden, `{"code":77,"message":"recorded","hint":null}`)
 		return
 	}
 	req.Body = io.NopCloser(bytes.NewReader(body))

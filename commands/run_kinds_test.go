@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"hb/commands/apptest"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client/clienttest"
@@ -114,5 +115,5 @@ func TestWaitShowsTheProgressOfAnArray(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	startOnTerminal(t, node.Socket, "xterm", 80, 24, "task", "wait", strings.TrimSpace(string(id))).until("67 %  2 of 3")
+	apptest.StartOnTerminal(t, node.Socket, "xterm", 80, 24, "task", "wait", strings.TrimSpace(string(id))).Until("67 %  2 of 3")
 }

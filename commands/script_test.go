@@ -3,46 +3,22 @@ package commands
 import (
 	"bytes"
 	"errors"
-	"flag"
 	"io/fs"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"hb/commands/apptest"
+	"hb/commands/fakenode"
 )
 
-// TestMain lets the test binary be hb when it is called so.
-func TestMain(m *testing.M) {
-	if filepath.Base(os.Args[0]) != "hb" {
-		takeSignals()
-		flag.Parse()
-		if err := flag.Set("test.parallel", "4"); err != nil { // scripts wait, they hardly work
-			panic(err)
-		}
-	}
-	testscript.Main(m, map[string]func(){
-		"hb":       func() { os.Exit(Main("0.1.0", os.Args)) },
-		"withtips": withTips,
-	})
-}
-
-// takeSignals has what the tests start heed the signals that they send it, also where nohup
-// or a script has these tests ignore them: a new process ignores what its parent does, but
-// not what its parent only drops.
-func takeSignals() {
-	for _, sig := range []os.Signal{syscall.SIGHUP, syscall.SIGINT} {
-		if signal.Ignored(sig) {
-			signal.Notify(make(chan os.Signal, 1), sig)
-		}
-	}
-}
+func TestMain(m *testing.M) { apptest.Main(m, Main) }
 
 // TestFakeScripts runs the command line against nodes that answer anything.
 func TestFakeScripts(t *testing.T) {
@@ -60,25 +36,10 @@ func TestFakeScripts(t *testing.T) {
 	})
 }
 
-// program is the hb that scripts run: the one that HB_UNDER_TEST names, whose file must
-// be called hb, else this very binary. scripts/test names one without the race detector:
-// with it each of a script's many short processes takes three times as long, and only
-// those hold anything together that the tests of signals, screens and readers watch.
-func program() string {
-	if named := os.Getenv("HB_UNDER_TEST"); named != "" {
-		return named
-	}
-	self, err := os.Executable()
-	if err != nil {
-		panic(err)
-	}
-	return self
-}
-
 // quietEnvironment has no user's configuration, and no socket of anybody's. What begins
 // with #! in a script's archive can be run.
 func quietEnvironment(env *testscript.Env) error {
-	if hb := program(); filepath.Base(hb) == "hb" {
+	if hb := apptest.Program(); filepath.Base(hb) == "hb" {
 		env.Setenv("PATH", filepath.Dir(hb)+string(filepath.ListSeparator)+env.Getenv("PATH"))
 	}
 	env.Setenv("HOME", env.WorkDir)
@@ -89,17 +50,8 @@ func quietEnvironment(env *testscript.Env) error {
 		if err != nil || !bytes.HasPrefix(text, []byte("#!")) {
 			return err
 		}
-		return errors.Join(os.Remove(path), writeProgram(path, string(text)))
+		return errors.Join(os.Remove(path), apptest.WriteProgram(path, string(text)))
 	})
-}
-
-// writeProgram writes a script that can be run by its name. The kernel runs no file that
-// is open for writing ("text file busy"), and a process that another test starts has a
-// copy of each descriptor until it runs its own program: none is started meanwhile.
-func writeProgram(path, text string) error {
-	syscall.ForkLock.RLock()
-	defer syscall.ForkLock.RUnlock()
-	return os.WriteFile(path, []byte(text), 0o700)
 }
 
 // exits CODE PROGRAM ARGS... runs a program that must end with this code; its
@@ -144,7 +96,7 @@ func scriptFake(ts *testscript.TestScript, neg bool, args []string) {
 	dir, err := os.MkdirTemp("", "hb")
 	ts.Check(err)
 	socket := filepath.Join(dir, args[0])
-	_, stop, err := startFake(args[0], socket)
+	_, stop, err := fakenode.Start(args[0], socket)
 	ts.Check(err)
 	ts.Defer(func() {
 		stop()

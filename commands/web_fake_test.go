@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"hb/commands/apptest"
+	"hb/commands/fakenode"
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/control"
@@ -46,7 +48,7 @@ type scene struct {
 // serveScene gives the socket of such a node.
 func serveScene(t *testing.T, s *scene) string {
 	t.Helper()
-	hb := exec.Command(program(), "version", "-o", "plain")
+	hb := exec.Command(apptest.Program(), "version", "-o", "plain")
 	hb.Args[0] = "hb" // else the tests would run themselves
 	version, err := hb.Output()
 	if err != nil {
@@ -121,7 +123,7 @@ func (s *scene) submit() {
 	for i := range s.tasks {
 		at := time.Duration(s.tasks-i) * 11 * time.Second
 		argv := commands[i%len(commands)]
-		t := taskOf(tasks.Submit{Task: core.MintTaskID(s.now.Add(-at).UnixMilli(), [10]byte{byte(i), byte(i >> 8)}), Spec: &wire.Spec{Name: argv[0], Argv: argv}})
+		t := fakenode.TaskOf(tasks.Submit{Task: core.MintTaskID(s.now.Add(-at).UnixMilli(), [10]byte{byte(i), byte(i >> 8)}), Spec: &wire.Spec{Name: argv[0], Argv: argv}})
 		t.SubmittedNanos, t.Attempts[0].Node = s.ago(at), uint64(i%max(1, s.members)+1)
 		switch {
 		case s.trouble && i%3 != 0:
@@ -175,7 +177,7 @@ func (s *scene) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 		if t := s.task(q.Task); t != nil {
 			last(t)
 		} else {
-			last(unheard(q.Task))
+			last(fakenode.Unheard(q.Task))
 		}
 	case tasks.FollowOutput:
 		for i := range 40 {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"hb/commands/apptest"
 )
 
 // pictures is for people: whether the page looks well is not a thing that a test can judge.
@@ -17,7 +19,7 @@ var pictures = flag.String("pictures", "", "have the tests of hb web put picture
 // openPage runs hb web for a node, and gives the link that it prints.
 func openPage(t *testing.T, socket string) string {
 	t.Helper()
-	hb := exec.Command(program(), "web", "--no-browser", "--socket", socket)
+	hb := exec.Command(apptest.Program(), "web", "--no-browser", "--socket", socket)
 	hb.Args[0] = "hb"
 	out, err := hb.StdoutPipe()
 	if err != nil {

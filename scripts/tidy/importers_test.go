@@ -17,7 +17,7 @@ func reservedPackages() []reserved {
 		{"hb/core/daemon", []string{"commands/host/node.go", "commands/demo/demo.go", "scripts/cmd/bench/nothing.go", "scripts/cmd/bench/workers_sessions.go", "scripts/cmd/badworker/", "core/daemon/"}, "only these commands run a node"},
 		{"hb/core/consensus/store", []string{"core/", "scripts/", "commands/host/", "commands/doctor/", "commands/call/startup.go"}, "other commands ask a node, and leave its files alone"},
 		{"hb/core/trust/pki", []string{"core/", "scripts/", "commands/host/", "commands/doctor/", "commands/call/startup.go"}, "other commands ask a node, and leave its keys alone"},
-		{"hb/core/control", []string{"core/", "scripts/"}, "commands use core/client and core/api, like any other program"},
+		{"hb/core/control", []string{"core/", "scripts/", "commands/fakenode/"}, "commands use core/client and core/api, like any other program"},
 		{"hb/core/sim", []string{"commands/demo/simulate.go", "commands/demo/simulate_balance.go", "commands/demo/simulate/", "core/sim/", "scripts/"}, "the simulator is no part of a node"},
 		{"github.com/olekukonko/tablewriter", []string{"commands/render/"}, "how rows look is decided in one place"},
 		{"golang.org/x/image", []string{"commands/demo/simulate/chart/"}, "how figures look is decided in one place"},
@@ -25,8 +25,10 @@ func reservedPackages() []reserved {
 		{"github.com/hashicorp/go-sockaddr", []string{"netutil/"}, "interfaces are chosen in one place"},
 		{"go.etcd.io/raft", []string{"core/", "scripts/peers/", "scripts/cmd/bench/wal.go"}, "commands know of a leader and a log, not of raft"},
 		{"pgregory.net/rapid", nil, "it is for tests"},
-		{"github.com/rogpeppe/go-internal", nil, "it is for tests"},
-		{"testing", []string{"core/membership/detect/detecttest/", "core/wire/alloctest/", "core/client/clienttest/", "netutil/nettest/", "core/daemon/service/servicetest/", "core/text/shellwords/shelltest/"}, "it is for tests"},
+		{"github.com/rogpeppe/go-internal", []string{"commands/apptest/"}, "it is for tests"},
+		{"hb/commands/apptest", nil, "it is for tests"},
+		{"hb/commands/fakenode", []string{"commands/apptest/"}, "it is for tests"},
+		{"testing", []string{"core/membership/detect/detecttest/", "core/wire/alloctest/", "core/client/clienttest/", "netutil/nettest/", "core/daemon/service/servicetest/", "core/text/shellwords/shelltest/", "commands/apptest/"}, "it is for tests"},
 	}
 }
 

@@ -1,4 +1,4 @@
-package commands
+package fakenode
 
 import (
 	"hb/core"
@@ -8,7 +8,7 @@ import (
 )
 
 // keepBook begins a ledger of a cluster that can do whatever this hb can.
-func (f *fake) keepBook() {
+func (f *Node) keepBook() {
 	if f.book != nil {
 		return
 	}
@@ -21,7 +21,7 @@ func (f *fake) keepBook() {
 }
 
 // schedules answers from a ledger of the fake's own.
-func (f *fake) schedules(q tasks.ListSchedules) any {
+func (f *Node) schedules(q tasks.ListSchedules) any {
 	f.keepBook()
 	if q.Name == "" {
 		return tasks.SchedulesView{Schedules: f.book.Schedules()}
@@ -33,7 +33,7 @@ func (f *fake) schedules(q tasks.ListSchedules) any {
 	return tasks.SchedulesView{Schedules: []*wire.Schedule{sc}}
 }
 
-func (f *fake) changeSchedule(q tasks.ChangeSchedule) any {
+func (f *Node) changeSchedule(q tasks.ChangeSchedule) any {
 	if spec := q.Command.GetSetSchedule().GetSchedule().GetSpec(); spec != nil && len(spec.Argv) == 0 {
 		return core.Faultf(core.CodeUnheard, "no member defines a task named %q", spec.Name)
 	}

@@ -1,4 +1,4 @@
-package commands
+package fakenode
 
 import (
 	"bytes"
@@ -34,7 +34,7 @@ func (f *fakeFiles) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	id, ofFiles := strings.CutSuffix(path, "/files")
 	switch {
 	case f.older && strings.HasSuffix(r.URL.Path, "/files"):
-		fakeFault(w, http.StatusNotFound, `{"code":66,"message":"the local API has no `+r.Method+` `+r.URL.Path+`","hint":null}`)
+		WriteFault(w, http.StatusNotFound, `{"code":66,"message":"the local API has no `+r.Method+` `+r.URL.Path+`","hint":null}`)
 	case r.Method == http.MethodPost && r.URL.Path == "/v1/files":
 		f.keep(w, r)
 	case r.Method == http.MethodPost && r.URL.Path == "/v1/tasks":
@@ -56,14 +56,15 @@ func (f *fakeFiles) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func fakeFault(w http.ResponseWriter, status int, text string) {
+// WriteFault answers a request with an HTTP status and an error, whose JSON is text.
+func WriteFault(w http.ResponseWriter, status int, text string) {
 	w.WriteHeader(status)
 	io.WriteString(w, `{"error":`+text+`}`)
 }
 
 func (f *fakeFiles) keep(w http.ResponseWriter, r *http.Request) {
 	if r.ContentLength > fakeRoom {
-		fakeFault(w, http.StatusTooManyRequests, `{"code":75,"message":"there is no room for so much","hint":null}`)
+		WriteFault(w, http.StatusTooManyRequests, `{"code":75,"message":"there is no room for so much","hint":null}`)
 		return
 	}
 	b, err := io.ReadAll(r.Body)
@@ -87,11 +88,11 @@ func (f *fakeFiles) left(w http.ResponseWriter, id, path string) {
 	f.late[id] = true
 	f.mutex.Unlock()
 	if late {
-		fakeFault(w, http.StatusTooManyRequests, `{"code":75,"message":"the files are on b, which is down","hint":null}`)
+		WriteFault(w, http.StatusTooManyRequests, `{"code":75,"message":"the files are on b, which is down","hint":null}`)
 		return
 	}
 	gone := func() {
-		fakeFault(w, http.StatusNotFound, `{"code":66,"message":"the task has left no such file","hint":null}`)
+		WriteFault(w, http.StatusNotFound, `{"code":66,"message":"the task has left no such file","hint":null}`)
 	}
 	if spec.Files == nil {
 		gone()

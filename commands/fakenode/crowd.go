@@ -1,4 +1,4 @@
-package commands
+package fakenode
 
 import (
 	"fmt"
@@ -17,7 +17,7 @@ import (
 )
 
 // crowd is how many members a fake has by its mode: crowd-200, crowd-5000; 0: the usual few.
-func (f *fake) crowd() int {
+func (f *Node) crowd() int {
 	n, _ := strconv.Atoi(strings.TrimPrefix(f.mode, "crowd-"))
 	return n
 }

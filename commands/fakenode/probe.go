@@ -1,4 +1,4 @@
-package commands
+package fakenode
 
 import (
 	"strconv"
@@ -23,7 +23,7 @@ func fakeLink(lost int) linkprobe.Result {
 
 // probe has b answer. At port 7003 is a link that loses packets on the way out, and large ones on
 // the way back; at port 7004 an old member.
-func (f *fake) probe(q probe.Target) any {
+func (f *Node) probe(q probe.Target) any {
 	if n := f.crowd(); n > 0 {
 		return crowdProbe(n, q.Node)
 	}
@@ -46,7 +46,7 @@ func (f *fake) probe(q probe.Target) any {
 
 // mesh is one of a (1), b (2), c (3) and d (4), of which c does not answer and d
 // hears a but is not heard, and loses some of what b sends; alone there are a and c, many have more members, of which all is well.
-func (f *fake) mesh(q probe.Mesh) any {
+func (f *Node) mesh(q probe.Mesh) any {
 	if n := f.crowd(); n > 0 {
 		return crowdMesh(n, q.Members)
 	}

@@ -1,4 +1,4 @@
-package commands
+package fakenode
 
 import (
 	"context"
@@ -25,14 +25,14 @@ import (
 	"hb/core/wire"
 )
 
-// fake is a node without a cluster: it answers as its mode says, so that a
+// Node is a node without a cluster: it answers as its mode says, so that a
 // script can meet every answer there is. A task's words choose its fate:
 //
 //	outcome STATUS [EXIT [SIGNAL [ERROR]]]   ends so, after printing to both streams
 //	wait                                     stays queued until it is cancelled
 //	forever                                  runs until it is cancelled
 //	stubborn                                 runs on even then
-type fake struct {
+type Node struct {
 	mode  string
 	mutex sync.Mutex
 	tasks map[core.TaskID]*wire.Task
@@ -47,23 +47,45 @@ type fake struct {
 	door   *ledger.State // of tokens
 }
 
-// startFake puts a fake behind a socket.
-func startFake(mode, socket string) (*fake, func(), error) {
+// New returns a node without tasks that answers as mode says.
+func New(mode string) *Node {
+	return &Node{
+		mode:   mode,
+		tasks:  map[core.TaskID]*wire.Task{},
+		asked:  map[string]int{},
+		news:   make(chan struct{}),
+		wishes: map[core.NodeID]ledger.Vote{},
+	}
+}
+
+// Handler returns a handler that serves the node's local API. Each handler has its own files.
+func (f *Node) Handler() http.Handler {
+	if f.mode == "mumbles" { // what no hb says
+		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "hmm\n") })
+	}
+	return &fakeFiles{
+		inner: control.NewServer(f),
+		older: f.mode == "older",
+		blobs: map[string][]byte{},
+		specs: map[string]control.Spec{},
+		late:  map[string]bool{},
+	}
+}
+
+// Start serves a new node on a Unix socket. It returns the node, and a function that stops it.
+func Start(mode, socket string) (*Node, func(), error) {
 	l, err := net.Listen("unix", socket)
 	if err != nil {
 		return nil, nil, err
 	}
-	f := &fake{mode: mode, tasks: map[core.TaskID]*wire.Task{}, asked: map[string]int{}, news: make(chan struct{}), wishes: map[core.NodeID]ledger.Vote{}}
-	s := &http.Server{Handler: &fakeFiles{inner: control.NewServer(f), older: mode == "older", blobs: map[string][]byte{}, specs: map[string]control.Spec{}, late: map[string]bool{}}}
-	if mode == "mumbles" { // what no hb says
-		s.Handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "hmm\n") })
-	}
+	f := New(mode)
+	s := &http.Server{Handler: f.Handler()}
 	go s.Serve(control.Limit(s, l, 1000, func(net.Conn) control.Caller { return control.Caller{Right: control.Admin} }))
 	return f, func() { s.Close() }, nil
 }
 
-// waitAsked waits until a kind of request has come n times.
-func (f *fake) waitAsked(kind string, n int) bool {
+// WaitAsked waits until a kind of request has come n times.
+func (f *Node) WaitAsked(kind string, n int) bool {
 	deadline := time.After(30 * time.Second)
 	for {
 		f.mutex.Lock()
@@ -80,15 +102,15 @@ func (f *fake) waitAsked(kind string, n int) bool {
 	}
 }
 
-// askedFor counts the requests of a kind so far.
-func (f *fake) askedFor(kind string) int {
+// AskedFor counts the requests of a kind so far.
+func (f *Node) AskedFor(kind string) int {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	return f.asked[kind]
 }
 
-// ids lists the submitted tasks.
-func (f *fake) ids() (ids []string) {
+// IDs lists the submitted tasks.
+func (f *Node) IDs() (ids []string) {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	for id := range f.tasks {
@@ -98,13 +120,13 @@ func (f *fake) ids() (ids []string) {
 }
 
 // changed wakes whoever waits; the mutex is held.
-func (f *fake) changed() {
+func (f *Node) changed() {
 	close(f.news)
 	f.news = make(chan struct{})
 }
 
 // Ask answers as the mode says.
-func (f *fake) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
+func (f *Node) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 	out := make(chan node.Reply, 100)
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
@@ -123,7 +145,7 @@ func (f *fake) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 		go f.follow(ctx, q.Task, out, false)
 	case tasks.FollowOutput:
 		if f.tasks[q.Task] == nil {
-			out <- node.Reply{Body: unheard(q.Task), Last: true}
+			out <- node.Reply{Body: Unheard(q.Task), Last: true}
 		} else if q.Follow {
 			go f.follow(ctx, q.Task, out, true)
 		} else {
@@ -172,7 +194,7 @@ func typeName(r node.Request) string {
 }
 
 // refusal is what some modes answer to some requests.
-func (f *fake) refusal(r node.Request) *core.Fault {
+func (f *Node) refusal(r node.Request) *core.Fault {
 	_, leader := r.(status.GetLeader)
 	_, submit := r.(tasks.Submit)
 	stale := leader && r.(status.GetLeader).Stale
@@ -198,14 +220,15 @@ func (f *fake) refusal(r node.Request) *core.Fault {
 	return nil
 }
 
-func unheard(id core.TaskID) *core.Fault {
+// Unheard returns the fault with which a node answers for an unknown task.
+func Unheard(id core.TaskID) *core.Fault {
 	return core.Faultf(core.CodeUnheard, "nobody knows a task %s", id)
 }
 
 // instant is when everything happens in a fake.
 const instant = 1_700_000_000_000_000_000
 
-func (f *fake) answer(r node.Request) any {
+func (f *Node) answer(r node.Request) any {
 	switch q := r.(type) {
 	case status.GetMembers:
 		return f.members()
@@ -257,14 +280,14 @@ func (f *fake) answer(r node.Request) any {
 	return f.quorum(r)
 }
 
-func (f *fake) leader() cluster.LeaderView {
+func (f *Node) leader() cluster.LeaderView {
 	return cluster.LeaderView{
 		ID: 2, Name: "b", Addr: netip.MustParseAddrPort("127.0.0.1:7002"), Term: 4,
 		Confirmed: true, Age: 1500 * time.Millisecond, Self: f.mode == "leads",
 	}
 }
 
-func (f *fake) members() status.MembersView {
+func (f *Node) members() status.MembersView {
 	if n := f.crowd(); n > 0 {
 		return crowdMembers(n)
 	}
@@ -289,7 +312,7 @@ func (f *fake) members() status.MembersView {
 	return v
 }
 
-func (f *fake) status() status.View {
+func (f *Node) status() status.View {
 	v := status.View{
 		ID: 1, Name: "a", Version: "0.1.0", Cluster: cluster.Info{ID: core.ClusterID{0xab}, Name: "lab"}, Detector: "swim",
 		Features: status.FeaturesView{Cluster: 1, Here: 2, Holding: []string{"b (hb 0.0.9)"}}, Leader: f.leader(), Term: 4, Commit: 20, Applied: 19, Voters: []core.NodeID{1, 2, 3}, Role: "voter", Health: "degraded",
@@ -302,7 +325,7 @@ func (f *fake) status() status.View {
 }
 
 // submit knows the same key again, as the ledger does.
-func (f *fake) submit(q tasks.Submit) any {
+func (f *Node) submit(q tasks.Submit) any {
 	for _, t := range f.tasks {
 		if q.Spec.Key != "" && t.Spec.Key == q.Spec.Key {
 			var id core.TaskID
@@ -310,7 +333,7 @@ func (f *fake) submit(q tasks.Submit) any {
 			return tasks.Submitted{Task: id, Index: t.Index, Node: 2, Name: "b"}
 		}
 	}
-	f.tasks[q.Task] = taskOf(q)
+	f.tasks[q.Task] = TaskOf(q)
 	out := tasks.Submitted{Task: q.Task, Index: 30, Node: 2, Name: "b"}
 	if f.mode == "all-down" {
 		out.Node = 0
@@ -318,7 +341,8 @@ func (f *fake) submit(q tasks.Submit) any {
 	return out
 }
 
-func taskOf(q tasks.Submit) *wire.Task {
+// TaskOf returns the task that q submits, in the state that its words choose.
+func TaskOf(q tasks.Submit) *wire.Task {
 	t := &wire.Task{
 		Id: q.Task[:], Spec: q.Spec, Status: "assigned", Index: 30, SubmittedNanos: instant,
 		Attempts: []*wire.Attempt{{N: 1, Fence: 30 << 20, Node: 2}},
@@ -350,17 +374,17 @@ func taskOf(q tasks.Submit) *wire.Task {
 	return t
 }
 
-func (f *fake) task(id core.TaskID) any {
+func (f *Node) task(id core.TaskID) any {
 	if t := f.tasks[id]; t != nil {
 		return t
 	}
-	return unheard(id)
+	return Unheard(id)
 }
 
-func (f *fake) cancel(id core.TaskID) any {
+func (f *Node) cancel(id core.TaskID) any {
 	t := f.tasks[id]
 	if t == nil {
-		return unheard(id)
+		return Unheard(id)
 	}
 	if t.EndedNanos == 0 {
 		t.Status = "cancelling"
@@ -372,11 +396,11 @@ func (f *fake) cancel(id core.TaskID) any {
 	return t
 }
 
-func (f *fake) retry(q tasks.Retry) any {
+func (f *Node) retry(q tasks.Retry) any {
 	t := f.tasks[q.Task]
 	switch {
 	case t == nil:
-		return unheard(q.Task)
+		return Unheard(q.Task)
 	case t.EndedNanos == 0:
 		return core.Faultf(core.CodeNo, "task %s has not ended: it is %s", q.Task, t.Status)
 	}
@@ -392,10 +416,10 @@ func explained() *wire.Explained {
 }
 
 // list is always the same, whatever was submitted.
-func (f *fake) list(q ledger.Query) tasks.ListView {
+func (f *Node) list(q ledger.Query) tasks.ListView {
 	var v tasks.ListView
 	add := func(n byte, q *wire.Spec) *wire.Task {
-		t := taskOf(tasks.Submit{Task: core.MintTaskID(instant/1_000_000, [10]byte{n}), Spec: q})
+		t := TaskOf(tasks.Submit{Task: core.MintTaskID(instant/1_000_000, [10]byte{n}), Spec: q})
 		v.Tasks = append(v.Tasks, t)
 		return t
 	}
@@ -413,7 +437,7 @@ func (f *fake) list(q ledger.Query) tasks.ListView {
 	return v
 }
 
-func (f *fake) output(out chan<- node.Reply) {
+func (f *Node) output(out chan<- node.Reply) {
 	first := tasks.Output{Attempt: 1, Stream: 1, Data: []byte("out\n")}
 	if f.mode == "forgets-output" {
 		first.At = 1000
@@ -423,7 +447,7 @@ func (f *fake) output(out chan<- node.Reply) {
 }
 
 // follow answers when the task has ended.
-func (f *fake) follow(ctx context.Context, id core.TaskID, out chan<- node.Reply, output bool) {
+func (f *Node) follow(ctx context.Context, id core.TaskID, out chan<- node.Reply, output bool) {
 	if output {
 		f.output(out)
 	}
@@ -434,7 +458,7 @@ func (f *fake) follow(ctx context.Context, id core.TaskID, out chan<- node.Reply
 		f.mutex.Unlock()
 		switch {
 		case t == nil:
-			out <- node.Reply{Body: unheard(id), Last: true}
+			out <- node.Reply{Body: Unheard(id), Last: true}
 			return
 		case ended:
 			out <- node.Reply{Body: t, Last: true}
@@ -448,7 +472,7 @@ func (f *fake) follow(ctx context.Context, id core.TaskID, out chan<- node.Reply
 	}
 }
 
-func (f *fake) events(q status.FollowEvents, out chan<- node.Reply) {
+func (f *Node) events(q status.FollowEvents, out chan<- node.Reply) {
 	all := []node.Record{
 		{Cursor: 1, Wall: instant, Kind: "member-alive", Subject: "b", Detail: "first heard of"},
 		{Cursor: 2, Wall: instant + 1e9, Kind: "leader", Subject: "b", Detail: "term 4"},
@@ -478,7 +502,7 @@ func chatter(ctx context.Context, out chan<- node.Reply) {
 	}
 }
 
-func (f *fake) log(q status.FollowLog, out chan<- node.Reply) {
+func (f *Node) log(q status.FollowLog, out chan<- node.Reply) {
 	if n := f.crowd(); n > 0 {
 		out <- node.Reply{Body: crowdLog(n)}
 		out <- node.Reply{Last: true}

@@ -1,4 +1,4 @@
-package commands
+package fakenode
 
 import (
 	"time"
@@ -16,7 +16,7 @@ import (
 // quorum answers what is asked about voters, as three voters and a member would:
 // b leads, d stands by. In the mode "slow" no change ever ends, in "leaderless"
 // there is nobody who knows.
-func (f *fake) quorum(r node.Request) any {
+func (f *Node) quorum(r node.Request) any {
 	switch q := r.(type) {
 	case status.GetVoters:
 		return f.voters()
@@ -49,7 +49,7 @@ func (f *fake) quorum(r node.Request) any {
 
 // keys are two generations, or three once a rotation was asked for; in the mode
 // "bare" the cluster has none.
-func (f *fake) keys(r node.Request) any {
+func (f *Node) keys(r node.Request) any {
 	if f.mode == "bare" {
 		return core.Faultf(core.CodeNo, "this cluster has no credentials, so its datagrams are not encrypted").WithHint("hb init creates a cluster with credentials")
 	}
@@ -63,7 +63,7 @@ func (f *fake) keys(r node.Request) any {
 	return keys.View{Keys: []keys.Key{third, second, first}}
 }
 
-func (f *fake) voters() status.VotersView {
+func (f *Node) voters() status.VotersView {
 	v := status.VotersView{Target: 3, Leader: 2, Known: f.mode != "leaderless", Settled: f.mode != "slow", Changing: f.mode == "slow"}
 	if f.target != 0 {
 		v.Target = f.target
@@ -93,7 +93,7 @@ func (f *fake) voters() status.VotersView {
 	return v
 }
 
-func (f *fake) positions() status.PositionsView {
+func (f *Node) positions() status.PositionsView {
 	if n := f.crowd(); n > 0 {
 		return crowdPositions(n)
 	}
@@ -107,7 +107,7 @@ func (f *fake) positions() status.PositionsView {
 
 // tokens carries out a command about tokens in a ledger of the fake's own, in
 // which there is one from the beginning.
-func (f *fake) tokens(c *wire.Command) any {
+func (f *Node) tokens(c *wire.Command) any {
 	if f.door == nil {
 		f.door = ledger.New(core.ClusterID{1}, "lab")
 		if f.mode != "leaderless" {
@@ -127,7 +127,7 @@ func (f *fake) tokens(c *wire.Command) any {
 
 // unledNow counts a request, and says whether there is no leader for it: there is one for the
 // second, but only then.
-func (f *fake) unledNow() bool {
+func (f *Node) unledNow() bool {
 	f.unled++
 	return f.unled != 2
 }
