@@ -30,11 +30,11 @@ import (
 )
 
 // App returns the application with all commands, in the order of the help.
-func App(version string) *cli.App { return appWith(version, func(string) bool { return true }) }
+func App(version string) *cli.App { return AppWith(version, func(string) bool { return true }) }
 
-// appWith returns the application with only the wanted commands. Building all of them, with their
+// AppWith returns the application with only the wanted commands. Building all of them, with their
 // flags, takes longer than most commands run.
-func appWith(version string, wanted func(name string) bool) *cli.App {
+func AppWith(version string, wanted func(name string) bool) *cli.App {
 	app := &cli.App{
 		Name:                      "hb",
 		Usage:                     "run tasks on a cluster of Linux machines",
@@ -158,10 +158,11 @@ func Main(version string, args []string) int {
 		doctor.Canary(args[2])
 		return 0
 	}
-	return run(appWith(version, func(name string) bool { return slices.Contains(args[1:], name) }), args)
+	return Run(AppWith(version, func(name string) bool { return slices.Contains(args[1:], name) }), args)
 }
 
-func run(app *cli.App, args []string) int {
+// Run runs a command line with the commands and streams of app, and returns its exit code.
+func Run(app *cli.App, args []string) int {
 	line, err := cmdline.Arrange(app, args)
 	if err != nil || len(line.Path) == 0 { // the error or help may name any command
 		app = withAllCommands(app)

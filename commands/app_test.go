@@ -24,7 +24,7 @@ func TestARunMakesOnlyTheCommandsThatItsWordsName(t *testing.T) {
 	} {
 		named := strings.Fields(words)
 		var made []string
-		for _, c := range appWith("", func(name string) bool { return slices.Contains(named, name) }).Commands {
+		for _, c := range AppWith("", func(name string) bool { return slices.Contains(named, name) }).Commands {
 			made = append(made, c.Name)
 		}
 		if got := strings.Join(made, " "); got != want {
@@ -40,7 +40,7 @@ func FuzzArrangeWithFewCommands(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, line string) {
 		words := append([]string{"hb"}, strings.Fields(line)...)
-		few, err := cmdline.Arrange(appWith("", func(name string) bool { return slices.Contains(words[1:], name) }), words)
+		few, err := cmdline.Arrange(AppWith("", func(name string) bool { return slices.Contains(words[1:], name) }), words)
 		if err != nil || len(few.Path) == 0 {
 			return // it is arranged again
 		}

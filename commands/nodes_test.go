@@ -3,7 +3,6 @@ package commands
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"fmt"
 	"net"
 	"os"
@@ -15,6 +14,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
@@ -237,12 +237,123 @@ func lines(ts *testscript.TestScript, neg bool, args []string) {
 	}
 }
 
-func TestTheDemoCleansUpAfterAnInterrupt(t *testing.T) {
-	t.Parallel()
-	apptest.Interruptible(t)
-	dir := t.TempDir()
-	cmd := exec.Command(apptest.Program(), "demo", "--yes")
-	cmd.Args[0], cmd.Env = "hb", append(os.Environ(), "TMPDIR="+dir)
+// canBeSeveralUsers answers [users] in a script: whether it can make a machine of namespaces, and
+// be several users there.
+func canBeSeveralUsers() bool {
+	probe := exec.Command("unshare", "--mount", "--net", "--pid", "--fork", "--mount-proc",
+		"sh", "-c", "ip link set lo up && setpriv --reuid 2101 curl --version")
+	return os.Geteuid() == 0 && probe.Run() == nil
+}
+
+// manager is a service manager's socket for the nodes that are started from now
+// on, with a watchdog of two seconds.
+func (s *stages) manager(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 0 {
+		ts.Fatalf("usage: manager")
+	}
+	dir, err := os.MkdirTemp("", "hb")
+	ts.Check(err)
+	path := filepath.Join(dir, "notify")
+	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
+	ts.Check(err)
+	messages := make(chan string, 10_000)
+	s.get(ts).messages = messages
+	go func() {
+		b := make([]byte, 4096)
+		for {
+			n, err := conn.Read(b)
+			if err != nil {
+				return
+			}
+			messages <- string(b[:n])
+		}
+	}()
+	ts.Defer(func() { conn.Close(); os.RemoveAll(dir) })
+	ts.Setenv("NOTIFY_SOCKET", path)
+	ts.Setenv("WATCHDOG_USEC", "2000000")
+}
+
+// told REGEXP waits until the manager is told something of that form, and passes
+// over what it is told before. What was waited for last counts once more: a slow
+// node may say two things in one message.
+func (s *stages) told(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 1 {
+		ts.Fatalf("usage: told REGEXP")
+	}
+	st, want, late, before := s.get(ts), regexp.MustCompile(args[0]), time.After(30*time.Second), []string{}
+	if want.MatchString(st.last) {
+		st.last = ""
+		return
+	}
+	for {
+		select {
+		case message := <-st.messages:
+			if want.MatchString(message) {
+				st.last = message
+				return
+			}
+			before = append(before, message)
+		case <-late:
+			ts.Fatalf("the manager was never told %s, but: %q", want, before)
+		}
+	}
+}
+
+// hangup NAME sends SIGHUP to a node.
+func (s *stages) hangup(ts *testscript.TestScript, neg bool, args []string) {
+	p := s.get(ts).procs[args[0]]
+	if neg || p == nil {
+		ts.Fatalf("there is no node %q", args[0])
+	}
+	ts.Check(p.Process.Signal(syscall.SIGHUP))
+}
+
+// said NAME REGEXP looks at what a node that has ended has logged.
+func (s *stages) said(ts *testscript.TestScript, neg bool, args []string) {
+	st := s.get(ts)
+	if neg || len(args) != 2 || st.procs[args[0]] != nil {
+		ts.Fatalf("usage: said NAME REGEXP, of a node that has ended")
+	}
+	if log := st.logs[args[0]].String(); !regexp.MustCompile("(?m)" + args[1]).MatchString(log) {
+		ts.Fatalf("%s never said %s, but:\n%s", args[0], args[1], log)
+	}
+}
+
+// runner NAME WORD looks for a word in the environment of a node's runner
+// process, in which ! runner NAME WORD must not find it.
+func (s *stages) runner(ts *testscript.TestScript, neg bool, args []string) {
+	if len(args) != 2 {
+		ts.Fatalf("usage: [!] runner NAME WORD")
+	}
+	files, err := filepath.Glob("/proc/[0-9]*/cmdline")
+	ts.Check(err)
+	for _, file := range files {
+		line, _ := os.ReadFile(file)
+		if words := string(line); !strings.HasPrefix(words, "hb\x00runner\x00") || !strings.Contains(words, "\x00"+ts.MkAbs(args[0])+"\x00") {
+			continue
+		}
+		env, err := os.ReadFile(filepath.Join(filepath.Dir(file), "environ"))
+		ts.Check(err)
+		if strings.Contains(string(env), args[1]) == neg {
+			ts.Fatalf("the environment of the runner process: %q", env)
+		}
+		return
+	}
+	ts.Fatalf("%s has no runner process", args[0])
+}
+
+func TestANodeGoesOnWhenNobodyReadsItsLog(t *testing.T) {
+	binary, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	read, write, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	read.Close()
+	cmd := exec.Command(binary, "node", "--dev", "--data", t.TempDir())
+	cmd.Args[0], cmd.Stderr = "hb", write
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -250,91 +361,13 @@ func TestTheDemoCleansUpAfterAnInterrupt(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	// It is well under way when it shows the members.
-	r := bufio.NewReader(out)
-	for line := ""; !strings.Contains(line, "$ hb members"); {
-		if line, err = r.ReadString('\n'); err != nil {
-			t.Fatal(err)
-		}
+	t.Cleanup(func() { cmd.Process.Kill() })
+	write.Close()
+	if line, err := bufio.NewReader(out).ReadString('\n'); !strings.HasPrefix(line, "export HB_SOCKET=") {
+		t.Fatalf("it says %q, %v", line, err)
 	}
-	cmd.Process.Signal(syscall.SIGINT)
-	for err == nil {
-		_, err = r.ReadString('\n')
+	cmd.Process.Signal(syscall.SIGTERM) // before it ends, it writes what it has to say
+	if err := cmd.Wait(); err != nil {
+		t.Errorf("it ended by itself: %v", err)
 	}
-	cmd.Wait()
-	if code := cmd.ProcessState.ExitCode(); code != 130 {
-		t.Errorf("exit code %d, want 130", code)
-	}
-	nothingLeft(t, dir)
-}
-
-// nothingLeft looks for files in a directory, and for processes that know it.
-func nothingLeft(t *testing.T, dir string) {
-	t.Helper()
-	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 {
-		t.Errorf("files are left: %v, %v", files, err)
-	}
-	lines, err := filepath.Glob("/proc/[0-9]*/cmdline")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, file := range lines {
-		env, _ := os.ReadFile(filepath.Join(filepath.Dir(file), "environ"))
-		if bytes.Contains(env, []byte(dir)) {
-			text, _ := os.ReadFile(file)
-			t.Errorf("a process is left: %q", text)
-		}
-	}
-}
-
-// demoLine matches the lines that belong to the demo.
-const demoLine = `^(|(\d\. )?[A-Z\d].*\.|All have ended.*|\$ .*` + // its own sentences, and the commands
-	`|(NAME|ID|[a-c]|[\da-v]{26})(  .*)?|\.\.\. and \d+ more|hello from [a-c]` + // their results
-	`|hb: .* \[[a-z-]+\]|hint: hb status says what to do|hb: waiting.*)$` // the kill, and a slow machine
-
-func TestTheDemoIsTrueAndLeavesNothing(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	cmd := exec.Command("withtips", cmp.Or(os.Getenv("HB_UNDER_TEST"), "hb"), "demo") // testscript has put both in PATH
-	var stderr bytes.Buffer
-	cmd.Env, cmd.Stderr = append(os.Environ(), "TMPDIR="+dir), &stderr
-	out, err := cmd.Output()
-	if err != nil || stderr.Len() > 0 {
-		t.Errorf("%v:\n%s\non stderr:\n%s", err, out, &stderr)
-	}
-	for line := range strings.Lines(string(out)) {
-		if !regexp.MustCompile(demoLine).MatchString(strings.TrimSuffix(line, "\n")) {
-			t.Errorf("a stray line: %q", line)
-		}
-	}
-	submitted := 12 * (1 + bytes.Count(out, []byte(": twelve more."))) // where the leader was the busiest of all
-	for _, words := range []string{"$ hb members", "$ kill -9 ", "hello from ", fmt.Sprintf("All %d succeeded", submitted), "Every step worked."} {
-		if !bytes.Contains(out, []byte(words)) {
-			t.Errorf("it does not say %q:\n%s", words, out)
-		}
-	}
-	nothingLeft(t, dir)
-}
-
-func TestADemoNobodyReadsLeavesNothing(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	cmd := exec.Command(apptest.Program(), "demo", "--yes")
-	cmd.Args[0], cmd.Env = "hb", append(os.Environ(), "TMPDIR="+dir)
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := out.Read(make([]byte, 1)); err != nil {
-		t.Fatal(err)
-	}
-	out.Close() // as in hb demo | head -1
-	cmd.Wait()
-	if code := cmd.ProcessState.ExitCode(); code != 130 {
-		t.Errorf("it exits %d", code)
-	}
-	nothingLeft(t, dir)
 }

@@ -106,7 +106,7 @@ func scriptFake(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 // Scripts act upon the exit code, so each is one that a script here has seen. (130,
-// a second ^C, takes a terminal: signals_test.go.)
+// a second ^C, takes a terminal: tasks/signals_test.go.)
 func TestEveryExitCodeIsReachedByAScript(t *testing.T) {
 	scripts, err := filepath.Glob("../testdata/commands/*/*.txtar")
 	if err != nil {

@@ -11,3 +11,12 @@ func TestAnASCIITerminalGetsAnotherMark(t *testing.T) {
 		t.Errorf("%d, %v: %q", n, err, &out)
 	}
 }
+
+func TestWhatIsCutIsMarkedAsTheLocaleCanShow(t *testing.T) {
+	for locale, want := range map[string]string{"C": "ab~", "de_DE.utf8": "ab…"} {
+		t.Setenv("LC_ALL", locale)
+		if got := ForLocale([]string{"ab…"}); got[0] != want {
+			t.Errorf("%s: %q", locale, got)
+		}
+	}
+}

@@ -52,6 +52,12 @@ func (f *file) ownImports() (dirs []string) {
 	return dirs
 }
 
+// runsCommands reports whether f is an external test below commands. Such a test runs whole command
+// lines, and may import any package of commands.
+func (f *file) runsCommands() bool {
+	return f.test && strings.HasPrefix(f.dir, "commands/") && strings.HasSuffix(f.ast.Name.Name, "_test")
+}
+
 // floorsRule: imports point down.
 var floorsRule = rule{
 	name: "floors",
@@ -64,6 +70,9 @@ var floorsRule = rule{
 				continue
 			}
 			for _, dir := range f.ownImports() {
+				if f.runsCommands() && strings.HasPrefix(dir+"/", "commands/") {
+					continue
+				}
 				if problem := checkImport(from, floor, dir, f.test); problem != "" {
 					found = append(found, t.at(f, t.importLine(f, "hb/"+dir), "%s", problem))
 				}
@@ -81,12 +90,14 @@ var floorsRule = rule{
 		{"core/tasks/runner/a.go": "package runner\n\nimport _ \"hb/netutil\"\n"},
 		{"netutil/a.go": "package netutil\n\nimport _ \"hb/core\"\n"},
 		{"commands/render/a.go": "package render\n\nimport _ \"hb/commands\"\n"},
+		{"commands/render/a_test.go": "package render\n\nimport _ \"hb/commands/call\"\n"},
 	},
 	good: fixture{
 		"core/tasks/dispatch/a.go":        "package dispatch\n\nimport (\n_ \"hb/core\"\n_ \"hb/core/consensus/ledger\"\n)\n",
 		"core/consensus/ledger/a_test.go": "package ledger\n\nimport _ \"hb/core/tasks/dispatch\"\n",
 		"core/config/a.go":                "package config\n\nimport (\n_ \"hb/core/tasks/runner\"\n_ \"hb/netutil\"\n_ \"hb/core/config/paths\"\n)\n",
 		"commands/a.go":                   "package commands\n\nimport (\n_ \"hb/commands/render\"\n_ \"hb/core/client\"\n)\n",
+		"commands/tasks/a_test.go":        "package tasks_test\n\nimport _ \"hb/commands\"\n",
 		"main.go":                         "package main\n\nimport _ \"hb/commands\"\n",
 	},
 }

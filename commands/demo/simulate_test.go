@@ -1,4 +1,4 @@
-package commands
+package demo_test
 
 import (
 	"os"

@@ -1,8 +1,9 @@
-package commands
+package tasks_test
 
 import (
 	"bytes"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -19,9 +20,12 @@ import (
 
 	"github.com/rogpeppe/go-internal/diff"
 
+	"hb/commands"
 	"hb/commands/fakenode"
 	"hb/core/control"
 )
+
+var update = flag.Bool("update", false, "rewrite the recordings of options in testdata/commands")
 
 // optionSamples returns a use of each option of a task, with the options that it depends on.
 func optionSamples() []string {
@@ -114,9 +118,9 @@ var varying = sync.OnceValue(func() *regexp.Regexp {
 func (r *recorder) hb(line string) (output string, ok bool) {
 	args := append([]string{"hb", "--socket", r.socket}, strings.Fields(line)...)
 	var stdout, stderr strings.Builder
-	app := appWith("0.1.0", func(name string) bool { return name == args[3] })
+	app := commands.AppWith("0.1.0", func(name string) bool { return name == args[3] })
 	app.Reader, app.Writer, app.ErrWriter = strings.NewReader("input"), &stdout, &stderr
-	if code := run(app, args); code != 0 {
+	if code := commands.Run(app, args); code != 0 {
 		message, _, _ := strings.Cut(stderr.String(), "\n")
 		return fmt.Sprintf("exit %d: %s", code, strings.TrimPrefix(message, "hb: ")), false
 	}
@@ -161,7 +165,7 @@ func without(a, b []string) []string {
 
 // checkRecording compares what record writes with a file of testdata/commands.
 func checkRecording(t *testing.T, name string, record func(*recorder, *bytes.Buffer)) {
-	path, err := filepath.Abs("../testdata/commands/" + name)
+	path, err := filepath.Abs("../../testdata/commands/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package commands
+package locks_test
 
 import (
 	"bufio"

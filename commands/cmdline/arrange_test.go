@@ -1,4 +1,4 @@
-package commands
+package cmdline_test
 
 import (
 	"errors"
@@ -6,9 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"hb/commands/call"
+	"hb/commands"
 	"hb/commands/cmdline"
-	"hb/commands/console"
 	"hb/core"
 	"hb/core/text/shellwords"
 )
@@ -41,7 +40,7 @@ func TestFlagsComeBeforeArgumentsWhereverTheyStood(t *testing.T) {
 		"members members":                    "hb members -- members",
 		"submit --wait --time-limit 5s -- x": "hb submit --wait --time-limit=5s -- -- x",
 	} {
-		got, err := cmdline.Arrange(App(""), append([]string{"hb"}, strings.Fields(line)...))
+		got, err := cmdline.Arrange(commands.App(""), append([]string{"hb"}, strings.Fields(line)...))
 		if err != nil {
 			t.Errorf("%q: %v", line, err)
 		} else if strings.Join(got.Args, " ") != want {
@@ -81,7 +80,7 @@ func TestWhatCannotBeMeantIsAUsageErrorWithAGuess(t *testing.T) {
 		"members -o":                     {"-o needs a value", ""},
 		"set offset -5":                  {"unknown flag -5", "put a value that begins with a dash after --: hb set offset -- VALUE"},
 	} {
-		_, err := cmdline.Arrange(App(""), append([]string{"hb"}, strings.Fields(line)...))
+		_, err := cmdline.Arrange(commands.App(""), append([]string{"hb"}, strings.Fields(line)...))
 		var fault *core.Fault
 		if !errors.As(err, &fault) || fault.Code != core.CodeUsage {
 			t.Errorf("%q: %v is no usage fault", line, err)
@@ -102,13 +101,13 @@ func TestAHintForTheDashesIsTheLineThatWorks(t *testing.T) {
 		"schedule add x @daily tar --zstd /a":  "hb schedule add x @daily -- tar --zstd /a",
 		"submit --on a backup --full -- --x y": "hb submit --on=a -- backup --full -- --x y",
 	} {
-		_, err := cmdline.Arrange(App(""), append([]string{"hb"}, strings.Fields(line)...))
+		_, err := cmdline.Arrange(commands.App(""), append([]string{"hb"}, strings.Fields(line)...))
 		var fault *core.Fault
 		if !errors.As(err, &fault) || fault.Hint != "put a command and its own flags after --: "+want {
 			t.Errorf("%q: %+v, want %s", line, err, want)
 			continue
 		}
-		if _, err := cmdline.Arrange(App(""), strings.Fields(want)); err != nil {
+		if _, err := cmdline.Arrange(commands.App(""), strings.Fields(want)); err != nil {
 			t.Errorf("%q: the hint does not work: %v", want, err)
 		}
 	}
@@ -123,7 +122,7 @@ func TestAnEmptyWordIsNotNoWord(t *testing.T) {
 		for i := range words {
 			words[i] = strings.ReplaceAll(words[i], "_", "")
 		}
-		_, err := cmdline.Arrange(App(""), append([]string{"hb"}, words...))
+		_, err := cmdline.Arrange(commands.App(""), append([]string{"hb"}, words...))
 		if refused != (err != nil) || refused && !strings.Contains(err.Error(), "empty word") {
 			t.Errorf("hb %s: %v", line, err)
 		}
@@ -132,32 +131,9 @@ func TestAnEmptyWordIsNotNoWord(t *testing.T) {
 
 func TestHelpIsAskedForAnywhereButBehindTheDashes(t *testing.T) {
 	for line, want := range map[string]bool{"-h": true, "members --help": true, "help": false, "members x -h": true, "run -- x -h": false} {
-		got, err := cmdline.Arrange(App(""), append([]string{"hb"}, strings.Fields(line)...))
+		got, err := cmdline.Arrange(commands.App(""), append([]string{"hb"}, strings.Fields(line)...))
 		if err != nil || got.Help != want {
 			t.Errorf("%q: help %v, %v", line, got.Help, err)
-		}
-	}
-}
-
-func TestAnErrorIsOneLineAndAHint(t *testing.T) {
-	for _, c := range []struct {
-		err   error
-		quiet bool
-		code  int
-		want  string
-	}{
-		{nil, false, 0, ""},
-		{call.Exit(7), false, 7, ""},
-		{core.Faultf(69, "no node"), false, 69, "hb: no node\n"},
-		{core.Faultf(69, "no node").WithHint("start one"), false, 69, "hb: no node\nhint: start one\n"},
-		{core.Faultf(69, "no node").WithHint("start one"), true, 69, ""},
-		{call.Usagef("what?"), true, 64, "hb: what?\n"},
-		{core.Faultf(66, "no task \"\x1b[2J\nX\""), false, 66, "hb: no task \"\\x1b[2J\\nX\"\n"},
-		{errors.New("odd"), false, 70, "hb: odd\n"},
-	} {
-		var out strings.Builder
-		if code := console.Report(&out, c.err, c.quiet); code != c.code || out.String() != c.want {
-			t.Errorf("%v: code %d, %q; want %d, %q", c.err, code, out.String(), c.code, c.want)
 		}
 	}
 }
@@ -182,11 +158,11 @@ func FuzzArrange(f *testing.F) {
 		f.Add(line)
 	}
 	f.Fuzz(func(t *testing.T, line string) {
-		once, err := cmdline.Arrange(App(""), append([]string{"hb"}, strings.Split(line, " ")...))
+		once, err := cmdline.Arrange(commands.App(""), append([]string{"hb"}, strings.Split(line, " ")...))
 		if err != nil {
 			return
 		}
-		twice, err := cmdline.Arrange(App(""), once.Args)
+		twice, err := cmdline.Arrange(commands.App(""), once.Args)
 		if err != nil {
 			t.Fatalf("%q became %q, which is refused: %v", line, once.Args, err)
 		}

@@ -1,4 +1,4 @@
-package commands
+package cluster_test
 
 import (
 	"bytes"

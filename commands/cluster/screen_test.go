@@ -1,4 +1,4 @@
-package commands
+package cluster_test
 
 import (
 	"path/filepath"
@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"hb/commands/apptest"
-	"hb/commands/console"
 	"hb/commands/fakenode"
 )
 
@@ -83,14 +82,5 @@ func TestADumbTerminalGetsPlainPages(t *testing.T) {
 	seen := p.Rest()
 	if p.Code() != 0 || strings.Count(seen, "cluster lab at a") != 2 || strings.Contains(seen, "\x1b") {
 		t.Errorf("exit %d, %q", p.Code(), seen)
-	}
-}
-
-func TestWhatIsCutIsMarkedAsTheLocaleCanShow(t *testing.T) {
-	for locale, want := range map[string]string{"C": "ab~", "de_DE.utf8": "ab…"} {
-		t.Setenv("LC_ALL", locale)
-		if got := console.ForLocale([]string{"ab…"}); got[0] != want {
-			t.Errorf("%s: %q", locale, got)
-		}
 	}
 }

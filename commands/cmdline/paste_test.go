@@ -1,4 +1,4 @@
-package commands
+package cmdline_test
 
 import (
 	"os"

@@ -1,4 +1,4 @@
-package commands
+package tasks_test
 
 import (
 	"encoding/json"
