@@ -2,9 +2,6 @@ package fakenode
 
 import (
 	"context"
-	"io"
-	"net"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -14,7 +11,6 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/control"
 	"hb/core/node"
 	"hb/core/node/cluster"
 	"hb/core/node/lifecycle"
@@ -45,43 +41,6 @@ type Node struct {
 	wishes map[core.NodeID]ledger.Vote
 	book   *ledger.State // of schedules
 	door   *ledger.State // of tokens
-}
-
-// New returns a node without tasks that answers as mode says.
-func New(mode string) *Node {
-	return &Node{
-		mode:   mode,
-		tasks:  map[core.TaskID]*wire.Task{},
-		asked:  map[string]int{},
-		news:   make(chan struct{}),
-		wishes: map[core.NodeID]ledger.Vote{},
-	}
-}
-
-// Handler returns a handler that serves the node's local API. Each handler has its own files.
-func (f *Node) Handler() http.Handler {
-	if f.mode == "mumbles" { // what no hb says
-		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "hmm\n") })
-	}
-	return &fakeFiles{
-		inner: control.NewServer(f),
-		older: f.mode == "older",
-		blobs: map[string][]byte{},
-		specs: map[string]control.Spec{},
-		late:  map[string]bool{},
-	}
-}
-
-// Start serves a new node on a Unix socket. It returns the node, and a function that stops it.
-func Start(mode, socket string) (*Node, func(), error) {
-	l, err := net.Listen("unix", socket)
-	if err != nil {
-		return nil, nil, err
-	}
-	f := New(mode)
-	s := &http.Server{Handler: f.Handler()}
-	go s.Serve(control.Limit(s, l, 1000, func(net.Conn) control.Caller { return control.Caller{Right: control.Admin} }))
-	return f, func() { s.Close() }, nil
 }
 
 // WaitAsked waits until a kind of request has come n times.
