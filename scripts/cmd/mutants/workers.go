@@ -84,7 +84,7 @@ var workerBugs = []bug{
 	}}}, "core/fetch.TestNoSequenceOfFetchesWritesOutsideItsTargets"},
 	{mutant{"worker: its link leads on through a link of the user", []change{{
 		"core/fetch/scope.go",
-		"if !s.contains(next) {",
-		"if false {",
+		"			if !s.contains(next) {\n				return fmt.Errorf(\"it leads to the link",
+		"			if false {\n				return fmt.Errorf(\"it leads to the link",
 	}}}, "core/fetch.TestNoSequenceOfFetchesWritesOutsideItsTargets"},
 }
