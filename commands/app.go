@@ -25,7 +25,7 @@ import (
 	"hb/commands/tasks"
 	"hb/commands/values"
 	"hb/core"
-	"hb/core/proc"
+	"hb/core/linux/proc"
 	"hb/core/tasks/runnerd"
 )
 

@@ -24,7 +24,7 @@ import (
 	"hb/core/config"
 	"hb/core/files/space"
 	"hb/core/linux"
-	"hb/core/proc"
+	"hb/core/linux/proc"
 	"hb/core/tasks/runnerd"
 	"hb/core/text/shellwords"
 	"hb/core/trust/pki"

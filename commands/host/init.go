@@ -9,7 +9,7 @@ import (
 
 	"hb/commands/call"
 	"hb/commands/render"
-	"hb/core/enroll"
+	"hb/core/trust/enroll"
 )
 
 // InitCommand returns the command hb init.

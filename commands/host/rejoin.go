@@ -9,7 +9,7 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/consensus/ledger"
-	"hb/core/enroll"
+	"hb/core/trust/enroll"
 	"hb/core/trust/pki"
 )
 

@@ -15,7 +15,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/recovery"
-	"hb/core/enroll"
+	"hb/core/trust/enroll"
 	"hb/core/trust/pki"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"hb/commands/apptest"
-	"hb/core/proc"
+	"hb/core/linux/proc"
 )
 
 // withDescendants starts a child in its process group and a daemon, both deaf to signals that hb

@@ -7,7 +7,7 @@ import (
 	"hb/commands/locks/holdd"
 	"hb/commands/render"
 	"hb/core"
-	"hb/core/proc/program"
+	"hb/core/linux/proc/program"
 )
 
 // findProgram looks up a command, so that a mistake shows before the wait for the lock.

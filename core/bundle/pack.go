@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/platform"
+	"hb/core/linux/platform"
 )
 
 // Item is a file or directory to pack. A symbolic link that Path names is followed; those

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"syscall"
 
-	"hb/core/platform"
+	"hb/core/linux/platform"
 )
 
 // A sparse file travels in GNU tar's format 1.0: its contents are a list of where it has

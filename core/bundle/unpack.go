@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/platform"
+	"hb/core/linux/platform"
 )
 
 // Owner is whom unpacked files belong to.

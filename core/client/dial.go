@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/platform"
+	"hb/core/linux/platform"
 	"hb/core/text/shellwords"
 )
 

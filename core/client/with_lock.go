@@ -9,9 +9,9 @@ import (
 
 	"hb/core"
 	"hb/core/api"
+	"hb/core/linux/platform"
 	"hb/core/locks/hold"
 	"hb/core/locks/lease"
-	"hb/core/platform"
 )
 
 // The errors of locks, for errors.Is.

@@ -8,9 +8,9 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/node/status"
+	"hb/core/node/worker"
 	"hb/core/node/workers"
 	"hb/core/wire"
-	"hb/core/worker"
 )
 
 // workerRoutes lists the routes that a worker serves. All concern that machine alone, or the

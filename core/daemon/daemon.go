@@ -21,12 +21,12 @@ import (
 	"hb/core/daemon/policy"
 	"hb/core/daemon/results"
 	"hb/core/daemon/service"
+	"hb/core/daemon/taskfiles"
 	"hb/core/daemon/transport"
 	"hb/core/linux"
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/core/problems/monitor"
-	"hb/core/taskfiles"
 )
 
 const (

@@ -16,6 +16,8 @@
 //	workerlink  the connections of workers, on both sides
 //	disk        when a write is confirmed: group commit, audit and repair
 //	results     records and outputs of ended tasks
+//	retention   deleting those when they expire, or when the disk is full
+//	taskfiles   the files that were sent with tasks, and their copies
 //	executor    attempts, and the runner process
 //	policy      what may run here, and as whom
 //	resources   the machine's size and load
@@ -54,7 +56,7 @@
 //	history.db, history.mark         ended tasks, and events             core/consensus/history
 //	history.db.damaged               the history before a repair         core/consensus/history
 //	pki/, aside-pki-N/               keys and certificates; old ones     core/trust/pki
-//	joining/                         a join that is not complete         core/enroll
+//	joining/                         a join that is not complete         core/trust/enroll
 //	blobs/                           files sent with tasks               core/files/blobs
 //	spool/, work/                    attempts' output and directories    core/tasks/runnerd
 //	scripts/                         scripts of running attempts         core/tasks/runnerd

@@ -7,8 +7,8 @@ import (
 
 	"hb/core"
 	"hb/core/daemon/resources"
+	"hb/core/machinekit/overload"
 	"hb/core/node"
-	"hb/core/overload"
 )
 
 // measure reports the machine's load and clock to the node, and paces the garbage collector,

@@ -16,7 +16,7 @@ import (
 	"hb/core/config"
 	"hb/core/control"
 	"hb/core/daemon/service"
-	"hb/core/proc"
+	"hb/core/linux/proc"
 	"hb/core/tasks/runnerd"
 )
 

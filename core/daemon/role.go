@@ -15,8 +15,8 @@ import (
 	"hb/core/daemon/workerlink"
 	"hb/core/metric"
 	"hb/core/node"
+	"hb/core/node/worker"
 	"hb/core/trust/pki"
-	"hb/core/worker"
 )
 
 // This file has what differs between the daemon of a member and that of a worker.

@@ -18,8 +18,8 @@ import (
 	"hb/core/daemon/resources"
 	"hb/core/daemon/results"
 	"hb/core/daemon/service"
+	"hb/core/daemon/taskfiles"
 	"hb/core/files/blobs"
-	"hb/core/taskfiles"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )

@@ -14,7 +14,7 @@ import (
 	"hb/core"
 	"hb/core/bundle"
 	"hb/core/files/replace"
-	"hb/core/platform"
+	"hb/core/linux/platform"
 )
 
 // arrival is a file or link that is about to get its name.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"hb/core/platform"
+	"hb/core/linux/platform"
 )
 
 // A file keeps all its times when a directory above it is renamed, or a link on the way to it is

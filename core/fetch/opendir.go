@@ -5,7 +5,7 @@ import (
 	"os"
 	"sync/atomic"
 
-	"hb/core/platform"
+	"hb/core/linux/platform"
 )
 
 // An openDir is a directory that the arrivals in it share.

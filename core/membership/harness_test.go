@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/agenda"
+	"hb/core/machinekit/agenda"
 	"hb/core/membership"
 	"hb/core/membership/detect"
 	"hb/core/membership/detect/swim"

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/machinekit/overload"
 	"hb/core/membership/detect"
 	"hb/core/membership/member"
 	"hb/core/membership/spread"
-	"hb/core/overload"
 	"hb/core/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/mark"
+	"hb/core/machinekit/mark"
 	"hb/core/wire"
 )
 

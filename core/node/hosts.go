@@ -9,7 +9,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
 	"hb/core/links/health"
-	"hb/core/mark"
+	"hb/core/machinekit/mark"
 	"hb/core/membership"
 	"hb/core/membership/member"
 	"hb/core/node/status"

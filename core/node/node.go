@@ -52,7 +52,7 @@ import (
 	"hb/core/consensus/placement"
 	"hb/core/consensus/replog"
 	"hb/core/links/clocks"
-	"hb/core/mark"
+	"hb/core/machinekit/mark"
 	"hb/core/membership"
 	"hb/core/membership/detect/kinds"
 	"hb/core/membership/discover"

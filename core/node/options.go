@@ -11,12 +11,12 @@ import (
 	"hb/core/consensus/events"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
-	"hb/core/mark"
+	"hb/core/machinekit/mark"
+	"hb/core/machinekit/overload"
 	"hb/core/membership/detect/kinds"
 	"hb/core/node/admission"
 	"hb/core/node/keys"
 	"hb/core/node/tasks"
-	"hb/core/overload"
 	"hb/core/wire"
 )
 

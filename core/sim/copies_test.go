@@ -10,8 +10,8 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/tasks"
+	"hb/core/node/worker"
 	"hb/core/wire"
-	"hb/core/worker"
 )
 
 // The hosts of a pool that share one identity.

@@ -3,8 +3,8 @@ package sim
 import (
 	"time"
 
+	"hb/core/machinekit/overload"
 	"hb/core/node"
-	"hb/core/overload"
 )
 
 // What things cost on one core. The figures are rounded from a profile of 100 real nodes

@@ -2,7 +2,7 @@ package sim
 
 import (
 	"flag"
-	"hb/core/mark"
+	"hb/core/machinekit/mark"
 	"testing"
 )
 

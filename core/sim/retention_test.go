@@ -11,10 +11,10 @@ import (
 	"hb/core"
 	"hb/core/consensus/history"
 	"hb/core/consensus/ledger"
+	"hb/core/daemon/retention"
 	"hb/core/files/space"
 	"hb/core/node"
 	"hb/core/node/tasks"
-	"hb/core/retention"
 	"hb/core/wire"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/agenda"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/placement"
+	"hb/core/machinekit/agenda"
 	"hb/core/wire"
 )
 

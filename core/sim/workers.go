@@ -11,8 +11,8 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/worker"
 	"hb/core/wire"
-	"hb/core/worker"
 )
 
 // The last of three or more workers is in liarPool, and all others in honestPool.

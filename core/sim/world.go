@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/agenda"
-	"hb/core/mark"
+	"hb/core/machinekit/agenda"
+	"hb/core/machinekit/mark"
 	"hb/core/node"
 )
 

@@ -5,14 +5,14 @@ package tidy
 // Floors 1 and 2 are pure state machines; commands and scripts are above all floors.
 func floors() [][]string {
 	return [][]string{
-		0: {"core", "agenda", "bundle", "delta", "fetch", "items", "mark", "metric", "overload", "platform", "wire", "text", "files", "links/quorum"},
+		0: {"core", "bundle", "delta", "fetch", "items", "machinekit", "metric", "linux/platform", "wire", "text", "files", "links/quorum"},
 		1: {"membership", "links", "consensus", "tasks", "locks", "trust"},
-		2: {"node", "worker"},
+		2: {"node"},
 		3: {
-			"api", "client", "control", "config", "enroll", "proc", "files/blobs", "locks/lease", "tasks/runnerd", "trust/pki",
-			"consensus/store", "consensus/history", "consensus/recovery", "trust/machine", "retention", "linux", "problems",
+			"api", "client", "control", "config", "trust/enroll", "files/blobs", "locks/lease", "tasks/runnerd", "trust/pki",
+			"consensus/store", "consensus/history", "consensus/recovery", "trust/machine", "daemon/retention", "linux", "problems",
 		},
-		4: {"daemon", "sim", "taskfiles"},
+		4: {"daemon", "sim"},
 	}
 }
 
@@ -36,8 +36,8 @@ func allowedSideways() []sideways {
 		output    = "commands/console commands/render"
 	)
 	return []sideways{
-		{"text/cron bundle delta files/replace links/quorum overload wire", "core", "they use its IDs and faults"},
-		{"bundle fetch files/replace", "platform", "they build for other systems, too"},
+		{"text/cron bundle delta files/replace links/quorum machinekit/overload wire", "core", "they use its IDs and faults"},
+		{"bundle fetch files/replace", "linux/platform", "they build for other systems, too"},
 		{"bundle", "text/glob", "its filters are patterns"},
 		{"bundle fetch", "text/shellwords", "their hints have words to paste"},
 		{"fetch", "core bundle items files/replace text/glob", "it writes what bundles bring, for each line"},
@@ -59,23 +59,23 @@ func allowedSideways() []sideways {
 		{"node/part/parttest", base + " node/part", "it provides them to tests"},
 		{parts, base + " node/part", "a part sees the base packages, and no other part"},
 
-		{"worker", "node node/cluster node/requests node/admission node/lifecycle node/status node/tasks node/values node/work", "it has the events, requests and runner of a member"},
-		{"tasks/runnerd", "proc proc/program", "it finds commands, and ends what they have started"},
+		{"node/worker", "node node/cluster node/requests node/admission node/lifecycle node/status node/tasks node/values node/work", "it has the events, requests and runner of a member"},
+		{"tasks/runnerd", "linux/proc linux/proc/program", "it finds commands, and ends what they have started"},
 		{"tasks/runnerd", "api", "it recognizes the scripts that clients submit"},
 		{"problems", "api", "it judges those types, which nodes of all versions send"},
 		{"problems/gather", "problems api client", "it asks a node for the facts"},
 		{"problems/monitor", "problems problems/gather api config", "it judges a running node, and watches its configuration"},
 		{"control", "problems problems/gather", "it serves the list"},
-		{"retention", "consensus/history", "it deletes records, and asks whose an output is"},
+		{"daemon/retention", "consensus/history", "it deletes records, and asks whose an output is"},
 		{"consensus/recovery", "consensus/store consensus/history", "it works on the data directories of stopped nodes"},
 		{"consensus/recovery", "files/blobs", "a backup has the files of tasks"},
-		{"enroll", "trust/pki consensus/store config", "it stores credentials, under a name that hb.toml would take"},
+		{"trust/enroll", "trust/pki consensus/store config", "it stores credentials, under a name that hb.toml would take"},
 		{"trust/machine", "trust/pki", "its record lies beside the keys"},
 		{"locks/lease", "api", "it sends and receives those types"},
 		{"client", "api locks/lease config/paths", "it uses those types, holds locks and finds the socket"},
 		{"client/clienttest", "client", "it returns one for each node"},
 		{"control", "api client", "it serves those types, and keeps aliases for older importers"},
-		{"daemon daemon/executor daemon/results", "taskfiles", "it has the files of tasks, and calls other members"},
+		{"daemon/executor daemon/results", "daemon/taskfiles", "it has the files of tasks, and calls other members"},
 		{services + " daemon/service/servicetest", "daemon/service", "a service sees the base package, and no other service"},
 		{"daemon/executor", "daemon/policy", "it runs only what that allows"},
 

@@ -1,5 +1,5 @@
 // Package holdd drives the machine of core/locks/hold on a real computer: it talks to the
-// node, runs processes under the watchdog of core/proc, keeps shared addresses, and
+// node, runs processes under the watchdog of core/linux/proc, keeps shared addresses, and
 // passes signals on.
 //
 // One goroutine owns the machine. Whatever can block runs in a goroutine of its own

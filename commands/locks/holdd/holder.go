@@ -12,10 +12,10 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/linux/proc"
+	"hb/core/linux/proc/program"
 	"hb/core/locks/hold"
 	"hb/core/locks/lease"
-	"hb/core/proc"
-	"hb/core/proc/program"
 	"hb/netutil/address"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"hb/commands/console"
 	"hb/core"
+	"hb/core/linux/proc"
 	"hb/core/locks/hold"
-	"hb/core/proc"
 )
 
 // outputKept is how many bytes are kept of the end of a check's output.

@@ -11,7 +11,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
 	"hb/core/consensus/store"
-	"hb/core/mark"
+	"hb/core/machinekit/mark"
 	"hb/core/wire"
 
 	"go.etcd.io/raft/v3/raftpb"

@@ -12,7 +12,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
 	"hb/core/consensus/store"
-	"hb/core/mark"
+	"hb/core/machinekit/mark"
 	"hb/core/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/mark"
+	"hb/core/machinekit/mark"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"

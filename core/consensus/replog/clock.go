@@ -3,7 +3,7 @@ package replog
 import (
 	"time"
 
-	"hb/core/mark"
+	"hb/core/machinekit/mark"
 )
 
 // electionTrips is how many round trips to a quorum the shortest election timeout lasts at

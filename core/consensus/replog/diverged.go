@@ -2,7 +2,7 @@ package replog
 
 import (
 	"hb/core"
-	"hb/core/mark"
+	"hb/core/machinekit/mark"
 
 	"go.etcd.io/raft/v3/raftpb"
 )

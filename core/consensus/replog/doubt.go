@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/mark"
+	"hb/core/machinekit/mark"
 
 	"go.etcd.io/raft/v3/raftpb"
 )

@@ -9,7 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/placement"
-	"hb/core/overload"
+	"hb/core/machinekit/overload"
 )
 
 func TestTheDeathOfALeaderWhoseHostRefusesIsFollowedByAnElectionAtOnce(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"hb/core"
-	"hb/core/mark"
+	"hb/core/machinekit/mark"
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"

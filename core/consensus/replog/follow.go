@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/mark"
+	"hb/core/machinekit/mark"
 	"hb/core/wire"
 
 	"go.etcd.io/raft/v3/confchange"

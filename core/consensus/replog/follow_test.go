@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/overload"
+	"hb/core/machinekit/overload"
 	"hb/core/wire"
 	"hb/core/wire/alloctest"
 

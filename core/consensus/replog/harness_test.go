@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/agenda"
 	"hb/core/consensus/placement"
+	"hb/core/machinekit/agenda"
 	"hb/core/wire"
 
 	"go.etcd.io/raft/v3/raftpb"

@@ -6,8 +6,8 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/placement"
-	"hb/core/mark"
-	"hb/core/overload"
+	"hb/core/machinekit/mark"
+	"hb/core/machinekit/overload"
 
 	"go.etcd.io/raft/v3/raftpb"
 )

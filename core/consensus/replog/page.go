@@ -3,7 +3,7 @@ package replog
 import (
 	"slices"
 
-	"hb/core/mark"
+	"hb/core/machinekit/mark"
 	"hb/core/wire"
 
 	"go.etcd.io/raft/v3/raftpb"

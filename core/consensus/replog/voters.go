@@ -3,7 +3,7 @@ package replog
 import (
 	"hb/core"
 	"hb/core/consensus/placement"
-	"hb/core/mark"
+	"hb/core/machinekit/mark"
 
 	"go.etcd.io/raft/v3/raftpb"
 )

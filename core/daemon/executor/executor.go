@@ -6,8 +6,8 @@ import (
 	"hb/core"
 	"hb/core/daemon/policy"
 	"hb/core/daemon/service"
+	"hb/core/daemon/taskfiles"
 	"hb/core/node"
-	"hb/core/taskfiles"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )

@@ -7,8 +7,8 @@ import (
 
 	"hb/core"
 	"hb/core/daemon/service/servicetest"
+	"hb/core/linux/proc"
 	"hb/core/node"
-	"hb/core/proc"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )

@@ -12,10 +12,10 @@ import (
 	"hb/core"
 	"hb/core/daemon/policy"
 	"hb/core/daemon/service"
+	"hb/core/daemon/taskfiles"
 	"hb/core/files/blobs"
 	"hb/core/files/space"
 	"hb/core/node"
-	"hb/core/taskfiles"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )

@@ -7,10 +7,10 @@ import (
 
 	"hb/core/daemon/policy"
 	"hb/core/daemon/service/servicetest"
+	"hb/core/daemon/taskfiles"
 	"hb/core/files/blobs"
 	"hb/core/node"
 	"hb/core/node/status"
-	"hb/core/taskfiles"
 	"hb/core/wire"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"hb/core"
 	"hb/core/daemon/service"
-	"hb/core/enroll"
 	"hb/core/node"
 	"hb/core/node/admission"
+	"hb/core/trust/enroll"
 	"hb/core/wire"
 )
 

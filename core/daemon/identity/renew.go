@@ -10,10 +10,10 @@ import (
 
 	"hb/core"
 	"hb/core/daemon/service"
-	"hb/core/enroll"
 	"hb/core/node"
 	"hb/core/node/admission"
 	"hb/core/node/status"
+	"hb/core/trust/enroll"
 	"hb/core/trust/pki"
 )
 

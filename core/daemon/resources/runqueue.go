@@ -6,7 +6,7 @@ import (
 	"os"
 	"time"
 
-	"hb/core/overload"
+	"hb/core/machinekit/overload"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/daemon/taskfiles"
 	"hb/core/files/space"
-	"hb/core/taskfiles"
 )
 
 // fetchLoop calls fetchMissing with backoff whenever records are missing.

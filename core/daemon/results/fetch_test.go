@@ -12,11 +12,11 @@ import (
 	"hb/core/consensus/history"
 	"hb/core/consensus/ledger"
 	"hb/core/daemon/service/servicetest"
+	"hb/core/daemon/taskfiles"
 	"hb/core/files/blobs"
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
-	"hb/core/taskfiles"
 	"hb/core/wire"
 )
 

@@ -11,12 +11,12 @@ import (
 	"hb/core"
 	"hb/core/consensus/history"
 	"hb/core/consensus/ledger"
+	"hb/core/daemon/retention"
 	"hb/core/daemon/service"
+	"hb/core/daemon/taskfiles"
 	"hb/core/files/space"
 	"hb/core/node"
 	"hb/core/node/tasks"
-	"hb/core/retention"
-	"hb/core/taskfiles"
 	"hb/core/tasks/runnerd"
 )
 

@@ -6,9 +6,9 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/history"
+	"hb/core/daemon/retention"
 	"hb/core/files/space"
 	"hb/core/node/tasks"
-	"hb/core/retention"
 	"hb/core/tasks/runnerd"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/daemon/service"
-	"hb/core/overload"
+	"hb/core/machinekit/overload"
 )
 
 const (

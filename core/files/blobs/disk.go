@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core/files/space"
-	"hb/core/platform"
+	"hb/core/linux/platform"
 )
 
 // Disk is a store's file system where that may be full, and forgets what was not synced when

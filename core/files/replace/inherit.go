@@ -9,7 +9,7 @@ import (
 	"strings"
 	"syscall"
 
-	"hb/core/platform"
+	"hb/core/linux/platform"
 )
 
 // accessACL is the extended attribute that holds a file's POSIX ACL.

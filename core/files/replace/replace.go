@@ -22,7 +22,7 @@ import (
 	"syscall"
 
 	"hb/core"
-	"hb/core/platform"
+	"hb/core/linux/platform"
 )
 
 const (

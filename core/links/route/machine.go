@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/overload"
+	"hb/core/machinekit/overload"
 )
 
 const (

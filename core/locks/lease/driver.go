@@ -13,8 +13,8 @@ import (
 
 	"hb/core"
 	"hb/core/api"
+	"hb/core/linux/platform"
 	"hb/core/locks/hold"
-	"hb/core/platform"
 )
 
 // AnswerWithin is how long the node may take to answer. A lock that is not released in that

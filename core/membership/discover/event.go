@@ -5,7 +5,7 @@ import (
 	"net/netip"
 
 	"hb/core"
-	"hb/core/overload"
+	"hb/core/machinekit/overload"
 	"hb/core/wire"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/machinekit/overload"
 	"hb/core/membership/member"
-	"hb/core/overload"
 )
 
 // A bulletin goes to Fanout random members every Gap while there is news. News that

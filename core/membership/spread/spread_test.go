@@ -12,9 +12,9 @@ import (
 	"pgregory.net/rapid"
 
 	"hb/core"
+	"hb/core/machinekit/overload"
 	"hb/core/membership/member"
 	"hb/core/membership/spread"
-	"hb/core/overload"
 	"hb/core/wire"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/machinekit/overload"
 	"hb/core/node/requests"
-	"hb/core/overload"
 	"hb/core/wire"
 )
 

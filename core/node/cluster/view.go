@@ -9,8 +9,8 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/links/clocks"
+	"hb/core/machinekit/overload"
 	"hb/core/membership/member"
-	"hb/core/overload"
 	"hb/core/wire"
 )
 

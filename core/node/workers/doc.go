@@ -1,4 +1,4 @@
-// Package workers is a member's side of the machines that only run tasks (core/worker).
+// Package workers is a member's side of the machines that only run tasks (core/node/worker).
 //
 // A worker connects to the leader and sends a heartbeat, from which the leader keeps the worker's
 // row and offer in the log. Other members only name the leader. The dispatcher treats a worker

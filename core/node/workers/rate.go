@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/overload"
+	"hb/core/machinekit/overload"
 )
 
 // A rate names one of the limits on a worker or a pool.

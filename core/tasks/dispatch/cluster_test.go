@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/agenda"
 	"hb/core/consensus/ledger"
+	"hb/core/machinekit/agenda"
 	"hb/core/wire"
 )
 

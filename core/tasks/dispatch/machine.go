@@ -7,7 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/overload"
+	"hb/core/machinekit/overload"
 	"hb/core/tasks/estimate"
 	"hb/core/tasks/exclude"
 	"hb/core/wire"

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/overload"
+	"hb/core/machinekit/overload"
 	"hb/core/wire"
 )
 

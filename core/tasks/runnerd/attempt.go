@@ -11,7 +11,7 @@ import (
 
 	"hb/core"
 	"hb/core/linux"
-	"hb/core/proc"
+	"hb/core/linux/proc"
 	"hb/core/wire"
 )
 

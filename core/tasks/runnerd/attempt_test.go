@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"hb/core/proc"
+	"hb/core/linux/proc"
 	"hb/core/wire"
 )
 

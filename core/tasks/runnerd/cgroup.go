@@ -20,7 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core/linux/cgroupfs"
-	"hb/core/proc"
+	"hb/core/linux/proc"
 )
 
 // cgroups are the places for attempts in the unified hierarchy, below the cgroup

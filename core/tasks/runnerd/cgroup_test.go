@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"hb/core/proc"
+	"hb/core/linux/proc"
 )
 
 // someCgroups are real ones, where this process can make any.

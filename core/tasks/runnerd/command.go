@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
-	"hb/core/proc"
-	"hb/core/proc/program"
+	"hb/core/linux/proc"
+	"hb/core/linux/proc/program"
 	"hb/core/wire"
 )
 

@@ -82,5 +82,5 @@
 // parent-death signal); the next one ends the rest by its cgroups, by process
 // ID, start time and boot ID, or by HB_FENCE and HB_NODE_ID in the environment.
 // All of these tell a reused number from the real one. An attempt with a lease cannot
-// wait for that: a watchdog of core/proc ends it when this process is killed or stopped.
+// wait for that: a watchdog of core/linux/proc ends it when this process is killed or stopped.
 package runnerd

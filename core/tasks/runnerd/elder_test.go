@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/proc"
+	"hb/core/linux/proc"
 	"hb/core/wire"
 )
 

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
-	"hb/core/proc"
+	"hb/core/linux/proc"
 )
 
 // family knows which processes belong to which attempt.

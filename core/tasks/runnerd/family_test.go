@@ -16,7 +16,7 @@ import (
 
 	"hb/core"
 	"hb/core/linux"
-	"hb/core/proc"
+	"hb/core/linux/proc"
 	"hb/core/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/proc"
+	"hb/core/linux/proc"
 )
 
 // guardAfter is how long after the end of a lease the watchdog acts, so that a runner

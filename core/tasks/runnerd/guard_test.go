@@ -11,7 +11,7 @@ import (
 
 	"hb/core"
 	"hb/core/linux/cgroupfs"
-	"hb/core/proc"
+	"hb/core/linux/proc"
 	"hb/core/tasks/supervise"
 	"hb/core/wire"
 )

@@ -14,7 +14,7 @@ import (
 
 	"hb/core"
 	"hb/core/linux"
-	"hb/core/proc/program"
+	"hb/core/linux/proc/program"
 	"hb/core/wire"
 )
 

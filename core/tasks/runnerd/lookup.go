@@ -10,7 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/linux"
-	"hb/core/proc/program"
+	"hb/core/linux/proc/program"
 	"hb/core/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"hb/core/proc"
+	"hb/core/linux/proc"
 	"hb/core/wire"
 )
 

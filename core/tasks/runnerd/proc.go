@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
-	"hb/core/proc"
+	"hb/core/linux/proc"
 	"hb/core/wire"
 )
 

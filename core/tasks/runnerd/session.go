@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"hb/core/proc"
+	"hb/core/linux/proc"
 )
 
 // maxAncestors bounds the search of InSession, in case process IDs are reused while it runs.

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"hb/core/proc/program"
+	"hb/core/linux/proc/program"
 )
 
 // A cleanThread runs functions on a thread that does not have no_new_privs. A thread cannot

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"hb/core/proc"
+	"hb/core/linux/proc"
 )
 
 // An ending describes how the processes of an attempt have ended.

@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"hb/core/daemon/identity"
-	"hb/core/enroll"
 	"hb/core/files/blobs"
+	"hb/core/trust/enroll"
 	"hb/core/trust/pki"
 	"hb/core/wire"
 	"hb/netutil/stream"

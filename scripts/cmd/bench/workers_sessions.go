@@ -13,11 +13,11 @@ import (
 	"hb/core/daemon/identity"
 	"hb/core/daemon/service"
 	"hb/core/daemon/workerlink"
-	"hb/core/enroll"
 	"hb/core/node"
+	"hb/core/node/worker"
+	"hb/core/trust/enroll"
 	"hb/core/trust/pki"
 	"hb/core/wire"
-	"hb/core/worker"
 )
 
 // workerSessions measures what n idle workers cost the leader, and how soon they find the next.

@@ -33,10 +33,10 @@ var fileBugs = []bug{
 		"	return true\n",
 	}}}, "core/files/blobs.TestADeltaUsesOnlyWhatItsUserHasSent"},
 	{mutant{"small files miss the voters", []change{{
-		"core/taskfiles/replicate.go",
+		"core/daemon/taskfiles/replicate.go",
 		"	if size <= blobs.MaxSmall {\n",
 		"	if size < 0 {\n",
-	}}}, "core/taskfiles.TestSmallFilesAreOnAMajorityBeforeTheAcknowledgement"},
+	}}}, "core/daemon/taskfiles.TestSmallFilesAreOnAMajorityBeforeTheAcknowledgement"},
 	{mutant{"two writers count on the same disk space", []change{{
 		"core/files/space/space.go",
 		"usage.Check(all)",

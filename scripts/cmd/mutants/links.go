@@ -8,7 +8,7 @@ func plant(name, file, is, becomes, test string) bug {
 // linkBugs break what the connections of workers promise: one machine for each identity, a share of
 // a member for each pool, and no right beyond those that are listed.
 var linkBugs = []bug{
-	plant("link: a copy has the same mark", "core/worker/worker.go",
+	plant("link: a copy has the same mark", "core/node/worker/worker.go",
 		"w.mark = o.Rand.Uint64() | 1", "w.mark = 1",
 		"TestOfTwoCopiesOfAWorkerOneGetsTasks"),
 	plant("link: the next leader forgets the mark", "core/node/workers/session.go",
@@ -61,19 +61,19 @@ var linkBugs = []bug{
 		"if delay < maxJoinDelay {\n\t\tc.prompt.Charge(now, prompt, 1)\n\t}\n\tif delay == 0 {\n\t\tserve(false)\n\t\treturn\n\t}\n\tp.clients.Wait(&delayedRequest{requests.Pending{ID: id}, p, now.Add(min(delay, maxJoinDelay)), serve})",
 		"c.prompt.Charge(now, prompt, 1)\n\tif delay == 0 {\n\t\tserve(false)\n\t\treturn\n\t}\n\tp.clients.Wait(&delayedRequest{requests.Pending{ID: id}, p, now.Add(delay), serve})",
 		"core/node/admission.TestJoinsOfOneTokenAreDelayedButSucceed"),
-	plant("link: a delayed read fails", "core/worker/ask.go",
+	plant("link: a delayed read fails", "core/node/worker/ask.go",
 		"q.deadline = max(q.deadline, w.link.heard.Add(askTimeout))", "",
-		"core/worker.TestAReadWaitsWhileTheLeaderAnswersHeartbeats"),
+		"core/node/worker.TestAReadWaitsWhileTheLeaderAnswersHeartbeats"),
 
-	plant("link: a forgotten leader keeps its workers", "core/worker/worker.go",
+	plant("link: a forgotten leader keeps its workers", "core/node/worker/worker.go",
 		"\tw.advancePoll()\n", "",
-		"core/worker.TestAForgottenLeaderLosesItsWorkers"),
-	plant("link: a forgotten leader names the witnesses", "core/worker/frames.go",
+		"core/node/worker.TestAForgottenLeaderLosesItsWorkers"),
+	plant("link: a forgotten leader names the witnesses", "core/node/worker/frames.go",
 		"if restored || len(id.Worker.Witnesses) == 0 {", "if true {",
-		"core/worker.TestAForgottenLeaderLosesItsWorkers"),
-	plant("link: one forgotten voter takes a worker", "core/worker/witness.go",
+		"core/node/worker.TestAForgottenLeaderLosesItsWorkers"),
+	plant("link: one forgotten voter takes a worker", "core/node/worker/witness.go",
 		"case 2*count[false] > len(witnesses):", "case count[false] > 0:",
-		"core/worker.TestOneWitnessTakesNoWorkerFromItsLeader"),
+		"core/node/worker.TestOneWitnessTakesNoWorkerFromItsLeader"),
 
 	plant("link: a worker gets entries of the log", "core/node/workers/frames.go",
 		"case *wire.Envelope_DoneAck, *wire.Envelope_LeaseGiven:", "case *wire.Envelope_DoneAck, *wire.Envelope_LeaseGiven, *wire.Envelope_Page:",

@@ -4,7 +4,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
-	"hb/core/mark"
+	"hb/core/machinekit/mark"
 	"io"
 	"os"
 	"os/exec"

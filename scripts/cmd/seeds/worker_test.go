@@ -2,7 +2,7 @@ package main
 
 import (
 	"encoding/json"
-	"hb/core/mark"
+	"hb/core/machinekit/mark"
 	"strings"
 	"testing"
 	"time"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/agenda"
+	"hb/core/machinekit/agenda"
 	"hb/core/membership/detect"
 	"hb/core/membership/member"
 )

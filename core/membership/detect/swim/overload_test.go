@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/machinekit/overload"
 	"hb/core/membership/detect"
-	"hb/core/overload"
 	"hb/core/wire"
 )
 

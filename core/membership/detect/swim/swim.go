@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/machinekit/overload"
 	"hb/core/membership/detect"
 	"hb/core/membership/detect/relay"
 	"hb/core/membership/member"
-	"hb/core/overload"
 	"hb/core/wire"
 )
 

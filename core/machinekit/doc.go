@@ -1,0 +1,6 @@
+// Package machinekit groups the small helpers that hb's pure state machines share.
+//
+//	agenda    what is due when, in virtual time
+//	mark      rare branches that the simulator must reach
+//	overload  slowing down when short of CPU, and token buckets
+package machinekit
