@@ -152,7 +152,8 @@ func Timestamp(t time.Time) string {
 func (s TimeSpan) Contains(e *api.Event) bool {
 	begins := e.Time
 	if e.Kind == "gap" {
-		if begins = (time.Time{}); e.MissingSince != nil {
+		begins = (time.Time{})
+		if e.MissingSince != nil {
 			begins = *e.MissingSince
 		}
 	}

@@ -59,7 +59,8 @@ func TestWhatEndsWithTheCommandOfALock(t *testing.T) {
 				return cmd
 			}
 			first := lock("bash", "-c", withDescendants, "bash", dir, e.do)
-			if err := first.Run(); first.ProcessState.ExitCode() != e.code {
+			err := first.Run()
+			if first.ProcessState.ExitCode() != e.code {
 				t.Errorf("hb ended with %v, want %d", err, e.code)
 			}
 			if out, err := lock("true").CombinedOutput(); err != nil {
@@ -113,7 +114,8 @@ func TestTheWaitForALockIncludesSSH(t *testing.T) {
 		said, _ := os.ReadFile(stderr.Name())
 		return strings.Contains(string(said), "no connection to the node within 5.1s")
 	})
-	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != 125 {
+	err := cmd.Wait()
+	if cmd.ProcessState.ExitCode() != 125 {
 		t.Errorf("hb ended with %v", err)
 	}
 }

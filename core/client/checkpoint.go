@@ -180,7 +180,8 @@ func (c *Client) RewriteStateMachine(ctx context.Context, name string, m StateMa
 	if err != nil {
 		return err
 	}
-	if _ = r.Close(); r.at.failed != nil {
+	_ = r.Close()
+	if r.at.failed != nil {
 		return r.at.failed
 	}
 	if r.at.history == 0 {

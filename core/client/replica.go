@@ -280,7 +280,8 @@ func (r *Replica) reset(page *api.Batches) error {
 		}
 	}
 	if page.History != r.at.history || page.Position < r.at.position {
-		if r.at.histories++; r.at.position != 0 {
+		r.at.histories++
+		if r.at.position != 0 {
 			r.at.rewinds++
 		}
 		r.results = results{}

@@ -77,7 +77,8 @@ func (r *Replica) warn(topic string, err error) {
 		h.warned = map[string]time.Time{}
 	}
 	h.warned[topic] = time.Now()
-	if err = fmt.Errorf("state machine %s: %w", r.name, err); r.options.Warn != nil {
+	err = fmt.Errorf("state machine %s: %w", r.name, err)
+	if r.options.Warn != nil {
 		r.options.Warn(err)
 	} else {
 		log.Print("hb: ", err)

@@ -130,7 +130,8 @@ func TestAReplicaStopsAtAVersionThatItDoesNotRead(t *testing.T) {
 	if m := described(t); m.Version != 1 || !m.ReplicaStopped {
 		t.Errorf("%+v", m)
 	}
-	if replicateWith(t, &counter{}, client.ReplicaOptions{Reads: 1, Warn: quiet}); described(t).Warning != "" {
+	replicateWith(t, &counter{}, client.ReplicaOptions{Reads: 1, Warn: quiet})
+	if described(t).Warning != "" {
 		t.Errorf("after the upgrade: %+v", described(t))
 	}
 }
@@ -178,7 +179,8 @@ func TestAFailingSnapshotIsReportedAndTriedAgain(t *testing.T) {
 func TestProgramsThatLiveBrieflyStoreCheckpoints(t *testing.T) {
 	r := replicate(t, direct(), &counter{})
 	proposeLarge(t, r, 2)
-	if _ = r.Close(); described(t).CommandBytes != 0 {
+	_ = r.Close()
+	if described(t).CommandBytes != 0 {
 		t.Errorf("after Close: %+v", described(t))
 	}
 	proposeLarge(t, replicate(t, through(t, func(r *http.Request, forward func()) bool {
@@ -187,7 +189,8 @@ func TestProgramsThatLiveBrieflyStoreCheckpoints(t *testing.T) {
 		}
 		return true
 	}), &counter{}), 5)
-	if mustPropose(t, replicate(t, direct(), &counter{}), "8"); described(t).CommandBytes > 1000 {
+	mustPropose(t, replicate(t, direct(), &counter{}), "8")
+	if described(t).CommandBytes > 1000 {
 		t.Errorf("after the next program's first command: %+v", described(t))
 	}
 }
@@ -212,7 +215,8 @@ func TestARewriteReachesAllReplicasUnlessACommandCameBetween(t *testing.T) {
 	if err := rewrite(func() {}); err != nil {
 		t.Error(err)
 	}
-	if mustPropose(t, r, strconv.Itoa(2*10+1)); r.Rewinds() != 0 {
+	mustPropose(t, r, strconv.Itoa(2*10+1))
+	if r.Rewinds() != 0 {
 		t.Errorf("%d rewinds", r.Rewinds())
 	}
 }

@@ -135,7 +135,8 @@ func TestAProposerThatMissesItsAnswerAndItsBatchGetsTheResult(t *testing.T) {
 		if r.Method == "GET" && strings.HasSuffix(r.URL.Path, "/batches") {
 			<-checkpointed
 		}
-		if forward(); r.Method == "GET" || posts.Add(1) > 1 {
+		forward()
+		if r.Method == "GET" || posts.Add(1) > 1 {
 			return true
 		}
 		defer close(checkpointed)
@@ -152,7 +153,8 @@ func TestAProposerThatMissesItsAnswerAndItsBatchGetsTheResult(t *testing.T) {
 func TestAnUnknownOutcomeIsReportedAsSuch(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	r := replicate(t, through(t, func(r *http.Request, forward func()) bool {
-		if forward(); r.Method == "POST" && ctx.Err() == nil {
+		forward()
+		if r.Method == "POST" && ctx.Err() == nil {
 			cancel()
 			return false
 		}
@@ -190,7 +192,8 @@ func TestAReplicaStartsOverWhenItsStateMachineIsDeleted(t *testing.T) {
 	if err := direct().DeleteStateMachine(t.Context(), t.Name()); err != nil {
 		t.Fatal(err)
 	}
-	if mustPropose(t, r, "11"); r.Rewinds() != 1 {
+	mustPropose(t, r, "11")
+	if r.Rewinds() != 1 {
 		t.Errorf("%d rewinds", r.Rewinds())
 	}
 }

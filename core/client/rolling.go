@@ -115,7 +115,8 @@ func (s *taskStream) roll(ctx context.Context) (*api.Task, error) {
 	for _, name := range names {
 		turn := &TurnError{Member: name}
 		failed, err := s.takeTurn(ctx, turn, steps)
-		if turn.Err = err; err != nil {
+		turn.Err = err
+		if err != nil {
 			return nil, turn
 		} else if failed != nil {
 			return failed, nil

@@ -29,7 +29,8 @@ func (s server) applySchedules(r *http.Request) (any, error) {
 	}
 	out := api.ScheduleBatchResult{Schema: "hb.schedule-batch/1", Atomic: true}
 	q := scheduleRequest(r, &wire.Command{Body: &wire.Command_ChangeSchedules{ChangeSchedules: changes}})
-	if q.Dry = dryRun; dryRun {
+	q.Dry = dryRun
+	if dryRun {
 		v, err := one[tasks.ScheduleChange](r.Context(), s, q)
 		out.Atomic = v.Atomic
 		return out, err

@@ -36,7 +36,8 @@ func TestTheWriterDrainsBeforeTheNetworkCloses(t *testing.T) {
 	var portInUse atomic.Bool
 	d.writer = d.newWriter(closeHook{d.store, func() {
 		conn, err := net.ListenPacket("udp4", d.network.Addr().String())
-		if portInUse.Store(errors.Is(err, syscall.EADDRINUSE)); err == nil {
+		portInUse.Store(errors.Is(err, syscall.EADDRINUSE))
+		if err == nil {
 			_ = conn.Close()
 		}
 	}})

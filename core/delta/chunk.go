@@ -62,7 +62,8 @@ func (c *chunker) take(n int64) error {
 
 func (c *chunker) cut() error {
 	b := c.buf
-	if c.buf = b[:0]; len(b) == 0 {
+	c.buf = b[:0]
+	if len(b) == 0 {
 		return nil
 	}
 	return c.yield(Chunk{xxhash.Sum64(b), uint32(len(b))}, b)

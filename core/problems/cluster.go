@@ -44,7 +44,8 @@ func (j *judge) leader() {
 			j.explained[network], j.explained[s.ID] = true, true
 			return
 		}
-		if j.explained[network], j.explained[s.ID] = true, true; s.Leader.ID != nil && *s.Leader.ID != s.ID && s.Role == "voter" {
+		j.explained[network], j.explained[s.ID] = true, true
+		if s.Leader.ID != nil && *s.Leader.ID != s.ID && s.Role == "voter" {
 			p.because("no UDP arrives at %s, although the leader reaches it by TCP", s.Name).Remedy = p.Remedy[1:]
 			return
 		}

@@ -47,7 +47,8 @@ func (j *judge) waiting() {
 		default:
 			continue
 		}
-		if p.because("%s", why).Since = &since; t.Schedule != nil && p.Severity != api.Note {
+		p.because("%s", why).Since = &since
+		if t.Schedule != nil && p.Severity != api.Note {
 			j.explained["schedule "+name] = true
 		}
 	}
@@ -106,7 +107,8 @@ func (j *judge) schedules() {
 			add("schedule-failed", "has failed").because("no success since a run failed or did not start").fix("%s", run)
 		}
 		if s.Overdue {
-			if p := add("schedule-overdue", "is overdue").because("no success yet").fix("%s", run); s.Succeeded != nil {
+			p := add("schedule-overdue", "is overdue").because("no success yet").fix("%s", run)
+			if s.Succeeded != nil {
 				p.because("it last succeeded at %s", stamp(*s.Succeeded))
 			}
 		}

@@ -60,7 +60,8 @@ func (j *judge) disk() {
 	if m.Free != nil && *m.Free < RoomWarn {
 		p := j.add("disk-full", s.Name, "%d MiB left for the data directory of %s", *m.Free>>20, s.Name)
 		if *m.Free < RoomBad {
-			if p.explains("disk-full").Severity = api.Critical; s.Unfit != "" {
+			p.explains("disk-full").Severity = api.Critical
+			if s.Unfit != "" {
 				p.because("%s", s.Unfit).What += ", which takes no new tasks"
 			}
 		}
@@ -119,13 +120,15 @@ func (j *judge) config() {
 		j.add("service-limits", s.Name, "the service of %s has limits that miss its tasks: %s", s.Name, hostlist.Some(m.ServiceLimits))
 	}
 	for _, u := range s.Unable {
-		if p := j.add("tasks-user", cmp.Or(cmp.Or(u.Tasks...), s.Name), "%s", u.Text()); u.Remedy != "" {
+		p := j.add("tasks-user", cmp.Or(cmp.Or(u.Tasks...), s.Name), "%s", u.Text())
+		if u.Remedy != "" {
 			p.fix("as root, on %s: %s", s.Name, u.Remedy)
 		}
 	}
 	if s.Certified != nil && s.Certified.Sub(j.Now) < EndsWarn {
 		left := s.Certified.Sub(j.Now)
-		if p := j.add("credentials-end", s.Name, "this node's certificate expires in %.1f days", left.Hours()/24); left < EndsBad {
+		p := j.add("credentials-end", s.Name, "this node's certificate expires in %.1f days", left.Hours()/24)
+		if left < EndsBad {
 			p.Severity = api.Critical
 		}
 	}

@@ -25,7 +25,8 @@ func TestAMemberThatHungDoesNotStartACancelledTask(t *testing.T) {
 		w.Ask(leader, tasks.Cancel{Task: id})
 		ends(t, w, 25*time.Second, ledger.Cancelled, id)
 		for range 400 {
-			if pass(t, w, 100*time.Millisecond); len(w.hosts[hung].children.byFence) > 0 {
+			pass(t, w, 100*time.Millisecond)
+			if len(w.hosts[hung].children.byFence) > 0 {
 				t.Fatalf("once=%t: the cancelled task runs", once)
 			}
 		}

@@ -32,7 +32,8 @@ func (s *spiedWorker) Step(now core.Instant, ev node.Event) []node.Effect {
 	for i, effect := range effects {
 		switch f := effect.(type) {
 		case node.SendFrame:
-			if e, _ := wire.DecodeEnvelope(f.Data); s.old {
+			e, _ := wire.DecodeEnvelope(f.Data)
+			if s.old {
 				e.Mark = 0
 				f.Data = wire.EncodeEnvelope(e)
 				effects[i] = f

@@ -44,7 +44,8 @@ func drill(o Options, r *Report) error {
 			w.rollBackMajority(luck, hosts[:voters/2+1], hosts[voters/2+1:])
 		}
 	}
-	if r.Hash, r.Marks = r.Hash^w.Hash(), w.marks; w.broken != nil {
+	r.Hash, r.Marks = r.Hash^w.Hash(), w.marks
+	if w.broken != nil {
 		w.broken.Replay = replayCommand(o.withDefaults())
 	}
 	return w.Err()
@@ -148,7 +149,8 @@ func (w *World) loseMajority(luck *rand.Rand, hosts []int) {
 	disk := w.hosts[own].storage.disk
 	disk.CutAfter(1 + luck.IntN(100))
 	_, err := w.Recover(own, survivors...)
-	if disk.Crash(); err != nil {
+	disk.Crash()
+	if err != nil {
 		_, err = w.Recover(own, survivors...)
 	}
 	w.referee.check("a survivor can be recovered", err)

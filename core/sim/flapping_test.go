@@ -23,7 +23,8 @@ func TestALossyLinkRaisesOneAlarm(t *testing.T) {
 	skipIfShort(t)
 	w, alarms := startPaged(t)
 	w.Lose(spared(t, w, 1)[0], 0.7)
-	if pass(t, w, 5*time.Minute); alarms() != 1 {
+	pass(t, w, 5*time.Minute)
+	if alarms() != 1 {
 		t.Errorf("%d alarms", alarms())
 	}
 }
@@ -48,7 +49,8 @@ func TestAFlappingMemberThatDiesRaisesAnotherAlarm(t *testing.T) {
 	}
 	for want := uint64(2); want <= 3; want++ { // each crash is an incident
 		w.PowerCut(bad)
-		if pass(t, w, 80*time.Second); alarms() != want {
+		pass(t, w, 80*time.Second)
+		if alarms() != want {
 			t.Fatalf("%d alarms, want %d", alarms(), want)
 		}
 		w.Restart(bad)

@@ -45,7 +45,8 @@ func TestTheSeedsUseEveryKindOfRequest(t *testing.T) {
 	unused := maps.Clone(declared)
 	watch := func(s Seen) {
 		kind := fmt.Sprintf("%T", s.Body)
-		if delete(unused, kind); s.Body != nil && !declared[kind] {
+		delete(unused, kind)
+		if s.Body != nil && !declared[kind] {
 			t.Fatalf("requestKinds does not find %s", kind)
 		}
 	}

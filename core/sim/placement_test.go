@@ -69,7 +69,8 @@ func TestNoVoteMovesWhileALinkBetweenVotersIsBroken(t *testing.T) {
 	until(t, w, time.Minute, func() bool { return len(w.referee.ledger.Health().GetLinks()) > 0 })
 	setZone(t, w, "x", voters...)
 	setZone(t, w, "y", members...)
-	if pass(t, w, time.Minute); w.votes(members[0]) {
+	pass(t, w, time.Minute)
+	if w.votes(members[0]) {
 		t.Fatal("a vote has moved")
 	}
 	w.Heal()
@@ -84,7 +85,8 @@ func TestAVoterThatRestartsAgainAndAgainLosesItsVoteForAnHour(t *testing.T) {
 	setZone(t, w, "y", flapper)
 	setZone(t, w, "x", spare)
 	for range 3 {
-		if pass(t, w, 30*time.Second); !w.votes(flapper) {
+		pass(t, w, 30*time.Second)
+		if !w.votes(flapper) {
 			t.Fatal("it has lost its vote too soon")
 		}
 		w.Kill(flapper)
@@ -97,7 +99,8 @@ func TestAVoterThatRestartsAgainAndAgainLosesItsVoteForAnHour(t *testing.T) {
 	if testing.Short() {
 		return
 	}
-	if pass(t, w, 58*time.Minute); w.votes(flapper) {
+	pass(t, w, 58*time.Minute)
+	if w.votes(flapper) {
 		t.Fatal("it has its vote back too soon")
 	}
 	until(t, w, 3*time.Minute, func() bool { return w.votes(flapper) })
@@ -151,7 +154,8 @@ func withWorkers(t *testing.T, workers int, forgetAfter time.Duration) *World {
 func TestAMajorityOfWorkersIsReportedAndAnOnlyVoterForgetsThemAll(t *testing.T) {
 	w := withWorkers(t, 4, 20*time.Second)
 	view := func() status.View { return answer[status.View](t, w, w.Ask(0, status.Get{})) }
-	if pass(t, w, time.Second); !strings.Contains(view().Faults.EphemeralMajority, "hb voters set 1") {
+	pass(t, w, time.Second)
+	if !strings.Contains(view().Faults.EphemeralMajority, "hb voters set 1") {
 		t.Errorf("the warning is %q", view().Faults.EphemeralMajority)
 	}
 	answer[status.VotersView](t, w, w.Ask(0, node.SetVoters{Target: 1}))

@@ -55,7 +55,8 @@ func poolDrill(o Options, r *Report) error {
 	if w.Err() == nil {
 		checkLiarsEnd(w, hogs)
 	}
-	if r.Hash ^= w.Hash(); w.broken != nil {
+	r.Hash ^= w.Hash()
+	if w.broken != nil {
 		w.broken.Replay = replayCommand(o.withDefaults())
 	}
 	return w.Err()

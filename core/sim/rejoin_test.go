@@ -28,7 +28,8 @@ func TestAFounderThatLostItsLogGetsBackIn(t *testing.T) {
 			w.Flip(0)
 		}
 		pass(t, w, 5*time.Second)
-		if w.Restart(0); w.Node(0).ID() != id { // the damage has also taken its identity
+		w.Restart(0)
+		if w.Node(0).ID() != id { // the damage has also taken its identity
 			w.Close()
 			continue
 		}

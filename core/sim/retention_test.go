@@ -113,7 +113,8 @@ func TestOutputIsEvictedExactlyWhenThatMakesRoom(t *testing.T) {
 			} else if *of(&lack) > *of(&used) {
 				outcome, ok = "hopeless", c.disk.used() == used
 			}
-			if outcomes[outcome]++; !ok {
+			outcomes[outcome]++
+			if !ok {
 				t.Fatalf("seed %d, step %d (%s): for %+v, outputs went from %+v to %+v, and the disk is %+v", seed, step, outcome, need, used, c.disk.used(), after)
 			}
 		}

@@ -71,7 +71,8 @@ func TestSlowDisksOnAllVotersCostNoLeaderLockOrWrite(t *testing.T) {
 				var slow func()
 				slow = func() {
 					for _, i := range voters {
-						if w.DelaySyncs(i, sync); varying {
+						w.DelaySyncs(i, sync)
+						if varying {
 							w.DelaySyncs(i, time.Duration(luck.Int64N(int64(sync))))
 						}
 					}
@@ -110,7 +111,8 @@ func TestAPauseOfAllMachinesCostsNoLeader(t *testing.T) {
 		w.Pause(i, 10*time.Second)
 	}
 	pass(t, w, 20*time.Second)
-	if setValue(t, w, 0, "after"); w.referee.leaders.latest != term {
+	setValue(t, w, 0, "after")
+	if w.referee.leaders.latest != term {
 		t.Errorf("term %d has become %d", term, w.referee.leaders.latest)
 	}
 }

@@ -135,7 +135,8 @@ func (l *lyingWorker) invent() []*wire.Envelope {
 		{Body: &wire.Envelope_Propose{Propose: &wire.Propose{Command: &wire.Command{Body: &wire.Command_Drain{Drain: &wire.Drain{Node: victim, On: true}}}}}},
 	}
 	for _, t := range state.OpenGrants() {
-		if fence := ledger.OpenAttempt(t).Fence; t.Spec.Pool != liarPool {
+		fence := ledger.OpenAttempt(t).Fence
+		if t.Spec.Pool != liarPool {
 			lies = append(lies,
 				&wire.Envelope{Body: &wire.Envelope_Done{Done: &wire.Done{Task: t.Id, Fence: fence, Result: &wire.Result{Exit: 66}}}},
 				&wire.Envelope{Body: &wire.Envelope_Refused{Refused: &wire.Refused{Task: t.Id, Fence: fence}}},

@@ -98,11 +98,13 @@ func TestWorkersThatVanishCostNoQuorumAndNoTask(t *testing.T) {
 		t.Fatal("the worker got no task")
 	}
 	p.PowerCut(3, 4)
-	if p.pass(12 * time.Second); p.state(3) != ledger.Down || p.state(4) != ledger.Down {
+	p.pass(12 * time.Second)
+	if p.state(3) != ledger.Down || p.state(4) != ledger.Down {
 		t.Errorf("the workers are %s and %s", p.state(3), p.state(4))
 	}
 	p.insist(1, status.Await{Conditions: []node.Condition{{Kind: "healthy"}}})
-	if p.pass(15 * time.Second); p.Task(id).Status != ledger.Succeeded {
+	p.pass(15 * time.Second)
+	if p.Task(id).Status != ledger.Succeeded {
 		t.Errorf("the task is %v", p.Task(id))
 	}
 }
@@ -111,7 +113,8 @@ func TestWorkersIdleTrafficIgnoresTheTasksOfOthers(t *testing.T) {
 	p, total := startPool(t), 0
 	p.metered = func(h *host, ev node.Event) []node.Effect {
 		effects := h.m.Step(h.clock(), ev)
-		if f, _ := ev.(node.Frame); h.i == 4 {
+		f, _ := ev.(node.Frame)
+		if h.i == 4 {
 			total += len(f.Data)
 			for _, e := range effects {
 				total += weigh(e)
@@ -138,7 +141,8 @@ func TestWorkersFollowARestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.Restart(0)
-	if p.pass(40 * time.Second); p.state(3) != ledger.Up || process.alive {
+	p.pass(40 * time.Second)
+	if p.state(3) != ledger.Up || process.alive {
 		t.Fatalf("the worker is %s; its old task runs: %t", p.state(3), process.alive)
 	}
 	p.Kill(3)

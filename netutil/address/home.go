@@ -83,7 +83,8 @@ func (h *Homes) record(now time.Duration, from, to netip.Addr) bool {
 		h.Addrs, h.Returns = h.Addrs[:i:i], h.Returns+1
 		return true
 	}
-	if h.away = true; from.IsValid() && !slices.Contains(h.Addrs, from) {
+	h.away = true
+	if from.IsValid() && !slices.Contains(h.Addrs, from) {
 		h.Addrs = append(slices.Clone(h.Addrs[max(len(h.Addrs)-maxHomes+1, 0):]), from)
 	}
 	return false

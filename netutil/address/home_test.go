@@ -81,13 +81,15 @@ func TestAfterAnyFaultsANodeReturnsToItsFirstAddress(t *testing.T) {
 				h.cut[i] = !h.cut[i]
 			}
 			stays, moves := h.Current == cards[0] && h.Proven == h.Current && h.works(cards[0]), h.moves
-			if h.pass(time.Second << r.IntN(9)); stays && h.moves > moves {
+			h.pass(time.Second << r.IntN(9))
+			if stays && h.moves > moves {
 				t.Fatalf("seed %d: it has left an address that works: %+v", seed, h)
 			}
 		}
 		h.gone, h.cut = [3]bool{}, [3]bool{}
 		moves := h.moves
-		if h.pass(45 * time.Minute); h.Current != cards[0] || h.moves > moves+1 || h.Fallback.IsValid() || len(h.Homes.Addrs) > 0 {
+		h.pass(45 * time.Minute)
+		if h.Current != cards[0] || h.moves > moves+1 || h.Fallback.IsValid() || len(h.Homes.Addrs) > 0 {
 			t.Fatalf("seed %d: after %d more moves: %+v", seed, h.moves-moves, h)
 		}
 		left += h.moves - moves
@@ -102,7 +104,8 @@ func TestAnAddressThatComesAndGoesIsNotFollowed(t *testing.T) {
 	blink := func(then time.Duration) {
 		h.gone[0] = true
 		h.pass(4 * time.Second)
-		if h.gone[0] = false; h.Fallback != cards[0] {
+		h.gone[0] = false
+		if h.Fallback != cards[0] {
 			t.Fatalf("no fallback: %+v", h)
 		}
 		h.pass(then)
@@ -114,7 +117,8 @@ func TestAnAddressThatComesAndGoesIsNotFollowed(t *testing.T) {
 		t.Errorf("%d moves", h.moves)
 	}
 	h.pass(2 * time.Hour)
-	if blink(16 * time.Second); h.Current != cards[0] {
+	blink(16 * time.Second)
+	if h.Current != cards[0] {
 		t.Errorf("after calm hours it still hesitates: %+v", h)
 	}
 }
@@ -122,7 +126,8 @@ func TestAnAddressThatComesAndGoesIsNotFollowed(t *testing.T) {
 func TestANodeDoesNotReturnWhereNobodyReachesIt(t *testing.T) {
 	h := newHost()
 	h.cut[0] = true
-	if h.pass(time.Hour); h.moves != 1 {
+	h.pass(time.Hour)
+	if h.moves != 1 {
 		t.Errorf("%+v", h)
 	}
 }
@@ -130,7 +135,8 @@ func TestANodeDoesNotReturnWhereNobodyReachesIt(t *testing.T) {
 func TestANewAddressOnTheSameCardIsNoFallback(t *testing.T) {
 	h := newHost()
 	next := localAddrs{{Prefix: netip.MustParsePrefix("10.1.0.7/24"), link: 1}}
-	if h.step(h.now, next, next[0].Addr, Evidence{Window: testWindow}); h.Current != next[0].Addr() || h.Fallback.IsValid() {
+	h.step(h.now, next, next[0].Addr, Evidence{Window: testWindow})
+	if h.Current != next[0].Addr() || h.Fallback.IsValid() {
 		t.Errorf("%+v", h)
 	}
 }

@@ -117,7 +117,8 @@ func (t *slot) move(to *list.List) {
 			delete(t.all.from, t.addr)
 		}
 	}
-	if t.in = to; to != nil {
+	t.in = to
+	if to != nil {
 		t.at = to.PushBack(t)
 	}
 	if to == &t.all.silent {

@@ -35,7 +35,8 @@ func (c *cluster) compareEvents() {
 				return nil
 			}
 			index, err := strconv.ParseUint(*e.Index, 10, 64)
-			if key := fmt.Sprint(index, " ", e.Kind, " ", e.Subject); index < end {
+			key := fmt.Sprint(index, " ", e.Kind, " ", e.Subject)
+			if index < end {
 				all[key], has[n][key] = *e, true
 			}
 			return err

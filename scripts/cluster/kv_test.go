@@ -199,7 +199,8 @@ func (k *kvCluster) pay(n *node, hurry time.Duration) (inTime bool) {
 	if _, err := do(write, kvLimit); err == nil && starts == k.starts.Load() { // only the same replica settles it
 		k.mutex.Lock()
 		defer k.mutex.Unlock()
-		if k.history = append(k.history, history...); first == errKVUnknown {
+		k.history = append(k.history, history...)
+		if first == errKVUnknown {
 			k.retried.Add(1)
 		}
 	}
@@ -374,7 +375,8 @@ func TestTheKeyValueStoreOfTheManualIsLinearizable(t *testing.T) {
 	if result := porcupine.CheckOperationsTimeout(kvModel(), bounded(k.history), 2*time.Minute); result != porcupine.Ok {
 		t.Errorf("porcupine calls the history of %d operations %s", len(k.history), result)
 	}
-	if t.Logf("%d operations; %d writes were repeated after a read", len(k.history), k.retried.Load()); k.retried.Load() == 0 {
+	t.Logf("%d operations; %d writes were repeated after a read", len(k.history), k.retried.Load())
+	if k.retried.Load() == 0 {
 		t.Error("no client has read and then retried")
 	}
 }

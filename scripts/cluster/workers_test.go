@@ -244,7 +244,8 @@ func TestWorkersRenewTheirCertificatesAndJoinAgain(t *testing.T) {
 	untilTrue(t, "it is forgotten", func() bool { return c.hb(member, "members", "--workers").code == 1 })
 	c.start(w)
 	c.must(member, "wait", "workers=1", "--timeout", "60s")
-	if c.must(member, "run", "--pool", "spot", "--where", "kept=yes", "--timeout", "60s", "env", "--", "true"); c.id(w) == old {
+	c.must(member, "run", "--pool", "spot", "--where", "kept=yes", "--timeout", "60s", "env", "--", "true")
+	if c.id(w) == old {
 		t.Error("it has its old ID")
 	}
 }

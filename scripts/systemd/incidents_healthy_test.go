@@ -58,7 +58,8 @@ func TestACrowdThatHasJustStartedShowsNoProblem(t *testing.T) {
 			t.Fatal(err)
 		}
 		wrong := slices.DeleteFunc(slices.Clone(list.Problems), isLoadNote)
-		if looks, loadNotes = looks+1, loadNotes+len(list.Problems)-len(wrong); len(wrong) > 0 {
+		looks, loadNotes = looks+1, loadNotes+len(list.Problems)-len(wrong)
+		if len(wrong) > 0 {
 			t.Errorf("n%d after %.0f s: %+v", i, time.Since(began).Seconds(), problems.Fold(wrong))
 		}
 	}

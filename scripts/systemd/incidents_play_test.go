@@ -168,7 +168,8 @@ func (s *site) remedies(prefix string, watched map[string]symptom) (found []reme
 				}
 			}
 		}
-		if said += out; len(found) > 0 {
+		said += out
+		if len(found) > 0 {
 			return found
 		}
 	}

@@ -76,12 +76,16 @@ func (v *Facts) figures() (list []figure) {
 	for _, m := range v.Members {
 		if m.Pool == "" || m.Self {
 			status[m.Status]++
-		} else if status["worker"]++; m.Status == "dead" && !m.ScaledIn() { // living workers must not make up for members
+			continue
+		}
+		status["worker"]++
+		if m.Status == "dead" && !m.ScaledIn() { // living workers must not make up for members
 			status["dead"]++
 		}
 	}
 	for _, u := range s.Unable {
-		if unable += len(u.Tasks); u.Free {
+		unable += len(u.Tasks)
+		if u.Free {
 			unable++
 		}
 	}
@@ -97,7 +101,8 @@ func (v *Facts) figures() (list []figure) {
 	values["disk"], values["certificate"] = math.Floor(v.Disk), math.Floor(cmp.Or(s.Certified, &v.Now).Sub(v.Now).Hours()/24)
 	unknown := map[string]bool{"spare": s.Role == api.RoleWorker, "lag": err != nil || err2 != nil, "certificate": s.Certified == nil, "disk": v.Disk < 0, "replicas": len(s.StateMachines) == 0}
 	for _, f := range allFigures {
-		if f.Value = values[f.Name]; !unknown[f.Name] {
+		f.Value = values[f.Name]
+		if !unknown[f.Name] {
 			list = append(list, f)
 		}
 	}

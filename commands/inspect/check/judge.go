@@ -94,7 +94,10 @@ func (v *Facts) Apply(limits Limits) *Result {
 	for _, p := range slices.Backward(problems.Fold(v.List.Problems)) {
 		if state := stateOf(p); state != OK {
 			s.add(state, p.What, &p)
-		} else if s.Notes = append(s.Notes, p); p.Severity == api.Note && problems.KindOf(p.Code).Scope != problems.Advice {
+			continue
+		}
+		s.Notes = append(s.Notes, p)
+		if p.Severity == api.Note && problems.KindOf(p.Code).Scope != problems.Advice {
 			s.Summary += "; note: " + p.What
 		}
 	}

@@ -73,7 +73,8 @@ func lateError(ctx context.Context, id string, record *api.Task, err error) erro
 			late = append(late, *e.Node+" ("+e.Status+")")
 		}
 	}
-	if slices.Sort(late); len(late) > 0 {
+	slices.Sort(late)
+	if len(late) > 0 {
 		fault.Message += " on " + hostlist.Some(slices.Compact(late))
 	}
 	return fault

@@ -83,7 +83,8 @@ func jobScript(e *cron.Entry, env []string, isTask bool) string {
 
 	// Like cronie, tee reads until all processes have closed the output. The status comes by
 	// descriptor 9: processes that inherit it are waited for, because hb would end them otherwise.
-	if job += " 2>&1 8>&-"; isTask || !background {
+	job += " 2>&1 8>&-"
+	if isTask || !background {
 		job += " 9>&-"
 	}
 	tee := "command -p tee"

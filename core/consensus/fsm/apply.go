@@ -64,7 +64,8 @@ func (s *Set) Apply(x Context, c *wire.ChangeStateMachine) *core.Fault {
 func (s *Set) hasRoom(x Context, limit, more int, size func(*machine) int) bool {
 	total, own := more, more
 	for _, m := range s.list {
-		if total += size(m); x.Owns(m.By) {
+		total += size(m)
+		if x.Owns(m.By) {
 			own += size(m)
 		}
 	}
@@ -144,10 +145,12 @@ func (s *Set) addPart(x Context, m *machine, part *wire.Checkpoint) *core.Fault 
 	case !s.hasRoom(x, MaxCheckpointsBytes, int(part.Size)-m.reserved(), (*machine).reserved):
 		return full("there is no room for a larger checkpoint: the limit for all state machines is %d bytes", MaxCheckpointsBytes)
 	}
-	if m.UploadNanos = x.Wall; part.Offset == 0 {
+	m.UploadNanos = x.Wall
+	if part.Offset == 0 {
 		m.Upload, m.upload = &wire.Checkpoint{Writer: part.Writer, Position: part.Position, Size: part.Size, Version: part.Version, Rewrite: part.Rewrite}, nil
 	}
-	if m.upload.add(part.Data); end < part.Size {
+	m.upload.add(part.Data)
+	if end < part.Size {
 		return nil
 	}
 	for _, b := range replaced.Batches {

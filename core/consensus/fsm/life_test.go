@@ -57,7 +57,8 @@ func TestAFullMachineTakesSmallBatchesAndThenOnlyARewrite(t *testing.T) {
 		}
 		return n
 	}
-	if _, _ = fill(MaxDataBytes), fill(0); s.status().CommandBytes > MaxCommandsBytes || s.status().Warning == "" {
+	_, _ = fill(MaxDataBytes), fill(0)
+	if s.status().CommandBytes > MaxCommandsBytes || s.status().Warning == "" {
 		t.Fatalf("beside older members: %+v", s.status())
 	}
 	s.old = false
@@ -88,7 +89,8 @@ func TestAGrowingStateIsReportedBeforeItOutgrowsACheckpoint(t *testing.T) {
 		s, size := &scene{t: t}, initial
 		for s.status().Warning == "" {
 			s.want(0, batch("a", 1, s.index+1, 0, data))
-			if size += len(data); s.CheckpointDue("a", s.Summary("a").Position) {
+			size += len(data)
+			if s.CheckpointDue("a", s.Summary("a").Position) {
 				s.checkpoint("a", size)
 			}
 		}
@@ -154,7 +156,8 @@ func TestAFrozenSetStaysAsItWasAndIsEncodedAsByOlderMembers(t *testing.T) {
 		data := whole[at:min(at+rand.New(source).IntN(3*minChunk/2), len(whole))]
 		s.want(0, part(m, 1, len(whole), at, bytes.Clone(data)))
 		s.want(0, batch("a", 1, s.index, 0, data))
-		if at += len(data); !bytes.Equal(bytes.Join(frozen.Encode(), nil), want) {
+		at += len(data)
+		if !bytes.Equal(bytes.Join(frozen.Encode(), nil), want) {
 			t.Fatalf("it differs after %d bytes", at)
 		}
 	}

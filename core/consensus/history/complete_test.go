@@ -69,7 +69,8 @@ func TestWhatARepairLosesComesBackFromTheLog(t *testing.T) {
 	m := newMember(t)
 	id, moved := m.moveAway()
 	m.records.Replay = func(uint64) (ledger.Moved, error) { return moved, nil }
-	if m.zeroFile(); m.task(id) == nil || m.records.Fetching() {
+	m.zeroFile()
+	if m.task(id) == nil || m.records.Fetching() {
 		t.Errorf("the record is %v, and the status %+v", m.task(id), m.records.Status())
 	}
 }
@@ -79,11 +80,13 @@ func TestWhatWasGivenUpComesBackWhenTheLogIsAppliedAgain(t *testing.T) {
 	id, moved := m.moveAway()
 	m.zeroFile()
 	m.check(m.db.Check())
-	if m.check(m.records.GiveUp(0, moved.Index)); m.records.Lacks() == "" {
+	m.check(m.records.GiveUp(0, moved.Index))
+	if m.records.Lacks() == "" {
 		t.Error("the loss is not reported")
 	}
 	m.restart()
-	if m.records.Add(moved); m.task(id) == nil || m.records.Lacks() != "" {
+	m.records.Add(moved)
+	if m.task(id) == nil || m.records.Lacks() != "" {
 		t.Errorf("the record is %v, and the status %+v", m.task(id), m.records.Status())
 	}
 }
@@ -121,7 +124,8 @@ func TestAPartialHistoryIsNotOfferedAsWhole(t *testing.T) {
 		if patient.records.Fetching() || hasty.records.Fetching() || patient.records.Lacks() != "" || hasty.records.Lacks() == "" {
 			t.Errorf("%s: the peers have %+v and %+v", name, patient.records.Status(), hasty.records.Status())
 		}
-		if hasty.check(hasty.records.Expire(hasty.now + int64(15*day))); hasty.records.Lacks() != "" {
+		hasty.check(hasty.records.Expire(hasty.now + int64(15*day)))
+		if hasty.records.Lacks() != "" {
 			t.Errorf("%s: it lacks what has expired", name)
 		}
 	}
@@ -142,15 +146,18 @@ func TestARestoreUndoesLaterRecordsAndDeletions(t *testing.T) {
 		ledger.Abandon(m.state)
 		m.restart()
 	}
-	if restore(earlier); m.task(first) == nil || m.task(second) != nil || m.records.Fetching() {
+	restore(earlier)
+	if m.task(first) == nil || m.task(second) != nil || m.records.Fetching() {
 		t.Fatalf("the records are %v and %v, and the status %+v", m.task(first), m.task(second), m.records.Status())
 	}
-	if restore(later); !m.records.Fetching() {
+	restore(later)
+	if !m.records.Fetching() {
 		t.Fatal("it does not miss what only the later snapshot has")
 	}
 	m.check(m.records.Import(backup))
 	m.apply(deletionOf(first))
-	if restore(later); !m.records.Fetching() {
+	restore(later)
+	if !m.records.Fetching() {
 		t.Error("it does not miss the task that was deleted after the snapshot")
 	}
 }

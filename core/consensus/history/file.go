@@ -130,7 +130,8 @@ func (f *file) open(within scope, create bool) error {
 		if err := f.verify(max(within, f.verified)); err != nil {
 			return err
 		}
-		if f.info = info; changed {
+		f.info = info
+		if changed {
 			f.warn(f.path + " was changed by another program, but has all its entries")
 		}
 	}
@@ -143,13 +144,15 @@ func (f *file) open(within scope, create bool) error {
 // verify reads the file, and takes over its manifest if it is sound. The caller holds mu.
 func (f *file) verify(within scope) error {
 	s := surveyOf(f.source, within)
-	if f.verified = nothing; s.damage != nil {
+	f.verified = nothing
+	if s.damage != nil {
 		return s.damage
 	}
 	if f.want.Tx != 0 && f.want.Tx != s.tx {
 		return errReplaced
 	}
-	if f.verified, f.want.Tx = within, s.tx; within == wholeFile {
+	f.verified, f.want.Tx = within, s.tx
+	if within == wholeFile {
 		f.want.Sums = s.sums
 	}
 	f.noteRepairs(s.manifest.Repairs)

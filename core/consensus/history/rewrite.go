@@ -135,7 +135,8 @@ func (f *file) rewrite(damage error) error {
 
 // after returns the times of repairs after one more.
 func (r Repairs) after(lostRecords bool) Repairs {
-	if r.LostEntries = max(r.LostEntries+1, time.Now().UnixNano()); lostRecords {
+	r.LostEntries = max(r.LostEntries+1, time.Now().UnixNano())
+	if lostRecords {
 		r.LostRecords = r.LostEntries
 	}
 	return r

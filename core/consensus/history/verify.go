@@ -100,7 +100,8 @@ func surveyOf(in *os.File, within scope) *survey {
 			s.manifest = m
 		}
 	})
-	if s.unused = s.freeList(); s.owner == nil {
+	s.unused = s.freeList()
+	if s.owner == nil {
 		s.fail("it does not name its cluster")
 	}
 	for bucket, sum := range s.manifest.Sums {

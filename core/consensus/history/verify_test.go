@@ -78,7 +78,10 @@ func TestNoFlippedBitChangesWhatIsReadUnnoticed(t *testing.T) {
 			must(t, err)
 			if s := surveyOf(f, wholeFile); s.damage != nil || s.tx != whole.tx { // the mark finds the latter
 				noticed++
-			} else if unnoticed++; content[at] != 0 || at%int(whole.size) < pageHeader {
+				continue
+			}
+			unnoticed++
+			if content[at] != 0 || at%int(whole.size) < pageHeader {
 				db := OpenReadOnly(dir)
 				for key, want := range model {
 					if got, err := db.Get("b", []byte(key)); err != nil || string(got) != want {
@@ -114,14 +117,16 @@ func TestAFileThatChangesUnderANodeIsRepairedAndReported(t *testing.T) {
 			must(t, err)
 			info, err := os.Stat(path)
 			must(t, err)
-			if overwrite(t, path, harm(now, older)); !seen {
+			overwrite(t, path, harm(now, older))
+			if !seen {
 				must(t, os.Chtimes(path, time.Time{}, info.ModTime()))
 			}
 			var readers sync.WaitGroup
 			for range 4 {
 				readers.Go(func() { contents(t, db) })
 			}
-			if readers.Wait(); !seen {
+			readers.Wait()
+			if !seen {
 				must(t, db.Verify())
 			}
 			if warnings != 1 || db.Repairs().LostEntries == 0 {
@@ -192,7 +197,8 @@ func TestUnusedSpaceIsGivenBack(t *testing.T) {
 
 		must(t, os.WriteFile(path, older, 0o600))
 		db = Open(dir, func(string) {})
-		if must(t, db.Claim([]byte("one"))); db.Damaged() == 0 {
+		must(t, db.Claim([]byte("one")))
+		if db.Damaged() == 0 {
 			t.Error("a copy from before the compaction is taken for the file")
 		}
 		must(t, db.Close())

@@ -64,7 +64,8 @@ func TestWhichOutagesMakeAMemberIntermittent(t *testing.T) {
 		if m := a.members[1]; Intermittent(m, a.now, false) != c.want {
 			t.Errorf("after %s: %v", c.name, m)
 		}
-		if a.later(17 * day); Intermittent(a.members[1], a.now, false) || Downtime(a.members[1], a.now) != 0 {
+		a.later(17 * day)
+		if Intermittent(a.members[1], a.now, false) || Downtime(a.members[1], a.now) != 0 {
 			t.Errorf("%s are never forgiven", c.name)
 		}
 	}
@@ -73,12 +74,14 @@ func TestWhichOutagesMakeAMemberIntermittent(t *testing.T) {
 func TestLevel7CountsEveryOutageAndNoDowntime(t *testing.T) {
 	a := newAbsentee(t, core.FeaturesOutages)
 	for _, want := range []uint32{1, 2, 3, 3} {
-		if a.outage(Restart, 2*time.Hour, 0); a.members[1].Outages != want || a.members[1].Absence != nil {
+		a.outage(Restart, 2*time.Hour, 0)
+		if a.members[1].Outages != want || a.members[1].Absence != nil {
 			t.Fatalf("%v, want %d outages", a.members[1], want)
 		}
 	}
 	a.later(time.Hour)
-	if a.start(0); a.members[1].Outages != 1 {
+	a.start(0)
+	if a.members[1].Outages != 1 {
 		t.Errorf("after a calm hour: %v", a.members[1])
 	}
 }

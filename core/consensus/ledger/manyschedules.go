@@ -17,7 +17,8 @@ func JudgeChanges(s *State, c *wire.Command) *wire.Verdict {
 // been a command of its own.
 func changeSchedules(s *State, o *Outcome) {
 	schedules, steps, v := tryChanges(s, o)
-	if o.Verdict = v; v != nil {
+	o.Verdict = v
+	if v != nil {
 		return
 	}
 	s.schedules = schedules

@@ -58,7 +58,8 @@ func TestWorkersAreNoMembers(t *testing.T) {
 	b.no(core.CodeBadInput, &wire.Command{Body: &wire.Command_SetVote{SetVote: &wire.SetVote{Node: 2, Vote: uint32(VoteWanted)}}})
 	b.no(core.CodeUnheard, &wire.Command{Body: &wire.Command_Entrust{Entrust: &wire.Entrust{Node: 2, WrapKey: key(102), Sealed: []byte("k")}}})
 	b.yes(&wire.Command{Body: &wire.Command_RotateKey{RotateKey: &wire.RotateKey{Generation: 1, Wraps: []*wire.WrappedKey{{Node: 1, WrapKey: key(101), Sealed: []byte("k")}}}}})
-	if b.yes(forget(2, 2, true)); b.KeyIsStale() {
+	b.yes(forget(2, 2, true))
+	if b.KeyIsStale() {
 		t.Error("forgetting a worker rotates the key")
 	}
 }
@@ -102,7 +103,8 @@ func TestWorkersGetOnlyTheTasksThatTheirTokenAllows(t *testing.T) {
 	b := pooled(t)
 	b.yes(submit(1, &wire.Spec{Argv: []string{"true"}}))
 	b.no(core.CodeDenied, assign(1, 1, 2, 1))
-	if b.yes(submit(2, &wire.Spec{Argv: []string{"true"}, All: true})); b.task(2).Elements != 1 || len(b.task(2).Missing) > 0 {
+	b.yes(submit(2, &wire.Spec{Argv: []string{"true"}, All: true}))
+	if b.task(2).Elements != 1 || len(b.task(2).Missing) > 0 {
 		t.Errorf("--all became %v", b.task(2))
 	}
 }
@@ -136,7 +138,8 @@ func TestWorkersUndoOnlyTheirOwnDrain(t *testing.T) {
 	b.yes(own(true))
 	b.no(core.CodeDenied, own(false))
 	b.yes(drain(2, true, true))
-	if b.yes(own(true)); !b.wantMember(2, Up, 1).Evict {
+	b.yes(own(true))
+	if !b.wantMember(2, Up, 1).Evict {
 		t.Error("a worker has cancelled its eviction")
 	}
 }

@@ -22,27 +22,32 @@ func TestLeaderSendsRoundsAndUrgentNotices(t *testing.T) {
 	if got := s.Next().Sub(first); got != roundInterval {
 		t.Errorf("next round after %v, want %v", got, roundInterval)
 	}
-	if s.Event("drained"); !s.Step(first, 3) {
+	s.Event("drained")
+	if !s.Step(first, 3) {
 		t.Error("a drain waits for the next round")
 	}
 }
 
 func TestBusyRoundIsSkipped(t *testing.T) {
 	var s Schedule
-	if s.Committed(start, maxChanges+1); s.Step(s.Next(), 1) || s.Next() != core.Never {
+	s.Committed(start, maxChanges+1)
+	if s.Step(s.Next(), 1) || s.Next() != core.Never {
 		t.Error("a busy round was not skipped")
 	}
-	if s.Committed(start.Add(time.Second), 1); !s.Step(s.Next(), 2) {
+	s.Committed(start.Add(time.Second), 1)
+	if !s.Step(s.Next(), 2) {
 		t.Error("rounds do not resume")
 	}
 }
 
 func TestNoticeIsForwardedOnceAfterThePull(t *testing.T) {
 	var s Schedule
-	if s.Received(7); s.Step(start, 6) || !s.Step(start, 7) {
+	s.Received(7)
+	if s.Step(start, 6) || !s.Step(start, 7) {
 		t.Error("want the notice forwarded when the member has entry 7")
 	}
-	if s.Received(7); s.Step(start, 7) {
+	s.Received(7)
+	if s.Step(start, 7) {
 		t.Error("the notice was forwarded twice")
 	}
 }

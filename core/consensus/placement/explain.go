@@ -123,7 +123,8 @@ func (c *Controller) Standings(now core.Instant, r Raft) (list []Standing) {
 
 func (c *Controller) whyVoter(now core.Instant, m *candidate, spare set, stays bool) string {
 	down := "down"
-	if p := c.peers[m.Raft]; m.wiped {
+	p := c.peers[m.Raft]
+	if m.wiped {
 		down = "has lost its log"
 	} else if p != nil {
 		down += " for " + core.FormatDuration(now.Sub(p.since).Round(time.Second))

@@ -91,7 +91,8 @@ func (l *Log) judgeLeader() {
 		l.opt.Marks.Hit(mark.PreVoteReplayed)
 		l.received(m)
 	}
-	if e.preVote = nil; rank == 0 {
+	e.preVote = nil
+	if rank == 0 {
 		l.campaignEarly()
 	}
 }
@@ -99,7 +100,8 @@ func (l *Log) judgeLeader() {
 // preVoteAsked keeps a pre-vote that came too early. A voter that waits for its turn campaigns
 // at once if the candidate's log is behind its own.
 func (l *Log) preVoteAsked(m *raftpb.Message) {
-	if e := &l.election; l.lead.soft.Lead != 0 {
+	e := &l.election
+	if l.lead.soft.Lead != 0 {
 		e.preVote, e.preVoteAt = m, l.now
 	} else if e.countdown > 0 && (position{m.GetLogTerm(), m.GetIndex()}).less(l.tail.lastPosition()) {
 		l.campaignEarly()

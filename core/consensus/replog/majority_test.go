@@ -95,7 +95,8 @@ func survive(w *world, seats []seat, command voterCommand, after time.Duration) 
 	w.opt.Voters, w.opt.ReplaceAfter, w.target = len(seats), time.Second, len(seats)
 	w.cluster(len(seats))
 	for i, s := range seats {
-		if w.sites[i].wish = s.wish; s.down {
+		w.sites[i].wish = s.wish
+		if s.down {
 			w.crash(w.sites[i], false)
 			w.sites[i].noticed = w.now.Add(time.Second)
 		}

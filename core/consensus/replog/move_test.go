@@ -43,7 +43,8 @@ func (w *world) votingZones() string {
 func (w *world) staysAsItIs(d time.Duration) {
 	w.t.Helper()
 	entries, terms := len(w.agreed), len(w.leaders)
-	if w.run(d); len(w.agreed) != entries || len(w.leaders) != terms {
+	w.run(d)
+	if len(w.agreed) != entries || len(w.leaders) != terms {
 		w.t.Fatalf("%d more entries, %d more terms\n%s", len(w.agreed)-entries, len(w.leaders)-terms, w.describe())
 	}
 }

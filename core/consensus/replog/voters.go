@@ -29,7 +29,8 @@ func (l *Log) manageVoters() bool {
 	if !v.due || l.lead.ready == 0 || l.state.applied < v.barrier || l.HandsOver() {
 		return false
 	}
-	if v.due = false; l.Joint() {
+	v.due = false
+	if l.Joint() {
 		// The engine proposes to leave by itself, but drops that during a transfer, and then
 		// waits for the next entry.
 		return l.state.applied == l.tail.last() && l.change(placement.Action{})

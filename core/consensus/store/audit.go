@@ -136,7 +136,8 @@ func (s *Store) Audit() error {
 		for i := range c.segs {
 			seg := &c.segs[i]
 			path, busy := c.name(seg.number), seg.stamp.written
-			if c.inspect(path, &seg.stamp); c.altered == nil && !seg.scrubber.intact(path, busy) {
+			c.inspect(path, &seg.stamp)
+			if c.altered == nil && !seg.scrubber.intact(path, busy) {
 				c.altered = Altered(path + " was overwritten")
 			}
 		}
@@ -166,7 +167,8 @@ func (s *Store) Rewrite(meta *raftpb.SnapshotMetadata, body wire.Body) error {
 	}
 	// Without its lock the directory is gone as a whole, or may be another process's.
 	lock, was := watcher{touches: mostTouches}, stamp{info: s.lock}
-	if lock.inspect(s.fs.Path(LockName), &was); lock.altered != nil {
+	lock.inspect(s.fs.Path(LockName), &was)
+	if lock.altered != nil {
 		return errors.Join(w.altered, s.journal.altered, lock.altered)
 	}
 	for _, step := range []func() error{

@@ -30,7 +30,8 @@ func TestAdoptedAndWaitingAttemptsAreLive(t *testing.T) {
 	check := func(wantKnown bool, want ...core.Fence) {
 		t.Helper()
 		got, known := e.LiveFences()
-		if slices.Sort(got); known != wantKnown || !slices.Equal(got, want) {
+		slices.Sort(got)
+		if known != wantKnown || !slices.Equal(got, want) {
 			t.Errorf("got %v, %v; want %v, %v", got, known, want, wantKnown)
 		}
 	}

@@ -83,7 +83,8 @@ func (k *Keeper) Events() history.Events { return history.Events{DB: k.db} }
 
 // Archive queues records that have left the ledger.
 func (k *Keeper) Archive(f node.Archive) {
-	if k.records.Add(ledger.Moved(f)); len(f.Deleted) > 0 {
+	k.records.Add(ledger.Moved(f))
+	if len(f.Deleted) > 0 {
 		k.sweeper.Soon()
 	}
 }

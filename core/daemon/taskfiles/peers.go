@@ -54,7 +54,8 @@ func (m *Manager) cluster(ctx context.Context, agreed bool) (cluster, error) {
 		} else if v.Status == core.Left {
 			continue
 		}
-		if c.members++; p.voter {
+		c.members++
+		if p.voter {
 			c.voters++
 		}
 		if p.self || v.Status == core.Alive || v.Status == core.Suspect {

@@ -93,7 +93,8 @@ func (m *Manager) share(ctx context.Context, id blobs.ID, spec *wire.Spec) (cont
 	if err != nil {
 		return control.Shared{}, err
 	}
-	if sources, _ := c.sources(id); !m.store.Intact(ctx, id) {
+	sources, _ := c.sources(id)
+	if !m.store.Intact(ctx, id) {
 		if err := m.Fetcher.Fetch(ctx, id, sources); err != nil {
 			return control.Shared{}, core.Faultf(core.CodeUnheard, "this member does not have the files %v: %v", id, err).WithHint("send them first")
 		}
@@ -158,7 +159,8 @@ func (m *Manager) copyTo(ctx context.Context, id blobs.ID, targets, spares, conf
 	for pending := len(targets); pending > 0 && !enough(holders); pending-- {
 		select {
 		case r := <-results:
-			if failed = cmp.Or(failed, r.err); r.err == nil {
+			failed = cmp.Or(failed, r.err)
+			if r.err == nil {
 				holders = append(holders, r.peer)
 			} else if len(spares) > 0 {
 				start(spares[0])

@@ -215,7 +215,8 @@ func TestABackupHasTheFilesOfSchedulesAndTheSmallestOfTasks(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if c.of[string(blob.Id)] = uint64(c.claimed); c.saved {
+			c.of[string(blob.Id)] = uint64(c.claimed)
+			if c.saved {
 				want[blobs.ID(blob.Id)] = int64(c.size)
 			}
 		}
@@ -287,11 +288,13 @@ func TestALossIsReportedOnceTheLastMemberCanBeAsked(t *testing.T) {
 			}
 			return n
 		}
-		if pass(3 * cleanEvery); reports() != 0 {
+		pass(3 * cleanEvery)
+		if reports() != 0 {
 			t.Errorf("reported as lost while a member that may have it is down")
 		}
 		away.start()
-		if pass(3 * cleanEvery); reports() != 2 {
+		pass(3 * cleanEvery)
+		if reports() != 2 {
 			t.Errorf("%d of the two members that had it report the loss", reports())
 		}
 	})
@@ -328,7 +331,8 @@ func TestALargeClusterAsksEveryMemberBeforeItReportsALoss(t *testing.T) {
 		if absent, ok := errors.AsType[*blobs.Absent](voter.fetch(t.Context(), id)); !ok || absent.Sure {
 			t.Errorf("fetch = %+v, want an Absent that is not sure", absent)
 		}
-		if pass(3 * cleanEvery); reported() {
+		pass(3 * cleanEvery)
+		if reported() {
 			t.Error("reported as lost while a member has it")
 		}
 		if err := voter.fetch(t.Context(), id); err != nil {
@@ -339,7 +343,8 @@ func TestALargeClusterAsksEveryMemberBeforeItReportsALoss(t *testing.T) {
 		if absent, ok := errors.AsType[*blobs.Absent](voter.fetch(t.Context(), id)); !ok || !absent.Sure {
 			t.Errorf("fetch = %+v, want an Absent that is sure", absent)
 		}
-		if pass(3 * cleanEvery); !reported() {
+		pass(3 * cleanEvery)
+		if !reported() {
 			t.Error("no member reports the loss")
 		}
 	})
@@ -353,7 +358,8 @@ func TestAFileThatIsSentAgainReplacesADamagedCopy(t *testing.T) {
 		if err := os.WriteFile(store.Path(id), noise(2, len(contents)), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if s.submit(contents); !store.Verify(t.Context(), id) {
+		s.submit(contents)
+		if !store.Verify(t.Context(), id) {
 			t.Error("the submit was acknowledged without an intact copy")
 		}
 	})

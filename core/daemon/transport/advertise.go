@@ -128,7 +128,8 @@ func (n *Network) trackAddress() {
 			n.addressesChanged()
 			check.Reset(settleDelay / 2)
 		case <-check.C:
-			if n.reportMove(); !p.automatic {
+			n.reportMove()
+			if !p.automatic {
 				if !p.reported {
 					check.Reset(checkEvery)
 				}
@@ -220,7 +221,8 @@ func (n *Network) checkAddress() {
 		return // an interface that hb.toml names is down, and may come back
 	}
 	before := p.last
-	if p.last.Fallback = p.choice.Fallback; why != "" {
+	p.last.Fallback = p.choice.Fallback
+	if why != "" {
 		p.last = addressMove{From: p.current.Addr(), To: p.choice.Current, Fallback: p.choice.Fallback, Why: why, Wall: time.Now().UnixNano()}
 		if p.last.From == p.last.To { // it has started there
 			p.last.From = proven
@@ -272,7 +274,8 @@ func (n *Network) callUnheard(members []status.MemberView, heard map[stream.Peer
 		}
 		ctx, cancel := context.WithTimeout(n.env.Context, checkEvery)
 		call, err := n.guard.Call(ctx, m.Addr)
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return nil
 		}
 		return call

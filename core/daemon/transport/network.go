@@ -211,7 +211,8 @@ func (n *Network) SendFrame(f node.SendFrame) {
 		pool.Queue(f.To, f.Key, f.Data)
 		pool.Flush()
 	case f.On.IsValid():
-		if pool.Answer(f.On, f.To, f.Key, f.Data); f.Stranger {
+		pool.Answer(f.On, f.To, f.Key, f.Data)
+		if f.Stranger {
 			pool.Flush()
 		}
 	case f.Stranger:

@@ -148,7 +148,8 @@ func (h *Hub) recordMiss(id core.NodeID) {
 func (h *Hub) setCall(number uint64, c *call) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if delete(h.calls, number); c != nil {
+	delete(h.calls, number)
+	if c != nil {
 		h.calls[number] = c
 	}
 }

@@ -220,7 +220,8 @@ func (h *Hub) write(c *conn) {
 	for {
 		h.mu.Lock()
 		data, closing := c.queued, c.closing
-		if c.queued, c.writing = nil, len(data) > 0; !closing {
+		c.queued, c.writing = nil, len(data) > 0
+		if !closing {
 			_ = c.SetWriteDeadline(time.Now().Add(writeTimeout))
 		}
 		h.mu.Unlock()

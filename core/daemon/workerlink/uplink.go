@@ -71,7 +71,8 @@ func (u *Uplink) dial(ctx context.Context, to netip.AddrPort, kind byte, number 
 	defer u.mu.Unlock()
 	// A member that was down may be back with another authority, so a failed handshake is news.
 	key := func(dialing bool) string { return fmt.Sprint(to, dialing) }
-	if op, ok := errors.AsType[*net.OpError](err); err == nil {
+	op, ok := errors.AsType[*net.OpError](err)
+	if err == nil {
 		delete(u.logged, key(true))
 		delete(u.logged, key(false))
 	} else if ctx.Err() == nil && u.logged.First(key(ok && op.Op == "dial")) {

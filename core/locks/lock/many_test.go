@@ -35,7 +35,8 @@ func TestAShortLeaseIsRenewedInTimeAndHurriesNoOther(t *testing.T) {
 	long := l.open(1, "long", false)
 	short := l.openFor(core.LeaseShortest, 1, "short", false)
 	for range 150 {
-		if l.pass(100 * time.Millisecond); short.until.Sub(l.now) < core.LeaseShortest*4/5 {
+		l.pass(100 * time.Millisecond)
+		if short.until.Sub(l.now) < core.LeaseShortest*4/5 {
 			t.Fatalf("only %v of the short lease is left", short.until.Sub(l.now))
 		}
 	}
@@ -55,14 +56,16 @@ func TestAGrantLastsOneLeaseUnlessItIsConfirmed(t *testing.T) {
 		next := l.open(0, "db", true)
 		l.pass(time.Minute)
 		l.close(1)
-		if l.pass(core.Lease - time.Millisecond); confirms {
+		l.pass(core.Lease - time.Millisecond)
+		if confirms {
 			l.do(1, Heard{Session: waiter.session})
 		}
 		if !has(waiter, l) || has(next, l) {
 			t.Fatalf("within the lease the waiter is %+v", waiter)
 		}
 		for _, d := range []time.Duration{core.LeaseEvery, time.Minute} {
-			if l.pass(d); has(waiter, l) != confirms || has(next, l) == confirms {
+			l.pass(d)
+			if has(waiter, l) != confirms || has(next, l) == confirms {
 				t.Fatalf("confirms = %t: the waiter is %+v, the next %+v", confirms, waiter, next)
 			}
 		}
@@ -77,13 +80,15 @@ func TestOnlyANewSessionNeedsNoQuestionAfterABriefWait(t *testing.T) {
 		l := newLab(2, t.Fatalf)
 		l.open(0, "db", true)
 		waiter := l.open(1, "db", true)
-		if l.pass(x.wait); x.returns { // its request finds the session, whose lease began earlier
+		l.pass(x.wait)
+		if x.returns { // its request finds the session, whose lease began earlier
 			l.nodes[1] = New(Options{Self: 2, Ledger: func() *ledger.State { return l.state }})
 			l.do(1, Open{Client: 2, Session: waiter.session, Name: "db", Wait: true})
 		}
 		l.cut[1] = true
 		l.close(1)
-		if l.do(1, Changed{}); has(waiter, l) != x.granted {
+		l.do(1, Changed{})
+		if has(waiter, l) != x.granted {
 			t.Errorf("%+v: without the leader the waiter is %+v", x, waiter)
 		}
 	}

@@ -40,7 +40,8 @@ func TestSlackFollowsLastingDelayOnly(t *testing.T) {
 func TestALongRunQueueCountsAtOnce(t *testing.T) {
 	for waiting, want := range map[int]time.Duration{0: 0, 3: 0, 20: time.Second, 1 << 20: MaxSlack} {
 		var g Gauge
-		if g.ObserveQueue(core.Instant(time.Hour), waiting); g.Slack() != want {
+		g.ObserveQueue(core.Instant(time.Hour), waiting)
+		if g.Slack() != want {
 			t.Errorf("%d waiting: slack %v, want %v", waiting, g.Slack(), want)
 		}
 	}
@@ -52,7 +53,8 @@ func TestALongRunQueueCountsAtOnce(t *testing.T) {
 func TestABacklogCountsIfItLasts(t *testing.T) {
 	var g Gauge
 	now := core.Instant(time.Hour)
-	if g.ObserveBacklog(now, 5*time.Second); g.Slack() != 0 {
+	g.ObserveBacklog(now, 5*time.Second)
+	if g.Slack() != 0 {
 		t.Errorf("slack %v after one datagram, want none", g.Slack())
 	}
 	for range 10 {

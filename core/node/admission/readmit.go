@@ -29,7 +29,8 @@ func (p *Part) handleReadmit(id uint64, q Readmit) {
 		return
 	}
 	var from source
-	if c, _ := p.view.Workers().Admitted(core.NodeID(q.Admit.Node)); p.checkMember(q.Admit) == nil {
+	c, _ := p.view.Workers().Admitted(core.NodeID(q.Admit.Node))
+	if p.checkMember(q.Admit) == nil {
 		from.pool = c.Worker.GetPool()
 	}
 	p.paced(id, from, func(bool) { p.readmit(id, q) })

@@ -60,10 +60,12 @@ func TestALaterStartIsNotUpUntilTheLedgerHasIt(t *testing.T) {
 	if !c.View.IsUp() {
 		t.Error("the first start is not up")
 	}
-	if c.Self.Instance++; c.View.IsUp() || !c.View.HasLog() {
+	c.Self.Instance++
+	if c.View.IsUp() || !c.View.HasLog() {
 		t.Errorf("after a restart: IsUp = %t, HasLog = %t", c.View.IsUp(), c.View.HasLog())
 	}
-	if c.Self.Raft++; c.View.HasLog() {
+	c.Self.Raft++
+	if c.View.HasLog() {
 		t.Error("a node with a new Raft ID has the log")
 	}
 }

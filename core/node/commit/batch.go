@@ -87,7 +87,8 @@ func (p *Pipeline) Redirect(c *wire.Command) {
 // Enqueue adds c to the leader's batch.
 func (p *Pipeline) Enqueue(c *wire.Command) {
 	if x := c.GetExpire(); x != nil {
-		if x.DoubtNanos = p.view.ClusterWall() - p.view.ExpiryWall(); p.expiresTooEarly(x) {
+		x.DoubtNanos = p.view.ClusterWall() - p.view.ExpiryWall()
+		if p.expiresTooEarly(x) {
 			return
 		}
 	}
@@ -124,7 +125,8 @@ func (p *Pipeline) expiresTooEarly(x *wire.Expire) bool {
 // more commands share the next one, and while leadership is transferred.
 func (p *Pipeline) Flush() {
 	b := &p.batch
-	if b.due = 0; len(b.commands) == 0 {
+	b.due = 0
+	if len(b.commands) == 0 {
 		return
 	}
 	switch log := p.view.Log(); {

@@ -138,11 +138,13 @@ func TestAReadWaitsUntilItsIndexIsApplied(t *testing.T) {
 	c, done := follower(), false
 	c.Commit.ReadFor(c.Open(""), func() { done = true })
 	c.Commit.HandleReadIndexed(&wire.ReadIndexed{Id: c.Frames[0].GetReadIndex().Id, Index: c.Ledger.Applied() + 1, Leader: 2})
-	if c.Settle(); done || !c.Commit.NeedsLog() {
+	c.Settle()
+	if done || !c.Commit.NeedsLog() {
 		t.Fatalf("done = %t, NeedsLog = %t before the entry was applied", done, c.Commit.NeedsLog())
 	}
 	c.Apply(note())
-	if c.Settle(); !done {
+	c.Settle()
+	if !done {
 		t.Error("the read still waits")
 	}
 }

@@ -80,7 +80,8 @@ func TestHealthNamesTheWorstFault(t *testing.T) {
 	} {
 		f := newFixture(2)
 		f.Settle()
-		if test.change(f); f.part.Health() != test.want {
+		test.change(f)
+		if f.part.Health() != test.want {
 			t.Errorf("%s: health is %s, want %s", test.name, f.part.Health(), test.want)
 		}
 	}
@@ -167,10 +168,12 @@ func TestADeposedLeaderJudgesAndReportsNothing(t *testing.T) {
 
 func TestADatagramIsExpectedFromASilentNonVoter(t *testing.T) {
 	f := newFixture(1)
-	if f.Pass(reportOverdue - time.Second); len(f.expected) != 0 {
+	f.Pass(reportOverdue - time.Second)
+	if len(f.expected) != 0 {
 		t.Errorf("expects %v too early", f.expected)
 	}
-	if f.Pass(time.Second); len(f.expected) != 1 || !f.expected[4] {
+	f.Pass(time.Second)
+	if len(f.expected) != 1 || !f.expected[4] {
 		t.Errorf("expects %v, want member 4", f.expected)
 	}
 }
@@ -178,11 +181,13 @@ func TestADatagramIsExpectedFromASilentNonVoter(t *testing.T) {
 func TestAVoterThatCannotWorkDoesNotCountForAQuorum(t *testing.T) {
 	f := newFixture(1)
 	second := func(id core.NodeID) bool { return id == 2 }
-	if f.Settle(); !f.part.QuorumWithout(second) {
+	f.Settle()
+	if !f.part.QuorumWithout(second) {
 		t.Error("two of three voters are no quorum")
 	}
 	f.PathDown[3] = 2 * time.Second
-	if f.Pass(time.Second); f.part.QuorumWithout(second) {
+	f.Pass(time.Second)
+	if f.part.QuorumWithout(second) {
 		t.Error("a voter without a path counts")
 	}
 }

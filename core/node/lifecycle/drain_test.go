@@ -29,7 +29,8 @@ func TestADrainWaitsForTasksOnlyIfAsked(t *testing.T) {
 	f.wantAnswer(t, f.ask(Drain{Node: 3, On: true, Wait: true}), "ok")
 	f.wantAnswer(t, f.ask(Drain{Node: 9, On: true}), "no member")
 	id := f.ask(Drain{Node: 2, On: true, Wait: true, KillAfter: -1})
-	if f.Pass(time.Second); !f.member(2).Drained || f.member(2).Evict {
+	f.Pass(time.Second)
+	if !f.member(2).Drained || f.member(2).Evict {
 		t.Errorf("member 2 is %v, want drained without eviction", f.member(2))
 	}
 	f.wantAnswer(t, id, "open")
@@ -41,13 +42,16 @@ func TestAnEvictionBeginsAfterKillAfterAndSurvivesAnotherDrain(t *testing.T) {
 	f := newFixture(3, 1)
 	f.runTask(t, 2)
 	f.ask(Drain{Node: 2, On: true, Wait: true, KillAfter: 2 * time.Second})
-	if f.Pass(time.Second); f.member(2).Evict {
+	f.Pass(time.Second)
+	if f.member(2).Evict {
 		t.Error("evicted too early")
 	}
-	if f.Pass(time.Second); !f.member(2).Evict {
+	f.Pass(time.Second)
+	if !f.member(2).Evict {
 		t.Error("not evicted")
 	}
-	if f.wantAnswer(t, f.ask(Drain{Node: 2, On: true}), "ok"); !f.member(2).Evict {
+	f.wantAnswer(t, f.ask(Drain{Node: 2, On: true}), "ok")
+	if !f.member(2).Evict {
 		t.Error("the second drain has cancelled the eviction")
 	}
 }
@@ -59,7 +63,8 @@ func TestAnEvictionThatFallsIntoAnOutageIsProposedAgain(t *testing.T) {
 	f.Leader = 0
 	f.Pass(20 * time.Second)
 	f.Leader = 1
-	if f.Pass(time.Second); !f.member(2).Evict {
+	f.Pass(time.Second)
+	if !f.member(2).Evict {
 		t.Error("not evicted")
 	}
 }

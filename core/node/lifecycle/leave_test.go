@@ -16,7 +16,8 @@ func TestALeaveGivesUpTasksAndVoteBeforeMembership(t *testing.T) {
 	f := newFixture(3, 2)
 	f.busy = true
 	id := f.ask(Leave{})
-	if f.commitSent(); len(f.Committed) != 0 {
+	f.commitSent()
+	if len(f.Committed) != 0 {
 		t.Fatalf("committed %v while tasks run", f.Committed)
 	}
 	f.busy = false
@@ -25,14 +26,16 @@ func TestALeaveGivesUpTasksAndVoteBeforeMembership(t *testing.T) {
 		t.Fatalf("while it votes: %v", m)
 	}
 	f.Voters = []core.RaftID{2, 3}
-	if f.commitSent(); f.member(1).State != ledger.Left {
+	f.commitSent()
+	if f.member(1).State != ledger.Left {
 		t.Fatalf("without its vote: %v", f.member(1))
 	}
 	f.wantAnswer(t, id, "open")
 	f.part.LeaveAnnounced()
 	f.Settle()
 	f.wantAnswer(t, id, "ok")
-	if f.wantCalls(t, "announce", "set aside"); !f.stopped {
+	f.wantCalls(t, "announce", "set aside")
+	if !f.stopped {
 		t.Error("the node has not stopped")
 	}
 }
@@ -42,7 +45,8 @@ func TestALeaveEndsAlthoughTheNodeWasGivenAVoteMeanwhile(t *testing.T) {
 	f.Voters = []core.RaftID{2, 3, 4}
 	f.ask(Leave{})
 	f.Voters = append(f.Voters, 1)
-	if f.commitSent(); f.member(1).State != ledger.Left {
+	f.commitSent()
+	if f.member(1).State != ledger.Left {
 		t.Fatalf("it has not left: %v", f.member(1))
 	}
 	f.wantCalls(t)
@@ -54,11 +58,13 @@ func TestALeaveWaitsForReadersOfResults(t *testing.T) {
 	f := newFixture(3, 2)
 	f.wantAnswer(t, f.ask(ResultsRead{}), "ok")
 	f.ask(Leave{})
-	if f.commitSent(); len(f.Committed) != 0 || f.part.Next() != f.Now.Add(time.Second) {
+	f.commitSent()
+	if len(f.Committed) != 0 || f.part.Next() != f.Now.Add(time.Second) {
 		t.Fatalf("while results are read: committed %v, next step at %v", f.Committed, f.part.Next())
 	}
 	f.Pass(time.Second)
-	if f.commitSent(); ledger.Vote(f.member(1).Vote) != ledger.VoteNever {
+	f.commitSent()
+	if ledger.Vote(f.member(1).Vote) != ledger.VoteNever {
 		t.Errorf("afterwards: %v", f.member(1))
 	}
 }

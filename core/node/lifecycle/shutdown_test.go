@@ -28,11 +28,13 @@ func TestARestartWaitsForTheDiskButNotForTasks(t *testing.T) {
 	f := newFixture(3, 2)
 	f.busy, f.DiskBusy = true, true
 	f.part.Shutdown(true)
-	if f.commitSent(); f.stopped || f.member(1).Reason != ledger.Restart {
+	f.commitSent()
+	if f.stopped || f.member(1).Reason != ledger.Restart {
 		t.Errorf("stopped: %t, reason %q", f.stopped, f.member(1).Reason)
 	}
 	f.DiskBusy = false
-	if f.Settle(); !f.stopped {
+	f.Settle()
+	if !f.stopped {
 		t.Error("it waits for its tasks")
 	}
 }

@@ -25,7 +25,8 @@ func TestTheSuccessorIsTheFitVoterThatHasAppliedMost(t *testing.T) {
 	} {
 		f := newFixture(4, 1)
 		f.Peers[2], f.Peers[3], f.Peers[4] = cluster.Peer{Applied: 5}, cluster.Peer{Applied: 6}, cluster.Peer{Applied: 7}
-		if test.change(f); f.part.Successor(1) != test.want {
+		test.change(f)
+		if f.part.Successor(1) != test.want {
 			t.Errorf("%s: successor %v, want %v", test.name, f.part.Successor(1), test.want)
 		}
 	}

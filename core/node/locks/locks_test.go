@@ -95,7 +95,8 @@ func TestAClientHoldsALockOnlyAfterTheLedgerSaysSo(t *testing.T) {
 	f := newFixture(t)
 	f.NoQuorum, f.mute = true, true
 	id := f.ask(hold(1))
-	if f.Pass(500 * time.Millisecond); len(f.Replies[id]) != 0 || !f.part.NeedsLog() {
+	f.Pass(500 * time.Millisecond)
+	if len(f.Replies[id]) != 0 || !f.part.NeedsLog() {
 		t.Fatalf("before the commit: replies %+v, NeedsLog = %t", f.Replies[id], f.part.NeedsLog())
 	}
 	f.NoQuorum = false
@@ -146,7 +147,8 @@ func TestTheLeaderReleasesTheSessionsOfASilentMember(t *testing.T) {
 	if body, _ := f.Answer(f.ask(locks.List{})); len(body.(locks.ListView).Locks) != 1 {
 		t.Fatalf("locks %v during the grace period, want one", body)
 	}
-	if f.Pass(time.Millisecond); len(f.Ledger.Locks()) != 0 {
+	f.Pass(time.Millisecond)
+	if len(f.Ledger.Locks()) != 0 {
 		t.Errorf("the ledger still has %v", f.Ledger.Locks())
 	}
 }

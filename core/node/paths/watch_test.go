@@ -43,7 +43,8 @@ func TestAChangingTableDelaysWatchStreamsForAtMostFivePeriods(t *testing.T) {
 	began := f.Now
 	for ; f.Now.Sub(began) < time.Minute; f.Now = f.Now.Add(f.Self.Period / 2) {
 		f.part.RowChanged(parttest.Row(2), parttest.Row(2))
-		if f.part.AdvanceWatches(); f.watched() != nil {
+		f.part.AdvanceWatches()
+		if f.watched() != nil {
 			break
 		}
 	}

@@ -176,7 +176,8 @@ func (t *Table) Advance() {
 		if !t.waits(w) {
 			continue
 		}
-		if again := w.Serve(); t.waits(w) {
+		again := w.Serve()
+		if t.waits(w) {
 			due = core.Earlier(due, again)
 		}
 	}

@@ -42,14 +42,16 @@ func TestAWaiterIsServedUntilItsRequestEnds(t *testing.T) {
 	gone := &waiter{Pending: requests.Pending{ID: c.Open("")}, due: c.Now + 3}
 	c.Clients.Wait(answered)
 	c.Clients.Wait(gone)
-	if c.Clients.Advance(); c.Clients.Next() != gone.due || !c.Clients.NeedsLog() {
+	c.Clients.Advance()
+	if c.Clients.Next() != gone.due || !c.Clients.NeedsLog() {
 		t.Errorf("Next = %v, NeedsLog = %t with two waiters", c.Clients.Next(), c.Clients.NeedsLog())
 	}
 	c.Clients.Reply(answered.ID, nil)
 	c.Clients.Cancel(answered.ID)
 	c.Clients.Cancel(gone.ID)
 	c.Clients.Wait(gone)
-	if c.Clients.Advance(); c.Clients.Next() != core.Never || c.Clients.NeedsLog() {
+	c.Clients.Advance()
+	if c.Clients.Next() != core.Never || c.Clients.NeedsLog() {
 		t.Error("a waiter is left")
 	}
 	if answered.served != 1 || answered.cancelled != 0 || gone.served != 1 || gone.cancelled != 1 {

@@ -49,7 +49,8 @@ func TestSimilarHeadlinesShareALineAndLaterOnesWait(t *testing.T) {
 	if !slices.Equal(f.Lines, want) {
 		t.Errorf("logged %q, want %q", f.Lines, want)
 	}
-	if f.Pass(time.Second); !slices.Equal(f.Lines, append(want, "agreed-up a")) {
+	f.Pass(time.Second)
+	if !slices.Equal(f.Lines, append(want, "agreed-up a")) {
 		t.Errorf("logged %q", f.Lines)
 	}
 }
@@ -59,7 +60,8 @@ func TestEntriesFromBeforeARestartYieldNoHeadlines(t *testing.T) {
 	f.Self.Instance++
 	f.part.Record(events.Record{Index: 1, Kind: "agreed-up", Subject: "n2"})
 	f.part.LeaderChanged(f.View.Leader())
-	if f.part.Flush(); !slices.Equal(f.Lines, []string{"leader n1: term 1"}) {
+	f.part.Flush()
+	if !slices.Equal(f.Lines, []string{"leader n1: term 1"}) {
 		t.Errorf("logged %q", f.Lines)
 	}
 }

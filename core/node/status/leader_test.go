@@ -44,7 +44,8 @@ func TestNoQuorumNamesTheCause(t *testing.T) {
 	} {
 		f := newFixture(t)
 		f.Leader = 0
-		if change(f); !strings.Contains(f.part.NoQuorum().Message, want) {
+		change(f)
+		if !strings.Contains(f.part.NoQuorum().Message, want) {
 			t.Errorf("%q lacks %q", f.part.NoQuorum().Message, want)
 		}
 	}

@@ -39,7 +39,8 @@ func TestAPacedReaderIsHeldBackAndToldOfCompaction(t *testing.T) {
 	f.log.last = 1000
 	id := f.ask(FollowLog{Paced: true})
 	f.part.LogTaken(id, 2*recordWeight)
-	if f.Settle(); len(f.indexes(id)) != window+2 {
+	f.Settle()
+	if len(f.indexes(id)) != window+2 {
 		t.Errorf("got %d records, want %d", len(f.indexes(id)), window+2)
 	}
 	f.log.first = 500
@@ -54,7 +55,8 @@ func TestAReaderIsToldOfAGapThatNoEntryFollows(t *testing.T) {
 	f.log.first, f.log.last = 101, 100
 	for from, want := range map[uint64][]uint64{0: nil, 5: {100}, 100: {100}, 101: nil} {
 		id := f.ask(FollowLog{From: from, Follow: true})
-		if f.Settle(); !slices.Equal(f.indexes(id), want) {
+		f.Settle()
+		if !slices.Equal(f.indexes(id), want) {
 			t.Errorf("from %d: got %v, want %v", from, f.indexes(id), want)
 		}
 	}

@@ -215,7 +215,8 @@ func (p *Part) memberView(row member.Row) MemberView {
 		}
 	}
 	rtt, at, heard := p.host.Contact(row)
-	if v.RTT = rtt; heard && !v.Self {
+	v.RTT = rtt
+	if heard && !v.Self {
 		v.LastContact = p.view.WallAt(at)
 	}
 	peer := p.view.Peer(row.ID)
@@ -253,8 +254,10 @@ func (p *Part) ledgerMemberView(m *wire.Agreed) MemberView {
 	if m.State == ledger.Left {
 		v.Status = core.Left
 	}
-	if v.Pool = m.Row.Pool; ledger.IsWorker(m) {
-		if v.Role = cluster.RoleWorker; m.State == ledger.Up {
+	v.Pool = m.Row.Pool
+	if ledger.IsWorker(m) {
+		v.Role = cluster.RoleWorker
+		if m.State == ledger.Up {
 			v.Status, v.Load.Running = core.Alive, uint16(len(p.view.Ledger().OpenOn(v.ID)))
 		}
 		if run, stopped := p.view.Ledger().StoppedRun(m); stopped {

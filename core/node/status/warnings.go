@@ -56,7 +56,8 @@ func (p *Part) fallbacks() string {
 			list = append(list, fmt.Sprintf("%s uses the fallback address %s until members reach it at %s again", m.Row.Name, m.Move.To, m.Move.Fallback))
 		}
 	}
-	if slices.Sort(list); len(list) > fallbacksNamed {
+	slices.Sort(list)
+	if len(list) > fallbacksNamed {
 		list = append(list[:fallbacksNamed], fmt.Sprintf("%d more members use a fallback address", len(list)-fallbacksNamed))
 	}
 	return strings.Join(list, "; ")

@@ -146,7 +146,8 @@ func (p *Part) needHint(spec *wire.Spec) string {
 	}
 	pooled := proto.CloneOf(spec)
 	for _, m := range p.view.Workers().Rows() {
-		if pooled.Pool = m.Row.Pool; m.State != ledger.Left && !ledger.Serves(spec, m.Row) && ledger.MeantFor(pooled, m.Row) && ledger.Objection(pooled, m) == "" {
+		pooled.Pool = m.Row.Pool
+		if m.State != ledger.Left && !ledger.Serves(spec, m.Row) && ledger.MeantFor(pooled, m.Row) && ledger.Objection(pooled, m) == "" {
 			return fmt.Sprintf("the worker %s has %s: add --pool %s", m.Row.Name, ledger.NeedText(spec, m.Offer), m.Row.Pool)
 		}
 	}

@@ -228,7 +228,8 @@ func (r *outputReader) awaitEnd() bool {
 func (r *outputReader) sendRecorded(t *wire.Task) bool {
 	out, ok := recordedOutput(t)
 	if ok {
-		if r.attempt++; len(out.Data) > 0 {
+		r.attempt++
+		if len(out.Data) > 0 {
 			r.part.clients.Stream(r.ID, out)
 		}
 	}

@@ -119,10 +119,12 @@ func TestNoMoreIsPulledWhileFourMebibytesWaitForTheClient(t *testing.T) {
 	for range 200 {
 		f.answerPull(&wire.OutputChunk{Data: data})
 	}
-	if f.Pass(3 * time.Second); len(f.pulls()) != 4<<20/weight {
+	f.Pass(3 * time.Second)
+	if len(f.pulls()) != 4<<20/weight {
 		t.Fatalf("%d pulls, want %d", len(f.pulls()), 4<<20/weight)
 	}
-	if f.part.OutputTaken(id, weight); len(f.pulls()) != 4<<20/weight+1 {
+	f.part.OutputTaken(id, weight)
+	if len(f.pulls()) != 4<<20/weight+1 {
 		t.Errorf("%d pulls after the client has taken a piece, want one more", len(f.pulls()))
 	}
 }
@@ -145,7 +147,8 @@ func TestPullsBackOffUntilThePathChanges(t *testing.T) {
 		t.Fatalf("pulls %v, want four with the same ID", pulls)
 	}
 	f.part.PathChanged(2)
-	if f.Settle(); len(f.pulls()) != 5 {
+	f.Settle()
+	if len(f.pulls()) != 5 {
 		t.Errorf("%d pulls after a change of path, want 5", len(f.pulls()))
 	}
 }
@@ -263,7 +266,8 @@ func TestALostAttemptIsSkippedAtOnceIfItsMemberWasLongCutOff(t *testing.T) {
 	f.Pass(9 * time.Second)
 	f.apply(&wire.Command{Body: &wire.Command_Requeue{Requeue: &wire.Requeue{Task: task[:], Fence: fence, Reason: "not started", Abandoned: true}}})
 	next := f.assign(task, 3)
-	if f.Settle(); f.lastPull().Fence != next {
+	f.Settle()
+	if f.lastPull().Fence != next {
 		t.Errorf("it pulls fence %d, want %d", f.lastPull().Fence, next)
 	}
 }

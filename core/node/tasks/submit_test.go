@@ -81,7 +81,8 @@ func TestATaskThatNoMemberMayRunIsNotProposed(t *testing.T) {
 		{&wire.Spec{Name: "undefined"}, core.CodeUnheard},
 	} {
 		f := newFixture(t)
-		if f.wantFault(f.ask(tasks.Submit{Task: taskID(1), Spec: test.spec}), test.want); len(f.Committed) != 0 {
+		f.wantFault(f.ask(tasks.Submit{Task: taskID(1), Spec: test.spec}), test.want)
+		if len(f.Committed) != 0 {
 			t.Errorf("committed %v", f.Committed)
 		}
 	}
@@ -94,7 +95,8 @@ func TestATaskThatOlderMembersWouldMisreadIsNotProposed(t *testing.T) {
 	} {
 		f := newFixture(t)
 		f.downgrade(4)
-		if f.wantFault(f.ask(tasks.Submit{Task: taskID(1), Spec: specWith(extra)}), core.CodeBusy); len(f.Committed) != 0 {
+		f.wantFault(f.ask(tasks.Submit{Task: taskID(1), Spec: specWith(extra)}), core.CodeBusy)
+		if len(f.Committed) != 0 {
 			t.Errorf("committed %v", f.Committed)
 		}
 	}

@@ -59,13 +59,15 @@ func TestAResultIsProposedOnceAndAcknowledgedAfterItsCommit(t *testing.T) {
 	f.Committed, f.NoQuorum = nil, true
 	f.part.HandleDone(2, done(fence))
 	f.part.HandleDone(2, done(fence))
-	if f.Settle(); f.acks() != 0 {
+	f.Settle()
+	if f.acks() != 0 {
 		t.Fatal("the result was acknowledged before its commit")
 	}
 	f.NoQuorum = false
 	f.Settle()
 	f.part.HandleDone(2, done(fence)) // as if the acknowledgement was lost
-	if f.Settle(); len(f.Committed) != 1 || f.acks() != 2 || f.record().Status != ledger.Succeeded {
+	f.Settle()
+	if len(f.Committed) != 1 || f.acks() != 2 || f.record().Status != ledger.Succeeded {
 		t.Errorf("committed %v with %d acknowledgements, want one command and two", f.Committed, f.acks())
 	}
 }
@@ -75,7 +77,8 @@ func TestAResultWhoseProposalTimesOutIsNotAcknowledged(t *testing.T) {
 	fence := f.grantTo(2)
 	f.NoQuorum = true
 	f.part.HandleDone(2, done(fence))
-	if f.Pass(6 * time.Second); f.acks() != 0 {
+	f.Pass(6 * time.Second)
+	if f.acks() != 0 {
 		t.Errorf("%d acknowledgements", f.acks())
 	}
 }

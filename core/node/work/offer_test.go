@@ -41,7 +41,8 @@ func TestARefusedOfferIsLoggedAndRepeatedEverySecond(t *testing.T) {
 		t.Fatalf("log %q, Next in %v", f.Lines, f.part.Next().Sub(f.Now))
 	}
 	f.Screen = nil
-	if f.Pass(3 * time.Second); len(f.Committed) != 1 || !f.part.OfferCommitted() {
+	f.Pass(3 * time.Second)
+	if len(f.Committed) != 1 || !f.part.OfferCommitted() {
 		t.Errorf("committed %v, OfferCommitted = %t", f.Committed, f.part.OfferCommitted())
 	}
 }
@@ -49,7 +50,8 @@ func TestARefusedOfferIsLoggedAndRepeatedEverySecond(t *testing.T) {
 func TestALeavingNodeProposesNoOffer(t *testing.T) {
 	f := newFixture(t, 1)
 	f.leaving = true
-	if f.offer("a"); len(f.Committed) != 0 {
+	f.offer("a")
+	if len(f.Committed) != 0 {
 		t.Errorf("committed %v", f.Committed)
 	}
 }

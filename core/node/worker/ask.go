@@ -81,7 +81,8 @@ func (w *Worker) handleAnswer(a *wire.WorkerAnswer) {
 		if q.ask == nil || !settles(ask, q.ask) {
 			continue
 		}
-		if q.ask = nil; a.Refused.Fault() != nil {
+		q.ask = nil
+		if a.Refused.Fault() != nil {
 			w.clients.Reply(q.ID, a.Refused.Fault())
 		} else {
 			q.answered(a)
@@ -110,7 +111,8 @@ func (w *Worker) readValues(client uint64, keys []string, follow bool) {
 		last = a
 		q.send(&wire.WorkerAsk{Keys: keys}, w.now.Add(askRetry), core.Never)
 	}
-	if q.send(&wire.WorkerAsk{Keys: keys}, w.now, w.now.Add(askTimeout)); follow {
+	q.send(&wire.WorkerAsk{Keys: keys}, w.now, w.now.Add(askTimeout))
+	if follow {
 		q.deadline = core.Never
 	}
 	w.clients.Wait(q)

@@ -59,7 +59,8 @@ func (w *Worker) advanceAttempts() {
 	a := &w.work
 	a.AdvanceRunner()
 	for _, f := range slices.Sorted(maps.Keys(a.keeps)) {
-		if spec, wall := a.keeps[f], int64(w.now.Add(w.clock)); !a.runner.Holds(core.Fence(f)) {
+		spec, wall := a.keeps[f], int64(w.now.Add(w.clock))
+		if !a.runner.Holds(core.Fence(f)) {
 			w.put(node.KeepOutput{Fence: core.Fence(f), Job: spec.Name, Expires: wall + min(spec.KeepNanos, math.MaxInt64-wall)})
 			delete(a.keeps, f)
 		}

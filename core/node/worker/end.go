@@ -88,7 +88,8 @@ func (w *Worker) advanceEnd() {
 	if e.fault == nil && !w.mayStop() {
 		return
 	}
-	if e.stopped = true; e.left && e.fault == nil {
+	e.stopped = true
+	if e.left && e.fault == nil {
 		w.put(node.SetAside{})
 		for _, client := range e.leaving {
 			w.clients.Reply(client, nil)

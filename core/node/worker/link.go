@@ -60,7 +60,8 @@ type peer struct {
 // peerOf returns where to reach a member.
 func (l *link) peerOf(c *wire.Contact) peer {
 	p := peer{id: core.NodeID(c.Node), addr: l.reached[core.NodeID(c.Node)]}
-	if copy(p.key[:], c.SignKey); !p.addr.IsValid() {
+	copy(p.key[:], c.SignKey)
+	if !p.addr.IsValid() {
 		p.addr, _ = netip.ParseAddrPort(c.Addr)
 	}
 	return p
@@ -105,14 +106,16 @@ func (w *Worker) advanceLink() {
 	}
 	if l.status == nil || l.asked != 0 && w.now.Sub(l.asked) >= busyPeriod {
 		w.search()
-		if pause = searchPause; w.leaderless() >= abandonAfter {
+		pause = searchPause
+		if w.leaderless() >= abandonAfter {
 			pause = idlePeriod
 		}
 		pause = w.jitter(pause)
 	} else if w.end.goodbye != "" {
 		pause = searchPause
 	}
-	if l.due = w.now.Add(pause); l.status != nil {
+	l.due = w.now.Add(pause)
+	if l.status != nil {
 		l.asked = cmp.Or(l.asked, w.now)
 		w.sendHello(l.leader)
 	} else if w.leaderless() >= lostAfter {

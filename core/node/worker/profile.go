@@ -43,7 +43,8 @@ func (w *Worker) load() core.Load {
 func (w *Worker) sendHello(to peer) {
 	h := &wire.WorkerHello{Load: wire.NewWorkerLoad(0, w.load()), Revision: w.profile.revision, Goodbye: w.end.goodbye}
 	if to == w.link.leader {
-		if h.Roster = w.link.roster.GetRoster(); w.link.status.GetRevision() != h.Revision {
+		h.Roster = w.link.roster.GetRoster()
+		if w.link.status.GetRevision() != h.Revision {
 			h.Profile = &wire.WorkerProfile{Version: w.opts.Version, Features: uint32(w.opts.Features), Tags: w.profile.tags, Offer: ledger.Fitted(cmp.Or(w.opts.Offer, &wire.Offer{Free: true}), nil)}
 		}
 	}

@@ -84,7 +84,8 @@ func (w *Worker) Step(now core.Instant, ev node.Event) []node.Effect {
 		return nil
 	}
 	paused := w.started != 0 && now.Sub(w.link.due) > pauseAfter
-	if w.now = max(w.now, now); w.started == 0 {
+	w.now = max(w.now, now)
+	if w.started == 0 {
 		w.started, w.link.heard, w.link.due = now, now, now
 	} else {
 		w.effects = w.effects[:0]

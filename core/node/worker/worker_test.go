@@ -64,7 +64,8 @@ func TestWhomAWorkerFollows(t *testing.T) {
 		for silence, want := range map[time.Duration]bool{9 * time.Second: c.now, 11 * time.Second: c.late} {
 			w := started()
 			pass(w, silence)
-			if hear(w, c.from, leads(2, c.epoch<<48)); (w.statusView().Leader.ID == c.from.id) != want {
+			hear(w, c.from, leads(2, c.epoch<<48))
+			if (w.statusView().Leader.ID == c.from.id) != want {
 				t.Errorf("%s after %v: the leader is %v", name, silence, w.statusView().Leader.ID)
 			}
 		}
@@ -125,7 +126,8 @@ func FuzzFrames(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		w := started()
 		w.Step(w.now, node.Frame{From: seed.addr, Peer: seed.id, Key: seed.key, Data: data})
-		if pass(w, 6*time.Second); !w.end.stopped && (w.Next() <= w.now || w.Next() > w.now.Add(3*time.Second)) {
+		pass(w, 6*time.Second)
+		if !w.end.stopped && (w.Next() <= w.now || w.Next() > w.now.Add(3*time.Second)) {
 			t.Errorf("the next step is in %v", w.Next().Sub(w.now))
 		}
 	})

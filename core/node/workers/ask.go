@@ -27,7 +27,8 @@ const (
 func (p *Part) handleAsk(s *session, q *wire.WorkerAsk) {
 	answer := &wire.WorkerAnswer{Id: q.Id}
 	reply := func(f *core.Fault) {
-		if answer.Applied = p.view.Ledger().Applied(); f != nil {
+		answer.Applied = p.view.Ledger().Applied()
+		if f != nil {
 			answer.Refused = wire.VerdictOf(f)
 		}
 		p.send(s.id, &wire.Envelope{Body: &wire.Envelope_WorkerAnswer{WorkerAnswer: answer}})

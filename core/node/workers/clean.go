@@ -145,7 +145,8 @@ func cleanProfile(p *wire.WorkerProfile) error {
 		}
 	}
 	for _, d := range o.Tasks {
-		if err = cmp.Or(err, wire.CheckAmounts(d.Need)); !isWord(d.Name) {
+		err = cmp.Or(err, wire.CheckAmounts(d.Need))
+		if !isWord(d.Name) {
 			err = cmp.Or(err, fmt.Errorf("invalid name of a task: %.80q", d.Name))
 		}
 	}

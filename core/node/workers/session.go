@@ -180,7 +180,8 @@ func (p *Part) record(s *session) {
 	s.proposing = len(commands)
 	for _, c := range commands {
 		p.commit.Propose(c, func(r commit.Result) {
-			if s.proposing--; r.Verdict != nil && r.Fence != 0 {
+			s.proposing--
+			if r.Verdict != nil && r.Fence != 0 {
 				s.refused = r.Verdict.Message
 			}
 		})
@@ -201,7 +202,8 @@ func (p *Part) status(s *session) *wire.WorkerStatus {
 		Term: p.view.Leader().Term, Revision: s.revision, Up: p.isUp(s),
 		Recorded: s.profile != nil && p.missing(s) == nil, Drained: m.GetDrained(),
 	}
-	if st.Rejected = cmp.Or(s.rejected, s.refused); st.Drained {
+	st.Rejected = cmp.Or(s.rejected, s.refused)
+	if st.Drained {
 		st.Open = uint32(len(state.OpenOn(s.id)))
 	}
 	return st

@@ -143,7 +143,8 @@ func (p *Part) Advance() {
 	}
 	p.changed = nil
 	p.sweep()
-	if now := p.view.Now(); !p.view.Leading() || !p.view.Workers().Any() {
+	now := p.view.Now()
+	if !p.view.Leading() || !p.view.Workers().Any() {
 		p.due = core.Never
 	} else if p.due == core.Never || now >= p.due {
 		if p.due != core.Never && now.Sub(p.due) > downAfter/2 {

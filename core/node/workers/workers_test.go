@@ -70,7 +70,8 @@ func newFixture(t testing.TB) *fixture {
 		spec := &wire.Spec{Argv: []string{"true"}, Pool: "gpu", Files: &wire.Blob{Id: keyOf(id)}}
 		o := f.Apply(&wire.Command{Body: &wire.Command_Submit{Submit: &wire.Submit{Task: taskOf(id), Spec: spec}}},
 			&wire.Command{Body: &wire.Command_Assign{Assign: &wire.Assign{Task: taskOf(id), Attempt: 1, Node: uint64(id), Instance: 1}}})[1]
-		if f.fences[id] = uint64(o.Fence); o.Verdict != nil {
+		f.fences[id] = uint64(o.Fence)
+		if o.Verdict != nil {
 			t.Fatal(o.Verdict)
 		}
 	}
@@ -117,7 +118,8 @@ func TestEveryFrameFromAWorkerIsRefusedUnlessListed(t *testing.T) {
 		if f.part.HandleFrame(Peer{ID: gpu, Key: Key(keyOf(other))}, encode(e)) == nil || f.say(1, e) || f.say(99, e) {
 			t.Errorf("%s is heard with another key, or with the ID of no worker", kind)
 		}
-		if f.Ledger = ledger.New(f.Self.Cluster, "test"); f.say(gpu, e) {
+		f.Ledger = ledger.New(f.Self.Cluster, "test")
+		if f.say(gpu, e) {
 			t.Errorf("%s is heard by a member with an empty log", kind)
 		}
 	}

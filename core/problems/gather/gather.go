@@ -88,7 +88,8 @@ func Facts(ctx context.Context, n Node, mode Mode) (*problems.Facts, error) {
 	unsure := asks && !votes && s.Slack == 0 && (mode == Quick || s.Health != "healthy")
 	if s.Leader.ID != nil && (mode == Confirmed || unsure) {
 		if _, err := n.Leader(ctx, false); err != nil {
-			if s.Leader, s.Survives = (api.Named{}), 0; s.Health != "isolated" {
+			s.Leader, s.Survives = (api.Named{}), 0
+			if s.Health != "isolated" {
 				s.Health = "no-quorum"
 			}
 		}

@@ -52,7 +52,8 @@ func TestSensorsIgnoreASinglePeakAndRecover(t *testing.T) {
 		took := map[bool]time.Duration{true: 3 * time.Second}[x.bad]
 		now, paused = now.Add(minPause), paused+took
 		s.Syncs.Add(took)
-		if s.sample(now); s.state.Paused > 0.5 != x.starved || s.state.Sync > 0 != x.slow {
+		s.sample(now)
+		if s.state.Paused > 0.5 != x.starved || s.state.Sync > 0 != x.slow {
 			t.Errorf("round %d: got %+v, want %+v", i, s.state, x)
 		}
 	}

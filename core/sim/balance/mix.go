@@ -77,7 +77,8 @@ func NewMix(seed uint64) *Mix {
 	case 1:
 		m.Faulty.Until = at
 	}
-	if from := scaled(length, r.Float64()); r.IntN(5) == 0 {
+	from := scaled(length, r.Float64())
+	if r.IntN(5) == 0 {
 		m.Outage = Span{from, from + scaled(length, r.Float64()/4)}
 	}
 	return m
@@ -197,7 +198,8 @@ func (m *Mix) Lost(o *Outcome) (lost, limit int) {
 	for i, line := range m.Lines {
 		a, ran := last[i]
 		if !line.Bad && (!ran || m.faultOf(a) >= Missing && !m.Outage.contains(a.Start)) {
-			if lost++; a.Start-first[i].Start >= promisedWait {
+			lost++
+			if a.Start-first[i].Start >= promisedWait {
 				waited++
 			}
 		}
@@ -213,7 +215,8 @@ func (m *Mix) Lost(o *Outcome) (lost, limit int) {
 func (m *Mix) SlowRuns(o *Outcome) (most int) {
 	inRow := 0
 	for _, a := range o.Attempts {
-		if _, r := m.result(a); m.faultOf(a) != TurnsSlow || m.Every == 0 || m.Busy == 2 && a.Start < m.BusyFor {
+		_, r := m.result(a)
+		if m.faultOf(a) != TurnsSlow || m.Every == 0 || m.Busy == 2 && a.Start < m.BusyFor {
 			inRow = 0
 		} else if r.Good() {
 			inRow++

@@ -28,7 +28,8 @@ func (m *Mix) Run() *Outcome {
 	}
 	m.submit(l)
 	for seen := uint64(0); l.ended < len(m.Lines)+m.Busy*m.Slots; {
-		if l.next(); l.ledger.Applied() == seen {
+		l.next()
+		if l.ledger.Applied() == seen {
 			continue
 		}
 		seen = l.ledger.Applied()

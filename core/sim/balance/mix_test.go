@@ -29,16 +29,20 @@ func TestGeneratedWorkloads(t *testing.T) {
 			t.Errorf("%v: warnings %v, %d slow runs in a row", m, o.Warned, m.SlowRuns(o))
 		}
 		if m.Fault == Healthy {
-			if sound++; o.Took > m.TimeLimit(o) {
+			sound++
+			if o.Took > m.TimeLimit(o) {
 				// If only one member has room, bad lines look like a broken member, and the list waits.
-				if late++; m.Busy == 2 && m.Pattern == "all" {
+				late++
+				if m.Busy == 2 && m.Pattern == "all" {
 					undecidable++
 				}
 				t.Logf("%v: %.0f s, on the first free slot %.0f s", m, o.Took.Seconds(), m.FirstFree(o).Seconds())
 			}
 		}
-		if lost, limit := m.Lost(o); m.Broken() {
-			if broken, lines = broken+1, lines+lost; o.Warned[2] {
+		lost, limit := m.Lost(o)
+		if m.Broken() {
+			broken, lines = broken+1, lines+lost
+			if o.Warned[2] {
 				proven++
 			}
 			if lost > limit {

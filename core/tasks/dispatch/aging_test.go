@@ -145,7 +145,8 @@ func TestAKeyOrAGPUIsLostOnlySoOften(t *testing.T) {
 		overtaken := 0
 		tr.began = func(*wire.Task) { overtaken++ }
 		// Tasks take five seconds or more, so that patience allows for twelve.
-		if waited := tr.await(tr.next(spec("sue")), time.Hour); overtaken > 13 {
+		waited := tr.await(tr.next(spec("sue")), time.Hour)
+		if overtaken > 13 {
 			t.Errorf("%s: overtaken %d times in %v", name, overtaken, waited)
 		}
 	}
@@ -177,7 +178,8 @@ func TestAKeyThatIsNeverFreedLetsTheReservationOfAnotherLapse(t *testing.T) {
 	tr.next(both)
 	reserved := time.Duration(0)
 	for range time.Hour / (5 * time.Second) {
-		if tr.step(); d.poolNamed("").kept.ready != 0 {
+		tr.step()
+		if d.poolNamed("").kept.ready != 0 {
 			reserved += 5 * time.Second
 		}
 	}

@@ -79,7 +79,8 @@ func (m *Machine) suspects(now core.Instant, p *placement) []exclude.Suspect {
 // avoid decides which members a task is kept from now: those that flap or fail its job, and as many
 // of those that had it as leave another to run it soon.
 func (m *Machine) avoid(now core.Instant, p *placement) {
-	if p.passed, p.suspects, p.steadyAt = nil, nil, 0; p.pinned() {
+	p.passed, p.suspects, p.steadyAt = nil, nil, 0
+	if p.pinned() {
 		return
 	}
 	m.shunFlapping(now, p)

@@ -51,8 +51,10 @@ func losses(t *wire.Task, wall int64) (n int, last *wire.Attempt) {
 		if a.Outcome == ledger.Ended || time.Duration(wall-a.GrantedNanos) >= stableAfter {
 			break
 		}
-		if wall = a.GrantedNanos; a.Lost || a.Result.GetLost() || a.Result.Hung() {
-			if n++; last == nil {
+		wall = a.GrantedNanos
+		if a.Lost || a.Result.GetLost() || a.Result.Hung() {
+			n++
+			if last == nil {
 				last = a
 			}
 		}

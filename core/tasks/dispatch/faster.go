@@ -131,7 +131,8 @@ func (m *Machine) provenSlower(now core.Instant, p *placement, h *host, r rival,
 			here++
 		}
 	}
-	if n, scaled, _ := m.model.Scaled(now, p.key, h.speed); here < minEvidence {
+	n, scaled, _ := m.model.Scaled(now, p.key, h.speed)
+	if here < minEvidence {
 		here, shortest = n, min(scaled, cmp.Or(shortest, scaled))
 	}
 	if there < minEvidence {

@@ -43,7 +43,8 @@ func longestIdle(t *testing.T, seed uint64, names int, broken bool) (longest tim
 			if ends[f] == 0 {
 				ends[f], idle[a.Node] = d.now.Add(inTime(scale*slowness[a.Node]*(1+luck.Float64()))), 0
 			}
-			if r.CpuNanos = (r.EndedNanos - r.StartedNanos) * int64(seed%2); broken && a.Node == members {
+			r.CpuNanos = (r.EndedNanos - r.StartedNanos) * int64(seed%2)
+			if broken && a.Node == members {
 				r.Exit = 1
 			}
 			if d.now >= ends[f] || r.Exit != 0 {
@@ -52,7 +53,8 @@ func longestIdle(t *testing.T, seed uint64, names int, broken bool) (longest tim
 			}
 		}
 		for id := 1; id <= members; id++ {
-			if idle[id] += time.Second; len(d.state.OpenOn(core.NodeID(id))) >= 2 || d.state.Waiting() == d.queue.aside.len() {
+			idle[id] += time.Second
+			if len(d.state.OpenOn(core.NodeID(id))) >= 2 || d.state.Waiting() == d.queue.aside.len() {
 				idle[id] = 0
 			}
 			longest = max(longest, idle[id])

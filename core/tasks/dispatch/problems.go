@@ -25,7 +25,8 @@ func (m *Machine) HeldBack(now core.Instant) (list []*wire.TaskProblem) {
 	for _, f := range slices.Backward(m.failures.Findings(now)) {
 		h, job, task := m.byID[f.Last.Member], f.Job.Name, f.Last.Task.String()
 		p := &placement{waiting: waiting{spec: f.Last.Spec, traits: traits{series: f.Job}}}
-		if p.suspects = m.suspects(now, p); p.suspect(h).Failures == 0 || !f.Proven && f.Apart == 0 && m.hasEnded(f.Job) {
+		p.suspects = m.suspects(now, p)
+		if p.suspect(h).Failures == 0 || !f.Proven && f.Apart == 0 && m.hasEnded(f.Job) {
 			continue
 		}
 		if t, ok := m.opt.Ledger().Task(f.Last.Task); ok {

@@ -67,7 +67,8 @@ func TestAFailingMemberIsKeptOnlyFromThatJob(t *testing.T) {
 	if e := d.Explain(d.now, backup(""), tid(5)); !strings.Contains(e.Waits, "web2 is held back") || e.Candidates[1].Evidence != "2 failed" {
 		t.Errorf("%+v", e)
 	}
-	if d.endWith(7, took(time.Second)); d.on(5) != 2 || len(d.Problems(d.now)) > 0 {
+	d.endWith(7, took(time.Second))
+	if d.on(5) != 2 || len(d.Problems(d.now)) > 0 {
 		t.Errorf("after a success, the waiting task is on %d, with %v", d.on(5), d.Problems(d.now))
 	}
 }
@@ -106,11 +107,13 @@ func TestAMissingCommandEndsAlthoughTheOthersAreFull(t *testing.T) {
 	missing := &wire.Result{Exit: 127, Unstarted: true}
 	d.endWith(1, missing)
 	d.after(exclude.MaxWait - time.Second)
-	if d.settle(); d.on(1) != 0 {
+	d.settle()
+	if d.on(1) != 0 {
 		t.Fatal("it does not wait for web2")
 	}
 	d.again(1)
-	if d.endWith(1, missing); d.task(1).Status != ledger.Failed {
+	d.endWith(1, missing)
+	if d.task(1).Status != ledger.Failed {
 		t.Errorf("at %v: %v", d.now, d.task(1))
 	}
 }
@@ -142,7 +145,8 @@ func TestATaskThatBringsItsMemberDownWaitsEverLonger(t *testing.T) {
 		}
 	}
 	d.after(stableAfter)
-	if d.endWith(1, &wire.Result{Lost: true}); len(d.Problems(d.now)) > 0 || backOff(d.task(1), int64(d.now)+1) > RetryFirst {
+	d.endWith(1, &wire.Result{Lost: true})
+	if len(d.Problems(d.now)) > 0 || backOff(d.task(1), int64(d.now)+1) > RetryFirst {
 		t.Errorf("old losses still count: %v", d.Problems(d.now))
 	}
 }
@@ -187,7 +191,8 @@ func TestAStalledArrayNamesTheMemberThatCouldHelp(t *testing.T) {
 	s := jobOn("", "parity=even")
 	s.Array = 3
 	d.apply(down(2, 1), &wire.Command{Body: &wire.Command_Drain{Drain: &wire.Drain{Node: 1, On: true}}})
-	if d.submit(1, s); len(d.Stalled()) > 0 {
+	d.submit(1, s)
+	if len(d.Stalled()) > 0 {
 		t.Error("it has stalled at once")
 	}
 	d.after(2 * LongWait)

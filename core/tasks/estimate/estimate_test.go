@@ -92,7 +92,8 @@ func TestOtherLoadSlowsOnlyWhatComputes(t *testing.T) {
 func TestManyCommandsDoNotDisplaceARecurringJob(t *testing.T) {
 	m, a, _ := pair()
 	for i := range 3 * maxEntries {
-		if m.Record(0, shell(fmt.Sprint(i)), a, ran(1, 0)); i%1000 == 0 {
+		m.Record(0, shell(fmt.Sprint(i)), a, ran(1, 0))
+		if i%1000 == 0 {
 			m.Record(0, shell("x"), a, ran(9, 0))
 		}
 	}

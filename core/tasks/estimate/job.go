@@ -229,7 +229,8 @@ func (m *Model) Record(ended core.Instant, k Key, member *Member, result *wire.R
 	if took.Seconds() >= minSeconds {
 		j.rate(r)
 	}
-	if j.add(r); k.weight <= 0 {
+	j.add(r)
+	if k.weight <= 0 {
 		m.touch(k.Program).add(r)
 	}
 }

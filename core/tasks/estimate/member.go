@@ -40,7 +40,8 @@ func (m *Member) Report(now core.Instant, load core.Load) {
 	}
 	changed := load.Strength != m.load.Strength
 	m.learn(math.Log(m.learned) * (math.Exp2(-float64(now.Sub(m.decayed))/float64(halfLife)) - 1))
-	if m.load, m.decayed = load, now; !changed {
+	m.load, m.decayed = load, now
+	if !changed {
 		return
 	}
 	var all []float64

@@ -104,7 +104,8 @@ func (t *Tracker) Record(now core.Instant, key Job, r Result) {
 	s := j.streaks[r.Member]
 	switch {
 	case r.Failure == "":
-		if j.successes++; s != nil && (s.pause == 0 || r.Started >= s.first.Started) { // an older task says nothing of it now
+		j.successes++
+		if s != nil && (s.pause == 0 || r.Started >= s.first.Started) { // an older task says nothing of it now
 			j.ended++
 			delete(j.streaks, r.Member)
 		}
@@ -128,7 +129,8 @@ func (t *Tracker) Record(now core.Instant, key Job, r Result) {
 	s.Failures, s.Last, s.last, s.longest = s.Failures+1, r, now, max(s.longest, now.Sub(r.Started))
 	// Each streak counts once in the job's rate of failures, so that an outage does not raise it.
 	if rate := float64(j.ended) / float64(j.successes+1); s.Failures >= minStreak && math.Pow(min(rate, 0.5), float64(s.Failures)) < chance {
-		if s.pause = max(s.pause, time.Second); r.Hung && !j.succeeded[r.Member] { // each trial would delay a task for that long
+		s.pause = max(s.pause, time.Second)
+		if r.Hung && !j.succeeded[r.Member] { // each trial would delay a task for that long
 			s.pause = max(s.pause, min(4*s.longest, MaxWait))
 		}
 	}
@@ -151,7 +153,8 @@ func (j *job) likelihood(s *streak) float64 {
 
 // touch returns a job's evidence. At maxJobs, it forgets those without a recent result.
 func (t *Tracker) touch(key Job) *job {
-	if t.results++; t.jobs == nil {
+	t.results++
+	if t.jobs == nil {
 		t.jobs = map[Job]*job{}
 	}
 	if len(t.jobs) >= maxJobs {

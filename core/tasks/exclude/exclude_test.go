@@ -19,7 +19,8 @@ const tick = time.Millisecond
 func play(t *Tracker, job Job, results string) (now core.Instant) {
 	for i, c := range results {
 		r := Result{Task: core.TaskID{byte(i), byte(i >> 8)}, Member: core.NodeID(c | ' '), Started: now + 1}
-		if now = now.Add(tick); c < 'a' {
+		now = now.Add(tick)
+		if c < 'a' {
 			r.Failure = "exit 1"
 		}
 		if c == '.' {

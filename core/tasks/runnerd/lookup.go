@@ -132,7 +132,10 @@ func (c *command) locate() (fault *core.Fault) {
 	}
 	if s := c.script; s != nil {
 		c.program, fault = program.FindInterpreter(s.name, c.argv[:s.index], c.dir, c.env)
-	} else if c.program, fault = program.Find(c.argv[0], c.dir, c.env); c.argv[0] == self {
+		return fault
+	}
+	c.program, fault = program.Find(c.argv[0], c.dir, c.env)
+	if c.argv[0] == self {
 		c.argv[0] = "hb"
 	}
 	return fault

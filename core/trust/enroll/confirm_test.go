@@ -27,7 +27,8 @@ func (n *fakeNode) Ready(context.Context) bool      { return n.ready }
 func (n *fakeNode) Log(context.Context) *LogSummary { return n.log }
 
 func (n *fakeNode) Pause(context.Context) error {
-	if n.paused = true; n.store == nil {
+	n.paused = true
+	if n.store == nil {
 		return nil
 	}
 	return n.store.Close()

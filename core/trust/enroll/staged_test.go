@@ -15,7 +15,8 @@ import (
 )
 
 func (d *door) must(err error) {
-	if d.Helper(); err != nil {
+	d.Helper()
+	if err != nil {
 		d.Fatal(err)
 	}
 }

@@ -65,7 +65,8 @@ func run(token, leader, trick string, lasts time.Duration) error {
 	go w.beat(session)
 	ctx, cancel := context.WithTimeout(context.Background(), lasts)
 	defer cancel()
-	if err := do(ctx); ctx.Err() == nil {
+	err := do(ctx)
+	if ctx.Err() == nil {
 		return err
 	}
 	fmt.Println(w.done.Load())

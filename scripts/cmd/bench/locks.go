@@ -87,14 +87,16 @@ func (b *bench) holders(ctx context.Context) (rows []row, err error) {
 		if n == 1000 {
 			r.goal = "≤ 100 ms/s"
 		}
-		if rows = append(rows, r); n != 0 && n != 750 {
+		rows = append(rows, r)
+		if n != 0 && n != 750 {
 			continue
 		}
 		each, err := b.lockCPU(ctx, node, idle)
 		if err != nil {
 			return rows, err
 		}
-		if r = (row{fmt.Sprintf("node CPU for one hb lock beside %d others", n), fmt.Sprintf("%.2f ms", each), "", true}); n == 0 {
+		r = (row{fmt.Sprintf("node CPU for one hb lock beside %d others", n), fmt.Sprintf("%.2f ms", each), "", true})
+		if n == 0 {
 			alone = each
 		} else {
 			r.goal, r.met = fmt.Sprintf("≤ %.2f ms = 1.2 × alone", 1.2*alone), each <= 1.2*alone

@@ -49,7 +49,8 @@ func (b *bench) replicaMemory(ctx context.Context) ([]row, error) {
 			return nil, err
 		}
 		for i, mib := range []float64{one, more, four} {
-			if goal := []float64{128, 50, 300}[i]; n == 0 {
+			goal := []float64{128, 50, 300}[i]
+			if n == 0 {
 				rows[i] = row{rows[i].name, fmt.Sprintf("%.0f MiB", mib), fmt.Sprintf("≤ %.0f MiB", goal), mib <= goal}
 			} else {
 				rows[i].measured += fmt.Sprintf("; the other hb %.0f MiB", mib)

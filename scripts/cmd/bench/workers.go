@@ -50,7 +50,8 @@ func (b *bench) newPool(ctx context.Context, name string) (*pool, error) {
 		if err := i.start(); err != nil {
 			return p, err
 		}
-		if p.members = append(p.members, i); k == 0 {
+		p.members = append(p.members, i)
+		if k == 0 {
 			words = []string{"join", "--timeout", "1m", strings.TrimSpace(out), addr}
 		}
 	}
