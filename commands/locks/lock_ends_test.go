@@ -114,7 +114,7 @@ func TestTheWaitForALockIncludesSSH(t *testing.T) {
 		said, _ := os.ReadFile(stderr.Name())
 		return strings.Contains(string(said), "no connection to the node within 5.1s")
 	})
-	err := cmd.Wait()
+	err = cmd.Wait()
 	if cmd.ProcessState.ExitCode() != 125 {
 		t.Errorf("hb ended with %v", err)
 	}

@@ -38,10 +38,8 @@ func (s *spiedWorker) Step(now core.Instant, ev node.Event) []node.Effect {
 				f.Data = wire.EncodeEnvelope(e)
 				effects[i] = f
 			}
-		case node.RunnerOrder:
-			if _, starts := f.Body.(*wire.ToRunner_Exec); starts {
-				s.starts[string(f.Grant.GetTask())]++
-			}
+		case node.StartAttempt:
+			s.starts[string(f.Grant.GetTask())]++
 		}
 	}
 	return effects

@@ -65,7 +65,7 @@ func run(token, leader, trick string, lasts time.Duration) error {
 	go w.beat(session)
 	ctx, cancel := context.WithTimeout(context.Background(), lasts)
 	defer cancel()
-	err := do(ctx)
+	err = do(ctx)
 	if ctx.Err() == nil {
 		return err
 	}
