@@ -2,9 +2,11 @@
 // The types are in hb/core/api and the client is hb/core/client; aliases.go keeps their
 // former names.
 //
-// It translates and decides nothing. A handler turns an HTTP request into one
-// node.Request, hands it to the Backend (the driver that owns the node) and turns
-// the replies into JSON.
+// A handler turns an HTTP request into one or more node.Requests, hands them to the
+// Backend (the driver that owns the node) and turns the replies into JSON. It decides
+// what depends on the caller, whom the node does not know: who may change a task, and
+// what is hidden from whom. It also resolves names and prefixes to IDs. What must be
+// the same on all members is left to the node and its ledger.
 //
 // Which paths there are, and who serves each, is in table.go; what each takes and
 // gives is in openapi.json, which a test holds to the types, and in hb-api(7).

@@ -39,6 +39,8 @@
 //	requests    the open requests of local clients
 //	commit      proposals and linearizable reads
 //	part        the rules of a part, and a fake cluster for its tests
+//
+// The package worker is no part. It is the state machine of a worker, which shares some parts with a member.
 package node
 
 import (
