@@ -89,10 +89,21 @@ func (p *Part) mayOwn(s *session, from Peer, who process) bool {
 }
 
 // isContested reports whether a later instance must wait, because the session's process may still
-// run on another machine. A restart at the same address does not wait, unless a copy is known.
+// run on another machine. A restart at the same address does not wait, unless a copy is known
+// or suspected.
 func (p *Part) isContested(s *session, from Peer) bool {
 	runs := s.heard != 0 && s.goodbye == "" && p.view.Now().Sub(s.heard) < contestAfter
-	return runs && (from.Conn.Addr() != s.conn.Addr() || s.copy != nil)
+	return runs && (from.Conn.Addr() != s.conn.Addr() || s.copy != nil || s.hasTwin())
+}
+
+// hasTwin reports whether another process has claimed the session's own instance.
+func (s *session) hasTwin() bool {
+	for rival := range s.rivals { // any will do, in any order
+		if rival.instance == s.instance {
+			return true
+		}
+	}
+	return false
 }
 
 // handleOther answers the heartbeat of a process that cannot have the session now.
@@ -155,7 +166,7 @@ func (p *Part) refuseCopy(s *session, from Peer, who process) {
 		reason = fmt.Sprintf("the cluster knows start %d of this worker, and this is start %d: its data directory is a copy, or was put back", latest, who.instance)
 	}
 	name := p.view.Name(s.id)
-	hint := fmt.Sprintf("hb join --new-machine --name NAME TOKEN HOST makes it a new worker; if no other machine runs as %s, use --replace instead of --name", shellwords.Quote(name))
+	hint := fmt.Sprintf("hb join --new-machine --name NAME TOKEN HOST makes it a new worker; if no other machine runs as %s, move its data directory away and run hb join --replace TOKEN HOST", shellwords.Quote(name))
 	p.sendTo(from, &wire.Envelope{Body: &wire.Envelope_Refusal{Refusal: &wire.Refusal{Start: who.instance, Reason: reason, Hint: hint}}})
 
 	wall := p.view.ClusterWall()

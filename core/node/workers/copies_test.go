@@ -71,6 +71,21 @@ func TestACopyThatIsStartedAgainStaysACopy(t *testing.T) {
 	}
 }
 
+// Behind one NAT, or on one host, a copy has the address of the original.
+func TestACopyThatRestartsBeforeItIsRefusedDoesNotDisplaceTheOriginal(t *testing.T) {
+	f, original := newFixture(t), process{2, 2}
+	f.sayAs(original, 1, hello(1, &wire.WorkerProfile{}))
+	f.sayAs(process{2, 7}, 2, hello(1, &wire.WorkerProfile{}))
+	for range 5 {
+		f.sayAs(process{3, 8}, 3, hello(1, &wire.WorkerProfile{}))
+		f.Pass(time.Second)
+		f.sayAs(original, 1, hello(1, nil))
+	}
+	if got := f.row(); got.Mark != original.mark || got.Copy == nil {
+		t.Errorf("got the row %v, want the mark %d and a copy", got, original.mark)
+	}
+}
+
 func TestALaterStartGivesBackOnlyWhatNeverArrived(t *testing.T) {
 	for _, arrived := range []bool{false, true} {
 		f, task := newFixture(t), taskOf(77)
