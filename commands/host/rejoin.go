@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 
@@ -58,5 +59,8 @@ func rejoinError(ended, why error) error {
 	if refused, is := why.(*core.Fault); is && refused.Code != core.CodeDenied {
 		f.Code = refused.Code
 	}
-	return f.WithHint("hb join TOKEN makes it a member again, with a token of hb token create on a member")
+	if errors.Is(why, core.CauseError(core.CauseNameInUse)) {
+		return f.WithHint("another machine has its name; if this is a copy of that one, hb join --new-machine --name NAME TOKEN HOST gives it an identity of its own")
+	}
+	return f.WithHint("hb join TOKEN lets it join again, with a token of hb token create on a member; a worker needs one that was created with --worker POOL")
 }

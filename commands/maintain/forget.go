@@ -37,7 +37,8 @@ revokes nothing. It names that machine's token, and the command that revokes it.
 
 Tasks that wait for this machine alone, with --on or as a part of --all, fail.
 Those that ran there run elsewhere, unless they have --once. To keep the tasks
-with --on for a new machine of the same name, use hb join --replace instead.
+with --on NAME for a new machine of that name, use hb join --replace instead. It
+does not keep a task for a list of machines, or for --all.
 
 The member's disk still holds keys: wipe it. If someone may have read it, give
 the cluster's secrets new values (hb help keys). If the member was ever a voter,
@@ -78,6 +79,7 @@ func runForget(c *call.Call) error {
 	}
 	defer cancel()
 	hint, before := keyHint(ctx, cl, c.Words[0]), tokensOf(ctx, cl)
+	pool := poolOf(ctx, cl, c.Words[0])
 	err = cl.Forget(ctx, c.Words[0], c.Bool("force"))
 	if err == nil && !c.Quiet {
 		if hint != "" {
@@ -94,8 +96,8 @@ func runForget(c *call.Call) error {
 			}
 			host.WarnPending(c, t)
 		}
-		if hint == "" { // a worker creates no tokens, but may have joined with several
-			after = slices.DeleteFunc(after, func(t api.Token) bool { return t.Worker == nil })
+		if hint == "" { // a worker creates no tokens, but may have joined with several of its pool
+			after = slices.DeleteFunc(after, func(t api.Token) bool { return t.Worker == nil || t.Worker.Pool != pool })
 		}
 		warnValidTokens(c, after)
 	}
@@ -114,6 +116,20 @@ func runForget(c *call.Call) error {
 		fmt.Fprintf(c.Stderr, "hb: %s\nhint: %s\n", render.Safe(fault.Message), fault.Hint)
 	}
 	return nil
+}
+
+// poolOf returns the pool of the worker with this name or ID, or "".
+func poolOf(ctx context.Context, cl *client.Client, who string) string {
+	list, err := cl.Members(ctx)
+	if err != nil {
+		return ""
+	}
+	for _, m := range list.All() {
+		if m.Name == who || m.ID == who {
+			return m.Pool
+		}
+	}
+	return ""
 }
 
 // warnValidTokens names the tokens with which a forgotten member might come back.
