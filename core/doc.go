@@ -18,7 +18,7 @@
 //	tasks        what runs where, and when?
 //	locks        who holds what?
 //	files        where are a task's files?
-//	trust        who may speak, and how does a machine join?
+//	trust        who may speak?
 //	problems     what is wrong with the cluster?
 //
 // These put the subjects together:
@@ -61,19 +61,19 @@
 //
 // On the machine that runs it:
 //
-//  12. node/work (agent.go) connects the runner to the leader, alike on members and workers.
+//  12. node/work/agent.go connects the runner to the leader, alike on members and workers.
 //  13. tasks/runner records its intent on disk, so that a crash cannot start a --once task twice.
 //  14. daemon/taskfiles brings the task's files, which are too large for the log.
-//  15. daemon/executor (exec.go) builds the wire.RunnerExec, with the secrets that the protocols never see.
-//  16. daemon/policy (policy.go) chooses the command and the user for it, by this machine's hb.toml.
+//  15. daemon/executor/exec.go builds the wire.RunnerExec, with the secrets that the protocols never see.
+//  16. daemon/policy/policy.go chooses the command and the user for it, by this machine's hb.toml.
 //  17. tasks/runnerd starts the process. It is a process of its own, so that tasks outlive an upgrade.
 //  18. tasks/supervise decides there when a limit or a lease ends the task, even without a daemon.
 //
 // And back:
 //
 //  19. The result returns through 17, 15, 13 and 12 to the leader. If it comes from a worker, which may
-//     lie, node/workers (frames.go) checks it first, like each of that worker's frames.
-//  20. consensus/ledger (attempts.go) ends the task. A late result, whose grant is closed, is only noted.
+//     lie, node/workers/frames.go checks it first, like each of that worker's frames.
+//  20. consensus/ledger/attempts.go ends the task. A late result, whose grant is closed, is only noted.
 //  21. daemon/results later moves the record from memory to consensus/history.
 //
 // One hb run -- true thus takes two requests on one connection, two commits with a sync on each voter,

@@ -11,8 +11,8 @@ import (
 
 	"hb/commands/doctor/judge"
 	"hb/core/api"
+	"hb/core/daemon/enroll"
 	"hb/core/linux"
-	"hb/core/trust/enroll"
 	"hb/core/trust/pki"
 	"hb/core/wire"
 	"hb/netutil"

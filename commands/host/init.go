@@ -9,7 +9,7 @@ import (
 
 	"hb/commands/call"
 	"hb/commands/render"
-	"hb/core/trust/enroll"
+	"hb/core/daemon/enroll"
 )
 
 // InitCommand returns the command hb init.

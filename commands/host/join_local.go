@@ -18,7 +18,7 @@ import (
 	"hb/core/client"
 	"hb/core/config"
 	"hb/core/consensus/store"
-	"hb/core/trust/enroll"
+	"hb/core/daemon/enroll"
 	"hb/core/trust/pki"
 )
 

@@ -19,9 +19,9 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/consensus/ledger"
+	"hb/core/daemon/enroll"
 	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
-	"hb/core/trust/enroll"
 	"hb/core/trust/pki"
 )
 

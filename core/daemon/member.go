@@ -7,7 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/config"
-	"hb/core/trust/enroll"
+	"hb/core/daemon/enroll"
 )
 
 // A Member runs a node with credentials, which may have to wait, pause or join again within one

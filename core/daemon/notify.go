@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/daemon/enroll"
 	"hb/core/linux"
 	"hb/core/node/cluster"
 	"hb/core/node/status"
-	"hb/core/trust/enroll"
 )
 
 // longestSleep is how long the loop may sleep. Go's timers stand still during a

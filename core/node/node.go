@@ -40,7 +40,9 @@
 //	commit      proposals and linearizable reads
 //	part        the rules of a part, and a fake cluster for its tests
 //
-// The package worker is no part. It is the state machine of a worker, which shares some parts with a member.
+// One package is no part, but a whole machine beside this one:
+//
+//	worker      the state machine of a worker, which uses some of the parts
 package node
 
 import (

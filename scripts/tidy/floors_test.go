@@ -19,10 +19,11 @@ const above = 9
 // imports nothing of hb, and no protocol may touch it.
 const netutil = "netutil"
 
-// isSystem reports whether a package wraps the network or the operating system.
+// isSystem reports whether a package wraps the network or the operating system, and knows nothing
+// of hb. The packages below linux have floors like all others.
 func isSystem(name string) bool {
 	top, _, _ := strings.Cut(name, "/")
-	return top == netutil || top == "linux"
+	return top == netutil || name == "linux"
 }
 
 // floorOf returns the name of a directory in the layout, and its floor.
@@ -232,7 +233,7 @@ var mapRule = rule{
 	why:  "a map that lacks a package, or shows one that is not there, sends newcomers nowhere",
 	check: func(t *tree) (found []finding) {
 		for _, dir := range []string{
-			"core", "core/membership", "core/links", "core/consensus", "core/tasks", "core/locks", "core/files", "core/trust", "core/text", "core/node", "core/daemon", netutil, "commands",
+			"core", "core/membership", "core/links", "core/consensus", "core/tasks", "core/locks", "core/files", "core/trust", "core/text", "core/node", "core/daemon", "core/linux", "core/machinekit", netutil, "commands",
 		} {
 			listed, doc := t.listedIn(dir)
 			if doc == nil {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hb/core/api"
-	"hb/core/trust/enroll"
+	"hb/core/daemon/enroll"
 )
 
 // Facts is what is known of a machine. A nil or empty part was not looked at, or

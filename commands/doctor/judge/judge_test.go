@@ -12,8 +12,8 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/control"
+	"hb/core/daemon/enroll"
 	"hb/core/problems"
-	"hb/core/trust/enroll"
 	"hb/core/trust/pki"
 )
 

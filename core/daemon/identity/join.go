@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/daemon/enroll"
 	"hb/core/daemon/service"
 	"hb/core/node"
 	"hb/core/node/admission"
-	"hb/core/trust/enroll"
 	"hb/core/wire"
 )
 

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/daemon/enroll"
 	"hb/core/daemon/service"
 	"hb/core/node"
 	"hb/core/node/admission"
 	"hb/core/node/status"
-	"hb/core/trust/enroll"
 	"hb/core/trust/pki"
 )
 

@@ -19,9 +19,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hb/core/daemon/enroll"
 	"hb/core/daemon/identity"
 	"hb/core/files/blobs"
-	"hb/core/trust/enroll"
 	"hb/core/trust/pki"
 	"hb/core/wire"
 	"hb/netutil/stream"

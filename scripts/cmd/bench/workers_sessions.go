@@ -10,12 +10,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hb/core/daemon/enroll"
 	"hb/core/daemon/identity"
 	"hb/core/daemon/service"
 	"hb/core/daemon/workerlink"
 	"hb/core/node"
 	"hb/core/node/worker"
-	"hb/core/trust/enroll"
 	"hb/core/trust/pki"
 	"hb/core/wire"
 )
