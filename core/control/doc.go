@@ -30,11 +30,6 @@
 // status the command line would give (core.Code), and the HTTP status says the
 // same in HTTP's words. In a stream it stands as a line of its own, the last.
 //
-// # Requests that come by the thousand
-//
-// Three of them are served without net/http as long as a connection brings nothing else:
-// quick.go. The handlers are the same, and no client can tell but by the time it takes.
-//
 // # Streams
 //
 // A stream is one JSON value a line, flushed one by one. It ends by an orderly

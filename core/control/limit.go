@@ -201,20 +201,9 @@ type limitedConn struct {
 	net.Conn
 	of     *Listener
 	caller Caller
-	right  Right  // by which it gets places
-	place  place  // guarded by of.mu
-	unread []byte // what Quicken has read of it
+	right  Right // by which it gets places
+	place  place // guarded by of.mu
 	use    use
-}
-
-// Read gives first what was read already.
-func (c *limitedConn) Read(b []byte) (int, error) {
-	if len(c.unread) == 0 {
-		return c.Conn.Read(b)
-	}
-	n := copy(b, c.unread)
-	c.unread = c.unread[n:]
-	return n, nil
 }
 
 // Close closes the connection.

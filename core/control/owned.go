@@ -210,8 +210,8 @@ func peek(r *http.Request, into any) error {
 	if err != nil {
 		return err
 	}
-	r.Body = body{bytes.NewReader(b)}
-	return decode(&http.Request{Body: body{bytes.NewReader(b)}}, into)
+	r.Body = io.NopCloser(bytes.NewReader(b))
+	return decode(&http.Request{Body: io.NopCloser(bytes.NewReader(b))}, into)
 }
 
 // audit writes what the caller has done to the journal.

@@ -13,7 +13,6 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/store"
-	"hb/core/control"
 	"hb/core/daemon/access"
 	"hb/core/daemon/disk"
 	"hb/core/daemon/executor"
@@ -244,9 +243,6 @@ func (d *daemon) serveClients() *http.Server {
 	}
 	quarter := linux.MaxOpenFiles() / 4
 	socket := d.socket.Limit(server, min(max(quarter, fewestClients), mostClients), min(max(quarter-mostClients, 0), mostClients))
-	if tuned() && !d.credentials.IsWorker() { // it bypasses the handler
-		socket = control.Quicken(server, d, socket, d.group.Go)
-	}
 	d.group.Go(func() {
 		err := server.Serve(socket)
 		if !errors.Is(err, http.ErrServerClosed) && d.ctx.Err() == nil {

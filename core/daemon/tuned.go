@@ -11,9 +11,8 @@ import (
 
 // tuned says whether a node does for speed what none of its promises needs:
 //
-//   - notes, values and who leads are answered without net/http (control.Quicken): 13 percent
-//     of the processor time that a note costs three members whom 64 clients ask
-//   - a busy node has its garbage collected less often (collector): 3 to 10 percent
+//   - a busy node has its garbage collected less often (collector): 3 to 10 percent of the
+//     processor time that a note costs three members
 //   - the watcher of the Go runtime sleeps longer, here and in the runner process
 //     (linux.RelaxSysmon): 15 percent with one client
 //

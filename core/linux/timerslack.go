@@ -14,6 +14,10 @@ import (
 // RelaxSysmon lets the kernel wake the Go runtime's sysmon thread a millisecond late. It sleeps 20
 // µs at a time in a busy process, although none of its work is urgent. This needs CAP_SYS_NICE.
 // Threads that sysmon starts inherit the setting.
+//
+// The runtime does not name that thread, so this takes the first one that it has started. A wrong guess
+// only makes another thread's timers up to a millisecond late. Without this, the commits of one client
+// fall from 1.7 to below 1.3 times those of etcd; see scripts/bench --only commits.
 func RelaxSysmon() {
 	threads, err := os.ReadDir("/proc/self/task")
 	if err != nil || len(threads) < 2 {
