@@ -19,6 +19,7 @@
 //	locks        who holds what?
 //	files        where are a task's files?
 //	trust        who may speak?
+//	enroll       how does a machine join?
 //	problems     what is wrong with the cluster?
 //
 // These put the subjects together:

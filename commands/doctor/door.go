@@ -11,7 +11,7 @@ import (
 
 	"hb/commands/doctor/judge"
 	"hb/core/api"
-	"hb/core/daemon/enroll"
+	"hb/core/enroll"
 	"hb/core/linux"
 	"hb/core/trust/pki"
 	"hb/core/wire"

@@ -9,7 +9,7 @@ import (
 
 	"hb/commands/call"
 	"hb/commands/render"
-	"hb/core/daemon/enroll"
+	"hb/core/enroll"
 )
 
 // InitCommand returns the command hb init.

@@ -23,7 +23,7 @@ import (
 	"hb/core/client"
 	"hb/core/config"
 	"hb/core/consensus/ledger"
-	"hb/core/daemon/enroll"
+	"hb/core/enroll"
 	"hb/core/text/shellwords"
 	"hb/core/text/textfile"
 	"hb/core/trust/pki"

@@ -18,7 +18,7 @@ import (
 	"hb/core/client"
 	"hb/core/config"
 	"hb/core/consensus/store"
-	"hb/core/daemon/enroll"
+	"hb/core/enroll"
 	"hb/core/trust/pki"
 )
 

@@ -15,7 +15,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/recovery"
-	"hb/core/daemon/enroll"
+	"hb/core/enroll"
 	"hb/core/trust/pki"
 )
 

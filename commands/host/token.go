@@ -19,7 +19,7 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/consensus/ledger"
-	"hb/core/daemon/enroll"
+	"hb/core/enroll"
 	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 	"hb/core/trust/pki"

@@ -12,7 +12,6 @@
 //
 //	access      the local socket, and who may call it
 //	identity    certificates, their renewal, and requests to join
-//	enroll      the exchange by which a machine joins, on both sides
 //	transport   sockets, relays, and the advertised address
 //	workerlink  the connections of workers, on both sides
 //	disk        when a write is confirmed: group commit, audit and repair
@@ -57,7 +56,7 @@
 //	history.db, history.mark         ended tasks, and events             core/consensus/history
 //	history.db.damaged               the history before a repair         core/consensus/history
 //	pki/, aside-pki-N/               keys and certificates; old ones     core/trust/pki
-//	joining/                         a join that is not complete         core/daemon/enroll
+//	joining/                         a join that is not complete         core/enroll
 //	blobs/                           files sent with tasks               core/files/blobs
 //	spool/, work/                    attempts' output and directories    core/tasks/runnerd
 //	scripts/                         scripts of running attempts         core/tasks/runnerd

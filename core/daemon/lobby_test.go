@@ -10,7 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/control"
-	"hb/core/daemon/enroll"
+	"hb/core/enroll"
 	"hb/core/trust/pki"
 )
 

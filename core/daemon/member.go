@@ -7,7 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/config"
-	"hb/core/daemon/enroll"
+	"hb/core/enroll"
 )
 
 // A Member runs a node with credentials, which may have to wait, pause or join again within one

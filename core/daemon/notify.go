@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/daemon/enroll"
+	"hb/core/enroll"
 	"hb/core/linux"
 	"hb/core/node/cluster"
 	"hb/core/node/status"

@@ -20,7 +20,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/store"
 	"hb/core/control"
-	"hb/core/daemon/enroll"
+	"hb/core/enroll"
 	"hb/core/node"
 	"hb/core/trust/pki"
 	"hb/core/trust/seal"

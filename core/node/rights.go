@@ -34,7 +34,7 @@ const (
 	nobodys right = iota
 	// anyones is for whoever has a certificate, even if the log has forgotten it:
 	// it asks, to be told so. Who has none can send no frame at all; all that such
-	// may ask goes by another protocol (core/daemon/enroll).
+	// may ask goes by another protocol (core/enroll).
 	anyones
 	// members is for those whom the log has let in, and not forgotten.
 	members

@@ -20,10 +20,13 @@ const above = 9
 const netutil = "netutil"
 
 // isSystem reports whether a package wraps the network or the operating system, and knows nothing
-// of hb. The packages below linux have floors like all others.
+// of hb. Two packages below linux have floors like all others.
 func isSystem(name string) bool {
 	top, _, _ := strings.Cut(name, "/")
-	return top == netutil || name == "linux"
+	if name == "linux/platform" || strings.HasPrefix(name+"/", "linux/proc/") {
+		return false
+	}
+	return top == netutil || top == "linux"
 }
 
 // floorOf returns the name of a directory in the layout, and its floor.

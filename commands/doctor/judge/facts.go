@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hb/core/api"
-	"hb/core/daemon/enroll"
+	"hb/core/enroll"
 )
 
 // Facts is what is known of a machine. A nil or empty part was not looked at, or

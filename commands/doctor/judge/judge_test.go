@@ -12,7 +12,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/control"
-	"hb/core/daemon/enroll"
+	"hb/core/enroll"
 	"hb/core/problems"
 	"hb/core/trust/pki"
 )

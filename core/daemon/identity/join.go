@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/daemon/enroll"
 	"hb/core/daemon/service"
+	"hb/core/enroll"
 	"hb/core/node"
 	"hb/core/node/admission"
 	"hb/core/wire"

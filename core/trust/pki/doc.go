@@ -33,7 +33,7 @@
 // members: both sides show certificates. ProtoAnswers is what members of today
 // prefer to it: whoever accepted such a stream may answer on it. ProtoJoin is
 // for machines without one: the client shows none, says one frame, hears one
-// frame (core/daemon/enroll), and can reach nothing else. There the server shows its
+// frame (core/enroll), and can reach nothing else. There the server shows its
 // certificate and the CA's, and the client holds the latter against the
 // fingerprint in its token (VerifyInvitation): so nobody who sits in between
 // learns the secret.

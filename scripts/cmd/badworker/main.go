@@ -19,8 +19,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hb/core/daemon/enroll"
 	"hb/core/daemon/identity"
+	"hb/core/enroll"
 	"hb/core/files/blobs"
 	"hb/core/trust/pki"
 	"hb/core/wire"

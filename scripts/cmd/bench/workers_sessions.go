@@ -10,10 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hb/core/daemon/enroll"
 	"hb/core/daemon/identity"
 	"hb/core/daemon/service"
 	"hb/core/daemon/workerlink"
+	"hb/core/enroll"
 	"hb/core/node"
 	"hb/core/node/worker"
 	"hb/core/trust/pki"
