@@ -43,13 +43,13 @@ func (n *Node) Abort(value any) []Effect {
 
 	fault := n.ledger.PanicFault(a.index, a.entry, value)
 	if a.inLedger || a.index <= a.restored {
-		fault.WithHint("install a version of hb that can apply it; or, if the cluster has no leader any more, stop all members, "+
+		fault = fault.WithHint("install a version of hb that can apply it; or, if the cluster has no leader any more, stop all members, "+
 			"run hb recover --before %d on one voter, and then hb recover --rejoin on the others; see hb-operations(7)", a.index)
 	} else {
 		// Unlike the ledger, the parts have state that a restart clears. If that does not
 		// help, the next start finds the entry on its disk.
 		fault.Code = core.CodeInternal
-		fault.WithHint("start the node again")
+		fault = fault.WithHint("start the node again")
 	}
 	n.stopped = true
 	n.put(Stop{Fault: fault})

@@ -88,7 +88,7 @@ func TestAnAbortedStepGivesNoOrderToTheRunner(t *testing.T) {
 			panic("planted")
 		})
 	})
-	faultOfLast(t, effects)
+	_ = faultOfLast(t, effects) // it fails unless the last effect is a Stop
 	if last := effects[len(effects)-2]; last != Effect(LogLine{Text: "before"}) {
 		t.Errorf("the effect before the Stop is %#v, want the line before the order", last)
 	}

@@ -261,7 +261,7 @@ func (p Pools) Full() (list []FullShare) {
 // check returns an error unless the usage agrees with the records and rows.
 func (p Pools) check() error {
 	want, got := newPoolUsage(), &p.Of.tasks.pools
-	for _, m := range (Workers{p.Of}).Rows() {
+	for _, m := range Workers(p).Rows() {
 		want.countOffer(nil, m)
 	}
 	for e := range p.Of.tasks.all.each() {

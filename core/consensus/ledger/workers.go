@@ -251,7 +251,7 @@ func (w Workers) checkAdmit(a *wire.Admit, t *wire.JoinToken) *wire.Verdict {
 	case taken && theirs != pool:
 		return wire.VerdictOf(core.Faultf(core.CodeBadInput, "the name %s is taken by a machine outside the pool %s", a.Name, pool).
 			WithHint("choose another name with --name"))
-	case !admitted && !taken && !Pools{w.Of}.admitsWorker(pool):
+	case !admitted && !taken && !Pools(w).admitsWorker(pool):
 		return refuse(core.CodeDenied, "the cluster has %d workers, and admits no more", MaxWorkers)
 	}
 	return nil

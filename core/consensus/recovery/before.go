@@ -45,7 +45,7 @@ func NewPlanBefore(all []*Survivor, index uint64, now time.Time, r *rand.Rand) (
 
 // refusal returns the error for a plan that would need the entry that s cannot apply.
 func (s *Survivor) refusal() error {
-	s.Panic.Fault.WithHint("install a version of hb that can apply it; or run hb recover --before %d, which gives up this entry and all later ones", s.Panic.Index)
+	s.Panic.Fault = s.Panic.Fault.WithHint("install a version of hb that can apply it; or run hb recover --before %d, which gives up this entry and all later ones", s.Panic.Index)
 	return s.Panic
 }
 

@@ -70,7 +70,7 @@ func (h *Hub) open(ctx context.Context, c *conn) (head, error) {
 		return head{}, err
 	}
 	if h.countDial(c, a.Pool) && a.Pool != "" {
-		h.env.Check(ctx, workers.Crowded{Pool: a.Pool})
+		_ = h.env.Check(ctx, workers.Crowded{Pool: a.Pool}) // it only informs the node
 	}
 	if a.Pool == "" {
 		return h.openUnknown(ctx, c, a.Refusal)
@@ -137,7 +137,7 @@ func (h *Hub) removeRefused(c *conn) {
 func (h *Hub) admit(ctx context.Context, c *conn, name string) error {
 	crowded := h.place(c, name)
 	if crowded != "" {
-		h.env.Check(ctx, workers.Crowded{Pool: crowded})
+		_ = h.env.Check(ctx, workers.Crowded{Pool: crowded}) // it only informs the node
 	}
 	if crowded == name {
 		return errTooMany

@@ -137,7 +137,7 @@ func (p *Part) assignMark(s *session, from Peer, instance uint32) uint64 {
 	}
 	a.instance, a.conn = instance, from.Conn
 	sum := fnv.New64a()
-	fmt.Fprint(sum, from.Conn, instance, p.view.Leader().Term)
+	sum.Write(fmt.Append(nil, from.Conn, instance, p.view.Leader().Term))
 	return assignedTag | sum.Sum64()&digestBits<<24
 }
 

@@ -189,8 +189,11 @@ func (g *Generator) addLimits(s *wire.Spec) {
 	if !g.Prompt && g.option("keep") { // a client that waits for a task would find no record
 		s.KeepNanos = g.duration(time.Second)
 	}
-	if len(g.Hooks) > 0 && (g.option("on-failure") || g.option("on-failure")) {
-		s.OnFailure = OneOf(g, g.Hooks...)
+	for range 2 { // twice as often as other options, because hooks matter most when two meet
+		if len(g.Hooks) > 0 && g.option("on-failure") {
+			s.OnFailure = OneOf(g, g.Hooks...)
+			break
+		}
 	}
 }
 

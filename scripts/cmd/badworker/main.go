@@ -152,7 +152,7 @@ func (w *worker) stallOnce(ctx context.Context, id blobs.ID) {
 	defer cancel()
 	if g, err := w.dial(ctx, 'b'); err == nil {
 		for range 32 {
-			fmt.Fprintf(g, "GET /blobs/%v/0 HTTP/1.1\r\nHost: member\r\n\r\n", id)
+			_, _ = fmt.Fprintf(g, "GET /blobs/%v/0 HTTP/1.1\r\nHost: member\r\n\r\n", id) // the member may hang up
 		}
 		w.done.Add(1)
 	}
