@@ -159,7 +159,7 @@ func (w *World) idle() bool {
 // finish checks what must hold once everything is healed and quiet: liveness
 // and agreement.
 func (w *World) finish() {
-	w.Until(w.idle, patience+w.rollingWaits())
+	w.Until(w.idle, patience+w.rollingWaits()+w.queuedRunWaits())
 	w.eachEnded()
 	w.noLockIsLeft()
 	for _, client := range sortedKeys(w.crowd.doing) {

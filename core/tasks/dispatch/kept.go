@@ -111,6 +111,8 @@ func (m *Machine) deservesRoom(now core.Instant, l *lane) bool {
 	switch {
 	case l.age.overtaken == 0 || now.Sub(first.since) < patienceOf(first.spec):
 		return false
+	case m.awaitsEarlierRun(first.parent): // it would keep the key from the run that it waits for
+		return false
 	case first.spec.Leased() && l.age.overtaken >= 2*maxOvertaken && m.overdue(now, l):
 		return true
 	case !m.needsRoom(l) || !m.lacksRoom(l):
@@ -153,7 +155,7 @@ func (m *Machine) keepNoLonger(now core.Instant, k *kept) {
 	t, ok := m.opt.Ledger().Task(k.task)
 	_, planned := m.plans[k.task]
 	h := k.host
-	if !ok || planned || t.Status != ledger.Queued || !h.usable() || k.place.objection(h) != "" {
+	if !ok || planned || t.Status != ledger.Queued || m.awaitsEarlierRun(k.place.parent) || !h.usable() || k.place.objection(h) != "" {
 		*k = kept{}
 		return
 	}

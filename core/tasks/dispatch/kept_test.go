@@ -281,3 +281,26 @@ func TestAKeptMemberRunsWhatDoesNotNeedTheScarceThing(t *testing.T) {
 		t.Errorf("tasks without a GPU are on %d and %d", d.on(3), d.on(4))
 	}
 }
+
+// The later runs are overtaken and overdue, but what is kept for them would only hold up the first.
+func TestNoKeyIsKeptForARunThatWaitsForAnEarlierOne(t *testing.T) {
+	d := stocked(t, "cpus=8 mem=32G")
+	sc := &wire.Schedule{Name: "s", Cron: "@daily", Overlap: ledger.OverlapQueue, CatchUp: ledger.CatchUpOnce, Spec: job()}
+	sc.Spec.Array = 2
+	d.apply(&wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: sc}}})
+	for n := range 2 {
+		id := core.TaskID{0: byte(1 + n)}
+		d.apply(&wire.Command{Body: &wire.Command_Fire{Fire: &wire.Fire{Name: "s", Task: id[:]}}})
+		d.settle()
+	}
+	d.after(time.Second)
+	later := slices.IndexFunc(d.queue.order, func(l *lane) bool { return l.place.parent == core.TaskID{0: 2} })
+	if later < 0 {
+		t.Fatal("the second run has no lane, want one")
+	}
+	l := d.queue.order[later]
+	l.age.overtaken = 2 * maxOvertaken
+	if d.deservesRoom(d.now.Add(time.Hour), l) {
+		t.Error("deservesRoom = true for the second run, want false while the first is open")
+	}
+}

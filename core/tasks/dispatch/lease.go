@@ -89,11 +89,17 @@ func (m *Machine) blocked(spec *wire.Spec, parent core.TaskID) bool {
 		if spec.GetParallel() > 0 && m.opt.Ledger().Running(parent)+m.flying[parent] >= ledger.MostAtOnce(spec) {
 			return true
 		}
-		if _, waits := m.opt.Ledger().EarlierRun(parent); waits {
+		if m.awaitsEarlierRun(parent) {
 			return true
 		}
 	}
 	return m.keyTaken(spec)
+}
+
+// awaitsEarlierRun reports whether the elements of a task wait for an earlier run of its schedule.
+func (m *Machine) awaitsEarlierRun(parent core.TaskID) bool {
+	_, waits := m.opt.Ledger().EarlierRun(parent)
+	return waits
 }
 
 // keyTaken reports whether a key of a task is held, about to be, or reserved for another.
