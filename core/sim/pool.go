@@ -137,6 +137,12 @@ func checkCalls(w *World) {
 	for i := range poolMembers {
 		w.insist(i, workers.GetLoads{})
 		w.insist(i, workers.Call{Worker: honest, Number: 1})
+		w.insist(i, workers.Crowded{Pool: liarPool})
+		stranger := w.Ask(i, workers.Admit{Peer: workers.Peer{ID: honest, Key: workers.Key{1}}}) // its ID, with another key
+		w.advance(func() bool { return stranger.Done }, patience)
+		if a, ok := stranger.Answer().(workers.Admission); !ok || a.Pool != "" {
+			w.fail("only a worker's key admits it", "%s answers %v", w.hosts[i].name, stranger.Answer())
+		}
 		for _, q := range []node.Request{node.CheckCaller{Peer: liar}, workers.CheckBlob{Worker: liar, Blob: make([]byte, 32)}} {
 			if c := w.Ask(i, q); !w.advance(func() bool { return c.Done }, patience) || c.Fault() == nil {
 				w.fail("a worker gets only the files of its own tasks", "%s does not refuse %T", w.hosts[i].name, q)

@@ -141,7 +141,7 @@ func TestWorkersDoWhatTheirTokenAllows(t *testing.T) {
 func TestAWorkerThatIsScaledInIsNoProblemAndForgetNamesItsToken(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	l, c := founded(t, 1)
+	l, c := founded(t, 3)
 	member, token := c.nodes[0], c.workerToken("--forget-after", "10s")
 	c.workerToken() // another token of the pool, which is not to be named
 	c.halt(c.addWorker(l, "w1", token))
@@ -152,7 +152,8 @@ func TestAWorkerThatIsScaledInIsNoProblemAndForgetNamesItsToken(t *testing.T) {
 		t.Errorf("hb check says %s%s, want dead=0", r.out, r.err)
 	}
 	c.eventually("the worker is forgotten", time.Minute, func() bool {
-		return c.must(member, "members", "--workers", "-o", "plain") == ""
+		r := c.hb(member, "members", "--workers", "-o", "plain")
+		return r.code == 1 && r.out == "" // nothing matches
 	})
 	want := "hb token revoke " + tokenID(t, token) + "\n"
 	if r := c.hb(member, "forget", "--yes", "w1"); r.code != 66 || !strings.HasSuffix(r.err, ": "+want) {

@@ -27,6 +27,10 @@ var (
 			web1: hb wait voters=3
 			web2 web3: systemctl stop hb
 			web1: until hb status | grep no-quorum; do sleep 0.1; done`,
+		"RECOVER FROM AN ENTRY THAT HB CANNOT APPLY": `
+			web1: mkdir -p /etc/hb/hb.d && printf '[tasks.failover]\ncommand = ["true"]\n' >/etc/hb/hb.d/failover.toml && systemctl reload hb
+			web1: timeout 30 sh -c 'until hb schedule add failover @yearly failover; do sleep 0.2; done'
+			web1: echo "entry to give up: $(hb log append cause)"`,
 		"REPLACE THE CERTIFICATE AUTHORITY": `
 			web1: hb token create
 			web3: hb join TOKEN`,
@@ -52,6 +56,8 @@ var (
 			web1: hb wait members=3 && test $(hb members -o plain | wc -l) = 3`,
 		"RECOVER AFTER THE LOSS OF MOST VOTERS": `
 			web1: hb wait members=2 leader && test $(hb members -o plain | wc -l) = 2`,
+		"RECOVER FROM AN ENTRY THAT HB CANNOT APPLY": `
+			web1: hb wait members=2 leader && ! hb status | grep paused`,
 		"REPLACE THE CERTIFICATE AUTHORITY": `
 			web1: hb wait members=3 voters=3`,
 		"UNINSTALL": `
@@ -85,6 +91,7 @@ type operations struct {
 var (
 	parts  = regexp.MustCompile("(?ms)^## ([^\n]+)$|^```console\n(.*?)^```")
 	typed  = regexp.MustCompile(`^(web\d)# (.*)$`)
+	entry  = regexp.MustCompile(`entry to give up: (\d+)`)
 	tokens = regexp.MustCompile(`hb[12]_[0-9a-v]{20,}`)
 )
 
@@ -205,8 +212,11 @@ func (o *operations) prepare(lines string) {
 	}
 }
 
-// learn remembers the token that was printed last.
+// learn remembers the token and the entry that were printed last.
 func (o *operations) learn(printed string) {
+	if found := entry.FindStringSubmatch(printed); found != nil {
+		o.words["ENTRY"] = found[1]
+	}
 	if all := tokens.FindAllString(printed, -1); len(all) > 0 {
 		o.words["TOKEN"] = all[len(all)-1]
 	}

@@ -15,7 +15,7 @@ var linkBugs = []bug{
 		"\t\trow.Mark = s.mark\n", "",
 		"TestOfTwoCopiesOfAWorkerOneGetsTasks"),
 	plant("link: copies of hb 0.6 get the same mark", "core/node/workers/copies.go",
-		"fmt.Fprint(sum, from.Conn, instance, p.view.Leader().Term)", "fmt.Fprint(sum, instance)",
+		"fmt.Append(nil, from.Conn, instance, p.view.Leader().Term)", "fmt.Append(nil, instance)",
 		"TestOfTwoCopiesOfAWorkerOneGetsTasks"),
 	plant("link: a copy gives back what the original runs", "core/node/workers/copies.go",
 		"case e.GetRefused() != nil:", "case false:",
