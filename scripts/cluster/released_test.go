@@ -216,6 +216,9 @@ func missing(path string, a, b, now any) (problems []string) {
 func happened(a, b any) bool {
 	fields, _ := a.(map[string]any)
 	others, _ := b.(map[string]any)
+	if fields["code"] == "schedule-failed" { // a run is missed or not, by when the absent machines are found down
+		return fields["since"] != others["since"]
+	}
 	return fields["time"] != others["time"] || fields["name"] == "unplaced" // a figure that counts tasks by their age
 }
 
