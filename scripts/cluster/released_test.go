@@ -124,6 +124,20 @@ func answers(t *testing.T, text []byte) (all []answer) {
 // aboutNewTask matches the calls of play that show where a task of its own has run.
 var aboutNewTask = regexp.MustCompile(`^hb (run|task (wait|retry|cancel)) `)
 
+// onlyValueDiffers reports whether problem is about a line of hb task cancel whose value
+// depends on the moment, and the answer has that line with another value. Such lines say
+// where in the log the task has landed, how many slots the task before it still used, and
+// whether the process has ended yet.
+func onlyValueDiffers(problem string, records any) bool {
+	for _, label := range []string{"index ", "chosen as ", "status     cancel"} {
+		line := "map[column 0:" + label
+		if strings.Contains(problem, "lacks "+line) {
+			return strings.Contains(fmt.Sprint(records), line)
+		}
+	}
+	return false
+}
+
 func compareAnswers(t *testing.T, release string, text []byte) {
 	t.Helper()
 	var then [2][]answer
@@ -147,8 +161,8 @@ func compareAnswers(t *testing.T, release string, text []byte) {
 			if aboutNewTask.MatchString(a.call) && (strings.Contains(problem, "].node is ") || strings.Contains(problem, "lacks map[column 0:TRY ")) {
 				continue // a new task goes to whichever member is less busy now, and its name sets the width of a column
 			}
-			if strings.HasPrefix(a.call, "hb task cancel ") && strings.Contains(problem, "lacks map[column 0:index ") {
-				continue // where in the log a new task lands
+			if strings.HasPrefix(a.call, "hb task cancel ") && onlyValueDiffers(problem, a.records) {
+				continue
 			}
 			if strings.HasSuffix(problem, "lacks map[column 0:member: member]") && bytes.Contains(text, []byte("\nmember: member\n")) {
 				continue // below level 6, whichever of two rolling runs begins second skips the member in the other's turn
