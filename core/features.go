@@ -116,5 +116,6 @@ const (
 	FeaturesParallelRuns Features = 10 // --overlap queue lets the elements of one run go side by side
 	FeaturesDeparture    Features = 10 // tasks with --on end when their machine departs, and its token is remembered
 	FeaturesEventBounds  Features = 10 // long events, and the tasks that one command starts, are limited
+	FeaturesEphemeral    Features = 10 // a worker can ask to be forgotten once it is down
 	FeaturesPoolShares   Features = 10 // each pool has a share of the queue, the records, the offers and the workers
 )

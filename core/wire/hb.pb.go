@@ -5361,6 +5361,7 @@ type Enroll struct {
 	Features      uint32                 `protobuf:"varint,12,opt,name=features,proto3" json:"features,omitempty"`                    // core.Features of its program
 	Trial         bool                   `protobuf:"varint,330,opt,name=trial,proto3" json:"trial,omitempty"`                         // whether it would be let in is asked, and nothing more; there is no proof
 	Previous      uint64                 `protobuf:"fixed64,570,opt,name=previous,proto3" json:"previous,omitempty"`                  // as in Admit
+	Ephemeral     bool                   `protobuf:"varint,1700,opt,name=ephemeral,proto3" json:"ephemeral,omitempty"`                // as in Admit
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5493,23 +5494,31 @@ func (x *Enroll) GetPrevious() uint64 {
 	return 0
 }
 
+func (x *Enroll) GetEphemeral() bool {
+	if x != nil {
+		return x.Ephemeral
+	}
+	return false
+}
+
 // Enrolled answers it.
 type Enrolled struct {
-	state            protoimpl.MessageState `protogen:"open.v1"`
-	Version          uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
-	Refused          *Verdict               `protobuf:"bytes,2,opt,name=refused,proto3" json:"refused,omitempty"`         // why not; absent: yes
-	Certificate      []byte                 `protobuf:"bytes,3,opt,name=certificate,proto3" json:"certificate,omitempty"` // DER
-	Cluster          []byte                 `protobuf:"bytes,4,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	ClusterName      string                 `protobuf:"bytes,5,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
-	Detector         string                 `protobuf:"bytes,6,opt,name=detector,proto3" json:"detector,omitempty"`                                              // kind of the cluster's failure detector
-	DatagramKeys     []byte                 `protobuf:"bytes,7,opt,name=datagram_keys,json=datagramKeys,proto3" json:"datagram_keys,omitempty"`                  // for sealed datagrams, as core/trust/seal lays them out
-	WallNanos        int64                  `protobuf:"varint,8,opt,name=wall_nanos,json=wallNanos,proto3" json:"wall_nanos,omitempty"`                          // Unix time, as the answering member's clock goes
-	Program          string                 `protobuf:"bytes,330,opt,name=program,proto3" json:"program,omitempty"`                                              // version of the member's program, to a trial
-	ForgetAfterNanos int64                  `protobuf:"varint,331,opt,name=forget_after_nanos,json=forgetAfterNanos,proto3" json:"forget_after_nanos,omitempty"` // as in CreateToken, of the token by which it came
-	Epoch            uint64                 `protobuf:"fixed64,350,opt,name=epoch,proto3" json:"epoch,omitempty"`                                                // of the answering member's log; an older hb sends none
-	Replaced         *MemberSettings        `protobuf:"bytes,570,opt,name=replaced,proto3" json:"replaced,omitempty"`                                            // of the member that Enroll.replace has removed
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Version           uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"`
+	Refused           *Verdict               `protobuf:"bytes,2,opt,name=refused,proto3" json:"refused,omitempty"`         // why not; absent: yes
+	Certificate       []byte                 `protobuf:"bytes,3,opt,name=certificate,proto3" json:"certificate,omitempty"` // DER
+	Cluster           []byte                 `protobuf:"bytes,4,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	ClusterName       string                 `protobuf:"bytes,5,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
+	Detector          string                 `protobuf:"bytes,6,opt,name=detector,proto3" json:"detector,omitempty"`                                                // kind of the cluster's failure detector
+	DatagramKeys      []byte                 `protobuf:"bytes,7,opt,name=datagram_keys,json=datagramKeys,proto3" json:"datagram_keys,omitempty"`                    // for sealed datagrams, as core/trust/seal lays them out
+	WallNanos         int64                  `protobuf:"varint,8,opt,name=wall_nanos,json=wallNanos,proto3" json:"wall_nanos,omitempty"`                            // Unix time, as the answering member's clock goes
+	Program           string                 `protobuf:"bytes,330,opt,name=program,proto3" json:"program,omitempty"`                                                // version of the member's program, to a trial
+	ForgetAfterNanos  int64                  `protobuf:"varint,331,opt,name=forget_after_nanos,json=forgetAfterNanos,proto3" json:"forget_after_nanos,omitempty"`   // as in CreateToken, of the token by which it came
+	Epoch             uint64                 `protobuf:"fixed64,350,opt,name=epoch,proto3" json:"epoch,omitempty"`                                                  // of the answering member's log; an older hb sends none
+	Replaced          *MemberSettings        `protobuf:"bytes,570,opt,name=replaced,proto3" json:"replaced,omitempty"`                                              // of the member that Enroll.replace has removed
+	ReplacedUnstarted bool                   `protobuf:"varint,1700,opt,name=replaced_unstarted,json=replacedUnstarted,proto3" json:"replaced_unstarted,omitempty"` // Enroll.replace has removed a machine whose node had not started yet
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Enrolled) Reset() {
@@ -5624,6 +5633,13 @@ func (x *Enrolled) GetReplaced() *MemberSettings {
 		return x.Replaced
 	}
 	return nil
+}
+
+func (x *Enrolled) GetReplacedUnstarted() bool {
+	if x != nil {
+		return x.ReplacedUnstarted
+	}
+	return false
 }
 
 // Entry is the payload of one log entry: commands applied in order.
@@ -8613,8 +8629,9 @@ type Admit struct {
 	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	SignKey       []byte                 `protobuf:"bytes,5,opt,name=sign_key,json=signKey,proto3" json:"sign_key,omitempty"` // of pki.PublicKeys
 	WrapKey       []byte                 `protobuf:"bytes,6,opt,name=wrap_key,json=wrapKey,proto3" json:"wrap_key,omitempty"`
-	Replace       bool                   `protobuf:"varint,7,opt,name=replace,proto3" json:"replace,omitempty"`    // forget the dead holder of the name
-	Previous      uint64                 `protobuf:"fixed64,8,opt,name=previous,proto3" json:"previous,omitempty"` // the ID under which the machine has lapsed; since feature level 8
+	Replace       bool                   `protobuf:"varint,7,opt,name=replace,proto3" json:"replace,omitempty"`        // forget the dead holder of the name
+	Previous      uint64                 `protobuf:"fixed64,8,opt,name=previous,proto3" json:"previous,omitempty"`     // the ID under which the machine has lapsed; since feature level 8
+	Ephemeral     bool                   `protobuf:"varint,1700,opt,name=ephemeral,proto3" json:"ephemeral,omitempty"` // a worker that lapses even if its token does not say so; since feature level 10
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8703,6 +8720,13 @@ func (x *Admit) GetPrevious() uint64 {
 		return x.Previous
 	}
 	return 0
+}
+
+func (x *Admit) GetEphemeral() bool {
+	if x != nil {
+		return x.Ephemeral
+	}
+	return false
 }
 
 // Certify hands an admitted member its certificate.
@@ -15516,7 +15540,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x06voters\x18\x01 \x03(\v2\v.hb.ContactR\x06voters\x12\x18\n" +
 	"\astopped\x18\x02 \x01(\rR\astopped\x12\x12\n" +
 	"\x04void\x18\x03 \x01(\x04R\x04void\x12*\n" +
-	"\twitnesses\x18\xf0\v \x03(\v2\v.hb.ContactR\twitnesses\"\xe7\x02\n" +
+	"\twitnesses\x18\xf0\v \x03(\v2\v.hb.ContactR\twitnesses\"\x86\x03\n" +
 	"\x06Enroll\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x18\n" +
 	"\aprogram\x18\x02 \x01(\tR\aprogram\x12\x14\n" +
@@ -15533,7 +15557,8 @@ const file_hb_proto_rawDesc = "" +
 	"wall_nanos\x18\v \x01(\x03R\twallNanos\x12\x1a\n" +
 	"\bfeatures\x18\f \x01(\rR\bfeatures\x12\x15\n" +
 	"\x05trial\x18\xca\x02 \x01(\bR\x05trial\x12\x1b\n" +
-	"\bprevious\x18\xba\x04 \x01(\x06R\bprevious\"\x9c\x03\n" +
+	"\bprevious\x18\xba\x04 \x01(\x06R\bprevious\x12\x1d\n" +
+	"\tephemeral\x18\xa4\r \x01(\bR\tephemeral\"\xcc\x03\n" +
 	"\bEnrolled\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12%\n" +
 	"\arefused\x18\x02 \x01(\v2\v.hb.VerdictR\arefused\x12 \n" +
@@ -15547,7 +15572,8 @@ const file_hb_proto_rawDesc = "" +
 	"\aprogram\x18\xca\x02 \x01(\tR\aprogram\x12-\n" +
 	"\x12forget_after_nanos\x18\xcb\x02 \x01(\x03R\x10forgetAfterNanos\x12\x15\n" +
 	"\x05epoch\x18\xde\x02 \x01(\x06R\x05epoch\x12/\n" +
-	"\breplaced\x18\xba\x04 \x01(\v2\x12.hb.MemberSettingsR\breplaced\"O\n" +
+	"\breplaced\x18\xba\x04 \x01(\v2\x12.hb.MemberSettingsR\breplaced\x12.\n" +
+	"\x12replaced_unstarted\x18\xa4\r \x01(\bR\x11replacedUnstarted\"O\n" +
 	"\x05Entry\x12\x1d\n" +
 	"\n" +
 	"wall_nanos\x18\x01 \x01(\x03R\twallNanos\x12'\n" +
@@ -15791,7 +15817,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x06worker\x18\xf8\n" +
 	" \x01(\v2\x10.hb.WorkerRightsR\x06worker\"\x1d\n" +
 	"\vRevokeToken\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\fR\x02id\"\xc5\x01\n" +
+	"\x02id\x18\x01 \x01(\fR\x02id\"\xe4\x01\n" +
 	"\x05Admit\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\fR\x05token\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x12\n" +
@@ -15800,7 +15826,8 @@ const file_hb_proto_rawDesc = "" +
 	"\bsign_key\x18\x05 \x01(\fR\asignKey\x12\x19\n" +
 	"\bwrap_key\x18\x06 \x01(\fR\awrapKey\x12\x18\n" +
 	"\areplace\x18\a \x01(\bR\areplace\x12\x1a\n" +
-	"\bprevious\x18\b \x01(\x06R\bprevious\"{\n" +
+	"\bprevious\x18\b \x01(\x06R\bprevious\x12\x1d\n" +
+	"\tephemeral\x18\xa4\r \x01(\bR\tephemeral\"{\n" +
 	"\aCertify\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x19\n" +
 	"\bsign_key\x18\x02 \x01(\fR\asignKey\x12 \n" +
