@@ -2,6 +2,7 @@
 // nor the packages below it know hb's protocols.
 //
 //	stream     frames and calls over TCP and TLS, also through firewalls and relays
+//	proxy      connections through an HTTP proxy
 //	datagram   UDP, and beacons on chosen interfaces
 //	address    the address to advertise, and floating addresses
 //	nettest    network namespaces for tests

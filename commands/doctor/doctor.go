@@ -12,8 +12,10 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/config"
+	"hb/core/enroll"
 	"hb/core/linux"
 	"hb/core/trust/pki"
+	"hb/netutil/proxy"
 )
 
 // Plan says what to look at.
@@ -54,6 +56,7 @@ type gathering struct {
 	Plan
 	facts *judge.Facts
 	own   *pki.Credentials // nil: there are none, or they could not be read
+	proxy *proxy.Proxy     // of a worker; may be nil
 }
 
 // Gather looks at everything; it takes some seconds.
@@ -81,6 +84,8 @@ func Gather(ctx context.Context, p Plan) *judge.Facts {
 	g.facts.Conntrack = readConntrack()
 	if g.facts.Worker = g.isWorker(); g.facts.Worker { // it has no port, and uses no UDP
 		g.Config.Discover.Beacons, g.facts.Firewall = false, findFirewall(ctx)
+		proxies, _ := enroll.FindProxies(g.Config.Cluster.Proxy, g.Data) // the node logs what it ignores
+		g.proxy = proxies.Use
 		g.facts.Doors = g.tryConnections(ctx, g.doors())
 		return g.facts
 	}

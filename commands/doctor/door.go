@@ -17,7 +17,7 @@ import (
 	"hb/core/wire"
 	"hb/netutil"
 	"hb/netutil/datagram"
-	"hb/netutil/stream"
+	"hb/netutil/proxy"
 )
 
 const (
@@ -55,7 +55,7 @@ func (g *gathering) doors() (list []judge.Door) {
 	return list
 }
 
-// withContacts adds the live members to a worker's seeds, since it must reach all of them.
+// withContacts adds the live members to a worker's seeds.
 func withContacts(list []judge.Door, contacts []api.Member) []judge.Door {
 	for _, m := range Sample(contacts, mostProbed) {
 		if m.Address == nil {
@@ -102,7 +102,7 @@ func (g *gathering) tryConnections(ctx context.Context, doors []judge.Door) []ju
 
 // tryConnection connects to an address, and asks who is there.
 func (g *gathering) tryConnection(ctx context.Context, d *judge.Door) {
-	conn, how, err := reach(ctx, d.Addr)
+	conn, how, err := reach(ctx, d.Addr, g.proxy)
 	d.TCP = how
 	if err != nil {
 		d.Detail = err.Error()
@@ -121,10 +121,10 @@ func (g *gathering) tryConnection(ctx context.Context, d *judge.Door) {
 }
 
 // reach connects, or says what becomes of a connection.
-func reach(ctx context.Context, addr string) (conn net.Conn, how string, err error) {
+func reach(ctx context.Context, addr string, via *proxy.Proxy) (conn net.Conn, how string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, dialLimit)
 	defer cancel()
-	if conn, err = stream.Dial(ctx, addr); err == nil {
+	if conn, err = via.Dial(ctx, addr); err == nil {
 		return conn, "open", nil
 	}
 	var dns *net.DNSError

@@ -25,10 +25,8 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/enroll"
 	"hb/core/text/shellwords"
-	"hb/core/text/textfile"
-	"hb/core/trust/pki"
 	"hb/core/wire"
-	netstream "hb/netutil/stream"
+	"hb/netutil/proxy"
 )
 
 // JoinCommand returns the command hb join.
@@ -48,6 +46,10 @@ member, hb join asks the [cluster] seeds of hb.toml, or finds a member by
 broadcast and multicast. If no member answers, it fails at once; with --timeout
 it tries again until that time is over (0: for ever), so that all machines can
 be set up at the same time.
+
+A worker that cannot connect directly uses the HTTP proxy in HTTPS_PROXY, unless
+NO_PROXY names the member. hb join stores both with the credentials, for the
+node. A member uses no proxy.
 
 hb join shows the token only to a member that proves that it belongs to the
 token's cluster. If you repeat hb join on a machine, this counts as one use of
@@ -118,6 +120,9 @@ func runJoin(c *call.Call) error {
 	}
 	ctx, cancel := c.WithTimeout(joinTimeout)
 	defer cancel()
+	if token.Worker {
+		s.findProxies()
+	}
 	j := s.joinOptions(host)
 	j.Token, j.Replace, j.NewMachine = token, c.Bool("replace"), isNew
 	if c.IsSet("timeout") {
@@ -142,6 +147,7 @@ func runJoin(c *call.Call) error {
 		s.local.reload(ctx) // if it runs, it may know no other way to its cluster
 	}
 	s.printJoined(got, isNew)
+	s.printProxy(got)
 	s.suggestSeeds(got)
 	if id := got.Credentials.Identity; c.IsJSON() {
 		if err := render.JSON(c.Stdout, joinedDoc{"hb.joined/1", id.Name, id.Node.String(), id.Cluster.String(), !got.Before}); err != nil {
@@ -179,7 +185,7 @@ func (s *setup) waitReporter() func(*core.Fault) {
 func (s *setup) joinOptions(host []string) enroll.Joining {
 	return enroll.Joining{
 		Data: s.data, Name: s.name, Program: s.App.Version, Random: rand.Reader, Now: time.Now,
-		Rejoin: rejoin, Local: s.local,
+		Rejoin: rejoin, Local: s.local, Proxies: s.proxies,
 		Look: func(data string) (*ledger.State, error) {
 			all, err := inspectDirs([]string{data})
 			if err != nil {
@@ -209,7 +215,7 @@ func (s *setup) findSeeds(ctx context.Context, known []string) ([]string, error)
 	if len(hosts) == 0 && len(failed) > 0 {
 		return nil, core.Faultf(core.CodeNoNode, "cluster.seeds: %v", failed[0])
 	}
-	if found, some := reachableFirst(ctx, hosts); some {
+	if found, some := reachableFirst(ctx, hosts, s.proxies.Use); some {
 		return found, nil
 	}
 	found, err := s.findMembers(ctx)
@@ -335,68 +341,6 @@ func (s *setup) isGenerated() bool {
 	return true
 }
 
-// joinToken reads the token from the source that the command line names.
-func joinToken(c *call.Call) (pki.Token, error) {
-	word := os.Getenv("HB_JOIN_TOKEN")
-	if len(c.Words) > 0 && !(word != "" && len(c.Words) == 1 && !isTokenArg(c.Words[0])) {
-		word, c.Words = c.Words[0], c.Words[1:]
-	}
-	if word == "" {
-		return pki.Token{}, call.Usagef("hb join needs a token").WithHint("hb token create, on a member, prints one")
-	}
-	return ReadToken(c, word)
-}
-
-// ReadToken reads a token from the source that word names.
-func ReadToken(c *call.Call, word string) (pki.Token, error) {
-	switch {
-	case word == "-":
-		b, err := textfile.ReadFrom(c.App.Reader, maxTokenFile)
-		if word, err = findToken(b, err); err != nil {
-			return pki.Token{}, core.Faultf(core.CodeIO, "cannot read the token from the standard input: %v", err)
-		}
-	case strings.HasPrefix(word, "@"):
-		file := word[1:]
-		b, err := textfile.Read(file, maxTokenFile)
-		if word, err = findToken(b, err); err != nil {
-			return pki.Token{}, core.Faultf(core.CodeIO, "cannot read the token in %s: %v", file, err)
-		}
-	}
-	return pki.ParseToken(word)
-}
-
-// maxTokenFile limits the size of a file that contains a token.
-const maxTokenFile = 64 << 10
-
-// findToken finds the token in a file: alone, in quotes, or as a variable, as files for
-// shells and systemd have it.
-func findToken(file []byte, err error) (string, error) {
-	if err != nil {
-		return "", err
-	}
-	b, err := textfile.Decode(file)
-	if err != nil {
-		return "", err
-	}
-	prefix := pki.TokenPrefix
-	if strings.Contains(string(b), pki.WorkerPrefix) {
-		prefix = pki.WorkerPrefix
-	}
-	before, token, found := strings.Cut(string(b), prefix)
-	if !found || !strings.ContainsAny(before, `"'=`) {
-		return string(b), nil
-	}
-	if end := strings.IndexAny(token, "\"'\r\n"); end >= 0 {
-		token = token[:end]
-	}
-	return prefix + token, nil
-}
-
-// isTokenArg reports whether an argument is a token, or names its source.
-func isTokenArg(word string) bool {
-	return word == "-" || strings.HasPrefix(word, "@") || strings.HasPrefix(word, pki.TokenPrefix) || strings.HasPrefix(word, pki.WorkerPrefix)
-}
-
 // WithPorts adds the default port to the hosts that have none.
 func WithPorts(hosts []string) []string {
 	for i, host := range hosts {
@@ -421,13 +365,13 @@ func (s *setup) hosts() ([]string, error) {
 
 // reachableFirst moves the addresses that accept a connection to the front, and reports whether
 // there are any. It dials all at once, since a machine that is off never answers.
-func reachableFirst(ctx context.Context, addrs []string) ([]string, bool) {
+func reachableFirst(ctx context.Context, addrs []string, via *proxy.Proxy) ([]string, bool) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	first := make(chan string, len(addrs))
 	for _, addr := range addrs {
 		go func() {
-			conn, err := netstream.Dial(ctx, addr)
+			conn, err := via.Dial(ctx, addr)
 			if err != nil {
 				first <- ""
 				return

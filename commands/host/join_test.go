@@ -20,10 +20,10 @@ func TestOfSeveralMembersTheFirstThatListensIsAskedFirst(t *testing.T) {
 	_, c := open()
 	gone.Close()
 	left.Close()
-	if got, some := reachableFirst(t.Context(), []string{a, b, c}); !some || !slices.Equal(got, []string{c, a, b}) {
+	if got, some := reachableFirst(t.Context(), []string{a, b, c}, nil); !some || !slices.Equal(got, []string{c, a, b}) {
 		t.Errorf("of %s, %s and %s, which alone listens, the order is %v", a, b, c, got)
 	}
-	if got, some := reachableFirst(t.Context(), []string{a, b}); some || !slices.Equal(got, []string{a, b}) {
+	if got, some := reachableFirst(t.Context(), []string{a, b}, nil); some || !slices.Equal(got, []string{a, b}) {
 		t.Errorf("where nobody listens: %v, %v", got, some)
 	}
 }

@@ -24,6 +24,9 @@ func joinAgain(ctx context.Context, c *call.Call, conf *config.Config, ended err
 		return false, ended
 	}
 	s.name = own.Identity.Name
+	if own.IsWorker() {
+		s.findProxies()
+	}
 	j := s.joinOptions(nil)
 	known := sync.OnceValue(func() (addrs []string) {
 		if state, err := j.Look(s.data); err == nil {

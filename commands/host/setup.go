@@ -19,6 +19,7 @@ import (
 	"hb/core"
 	"hb/core/client"
 	"hb/core/config"
+	"hb/core/enroll"
 	"hb/core/files/replace"
 	"hb/core/linux"
 	"hb/core/text/shellwords"
@@ -36,6 +37,8 @@ type setup struct {
 	// name and data are the node's, with their defaults.
 	name, data string
 	local      *localNode
+	// proxies are empty unless the machine is to be a worker.
+	proxies enroll.Proxies
 }
 
 // setupFlags returns the flags of hb node that are saved in hb.toml.

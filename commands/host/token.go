@@ -57,7 +57,7 @@ its credentials.
 
 With --worker, machines join as workers of POOL. Root on a member controls the
 whole cluster; a worker only runs tasks. It has no log, no vote and no open
-port, so it may be behind NAT, but it must reach the TCP port of every member.
+port. It only needs to reach the TCP port of one member (hb-workers(7)).
 It gets the tasks with --pool POOL. With --any-task it also gets those without
 --pool, except hb copy, --on, --all and hooks. Its hb.toml must allow them.
 

@@ -88,6 +88,8 @@ type Cluster struct {
 	Name string
 	// Seeds are members to ask first, HOST:PORT; the host may be a DNS name.
 	Seeds []string
+	// Proxy is the HTTP proxy of a worker, or NoProxy; empty means that of HTTPS_PROXY or hb join.
+	Proxy string
 }
 
 // Discover is the section about finding others without seeds.

@@ -13,10 +13,12 @@ import (
 	"hb/core/daemon/identity"
 	"hb/core/daemon/transport"
 	"hb/core/daemon/workerlink"
+	"hb/core/enroll"
 	"hb/core/metric"
 	"hb/core/node"
 	"hb/core/node/worker"
 	"hb/core/trust/pki"
+	"hb/netutil/stream"
 )
 
 // This file has what differs between the daemon of a member and that of a worker.
@@ -33,6 +35,8 @@ type network interface {
 	Addr() netip.AddrPort
 	HasBeacons() bool
 	Call(context.Context, netip.AddrPort) (net.Conn, error)
+	// DialAnonymous opens a connection to HOST:PORT on which TLS has not begun.
+	DialAnonymous(context.Context, string) (net.Conn, error)
 	Flush()
 	Rejections() uint64
 	Metrics() []metric.Family
@@ -50,6 +54,17 @@ type memberNetwork struct {
 func (n memberNetwork) Start(calls *http.ServeMux) {
 	n.hub.Start(calls)
 	n.Network.Start(calls)
+}
+
+// DialAnonymous connects directly: a member uses no proxy.
+func (memberNetwork) DialAnonymous(ctx context.Context, addr string) (net.Conn, error) {
+	return stream.Dial(ctx, addr)
+}
+
+// Metrics adds those of the hub.
+func (n memberNetwork) Metrics() []metric.Family {
+	tunnels := metric.Gauge("hb_worker_tunnels", "Connections of workers that this member passes on to another.", float64(n.hub.Tunnels()))
+	return append(n.Network.Metrics(), tunnels)
 }
 
 func (n memberNetwork) perform(f node.Effect) bool {
@@ -91,6 +106,8 @@ func (n workerNetwork) perform(f node.Effect) bool {
 	switch f := f.(type) {
 	case node.SendFrame:
 		n.SendFrame(f)
+	case node.SetContacts:
+		n.SetContacts(f)
 	case node.AnswerCall:
 		n.AnswerCall(f)
 	default:
@@ -106,7 +123,13 @@ func (d *daemon) openNetwork() *core.Fault {
 	}
 	deliver := func(ev node.Event, done func()) bool { return d.queue.put(input{ev: ev, done: done}) }
 	if d.credentials.IsWorker() {
-		d.network = workerNetwork{workerlink.NewUplink(d.env(), d.credentials.Guard(), deliver)}
+		proxies, err := enroll.FindProxies(d.options.Config.Cluster.Proxy, d.options.Config.Node.Data)
+		if err != nil {
+			d.logger.line(true, err.Error())
+		}
+		d.seeds.SetProxy(proxies.Use)
+		o := workerlink.UplinkOptions{Proxy: proxies.Use, SeedName: d.seeds.Name}
+		d.network = workerNetwork{workerlink.NewUplink(d.env(), d.credentials.Guard(), deliver, o)}
 		return nil
 	}
 	hub := workerlink.NewHub(d.env(), deliver)

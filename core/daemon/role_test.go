@@ -22,6 +22,7 @@ import (
 	"hb/core/daemon/workerlink"
 	"hb/core/files/blobs"
 	"hb/core/node"
+	"hb/core/node/status"
 	"hb/core/node/workers"
 	"hb/core/trust/pki"
 	"hb/netutil/stream"
@@ -39,9 +40,16 @@ type doorway struct {
 
 var grantedBlob = blobs.ID{7}
 
-func openDoorway(t *testing.T) *doorway {
-	d := &doorway{t: t, ca: servicetest.NewCA(t, core.ClusterID{1})}
+func openDoorway(t *testing.T, members ...status.MemberView) *doorway {
+	return openDoorwayOf(t, servicetest.NewCA(t, core.ClusterID{1}), 1, members...)
+}
+
+func openDoorwayOf(t *testing.T, ca *servicetest.CA, id core.NodeID, members ...status.MemberView) *doorway {
+	d := &doorway{t: t, ca: ca}
 	d.env, d.events = servicetest.NewEnv(t, func(q node.Request) any {
+		if _, ok := q.(status.GetMembers); ok {
+			return status.MembersView{Members: members}
+		}
 		if a, ok := q.(workers.Admit); ok && a.Peer.ID == 9 {
 			return workers.Admission{Pool: "spot"}
 		} else if ok {
@@ -58,7 +66,7 @@ func openDoorway(t *testing.T) *doorway {
 	conf.Discover.Beacons, conf.Node.Data = false, t.TempDir()
 	var fault *core.Fault
 	d.Network, fault = transport.Open(d.env, transport.Options{
-		Config: *conf, Bind: addresses("127.0.0.1:0"), Guard: d.guard(pki.RoleMember, 1), Seeds: transport.NewSeeds(d.env, conf.Node.Data, nil),
+		Config: *conf, Bind: addresses("127.0.0.1:0"), Guard: d.guard(pki.RoleMember, id), Seeds: transport.NewSeeds(d.env, conf.Node.Data, nil),
 		ServeWorker: d.hub.Serve, Offer: d.env.Tell, Deliver: d.deliver,
 	})
 	if fault != nil {
@@ -109,7 +117,7 @@ func TestRolesPassOnlyTheirOwnProtocols(t *testing.T) {
 		"a member":                         {d.guard(pki.RoleMember, 2).Call, http.StatusTeapot},
 		"a certificate that the log lacks": {d.guard(pki.RoleMember, 3).Call, http.StatusForbidden},
 		"a worker as a member":             {d.guard(pki.RoleWorker, 2).Call, 0},
-		"a member as a worker":             {workerlink.NewUplink(d.env, d.guard(pki.RoleMember, 9), d.deliver).Call, 0},
+		"a member as a worker":             {workerlink.NewUplink(d.env, d.guard(pki.RoleMember, 9), d.deliver, workerlink.UplinkOptions{}).Call, 0},
 	} {
 		if got := d.status(c.dial, "GET /history/0/9"); got != c.want {
 			t.Errorf("%s: status %d, want %d", name, got, c.want)
@@ -123,7 +131,7 @@ func TestRolesPassOnlyTheirOwnProtocols(t *testing.T) {
 
 func TestRolesLeaveAWorkerOnlyItsBlobs(t *testing.T) {
 	d := openDoorway(t)
-	u, own := workerlink.NewUplink(d.env, d.guard(pki.RoleWorker, 9), d.deliver), "/blobs/"+grantedBlob.String()
+	u, own := workerlink.NewUplink(d.env, d.guard(pki.RoleWorker, 9), d.deliver, workerlink.UplinkOptions{}), "/blobs/"+grantedBlob.String()
 	listed := []string{own, own + "/0", own + "/index", own + "/0/parts"}
 	for _, path := range append([]string{
 		"/", "/history/0/9", "/left/1", "/dial-back", "/blobs/" + blobs.ID{8}.String(), "/blobs/" + blobs.ID{8}.String() + "/0",
@@ -139,7 +147,7 @@ func TestRolesLeaveAWorkerOnlyItsBlobs(t *testing.T) {
 
 func TestRolesAForgottenWorkerOnlyReadsItsRefusal(t *testing.T) {
 	d := openDoorway(t)
-	u := workerlink.NewUplink(d.env, d.guard(pki.RoleWorker, 8), d.deliver)
+	u := workerlink.NewUplink(d.env, d.guard(pki.RoleWorker, 8), d.deliver, workerlink.UplinkOptions{})
 	u.SendFrame(node.SendFrame{To: d.Addr(), Data: []byte("hello")})
 	ev := servicetest.AwaitEvent[node.Event](t, d.events)
 	if f, ok := ev.(node.Frame); !ok || string(f.Data) != "forgotten" {
@@ -153,8 +161,11 @@ func TestRolesAForgottenWorkerOnlyReadsItsRefusal(t *testing.T) {
 
 func TestRolesAWorkersConnectionEndsWithItsRightsOrAHugeFrame(t *testing.T) {
 	d := openDoorway(t)
-	u := workerlink.NewUplink(d.env, d.guard(pki.RoleWorker, 9), d.deliver)
+	u := workerlink.NewUplink(d.env, d.guard(pki.RoleWorker, 9), d.deliver, workerlink.UplinkOptions{})
 	u.SendFrame(node.SendFrame{To: d.Addr(), Key: [32]byte{1}, Data: []byte("for another member")})
+	if ev, lost := servicetest.AwaitEvent[node.Event](t, d.events).(node.StreamLost); !lost {
+		t.Fatalf("a frame for another key causes %v", ev)
+	}
 	u.SendFrame(node.SendFrame{To: d.Addr(), Data: []byte("hello")})
 	f := servicetest.AwaitEvent[node.WorkerFrame](t, d.events)
 	d.perform(node.SendToWorker{Node: 9, Data: []byte("for another key")})

@@ -80,6 +80,7 @@ func (d *daemon) watchFiles(w *disk.Writer) {
 func (d *daemon) newRenewer() *identity.Renewer {
 	return identity.NewRenewer(d.env(), d.credentials, identity.RenewerOptions{
 		DataDir: d.options.Config.Node.Data, Version: d.options.Version, Seeds: d.seeds.All, Rejections: d.network.Rejections,
+		Dial: d.network.DialAnonymous,
 	})
 }
 

@@ -13,6 +13,7 @@ import (
 	"hb/core/text/shellwords"
 	"hb/core/trust/pki"
 	"hb/core/wire"
+	"hb/netutil/proxy"
 	"hb/netutil/stream"
 )
 
@@ -46,6 +47,8 @@ type Application struct {
 	Program string
 	// Now is the machine's clock.
 	Now func() time.Time
+	// Dial opens the connection to a member; nil means a direct one.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
 }
 
 // Admitted is what a machine was given.
@@ -86,7 +89,10 @@ func Ask(ctx context.Context, addr string, a Application) (got *Admitted, final 
 	var ca []byte
 	var server pki.Identity
 	var mistrust error
-	raw, err := stream.Dial(ctx, addr)
+	if a.Dial == nil {
+		a.Dial = stream.Dial
+	}
+	raw, err := a.Dial(ctx, addr)
 	if err != nil {
 		return nil, false, noAnswer(err)
 	}
@@ -175,7 +181,11 @@ func noAnswer(err error) *core.Fault {
 	var alert tls.AlertError
 	var record tls.RecordHeaderError
 	var dns *net.DNSError
+	var proxied *proxy.Error
 	switch {
+	case errors.As(err, &proxied):
+		return core.Faultf(core.CodeNoNode, "there is no direct connection, and %v", proxied).
+			WithHint("the proxy must allow CONNECT to this host and port; many allow only port 443")
 	case errors.As(err, &dns):
 		return core.Faultf(core.CodeNoNode, "the name %s cannot be resolved: %s", dns.Name, dns.Err).
 			WithHint("getent ahosts %s shows what this machine finds; or use the member's IP address", shellwords.Quote(dns.Name))

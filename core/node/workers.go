@@ -38,6 +38,12 @@ type (
 		Job     string
 		Expires int64
 	}
+	// SetContacts tells a worker's driver through which seeds and members it may connect to a
+	// member. The slices are read only.
+	SetContacts struct {
+		Seeds   []netip.AddrPort
+		Members []*wire.Contact
+	}
 	// AnswerCall makes a worker connect to the member with this key, and serve its call.
 	AnswerCall struct {
 		To   netip.AddrPort
@@ -51,6 +57,7 @@ func (SendToWorker) effect()     {}
 func (DisconnectWorker) effect() {}
 func (PauseWorker) effect()      {}
 func (AnswerCall) effect()       {}
+func (SetContacts) effect()      {}
 func (KeepOutput) effect()       {}
 
 type workersHost struct{ n *Node }

@@ -47,7 +47,7 @@ func (h *host) perform(eff node.Effect) {
 	case node.KeepOutput: // workers sweep nothing here
 	case node.SendToWorker:
 		h.sendToWorker(e)
-	case node.SetRoute, node.AnswerCall, node.DisconnectWorker, node.PauseWorker: // for calls and reads, which the simulator does not have
+	case node.SetRoute, node.SetContacts, node.AnswerCall, node.DisconnectWorker, node.PauseWorker: // for calls and reads, which the simulator does not have
 	case node.Bar:
 		h.bar(e.Node)
 	case node.SaveCertificate:

@@ -46,7 +46,13 @@ func (g *Guard) PeerAt(ctx context.Context, to netip.AddrPort, limit time.Durati
 	return conn.peer.id
 }
 
+// DialTCP opens a connection without TLS, with the timeouts of a call.
+func DialTCP(ctx context.Context, to netip.AddrPort) (*net.TCPConn, error) {
+	return dialCall(ctx, to, new(dialer))
+}
+
 func dialCall(ctx context.Context, to netip.AddrPort, d *dialer) (*net.TCPConn, error) {
+	d.patient = true
 	tcp, err := d.dial(ctx, to)
 	if err != nil {
 		return nil, err
@@ -55,6 +61,7 @@ func dialCall(ctx context.Context, to netip.AddrPort, d *dialer) (*net.TCPConn, 
 		_ = tcp.Close()
 		return nil, err
 	}
+	WatchPeer(tcp)
 	return tcp, nil
 }
 

@@ -17,6 +17,10 @@ import (
 
 // A dialer opens one TCP connection, and lets other goroutines see how far it is.
 type dialer struct {
+	// patient is set for calls, whose readers may pause. They get WatchPeer in place of
+	// TCP_USER_TIMEOUT.
+	patient bool
+
 	mu        sync.Mutex
 	socket    syscall.RawConn // nil until there is one
 	began     time.Time       // when the socket was made
@@ -34,7 +38,7 @@ func (d *dialer) dial(ctx context.Context, to netip.AddrPort) (*net.TCPConn, err
 		d.socket, d.began = c, time.Now()
 		d.mu.Unlock()
 		return netutil.Control(c, func(fd int) error {
-			if err := limitSegments(fd, to.Addr()); err != nil {
+			if err := limitSegments(fd, to.Addr()); err != nil || d.patient {
 				return err
 			}
 			return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(stallLimit/time.Millisecond))

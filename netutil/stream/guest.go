@@ -3,6 +3,7 @@ package stream
 import (
 	"context"
 	"crypto/tls"
+	"net"
 	"net/netip"
 	"time"
 )
@@ -29,9 +30,15 @@ func (g *Guard) DialAsGuest(ctx context.Context, to netip.AddrPort) (Guest, erro
 	if err != nil {
 		return Guest{}, err
 	}
-	conn, who, err := g.dial(ctx, tcp, g.Guests)
+	return g.HandshakeAsGuest(ctx, tcp)
+}
+
+// HandshakeAsGuest begins TLS with the member at the other end of a connection, which may itself
+// be a Guest. It closes the connection on error.
+func (g *Guard) HandshakeAsGuest(ctx context.Context, under net.Conn) (Guest, error) {
+	conn, who, err := g.dial(ctx, under, g.Guests)
 	if err != nil {
-		_ = tcp.Close()
+		_ = underlying(under).Close()
 		return Guest{}, err
 	}
 	return Guest{conn, who.id, who.key}, nil

@@ -167,6 +167,8 @@ func socketOf(conn net.Conn) *net.TCPConn {
 			return c
 		case *tls.Conn:
 			conn = c.NetConn()
+		case Guest:
+			conn = c.Conn
 		case *tunnelConn:
 			conn = c.Conn
 		case *dialledCall:

@@ -23,6 +23,7 @@ var pages = []page{
 	{name: "hb-jobs", path: "../../man/hb-jobs.7.md"},
 	{name: "hb-batch", path: "../../man/hb-batch.7.md"},
 	{name: "hb-operations", path: "../../man/hb-operations.7.md", consoleRuns: true},
+	{name: "hb-workers", path: "../../man/hb-workers.7.md"},
 	{name: "hb-security", path: "../../man/hb-security.7.md"},
 }
 

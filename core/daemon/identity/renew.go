@@ -1,9 +1,11 @@
 package identity
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"net/netip"
 	"slices"
 	"time"
@@ -22,7 +24,8 @@ type RenewerOptions struct {
 	DataDir    string
 	Version    string // of hb
 	Seeds      func() []string
-	Rejections func() uint64 // see stream.Guard
+	Rejections func() uint64                                   // see stream.Guard
+	Dial       func(context.Context, string) (net.Conn, error) // see enroll.Application
 }
 
 // A Renewer gets a certificate for a node that cannot renew it through the log.
@@ -86,7 +89,7 @@ func (r *Renewer) request(own *pki.Credentials) (why error) {
 	for _, at := range r.candidates() {
 		got, _, err := enroll.Ask(r.env.Context, at, enroll.Application{
 			Token: pki.Token{CA: pki.FingerprintOf(own.CA)}, Keys: own.Keys, Node: own.Identity.Node, Name: own.Identity.Name,
-			Program: r.options.Version, Now: time.Now,
+			Program: r.options.Version, Now: time.Now, Dial: r.options.Dial,
 		})
 		if gone := (*core.Fault)(nil); errors.As(err, &gone) && gone.Cause == core.CauseForgotten {
 			<-r.env.Ask(r.env.Context, node.Forgotten{Why: gone})

@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"hb/core/node"
 	"hb/core/trust/pki"
 	"hb/netutil"
+	"hb/netutil/proxy"
 )
 
 // Seeds holds the hosts at which a node looks for its cluster. It is safe for concurrent use.
@@ -23,6 +25,8 @@ type Seeds struct {
 	dataDir    string
 	configured atomic.Pointer[[]string]
 	unresolved atomic.Pointer[string] // the last warning
+	proxy      *proxy.Proxy
+	names      atomic.Pointer[map[netip.AddrPort]string] // HOST:PORT of the addresses; nil without a proxy
 }
 
 // NewSeeds returns the seeds of a node.
@@ -34,6 +38,45 @@ func NewSeeds(env service.Env, dataDir string, configured []string) *Seeds {
 
 // Set replaces the configured seeds.
 func (s *Seeds) Set(configured []string) { s.configured.Store(&configured) }
+
+// SetProxy makes the seeds that p serves usable even if their names have no address here: Resolve
+// gives each a proxy.Alias. It must be called before Resolve.
+func (s *Seeds) SetProxy(p *proxy.Proxy) { s.proxy = p }
+
+// Name returns the HOST:PORT of the seed that has an address, or "".
+func (s *Seeds) Name(addr netip.AddrPort) string {
+	if names := s.names.Load(); names != nil {
+		return (*names)[addr]
+	}
+	return ""
+}
+
+// resolveForProxy is like resolve, but records the names, and leaves those without an address to the proxy.
+func (s *Seeds) resolveForProxy(ctx context.Context) (addrs []netip.AddrPort, failed []string) {
+	hosts, bad := config.ExpandSeeds(ctx, s.All())
+	for _, err := range bad {
+		failed = append(failed, err.Error())
+	}
+	ctx, cancel := context.WithTimeout(ctx, resolveLimit)
+	defer cancel()
+	names := map[netip.AddrPort]string{}
+	for _, host := range hosts {
+		if _, _, err := net.SplitHostPort(host); err != nil {
+			host = net.JoinHostPort(host, strconv.Itoa(config.Port))
+		}
+		found := lookUp(ctx, host)
+		if len(found) == 0 && s.proxy.Serves(host) {
+			found = append(found, proxy.Alias(host))
+		} else if len(found) == 0 {
+			failed = append(failed, host)
+		}
+		for _, addr := range found {
+			names[addr] = host
+		}
+	}
+	s.names.Store(&names)
+	return slices.SortedFunc(maps.Keys(names), netip.AddrPort.Compare), failed
+}
 
 // resolveLimit bounds one look at the name servers.
 const resolveLimit = 5 * time.Second
@@ -107,7 +150,13 @@ func (s *Seeds) logUnresolved(failed []string) {
 
 // Resolve looks up all seeds and sends their addresses to the node. It may take seconds.
 func (s *Seeds) Resolve() {
-	addrs, failed := resolve(s.env.Context, s.All())
+	var addrs []netip.AddrPort
+	var failed []string
+	if s.proxy != nil {
+		addrs, failed = s.resolveForProxy(s.env.Context)
+	} else {
+		addrs, failed = resolve(s.env.Context, s.All())
+	}
 	if s.env.Context.Err() == nil {
 		s.logUnresolved(failed)
 	}

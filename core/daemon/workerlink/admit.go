@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// maxPerWorker limits the connections of one worker.
+	// maxPerWorker limits the connections of one worker, apart from its tunnels.
 	maxPerWorker = 48
 	// maxRefused limits the connections of machines that are no workers. They stay for at most
 	// refusalTimeout, to read why.
@@ -40,7 +40,7 @@ func (h *Hub) add(c *conn) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	w := cmp.Or(h.workers[c.who], &worker{})
-	if len(w.conns) >= maxPerWorker {
+	if len(w.conns)-w.tunnels >= maxPerWorker {
 		return errTooMany
 	}
 	w.conns = append(w.conns, c)

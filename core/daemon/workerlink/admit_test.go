@@ -22,6 +22,8 @@ type socket struct {
 	closed bool
 }
 
+func (s *socket) Read([]byte) (int, error) { return 0, net.ErrClosed }
+
 func (s *socket) Close() error {
 	s.closed = true
 	return nil
@@ -71,6 +73,27 @@ func TestOnePoolHasAllConnectionsUntilAnotherNeedsSome(t *testing.T) {
 	}
 	if h.free != 10 || len(h.pools)+len(h.workers) > 0 {
 		t.Errorf("got %d free connections, %v and %v at the end; want 10 and nothing else", h.free, h.pools, h.workers)
+	}
+}
+
+func TestATunnelTakesTwoPlacesOfItsPool(t *testing.T) {
+	env, _ := servicetest.NewEnv(t, func(node.Request) any { return nil })
+	h := NewHub(env, nil)
+	h.free = 1
+	c, err := connect(t, h, 1, "spot")
+	if err != nil {
+		t.Fatal(err)
+	}
+	asked := false
+	h.env.Ask = func(ctx context.Context, q node.Request) <-chan node.Reply {
+		_, crowded := q.(workers.Crowded)
+		asked = asked || !crowded
+		return env.Ask(ctx, q)
+	}
+	h.relay(t.Context(), c, 2)
+	h.remove(c)
+	if asked || h.free != 1 {
+		t.Errorf("the hub has looked for the target: %t; it has %d free places, want 1", asked, h.free)
 	}
 }
 

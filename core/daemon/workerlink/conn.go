@@ -18,6 +18,7 @@ const (
 	forOutput  = 'o'
 	forBlobs   = 'b'
 	forCall    = 'c'
+	forTunnel  = 't'
 )
 
 const (

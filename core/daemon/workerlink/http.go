@@ -28,7 +28,7 @@ const (
 	refusalDelay = 100 * time.Millisecond
 )
 
-var errNoAnswer = errors.New("it does not connect to this member; a worker must reach the TCP port of every member")
+var errNoAnswer = errors.New("it does not connect to this member, directly or through another")
 
 // Start begins to serve blobs to workers. Members is the handler that other members get.
 func (h *Hub) Start(members http.Handler) {

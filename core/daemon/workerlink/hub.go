@@ -10,6 +10,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hb/core"
@@ -40,6 +41,7 @@ type Hub struct {
 	env     service.Env
 	deliver Deliver
 	blobs   *stream.Calls
+	tunnels atomic.Int64 // that are open
 
 	mu      sync.Mutex
 	free    int // connections
@@ -58,21 +60,31 @@ type identity struct {
 
 // A worker has at least one connection.
 type worker struct {
-	conns  []*conn   // oldest first
-	resume time.Time // before this, its frames are not read
+	conns   []*conn   // oldest first
+	tunnels int       // how many of them are tunnels
+	resume  time.Time // before this, its frames are not read
 }
 
-// A conn is an accepted connection. Hub.mu guards all but Guest and who.
+// A conn is an accepted connection. Hub.mu guards all but Guest, who and cancel.
 type conn struct {
 	stream.Guest
 	who      identity
-	pool     *pool // nil until it is admitted
-	released bool  // it has lost its place in the pool
+	cancel   context.CancelFunc // ends its tunnel; may be nil
+	pool     *pool              // nil until it is admitted
+	released bool               // it has lost its place in the pool
 
 	frames           bool // it brings frames
 	session          bool // and takes them
 	queued           []byte
 	writing, closing bool
+}
+
+// Close closes the connection, and any tunnel in it.
+func (c *conn) Close() error {
+	if c.cancel != nil {
+		c.cancel()
+	}
+	return c.Guest.Close()
 }
 
 // NewHub returns a Hub without connections.
@@ -87,7 +99,9 @@ func NewHub(env service.Env, deliver Deliver) *Hub {
 // Serve serves a worker's connection until it ends. It returns an error if it refuses it, unless
 // the node has logged that.
 func (h *Hub) Serve(ctx context.Context, g stream.Guest) error {
-	c := &conn{Guest: g, who: identity{core.NodeID(g.Peer), g.Key}}
+	open, cancel := context.WithCancel(ctx)
+	defer cancel()
+	c := &conn{Guest: g, who: identity{core.NodeID(g.Peer), g.Key}, cancel: cancel}
 	if err := h.add(c); err != nil {
 		return err
 	}
@@ -106,6 +120,8 @@ func (h *Hub) Serve(ctx context.Context, g stream.Guest) error {
 		h.blobs.ServeGuest(ctx, g)
 	case forCall:
 		h.answered(ctx, c.who, g, head.number)
+	case forTunnel:
+		h.relay(open, c, core.NodeID(head.number))
 	default:
 		return fmt.Errorf("a worker asks for a connection of the unknown kind %q", head.kind)
 	}
@@ -116,6 +132,11 @@ func (h *Hub) Serve(ctx context.Context, g stream.Guest) error {
 type head struct {
 	kind   byte
 	number uint64
+}
+
+func writeHead(w io.Writer, h head) error {
+	_, err := w.Write(binary.BigEndian.AppendUint64([]byte{h.kind}, h.number))
+	return err
 }
 
 func readHead(c *conn, timeout time.Duration) (head, error) {

@@ -2,88 +2,64 @@ package workerlink
 
 import (
 	"context"
-	"encoding/binary"
-	"errors"
-	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/netip"
 	"sync"
 	"sync/atomic"
-	"time"
 
-	"hb/core"
 	"hb/core/daemon/service"
-	"hb/core/linux"
 	"hb/core/metric"
 	"hb/core/node"
+	"hb/netutil/proxy"
 	"hb/netutil/stream"
 )
 
-const (
-	// maxFrames and maxChunks are how many frames may wait for a connection. Further ones are lost.
-	maxFrames = 4096
-	maxChunks = 256
-	// rekeyAfter is after how long a connection is replaced, for fresh keys and certificates.
-	rekeyAfter = time.Hour
-)
+// UplinkOptions configures an Uplink. The zero value is one without a proxy.
+type UplinkOptions struct {
+	Proxy *proxy.Proxy
+	// SeedName returns the HOST:PORT of the seed that has an address, or "".
+	SeedName func(netip.AddrPort) string
+}
 
 // An Uplink holds a worker's connections to members. It listens on no port.
 type Uplink struct {
 	env     service.Env
 	guard   *stream.Guard
 	deliver Deliver
+	options UplinkOptions
 	calls   *stream.Calls
+	atlas   atlas
 
 	bytesIn, bytesOut atomic.Uint64
 
-	mu     sync.Mutex
-	queues map[route]*service.Mailbox[node.SendFrame]
+	mu     sync.Mutex // taken before that of the atlas
+	lines  map[route]*line
 	logged service.LogOnce
 }
 
-// A route names one connection for frames.
-type route struct {
-	to   netip.AddrPort
-	kind byte
-}
-
 // NewUplink returns an Uplink without connections.
-func NewUplink(env service.Env, guard *stream.Guard, deliver Deliver) *Uplink {
-	return &Uplink{
-		env: env, guard: guard, deliver: deliver, calls: stream.NewCalls(&net.TCPAddr{}),
-		queues: map[route]*service.Mailbox[node.SendFrame]{}, logged: service.LogOnce{},
+func NewUplink(env service.Env, guard *stream.Guard, deliver Deliver, o UplinkOptions) *Uplink {
+	u := &Uplink{
+		env: env, guard: guard, deliver: deliver, options: o, calls: stream.NewCalls(&net.TCPAddr{}),
+		lines: map[route]*line{}, logged: service.LogOnce{},
 	}
+	u.atlas.setContacts(node.SetContacts{})
+	u.atlas.proxied = func(addr netip.AddrPort) bool {
+		return o.Proxy != nil && o.Proxy.Serves(u.hostPort(addr))
+	}
+	return u
 }
 
 // Start serves the calls of members with mux.
 func (u *Uplink) Start(mux *http.ServeMux) { serveHTTP(u.env, u.calls, mux, 0) }
 
-func (u *Uplink) dial(ctx context.Context, to netip.AddrPort, kind byte, number uint64) (stream.Guest, error) {
-	g, err := u.guard.DialAsGuest(ctx, to)
-	if err == nil {
-		if _, err = g.Write(binary.BigEndian.AppendUint64([]byte{kind}, number)); err != nil {
-			_ = g.Close()
-		}
-	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	// A member that was down may be back with another authority, so a failed handshake is news.
-	key := func(dialing bool) string { return fmt.Sprint(to, dialing) }
-	op, ok := errors.AsType[*net.OpError](err)
-	if err == nil {
-		delete(u.logged, key(true))
-		delete(u.logged, key(false))
-	} else if ctx.Err() == nil && u.logged.First(key(ok && op.Op == "dial")) {
-		u.env.Log(true, fmt.Sprintf("this worker cannot connect to the member at %v: %v", to, linux.Errno(err)))
-	}
-	return g, err
-}
+// SetContacts replaces the seeds and members through which the Uplink may connect.
+func (u *Uplink) SetContacts(f node.SetContacts) { u.atlas.setContacts(f) }
 
-// Call opens a connection on which a member serves blobs.
+// Call opens a connection for HTTP to the member that has an address, by any way that works.
 func (u *Uplink) Call(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-	g, err := u.dial(ctx, to, forBlobs, 0)
+	g, err := u.dial(ctx, u.atlas.at(to), head{kind: forBlobs})
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +69,7 @@ func (u *Uplink) Call(ctx context.Context, to netip.AddrPort) (net.Conn, error) 
 // AnswerCall connects to a member, and serves its requests in the background.
 func (u *Uplink) AnswerCall(f node.AnswerCall) {
 	u.env.Go(func() {
-		g, err := u.dial(u.env.Context, f.To, forCall, f.Call)
+		g, err := u.dial(u.env.Context, u.atlas.withKey(f.To, f.Key), head{forCall, f.Call})
 		if err != nil {
 			return // the member asks again
 		}
@@ -104,76 +80,64 @@ func (u *Uplink) AnswerCall(f node.AnswerCall) {
 	})
 }
 
-// SendFrame queues a frame, and connects to its address if need be.
+// SendFrame queues a frame, and connects to its member if need be.
 func (u *Uplink) SendFrame(f node.SendFrame) {
-	r, limit := route{f.To, forSession}, maxFrames
+	r, limit := route{f.To, f.Key, forSession}, maxFrames
 	if f.Bulk {
 		r.kind, limit = forOutput, maxChunks
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	q := u.queues[r]
-	if q == nil {
-		q = service.NewMailbox[node.SendFrame]()
-		u.queues[r] = q
-		u.env.Go(func() {
-			failed := u.run(r, q)
-			u.mu.Lock()
-			delete(u.queues, r)
-			u.mu.Unlock()
-			if failed && r.kind == forSession {
-				u.env.Tell(node.StreamLost{To: r.to})
-			}
-		})
-	}
-	if q.Len() < limit {
-		q.Put(f)
+	if l := u.lineFor(r); l.frames.Len() < limit {
+		l.frames.Put(f)
 	}
 }
 
-// run sends the frames of q on one connection until that is idle or old, or fails.
-func (u *Uplink) run(r route, q *service.Mailbox[node.SendFrame]) (failed bool) {
-	g, err := u.dial(u.env.Context, r.to, r.kind, 0)
-	if err != nil {
-		return true
+// lineFor returns the line of a route. It takes over one on which the search for the leader has
+// found the route's member, or else starts one. The caller holds u.mu.
+func (u *Uplink) lineFor(r route) *line {
+	if l := u.lines[r]; l != nil {
+		return l
 	}
-	ctx, cancel := context.WithCancel(u.env.Context)
-	defer cancel()
-	context.AfterFunc(ctx, func() { _ = g.Close() })
-	u.env.Go(func() {
-		defer cancel()
-		u.read(r.to, g)
-	})
-	idle := time.AfterFunc(idleTimeout, q.Close)
-	defer idle.Stop()
-	defer time.AfterFunc(rekeyAfter-rand.N(rekeyAfter/4), q.Close).Stop()
-	for {
-		frames, ok := q.Take(ctx.Done())
-		if !ok {
-			return ctx.Err() != nil
+	l := u.lines[route{to: r.to, kind: r.kind}]
+	if l != nil && l.conn != nil && l.conn.Key == r.key {
+		delete(u.lines, l.route)
+		l.route = r
+	} else {
+		l = &line{uplink: u, route: r, frames: service.NewMailbox[node.SendFrame](), patience: firstPatience}
+		u.env.Go(func() { u.runLine(l) })
+	}
+	u.lines[r] = l
+	return l
+}
+
+// runLine runs a line, and tells the node if a session has failed.
+func (u *Uplink) runLine(l *line) {
+	failed := l.run()
+	u.mu.Lock()
+	r := l.route
+	delete(u.lines, r)
+	lost := failed && r.kind == forSession
+	for other := range u.lines { // any will do, in any order
+		if r.key == [32]byte{} && other.to == r.to && other.kind == forSession {
+			lost = false // the node would give up the leader at the same address
 		}
-		var data []byte
-		for _, f := range frames {
-			if f.Key == g.Key || f.Key == [32]byte{} {
-				data = stream.AppendFrame(data, f.Data)
-			}
-		}
-		idle.Stop()
-		if _, err := g.Write(data); err != nil { // the socket has a timeout of its own
-			return true
-		}
-		idle.Reset(idleTimeout)
-		u.bytesOut.Add(uint64(len(data)))
+	}
+	u.mu.Unlock()
+	if lost {
+		u.env.Tell(node.StreamLost{To: r.to})
 	}
 }
 
-func (u *Uplink) read(from netip.AddrPort, g stream.Guest) {
-	for r := stream.NewFrameReader(g); ; {
-		data, err := r.Next()
-		if err != nil || !u.deliver(node.Frame{From: from, Peer: core.NodeID(g.Peer), Key: g.Key, Data: data}, nil) {
-			return
+// closeOutputs ends the lines for output. They get no answers, so they would not notice that they
+// were lost together with a session.
+func (u *Uplink) closeOutputs() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for r, l := range u.lines { // each on its own, in any order
+		if r.kind == forOutput && l.conn != nil {
+			_ = l.conn.Close()
 		}
-		u.bytesIn.Add(uint64(len(data)))
 	}
 }
 

@@ -7,7 +7,8 @@
 //
 // A worker sends a heartbeat to the leader every second or two. If one stays unanswered, it asks
 // the voters and its seeds in turn, which name the leader. That takes less time than a lease
-// lasts, so a change of leader ends no task.
+// lasts, so a change of leader ends no task. The driver finds a way to each member that the worker
+// names, if need be through another, and replaces connections that have fallen silent.
 //
 // # Whom it believes
 //

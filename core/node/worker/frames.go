@@ -26,9 +26,6 @@ func (w *Worker) handleFrame(f node.Frame) {
 	if !believed || !w.acceptsEpoch(core.Epoch(e.Epoch)) {
 		return
 	}
-	if seed {
-		l.reached[from.id] = from.addr
-	}
 	switch body := e.Body.(type) {
 	case *wire.Envelope_WorkerStatus:
 		if body.WorkerStatus.Term == 0 {
@@ -68,7 +65,7 @@ func (w *Worker) handleRedirect(from peer, leader *wire.Contact) {
 	if leader == nil || l.hinted || core.NodeID(leader.Node) == l.leader.id && l.peerOf(leader).addr == l.leader.addr {
 		return
 	}
-	l.members = append(slices.DeleteFunc(slices.Clone(l.members), func(c *wire.Contact) bool { return c.Node == leader.Node }), leader)
+	w.setMembers(append(slices.DeleteFunc(slices.Clone(l.members), func(c *wire.Contact) bool { return c.Node == leader.Node }), leader))
 	l.hinted = true // members that name each other must not keep the worker busy
 	w.sendHello(l.peerOf(leader))
 }
@@ -83,7 +80,8 @@ func (w *Worker) handleStatus(from peer, epoch uint64, st *wire.WorkerStatus) {
 	cameUp := st.Up && !l.status.GetUp()
 	l.leader, l.status, l.heard, l.asked, l.refusal = from, st, w.now, 0, nil
 	if st.Pool != "" {
-		l.members, l.roster = st.Members, st
+		l.roster = st
+		w.setMembers(st.Members)
 	}
 	if st.Pool != "" || fresh {
 		w.saveCluster(epoch)

@@ -3,7 +3,6 @@ package worker
 import (
 	"bytes"
 	"cmp"
-	"maps"
 	"net/netip"
 	"slices"
 	"time"
@@ -35,9 +34,6 @@ type link struct {
 	resolveAt core.Instant
 	members   []*wire.Contact
 	roster    *wire.WorkerStatus // the last that listed the members
-	// reached has the seeds at which members have answered. Behind a port forwarding, their own
-	// addresses are of no use.
-	reached map[core.NodeID]netip.AddrPort
 
 	leader  peer               // zero if there is none
 	status  *wire.WorkerStatus // its last; nil if there is none
@@ -57,14 +53,29 @@ type peer struct {
 	key  [32]byte
 }
 
-// peerOf returns where to reach a member.
+// peerOf returns a member at its own address. The driver finds a way there.
 func (l *link) peerOf(c *wire.Contact) peer {
-	p := peer{id: core.NodeID(c.Node), addr: l.reached[core.NodeID(c.Node)]}
+	p := peer{id: core.NodeID(c.Node)}
+	p.addr, _ = netip.ParseAddrPort(c.Addr) // nothing is sent to an invalid one
 	copy(p.key[:], c.SignKey)
-	if !p.addr.IsValid() {
-		p.addr, _ = netip.ParseAddrPort(c.Addr)
-	}
 	return p
+}
+
+// gateways returns the seeds that are not the address of a known member, such as a load balancer
+// or a forwarded port.
+func (l *link) gateways() []netip.AddrPort {
+	if len(l.members) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(l.seeds), func(seed netip.AddrPort) bool {
+		return slices.ContainsFunc(l.members, func(c *wire.Contact) bool { return l.peerOf(c).addr == seed })
+	})
+}
+
+// setMembers replaces the members that the worker believes.
+func (w *Worker) setMembers(members []*wire.Contact) {
+	w.link.members = members
+	w.put(node.SetContacts{Seeds: w.link.seeds, Members: members})
 }
 
 // find returns the member with the ID and key of p, or nil.
@@ -130,7 +141,7 @@ func (w *Worker) jitter(d time.Duration) time.Duration {
 }
 
 // search asks the next voter or seed for the leader. Later it also asks the other members, since
-// the votes may have moved.
+// the votes may have moved. It asks a gateway each time, since that may be the only way.
 func (w *Worker) search() {
 	l := &w.link
 	if w.now >= l.resolveAt {
@@ -146,9 +157,16 @@ func (w *Worker) search() {
 	if len(l.members) > 0 && w.leaderless() >= lostAfter {
 		addrs = append(addrs, l.peerOf(l.members[w.opts.Rand.IntN(len(l.members))]).addr)
 	}
-	if addrs = slices.DeleteFunc(addrs, func(a netip.AddrPort) bool { return a == l.leader.addr }); len(addrs) > 0 {
-		l.next, l.hinted = cmp.Or(l.next, w.opts.Rand.IntN(len(addrs)))+1, false
-		w.sendHello(peer{addr: addrs[l.next%len(addrs)]})
+	gateways := l.gateways()
+	addrs = slices.DeleteFunc(addrs, func(a netip.AddrPort) bool { return a == l.leader.addr || slices.Contains(gateways, a) })
+	if len(addrs)+len(gateways) == 0 {
+		return
+	}
+	l.next, l.hinted = cmp.Or(l.next, w.opts.Rand.IntN(len(addrs)+len(gateways)))+1, false
+	for _, list := range [][]netip.AddrPort{addrs, gateways} {
+		if len(list) > 0 {
+			w.sendHello(peer{addr: list[l.next%len(list)]})
+		}
 	}
 }
 
@@ -157,10 +175,10 @@ func (w *Worker) setSeeds(addrs []netip.AddrPort) {
 		w.helloSoon()
 	}
 	w.link.seeds = addrs
+	w.setMembers(w.link.members)
 }
 
 func (w *Worker) streamLost(addr netip.AddrPort) {
-	maps.DeleteFunc(w.link.reached, func(_ core.NodeID, a netip.AddrPort) bool { return a == addr })
 	if addr == w.link.leader.addr {
 		w.dropLeader()
 	}
@@ -177,7 +195,7 @@ func (w *Worker) noLeader() *core.Fault {
 		return core.Faultf(core.CodeNoQuorum, "%s", r.Message).WithHint("%s", r.Hint)
 	}
 	return core.Faultf(core.CodeNoQuorum, "this worker reaches no member that leads").
-		WithHint("it must reach the TCP port of every member; hb status on a member shows whether there is a leader")
+		WithHint("it must reach the TCP port of one member, and its log says why it does not; hb status on a member shows whether there is a leader")
 }
 
 func (w *Worker) logChange(warn bool, text string) {

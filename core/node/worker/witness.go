@@ -103,7 +103,7 @@ func (w *Worker) countPoll() {
 	case 2*count[false] > len(witnesses):
 		w.poll.leader = 0
 		w.logChange(true, "most voters say that "+w.leaderName()+" does not lead, so this worker looks for the leader again")
-		l.members = slices.DeleteFunc(slices.Clone(witnesses), func(c *wire.Contact) bool { return core.NodeID(c.Node) == l.leader.id })
+		w.setMembers(slices.DeleteFunc(slices.Clone(witnesses), func(c *wire.Contact) bool { return core.NodeID(c.Node) == l.leader.id }))
 		l.roster = nil
 		l.hinted = false
 		w.dropLeader()

@@ -3,7 +3,6 @@ package worker
 import (
 	"cmp"
 	"fmt"
-	"net/netip"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -60,7 +59,7 @@ func New(o Options, from node.Restored) *Worker {
 	w.clients = requests.New(func() core.Instant { return w.now }, func(id uint64, body any, last bool) {
 		w.put(node.Reply{ID: id, Body: body, Last: last})
 	})
-	w.link = link{members: w.identity.Worker.Voters, reached: map[core.NodeID]netip.AddrPort{}}
+	w.setMembers(w.identity.Worker.Voters)
 	w.profile = profile{revision: 1, tags: node.SetTags{}.Apply(w.identity, o.Tags)}
 
 	// Only a journal that was closed in order surely has every attempt of the previous start.

@@ -87,7 +87,7 @@ func startLightWorker(ctx context.Context, name, tokenText, seed string, term *a
 			term.Store(e.GetWorkerStatus().Term)
 		}
 		return env.Tell(ev)
-	})
+	}, workerlink.UplinkOptions{})
 	options := node.Options{Name: name, Version: "bench", Rand: rand.New(rand.NewPCG(uint64(id.Node), 0))}
 	w := worker.New(worker.Options{Options: options, ID: id.Node, Cluster: id.Cluster}, node.Restored{Instance: 1})
 	go func() {
@@ -96,6 +96,8 @@ func startLightWorker(ctx context.Context, name, tokenText, seed string, term *a
 				switch f := f.(type) {
 				case node.SendFrame:
 					link.SendFrame(f)
+				case node.SetContacts:
+					link.SetContacts(f)
 				case node.SaveIdentity:
 					go env.Tell(node.IdentitySaved{})
 				}

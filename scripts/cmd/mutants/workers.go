@@ -62,6 +62,21 @@ var workerBugs = []bug{
 		"\tp.host.Disconnect(to.ID, to.Key)\n",
 		"",
 	}}}, "core/node/workers.TestAForgottenWorkerIsDisconnectedAtOnce"},
+	{mutant{"worker: its tunnel leads to a machine that is no member", []change{{
+		"core/daemon/workerlink/tunnel.go",
+		` && m.Pool == "" && m.Status != core.Left`,
+		"",
+	}}}, "core/daemon.TestTunnelsLeadOnlyToMembers"},
+	{mutant{"worker: it opens any number of tunnels", []change{{
+		"core/daemon/workerlink/tunnel.go",
+		"if w.tunnels >= maxTunnels {",
+		"if false {",
+	}}}, "core/daemon.TestTunnelsAreBoundedAndEndWithTheirWorker"},
+	{mutant{"worker: it believes whoever is at the end of a tunnel", []change{{
+		"core/daemon/workerlink/dial.go",
+		"if err == nil && inner.Key != t.key {",
+		"if false {",
+	}}}, "core/daemon.TestAWorkerTalksOnlyToTheMemberThatItWants"},
 	{mutant{"worker: a new leader calls it down", []change{{
 		"core/node/workers/session.go",
 		"findLeader = 30 * time.Second",
