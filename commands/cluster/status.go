@@ -33,6 +33,8 @@ Below it stand the problems that this node knows, each with its code, its cause
 and what to do; hb-problems(7) lists them. Those of jobs do not change HEALTH.
 The exit code is 0 whenever the node answers.
 
+With --json, "pools" has what an autoscaler needs (hb-workers(7)).
+
 Examples:
 
     hb status`,
@@ -90,6 +92,9 @@ func statusPage(s *api.Status) [][2]string {
 		}
 	}
 	page = append(page, roleRows(s, leader)...)
+	if s.Drained {
+		page = append(page, [2]string{"drained", "no new tasks, also after a restart; hb resume ends that"})
+	}
 	page = append(page, [][2]string{
 		{"stress", fmt.Sprintf("%d of 1000", s.Stress)},
 		{"uptime", core.FormatDuration(time.Duration(s.Uptime * float64(time.Second)).Round(time.Second))},
@@ -130,6 +135,11 @@ func roleRows(s *api.Status, leader string) [][2]string {
 	if s.Workers > 0 {
 		rows = append(rows, [2]string{"workers", fmt.Sprintf("%d alive of %d", s.WorkersAlive, s.Workers)})
 	}
+	for _, p := range s.Pools {
+		if p.Waiting+p.Running > 0 {
+			rows = append(rows, [2]string{"pool", poolLine(p)})
+		}
+	}
 	return append(rows, [][2]string{
 		{"role", s.Role},
 		{"leader", leader},
@@ -137,6 +147,15 @@ func roleRows(s *api.Status, leader string) [][2]string {
 		{"log", fmt.Sprintf("applied %s, committed %s", render.Index(s.Applied), render.Index(s.Commit))},
 		{"detector", s.Detector},
 	}...)
+}
+
+// poolLine describes the work of a pool.
+func poolLine(p api.Pool) string {
+	line := fmt.Sprintf("%s: %s, %d running, %d waiting", p.Name, render.Plural(p.Workers, "worker"), p.Running, p.Waiting)
+	if p.Waiting > 0 {
+		line += " for up to " + core.FormatDuration(time.Duration(p.OldestWaiting)*time.Second)
+	}
+	return line
 }
 
 // problemLabel returns a problem's start and code, to be printed after its text.

@@ -147,6 +147,7 @@ func runJoin(c *call.Call) error {
 		s.local.reload(ctx) // if it runs, it may know no other way to its cluster
 	}
 	s.printJoined(got, isNew)
+	s.warnOfName(got)
 	s.printProxy(got)
 	s.suggestSeeds(got)
 	if id := got.Credentials.Identity; c.IsJSON() {

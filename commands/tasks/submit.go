@@ -173,6 +173,9 @@ func checkFailureLine(c *call.Call, cl *client.Client, command string) error {
 
 // printSubmitted prints the ID of a task that was just submitted.
 func printSubmitted(c *call.Call, made *api.Submitted) error {
+	if made.UnmetNeed != "" {
+		c.Warn(render.Safe(made.UnmetNeed)+", so the task waits for one that has", "--no-queue refuses such a task; hb members --workers --json shows what each worker has")
+	}
 	if made.AtRisk != "" {
 		c.Warn("the task's files have too few copies: "+made.AtRisk, "hb makes more when members are up and have room; until then the loss of a disk can fail the task")
 	}

@@ -116,6 +116,7 @@ func listFlags() []cli.Flag {
 		&cli.StringFlag{Name: "node", Usage: "only tasks that ran last, or run now, on `NODE`, or have an element that does"},
 		&cli.StringFlag{Name: "by", Usage: "only tasks that this `USER` submitted or owns, on any member, or USER@MEMBER on that one; also prints who it was"},
 		&cli.StringFlag{Name: "schedule", Usage: "only tasks that the schedule `NAME` submitted"},
+		&cli.StringFlag{Name: "pool", Usage: "only tasks that were submitted with --pool `POOL`"},
 		&cli.StringFlag{Name: "since", Usage: "only tasks submitted at `TIME` or later"},
 		&cli.StringFlag{Name: "until", Usage: "only tasks submitted before `TIME`"},
 		&cli.IntFlag{Name: "limit", Usage: "only the `N` newest of them"},
@@ -137,6 +138,7 @@ func runTaskList(c *call.Call) error {
 		return err
 	}
 	q := client.TaskQuery{Status: c.List("status"), Name: c.String("name"), Node: c.String("node"), By: c.String("by"), Newest: c.Int("limit")}
+	q.Pool = c.String("pool")
 	if c.IsSet("limit") && q.Newest < 1 {
 		return call.Usagef("--limit %d: must be 1 or more", q.Newest)
 	}
@@ -163,6 +165,9 @@ func runTaskList(c *call.Call) error {
 		page.Tasks = slices.DeleteFunc(page.Tasks, func(t api.TaskRow) bool { return !q.Until.IsZero() && t.Submitted != nil && t.Submitted.After(q.Until) })
 		if q.Schedule != "" && slices.ContainsFunc(page.Tasks, func(t api.TaskRow) bool { return t.Schedule == nil }) {
 			return core.Faultf(core.CodeUsage, "the node runs an older hb, which cannot list the tasks of a schedule")
+		}
+		if q.Pool != "" && slices.ContainsFunc(page.Tasks, func(t api.TaskRow) bool { return t.Pool == "" }) {
+			return core.Faultf(core.CodeUsage, "the node runs an older hb, which cannot list the tasks of a pool")
 		}
 		if c.Format == "json" { // one document
 			whole.Tasks = append(whole.Tasks, page.Tasks...)

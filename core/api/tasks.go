@@ -249,4 +249,5 @@ type TaskRow struct {
 	By         *string    `json:"by"`                 // as in Task
 	Schedule   *string    `json:"schedule"`           // as in Task
 	Progress   *Progress  `json:"progress,omitempty"` // as in Task
+	Pool       string     `json:"pool,omitempty"`     // of the workers that are to run it
 }

@@ -58,7 +58,8 @@ type Status struct {
 	Members      int      `json:"members"`
 	Workers      int      `json:"workers,omitempty"` // they do not count as members
 	WorkersAlive int      `json:"workers_alive,omitempty"`
-	Pool         string   `json:"pool,omitempty"` // of this node, if it is a worker
+	Pool         string   `json:"pool,omitempty"`    // of this node, if it is a worker
+	Drained      bool     `json:"drained,omitempty"` // this node gets no new tasks
 	Tasks        Work     `json:"tasks"`
 	Unable       []Unable `json:"unable"` // tasks that this node's hb.toml defines, but that it cannot run
 	// Unconfined is why tasks run without cgroups on this node; null: they have them.
@@ -83,6 +84,10 @@ type Status struct {
 	Impaired []Impaired `json:"impaired"`
 	// QueueFull says whose tasks fill the queue; absent while it has room.
 	QueueFull string `json:"queue_full,omitempty"`
+	// Pools are the pools that have a valid token, a worker or a waiting task; absent if there are none.
+	Pools []Pool `json:"pools,omitempty"`
+	// ExpiringTokens are the tokens of fleets that expire soon; absent if there are none.
+	ExpiringTokens []ExpiringToken `json:"expiring_tokens,omitempty"`
 	// FullShares are the shares of the cluster's limits that pools have used up; absent if there are none.
 	FullShares []FullShare `json:"full_shares,omitempty"`
 	// Unfit says why this node cannot start tasks; absent while it can.
@@ -264,6 +269,8 @@ type Submitted struct {
 	Node   *string `json:"node"`
 	// Copies is how many members have the task's files on disk; null: it has no files.
 	Copies *int `json:"copies"`
+	// UnmetNeed says what the task needs that no worker of its pool has yet. It waits for such a worker.
+	UnmetNeed string `json:"unmet_need,omitempty"`
 	// AtRisk says why the files have too few copies. The members try to make more.
 	AtRisk string `json:"at_risk,omitempty"`
 }

@@ -20,6 +20,8 @@ type TaskQuery struct {
 	Since, Until time.Time
 	Schedule     string // that submitted them
 	By           string // a user of any member, or USER@MEMBER
+	// Pool is the pool that they name. Nodes before hb 0.7 ignore it.
+	Pool string
 	// IDPrefix is the first six or more characters of their IDs. Nodes before hb 0.4 ignore it.
 	IDPrefix string
 	// After is where the list goes on; empty: it begins.
@@ -63,6 +65,9 @@ func (q TaskQuery) words() url.Values {
 	}
 	if q.Schedule != "" {
 		words.Set("schedule", q.Schedule)
+	}
+	if q.Pool != "" {
+		words.Set("pool", q.Pool)
 	}
 	if !q.Until.IsZero() {
 		words.Set("until", q.Until.Format(time.RFC3339Nano))

@@ -14,6 +14,7 @@ import (
 func (s server) taskQuery(r *http.Request) (q ledger.Query, err error) {
 	words := r.URL.Query()
 	q.Status, q.Name, q.By, q.Schedule = words["status"], words.Get("name"), words.Get("by"), words.Get("schedule")
+	q.Pool = words.Get("pool")
 	limit, _, err := count(r, "limit")
 	if err != nil {
 		return q, err

@@ -51,6 +51,9 @@ func (s server) families(ctx context.Context) ([]metric.Family, error) {
 	} else if st.WorkersUp+st.WorkersDown > 0 {
 		families = append(families, metric.By("hb_workers", "Workers by what the log says of them.", "gauge", "state", []string{"up", "down"}, map[string]int{"up": st.WorkersUp, "down": st.WorkersDown}))
 	}
+	if len(v.Status.Pools) > 0 {
+		families = append(families, poolMetrics(poolsOf(ctx, s, &v.Status, s.known(ctx)))...)
+	}
 	families = append(families, nodeFigures(&v)...)
 	families = append(families, serviceMetrics(v.LockRecords)...)
 	families = append(families, scheduleMetrics(v.ScheduleRecords, time.Now())...)

@@ -39,7 +39,9 @@ func (s server) status(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := statusOf(v, s.known(r.Context()))
+	machines := s.known(r.Context())
+	out := statusOf(v, machines)
+	out.Pools = poolsOf(r.Context(), s, &v, machines)
 	out.StateMachines = stateMachinesOf(v.StateMachines)
 	if f, is := s.backend.(Files); is {
 		stored := f.Stored()

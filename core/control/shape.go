@@ -182,6 +182,7 @@ func statusOf(v status.View, members status.MembersView) Status {
 		out.Voters = append(out.Voters, Named{ID: known(id.String(), true), Name: text(who[id])})
 	}
 	out.Workers, out.WorkersAlive, out.Pool = v.WorkersUp+v.WorkersDown, v.WorkersUp, v.Pool
+	out.Drained, out.ExpiringTokens = v.Drained, expiringTokensOf(v.ExpiringTokens)
 	out.EphemeralMajority, out.Fallbacks = v.Faults.EphemeralMajority, v.Faults.Fallbacks
 	out.ZoneMajority = known(api.ZoneVotes{Zone: v.MajorityZone, Votes: v.MajorityVotes}, v.MajorityZone != "")
 	out.RoundTrip, out.WrongClocks = v.RoundTrip.Seconds(), wrongClocksOf(v.Faults.Clocks)
@@ -256,6 +257,8 @@ func submittedOf(v tasks.Submitted) Submitted {
 		Task:   v.Task.String(),
 		Index:  number(v.Index),
 		Node:   known(who, v.Node != 0),
+
+		UnmetNeed: v.UnmetNeed,
 	}
 }
 

@@ -147,6 +147,7 @@ func tasksOf(v tasks.ListView, who names, runs work.RunsView) Tasks {
 			ID:        ledger.Name(t),
 			Name:      t.GetSpec().GetName(),
 			Schedule:  text(t.GetSchedule()),
+			Pool:      t.GetSpec().GetPool(),
 			Argv:      list(t.GetSpec().GetArgv()),
 			Args:      list(t.GetSpec().GetArgs()),
 			Status:    wordOf(t, runs),

@@ -159,7 +159,7 @@ func (d *daemon) newMachine(o node.Options, from node.Restored) nodeMachine {
 	}
 	id := d.credentials.Current().Identity
 	if o.Name != id.Name {
-		d.logger.line(true, fmt.Sprintf("the name %s is ignored: a worker keeps the name with which it has joined, %s", o.Name, id.Name))
+		d.logger.line(true, fmt.Sprintf("the name %s is ignored: a worker keeps the name with which it has joined, %s; to rename it, run hb leave here, and join again", o.Name, id.Name))
 	}
 	o.Name = id.Name
 	_, kept, _ := pki.KeptToken(d.options.Config.Node.Data)

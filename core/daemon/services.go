@@ -107,9 +107,13 @@ func (d *daemon) openTasks(id core.NodeID, journalDamaged bool) *core.Fault {
 		return service.DiskFault(err)
 	}
 	d.policy, d.Manager = d.newPolicy(o), d.newFiles(dir)
+	name := o.Config.Node.Name
+	if d.credentials.IsWorker() { // the cluster knows it by no other
+		name = d.credentials.Current().Identity.Name
+	}
 	d.tasks = executor.New(d.env(), executor.Options{
 		Runner: runnerd.Options{DataDir: dir, Linger: lingering(o), Build: o.Version, Untuned: !tuned()},
-		Policy: d.policy, Name: o.Config.Node.Name, ID: id, JournalDamaged: journalDamaged, Noop: o.Nothing, Files: d.Manager, MakeRoom: d.results.MakeRoom,
+		Policy: d.policy, Name: name, ID: id, JournalDamaged: journalDamaged, Noop: o.Nothing, Files: d.Manager, MakeRoom: d.results.MakeRoom,
 		OpenSecret: func(key string) ([]byte, *core.Fault) { return d.machine.Secret(key) },
 	})
 	return nil

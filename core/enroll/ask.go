@@ -74,6 +74,8 @@ type Admitted struct {
 	LogAside bool
 	// Replaced holds the settings of the member that Replace has removed, if any.
 	Replaced *wire.MemberSettings
+	// ReplacedUnstarted reports that Replace has removed a machine whose node had not started.
+	ReplacedUnstarted bool
 	// Server is the member that answered.
 	Server core.NodeID
 
@@ -173,7 +175,7 @@ func (a Application) judge(e *wire.Enrolled, ca []byte) (*Admitted, bool, error)
 	if f := c.Valid(a.Now()); f != nil {
 		return nil, true, f
 	}
-	return &Admitted{Credentials: c, ClusterName: e.ClusterName, Detector: e.Detector, ForgetAfter: time.Duration(e.ForgetAfterNanos), Replaced: e.Replaced}, true, nil
+	return &Admitted{Credentials: c, ClusterName: e.ClusterName, Detector: e.Detector, ForgetAfter: time.Duration(e.ForgetAfterNanos), Replaced: e.Replaced, ReplacedUnstarted: e.ReplacedUnstarted}, true, nil
 }
 
 // noAnswer is the fault of an address where nobody lets anybody in.

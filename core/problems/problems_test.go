@@ -66,6 +66,7 @@ var incidents = []struct {
 	{"", "", func(*Facts) {}},
 	{"", "", func(f *Facts) { f.addEphemeralWorker("shutdown") }},
 	{"member-dead", "do nothing: the cluster forgets it by itself", func(f *Facts) { f.addEphemeralWorker("crash") }},
+	{"token-expires", "--worker spot", func(f *Facts) { f.Status.ExpiringTokens = []api.ExpiringToken{{ID: "0a1b", Pool: "spot"}} }},
 	{"not-in", "critical", func(f *Facts) { f.Status.Cluster.ID = nil }},
 	{"isolated", "on a: hb doctor", func(f *Facts) { f.Status.Health, f.Members[1].Status = "isolated", "unreachable" }},
 	{"no-quorum", "on c: systemctl start", func(f *Facts) {

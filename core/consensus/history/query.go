@@ -186,7 +186,7 @@ func (h *Tasks) scanIDs(q *ledger.Query, yield func(key, value []byte) bool) err
 // their bytes.
 func mayMatch(q *ledger.Query, r head) bool {
 	has := func(word string) bool { return bytes.Contains(r.value, []byte(word)) }
-	return q.Covers(r.submitted()) && has(q.Name) && has(q.Schedule) && has(q.By) && (len(q.Status) == 0 || slices.ContainsFunc(q.Status, has))
+	return q.Covers(r.submitted()) && has(q.Name) && has(q.Schedule) && has(q.Pool) && has(q.By) && (len(q.Status) == 0 || slices.ContainsFunc(q.Status, has))
 }
 
 // Elements returns up to most elements of a task, after skipping the first skip.

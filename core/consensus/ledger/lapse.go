@@ -117,3 +117,9 @@ func Replaced(s *State, c *wire.Admit) *wire.MemberSettings {
 	settings.Tags = m.Row.Tags
 	return settings
 }
+
+// ReplacesUnstarted reports whether an Admit would remove a machine whose node has never started.
+func ReplacesUnstarted(s *State, c *wire.Admit) bool {
+	holder, _ := s.holderOf(c.Name, core.NodeID(c.Node))
+	return holder != 0 && s.members[holder] == nil
+}

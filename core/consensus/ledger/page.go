@@ -36,6 +36,8 @@ type Query struct {
 	Name     string
 	Schedule string
 	Nodes    []core.NodeID
+	// Pool is the pool that tasks must name; empty for anything.
+	Pool string
 	// Since and Until bound the time of the submit, in Unix nanoseconds; Until is excluded.
 	// Zero is no bound.
 	Since, Until int64
@@ -64,6 +66,7 @@ func (q *Query) Matches(t *wire.Task) bool {
 	return t.N == 0 && q.HasID(t.Id) && q.wants(Shown(t), t.Spec.Name) && q.Covers(t.SubmittedNanos) &&
 		(q.Before == Cursor{} || CursorOf(t).compare(q.Before) < 0) &&
 		(q.Schedule == "" || q.Schedule == t.Schedule) &&
+		(q.Pool == "" || q.Pool == t.Spec.Pool) &&
 		(q.By == "" || AskedBy(t.By, q.By) || t.Spec.GetBy() == q.By) &&
 		(len(q.Nodes) == 0 || q.RanOnNodes(t) || q.NeedsElement(t))
 }

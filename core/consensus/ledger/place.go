@@ -211,6 +211,9 @@ func (s *State) Hopeless(spec *wire.Spec) *wire.Verdict {
 	if objection == "" {
 		return nil // nobody is there of whom it could be said
 	}
+	if len(tight) > 0 && mayOutwait(spec) {
+		return nil
+	}
 	if len(tight) > 0 {
 		return s.tooMuch(spec, tight)
 	}

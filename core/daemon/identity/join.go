@@ -47,7 +47,7 @@ func (s *JoinServer) Serve(ctx context.Context, from netip.AddrPort, conn *tls.C
 			if !v.Routine {
 				s.env.Log(false, fmt.Sprintf("let %s (%v) join, from %v", a.Name, core.NodeID(a.Node), from.Addr()))
 			}
-			return &wire.Enrolled{Certificate: v.Certificate, Cluster: v.Cluster.ID[:], ClusterName: v.Cluster.Name, Epoch: uint64(v.Cluster.Epoch), Detector: v.Detector, ForgetAfterNanos: int64(v.ForgetAfter), Replaced: v.Replaced}, nil
+			return &wire.Enrolled{Certificate: v.Certificate, Cluster: v.Cluster.ID[:], ClusterName: v.Cluster.Name, Epoch: uint64(v.Cluster.Epoch), Detector: v.Detector, ForgetAfterNanos: int64(v.ForgetAfter), Replaced: v.Replaced, ReplacedUnstarted: v.ReplacedUnstarted}, nil
 		default:
 			panic(fmt.Sprintf("an Enroll was answered %T", v))
 		}

@@ -32,6 +32,8 @@ type Enrolled struct {
 	Detector    string
 	ForgetAfter time.Duration        // how long it may be down before it is forgotten; 0 is forever
 	Replaced    *wire.MemberSettings // of the member whose name it has taken, if any
+	// ReplacedUnstarted reports that it has taken the name of a machine whose node had not started.
+	ReplacedUnstarted bool
 	// Routine marks what a worker can repeat at will, or a join beyond its token's rate,
 	// which is therefore not logged.
 	Routine bool
@@ -69,17 +71,19 @@ func (p *Part) enroll(id uint64, a *wire.Admit, delayed bool) {
 		return
 	}
 	w.replaced = ledger.Replaced(p.view.Ledger(), a)
+	w.unstarted = ledger.ReplacesUnstarted(p.view.Ledger(), a)
 	p.commit.ProposeFor(id, &wire.Command{Body: &wire.Command_Admit{Admit: a}}, func(commit.Result) { wait() })
 }
 
 // An enrollment is the waiter of an Enroll whose Admit is committed.
 type enrollment struct {
 	requests.Pending
-	part     *Part
-	admit    *wire.Admit
-	replaced *wire.MemberSettings
-	routine  bool
-	deadline core.Instant
+	part      *Part
+	admit     *wire.Admit
+	replaced  *wire.MemberSettings
+	unstarted bool // it replaces a machine that has not started
+	routine   bool
+	deadline  core.Instant
 }
 
 // Serve answers when the ledger has the certificate, or at the deadline.
@@ -88,7 +92,7 @@ func (w *enrollment) Serve() core.Instant {
 	c, known := p.view.Workers().Admitted(core.NodeID(w.admit.Node))
 	switch {
 	case known && len(c.Certificate) > 0 && bytes.Equal(c.SignKey, w.admit.SignKey):
-		p.clients.Reply(w.ID, Enrolled{Certificate: c.Certificate, Cluster: self.Info(), Detector: self.Detector, ForgetAfter: time.Duration(c.ForgetAfterNanos), Replaced: w.replaced, Routine: w.routine})
+		p.clients.Reply(w.ID, Enrolled{Certificate: c.Certificate, Cluster: self.Info(), Detector: self.Detector, ForgetAfter: time.Duration(c.ForgetAfterNanos), Replaced: w.replaced, ReplacedUnstarted: w.unstarted, Routine: w.routine})
 	case p.view.Now() >= w.deadline:
 		p.clients.Reply(w.ID, core.Faultf(core.CodeNoQuorum, "this machine is let in, but has no certificate yet: no voter with the key of the cluster's certificate authority has made one").
 			WithHint("try again with the same token, which counts this machine only once"))

@@ -50,6 +50,10 @@ type View struct {
 	RoundTrip                    time.Duration // to the leader or to a majority of the voters, whichever is longer
 	Slack                        time.Duration // see package overload
 	StateMachines                []fsm.Status
+	Drained                      bool
+	Pools                        []ledger.Demand
+	ExpiringTokens               []*wire.JoinToken // read only
+	Wall                         int64             // the cluster's Unix time in nanoseconds
 }
 
 // A WorkView counts tasks. Ended counts those that have ended since this node started, by
@@ -119,6 +123,9 @@ func (p *Part) statusView() View {
 	v.StateMachines = ledger.StateMachines(p.view.Ledger()).Statuses(p.view.Wall())
 	v.Members, v.MembersAlive = p.counts()
 	v.WorkersUp, v.WorkersDown = p.view.Workers().Count()
+	v.Drained, v.Wall = logged.GetDrained(), p.view.ClusterWall()
+	pools := ledger.Pools{Of: p.view.Ledger()}
+	v.Pools, v.ExpiringTokens = pools.Demands(v.Wall), pools.ExpiringTokens(v.Wall)
 	return v
 }
 

@@ -168,7 +168,7 @@ func (p *Part) proposeSchedule(id uint64, q ChangeSchedule) {
 			p.clients.Reply(id, nil)
 			return
 		}
-		p.replySubmitted(id, core.TaskID(r.Task), r)
+		p.replySubmitted(id, core.TaskID(r.Task), nil, r)
 	})
 }
 

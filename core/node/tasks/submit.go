@@ -28,6 +28,8 @@ type Submitted struct {
 	Index uint64      // of the entry that made the task
 	Node  core.NodeID // the member that runs it, or 0 if that was not decided at once
 	Name  string      // of Node
+	// UnmetNeed is what the task needs that no worker of its pool has yet, or "".
+	UnmetNeed string
 }
 
 func (p *Part) handleSubmit(id uint64, q Submit) {
@@ -64,7 +66,7 @@ func (p *Part) proposeSubmit(id uint64, q Submit) {
 	p.commit.ProposeAs(id, c, func(r commit.Result) {
 		switch refusal := r.Err(); {
 		case refusal == nil:
-			p.replySubmitted(id, q.Task, r)
+			p.replySubmitted(id, q.Task, q.Spec, r)
 		case p.needsHistory(q, refusal):
 			p.commit.ReadFor(id, func() { p.resubmit(id, q, refusal) })
 		default:
@@ -75,11 +77,15 @@ func (p *Part) proposeSubmit(id uint64, q Submit) {
 
 // replySubmitted answers with the task that r names, or else with task. The two differ if
 // an earlier task has the same key.
-func (p *Part) replySubmitted(id uint64, task core.TaskID, r commit.Result) {
+func (p *Part) replySubmitted(id uint64, task core.TaskID, spec *wire.Spec, r commit.Result) {
 	if len(r.Task) == len(task) {
 		task = core.TaskID(r.Task)
 	}
-	p.clients.Reply(id, Submitted{Task: task, Index: r.Fence.Index(), Node: r.Node, Name: p.view.Name(r.Node)})
+	made := Submitted{Task: task, Index: r.Fence.Index(), Node: r.Node, Name: p.view.Name(r.Node)}
+	if r.Node == 0 {
+		made.UnmetNeed = p.view.Workers().UnmetNeed(spec)
+	}
+	p.clients.Reply(id, made)
 }
 
 // needsHistory reports whether a submit may have been refused only because the ledger cannot
@@ -103,11 +109,11 @@ func (p *Part) resubmit(client uint64, q Submit, refusal *core.Fault) {
 			p.clients.Reply(client, refusal)
 		case earlier == nil:
 			p.commit.ProposeFor(client, &wire.Command{Body: &wire.Command_Submit{Submit: c}},
-				func(r commit.Result) { p.replySubmitted(client, q.Task, r) })
+				func(r commit.Result) { p.replySubmitted(client, q.Task, q.Spec, r) })
 		case ledger.JudgeRepeat(earlier, q.Spec) != nil:
 			p.clients.Reply(client, ledger.JudgeRepeat(earlier, q.Spec).Fault())
 		default:
-			p.replySubmitted(client, q.Task, commit.Result{Fence: core.Fence(earlier.Order)})
+			p.replySubmitted(client, q.Task, q.Spec, commit.Result{Fence: core.Fence(earlier.Order)})
 		}
 	})
 }

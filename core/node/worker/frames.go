@@ -78,6 +78,9 @@ func (w *Worker) handleStatus(from peer, epoch uint64, st *wire.WorkerStatus) {
 	}
 	fresh := from != l.leader || st.Term != l.status.GetTerm()
 	cameUp := st.Up && !l.status.GetUp()
+	if st.Drained && !l.status.GetDrained() {
+		w.logf(false, "this worker is drained, and gets no new tasks until hb resume")
+	}
 	l.leader, l.status, l.heard, l.asked, l.refusal = from, st, w.now, 0, nil
 	if st.Pool != "" {
 		l.roster = st

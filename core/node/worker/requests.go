@@ -114,7 +114,7 @@ func (w *Worker) statusView() status.View {
 		v.Health, v.NoLeaderReason, v.NoLeaderHint = "no-quorum", f.Message, f.Hint
 		return v
 	}
-	v.Term = l.status.Term
+	v.Term, v.Drained = l.status.Term, l.status.Drained
 	v.Leader = cluster.LeaderView{ID: l.leader.id, Name: l.find(l.leader).GetName(), Addr: l.leader.addr, Term: v.Term, Age: w.leaderless()}
 	if v.Faults.Unfit != "" {
 		v.Health = "degraded"
