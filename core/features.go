@@ -108,6 +108,7 @@ const (
 
 // What came with level 10.
 const (
+	FeaturesCheckpoints  Features = 10 // tasks have a signal and an environment, and avoid members; offers and attempts have limits
 	FeaturesFullPause    Features = 10 // events start no tasks while the cluster is paused
 	FeaturesOwnIDs       Features = 10 // a task is refused if its elements or its hook would share an ID with another
 	FeaturesWorkerCopies Features = 10 // the row of a worker names its process, and the last copy of it

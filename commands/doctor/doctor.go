@@ -80,6 +80,7 @@ func Gather(ctx context.Context, p Plan) *judge.Facts {
 	g.lookAtEnd()
 	g.lookAtTasks()
 	g.lookAtSharing(ctx)
+	g.lookAtBatch(ctx)
 	g.lookAtLinks()
 	g.facts.Conntrack = readConntrack()
 	if g.facts.Worker = g.isWorker(); g.facts.Worker { // it has no port, and uses no UDP

@@ -33,7 +33,8 @@ func NodeCommand() *cli.Command {
 		Description: `Runs a node in the foreground until it gets SIGTERM or SIGINT. If it leads, it
 then makes another member leader. It ends its tasks (SIGTERM, and SIGKILL after
 30 s), writes its data to disk and exits. It stays a member of the cluster,
-which runs the tasks again on other members. Those with --once are cancelled.
+which runs each task again on another member once it has ended here. Those with
+--once are cancelled.
 
 A node reads hb.toml. It needs the credentials that hb init has written to its
 data directory on the first machine, and hb join on every other. Without them it

@@ -30,7 +30,8 @@ func DoctorCommand() *cli.Command {
 		ArgsUsage: "[HOST[:PORT]]",
 		Description: `Checks everything that a node needs: configuration, data directory and disk,
 credentials, socket, interfaces, ports, addresses, this machine's firewall and
-the local network. If a node runs, it adds the problems that hb status shows, and
+the local network, and the settings of NFS and logind that hb-batch(7) asks for.
+If a node runs, it adds the problems that hb status shows, and
 checks whether each member answers over UDP and TCP. Of a broken link
 it tells packet loss, a small MTU, a cut of one direction, a duplicate address
 and a firewall apart. For each problem it says why it matters and what to do.

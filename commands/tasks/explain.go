@@ -11,6 +11,7 @@ import (
 
 	"hb/commands/call"
 	"hb/commands/render"
+	"hb/commands/tasks/follow"
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/text/hostlist"
@@ -19,6 +20,9 @@ import (
 // dryRun prints how the leader would place a task.
 func dryRun(c *call.Call, cl *client.Client, spec api.Spec, turns *api.Turns) error {
 	e, err := askExplanation(c, cl, spec, turns)
+	if err == nil {
+		follow.NoteWarnings(c.Console(), e.Warnings)
+	}
 	switch {
 	case err != nil:
 		return err

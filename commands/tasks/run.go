@@ -43,7 +43,16 @@ umask and those of these variables that you have set:
 --env NAME passes on another. Unless OMP_NUM_THREADS is set, --need cpus sets it,
 rounded up. If a member lacks the directory, up to three others try. To write
 there, tasks usually need run_as = "submitter" in hb.toml: see hb-batch(7).
-The command of --on-failure gets nothing of --here, --cwd and --env.
+The command of --on-failure gets nothing of --here, --cwd, --env and --all-env.
+
+--all-env passes on your whole environment, as sbatch does, with exported shell
+functions such as module. Other users cannot list it, and the task runs on
+workers only with --pool. --env takes precedence. These variables stay behind:
+
+` + taskopt.LocalVariables + `
+
+In a task, neither flag passes on an OMP_NUM_THREADS that equals that task's
+processors.
 
 Tasks by name: hb run NAME runs the command that members define under
 [tasks.NAME] in hb.toml, on one of these members, as the user and within the
@@ -141,7 +150,8 @@ If an attempt fails or its member is lost, and another attempt starts, hb says
 so on stderr. With --last-attempt stdout has only the output of the last
 attempt.
 
-When CMD ends, hb ends the processes that CMD left running, and says so. To
+When CMD ends, the processes that it left running get SIGTERM, and SIGKILL after
+the grace period; hb says so. A logger that reads a pipe has 10 seconds first. To
 start a process that stays, like a server, define a task with keep_children =
 true in hb.toml(5). Setuid programs such as sudo and sendmail get no privileges,
 unless allow_setuid there allows it.

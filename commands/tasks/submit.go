@@ -93,6 +93,9 @@ func runSubmit(c *call.Call, wait bool) (err error) {
 		printFilled(c, job)
 		return dryRun(c, cl, job.Spec, o.Follow.Turns)
 	}
+	if o.Drain { // a rolling run has no answer with warnings
+		warnOfShortened(c, cl, job.Spec)
+	}
 	if o.Explain {
 		if err := explain(c, cl, job.Spec, o.Follow.Turns); err != nil {
 			return err
@@ -176,6 +179,7 @@ func printSubmitted(c *call.Call, made *api.Submitted) error {
 	if made.UnmetNeed != "" {
 		c.Warn(render.Safe(made.UnmetNeed)+", so the task waits for one that has", "--no-queue refuses such a task; hb members --workers --json shows what each worker has")
 	}
+	follow.NoteWarnings(c.Console(), made.Warnings)
 	if made.AtRisk != "" {
 		c.Warn("the task's files have too few copies: "+made.AtRisk, "hb makes more when members are up and have room; until then the loss of a disk can fail the task")
 	}

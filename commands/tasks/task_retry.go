@@ -63,5 +63,9 @@ leaves out elements that may still run because their member was lost. If there
 is nothing to run again, it exits 1. --only is for elements whose files are
 lost: hb fetch prints that command.
 
+If the failures gathered on some members, which hb tasks show names, the
+elements of --failed wait up to ten minutes for the other members. A single task
+prefers another member to the one on which it failed.
+
 The N of ID.N counts the elements of the new task from 1, whatever their numbers
 were; hb tasks show ID says which is which.`

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hb/commands/call"
+	"hb/commands/console"
 	"hb/commands/render"
 	"hb/commands/tasks/follow"
 	"hb/commands/tasks/taskopt"
@@ -51,11 +52,11 @@ func showTask(c *call.Call, id string, ask func(context.Context, *client.Client,
 	if e := cl.WaitingElement(ctx, task); task.Waiting == nil && e != nil {
 		task.Waiting, task.WaitingCause = e.Waiting, e.WaitingCause
 	}
-	return printTask(c, task)
+	return printTask(c, task, follow.Problems(ctx, cl, task))
 }
 
 // printTask prints a task's properties, its attempts and the tail of its output.
-func printTask(c *call.Call, t *api.Task) error {
+func printTask(c *call.Call, t *api.Task, problems []string) error {
 	command := shellwords.Join(render.CommandWords(t.Name, t.Argv, t.Args)...)
 	facts := [][2]string{{"task", t.ID}, {"name", t.Name}, {"command", command}, {"status", t.Status}}
 	add := func(name, value string) {
@@ -68,6 +69,9 @@ func printTask(c *call.Call, t *api.Task) error {
 		add("item", "unknown: "+*t.ItemLost)
 	}
 	add("reason", render.Text(t.Reason))
+	for _, problem := range problems {
+		add("note", problem)
+	}
 	add("waiting", render.LocalTimes(render.Text(t.Waiting), time.Local))
 	waitsFor, options := taskopt.TaskFacts(t, c.FormatTime)
 	facts = append(facts, waitsFor...)
@@ -147,7 +151,12 @@ func printElements(c *call.Call, t *api.Task) error {
 		elements = slices.SortedStableFunc(slices.Values(elements), compareStarts)
 	}
 	well, crowd := 0, c.Console().Crowded(len(t.Elements))
+	unrun := 0
 	for _, e := range elements {
+		if len(elements) > console.ManyRows && e.Status == api.Cancelled && e.Node == nil && c.Command.Name == "cancel" {
+			unrun++
+			continue
+		}
 		if crowd && e.Status == "succeeded" {
 			well++
 			continue
@@ -169,6 +178,12 @@ func printElements(c *call.Call, t *api.Task) error {
 	}
 	if crowd {
 		if _, err := fmt.Fprintf(c.Stdout, "\n%d of %d elements succeeded\n", well, max(len(t.Elements), int(t.Array))); err != nil {
+			return err
+		}
+	}
+	if unrun > 0 {
+		unrun += max(0, int(t.Array)-len(elements))
+		if _, err := fmt.Fprintf(c.Stdout, "\n%d elements were cancelled before they ran\n", unrun); err != nil {
 			return err
 		}
 	}

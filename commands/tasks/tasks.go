@@ -63,7 +63,8 @@ Examples:
 				Flags: []cli.Flag{&cli.StringFlag{Name: "by", Usage: "all open tasks that `USER`, or USER@MEMBER, submitted, and those of USER that another retried or started"}},
 				Description: `Cancels tasks, and returns once the cancellation is in the replicated log. A
 running task and its child processes get SIGTERM, and SIGKILL if they have not
-ended after five seconds or their --grace; hb tasks wait waits for that. If a
+ended after five seconds or their --grace; hb tasks wait waits for that. With
+--signal, its command alone gets that signal instead of the SIGTERM. If a
 task has already ended in another way, hb exits 1.
 
 --by cancels every task of a user that has not ended, and prints their IDs. The

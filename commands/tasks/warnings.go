@@ -12,6 +12,7 @@ import (
 
 	"hb/commands/call"
 	"hb/commands/render"
+	"hb/commands/tasks/follow"
 	"hb/commands/tasks/taskopt"
 	"hb/core/api"
 	"hb/core/client"
@@ -72,6 +73,16 @@ func warnOfUnknownTags(c *call.Call, cl *client.Client, where []string) {
 		}
 		c.Warn(fmt.Sprintf("--where %s excludes no member, because none has the tag %s", m[0], tag), hint)
 	}
+}
+
+// warnOfShortened warns of the options of a spec that members would shorten.
+func warnOfShortened(c *call.Call, cl *client.Client, spec api.Spec) {
+	ctx, cancel, err := c.RequestContext()
+	if err != nil {
+		return // the request that follows reports it
+	}
+	defer cancel()
+	follow.NoteWarnings(c.Console(), follow.Shortened(ctx, cl, spec))
 }
 
 // warnOfDroppedOrder warns that a retry will not wait for the dependencies that the original

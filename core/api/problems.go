@@ -66,6 +66,8 @@ type TaskProblem struct {
 	Task string `json:"task"` // the last one that failed, as ID or ID.N
 	Node string `json:"node"` // where that was
 	What string `json:"what"` // a sentence for people
+	// Name is that of the tasks which a member fails.
+	Name string `json:"name,omitempty"`
 	// Unproven is set if the tasks may be at fault, and not the member.
 	Unproven bool `json:"unproven,omitempty"`
 }

@@ -114,6 +114,16 @@ type Progress struct {
 	Failed uint32 `json:"failed"` // of Done
 }
 
+// MemberFailures says how the attempts of a task's elements have ended on one member, and on
+// the members that do not stand out.
+type MemberFailures struct {
+	Node           string `json:"node"`
+	Failed         int    `json:"failed"`
+	Attempts       int    `json:"attempts"`
+	OthersFailed   int    `json:"others_failed"`
+	OthersAttempts int    `json:"others_attempts"`
+}
+
 // Thing is something that tasks can reserve on a member: bytes of mem, cpus, or pieces of
 // whatever the member's hb.toml names.
 type Thing struct {

@@ -198,7 +198,19 @@ type Spec struct {
 	Grace float64 `json:"grace_seconds,omitempty"`
 	// Urgent lets the task start although all slots are taken. It is for administrators.
 	Urgent bool `json:"urgent,omitempty"`
+	// Signal, like USR1, goes to the command alone when its grace begins, in place of SIGTERM to
+	// all its processes. Like Environment, it needs hb 0.7, and is not for defined tasks.
+	Signal string `json:"signal,omitempty"`
+	// Environment has variables that other users cannot see, each as K=V and a zero byte. Env
+	// takes precedence. Such a task runs on workers only with Pool.
+	Environment *Blob `json:"environment,omitempty"`
 }
+
+// The limits of Spec.Environment, in bytes and in variables.
+const (
+	MaxEnvironment = 1 << 20
+	MaxVariables   = 4096
+)
 
 // Blob is the answer of POST /v1/files: bytes that members store for tasks.
 type Blob struct {
@@ -241,6 +253,8 @@ type Explanation struct {
 	// Once is the member whose hb.toml has run_once = true, if the task would run at most
 	// once only because of that.
 	Once *string `json:"once"`
+	// Warnings is as in Submitted.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Candidate is a member as the leader sees it when it chooses one for a task.
@@ -273,6 +287,8 @@ type Submitted struct {
 	UnmetNeed string `json:"unmet_need,omitempty"`
 	// AtRisk says why the files have too few copies. The members try to make more.
 	AtRisk string `json:"at_risk,omitempty"`
+	// Warnings names the options that members would shorten, and the members that a retry avoids.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Task is the shape hb.task/1: everything that the cluster knows about a task.
@@ -361,6 +377,14 @@ type Task struct {
 	Umask       uint32  `json:"umask,omitempty"`
 	Grace       float64 `json:"grace_seconds,omitempty"`
 	Urgent      bool    `json:"urgent,omitempty"`
+	Signal      string  `json:"signal,omitempty"`
+	Environment *Blob   `json:"environment,omitempty"`
+	// AskedGrace and AskedTimeLimit are what the submitter asked for, if a member has shortened it.
+	// Grace and TimeLimit are then the values in force: of the last attempt, or the shortest of any element.
+	AskedGrace     float64 `json:"asked_grace_seconds,omitempty"`
+	AskedTimeLimit float64 `json:"asked_time_limit_seconds,omitempty"`
+	// FailuresOn lists the members on which the failures of its elements gather.
+	FailuresOn []MemberFailures `json:"failures_on,omitempty"`
 
 	Progress *Progress `json:"progress,omitempty"` // of a task with elements
 	// KeptOn names the workers that have not confirmed a deletion. Only its response has it.

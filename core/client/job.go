@@ -26,6 +26,9 @@ type Job struct {
 	Script string
 	// Stdin is the task's standard input, of any size. It is read to its end.
 	Stdin io.Reader
+	// Environment, unless nil, has variables as K=V that travel as a file, which other users
+	// cannot see. Spec.Env takes precedence. It needs hb 0.7.
+	Environment []string
 	// Send lists the files that are copied into the task's directory.
 	Send []File
 	// Fetch says where the results go, for Client.Download. It is stored with the task, and its
@@ -97,6 +100,9 @@ func (j *Job) Prepare() error {
 		return core.Faultf(core.CodeBadInput, "the job has no lines")
 	case j.LineFiles != nil && len(j.LineFiles) != len(j.Lines):
 		return core.Faultf(core.CodeUsage, "the job has %d lines, but files for %d", len(j.Lines), len(j.LineFiles))
+	}
+	if err := j.prepareEnvironment(); err != nil {
+		return err
 	}
 	j.OwnDirectory = j.OwnDirectory || len(j.Fetch.Rules) > 0
 	if err := j.prepareFiles(); err != nil {

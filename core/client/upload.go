@@ -23,6 +23,9 @@ func (c *Client) Upload(ctx context.Context, job *Job) (err error) {
 		return err
 	}
 	job.sent = time.Now()
+	if err := c.uploadEnvironment(ctx, job); err != nil {
+		return err
+	}
 	common := job.Send
 	if job.script != nil {
 		path, err := writeScript(job.script)

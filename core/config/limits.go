@@ -42,5 +42,6 @@ func (t *Task) Definition(name string, digest uint64) *wire.Definition {
 	return &wire.Definition{
 		Name: name, Digest: digest, Args: t.Args, Once: !t.Idempotent, Idempotent: t.CalledIdempotent, Need: t.Need.List(), Secrets: t.Secrets,
 		AcceptFiles: t.AcceptFiles, AdminFiles: t.Args && !t.OpenToFiles(), Who: t.Who,
+		GraceNanos: int64(t.Grace), TimeLimitNanos: int64(t.TimeLimit),
 	}
 }

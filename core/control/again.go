@@ -37,6 +37,7 @@ func (s server) onlyFailed(ctx context.Context, t *wire.Task, want api.RetryBody
 		if hasSucceeded(t) || mayRun(t) {
 			return nil, nothingFailed(id, hasSucceeded(t))
 		}
+		spec.Avoid = s.toAvoid(ctx, t, nil)
 		return spec, nil
 	}
 	v, err := one[tasks.ListView](ctx, s, tasks.ListElements{Task: id})
@@ -70,6 +71,9 @@ func (s server) onlyFailed(ctx context.Context, t *wire.Task, want api.RetryBody
 	}
 	if len(again) == 0 && begun == spec.Array {
 		return nil, nothingFailed(id, !slices.ContainsFunc(v.Tasks, mayRun))
+	}
+	if want.Failed {
+		spec.Avoid = s.toAvoid(ctx, t, v.Tasks)
 	}
 	return spec, onlyItems(ctx, s.backend, spec, again, begun)
 }

@@ -128,7 +128,7 @@ func (s server) safe(ctx context.Context, spec *wire.Spec) (Shared, error) {
 
 // bringsAny reports whether a task brings anything along.
 func bringsAny(spec *wire.Spec) bool {
-	return len(spec.GetFiles().GetId()) > 0 || len(spec.GetInput().GetId()) > 0 || spec.GetItems() != nil
+	return len(spec.GetFiles().GetId()) > 0 || len(spec.GetInput().GetId()) > 0 || spec.GetItems() != nil || spec.GetEnvironment() != nil
 }
 
 // mayRetry returns an error if the files of a task are not kept any more, or were put into

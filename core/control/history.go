@@ -11,6 +11,7 @@ import (
 	"hb/core/api"
 	"hb/core/consensus/ledger"
 	"hb/core/node/tasks"
+	"hb/core/tasks/exclude"
 	"hb/core/wire"
 )
 
@@ -24,21 +25,28 @@ type Keeper interface {
 	Damage(hasLeader bool) string
 }
 
-// elements returns the elements of a task, and adds their usage to total. It reads a page of
-// records at a time: all would take a hundred times the memory of the answer.
-func (s server) elements(ctx context.Context, t *wire.Task, total *Result) ([]Element, error) {
-	all := make([]Element, 0, t.Elements)
+// addElements adds the elements of a task to out, and what follows from their records. It reads a
+// page of records at a time: all would take a hundred times the memory of the answer.
+func (s server) addElements(ctx context.Context, t *wire.Task, out *Task) error {
+	out.Elements = make([]Element, 0, t.Elements)
+	tally := exclude.Tally{}
 	for size := pageSize(ctx); ; {
-		v, err := one[tasks.ListView](ctx, s, tasks.ListElements{Task: core.TaskID(t.Id), After: len(all), Limit: size})
+		v, err := one[tasks.ListView](ctx, s, tasks.ListElements{Task: core.TaskID(t.Id), After: len(out.Elements), Limit: size})
 		if err != nil {
-			return nil, err
+			return err
 		}
 		for _, element := range v.Tasks {
-			addUsage(total, element.Result)
+			if out.Result == nil && element.Result != nil && t.Status == ledger.Cancelled { // the log has no result for it
+				out.Result = &Result{Unlimited: []string{}, TailTruncated: true}
+			}
+			addUsage(out.Result, element.Result)
+			showLimitsInForce(out, element)
 		}
-		all = append(all, elementsOf(v, s.namesIn(ctx, v.Tasks...), s.running(ctx, v.Tasks...))...)
-		if len(v.Tasks) < size || len(all) >= int(t.Elements) {
-			return all, nil
+		countAttempts(tally, v.Tasks...)
+		out.Elements = append(out.Elements, elementsOf(v, s.namesIn(ctx, v.Tasks...), s.running(ctx, v.Tasks...))...)
+		if len(v.Tasks) < size || len(out.Elements) >= int(t.Elements) {
+			out.FailuresOn = s.failuresOn(ctx, t.Spec, tally)
+			return nil
 		}
 	}
 }

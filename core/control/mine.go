@@ -115,7 +115,7 @@ func (c Caller) hidesPartOf(spec *wire.Spec) bool {
 // hide removes from another user's spec what the caller may not see. The sizes of files and the
 // names of variables stay.
 func (c Caller) hide(spec *wire.Spec) {
-	for _, b := range []*wire.Blob{spec.GetFiles(), spec.GetInput(), spec.GetItems()} {
+	for _, b := range []*wire.Blob{spec.GetFiles(), spec.GetInput(), spec.GetItems(), spec.GetEnvironment()} {
 		if b != nil {
 			b.Id = nil
 		}

@@ -43,7 +43,7 @@ func (s server) taskProblems(r *http.Request) (any, error) {
 	}
 	out := api.TaskProblems{Schema: "hb.task-problems/1", Problems: []api.TaskProblem{}, Stalled: v.GetStalled()}
 	for _, p := range v.Problems {
-		out.Problems = append(out.Problems, api.TaskProblem{Kind: p.Kind, Task: p.Task, Node: p.Node, What: p.What, Unproven: p.Unproven})
+		out.Problems = append(out.Problems, api.TaskProblem{Kind: p.Kind, Task: p.Task, Node: p.Node, What: p.What, Name: p.Name, Unproven: p.Unproven})
 	}
 	return out, nil
 }

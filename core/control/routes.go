@@ -218,7 +218,7 @@ func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (
 	}
 	_ = addWaiting(r.Context(), s, t, out) // without a leader nobody knows why
 	if t.Elements > 0 && !t.Held {
-		if out.Elements, err = s.elements(r.Context(), t, out.Result); err != nil {
+		if err := s.addElements(r.Context(), t, out); err != nil {
 			return nil, err
 		}
 	}

@@ -78,6 +78,9 @@ func scheduleOf(want *NewSchedule) (*wire.Schedule, error) {
 	if want.Spec.Urgent || want.Spec.Here {
 		return nil, core.Faultf(core.CodeUsage, "schedule %s: urgent and here are not for schedules", want.Name)
 	}
+	if want.Spec.Environment != nil {
+		return nil, core.Faultf(core.CodeUsage, "schedule %s: environment is not for schedules", want.Name)
+	}
 	spec, fault := specOf(&want.Spec)
 	if fault != nil {
 		return nil, fault

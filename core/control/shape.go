@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/netip"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -259,6 +260,7 @@ func submittedOf(v tasks.Submitted) Submitted {
 		Node:   known(who, v.Node != 0),
 
 		UnmetNeed: v.UnmetNeed,
+		Warnings:  strings.FieldsFunc(v.Warnings, func(r rune) bool { return r == '\n' }),
 	}
 }
 

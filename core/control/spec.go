@@ -21,6 +21,7 @@ func specOf(s *Spec) (*wire.Spec, *core.Fault) {
 		Array: s.Array, All: s.All, Parallel: s.Parallel, MaxFailures: s.MaxFailures, SkipDown: s.SkipDown,
 		Stdin: s.Stdin, OnFailure: s.OnFailure, Rerun: s.Rerun, NoTruncate: s.NoTruncate, Pool: s.Pool,
 		Here: s.Here, Umask: s.Umask, Urgent: s.Urgent,
+		Signal: strings.TrimPrefix(strings.ToUpper(s.Signal), "SIG"),
 	}
 	var fault *core.Fault
 	if out.Files, fault = blobFrom(s.Files); fault != nil {
@@ -30,6 +31,9 @@ func specOf(s *Spec) (*wire.Spec, *core.Fault) {
 		return nil, fault
 	}
 	if out.Items, fault = blobFrom(s.Items); fault != nil {
+		return nil, fault
+	}
+	if out.Environment, fault = blobFrom(s.Environment); fault != nil {
 		return nil, fault
 	}
 	if out.Place, fault = placeFrom(s); fault != nil {
@@ -63,6 +67,9 @@ func specOf(s *Spec) (*wire.Spec, *core.Fault) {
 		return nil, fault
 	}
 	if fault := nameOf(out); fault != nil {
+		return nil, fault
+	}
+	if fault := ledger.CheckBatchOptions(out); fault != nil {
 		return nil, fault
 	}
 	for _, kv := range s.Env {
@@ -116,6 +123,7 @@ func specFrom(w *wire.Spec) Spec {
 		After: taskIDs(w.After), AfterEnded: taskIDs(w.AfterEnded), At: wallTime(w.AtNanos),
 		Files: blobOf(w.Files), Input: blobOf(w.Input), Items: blobOf(w.Items), Place: placeOf(w.Place),
 		Here: w.Here, Umask: w.Umask, Grace: time.Duration(w.GraceNanos).Seconds(), Urgent: w.Urgent,
+		Signal: w.Signal, Environment: blobOf(w.Environment),
 	}
 }
 
@@ -153,6 +161,7 @@ func setOptions(t *Task, spec *wire.Spec) {
 	t.Array, t.Parallel, t.MaxFailures = spec.GetArray(), spec.GetParallel(), spec.GetMaxFailures()
 	t.SkipDown, t.Rerun, t.NoQueue, t.NoTruncate = spec.GetSkipDown(), spec.GetRerun(), spec.GetNoQueue(), spec.GetNoTruncate()
 	t.Here, t.Umask, t.Urgent = spec.GetHere(), spec.GetUmask(), spec.GetUrgent()
+	t.Signal, t.Environment = spec.GetSignal(), blobOf(spec.GetEnvironment())
 	t.Grace = time.Duration(spec.GetGraceNanos()).Seconds()
 }
 

@@ -20,7 +20,8 @@ func specWith(name string) Spec {
 	samples := Spec{ // of the fields that do not take just any value
 		Task: &ids[0], After: ids, AfterEnded: ids, Priority: "high", Prefer: "idle", Stdin: []byte("x"),
 		At: wallTime(int64(time.Hour)), Files: blob, Input: blob, Items: blob, Place: &api.Target{To: "/x"},
-		Fetch: &api.FetchPlan{Paths: []string{"a"}, Exclude: []string{"b"}},
+		Fetch:  &api.FetchPlan{Paths: []string{"a"}, Exclude: []string{"b"}},
+		Signal: "USR1", Environment: blob,
 	}
 	spec := Spec{Name: "x", Argv: []string{"x"}, Here: name == "Umask"}
 	if name == "Args" || name == "Place" {
@@ -38,7 +39,7 @@ func specWith(name string) Spec {
 func TestEveryFieldOfASpecIsStoredAndReturned(t *testing.T) {
 	notInSpec := map[string]string{"Task": "it is the task's ID"}
 	notInTask := map[string]string{"Task": "it is the task's ID", "Stdin": "it may be private", "Place": "the command shows it"}
-	setByNode := []string{"admin", "among", "by", "groups", "owners_only", "turns"}
+	setByNode := []string{"admin", "among", "avoid", "by", "groups", "owners_only", "turns"}
 
 	unset := map[string]bool{}
 	for fields, i := new(wire.Spec).ProtoReflect().Descriptor().Fields(), 0; i < fields.Len(); i++ {

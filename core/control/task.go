@@ -45,6 +45,7 @@ func taskOf(t *wire.Task, who names, runs work.RunsView) *Task {
 		Progress:    progressOf(t),
 	}
 	setOptions(out, ledger.StepSpec(t))
+	showLimitsInForce(out, t)
 	if out.Result != nil && t.Elements > 0 {
 		out.Result.TailTruncated = true // only the elements have output
 	}
@@ -90,7 +91,7 @@ func progressOf(t *wire.Task) *api.Progress {
 	if t.Elements == 0 {
 		return nil
 	}
-	return &api.Progress{Total: max(t.Elements, t.GetSpec().GetArray()), Done: t.Done - t.Skipped, Failed: t.Failed}
+	return &api.Progress{Total: max(t.Elements, t.GetSpec().GetArray()), Done: t.Done - t.Skipped - t.Withdrawn, Failed: t.Failed - t.Withdrawn}
 }
 
 // tailTruncated reports whether the tails of a result may lack some output. The result does not
@@ -123,7 +124,7 @@ func resultOf(r *wire.Result) *Result {
 
 func explanationOf(v *wire.Explained) Explanation {
 	out := Explanation{Schema: "hb.explanation/1", Candidates: []Candidate{}}
-	out.Once = text(v.Once)
+	out.Once, out.Warnings = text(v.Once), v.Shortened
 	out.Demand = known(time.Duration(v.DemandNanos).Seconds(), v.DemandNanos != 0)
 	for _, c := range v.Candidates {
 		if c.Node == v.Choice {

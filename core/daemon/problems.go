@@ -14,7 +14,8 @@ func (d *daemon) watchProblems() {
 	m, o := &d.problems, &d.options
 	m.Log, m.DataDir, m.Service, m.Syncs = d.logger.line, o.Config.Node.Data, o.Notify != nil, d.writer.LogSyncs()
 	m.Delays = func() (paused, slack time.Duration) { return time.Duration(d.figures.paused.Load()), d.slack.get() }
-	m.ServiceLimits = runnerd.ServiceLimits
+	var filters runnerd.ServiceFilters
+	m.ServiceLimits = func() []string { return append(runnerd.ServiceLimits(), filters.Names()...) }
 	if o.Reload != nil {
 		m.Config = o.Reload.Watch
 	}

@@ -69,7 +69,7 @@ var Kinds = []Kind{
 	{"config", api.Warning, Local, "", "hb.toml or a file in hb.d has a fault, or is gone. The node keeps its settings, but would not start with them again.", "correct what hb config check prints, and reload the node"},
 	{"config-reload", api.Note, Local, "", "hb.toml or hb.d has changes that a reload would apply.", "systemctl reload hb.service, or send hb node a SIGHUP"},
 	{"config-restart", api.Note, Local, "", "hb.toml or hb.d has changes that only a restart applies.", "stop the node and start it again"},
-	{"service-limits", api.Note, Local, "", "Limits on hb.service bind only the node, since tasks run in a scope beside it.", "limit a slice instead: see hb-operations(7)"},
+	{"service-limits", api.Note, Local, "", "Limits and filters on hb.service, such as MemoryMax and IPAddressDeny, bind only the node, since tasks run in a scope beside it.", "limit a slice instead: see hb-operations(7)"},
 	{"tasks-user", api.Warning, Local, "unable", "The node cannot run tasks that it defines: their user does not exist, or there are too many.", "correct the tasks in hb.toml, and reload the node"},
 
 	{"paused", api.Warning, Job, "", "The cluster was restored or recovered with --paused, or recovered with --before.", "let tasks start: hb resume --cluster"},
@@ -80,7 +80,7 @@ var Kinds = []Kind{
 	{"schedule-failed", api.Warning, Job, "failed", "The last run of a schedule failed, was cut short or did not start.", "read hb logs NAME, remove the cause, and hb schedule run NAME"},
 	{"schedule-overdue", api.Warning, Job, "overdue", "A schedule has not succeeded within its --overdue-after.", "resume it if it is paused, and run it"},
 	{"schedule-future", api.Warning, Job, "", "A schedule waits because a wrong clock has put its last run in the future.", "correct the clocks; if it still waits, remove the schedule and add it again"},
-	{"member-fails", api.Warning, Job, "", "A member is held back from a job. It is a note until the job's results elsewhere prove the member at fault. A success there, a drain, or 15 minutes without a failure end it.", "install what the job lacks there, or drain the member"},
+	{"member-fails", api.Warning, Job, "", "A member has failed far more tasks of a job in a row than the others. It is a note, since the tasks may be at fault, unless a command that could not start there has started elsewhere. A success there, a drain, or 15 minutes without a failure end it.", "install what the job lacks there, or drain the member"},
 	{"task-lost", api.Warning, Job, "", "An open task was lost, or could not start, three times in a row.", "read its attempts, and cancel it if it brings its members down"},
 	{"run-stopped", api.Warning, Job, "", "A rolling run has stopped half-way, and left a member drained.", "repair that member, and hb resume it"},
 	{"lock-vacant", api.Critical, Job, "", "Nobody holds a lock with --ready, so its service runs nowhere.", "start the service on a member that may hold the lock; hb help lock says how to force another"},

@@ -117,7 +117,7 @@ func (j *judge) config() {
 			fix("apply them, on %s: %s", s.Name, map[bool]string{true: "systemctl reload hb.service", false: fmt.Sprint("kill -HUP ", m.PID)}[m.Service])
 	}
 	if len(m.ServiceLimits) > 0 {
-		j.add("service-limits", s.Name, "the service of %s has limits that miss its tasks: %s", s.Name, hostlist.Some(m.ServiceLimits))
+		j.add("service-limits", s.Name, "the service of %s has limits or filters that miss its tasks: %s", s.Name, hostlist.Some(m.ServiceLimits))
 	}
 	for _, u := range s.Unable {
 		p := j.add("tasks-user", cmp.Or(cmp.Or(u.Tasks...), s.Name), "%s", u.Text())

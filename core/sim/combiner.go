@@ -34,7 +34,10 @@ func (w *World) startCombiner() {
 		Users:    []string{"root", "ann"},
 		Files:    blob,
 		Input:    blob,
-		Items:    func(uint32) *wire.Blob { return blob() },
+
+		Environment: blob,
+
+		Items: func(uint32) *wire.Blob { return blob() },
 	}
 	w.after(time.Second, c.next)
 }

@@ -10,7 +10,7 @@ import (
 
 // brings says whether a task needs files on the disk of the member that runs it.
 func brings(s *wire.Spec) bool {
-	return s.GetFiles() != nil || s.GetInput() != nil || s.GetItems() != nil
+	return s.GetFiles() != nil || s.GetInput() != nil || s.GetItems() != nil || s.GetEnvironment() != nil
 }
 
 // fetch brings the files of a task to a host's disk, after a while, or not. How they come,

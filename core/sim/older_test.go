@@ -93,6 +93,8 @@ func newSpecs() map[protoreflect.Name]*wire.Spec {
 		"umask":       {Umask: 2},
 		"grace_nanos": {GraceNanos: 1},
 		"urgent":      {Urgent: true},
+		"signal":      {Signal: "USR1"},
+		"environment": {Environment: blob},
 	}
 }
 
@@ -101,6 +103,7 @@ var unsaid = map[protoreflect.Name]*wire.Spec{
 	"by": {By: "alice@web1"}, "rerun": {Rerun: true},
 	"admin": {Admin: true}, "groups": {Groups: []string{"ops"}}, "owners_only": {OwnersOnly: true},
 	"fetch": {Fetch: &wire.FetchPlan{}},
+	"avoid": {Avoid: []uint64{7}},
 }
 
 // While a member runs the last release, the cluster takes nothing that this one could not

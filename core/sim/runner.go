@@ -4,6 +4,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"hb/core"
 	"hb/core/node"
 	"hb/core/tasks/supervise"
@@ -155,6 +157,7 @@ func (c *children) start(e node.StartAttempt) {
 		return
 	}
 	exec := &wire.RunnerExec{Fence: e.Grant.Fence, Until: int64(e.Until), Abreast: e.Abreast, LimitNanos: e.Grant.Spec.GetTimeLimitNanos()}
+	exec.Signal = int32(unix.SignalNum("SIG" + e.Grant.Spec.GetSignal()))
 	c.session.send(func(r *runner) {
 		r.grants[exec.Fence] = e.Grant
 		r.step(supervise.Order{Body: &wire.ToRunner_Exec{Exec: exec}})
@@ -277,6 +280,8 @@ func (r *runner) carry(f supervise.Effect) {
 		if k := c.byFence[f.Fence]; k != nil && k.alive {
 			c.kill(k, f.Sig)
 		}
+	case supervise.Signal: // a simulated command has no children
+		r.carry(supervise.Kill(f))
 	case supervise.Reap:
 		c.reap(f.Started)
 		r.later(2*time.Millisecond, func() { r.step(supervise.Reaped{Fence: core.Fence(f.Started.GetFence())}) })

@@ -3252,6 +3252,8 @@ type Running struct {
 	Waiting       []uint64               `protobuf:"varint,291,rep,packed,name=waiting,proto3" json:"waiting,omitempty"`                         // of them: not started, and may be taken back
 	Begun         []uint64               `protobuf:"varint,415,rep,packed,name=begun,proto3" json:"begun,omitempty"`                             // of them: their processes run
 	BegunNanos    []int64                `protobuf:"varint,416,rep,packed,name=begun_nanos,json=begunNanos,proto3" json:"begun_nanos,omitempty"` // and since when (Unix time); 0: not known
+	Stopping      bool                   `protobuf:"varint,1750,opt,name=stopping,proto3" json:"stopping,omitempty"`                             // the node takes no more grants
+	Ended         []uint64               `protobuf:"varint,1751,rep,packed,name=ended,proto3" json:"ended,omitempty"`                            // with stopping: ended, and not acknowledged
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3310,6 +3312,20 @@ func (x *Running) GetBegun() []uint64 {
 func (x *Running) GetBegunNanos() []int64 {
 	if x != nil {
 		return x.BegunNanos
+	}
+	return nil
+}
+
+func (x *Running) GetStopping() bool {
+	if x != nil {
+		return x.Stopping
+	}
+	return false
+}
+
+func (x *Running) GetEnded() []uint64 {
+	if x != nil {
+		return x.Ended
 	}
 	return nil
 }
@@ -3511,6 +3527,7 @@ type Explained struct {
 	Problems      []*TaskProblem         `protobuf:"bytes,1260,rep,name=problems,proto3" json:"problems,omitempty"`                        // in answer to an Explain without a spec
 	Stalled       []string               `protobuf:"bytes,1690,rep,name=stalled,proto3" json:"stalled,omitempty"`                          // likewise: elements that have long been queued, as ID.N
 	Holder        string                 `protobuf:"bytes,1691,opt,name=holder,proto3" json:"holder,omitempty"`                            // the task that holds the exclusive key
+	Shortened     []string               `protobuf:"bytes,1750,rep,name=shortened,proto3" json:"shortened,omitempty"`                      // options of the spec that members would shorten
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3622,6 +3639,13 @@ func (x *Explained) GetHolder() string {
 	return ""
 }
 
+func (x *Explained) GetShortened() []string {
+	if x != nil {
+		return x.Shortened
+	}
+	return nil
+}
+
 // TaskProblem is a member that fails a job, or a task that is lost again and again.
 type TaskProblem struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3630,6 +3654,7 @@ type TaskProblem struct {
 	Node          string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
 	What          string                 `protobuf:"bytes,4,opt,name=what,proto3" json:"what,omitempty"`
 	Unproven      bool                   `protobuf:"varint,5,opt,name=unproven,proto3" json:"unproven,omitempty"` // the tasks may be at fault, and not the member
+	Name          string                 `protobuf:"bytes,1750,opt,name=name,proto3" json:"name,omitempty"`       // of the tasks that a member fails
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3697,6 +3722,13 @@ func (x *TaskProblem) GetUnproven() bool {
 		return x.Unproven
 	}
 	return false
+}
+
+func (x *TaskProblem) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
 }
 
 // Candidate is a member as the choice sees it.
@@ -10088,15 +10120,16 @@ func (*ChangeStateMachine_Failure) isChangeStateMachine_Change() {}
 type Offer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          uint64                 `protobuf:"fixed64,1,opt,name=node,proto3" json:"node,omitempty"`
-	Free          bool                   `protobuf:"varint,2,opt,name=free,proto3" json:"free,omitempty"`                                      // any command
-	Tasks         []*Definition          `protobuf:"bytes,3,rep,name=tasks,proto3" json:"tasks,omitempty"`                                     // by name
-	Unable        []*Unable              `protobuf:"bytes,380,rep,name=unable,proto3" json:"unable,omitempty"`                                 // what it is configured to run and cannot
-	RunOnce       bool                   `protobuf:"varint,460,opt,name=run_once,json=runOnce,proto3" json:"run_once,omitempty"`               // no task of the cluster is run a second time by itself; since feature level 5
-	Reboots       bool                   `protobuf:"varint,461,opt,name=reboots,proto3" json:"reboots,omitempty"`                              // it lets administrators reboot it; since feature level 5
-	Has           []*Amount              `protobuf:"bytes,381,rep,name=has,proto3" json:"has,omitempty"`                                       // what tasks can need; since feature level 5
-	OwnersOnly    bool                   `protobuf:"varint,620,opt,name=owners_only,json=ownersOnly,proto3" json:"owners_only,omitempty"`      // its socket lets only owners change things; since feature level 6
-	UnknownUsers  []string               `protobuf:"bytes,621,rep,name=unknown_users,json=unknownUsers,proto3" json:"unknown_users,omitempty"` // submitters whose commands it cannot run as them, sorted; since feature level 6
-	KeepNanos     int64                  `protobuf:"varint,950,opt,name=keep_nanos,json=keepNanos,proto3" json:"keep_nanos,omitempty"`         // its [output] keep; 0: the default; since feature level 6
+	Free          bool                   `protobuf:"varint,2,opt,name=free,proto3" json:"free,omitempty"`                                             // any command
+	Tasks         []*Definition          `protobuf:"bytes,3,rep,name=tasks,proto3" json:"tasks,omitempty"`                                            // by name
+	Unable        []*Unable              `protobuf:"bytes,380,rep,name=unable,proto3" json:"unable,omitempty"`                                        // what it is configured to run and cannot
+	RunOnce       bool                   `protobuf:"varint,460,opt,name=run_once,json=runOnce,proto3" json:"run_once,omitempty"`                      // no task of the cluster is run a second time by itself; since feature level 5
+	Reboots       bool                   `protobuf:"varint,461,opt,name=reboots,proto3" json:"reboots,omitempty"`                                     // it lets administrators reboot it; since feature level 5
+	Has           []*Amount              `protobuf:"bytes,381,rep,name=has,proto3" json:"has,omitempty"`                                              // what tasks can need; since feature level 5
+	OwnersOnly    bool                   `protobuf:"varint,620,opt,name=owners_only,json=ownersOnly,proto3" json:"owners_only,omitempty"`             // its socket lets only owners change things; since feature level 6
+	UnknownUsers  []string               `protobuf:"bytes,621,rep,name=unknown_users,json=unknownUsers,proto3" json:"unknown_users,omitempty"`        // submitters whose commands it cannot run as them, sorted; since feature level 6
+	KeepNanos     int64                  `protobuf:"varint,950,opt,name=keep_nanos,json=keepNanos,proto3" json:"keep_nanos,omitempty"`                // its [output] keep; 0: the default; since feature level 6
+	MaxGraceNanos int64                  `protobuf:"varint,1750,opt,name=max_grace_nanos,json=maxGraceNanos,proto3" json:"max_grace_nanos,omitempty"` // 0: it says neither this nor the limits of its definitions; since feature level 10
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10201,6 +10234,13 @@ func (x *Offer) GetKeepNanos() int64 {
 	return 0
 }
 
+func (x *Offer) GetMaxGraceNanos() int64 {
+	if x != nil {
+		return x.MaxGraceNanos
+	}
+	return 0
+}
+
 // Unable is what a member would run, if something were not in the way.
 type Unable struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10273,11 +10313,14 @@ type Definition struct {
 	Need       []*Amount              `protobuf:"bytes,5,rep,name=need,proto3" json:"need,omitempty"`              // at least, of this member, while it runs; since feature level 5
 	Secrets    []string               `protobuf:"bytes,7,rep,name=secrets,proto3" json:"secrets,omitempty"`        // keys of those that it gets; since feature level 5
 	// Since feature level 6:
-	AcceptFiles   bool     `protobuf:"varint,620,opt,name=accept_files,json=acceptFiles,proto3" json:"accept_files,omitempty"` // it takes files, even without args
-	AdminFiles    bool     `protobuf:"varint,621,opt,name=admin_files,json=adminFiles,proto3" json:"admin_files,omitempty"`    // it takes files only from administrators
-	Who           []string `protobuf:"bytes,622,rep,name=who,proto3" json:"who,omitempty"`                                     // the users and @groups that may start it, besides administrators; none: all
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	AcceptFiles bool     `protobuf:"varint,620,opt,name=accept_files,json=acceptFiles,proto3" json:"accept_files,omitempty"` // it takes files, even without args
+	AdminFiles  bool     `protobuf:"varint,621,opt,name=admin_files,json=adminFiles,proto3" json:"admin_files,omitempty"`    // it takes files only from administrators
+	Who         []string `protobuf:"bytes,622,rep,name=who,proto3" json:"who,omitempty"`                                     // the users and @groups that may start it, besides administrators; none: all
+	// Since feature level 10:
+	GraceNanos     int64 `protobuf:"varint,1750,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"`               // 0: the default
+	TimeLimitNanos int64 `protobuf:"varint,1751,opt,name=time_limit_nanos,json=timeLimitNanos,proto3" json:"time_limit_nanos,omitempty"` // 0: none
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Definition) Reset() {
@@ -10378,6 +10421,20 @@ func (x *Definition) GetWho() []string {
 		return x.Who
 	}
 	return nil
+}
+
+func (x *Definition) GetGraceNanos() int64 {
+	if x != nil {
+		return x.GraceNanos
+	}
+	return 0
+}
+
+func (x *Definition) GetTimeLimitNanos() int64 {
+	if x != nil {
+		return x.TimeLimitNanos
+	}
+	return 0
 }
 
 // Submit creates a task.
@@ -10512,10 +10569,14 @@ type Spec struct {
 	Fetch      *FetchPlan `protobuf:"bytes,970,opt,name=fetch,proto3" json:"fetch,omitempty"`                              // no part of what is run; since feature level 6
 	Pool       string     `protobuf:"bytes,1400,opt,name=pool,proto3" json:"pool,omitempty"`                               // it runs on the workers of this pool; since feature level 9
 	// Since feature level 9:
-	Here          bool   `protobuf:"varint,1350,opt,name=here,proto3" json:"here,omitempty"` // it has the umask below, and as many OpenMP threads as processors
-	Umask         uint32 `protobuf:"varint,1351,opt,name=umask,proto3" json:"umask,omitempty"`
-	GraceNanos    int64  `protobuf:"varint,1352,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"` // between SIGTERM and SIGKILL; 0: the member's default
-	Urgent        bool   `protobuf:"varint,1353,opt,name=urgent,proto3" json:"urgent,omitempty"`                           // it may run in addition to a member's slots
+	Here       bool   `protobuf:"varint,1350,opt,name=here,proto3" json:"here,omitempty"` // it has the umask below, and as many OpenMP threads as processors
+	Umask      uint32 `protobuf:"varint,1351,opt,name=umask,proto3" json:"umask,omitempty"`
+	GraceNanos int64  `protobuf:"varint,1352,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"` // between SIGTERM and SIGKILL; 0: the member's default
+	Urgent     bool   `protobuf:"varint,1353,opt,name=urgent,proto3" json:"urgent,omitempty"`                           // it may run in addition to a member's slots
+	// Since feature level 10:
+	Signal        string   `protobuf:"bytes,1750,opt,name=signal,proto3" json:"signal,omitempty"`           // like USR1: it goes to the command alone, in place of SIGTERM to all processes
+	Environment   *Blob    `protobuf:"bytes,1751,opt,name=environment,proto3" json:"environment,omitempty"` // more variables, each K=V and a zero byte; env takes precedence
+	Avoid         []uint64 `protobuf:"fixed64,1752,rep,packed,name=avoid,proto3" json:"avoid,omitempty"`    // members on which the task that it repeats has failed; no part of what is run
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10884,6 +10945,27 @@ func (x *Spec) GetUrgent() bool {
 		return x.Urgent
 	}
 	return false
+}
+
+func (x *Spec) GetSignal() string {
+	if x != nil {
+		return x.Signal
+	}
+	return ""
+}
+
+func (x *Spec) GetEnvironment() *Blob {
+	if x != nil {
+		return x.Environment
+	}
+	return nil
+}
+
+func (x *Spec) GetAvoid() []uint64 {
+	if x != nil {
+		return x.Avoid
+	}
+	return nil
 }
 
 // FetchPlan is where the submitter wants a task's results (core/fetch).
@@ -11749,6 +11831,7 @@ type Result struct {
 	OutOfMemory     bool                   `protobuf:"varint,900,opt,name=out_of_memory,json=outOfMemory,proto3" json:"out_of_memory,omitempty"`            // the kernel killed it at its memory limit; since feature level 6
 	Unstarted       bool                   `protobuf:"varint,1260,opt,name=unstarted,proto3" json:"unstarted,omitempty"`                                    // it never became a process; with cancelled or timed_out, its start hung; since feature level 8
 	MemoryExhausted bool                   `protobuf:"varint,1261,opt,name=memory_exhausted,json=memoryExhausted,proto3" json:"memory_exhausted,omitempty"` // the kernel killed it because its member ran out of memory; since feature level 8
+	GraceNanos      int64                  `protobuf:"varint,1750,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"`                // the grace that it got, if that was cut short, as by a stop of its node; since feature level 10
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -11928,6 +12011,13 @@ func (x *Result) GetMemoryExhausted() bool {
 		return x.MemoryExhausted
 	}
 	return false
+}
+
+func (x *Result) GetGraceNanos() int64 {
+	if x != nil {
+		return x.GraceNanos
+	}
+	return 0
 }
 
 // Record is one line of a log on disk: of the write-ahead log, or of the
@@ -13450,6 +13540,7 @@ type Task struct {
 	KeepNanos      int64                  `protobuf:"varint,950,opt,name=keep_nanos,json=keepNanos,proto3" json:"keep_nanos,omitempty"`             // how long after its end it expires; 0: as its spec says, or the default; since feature level 6
 	Skipped        uint32                 `protobuf:"varint,1350,opt,name=skipped,proto3" json:"skipped,omitempty"`                                 // of a parent: how many of done were cancelled in the queue; since feature level 9
 	Origin         string                 `protobuf:"bytes,1501,opt,name=origin,proto3" json:"origin,omitempty"`                                    // the pool of the worker whose event led to it; since feature level 10
+	Withdrawn      uint32                 `protobuf:"varint,1750,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"`                             // of a parent: how many of failed were cancelled singly before they ran; since feature level 10
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -13694,6 +13785,13 @@ func (x *Task) GetOrigin() string {
 	return ""
 }
 
+func (x *Task) GetWithdrawn() uint32 {
+	if x != nil {
+		return x.Withdrawn
+	}
+	return 0
+}
+
 // Missing is a member that has no element, and why.
 type Missing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13765,21 +13863,24 @@ func (x *Missing) GetSinceNanos() int64 {
 
 // Attempt is one grant of a task.
 type Attempt struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	N             uint32                 `protobuf:"varint,1,opt,name=n,proto3" json:"n,omitempty"`
-	Fence         uint64                 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
-	Node          uint64                 `protobuf:"fixed64,3,opt,name=node,proto3" json:"node,omitempty"`
-	Instance      uint32                 `protobuf:"varint,4,opt,name=instance,proto3" json:"instance,omitempty"`
-	GrantedNanos  int64                  `protobuf:"varint,5,opt,name=granted_nanos,json=grantedNanos,proto3" json:"granted_nanos,omitempty"`
-	Result        *Result                `protobuf:"bytes,6,opt,name=result,proto3" json:"result,omitempty"`       // absent while open
-	Outcome       string                 `protobuf:"bytes,7,opt,name=outcome,proto3" json:"outcome,omitempty"`     // "", ended, requeued, superseded
-	Why           string                 `protobuf:"bytes,40,opt,name=why,proto3" json:"why,omitempty"`            // the leader's reason for choosing this member
-	Has           []*Share               `protobuf:"bytes,41,rep,name=has,proto3" json:"has,omitempty"`            // of what it needs, by name; since feature level 5
-	Reserve       bool                   `protobuf:"varint,1100,opt,name=reserve,proto3" json:"reserve,omitempty"` // an alarm that runs in addition to the member's slots; since feature level 7
-	Lost          bool                   `protobuf:"varint,1260,opt,name=lost,proto3" json:"lost,omitempty"`       // its member crashed or fell silent; since feature level 8
-	Pool          string                 `protobuf:"bytes,1500,opt,name=pool,proto3" json:"pool,omitempty"`        // of its worker; since feature level 10
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state        protoimpl.MessageState `protogen:"open.v1"`
+	N            uint32                 `protobuf:"varint,1,opt,name=n,proto3" json:"n,omitempty"`
+	Fence        uint64                 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
+	Node         uint64                 `protobuf:"fixed64,3,opt,name=node,proto3" json:"node,omitempty"`
+	Instance     uint32                 `protobuf:"varint,4,opt,name=instance,proto3" json:"instance,omitempty"`
+	GrantedNanos int64                  `protobuf:"varint,5,opt,name=granted_nanos,json=grantedNanos,proto3" json:"granted_nanos,omitempty"`
+	Result       *Result                `protobuf:"bytes,6,opt,name=result,proto3" json:"result,omitempty"`       // absent while open
+	Outcome      string                 `protobuf:"bytes,7,opt,name=outcome,proto3" json:"outcome,omitempty"`     // "", ended, requeued, superseded
+	Why          string                 `protobuf:"bytes,40,opt,name=why,proto3" json:"why,omitempty"`            // the leader's reason for choosing this member
+	Has          []*Share               `protobuf:"bytes,41,rep,name=has,proto3" json:"has,omitempty"`            // of what it needs, by name; since feature level 5
+	Reserve      bool                   `protobuf:"varint,1100,opt,name=reserve,proto3" json:"reserve,omitempty"` // an alarm that runs in addition to the member's slots; since feature level 7
+	Lost         bool                   `protobuf:"varint,1260,opt,name=lost,proto3" json:"lost,omitempty"`       // its member crashed or fell silent; since feature level 8
+	Pool         string                 `protobuf:"bytes,1500,opt,name=pool,proto3" json:"pool,omitempty"`        // of its worker; since feature level 10
+	// What its member allows, if that is less than the spec asks for. Since feature level 10.
+	GraceNanos     int64 `protobuf:"varint,1750,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"`
+	TimeLimitNanos int64 `protobuf:"varint,1751,opt,name=time_limit_nanos,json=timeLimitNanos,proto3" json:"time_limit_nanos,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Attempt) Reset() {
@@ -13894,6 +13995,20 @@ func (x *Attempt) GetPool() string {
 		return x.Pool
 	}
 	return ""
+}
+
+func (x *Attempt) GetGraceNanos() int64 {
+	if x != nil {
+		return x.GraceNanos
+	}
+	return 0
+}
+
+func (x *Attempt) GetTimeLimitNanos() int64 {
+	if x != nil {
+		return x.TimeLimitNanos
+	}
+	return 0
 }
 
 // ToRunner is an order of a node to its runner process, the process that runs its
@@ -14443,6 +14558,7 @@ type RunnerExec struct {
 	Umask         uint32                 `protobuf:"varint,1351,opt,name=umask,proto3" json:"umask,omitempty"`
 	GraceNanos    int64                  `protobuf:"varint,1352,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"` // between SIGTERM and SIGKILL; 0: the default
 	Warning       string                 `protobuf:"bytes,1353,opt,name=warning,proto3" json:"warning,omitempty"`                          // is added to its error output
+	Signal        int32                  `protobuf:"varint,1750,opt,name=signal,proto3" json:"signal,omitempty"`                           // goes to the command alone when its grace begins; 0: SIGTERM to all processes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -14615,6 +14731,13 @@ func (x *RunnerExec) GetWarning() string {
 		return x.Warning
 	}
 	return ""
+}
+
+func (x *RunnerExec) GetSignal() int32 {
+	if x != nil {
+		return x.Signal
+	}
+	return 0
 }
 
 // RunnerUser is whom an attempt runs as.
@@ -15357,13 +15480,15 @@ const file_hb_proto_rawDesc = "" +
 	"\tunstarted\x18\xa2\x02 \x01(\bR\tunstarted\x12\x1f\n" +
 	"\n" +
 	"repeatable\x18\xf5\x03 \x01(\bR\n" +
-	"repeatable\"u\n" +
+	"repeatable\"\xa9\x01\n" +
 	"\aRunning\x12\x16\n" +
 	"\x06fences\x18\x01 \x03(\x04R\x06fences\x12\x19\n" +
 	"\awaiting\x18\xa3\x02 \x03(\x04R\awaiting\x12\x15\n" +
 	"\x05begun\x18\x9f\x03 \x03(\x04R\x05begun\x12 \n" +
 	"\vbegun_nanos\x18\xa0\x03 \x03(\x03R\n" +
-	"begunNanos\"/\n" +
+	"begunNanos\x12\x1b\n" +
+	"\bstopping\x18\xd6\r \x01(\bR\bstopping\x12\x15\n" +
+	"\x05ended\x18\xd7\r \x03(\x04R\x05ended\"/\n" +
 	"\aRunsAsk\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05tasks\x18\x02 \x03(\fR\x05tasks\"i\n" +
@@ -15376,7 +15501,7 @@ const file_hb_proto_rawDesc = "" +
 	"\aExplain\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x13\n" +
-	"\x04task\x18\x96\x01 \x01(\fR\x04task\"\xcf\x02\n" +
+	"\x04task\x18\x96\x01 \x01(\fR\x04task\"\xee\x02\n" +
 	"\tExplained\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aleading\x18\x02 \x01(\bR\aleading\x12-\n" +
@@ -15391,13 +15516,15 @@ const file_hb_proto_rawDesc = "" +
 	"waitsCause\x12,\n" +
 	"\bproblems\x18\xec\t \x03(\v2\x0f.hb.TaskProblemR\bproblems\x12\x19\n" +
 	"\astalled\x18\x9a\r \x03(\tR\astalled\x12\x17\n" +
-	"\x06holder\x18\x9b\r \x01(\tR\x06holder\"y\n" +
+	"\x06holder\x18\x9b\r \x01(\tR\x06holder\x12\x1d\n" +
+	"\tshortened\x18\xd6\r \x03(\tR\tshortened\"\x8e\x01\n" +
 	"\vTaskProblem\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04task\x18\x02 \x01(\tR\x04task\x12\x12\n" +
 	"\x04node\x18\x03 \x01(\tR\x04node\x12\x12\n" +
 	"\x04what\x18\x04 \x01(\tR\x04what\x12\x1a\n" +
-	"\bunproven\x18\x05 \x01(\bR\bunproven\"\x85\x03\n" +
+	"\bunproven\x18\x05 \x01(\bR\bunproven\x12\x13\n" +
+	"\x04name\x18\xd6\r \x01(\tR\x04name\"\x85\x03\n" +
 	"\tCandidate\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +
@@ -15954,7 +16081,7 @@ const file_hb_proto_rawDesc = "" +
 	"checkpoint\x12\x18\n" +
 	"\x06delete\x18\x04 \x01(\bH\x00R\x06delete\x12.\n" +
 	"\afailure\x18\x05 \x01(\v2\x12.hb.ReplicaFailureH\x00R\afailureB\b\n" +
-	"\x06change\"\xb8\x02\n" +
+	"\x06change\"\xe1\x02\n" +
 	"\x05Offer\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04free\x18\x02 \x01(\bR\x04free\x12$\n" +
@@ -15969,11 +16096,12 @@ const file_hb_proto_rawDesc = "" +
 	"ownersOnly\x12$\n" +
 	"\runknown_users\x18\xed\x04 \x03(\tR\funknownUsers\x12\x1e\n" +
 	"\n" +
-	"keep_nanos\x18\xb6\a \x01(\x03R\tkeepNanos\"D\n" +
+	"keep_nanos\x18\xb6\a \x01(\x03R\tkeepNanos\x12'\n" +
+	"\x0fmax_grace_nanos\x18\xd6\r \x01(\x03R\rmaxGraceNanos\"D\n" +
 	"\x06Unable\x12\x10\n" +
 	"\x03why\x18\x01 \x01(\tR\x03why\x12\x12\n" +
 	"\x04free\x18\x02 \x01(\bR\x04free\x12\x14\n" +
-	"\x05tasks\x18\x03 \x03(\tR\x05tasks\"\x93\x02\n" +
+	"\x05tasks\x18\x03 \x03(\tR\x05tasks\"\xe0\x02\n" +
 	"\n" +
 	"Definition\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -15989,13 +16117,16 @@ const file_hb_proto_rawDesc = "" +
 	"\faccept_files\x18\xec\x04 \x01(\bR\vacceptFiles\x12 \n" +
 	"\vadmin_files\x18\xed\x04 \x01(\bR\n" +
 	"adminFiles\x12\x11\n" +
-	"\x03who\x18\xee\x04 \x03(\tR\x03who\"\x88\x01\n" +
+	"\x03who\x18\xee\x04 \x03(\tR\x03who\x12 \n" +
+	"\vgrace_nanos\x18\xd6\r \x01(\x03R\n" +
+	"graceNanos\x12)\n" +
+	"\x10time_limit_nanos\x18\xd7\r \x01(\x03R\x0etimeLimitNanos\"\x88\x01\n" +
 	"\x06Submit\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x1c\n" +
 	"\tabsent_at\x18\xb6\a \x01(\x04R\babsentAt\x12\x11\n" +
 	"\x03met\x18\xb7\a \x03(\fR\x03met\x12\x1b\n" +
-	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\x93\n" +
+	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\xf0\n" +
 	"\n" +
 	"\x04Spec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
@@ -16059,7 +16190,10 @@ const file_hb_proto_rawDesc = "" +
 	" \x01(\x03R\n" +
 	"graceNanos\x12\x17\n" +
 	"\x06urgent\x18\xc9\n" +
-	" \x01(\bR\x06urgentJ\x04\b4\x105J\x04\b5\x106\"r\n" +
+	" \x01(\bR\x06urgent\x12\x17\n" +
+	"\x06signal\x18\xd6\r \x01(\tR\x06signal\x12+\n" +
+	"\venvironment\x18\xd7\r \x01(\v2\b.hb.BlobR\venvironment\x12\x15\n" +
+	"\x05avoid\x18\xd8\r \x03(\x06R\x05avoidJ\x04\b4\x105J\x04\b5\x106\"r\n" +
 	"\tFetchPlan\x12\x14\n" +
 	"\x05paths\x18\x01 \x03(\tR\x05paths\x12\x18\n" +
 	"\aexclude\x18\x02 \x03(\tR\aexclude\x12\x1d\n" +
@@ -16121,7 +16255,7 @@ const file_hb_proto_rawDesc = "" +
 	"doubtNanos\" \n" +
 	"\n" +
 	"DeleteTask\x12\x12\n" +
-	"\x04task\x18\x01 \x01(\fR\x04task\"\xa5\x05\n" +
+	"\x04task\x18\x01 \x01(\fR\x04task\"\xc7\x05\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04exit\x18\x01 \x01(\x05R\x04exit\x12\x16\n" +
 	"\x06signal\x18\x02 \x01(\x05R\x06signal\x12\x1b\n" +
@@ -16148,7 +16282,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x0eended_children\x18\xc3\x03 \x01(\rR\rendedChildren\x12#\n" +
 	"\rout_of_memory\x18\x84\a \x01(\bR\voutOfMemory\x12\x1d\n" +
 	"\tunstarted\x18\xec\t \x01(\bR\tunstarted\x12*\n" +
-	"\x10memory_exhausted\x18\xed\t \x01(\bR\x0fmemoryExhausted\"\xfa\x01\n" +
+	"\x10memory_exhausted\x18\xed\t \x01(\bR\x0fmemoryExhausted\x12 \n" +
+	"\vgrace_nanos\x18\xd6\r \x01(\x03R\n" +
+	"graceNanos\"\xfa\x01\n" +
 	"\x06Record\x12\x16\n" +
 	"\x05entry\x18\x01 \x01(\fH\x00R\x05entry\x12\x1f\n" +
 	"\n" +
@@ -16299,7 +16435,7 @@ const file_hb_proto_rawDesc = "" +
 	"\fkeep_drained\x18\x01 \x01(\bR\vkeepDrained\x12\x1c\n" +
 	"\trebooting\x18\x02 \x01(\bR\trebooting\x12!\n" +
 	"\fcheck_paused\x18\x03 \x01(\bR\vcheckPaused\x12*\n" +
-	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\xb4\x06\n" +
+	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\xd3\x06\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x16\n" +
@@ -16335,13 +16471,14 @@ const file_hb_proto_rawDesc = "" +
 	"keep_nanos\x18\xb6\a \x01(\x03R\tkeepNanos\x12\x19\n" +
 	"\askipped\x18\xc6\n" +
 	" \x01(\rR\askipped\x12\x17\n" +
-	"\x06origin\x18\xdd\v \x01(\tR\x06originJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"d\n" +
+	"\x06origin\x18\xdd\v \x01(\tR\x06origin\x12\x1d\n" +
+	"\twithdrawn\x18\xd6\r \x01(\rR\twithdrawnJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
 	"\x03why\x18\x03 \x01(\tR\x03why\x12\x1f\n" +
 	"\vsince_nanos\x18\x04 \x01(\x03R\n" +
-	"sinceNanos\"\xb4\x02\n" +
+	"sinceNanos\"\x81\x03\n" +
 	"\aAttempt\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x12\n" +
@@ -16355,7 +16492,10 @@ const file_hb_proto_rawDesc = "" +
 	"\x03has\x18) \x03(\v2\t.hb.ShareR\x03has\x12\x19\n" +
 	"\areserve\x18\xcc\b \x01(\bR\areserve\x12\x13\n" +
 	"\x04lost\x18\xec\t \x01(\bR\x04lost\x12\x13\n" +
-	"\x04pool\x18\xdc\v \x01(\tR\x04pool\"\x95\x03\n" +
+	"\x04pool\x18\xdc\v \x01(\tR\x04pool\x12 \n" +
+	"\vgrace_nanos\x18\xd6\r \x01(\x03R\n" +
+	"graceNanos\x12)\n" +
+	"\x10time_limit_nanos\x18\xd7\r \x01(\x03R\x0etimeLimitNanos\"\x95\x03\n" +
 	"\bToRunner\x12(\n" +
 	"\x05hello\x18\x82\x01 \x01(\v2\x0f.hb.RunnerHelloH\x00R\x05hello\x12(\n" +
 	"\x05adopt\x18\x83\x01 \x01(\v2\x0f.hb.RunnerAdoptH\x00R\x05adopt\x12%\n" +
@@ -16387,7 +16527,7 @@ const file_hb_proto_rawDesc = "" +
 	"\bsettings\x18\x05 \x01(\tR\bsettings\"J\n" +
 	"\vRunnerAdopt\x12'\n" +
 	"\battempts\x18\x01 \x03(\v2\v.hb.StartedR\battempts\x12\x12\n" +
-	"\x04node\x18\x02 \x01(\x06R\x04node\"\xc3\x04\n" +
+	"\x04node\x18\x02 \x01(\x06R\x04node\"\xdc\x04\n" +
 	"\n" +
 	"RunnerExec\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x12\n" +
@@ -16417,7 +16557,8 @@ const file_hb_proto_rawDesc = "" +
 	" \x01(\x03R\n" +
 	"graceNanos\x12\x19\n" +
 	"\awarning\x18\xc9\n" +
-	" \x01(\tR\awarning\"H\n" +
+	" \x01(\tR\awarning\x12\x17\n" +
+	"\x06signal\x18\xd6\r \x01(\x05R\x06signal\"H\n" +
 	"\n" +
 	"RunnerUser\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\rR\x03uid\x12\x10\n" +
@@ -16803,63 +16944,64 @@ var file_hb_proto_depIdxs = []int32{
 	121, // 163: hb.Spec.items:type_name -> hb.Blob
 	117, // 164: hb.Spec.turns:type_name -> hb.Turns
 	116, // 165: hb.Spec.fetch:type_name -> hb.FetchPlan
-	129, // 166: hb.Finish.result:type_name -> hb.Result
-	132, // 167: hb.Record.intent:type_name -> hb.Intent
-	133, // 168: hb.Record.started:type_name -> hb.Started
-	42,  // 169: hb.Record.ended:type_name -> hb.Done
-	131, // 170: hb.Record.mark:type_name -> hb.Mark
-	30,  // 171: hb.Intent.grant:type_name -> hb.Grant
-	162, // 172: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	58,  // 173: hb.Identity.worker:type_name -> hb.WorkerState
-	141, // 174: hb.Ledger.members:type_name -> hb.Agreed
-	144, // 175: hb.Ledger.tasks:type_name -> hb.Task
-	140, // 176: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	90,  // 177: hb.Ledger.schedules:type_name -> hb.Schedule
-	102, // 178: hb.Ledger.tokens:type_name -> hb.JoinToken
-	103, // 179: hb.Ledger.credentials:type_name -> hb.Credential
-	101, // 180: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	137, // 181: hb.Ledger.locks:type_name -> hb.Lock
-	65,  // 182: hb.Ledger.values:type_name -> hb.Value
-	64,  // 183: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 184: hb.Ledger.health:type_name -> hb.Health
-	136, // 185: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	106, // 186: hb.Ledger.state_machines:type_name -> hb.StateMachine
-	139, // 187: hb.Lock.sessions:type_name -> hb.LockSession
-	138, // 188: hb.Lock.succession:type_name -> hb.Succession
-	81,  // 189: hb.Lock.move:type_name -> hb.MoveLock
-	79,  // 190: hb.LockSession.service:type_name -> hb.LockService
-	72,  // 191: hb.Tombstone.settings:type_name -> hb.MemberSettings
-	12,  // 192: hb.Agreed.row:type_name -> hb.Row
-	111, // 193: hb.Agreed.offer:type_name -> hb.Offer
-	143, // 194: hb.Agreed.turn_state:type_name -> hb.TurnState
-	69,  // 195: hb.Agreed.absence:type_name -> hb.Absence
-	70,  // 196: hb.Agreed.move:type_name -> hb.AddressMove
-	142, // 197: hb.Agreed.losses:type_name -> hb.Losses
-	115, // 198: hb.Task.spec:type_name -> hb.Spec
-	146, // 199: hb.Task.attempts:type_name -> hb.Attempt
-	129, // 200: hb.Task.result:type_name -> hb.Result
-	145, // 201: hb.Task.missing:type_name -> hb.Missing
-	129, // 202: hb.Attempt.result:type_name -> hb.Result
-	119, // 203: hb.Attempt.has:type_name -> hb.Share
-	149, // 204: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	150, // 205: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	151, // 206: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	154, // 207: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	155, // 208: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	156, // 209: hb.ToRunner.read:type_name -> hb.RunnerRead
-	149, // 210: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	133, // 211: hb.FromRunner.started:type_name -> hb.Started
-	42,  // 212: hb.FromRunner.ended:type_name -> hb.Done
-	157, // 213: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	158, // 214: hb.FromRunner.note:type_name -> hb.RunnerNote
-	133, // 215: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	152, // 216: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	153, // 217: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	218, // [218:218] is the sub-list for method output_type
-	218, // [218:218] is the sub-list for method input_type
-	218, // [218:218] is the sub-list for extension type_name
-	218, // [218:218] is the sub-list for extension extendee
-	0,   // [0:218] is the sub-list for field type_name
+	121, // 166: hb.Spec.environment:type_name -> hb.Blob
+	129, // 167: hb.Finish.result:type_name -> hb.Result
+	132, // 168: hb.Record.intent:type_name -> hb.Intent
+	133, // 169: hb.Record.started:type_name -> hb.Started
+	42,  // 170: hb.Record.ended:type_name -> hb.Done
+	131, // 171: hb.Record.mark:type_name -> hb.Mark
+	30,  // 172: hb.Intent.grant:type_name -> hb.Grant
+	162, // 173: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	58,  // 174: hb.Identity.worker:type_name -> hb.WorkerState
+	141, // 175: hb.Ledger.members:type_name -> hb.Agreed
+	144, // 176: hb.Ledger.tasks:type_name -> hb.Task
+	140, // 177: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	90,  // 178: hb.Ledger.schedules:type_name -> hb.Schedule
+	102, // 179: hb.Ledger.tokens:type_name -> hb.JoinToken
+	103, // 180: hb.Ledger.credentials:type_name -> hb.Credential
+	101, // 181: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	137, // 182: hb.Ledger.locks:type_name -> hb.Lock
+	65,  // 183: hb.Ledger.values:type_name -> hb.Value
+	64,  // 184: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 185: hb.Ledger.health:type_name -> hb.Health
+	136, // 186: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	106, // 187: hb.Ledger.state_machines:type_name -> hb.StateMachine
+	139, // 188: hb.Lock.sessions:type_name -> hb.LockSession
+	138, // 189: hb.Lock.succession:type_name -> hb.Succession
+	81,  // 190: hb.Lock.move:type_name -> hb.MoveLock
+	79,  // 191: hb.LockSession.service:type_name -> hb.LockService
+	72,  // 192: hb.Tombstone.settings:type_name -> hb.MemberSettings
+	12,  // 193: hb.Agreed.row:type_name -> hb.Row
+	111, // 194: hb.Agreed.offer:type_name -> hb.Offer
+	143, // 195: hb.Agreed.turn_state:type_name -> hb.TurnState
+	69,  // 196: hb.Agreed.absence:type_name -> hb.Absence
+	70,  // 197: hb.Agreed.move:type_name -> hb.AddressMove
+	142, // 198: hb.Agreed.losses:type_name -> hb.Losses
+	115, // 199: hb.Task.spec:type_name -> hb.Spec
+	146, // 200: hb.Task.attempts:type_name -> hb.Attempt
+	129, // 201: hb.Task.result:type_name -> hb.Result
+	145, // 202: hb.Task.missing:type_name -> hb.Missing
+	129, // 203: hb.Attempt.result:type_name -> hb.Result
+	119, // 204: hb.Attempt.has:type_name -> hb.Share
+	149, // 205: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	150, // 206: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	151, // 207: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	154, // 208: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	155, // 209: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	156, // 210: hb.ToRunner.read:type_name -> hb.RunnerRead
+	149, // 211: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	133, // 212: hb.FromRunner.started:type_name -> hb.Started
+	42,  // 213: hb.FromRunner.ended:type_name -> hb.Done
+	157, // 214: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	158, // 215: hb.FromRunner.note:type_name -> hb.RunnerNote
+	133, // 216: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	152, // 217: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	153, // 218: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	219, // [219:219] is the sub-list for method output_type
+	219, // [219:219] is the sub-list for method input_type
+	219, // [219:219] is the sub-list for extension type_name
+	219, // [219:219] is the sub-list for extension extendee
+	0,   // [0:219] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }

@@ -20,6 +20,7 @@ func apiSpec(w *wire.Spec) api.Spec {
 		Once: w.Once, Rerun: w.Rerun, Retries: w.Retries, OnFailure: w.OnFailure, Key: w.Key, Exclusive: w.Exclusive,
 		Array: w.Array, All: w.All, Parallel: w.Parallel, MaxFailures: w.MaxFailures, SkipDown: w.SkipDown,
 		NoTruncate: w.NoTruncate, Here: w.Here, Umask: w.Umask,
+		Signal: w.Signal, Environment: apiBlob(w.Environment),
 		TimeLimit: seconds(w.TimeLimitNanos), Keep: seconds(w.KeepNanos), Grace: seconds(w.GraceNanos),
 		Files: apiBlob(w.Files), Input: apiBlob(w.Input), Items: apiBlob(w.Items),
 		After: idTexts(w.After), AfterEnded: idTexts(w.AfterEnded),

@@ -89,6 +89,8 @@ func newInputs(t *testing.T) *inputs {
 		Input:    in.input,
 		Items:    in.items,
 		CopyTo:   t.TempDir(),
+
+		Environment: in.environment,
 	}
 	return in
 }
@@ -161,6 +163,10 @@ func (in *inputs) files() *wire.Blob {
 
 func (in *inputs) input() *wire.Blob {
 	return in.upload("input", client.Job{Stdin: bytes.NewReader(make([]byte, 100<<10))}, func(s *api.Spec) *api.Blob { return s.Input })
+}
+
+func (in *inputs) environment() *wire.Blob {
+	return in.upload("environment", client.Job{Environment: []string{"A=b", "C=\xff\n"}}, func(s *api.Spec) *api.Blob { return s.Environment })
 }
 
 // items returns a list whose last line is as long as a line may be.

@@ -55,6 +55,7 @@ type Facts struct {
 	// Unable are tasks that the configuration has, and that no user is there for.
 	Unable  []api.Unable
 	Sharing Sharing
+	Batch   Batch
 }
 
 // Config is the configuration file.

@@ -76,7 +76,7 @@ func Judge(f *Facts) (all []Finding) {
 	for _, check := range []func(*Facts) []Finding{
 		(*Facts).config, (*Facts).data, (*Facts).disk, (*Facts).credentials, (*Facts).orphans, (*Facts).socket, (*Facts).limits, (*Facts).platform, (*Facts).cgroups, (*Facts).controllers, (*Facts).memory,
 		(*Facts).links, (*Facts).ports, (*Facts).advertise, (*Facts).inbound, (*Facts).lost, (*Facts).conntrack,
-		(*Facts).unable, (*Facts).risks, (*Facts).sentFiles, (*Facts).owners, (*Facts).lan, (*Facts).seeds, (*Facts).token, (*Facts).clock,
+		(*Facts).unable, (*Facts).risks, (*Facts).sentFiles, (*Facts).owners, (*Facts).batch, (*Facts).lan, (*Facts).seeds, (*Facts).token, (*Facts).clock,
 		(*Facts).duplicates, (*Facts).reach, (*Facts).versions,
 	} {
 		for _, finding := range check(f) {

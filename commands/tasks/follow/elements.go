@@ -95,7 +95,7 @@ func (r *run) followElements(ctx context.Context, task *client.TaskHandle) error
 		p.failures.note(r.console, end.Task)
 	}
 	if !end.Task.All {
-		r.noteProblems(ctx, task.ID)
+		r.noteProblems(ctx, end.Task)
 	}
 	if p.rolling {
 		noteDrained(ctx, r.console, r.client, end.Task)

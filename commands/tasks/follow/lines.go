@@ -49,7 +49,7 @@ func (r *run) followLines(ctx context.Context, task *client.TaskHandle) error {
 	}
 	p.remarks.print(c)
 	if p.failed > 0 || p.repeated {
-		r.noteProblems(ctx, task.ID)
+		r.noteProblems(ctx, end.Task)
 	}
 	p.summarize(end.Task)
 	result := r.exitErrorWithOutput(end.Task, !end.Incomplete || c.IsJSON())

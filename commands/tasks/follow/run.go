@@ -108,6 +108,7 @@ func (r *run) submitAndFollow(ctx context.Context) error {
 		return submitError(submitting, *r.job.Spec.Task, err)
 	}
 	stop(nil)
+	NoteWarnings(r.console, made.Warnings)
 	if r.Fetcher != nil {
 		r.Fetcher.Submitted(made.Task)
 	}
@@ -245,7 +246,7 @@ func (r *run) finishSingle(ctx context.Context, task *client.TaskHandle, end cli
 	noteKilled(r.console, end.Task)
 	failuresOf(end.Task).note(r.console, end.Task)
 	if end.Task.Status != api.Succeeded || len(end.Task.Attempts) > 1 {
-		r.noteProblems(ctx, task.ID)
+		r.noteProblems(ctx, end.Task)
 	}
 	return r.exitErrorWithOutput(end.Task, !end.Incomplete)
 }

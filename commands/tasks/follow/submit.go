@@ -39,6 +39,26 @@ func Submit(ctx context.Context, c *console.Console, cl *client.Client, spec api
 	}
 }
 
+// NoteWarnings prints what the cluster has to say about the options of a task.
+func NoteWarnings(c *console.Console, warnings []string) {
+	for _, warning := range warnings {
+		c.Notef("hb: %s", render.Safe(warning))
+	}
+}
+
+// Shortened asks the leader which options of a spec members would shorten. It returns nothing if
+// there is no answer.
+func Shortened(ctx context.Context, cl *client.Client, spec api.Spec) []string {
+	if spec.Grace == 0 && (spec.TimeLimit == 0 || len(spec.Argv) > 0) {
+		return nil
+	}
+	e, err := cl.Explain(ctx, spec)
+	if err != nil {
+		return nil
+	}
+	return e.Warnings
+}
+
 // noteNoLeader prints a note if a request takes long because there is no leader, until end is
 // called.
 func noteNoLeader(ctx context.Context, c *console.Console, cl *client.Client) (end func()) {

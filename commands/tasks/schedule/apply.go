@@ -61,6 +61,7 @@ func (c *Command) Apply(path string, dryRun bool) error {
 	for _, change := range changes {
 		if change.Change != removed {
 			c.warnOfShortLimit(&change.Schedule)
+			c.warnOfShortened(wanted[change.Schedule.Name])
 		}
 		c.warnOfNewOwner(&change)
 		c.warnOfDuplicates(&change, staying)

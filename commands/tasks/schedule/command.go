@@ -8,6 +8,7 @@ import (
 
 	"hb/commands/console"
 	"hb/commands/render"
+	"hb/commands/tasks/follow"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
@@ -59,12 +60,21 @@ func (c *Command) Add(d *Definition, unknownTask string) error {
 		return err
 	}
 	c.warnOfNewOwner(change)
+	c.warnOfShortened(d.NewSchedule)
 	if c.IsJSON() {
 		return render.JSON(c.Stdout, sc)
 	}
 	c.tellNext(sc)
 	c.tellUnknown(d.NewSchedule)
 	return nil
+}
+
+// warnOfShortened warns of the options of a schedule's task that members would shorten.
+func (c *Command) warnOfShortened(sc *api.NewSchedule) {
+	warnings, _ := ask(c, func(ctx context.Context) ([]string, error) { return follow.Shortened(ctx, c.Client, sc.Spec), nil })
+	for _, warning := range warnings {
+		c.Notef("hb: schedule %s: %s", sc.Name, render.Safe(warning))
+	}
 }
 
 // Change pauses, resumes or removes a schedule, as verb says.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -36,6 +35,8 @@ func (o *Options) Inherit() error {
 	switch {
 	case o.Here && o.Defined != "":
 		return call.Usagef("--here is for a command or a script, not for the task %s of hb.toml", o.Defined).WithHint("put a command after --")
+	case o.AllEnv && o.Defined != "":
+		return call.Usagef("--all-env is for a command or a script, not for the task %s of hb.toml", o.Defined).WithHint("put a command after --")
 	case o.Here && len(o.Send)+len(o.Fetch) > 0:
 		return call.Usagef("--here uses a shared directory, but a task with --send or --fetch runs in a directory of its own")
 	case strings.HasPrefix(o.Cwd, "~"):
@@ -55,8 +56,11 @@ func (o *Options) Inherit() error {
 	syscall.Umask(mask)
 	o.Umask = uint32(mask)
 	o.setDefault("PWD", o.Cwd)
+	if o.AllEnv {
+		return nil // the variables travel with all others, hidden from other users
+	}
 	for name := range strings.FieldsSeq(HereVariables) {
-		if value, ok := os.LookupEnv(name); ok {
+		if value, ok := os.LookupEnv(name); ok && !wasSetByHB(name, value) {
 			o.setDefault(name, value)
 		}
 	}
@@ -65,7 +69,7 @@ func (o *Options) Inherit() error {
 
 // setDefault sets a variable unless --env has set it.
 func (o *Options) setDefault(name, value string) {
-	if !slices.ContainsFunc(o.Env, func(kv string) bool { return strings.HasPrefix(kv, name+"=") }) {
+	if !o.passes(name) {
 		o.Env = append(o.Env, name+"="+value)
 	}
 }

@@ -22,6 +22,9 @@ func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
 	o.On = hostlist.Clean(o.On)
 	job := &client.Job{Spec: o.Spec, Script: o.Script, OwnDirectory: len(o.Send)+len(o.Fetch) > 0}
 	spec := &job.Spec
+	if o.AllEnv {
+		job.Environment = callerEnvironment()
+	}
 	if o.Given["grace"] {
 		spec.Grace = max(spec.Grace, 0.001) // in the API, 0 is the default
 	}
@@ -45,6 +48,7 @@ func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
 	}
 	o.warnOfPlaceholders(c)
 	o.warnOfDirectives(c, job)
+	o.warnOfLeftVariables(c, job)
 	o.warnOfHookPaths(c)
 	for _, files := range append([][]client.File{job.Send}, job.LineFiles...) {
 		if warning := bundle.SlashWarning(files); warning != "" {
@@ -106,6 +110,10 @@ func (o *Options) readCommand(job *client.Job) error {
 		return call.Usagef("nothing to run").WithHint("put the command after --: %s -- CMD...", o.CommandName)
 	case o.Label != "" && (o.Defined != "" || o.Script == "" && len(o.Command) == 0):
 		return call.Usagef("--name is for a command or a script: a task that hb.toml defines has its name")
+	case o.Given["signal"] && o.Signal == "":
+		return call.Usagef("--signal needs the name of a signal, like USR1")
+	case o.Defined != "" && o.Signal != "":
+		return call.Usagef("--signal is for a command or a script, not for the task %s of hb.toml", o.Defined)
 	case o.Defined != "":
 		spec.Name, spec.Args = o.Defined, o.Command
 	default:

@@ -65,11 +65,23 @@ func TaskFacts(t *api.Task, formatTime func(*time.Time) string) (waitsFor, other
 			waitsFor = append(waitsFor, [2]string{"at", formatTime(t.At)})
 		case "need":
 			others = append(others, [2]string{"needs", fact[1]})
+		case "grace":
+			others = append(others, withAsked(fact, t.AskedGrace))
+		case "time-limit":
+			others = append(others, withAsked(fact, t.AskedTimeLimit))
 		default:
 			others = append(others, fact)
 		}
 	}
 	return waitsFor, others
+}
+
+// withAsked adds to a fact what the submitter asked for, unless that is 0.
+func withAsked(fact [2]string, seconds float64) [2]string {
+	if seconds > 0 {
+		fact[1] += fmt.Sprintf(" (its member shortened it from %gs)", seconds)
+	}
+	return fact
 }
 
 // plainOptions are the options in hb schedule show -o plain. Scripts count its columns from both
@@ -112,6 +124,8 @@ func specOf(t *api.Task) *api.Spec {
 
 func storedStart(s *api.Spec) any    { return s.At }
 func storedPriority(s *api.Spec) any { return strings.TrimPrefix(s.Priority, "normal") }
+
+func storedAllEnv(s *api.Spec) any { return s.Environment != nil }
 
 func storedLines(s *api.Spec) any {
 	if s.Items == nil {

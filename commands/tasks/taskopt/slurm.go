@@ -24,11 +24,11 @@ var slurmForms = [][2]string{
 	{"--nodelist|-w", "--on NODE"},
 	{"--dependency|-d", "--after ID"},
 	{"--chdir|-D", "--cwd DIR"},
-	{"--signal", "--grace DURATION"},
+	{"--signal", "--signal USR1 --grace DURATION"},
 }
 
-// warnOfDirectives warns if the command or script of a prepared job was written for Slurm.
-func (o *Options) warnOfDirectives(c *console.Console, job *client.Job) {
+// programText returns the command of a prepared job, and the beginning of the scripts that it runs.
+func (o *Options) programText(job *client.Job) string {
 	text := strings.Join(job.Spec.Argv, "\n") + "\n" + fileHead(o.Script) // Argv has a script from stdin
 	for _, word := range o.Command[:min(2, len(o.Command))] {             // ./job.sh, or bash job.sh
 		if !filepath.IsAbs(word) {
@@ -39,8 +39,14 @@ func (o *Options) warnOfDirectives(c *console.Console, job *client.Job) {
 			break
 		}
 	}
+	return text
+}
+
+// warnOfDirectives warns if the command or script of a prepared job was written for Slurm.
+func (o *Options) warnOfDirectives(c *console.Console, job *client.Job) {
+	text := o.programText(job)
 	if strings.Contains(text, "\n#SBATCH") {
-		flags := "--here"
+		flags := "--here --all-env"
 		for _, form := range slurmForms {
 			if regexp.MustCompile(`\n#SBATCH.*[ \t](` + form[0] + `)`).MatchString(text) {
 				flags += " " + form[1]

@@ -17,7 +17,7 @@ type Options struct {
 	Array, MaxFailures, At string
 	Script, Each, Label    string // Label is --name
 	Send, Fetch, Exclude   []string
-	Stdin, Null            bool
+	Stdin, Null, AllEnv    bool
 	Drain, Reboot          bool
 	Check                  string
 	Follow                 follow.Options
@@ -110,6 +110,8 @@ func (o *Options) table() []group {
 				usage: "end each attempt after `DURATION` (--timeout only limits how long hb waits)"},
 			{name: "grace", field: (*Seconds)(&o.Grace), in: common, shown: places{255, 125, 55},
 				usage: "when it is cancelled or reaches its time limit, wait `DURATION` between SIGTERM and SIGKILL (default: 5s; at most the member's max_grace)"},
+			{name: "signal", field: &o.Signal, in: common, shown: places{256, 126, 56},
+				usage: "when its grace begins, send `SIGNAL`, like USR1, to the command alone, instead of SIGTERM to all its processes"},
 			{name: "on-failure", field: &o.OnFailure, in: common, shown: places{240, 210, 230},
 				usage: "if it fails, run `COMMAND`: a program or task name, which gets the name, status and ID of the failed task as arguments, or a command line, which finds them in $1, $2 and $3"},
 			{name: "key", field: &o.Key, in: Run | Submit, shown: places{40, 0, 0},
@@ -118,6 +120,8 @@ func (o *Options) table() []group {
 		{"Input, files and environment", []option{
 			{name: "here", field: &o.Here, in: Run | Submit, shown: places{275, 0, 0},
 				usage: "run it in your current, shared directory, with your umask, PATH, venv and locale"},
+			{name: "all-env", field: &o.AllEnv, in: Run | Submit, shown: places{276, 0, 0}, stored: storedAllEnv,
+				usage: "pass on your environment and exported shell functions, except what belongs to your login or machine"},
 			{name: "env", field: &o.Env, in: common, keepSpace: true, shown: places{260, 220, 60}, label: "environment",
 				usage: "set the environment variable `K=V`, or with K alone pass on yours; may be repeated"},
 			{name: "cwd", field: &o.Cwd, in: common, shown: places{270, 230, 70}, label: "directory",

@@ -149,6 +149,7 @@ func closed(a *wire.Attempt, outcome string, r *wire.Result) *wire.Attempt {
 	return &wire.Attempt{
 		N: a.N, Fence: a.Fence, Node: a.Node, Instance: a.Instance, GrantedNanos: a.GrantedNanos,
 		Result: r, Outcome: outcome, Why: a.Why, Has: a.Has, Reserve: a.Reserve, Lost: a.Lost, Pool: a.Pool,
+		GraceNanos: a.GraceNanos, TimeLimitNanos: a.TimeLimitNanos,
 	}
 }
 
@@ -197,12 +198,16 @@ func cut(r *wire.Result, most int) *wire.Result {
 		StdoutTail: tail(r.StdoutTail), StderrTail: tail(r.StderrTail),
 		Truncated: truncated, CpuNanos: r.CpuNanos, MaxRssBytes: r.MaxRssBytes, OutputLost: r.OutputLost, Unlimited: r.Unlimited,
 		EndedChildren: r.EndedChildren, OutOfMemory: r.OutOfMemory, Unstarted: r.Unstarted, MemoryExhausted: r.MemoryExhausted,
-		CpuComplete: r.CpuComplete, MemoryComplete: r.MemoryComplete,
+		CpuComplete: r.CpuComplete, MemoryComplete: r.MemoryComplete, GraceNanos: r.GraceNanos,
 	}
 }
 
 // Tellable is what the log takes of a result: the rest only once all members know it.
 func (s *State) Tellable(r *wire.Result) *wire.Result {
+	if r.GetGraceNanos() != 0 && s.features < core.FeaturesCheckpoints {
+		r = proto.CloneOf(r)
+		r.GraceNanos = 0
+	}
 	if (r.GetCpuComplete() || r.GetMemoryComplete()) && s.features < core.FeaturesUsage {
 		r = proto.CloneOf(r)
 		r.CpuComplete, r.MemoryComplete = false, false

@@ -9,7 +9,7 @@ import (
 // BlobsOf yields the ID of each blob that a spec refers to.
 func BlobsOf(spec *wire.Spec) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		for _, b := range []*wire.Blob{spec.GetFiles(), spec.GetInput(), spec.GetItems()} {
+		for _, b := range []*wire.Blob{spec.GetFiles(), spec.GetInput(), spec.GetItems(), spec.GetEnvironment()} {
 			if len(b.GetId()) > 0 && !yield(b.Id) {
 				return
 			}
@@ -45,7 +45,7 @@ func (s *State) Blobs() map[string]bool {
 func (v *Version) Blobs() (ofSchedules, ofTasks map[string]uint64) {
 	ofSchedules, ofTasks = map[string]uint64{}, map[string]uint64{}
 	add := func(sizes map[string]uint64, spec *wire.Spec) {
-		for _, b := range []*wire.Blob{spec.GetFiles(), spec.GetInput(), spec.GetItems()} {
+		for _, b := range []*wire.Blob{spec.GetFiles(), spec.GetInput(), spec.GetItems(), spec.GetEnvironment()} {
 			if _, scheduled := ofSchedules[string(b.GetId())]; len(b.GetId()) > 0 && !scheduled {
 				sizes[string(b.Id)] = b.Size
 			}

@@ -119,6 +119,9 @@ func (s *State) elementEnded(o *Outcome, t *wire.Task) {
 	e := s.tasks.taskOf(t)
 	p := revise(e.task)
 	count(p, t)
+	if t.Status == Cancelled && len(t.Attempts) == 0 && s.features >= core.FeaturesCheckpoints {
+		p.Withdrawn++
+	}
 	if s.archives() {
 		p.KeepNanos = max(p.KeepNanos, s.membersKeep(t))
 	}

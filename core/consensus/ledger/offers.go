@@ -105,6 +105,11 @@ func (s *State) Offerable(o *wire.Offer) *wire.Offer {
 	} else {
 		taken.Tasks = withoutRights(taken.Tasks)
 	}
+	if s.features >= core.FeaturesCheckpoints {
+		taken.MaxGraceNanos = o.GetMaxGraceNanos()
+	} else {
+		taken.Tasks = withoutLimits(taken.Tasks)
+	}
 	if s.archives() {
 		taken.KeepNanos = o.GetKeepNanos()
 	}
@@ -131,6 +136,7 @@ func plainly(tasks []*wire.Definition) []*wire.Definition {
 // SameOffer says whether two members run the same; nil is one that never said.
 func SameOffer(a, b *wire.Offer) bool {
 	return free(a) == free(b) && a.GetRunOnce() == b.GetRunOnce() && a.GetReboots() == b.GetReboots() && a.GetKeepNanos() == b.GetKeepNanos() &&
+		a.GetMaxGraceNanos() == b.GetMaxGraceNanos() &&
 		a.GetOwnersOnly() == b.GetOwnersOnly() && slices.Equal(a.GetUnknownUsers(), b.GetUnknownUsers()) &&
 		slices.EqualFunc(a.GetTasks(), b.GetTasks(), func(x, y *wire.Definition) bool { return proto.Equal(x, y) }) &&
 		slices.EqualFunc(a.GetUnable(), b.GetUnable(), func(x, y *wire.Unable) bool { return proto.Equal(x, y) }) &&

@@ -32,6 +32,8 @@ func Objection(spec *wire.Spec, m *wire.Agreed) string {
 		return "is not " + spec.On
 	case !named && m.Drained:
 		return "drained"
+	case Outdated(spec, m.Row) != "":
+		return Outdated(spec, m.Row)
 	}
 	if unmet := unmet(spec.GetWhere(), m.Row); unmet != "" {
 		return "not " + unmet

@@ -75,6 +75,9 @@ func (s *State) judgeSpec(c *wire.Submit) *wire.Verdict {
 		v.Hint = "--on and --all imply --once; --rerun lifts that"
 		return v
 	}
+	if fault := CheckBatchOptions(spec); fault != nil {
+		return wire.VerdictOf(fault)
+	}
 	if v := judgeNeeds(spec); v != nil {
 		return v
 	}

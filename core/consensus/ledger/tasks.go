@@ -167,6 +167,7 @@ func (s *State) assign(o *Outcome, c *wire.Assign) {
 	if s.features >= core.FeaturesPoolShares {
 		OpenAttempt(t).Pool = m.Row.Pool
 	}
+	recordLimits(t, m.Offer)
 	if len(t.Attempts) > KeepAttempts {
 		t.Attempts = t.Attempts[len(t.Attempts)-KeepAttempts:]
 	}
@@ -331,7 +332,7 @@ func revise(t *wire.Task) *wire.Task {
 		Index: t.Index, SubmittedNanos: t.SubmittedNanos, EndedNanos: t.EndedNanos,
 		Result: t.Result, Order: t.Order, Final: t.Final, Failures: t.Failures,
 		Parent: t.Parent, N: t.N, Target: t.Target, Elements: t.Elements,
-		Done: t.Done, Failed: t.Failed, Skipped: t.Skipped, Worst: t.Worst, Missing: t.Missing, Cause: t.Cause,
+		Done: t.Done, Failed: t.Failed, Skipped: t.Skipped, Withdrawn: t.Withdrawn, Worst: t.Worst, Missing: t.Missing, Cause: t.Cause,
 		Schedule: t.Schedule, DueNanos: t.DueNanos, Held: t.Held, Chain: t.Chain, ReleasedNanos: t.ReleasedNanos, By: t.By,
 		KeepNanos: t.KeepNanos, Origin: t.Origin,
 	}

@@ -34,7 +34,10 @@ func (e *Executor) StartAttempt(start node.StartAttempt) {
 // variables, files and limits. If the attempt cannot start here, it tells the node so and returns nil.
 func (e *Executor) buildExec(start node.StartAttempt) *wire.RunnerExec {
 	grant, fence := start.Grant, start.Grant.Fence
-	spec, err := e.files.FillLine(core.Fence(fence), wire.PlainSpec(grant.Spec))
+	spec, err := e.files.FillEnvironment(core.Fence(fence), wire.PlainSpec(grant.Spec))
+	if err == nil {
+		spec, err = e.files.FillLine(core.Fence(fence), spec)
+	}
 	if err != nil {
 		e.refuse(fence, err)
 		return nil

@@ -52,6 +52,7 @@ func (f *attemptFiles) fetch(g *wire.Grant, as policy.Account) {
 		got, pause := f.withRoom(ctx, g, func(ctx context.Context) error { return f.Prepare(ctx, attempt) })
 		if got.Why != "" { // some of the files are of no use, and the disk may be full
 			_ = runnerd.RemoveWorkDir(f.dataDir, fence)
+			f.ReleaseLine(fence)
 		}
 		if got.Why != "" && !got.Lost {
 			select {

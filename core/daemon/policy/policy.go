@@ -14,6 +14,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"golang.org/x/sys/unix"
+
 	"hb/core"
 	"hb/core/config"
 	"hb/core/consensus/ledger"
@@ -131,6 +133,7 @@ func (p *Policy) Apply(e *wire.RunnerExec, spec *wire.Spec) (Account, error) {
 		}
 		e.Argv, e.Cwd, e.Stdin, e.User = ByteSlices(spec.Argv), spec.Cwd, spec.Stdin, as.User
 		e.HasUmask, e.Umask = spec.Here, spec.Umask
+		e.Signal = int32(unix.SignalNum("SIG" + spec.Signal))
 		limitGrace(e, spec, p.maxGrace, "max_grace under [node]")
 		if !utf8.ValidString(spec.Cwd) {
 			e.Cwd, e.RawCwd = "", []byte(spec.Cwd)
@@ -225,8 +228,10 @@ func (d *definition) rejectedInput(spec *wire.Spec) string {
 		return "files"
 	case spec.Cwd != "":
 		return "directory"
-	case slices.ContainsFunc(spec.Env, isUserVariable):
+	case slices.ContainsFunc(spec.Env, isUserVariable), spec.Environment != nil:
 		return "variables"
+	case spec.Signal != "":
+		return "signal"
 	}
 	return ""
 }
@@ -240,7 +245,7 @@ func isUserVariable(kv string) bool {
 // Offer returns what this member can run, and why it cannot run the rest.
 func (p *Policy) Offer() *wire.Offer {
 	o := &wire.Offer{Free: p.allowExec && p.defaultAccount.Err == nil, Has: p.has, RunOnce: p.once, Reboots: len(p.reboot) > 0, OwnersOnly: p.ownersOnly, UnknownUsers: p.unknownUsers}
-	o.KeepNanos = int64(p.keep)
+	o.KeepNanos, o.MaxGraceNanos = int64(p.keep), int64(p.maxGrace)
 	unable := map[string]*wire.Unable{} // by why
 	cannot := func(bad error) *wire.Unable {
 		u := unable[bad.Error()]

@@ -7,6 +7,7 @@
 //	upload.go     files from clients
 //	replicate.go  how many copies a blob needs, and where
 //	prepare.go    the directory of an attempt; lines.go the line of an element
+//	environment.go  the variables of --all-env
 //	results.go    what an attempt has left
 //	backup.go     the files in a snapshot
 //

@@ -93,7 +93,7 @@ func (m *Manager) Items(ctx context.Context, blob *wire.Blob) (*items.List, erro
 // It does not block.
 func (m *Manager) PrepareCached(fence core.Fence, spec *wire.Spec) bool {
 	id := spec.GetItems().GetId()
-	if len(id) != len(blobs.ID{}) || spec.Files != nil || spec.Input != nil {
+	if len(id) != len(blobs.ID{}) || spec.Files != nil || spec.Input != nil || spec.Environment != nil {
 		return false
 	}
 	list := m.lines.get(blobs.ID(id))
@@ -174,8 +174,11 @@ func (m *Manager) unpackItem(ctx context.Context, a Attempt, common uint64, item
 	return m.unpack(a, contextReader{ctx, io.MultiReader(parts...)}, common+item.Size)
 }
 
-// ReleaseLine forgets the line of an attempt that will not start.
-func (m *Manager) ReleaseLine(fence core.Fence) { m.lines.assigned.Delete(fence) }
+// ReleaseLine forgets the line and the environment of an attempt that will not start.
+func (m *Manager) ReleaseLine(fence core.Fence) {
+	m.lines.assigned.Delete(fence)
+	m.environments.Delete(fence)
+}
 
 // FillLine returns the spec of a prepared attempt with its line in the arguments and the
 // environment, and forgets the line. It returns an error if the command would be too long.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -64,6 +65,8 @@ type Manager struct {
 	budget  space.Budget
 	lines   lineCache
 	uploads uploads
+	// environments has the variables of each prepared attempt that has not started, by core.Fence.
+	environments sync.Map
 }
 
 // New returns a Manager. The caller serves its Routes and calls Run.

@@ -24,6 +24,9 @@ type Attempt struct {
 
 // Prepare fetches the files, input and line of an attempt, and unpacks the files in its directory.
 func (m *Manager) Prepare(ctx context.Context, a Attempt) error {
+	if err := m.prepareEnvironment(ctx, a); err != nil {
+		return err
+	}
 	if a.Spec.GetItems() != nil {
 		return m.prepareElement(ctx, a)
 	}

@@ -56,11 +56,10 @@ type child struct {
 	pid, group  int
 	exited      bool
 	status      syscall.WaitStatus
-	terminated  bool      // its group was sent SIGTERM
-	interrupted bool      // it was sent a signal that asks a program to end
-	wholeTree   bool      // the whole tree ends with it
-	draining    bool      // only its filters are left
-	cleared     int       // processes that it has left, and that were killed
+	terminated  bool // its group was sent SIGTERM
+	interrupted bool // it was sent a signal that asks a program to end
+	wholeTree   bool // the whole tree ends with it
+	leftovers   leftovers
 	clearBy     time.Time // when what it has left is killed
 }
 
@@ -319,34 +318,14 @@ func (w *watchdog) clear() bool {
 			}
 		}
 	}
-	if time.Now().Before(w.clearBy) {
-		return w.draining && !w.wholeTree && len(w.members()) == 0
-	}
-	if w.wholeTree {
-		w.kill()
-		return true
-	}
-	left := w.members()
-	if filters, others := SplitFilters(left, Descriptor(os.Getpid(), 0)); len(filters) > 0 && !w.draining {
-		w.draining, w.clearBy = true, time.Now().Add(FilterTime)
-		w.killLeft(others) // they may keep a filter's input open
+	switch {
+	case !w.wholeTree:
+		return w.clearGroup()
+	case time.Now().Before(w.clearBy):
 		return false
 	}
-	for try := 0; len(left) > 0 && try < 10; try++ { // they may fork meanwhile
-		w.killLeft(left)
-		left = w.members()
-	}
+	w.kill()
 	return true
-}
-
-// killLeft kills processes that the command has left, and reports the total to the owner.
-func (w *watchdog) killLeft(pids []int) {
-	for _, pid := range pids {
-		send(pid, unix.SIGKILL)
-	}
-	awaitAll(pids, time.Second)
-	w.cleared += len(pids)
-	w.owner.tell(opCleared, int64(w.cleared))
 }
 
 // wasEnded reports whether the command was told to end, or died of a signal. Its exit

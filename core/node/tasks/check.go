@@ -46,6 +46,10 @@ func (p *Part) ifOffered(id uint64, spec *wire.Spec, then func(*wire.Spec)) {
 		spec = proto.CloneOf(spec)
 		spec.Rerun = false
 	}
+	if len(spec.GetAvoid()) > 0 && p.view.Ledger().Features() < core.FeaturesCheckpoints { // it is only a preference
+		spec = proto.CloneOf(spec)
+		spec.Avoid = nil
+	}
 	if checked, f := p.checkOffers(spec); f == nil {
 		then(checked)
 		return
@@ -83,6 +87,10 @@ func (p *Part) checkFeatures(spec *wire.Spec) *core.Fault {
 		return cluster.Unsupported("--grace")
 	case spec.GetUrgent() && level < core.FeaturesBatch:
 		return cluster.Unsupported("--urgent")
+	case spec.GetSignal() != "" && level < core.FeaturesCheckpoints:
+		return cluster.Unsupported("--signal")
+	case spec.GetEnvironment() != nil && level < core.FeaturesCheckpoints:
+		return cluster.Unsupported("--all-env")
 	case len(spec.GetAmong()) > 0 && level < core.FeaturesItems:
 		return cluster.Unsupported("how to run a task on some of all members")
 	case spec.GetPool() != "" && level < core.FeaturesWorkers:

@@ -3,6 +3,7 @@ package tasks
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -30,6 +31,8 @@ type Submitted struct {
 	Name  string      // of Node
 	// UnmetNeed is what the task needs that no worker of its pool has yet, or "".
 	UnmetNeed string
+	// Warnings has a line for each option that members would shorten, and for avoided members.
+	Warnings string
 }
 
 func (p *Part) handleSubmit(id uint64, q Submit) {
@@ -85,7 +88,24 @@ func (p *Part) replySubmitted(id uint64, task core.TaskID, spec *wire.Spec, r co
 	if r.Node == 0 {
 		made.UnmetNeed = p.view.Workers().UnmetNeed(spec)
 	}
+	made.Warnings = strings.Join(p.warnings(spec), "\n")
 	p.clients.Reply(id, made)
+}
+
+// warnings returns what the submitter of a spec, which may be nil, should know.
+func (p *Part) warnings(spec *wire.Spec) []string {
+	if spec == nil {
+		return nil
+	}
+	warnings := ledger.Shortened(p.view.Ledger(), spec)
+	var avoided []string
+	for _, id := range spec.Avoid {
+		avoided = append(avoided, p.view.Name(core.NodeID(id)))
+	}
+	if len(avoided) > 0 {
+		warnings = append(warnings, "the new task prefers other members to "+strings.Join(avoided, ", ")+", where the old one failed")
+	}
+	return warnings
 }
 
 // needsHistory reports whether a submit may have been refused only because the ledger cannot
@@ -196,7 +216,7 @@ func RetrySpec(t *wire.Task) (*wire.Spec, *core.Fault) {
 		return nil, core.Faultf(core.CodeNo, "%s is an element of a task: only the whole task can be submitted again", ledger.Name(t))
 	}
 	spec := proto.CloneOf(t.Spec)
-	spec.Key = ""
+	spec.Key, spec.Avoid = "", nil
 	spec.After, spec.AfterEnded, spec.AtNanos = nil, nil, 0
 	return spec, nil
 }

@@ -72,6 +72,7 @@ func (a *Agent) perform(f runner.Effect) {
 // as Unix times.
 func (a *Agent) sendRunning(held runner.Held) {
 	r := &wire.Running{Fences: fencesToWire(held.Fences), Waiting: fencesToWire(held.Waiting)}
+	r.Stopping, r.Ended = held.Stopping, fencesToWire(held.Ended)
 	for _, b := range held.Begun {
 		since := b.Nanos
 		if since == 0 && b.At != core.Never {
@@ -101,6 +102,7 @@ func (a *Agent) Resumed() {
 // resumed: the leader repeats the grants that are still open.
 func (a *Agent) HandleGrant(g *wire.Grant) {
 	if a.host.Ending() || a.host.Now() < a.staleUntil {
+		a.StepRunner(runner.Ignored{})
 		return
 	}
 	a.StepRunner(runner.Granted{Grant: g, Uptime: a.host.Now().Sub(a.host.Started())})

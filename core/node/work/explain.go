@@ -2,6 +2,7 @@ package work
 
 import (
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/tasks/dispatch"
 	"hb/core/wire"
 )
@@ -41,6 +42,7 @@ func (p *Part) Explain(q *wire.Explain) *wire.Explained {
 	}
 	answer.Waits, answer.WaitsCause, answer.Holder = e.Waits, string(e.Cause), e.Holder
 	answer.Once = state.OnceBy(q.Spec)
+	answer.Shortened = ledger.Shortened(state, q.Spec)
 	for i := range e.Candidates {
 		answer.Candidates = append(answer.Candidates, candidateToWire(&e.Candidates[i]))
 	}

@@ -36,21 +36,4 @@
 // that a member has, per slot; they count none that they sent since its report. First fit
 // and best fit keep one queue, as hb does, and know at once what is free on each member
 // (packed.go); how long tasks take, and how fast members are, they do not ask.
-//
-// # What each exception in core/tasks/exclude gains
-//
-// The first 400 mixes, with one exception taken out at a time. Slower means by over 5 %.
-//
-//	without                                       good lines lost   other harm
-//	longer streaks for a job that often fails     +54               14 slower
-//	a longer first pause after a hang             +38
-//	a long run ending a streak                    -4                1 late
-//	the excuse after an outage                    -2                2 sound members blamed
-//	a long run elsewhere refuting "all fail"      +280
-//	the next trial beside a long run              +40               2 late
-//	ignoring the success of an older task         +109
-//	keeping retries from a suspect                +19               3 slower
-//	recalling tasks that were granted ahead       +101
-//	granting ahead only after a success           0                 4 slower
-//	counting a retried task once (1,000 mixes)    +1                1 slower
 package balance

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"hb/core"
@@ -18,14 +17,36 @@ type Mix struct {
 	Slots   int           // of each member
 	Unit    time.Duration // the typical length of a line
 	Lines   []Line
-	Pattern string        // of the bad lines: none, one, adjacent, scattered or all
-	Every   time.Duration // between the runs of a recurring job; 0 for a list
+	Pattern string // of the bad lines: see Patterns
+	Mode    Mode
+	Every   time.Duration // between the submits of a Loop or a Recurring job
+	Open    int           // how many tasks Make keeps submitted
 	Retries int
 	Fault   Fault // of the last member; with Hangs, a task fails after Unit
 	Faulty  Span  // when tasks that start there meet the fault
 	Outage  Span  // when tasks fail at once on all members
 	Busy    int   // how many members, from the first, are full of other work
 	BusyFor time.Duration
+}
+
+// A Mode is how the lines of a Mix are submitted.
+type Mode string
+
+// The modes. All but List submit single tasks.
+const (
+	List      Mode = "list"
+	Loop      Mode = "loop"      // by a shell loop, as fast as it can
+	Make      Mode = "make"      // by make -j: the next one when one has ended
+	Recurring Mode = "recurring" // with time between them
+)
+
+// checkpoints is the pattern without bad lines in which each attempt has the time limit Unit, and
+// the next one goes on from there.
+const checkpoints = "checkpoints"
+
+// Patterns returns the patterns of bad lines.
+func Patterns() []string {
+	return []string{"none", "one", "a block", "a long block", "a tenth", "a third", "half", "95 %", "all", checkpoints}
 }
 
 // A Line is a task of a Mix. A bad one fails on every member.
@@ -44,36 +65,42 @@ const (
 	Forever = time.Duration(math.MaxInt64)
 	// failTime is how long a task takes that fails at once.
 	failTime = 5 * time.Millisecond
-	// promisedWait is what hb-limits(7) gives as the longest pause, and as the wait for another member.
-	promisedWait = 10 * time.Minute
 )
 
 func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
 func scaled(d time.Duration, by float64) time.Duration { return time.Duration(float64(d) * by) }
 
-// NewMix returns the workload of a seed.
-func NewMix(seed uint64) *Mix {
+// NewMix returns the workload of a seed, with one of the patterns.
+func NewMix(seed uint64, patterns []string) *Mix {
 	r := rand.New(rand.NewPCG(seed, 0x313))
 	m := &Mix{
-		Seed: seed, Slots: oneOf(r, 1, 2, 8), Unit: scaled(10*time.Millisecond, math.Pow(360_000, r.Float64())),
-		Pattern: oneOf(r, "none", "one", "adjacent", "scattered", "all"), Retries: oneOf(r, 0, 0, 0, 1),
-		Fault: oneOf(r, Healthy, Healthy, Healthy, Healthy, TurnsSlow, Missing, Fails, Hangs), Busy: oneOf(r, 0, 0, 1, 2),
+		Seed: seed, Slots: oneOf(r, 1, 1, 2, 2, 8), Unit: scaled(50*time.Millisecond, math.Pow(72_000, r.Float64())),
+		Pattern: oneOf(r, patterns...), Mode: oneOf(r, List, List, List, Loop, Make, Recurring), Retries: oneOf(r, 0, 0, 0, 1),
+		Fault: oneOf(r, TurnsSlow, Missing, Fails, Hangs), Busy: oneOf(r, 0, 0, 0, 1, 2),
 	}
 	rounds := 3 + r.IntN(18)
 	if m.Unit < time.Second {
-		rounds *= oneOf(r, 1, 10)
+		rounds *= oneOf(r, 1, 5)
 	}
 	lines, length := rounds*ScenarioMembers*m.Slots, time.Duration(rounds)*m.Unit
-	if r.IntN(5) == 0 {
-		lines, m.Every = 30+r.IntN(90), max(time.Second, 2*SlowBy*m.Unit)
+	if m.Pattern == "95 %" {
+		lines = min(5*lines, 1000)
+	}
+	switch m.Mode {
+	case Loop:
+		m.Every = 20 * time.Millisecond
+	case Make:
+		m.Open = ScenarioMembers * m.Slots * oneOf(r, 1, 2) // there are at least three times the slots
+	case Recurring:
+		lines, m.Every = 30+r.IntN(90), max(time.Second, 2*m.Unit)
 		length = time.Duration(lines) * m.Every
 	}
 	m.drawLines(r, lines)
 	m.BusyFor, m.Faulty.Until = scaled(length, r.Float64()), Forever
 	switch at := scaled(length, r.Float64()); r.IntN(3) {
 	case 0:
-		m.Faulty.From = at
+		m.Faulty.From = at / 2
 	case 1:
 		m.Faulty.Until = at
 	}
@@ -85,18 +112,35 @@ func NewMix(seed uint64) *Mix {
 }
 
 func (m *Mix) drawLines(r *rand.Rand, n int) {
-	spread, share, early := oneOf(r, 0.02, 0.2, 0.7), oneOf(r, 0.02, 0.1, 0.3, 0.5), r.IntN(3) > 0
-	block := 2 + r.IntN(min(20, n/2))
+	spread, early := oneOf(r, 0.02, 0.2, 0.7, 2), r.IntN(4) > 0 || m.Pattern == "95 %"
+	share := map[string]float64{"a tenth": 0.1, "a third": 1.0 / 3, "half": 0.5, "95 %": 0.95, "all": 1}[m.Pattern]
+	block := 0
+	switch m.Pattern {
+	case "one":
+		block = 1
+	case "a block":
+		block = 2 + r.IntN(min(20, n/2))
+	case "a long block":
+		block = n/4 + r.IntN(n/4+1)
+	case checkpoints:
+		m.Retries = 50
+	}
 	first := oneOf(r, 0, r.IntN(n-block), n-block)
 	for i := range n {
-		l := Line{Takes: scaled(m.Unit, math.Exp(spread*r.NormFloat64()))}
-		l.Bad = map[string]bool{"one": i == first, "adjacent": i >= first && i < first+block, "scattered": r.Float64() < share, "all": true}[m.Pattern]
+		takes := scaled(m.Unit, math.Exp(spread*r.NormFloat64()))
+		l := Line{Takes: min(max(takes, 50*time.Millisecond), 2*time.Hour), Bad: r.Float64() < share || i >= first && i < first+block}
+		if m.Pattern == checkpoints {
+			l.Takes = scaled(m.Unit, 0.5+6*r.Float64())
+		}
 		if l.Bad && early {
 			l.Takes = scaled(failTime, 1+r.Float64())
 		}
 		m.Lines = append(m.Lines, l)
 	}
 }
+
+// Checkpoints reports whether the lines need several attempts, each up to a time limit.
+func (m *Mix) Checkpoints() bool { return m.Pattern == checkpoints }
 
 // String describes the workload.
 func (m *Mix) String() string {
@@ -106,8 +150,8 @@ func (m *Mix) String() string {
 			text += ", " + what
 		}
 	}
-	add(m.Every > 0, "recurring")
-	add(m.Retries > 0, "a retry")
+	add(m.Mode != List, string(m.Mode))
+	add(m.Retries == 1, "a retry")
 	add(m.Busy > 0, fmt.Sprint(m.Busy, " busy"))
 	add(m.Outage.Until > 0, "an outage")
 	add(m.Fault != Healthy, "one "+map[Fault]string{TurnsSlow: "is slow", Missing: "lacks the program", Fails: "fails", Hangs: "hangs"}[m.Fault])
@@ -122,6 +166,7 @@ func (m *Mix) Broken() bool { return m.Fault >= Missing }
 type Attempt struct {
 	Line, Member int
 	Start        time.Duration
+	Saved        time.Duration // how much of the line earlier attempts have done
 }
 
 func (m *Mix) faultOf(a Attempt) Fault {
@@ -147,7 +192,19 @@ func (m *Mix) result(a Attempt) (time.Duration, *wire.Result) {
 	if line.Bad {
 		return line.Takes, &wire.Result{Exit: 1}
 	}
-	return line.Takes, &wire.Result{}
+	left := line.Takes - a.Saved
+	if m.Checkpoints() && left > m.Unit {
+		return m.Unit, &wire.Result{Exit: 1, TimedOut: true}
+	}
+	return max(left, failTime), &wire.Result{}
+}
+
+// savedAfter returns how much of its line is done after an attempt with the given result.
+func (m *Mix) savedAfter(a Attempt, r *wire.Result) time.Duration {
+	if r.TimedOut && r.Signal == 0 {
+		return a.Saved + m.Unit
+	}
+	return a.Saved
 }
 
 // An Outcome is what a scheduler made of a Mix.
@@ -157,57 +214,26 @@ type Outcome struct {
 	Warned   [ScenarioMembers]bool // a warning has blamed the member at some time
 }
 
-// FirstFree returns how long the attempts of an outcome take if each, in the order of the lines, gets
-// the first free slot. The outage fails the same attempts: to fail more lines is not to be faster.
-func (m *Mix) FirstFree(o *Outcome) (end time.Duration) {
-	free := make([]time.Duration, ScenarioMembers*m.Slots)
-	for i := range m.Busy * m.Slots {
-		free[i] = m.BusyFor
-	}
-	steady, ended := *m, map[int]time.Duration{}
-	steady.Outage = Span{}
-	for _, a := range slices.SortedStableFunc(slices.Values(o.Attempts), func(a, b Attempt) int { return a.Line - b.Line }) {
-		slot := slices.Index(free, slices.Min(free))
-		if before, retry := ended[a.Line]; retry {
-			slot = slices.Index(free, before)
-		}
-		start := max(free[slot], time.Duration(a.Line)*m.Every)
-		took, _ := steady.result(Attempt{a.Line, slot / m.Slots, start})
-		if m.Outage.contains(a.Start) {
-			took = failTime
-		}
-		free[slot], ended[a.Line], end = start+took, start+took, max(end, start+took)
-	}
-	return end
-}
-
 // TimeLimit returns how long sound members may take.
 func (m *Mix) TimeLimit(o *Outcome) time.Duration { return m.FirstFree(o)*11/10 + 30*time.Second }
 
-// Lost returns how many good lines have failed only because of their member, and how many may.
-func (m *Mix) Lost(o *Outcome) (lost, limit int) {
-	first, last := map[int]Attempt{}, map[int]Attempt{}
+// Lost returns how many good lines have failed only because of their member, and how many good
+// lines there are.
+func (m *Mix) Lost(o *Outcome) (lost, good int) {
+	last := map[int]Attempt{}
 	for _, a := range o.Attempts {
-		if _, ok := first[a.Line]; !ok {
-			first[a.Line] = a
-		}
 		last[a.Line] = a
 	}
-	limit = m.Slots + 2 + int(math.Log2(max(1, o.Took.Seconds()))) + int(o.Took/promisedWait)
-	waited := 0
 	for i, line := range m.Lines {
-		a, ran := last[i]
-		if !line.Bad && (!ran || m.faultOf(a) >= Missing && !m.Outage.contains(a.Start)) {
+		if line.Bad {
+			continue
+		}
+		good++
+		if a, ran := last[i]; !ran || m.faultOf(a) >= Missing && !m.Outage.contains(a.Start) {
 			lost++
-			if a.Start-first[i].Start >= promisedWait {
-				waited++
-			}
 		}
 	}
-	if m.Fault == Missing && waited == 0 {
-		limit = 0
-	}
-	return lost, limit
+	return lost, good
 }
 
 // SlowRuns returns how many runs in a row a recurring job has stayed on a member that is slow,
@@ -216,7 +242,7 @@ func (m *Mix) SlowRuns(o *Outcome) (most int) {
 	inRow := 0
 	for _, a := range o.Attempts {
 		_, r := m.result(a)
-		if m.faultOf(a) != TurnsSlow || m.Every == 0 || m.Busy == 2 && a.Start < m.BusyFor {
+		if m.faultOf(a) != TurnsSlow || m.Mode != Recurring || m.Busy == 2 && a.Start < m.BusyFor {
 			inRow = 0
 		} else if r.Good() {
 			inRow++

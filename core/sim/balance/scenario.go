@@ -131,6 +131,14 @@ func (s *Scenario) FirstFree() time.Duration {
 	return slices.Max(free)
 }
 
+// Allowance returns how many times as long as on the first free slot the scenario may take.
+func (s *Scenario) Allowance() float64 {
+	if s.Fault == Hangs { // each trial there costs a whole time limit
+		return 1.4
+	}
+	return 1.05
+}
+
 // Run lets the dispatcher place the tasks, and returns how long that took and how many failed.
 func (s *Scenario) Run(seed uint64) (took time.Duration, failed int) {
 	l := newLeader(&Case{Members: ScenarioMembers, Slots: ScenarioSlots, Stale: time.Second, Seed: seed}, s.workload())

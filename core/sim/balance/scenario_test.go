@@ -19,7 +19,7 @@ func TestNoScenarioTakesLongerThanOnTheFirstFreeSlot(t *testing.T) {
 				t.Errorf("%s, seed %d: %d failed; it took %v, and the bound is %v", s.Name, seed, failed, took, s.Bound())
 			}
 		}
-		if mean > 1.05 {
+		if mean > first.Allowance() {
 			t.Errorf("%s: %.3f times as long", first.Name, mean)
 		}
 	}

@@ -41,6 +41,8 @@ type Scene struct {
 	// Files returns an archive, Input the input of a task, and Items a list of so many lines.
 	Files, Input func() *wire.Blob
 	Items        func(lines uint32) *wire.Blob
+	// Environment returns the variables of --all-env.
+	Environment func() *wire.Blob
 	// CopyTo is a directory to which hb copy may write.
 	CopyTo string
 }

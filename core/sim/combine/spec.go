@@ -42,6 +42,12 @@ func (g *Generator) Spec() *wire.Spec {
 	if len(s.Argv) > 0 && g.option("here") {
 		s.Here, s.Umask = true, OneOf[uint32](g, 0, 0o022, 0o777)
 	}
+	if len(s.Argv) > 0 && s.Place == nil && g.Environment != nil && g.option("all-env") {
+		s.Environment = g.Environment()
+	}
+	if len(g.Members) > 0 && g.option("avoid") {
+		s.Avoid = []uint64{OneOf(g, g.Members...).Id}
+	}
 	s.Urgent = s.Admin && g.option("urgent")
 	return s
 }
@@ -185,6 +191,9 @@ func (g *Generator) addLimits(s *wire.Spec) {
 	}
 	if g.option("grace") {
 		s.GraceNanos = g.duration(time.Second)
+	}
+	if len(s.Argv) > 0 && s.Place == nil && g.option("signal") {
+		s.Signal = OneOf(g, ledger.Signals()...)
 	}
 	if !g.Prompt && g.option("keep") { // a client that waits for a task would find no record
 		s.KeepNanos = g.duration(time.Second)

@@ -65,8 +65,11 @@ func newWorld(seed uint64, drawn coverage) *world {
 		Users:    []string{"root", "ann", "bob"},
 		Files:    blob,
 		Input:    blob,
-		Items:    func(uint32) *wire.Blob { return blob() },
-		CopyTo:   "/etc",
+
+		Environment: blob,
+
+		Items:  func(uint32) *wire.Blob { return blob() },
+		CopyTo: "/etc",
 	}
 	w := &world{Generator: g, instant: 1, referee: newReferee(), drawn: drawn, counted: OneOf(g, 0, 0, 5, 80)}
 	w.level = core.FeaturesNow

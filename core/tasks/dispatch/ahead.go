@@ -9,7 +9,6 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/tasks/estimate"
-	"hb/core/tasks/exclude"
 	"hb/core/wire"
 )
 
@@ -56,11 +55,18 @@ func (m *Machine) ahead(now core.Instant, p *placement) *host {
 	}
 	hosts := m.filter(func(h *host) bool {
 		return h.known && h.usable() && !h.row.Evict && h.wide == 0 && h.pool.kept.host != h && p.objection(h) == "" &&
-			h.seconds(p.length) <= min(m.room(now, h), aheadShort.Seconds()) && (p.series == exclude.Job{} || m.failures.Works(p.series, h.id))
+			h.seconds(p.length) <= min(m.room(now, h), aheadShort.Seconds()) && m.mayGetAhead(p, h)
 	})
 	return m.draw(least(hosts, func(h *host) float64 {
 		return aheadTime.Seconds() - m.room(now, h)/float64(h.slots()) + h.seconds(p.length)
 	}))
+}
+
+// mayGetAhead reports whether a job's results on a host allow it to get tasks ahead of time. It
+// must not be failing the job, and a list, a schedule or a named task must have succeeded there.
+func (m *Machine) mayGetAhead(p *placement, h *host) bool {
+	plain := p.n == 0 && p.schedule == "" && !p.spec.Named()
+	return p.failures(h).Failures == 0 && (plain || m.failures.Succeeded(p.series, h.id))
 }
 
 // room is for how many seconds of short tasks, all slots together, a host has room
@@ -130,8 +136,8 @@ func (m *Machine) askBack(now core.Instant, h *host, waiting []core.Fence) {
 }
 
 // recallFailing asks back the tasks that a member got ahead of time, once it fails their job.
-func (m *Machine) recallFailing(ended *grant) {
-	if !m.failures.Failing(ended.series) || m.failures.Works(ended.series, ended.node) {
+func (m *Machine) recallFailing(now core.Instant, ended *grant) {
+	if !m.isFailing(now, m.byID[ended.node], ended.series, ended.spec) {
 		return
 	}
 	for _, g := range m.byID[ended.node].runs {

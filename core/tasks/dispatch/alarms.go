@@ -61,7 +61,7 @@ func (m *Machine) assignReserve(now core.Instant, l *lane) bool {
 	p, only := l.place, m.only(l.place)
 	if !p.alarm {
 		m.avoid(now, p)
-		p.passed = nil // the preference below covers these
+		p.passed, p.avoided = nil, nil // the preference below covers these
 	}
 	hosts := m.filter(func(h *host) bool {
 		return h.reserveAdmits(l.job, p.spec.Urgent) && m.against(p, h, only) == "" && h.spares(ledger.NeedOn(p.spec, h.row.Offer), nil)
@@ -69,7 +69,7 @@ func (m *Machine) assignReserve(now core.Instant, l *lane) bool {
 	hosts = prefer(hosts, func(h *host) bool { return now >= h.steady })
 	h := m.draw(prefer(hosts, func(h *host) bool { return !slices.Contains(p.tried, h.id) }))
 	if h == nil {
-		if len(p.suspects) > 0 || p.steadyAt != 0 {
+		if len(p.failing) > 0 || p.steadyAt != 0 {
 			m.again = min(m.again, now.Add(lookAgain))
 		}
 		return false
@@ -83,6 +83,7 @@ func (m *Machine) assignReserve(now core.Instant, l *lane) bool {
 	}
 	c := m.plan(now, p, w.id, ledger.NextAttempt(t), h, why)
 	c.GetAssign().Reserve, m.plans[w.id].reserve, m.plans[w.id].urgent = true, true, w.spec.Urgent
+	h.extra += m.plans[w.id].width
 	m.put(Propose{c})
 	return true
 }

@@ -35,10 +35,10 @@ func triedOf(t *wire.Task) (tried []core.NodeID) {
 }
 
 func bringsFiles(s *wire.Spec) bool {
-	return len(s.GetFiles().GetId()) > 0 || len(s.GetInput().GetId()) > 0
+	return len(s.GetFiles().GetId()) > 0 || len(s.GetInput().GetId()) > 0 || s.GetEnvironment() != nil
 }
 
-// seriesOf returns the job for which a task's failures count, or zero.
+// seriesOf returns the job for which a task's failures count.
 func (m *Machine) seriesOf(t *wire.Task) exclude.Job {
 	job := exclude.Job{User: t.Spec.By, Name: t.Spec.Name, Schedule: t.Schedule}
 	if len(t.Spec.Argv) > 0 {
@@ -49,15 +49,13 @@ func (m *Machine) seriesOf(t *wire.Task) exclude.Job {
 		if job.Schedule = parent.GetSchedule(); job.Schedule == "" {
 			job.List = core.TaskID(t.Parent)
 		}
-	} else if t.Schedule == "" && !t.Spec.Named() {
-		return exclude.Job{}
 	}
 	return job
 }
 
-// suspects returns the members that are held back from a task's job.
-func (m *Machine) suspects(now core.Instant, p *placement) []exclude.Suspect {
-	if !m.failures.Failing(p.series) {
+// failingMembers returns the members that are failing a task's job.
+func (m *Machine) failingMembers(now core.Instant, p *placement) []exclude.FailingMember {
+	if !m.failures.HasFailures(p.series) {
 		return nil
 	}
 	var able []exclude.Member
@@ -65,30 +63,77 @@ func (m *Machine) suspects(now core.Instant, p *placement) []exclude.Suspect {
 		member := exclude.Member{ID: h.id}
 		for _, g := range h.runs {
 			if g.series == p.series && g.begun {
-				member.Starts = append(member.Starts, g.since)
+				member.Runs, member.Start = true, max(member.Start, g.since)
 			}
 		}
 		if slices.ContainsFunc(h.plans, func(o *plan) bool { return o.series == p.series }) {
-			member.Starts = append(member.Starts, now)
+			member.Runs, member.Start = true, now
 		}
 		able = append(able, member)
 	}
-	return m.failures.Suspects(now, p.series, able)
+	if len(able) < 2 { // there is nobody to compare it with
+		return nil
+	}
+	return m.failures.Failing(now, p.series, able)
+}
+
+// isFailing reports whether a host is failing the job that has a task with the given spec.
+func (m *Machine) isFailing(now core.Instant, h *host, job exclude.Job, spec *wire.Spec) bool {
+	if h == nil || !m.failures.HasFailures(job) {
+		return false
+	}
+	p := &placement{waiting: waiting{spec: spec, traits: traits{series: job}}}
+	p.failing = m.failingMembers(now, p)
+	return p.failures(h).Failures > 0
+}
+
+// takeTrial takes the last waiting line of a list out of its lane, for a member that is held back.
+// Bad lines are often adjacent, so that one says more about the member than the next one would.
+// A line that has failed before, or has keys, is no trial.
+func (m *Machine) takeTrial(l *lane) waiting {
+	lines, last := l.tasks.items, 0
+	for i, w := range lines {
+		if w.n <= lines[last].n || w.parent != l.place.parent || len(w.tried) > 0 || keysOf(w.spec) != "" {
+			continue
+		}
+		if t, ok := m.opt.Ledger().Task(w.id); ok && t.Status == ledger.Queued && t.Order == w.order && m.plans[w.id] == nil {
+			last = i
+		}
+	}
+	return l.tasks.remove(last)
+}
+
+// avoidedMembers returns the members of Spec.Avoid that a task is kept from now. An element waits
+// up to exclude.MaxWait for any other member that may run it, and a single task elsewhereFor.
+func (m *Machine) avoidedMembers(now core.Instant, p *placement) []uint64 {
+	patience := elsewhereFor
+	if p.n > 0 {
+		patience = exclude.MaxWait
+	}
+	if len(p.spec.Avoid) == 0 || now.Sub(p.since) >= patience {
+		return nil
+	}
+	isOther := func(h *host) bool {
+		return h.usable() && p.unfit(h) == "" && !p.shuns(h) && !slices.Contains(p.spec.Avoid, uint64(h.id))
+	}
+	if !slices.ContainsFunc(m.hosts, isOther) {
+		return nil
+	}
+	return p.spec.Avoid
 }
 
 // avoid decides which members a task is kept from now: those that flap or fail its job, and as many
 // of those that had it as leave another to run it soon.
 func (m *Machine) avoid(now core.Instant, p *placement) {
-	p.passed, p.suspects, p.steadyAt = nil, nil, 0
+	p.passed, p.failing, p.avoided, p.steadyAt = nil, nil, nil, 0
 	if p.pinned() {
 		return
 	}
 	m.shunFlapping(now, p)
-	p.suspects = m.suspects(now, p)
+	p.failing, p.avoided = m.failingMembers(now, p), m.avoidedMembers(now, p)
 	waited := now.Sub(p.since)
-	for i, s := range p.suspects { // a retry may be the task's last, and is no trial
-		retry := !s.Excused && len(p.tried) > 0 && (!p.unstarted || slices.Contains(p.tried, s.Last.Member))
-		p.suspects[i].Paused = s.Paused || retry && waited < exclude.MaxWait
+	for i, f := range p.failing { // a retry may be the task's last, and is no trial
+		p.failing[i].Paused = f.Paused || f.Held && len(p.tried) > 0 && waited < exclude.MaxWait
 	}
 	soon := func(h *host) bool {
 		if p.unstarted && waited < exclude.MaxWait {
@@ -104,5 +149,5 @@ func (m *Machine) avoid(now core.Instant, p *placement) {
 
 // avoids reports whether a member has room for a task that is kept from it.
 func (m *Machine) avoids(p *placement) bool {
-	return (len(p.passed)+len(p.suspects) > 0 || p.steadyAt != 0) && slices.ContainsFunc(m.hosts, func(h *host) bool { return m.fits(p, h) && p.unfit(h) == "" })
+	return (len(p.passed)+len(p.failing)+len(p.avoided) > 0 || p.steadyAt != 0) && slices.ContainsFunc(m.hosts, func(h *host) bool { return m.fits(p, h) && p.unfit(h) == "" })
 }

@@ -124,12 +124,12 @@ func TestATaskThatFailedRunsAgainWhereNobodyElseMay(t *testing.T) {
 	}
 }
 
-// failedOnOne is a cluster of two in which web2 is taken by a task that takes so many seconds
+// failedOnOne is a cluster of two in which web2 is taken by another job's task that takes so many seconds
 // (0: nobody knows), and task 1 has just failed on web1.
 func failedOnOne(t *testing.T, seconds float64) *desk {
 	d := newDesk(t, 1, 1)
 	long := jobOn("web2")
-	long.Weight = seconds
+	long.Name, long.Weight = "other", seconds
 	d.submit(2, long)
 	d.settle()
 	d.submit(1, retried())
@@ -146,6 +146,20 @@ func TestATaskThatFailedWaitsForAnotherMemberOnlySoLong(t *testing.T) {
 	d = failedOnOne(t, 3600)
 	if at, after := d.again(1); at != 1 || after > RetryFirst {
 		t.Errorf("web2 is taken for an hour, and it is on %d after %v", at, after)
+	}
+}
+
+func TestARetryWaitsTenMinutesForAMemberThatRunsItsJob(t *testing.T) {
+	d := newDesk(t, 1, 1)
+	d.place(2, jobOn("web2"))
+	d.place(1, retried())
+	d.fail(1)
+	for range 590 {
+		d.after(time.Second)
+		d.settle()
+	}
+	if at, after := d.again(1); at != 1 || after < 9*time.Second || after > 15*time.Second {
+		t.Errorf("it is on %d after 9m50s and %v", at, after)
 	}
 }
 

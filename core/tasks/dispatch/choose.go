@@ -46,7 +46,8 @@ func (m *Machine) choose(now core.Instant, p *placement, skip func(*host) bool) 
 		return h
 	}
 	hosts := m.filter(func(h *host) bool { return m.takes(p, h) && (skip == nil || !skip(h)) })
-	hosts = prefer(hosts, func(h *host) bool { return p.suspect(h).Failures == 0 || p.suspect(h).Excused })
+	hosts = prefer(hosts, func(h *host) bool { return p.failures(h).Failures == 0 })
+	hosts = prefer(hosts, func(h *host) bool { return !slices.Contains(p.spec.Avoid, uint64(h.id)) })
 	hosts = prefer(hosts, func(h *host) bool { return h.known })
 	hosts = least(hosts, func(h *host) float64 { return max(1, h.memoryUse(now, p.spec)) })
 	if p.idle {

@@ -105,8 +105,9 @@
 // A member's tasks go on without its daemon. So one that has said that it is only
 // started again keeps its grants for restartGrace, and one that has crashed keeps
 // for returnGrace those of tasks that may not run again: until then it can tell
-// how they ended. Any other grant of a member that is agreed down is taken back
-// at once.
+// how they ended. An attempt that is in its grace period, because its node stops or for
+// any other reason, keeps its grant until it has ended or the grace is over (grace.go).
+// Any other grant of a member that is agreed down is taken back at once.
 //
 // # Members that do not start tasks
 //

@@ -125,8 +125,8 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 // evidence describes the recent runs of a task's job on a host.
 func (m *Machine) evidence(now core.Instant, p *placement, h *host) string {
 	switch n, least, most := m.model.Runs(now, p.key, h.speed); {
-	case p.suspect(h).Failures > 0:
-		return fmt.Sprintf("%d failed", p.suspect(h).Failures)
+	case p.failures(h).Failures > 0:
+		return fmt.Sprintf("%d failed", p.failures(h).Failures)
 	case n == 1:
 		return fmt.Sprintf("1 took %.4gs", math.Round(1000*least)/1000)
 	case n > 1:
@@ -154,17 +154,18 @@ func (m *Machine) obstacle(p *placement, h, only *host) core.Cause {
 
 // keptFrom names the free members that a waiting task is kept from, as the end of a sentence.
 func (m *Machine) keptFrom(p *placement, t *wire.Task) (text string) {
-	if i := slices.IndexFunc(p.suspects, func(s exclude.Suspect) bool { return s.Paused }); i >= 0 {
-		text += fmt.Sprintf("; %s is held back after failures of this job", m.byID[p.suspects[i].Last.Member].name)
+	if i := slices.IndexFunc(p.failing, func(s exclude.FailingMember) bool { return s.Paused }); i >= 0 {
+		text += fmt.Sprintf("; %s is held back after failures of this job", m.byID[p.failing[i].Last.Member].name)
+	}
+	if len(p.avoided) > 0 {
+		text += "; it waits for other members than those on which the task that it repeats has failed"
 	}
 	if i := slices.IndexFunc(m.hosts, p.shuns); i >= 0 {
 		text += fmt.Sprintf("; %s was lost again and again", m.hosts[i].name)
 	}
 	if p.unstarted && len(p.passed) > 0 {
 		text += "; it " + t.Reason
-		if len(p.suspects) == 0 { // a pause may add to the wait
-			text += "; it waits up to " + core.FormatDuration(exclude.MaxWait) + " for another member"
-		}
+		text += "; it waits up to " + core.FormatDuration(exclude.MaxWait) + " for another member"
 	}
 	return text
 }
@@ -222,7 +223,7 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 		}
 	}
 	switch {
-	case may == 0 && len(p.suspects) > 0:
+	case may == 0 && len(p.failing) > 0:
 		return "the members that may run it pause", core.CauseOther
 	case may == 0:
 		return "no member may run it now: " + objectionsText(objections, p, m.only(p)), core.CauseNoMember
@@ -325,8 +326,8 @@ func (m *Machine) reason(p *placement, h *host) string {
 		what = "the member named by --on"
 	case p.idle:
 		what = fmt.Sprintf("the least stressed (%d)", h.load.Stress)
-	case p.suspect(h).Failures > 0:
-		what = fmt.Sprintf("a trial after %d failures in a row", p.suspect(h).Failures)
+	case p.failures(h).Failures > 0:
+		what = fmt.Sprintf("a trial after %d failures in a row", p.failures(h).Failures)
 	case p.length.Seconds > 0:
 		what = fmt.Sprintf("the first to finish, in about %s", core.FormatDuration(inTime(p.length.Seconds*h.factor(p.length)).Round(time.Millisecond)))
 	}

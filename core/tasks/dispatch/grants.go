@@ -24,6 +24,7 @@ type grant struct {
 	runs      bool         // and that its process runs
 	runsSince int64        // and since when; 0: it does not know
 	cancelled bool         // the ledger wants it ended
+	killed    bool         // its runner may have been told to end it
 	sent      core.Instant // when the runner was last told
 	due       core.Instant // when it is to be told again
 	taken     core.Instant // until when a Requeue is on its way
@@ -91,6 +92,9 @@ func (m *Machine) closeGrant(now core.Instant, g *grant) {
 	}
 	if h := m.byID[g.node]; h != nil {
 		h.open--
+		if g.reserve {
+			h.extra -= g.width
+		}
 		h.wide -= g.width - 1
 		h.pool.large -= largeSize(g.need)
 		h.runs = without(h.runs, g)
@@ -109,9 +113,13 @@ func (m *Machine) follow(now core.Instant, t *wire.Task, open *wire.Attempt) {
 			g.key, g.series = estimate.KeyOf(t.Spec), m.seriesOf(t)
 			m.firstRuns[g.key] = cmp.Or(m.firstRuns[g.key], g)
 			g.exempt = h.row.Evict && t.Spec.Turns != nil
+			g.killed = now == m.led && (t.Status == ledger.Cancelling || h.row.Evict && !g.exempt) // by an earlier leader
 			h.open++
 			g.need = had(open)
 			g.width = h.width(g.need)
+			if g.reserve {
+				h.extra += g.width
+			}
 			g.job = m.queue.shares.job(jobOf(t))
 			m.queue.shares.add(g.job, g.width, 0)
 			h.wide += g.width - 1
@@ -146,6 +154,7 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 	g.sent = now
 	m.wakeAt(g, now.Add(Resend+m.opt.Overload.Slack()))
 	if kill {
+		g.killed = g.killed || !h.suspected
 		why := "cancelled"
 		if !g.cancelled {
 			why = h.name + " is drained"
@@ -171,10 +180,14 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 // specOf is what the runner of an attempt is told to do: an element's process is
 // told which it is.
 func specOf(t *wire.Task) *wire.Spec {
-	if t.N == 0 {
+	if t.N == 0 && len(t.Spec.Avoid) == 0 {
 		return t.Spec
 	}
 	spec := proto.CloneOf(ledger.StepSpec(t))
+	spec.Avoid = nil // it is for the leader alone
+	if t.N == 0 {
+		return spec
+	}
 	spec.Env = append(spec.Env, fmt.Sprintf("%s=%d", ledger.EnvArrayIndex, t.N), ledger.EnvArrayID+"="+core.TaskID(t.Parent).String())
 	return spec
 }
@@ -189,7 +202,7 @@ func (m *Machine) takeBack(now core.Instant, g *grant, why string, unstarted boo
 	if now < g.taken {
 		return
 	}
-	if until := max(m.leaseEnd(g), m.returnEnd(g)); now < until && !unstarted {
+	if until := max(m.leaseEnd(g), m.returnEnd(g), m.graceEnd(g)); now < until && !unstarted {
 		m.wakeAt(g, until)
 		return
 	}
@@ -238,8 +251,11 @@ func (m *Machine) held(now core.Instant, ev Held) {
 			m.wakeAt(g, max(now, g.sent.Add(Resend+m.opt.Overload.Slack())))
 		}
 		if g.runsSince, g.runs = ev.Begun[g.fence]; g.runs {
-			m.started(now, h, g)
+			m.started(h, g)
 		}
+	}
+	if ev.Stopping {
+		m.noteFarewell(now, h, ev)
 	}
 	m.askBack(now, h, ev.Waiting)
 	m.killStrays(h, ev.Fences)

@@ -21,6 +21,16 @@ func (h *heaped[T]) push(x T) {
 	}
 }
 
+// remove takes the item at an index out.
+func (h *heaped[T]) remove(i int) T {
+	for i > 0 { // each ancestor moves down, and still precedes all below it
+		up := (i - 1) / 2
+		h.items[i], h.items[up] = h.items[up], h.items[i]
+		i = up
+	}
+	return h.pop()
+}
+
 // pop takes the first out.
 func (h *heaped[T]) pop() T {
 	first := h.items[0]

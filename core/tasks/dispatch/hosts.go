@@ -31,6 +31,8 @@ type host struct {
 	open      int          // its open grants in the ledger
 	plans     []*plan      // assignments to it that were not applied yet
 	wide      int          // slots that these take besides one each
+	extra     int          // slots of all these that are in addition to its own: alarms and urgent tasks
+	farewell  farewell
 	speed     *estimate.Member
 	runs      []*grant  // its open grants, as they were made
 	frees     []float64 // see slotTimes; nil: not looked at
@@ -50,7 +52,7 @@ func (h *host) slots() int {
 	return min(mostSlots, int(h.load.Slots))
 }
 
-func (h *host) busy() int { return h.open + len(h.plans) + h.wide }
+func (h *host) busy() int { return h.open + len(h.plans) + h.wide - h.extra }
 
 // short says what a host has too little of, now, for what a task needs; empty for nothing.
 func (h *host) short(spec *wire.Spec) string {

@@ -87,6 +87,10 @@ type (
 		Instance        core.Instance
 		Fences, Waiting []core.Fence
 		Begun           map[core.Fence]int64
+		// Stopping says that the runner takes no more grants. Ended are then those whose
+		// results it has yet to deliver.
+		Stopping bool
+		Ended    []core.Fence
 	}
 
 	// Refused says that a runner does not have an attempt, never started it
@@ -384,6 +388,9 @@ func (m *Machine) dropPlan(now core.Instant, id core.TaskID) {
 	if h := m.byID[p.node]; h != nil {
 		h.plans = slices.DeleteFunc(h.plans, func(o *plan) bool { return o == p })
 		h.wide -= p.width - 1
+		if p.reserve {
+			h.extra -= p.width
+		}
 		h.pool.large -= largeSize(p.need)
 	}
 	delete(m.holding, p.holds)

@@ -176,6 +176,6 @@ func (m *Machine) worthALook(l *lane) bool {
 	if l.key.needs == "" {
 		return true
 	}
-	l.place.waiting, l.place.passed, l.place.suspects, l.place.steadyAt = l.tasks.first(), nil, nil, 0
+	l.place.waiting, l.place.passed, l.place.failing, l.place.avoided, l.place.steadyAt = l.tasks.first(), nil, nil, nil, 0
 	return m.anywhere(l.place)
 }

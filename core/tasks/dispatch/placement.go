@@ -18,9 +18,10 @@ type placement struct {
 	idle     bool
 	lane     laneKey // zero if it is in none
 	length   estimate.Length
-	passed   []core.NodeID     // those of tried that it is kept from
-	suspects []exclude.Suspect // sorted by member
-	steadyAt core.Instant      // unless zero, it is kept from the members that flap then
+	passed   []core.NodeID           // those of tried that it is kept from
+	failing  []exclude.FailingMember // sorted by member
+	avoided  []uint64                // those of Spec.Avoid that it is kept from
+	steadyAt core.Instant            // unless zero, it is kept from the members that flap then
 }
 
 func (m *Machine) placementOf(now core.Instant, w waiting) *placement {
@@ -35,10 +36,10 @@ func (m *Machine) placementOf(now core.Instant, w waiting) *placement {
 // pinned reports whether the task is for one member only.
 func (p *placement) pinned() bool { return p.on != "" || p.target != 0 }
 
-// suspect returns what speaks against a host for its failures, or zero.
-func (p *placement) suspect(h *host) (s exclude.Suspect) {
-	if i, ok := slices.BinarySearchFunc(p.suspects, h.id, func(s exclude.Suspect, id core.NodeID) int { return cmp.Compare(s.Last.Member, id) }); ok {
-		s = p.suspects[i]
+// failures returns what speaks against a host if it is failing the task's job, or zero.
+func (p *placement) failures(h *host) (s exclude.FailingMember) {
+	if i, ok := slices.BinarySearchFunc(p.failing, h.id, func(s exclude.FailingMember, id core.NodeID) int { return cmp.Compare(s.Last.Member, id) }); ok {
+		s = p.failing[i]
 	}
 	return s
 }
@@ -53,11 +54,13 @@ func (p *placement) objection(h *host) string {
 	case h.row.Evict && p.pinned() && p.spec.Turns == nil: // the grant would be taken back at once
 		return "drained with --kill-after, until hb resume"
 	case p.target != 0:
-		return ""
+		return ledger.Outdated(p.spec, h.row.Row)
 	case p.shuns(h):
 		return "was lost again and again"
-	case p.suspect(h).Paused:
-		return fmt.Sprintf("failed %d tasks of this job in a row", p.suspect(h).Failures)
+	case p.failures(h).Paused:
+		return fmt.Sprintf("failed %d tasks of this job in a row", p.failures(h).Failures)
+	case slices.Contains(p.avoided, uint64(h.id)):
+		return "failed the task that this one repeats"
 	case slices.Contains(p.passed, h.id):
 		return "had it before, and others have not"
 	}

@@ -19,14 +19,11 @@ const (
 	maxStalled   = 20  // lists, besides those of schedules
 )
 
-// HeldBack returns the members that are held back from a job. Once a list has ended, it omits those
-// whose failures may have been a few adjacent bad lines.
+// HeldBack returns the members that are failing a job.
 func (m *Machine) HeldBack(now core.Instant) (list []*wire.TaskProblem) {
 	for _, f := range slices.Backward(m.failures.Findings(now)) {
 		h, job, task := m.byID[f.Last.Member], f.Job.Name, f.Last.Task.String()
-		p := &placement{waiting: waiting{spec: f.Last.Spec, traits: traits{series: f.Job}}}
-		p.suspects = m.suspects(now, p)
-		if p.suspect(h).Failures == 0 || !f.Proven && f.Apart == 0 && m.hasEnded(f.Job) {
+		if !m.isFailing(now, h, f.Job, f.Last.Spec) {
 			continue
 		}
 		if t, ok := m.opt.Ledger().Task(f.Last.Task); ok {
@@ -37,12 +34,12 @@ func (m *Machine) HeldBack(now core.Instant) (list []*wire.TaskProblem) {
 		if f.Job.Schedule != "" {
 			job = "schedule " + f.Job.Schedule
 		}
-		verdict := "and is held back from that job; the tasks may be at fault"
+		verdict := "so hb prefers other members for that job; the tasks may be at fault"
 		if f.Proven {
-			verdict = "while other members succeed"
+			verdict = "while the command starts on other members"
 		}
 		what := fmt.Sprintf("%s failed %d tasks of %s in a row (%s), %s", h.name, f.Failures, job, f.Last.Failure, verdict)
-		if list = append(list, &wire.TaskProblem{Kind: "member-fails", Task: task, Node: h.name, What: what, Unproven: !f.Proven}); len(list) == maxProblems {
+		if list = append(list, &wire.TaskProblem{Kind: "member-fails", Task: task, Node: h.name, Name: f.Job.Name, What: what, Unproven: !f.Proven}); len(list) == maxProblems {
 			break
 		}
 	}

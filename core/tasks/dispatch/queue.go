@@ -34,6 +34,9 @@ func groupOf(w waiting) string {
 	} else if !w.alarm && ledger.IsHook(spec) { // workers do not get it
 		named += "\x09"
 	}
+	if spec.Signal != "" || spec.Environment != nil || len(spec.Avoid) > 0 { // not all machines get it
+		named += fmt.Sprint("\x0a", spec.Signal != "", spec.Environment != nil, spec.Avoid)
+	}
 	if spec.Leased() {
 		named += "\x06"
 	}
@@ -352,6 +355,10 @@ func (m *Machine) serve(now core.Instant, l *lane, rest *[]deferred) bool {
 	if h == nil && r.host == nil && !m.avoids(p) {
 		return false
 	}
+	if h != nil && p.n > 0 && p.failures(h).Held {
+		m.assign(now, p, m.takeTrial(l), h)
+		return true
+	}
 	switch w := l.take(); {
 	case h != nil:
 		m.assign(now, p, w, h)
@@ -362,6 +369,8 @@ func (m *Machine) serve(now core.Instant, l *lane, rest *[]deferred) bool {
 	default:
 		if l.passed++; r.host != nil {
 			w.deferred = p.deferred
+		} else if len(w.tried) == 0 { // the tasks behind it are kept from the same members
+			l.passed = lookahead
 		}
 		*rest = append(*rest, deferred{w, r, p.length.Seconds})
 	}

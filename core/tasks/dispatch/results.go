@@ -24,7 +24,7 @@ func (m *Machine) learnFinish(now core.Instant, o *ledger.Outcome) {
 		return
 	}
 	m.model.Record(now, g.key, m.byID[g.node].speed, r)
-	result := exclude.Result{Task: g.task, Member: g.node, Spec: g.spec, Started: g.since, Hung: r.TimedOut}
+	result := exclude.Result{Task: g.task, Member: g.node, Spec: g.spec, Started: g.since}
 	if r.Good() {
 		m.forgive(g, o.Task)
 	} else {
@@ -32,10 +32,10 @@ func (m *Machine) learnFinish(now core.Instant, o *ledger.Outcome) {
 	}
 	if r.Good() || g.spec.On == "" && !g.spec.All && !isAlarm(m.opt.Ledger(), o.Task) {
 		m.failures.Record(now, g.series, result)
-		m.recallFailing(g)
+		m.recallFailing(now, g)
 	}
 	if !r.Unstarted {
-		m.vindicate(now, g, o.Task, r.Good())
+		m.blameStarts(g, o.Task)
 	}
 }
 
@@ -44,7 +44,7 @@ func (m *Machine) learnFinish(now core.Instant, o *ledger.Outcome) {
 // counts for the lists that have ended.
 func (m *Machine) forgive(g *grant, t *wire.Task) {
 	check := g.spec.On != "" && t.Schedule == ""
-	if check || !g.series.List.IsZero() && !m.failures.Works(g.series, g.node) {
+	if check || !g.series.List.IsZero() && !m.failures.Succeeded(g.series, g.node) {
 		m.failures.Forgive(g.node, func(j exclude.Job) bool {
 			same := j.Name == g.spec.Name || len(g.spec.Argv) > 0 && j.Program == g.spec.Argv[0]
 			return same && (j.User == g.spec.By || ledger.ByAdmin(g.spec)) && (check || m.hasEnded(j))
@@ -58,12 +58,11 @@ func (m *Machine) hasEnded(j exclude.Job) bool {
 	return !j.List.IsZero() && (!ok || ledger.IsFinal(list.Status))
 }
 
-// vindicate counts a task that has started, or succeeded, against the members on which it did not.
-func (m *Machine) vindicate(now core.Instant, g *grant, t *wire.Task, succeeded bool) {
+// blameStarts counts a task that has started against the members on which it could not.
+func (m *Machine) blameStarts(g *grant, t *wire.Task) {
 	for _, a := range t.Attempts {
-		if unstarted := a.Result.GetUnstarted(); core.NodeID(a.Node) != g.node && (unstarted || succeeded && a.Outcome == ledger.Ended) {
-			failure := exclude.Result{Task: g.task, Member: core.NodeID(a.Node), Started: now.Add(time.Duration(a.GrantedNanos - m.opt.Wall()))}
-			m.failures.Vindicate(now, g.series, failure, unstarted)
+		if a.Result.GetUnstarted() && core.NodeID(a.Node) != g.node {
+			m.failures.Prove(g.series, core.NodeID(a.Node))
 		}
 	}
 }

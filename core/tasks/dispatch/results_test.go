@@ -49,10 +49,10 @@ func TestAFailingMemberIsKeptOnlyFromThatJob(t *testing.T) {
 		s.Name = "backup"
 		return s
 	}
-	for n := 1; n <= 2; n++ {
-		d.place(n, backup(""))
-		d.fail(n)
-	}
+	d.place(1, backup(""))
+	d.place(2, backup(""))
+	d.fail(1)
+	d.fail(2)
 	if at := d.place(3, backup("")); at != 1 {
 		t.Fatalf("the third is on %d, with %v", at, d.Problems(d.now))
 	}
@@ -171,7 +171,7 @@ func TestASuccessWithOnEndsAProvenFault(t *testing.T) {
 		d.endWith(n, &wire.Result{Exit: 127, Unstarted: true})
 	}
 	d.endWith(9, took(time.Second))
-	d.fail(1) // but it has started
+	d.endWith(1, took(time.Second))
 	for n, user := range []string{"bob", "root"} {
 		if p := d.Problems(d.now); len(p) != 1 || p[0].Unproven {
 			t.Fatalf("before the success of %s: %v", user, p)

@@ -51,7 +51,7 @@ func (m *Machine) checkStarts(now core.Instant) {
 
 func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
 	if m.opt.Finishing(g.fence) {
-		m.started(now, h, g)
+		m.started(h, g)
 	}
 	// Files take as long as they take, and a slot may never come free.
 	due := g.begun && !(g.held && fetches(g.spec))
@@ -98,13 +98,13 @@ func (m *Machine) abandon(now core.Instant, g *grant, why string) {
 }
 
 // started records that an attempt has run on its member.
-func (m *Machine) started(now core.Instant, h *host, g *grant) {
+func (m *Machine) started(h *host, g *grant) {
 	if g.started {
 		return
 	}
 	g.started, g.abandoned, h.refusals = true, false, 0
 	if t, open := m.opt.Ledger().OpenGrant(g.fence); open && g.runs {
-		m.vindicate(now, g, t, false)
+		m.blameStarts(g, t)
 	}
 	if h.missed {
 		h.missed = false

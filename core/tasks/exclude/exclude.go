@@ -1,19 +1,25 @@
 // Package exclude holds back a member that fails a job's tasks. Such a member has free slots
 // soonest, and would take most of a list. The package is a pure part of the leader's dispatcher;
-// a new leader starts without evidence.
+// a new leader starts without evidence. The rule is:
 //
-// After two failures in a row, or more if the job often fails, a member gets the job's tasks one at
-// a time, with a pause that doubles from a second up to MaxWait. A success there ends that. Nobody
-// is held back while the others fail too.
+//  1. A member is failing when it has failed more of a job's tasks in a row than twice what the
+//     median member ever has; failures that overlap count as one.
+//  2. While a member that is not failing runs the job, the failing one gets only one task per pause,
+//     which doubles from 1 s to 10 min, and of a list it gets the last waiting line.
+//  3. A success there ends that.
 //
-// Bad lines can look like a bad member, so blame takes more: see Finding. The generated workloads
-// of core/sim/balance judge every change of these rules.
+// Tracker.Record counts the failures and carries out the third sentence. Tracker.Failing carries
+// out the other two, except that the dispatcher chooses the line.
+//
+// At most half of a job's members are failing, and none pauses unless another runs the job. So a
+// wrong guess never stops a job. The price is that a broken member takes the list if it alone has
+// room, which looks exactly like a list of bad lines. The generated workloads of core/sim/balance
+// judge every change of the rule.
 package exclude
 
 import (
 	"cmp"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -25,20 +31,17 @@ import (
 const MaxWait = 10 * time.Minute
 
 const (
-	minStreak = 2
-	// chance is how unlikely a streak must be to hold a member back. Its square proves a fault.
-	chance = 0.002
-	// A task that runs four times as long as any failure, and outlast more, ends a streak like a success.
-	outlast = 10 * time.Second
-	// A streak is forgotten after forgetAfter and forgetRuns successes elsewhere.
-	forgetAfter = time.Hour
-	forgetRuns  = 8
-	// reportFor is how long after its last failure a member is among the Findings.
-	reportFor = 15 * time.Minute
-	maxJobs   = 4096
+	firstPause = time.Second
+	// keepLongest is how long a streak counts as a member's longest, so that an outage is forgotten.
+	keepLongest = 24 * time.Hour
+	// reportFrom is how many failures in a row put a member among the Findings, and reportFor is for
+	// how long after the last one.
+	reportFrom = 2
+	reportFor  = 15 * time.Minute
+	maxJobs    = 4096
 )
 
-// A Job is a list, a schedule or a named task. The zero value is none, and has no evidence.
+// A Job is a list, a schedule, or a user's single tasks of one name and program.
 type Job struct {
 	User, Name, Program, Schedule string
 	List                          core.TaskID
@@ -51,7 +54,6 @@ type Result struct {
 	Spec    *wire.Spec
 	Started core.Instant
 	Failure string // how it failed; empty for a success
-	Hung    bool   // it ran until its time limit
 }
 
 // A Tracker holds the evidence. The zero value has none.
@@ -60,95 +62,125 @@ type Tracker struct {
 	results uint64
 }
 
-type counts struct{ successes, failures int }
-
 type job struct {
-	counts
-	streaks   map[core.NodeID]*streak
-	succeeded map[core.NodeID]bool
-	ended     int          // streaks that a success has ended
-	lastGood  core.Instant // the latest start of a task that succeeded
-	used      uint64       // Tracker.results at its last result
+	members map[core.NodeID]record
+	streaks int    // members whose last task has failed
+	used    uint64 // Tracker.results at its last result
 }
 
-// A streak is a member's failures in a row.
+// A record is how a job has fared on one member.
+type record struct {
+	streak    streak
+	longest   int          // the length of its longest streak
+	longestAt core.Instant // when a streak last had that length
+	succeeded bool         // at some time
+}
+
+// A streak is a member's failures in a row. The zero value is none.
 type streak struct {
 	Finding
-	first          Result
-	firstEnd, last core.Instant  // when the first and the last failure ended
-	marked         core.Instant  // and the last one that counts in Apart
-	vindicated     core.Instant  // when one of the tasks first ran elsewhere
-	alone          bool          // a task that started elsewhere during the first failure has succeeded
-	pause, longest time.Duration // pause is 0 until the member is held back
-	before         counts        // the job's, until the streak began
+	length int          // failures that overlap count as one
+	began  core.Instant // when the task of its first failure started
+	ended  core.Instant // when the last failure that counts ended
 }
 
-// A Finding is a member that is held back.
+// A Finding describes a member's failures in a row.
 type Finding struct {
 	Job      Job
 	Last     Result
-	Failures int // in a row
-	Apart    int // those before each of which a new task succeeded elsewhere
-	// Proven reports that its tasks ran elsewhere, or that the job's results there cannot explain its failures.
-	Proven bool
-	// Excused reports that another member that failed alike has since succeeded, as after an outage.
-	Excused bool
+	Failures int  // including those that overlap
+	Proven   bool // a command that could not start there has started elsewhere
 }
 
 // Record takes the result of a task.
 func (t *Tracker) Record(now core.Instant, key Job, r Result) {
-	if key == (Job{}) {
-		return
-	}
 	j := t.touch(key)
-	s := j.streaks[r.Member]
-	switch {
-	case r.Failure == "":
-		j.successes++
-		if s != nil && (s.pause == 0 || r.Started >= s.first.Started) { // an older task says nothing of it now
-			j.ended++
-			delete(j.streaks, r.Member)
+	m := j.members[r.Member]
+	if r.Failure == "" {
+		m.succeeded = true
+		if r.Started >= m.streak.began { // an older task says nothing about the member now
+			m.streak = streak{}
 		}
-		j.succeeded[r.Member], j.lastGood = true, max(j.lastGood, r.Started)
-		recovered := s != nil && s.pause > 0 && j.streaks[r.Member] == nil
-		maps.DeleteFunc(j.streaks, func(_ core.NodeID, s *streak) bool {
-			s.Excused = s.Excused || recovered && !s.Proven && s.Apart == 0
-			s.alone = s.alone || s.first.Started <= r.Started && r.Started <= s.firstEnd
-			return now.Sub(s.last) >= forgetAfter && j.successes-s.before.successes >= forgetRuns
-		})
+		j.set(r.Member, m)
 		return
-	case s == nil:
-		s = &streak{Finding: Finding{Job: key}, marked: now, vindicated: core.Never, before: j.counts, first: r, firstEnd: now}
-		j.streaks[r.Member] = s
-	case s.Failures == 1 && s.Last.Task == r.Task: // that may be the task's fault
-		return
-	case r.Started.Sub(s.last) >= s.pause:
-		s.pause = min(2*s.pause, MaxWait)
 	}
-	j.failures, s.Excused = j.failures+1, false
-	s.Failures, s.Last, s.last, s.longest = s.Failures+1, r, now, max(s.longest, now.Sub(r.Started))
-	// Each streak counts once in the job's rate of failures, so that an outage does not raise it.
-	if rate := float64(j.ended) / float64(j.successes+1); s.Failures >= minStreak && math.Pow(min(rate, 0.5), float64(s.Failures)) < chance {
-		s.pause = max(s.pause, time.Second)
-		if r.Hung && !j.succeeded[r.Member] { // each trial would delay a task for that long
-			s.pause = max(s.pause, min(4*s.longest, MaxWait))
-		}
+	s := &m.streak
+	if s.length == 0 {
+		s.began = r.Started
 	}
-	if j.lastGood > s.marked {
-		s.Apart, s.marked = s.Apart+1, now
-		s.Proven = s.Proven || j.likelihood(s) < chance*chance
+	if s.length == 0 || r.Started >= s.ended {
+		s.length++
+		s.ended = now
 	}
+	s.Job, s.Last = key, r
+	s.Failures++
+	if s.length >= m.longestStreak(now) {
+		m.longest, m.longestAt = s.length, now
+	}
+	j.set(r.Member, m)
 }
 
-// likelihood returns the probability that a sound member has a streak, given the results elsewhere
-// meanwhile (Fisher's exact test). Failures without a success between them may be adjacent bad lines
-// or an outage, and do not count.
-func (j *job) likelihood(s *streak) float64 {
-	p, good, bad := 1.0, j.successes-s.before.successes, j.failures-s.before.failures-s.Failures
-	for i := 1; i <= s.Apart; i++ {
-		p *= float64(bad+i) / float64(good+bad+i)
+// set replaces a member's record.
+func (j *job) set(id core.NodeID, m record) {
+	j.streaks += min(1, m.streak.length) - min(1, j.members[id].streak.length)
+	j.members[id] = m
+}
+
+func (m *record) longestStreak(now core.Instant) int {
+	if now.Sub(m.longestAt) > keepLongest {
+		return m.streak.length
 	}
-	return p
+	return m.longest
+}
+
+// A Member is one that may run a job.
+type Member struct {
+	ID    core.NodeID
+	Runs  bool         // it has a task of the job
+	Start core.Instant // of the latest such task
+}
+
+// A FailingMember gets a job's task only if no other member has room.
+type FailingMember struct {
+	Finding
+	Held   bool // another member runs the job, so this one gets one task per pause
+	Paused bool // it is held, and its pause is not over
+}
+
+// Failing returns those of a job's members that are failing, in the same order.
+func (t *Tracker) Failing(now core.Instant, key Job, members []Member) (list []FailingMember) {
+	if !t.HasFailures(key) {
+		return nil
+	}
+	j := t.jobs[key]
+	limit := 1 + 2*j.medianStreak(now, members)
+	held := slices.ContainsFunc(members, func(m Member) bool { return m.Runs && j.members[m.ID].streak.length < limit })
+	for _, m := range members {
+		s := j.members[m.ID].streak
+		if s.length < limit {
+			continue
+		}
+		pause := min(firstPause<<min(s.length-limit, 10), MaxWait)
+		sinceStart := now.Sub(max(m.Start, s.Last.Started))
+		list = append(list, FailingMember{Finding: s.Finding, Held: held, Paused: held && sinceStart < pause})
+	}
+	return list
+}
+
+// medianStreak returns the lower median of the longest streaks of the members that have had the
+// job, or 0 if only one has.
+func (j *job) medianStreak(now core.Instant, members []Member) int {
+	var longest []int
+	for _, m := range members {
+		if r, known := j.members[m.ID]; known || m.Runs {
+			longest = append(longest, r.longestStreak(now))
+		}
+	}
+	if len(longest) < 2 {
+		return 0
+	}
+	slices.Sort(longest)
+	return longest[(len(longest)-1)/2]
 }
 
 // touch returns a job's evidence. At maxJobs, it forgets those without a recent result.
@@ -161,85 +193,58 @@ func (t *Tracker) touch(key Job) *job {
 		maps.DeleteFunc(t.jobs, func(_ Job, j *job) bool { return j.used+maxJobs/2 < t.results })
 	}
 	if t.jobs[key] == nil {
-		t.jobs[key] = &job{streaks: map[core.NodeID]*streak{}, succeeded: map[core.NodeID]bool{}}
+		t.jobs[key] = &job{members: map[core.NodeID]record{}}
 	}
 	t.jobs[key].used = t.results
 	return t.jobs[key]
 }
 
-// Vindicate records that a task has run elsewhere after the failure r. If it had started, an outage
-// may have ended in between, so proof takes a success at the same time, or a later such failure.
-func (t *Tracker) Vindicate(now core.Instant, key Job, r Result, unstarted bool) {
-	if s := cmp.Or(t.jobs[key], &job{}).streaks[r.Member]; s != nil && (r.Task == s.first.Task || r.Started > s.first.Started) {
-		s.Proven = s.Proven || unstarted || s.alone && r.Task == s.first.Task || r.Started > s.vindicated
-		s.vindicated = min(s.vindicated, now)
+// Prove records that a command which could not start on a member has started elsewhere.
+func (t *Tracker) Prove(key Job, member core.NodeID) {
+	if !t.HasFailures(key) {
+		return
+	}
+	j := t.jobs[key]
+	if m := j.members[member]; m.streak.length > 0 {
+		m.streak.Proven = true
+		j.set(member, m)
 	}
 }
 
 // Forgive ends a member's streaks in the jobs that match.
 func (t *Tracker) Forgive(member core.NodeID, match func(Job) bool) {
 	for key, j := range t.jobs { // in any order: each by itself
-		if j.streaks[member] != nil && match(key) {
-			delete(j.streaks, member)
+		if j.streaks == 0 {
+			continue
+		}
+		if m := j.members[member]; m.streak.length > 0 && match(key) {
+			m.streak = streak{}
+			j.set(member, m)
 		}
 	}
 }
 
-// Failing reports whether the job's last task on some member has failed.
-func (t *Tracker) Failing(key Job) bool { return t.jobs[key] != nil && len(t.jobs[key].streaks) > 0 }
-
-// Works reports whether a job has succeeded on a member, which is not held back.
-func (t *Tracker) Works(key Job, member core.NodeID) bool {
+// HasFailures reports whether the job's last task on some member has failed.
+func (t *Tracker) HasFailures(key Job) bool {
 	j := t.jobs[key]
-	return j != nil && j.succeeded[member] && (j.streaks[member] == nil || j.streaks[member].pause == 0)
+	return j != nil && j.streaks > 0
 }
 
-// A Member is one that may run a job.
-type Member struct {
-	ID     core.NodeID
-	Starts []core.Instant // of its tasks of the job, the oldest first
-}
-
-// A Suspect is a member that should get a job's task only if no other has room, unless it is Excused.
-type Suspect struct {
-	Finding
-	Paused bool // not even then
-}
-
-// Suspects returns the members that are held back. A running task delays the next one only until it
-// has lasted twice as long as any failure, since it will then probably succeed.
-func (t *Tracker) Suspects(now core.Instant, key Job, members []Member) (list []Suspect) {
-	if !t.Failing(key) || len(members) < 2 {
-		return nil
-	}
-	j, failing, works, longestRun := t.jobs[key], 0, false, time.Duration(0)
-	for _, m := range members {
-		s := cmp.Or(j.streaks[m.ID], &streak{})
-		if i, _ := slices.BinarySearch(m.Starts, s.last); i < len(m.Starts) && !s.Proven && now.Sub(m.Starts[i]) > 4*s.longest+outlast {
-			delete(j.streaks, m.ID)
-		}
-		failing, works = failing+min(1, s.Failures), works || j.succeeded[m.ID] && s.pause == 0
-		if i, _ := slices.BinarySearch(m.Starts, s.first.Started); i < len(m.Starts) {
-			longestRun = max(longestRun, now.Sub(m.Starts[i]))
-		}
-	}
-	// Others do not fail alike if a task there runs much longer than this member takes to fail.
-	allFail := !works && 2*failing > len(members) // the rest have no result yet
-	for _, m := range members {
-		if s := j.streaks[m.ID]; s != nil && s.pause > 0 && (!allFail || s.Proven || longestRun > 2*s.longest) {
-			running := len(m.Starts) > 0 && now.Sub(slices.Max(m.Starts)) < max(s.pause, 2*s.longest)
-			list = append(list, Suspect{s.Finding, running || !s.Excused && now.Sub(s.last) < s.pause})
-		}
-	}
-	return list
+// Succeeded reports whether a job has ever succeeded on a member.
+func (t *Tracker) Succeeded(key Job, member core.NodeID) bool {
+	j := t.jobs[key]
+	return j != nil && j.members[member].succeeded
 }
 
 // Findings returns the members that have lately failed in a row, in the order of their last tasks.
 func (t *Tracker) Findings(now core.Instant) (list []Finding) {
 	for _, j := range t.jobs { // in any order: sorted below
-		for _, s := range j.streaks { // likewise
-			if s.pause > 0 && !s.Excused && now.Sub(s.last) < reportFor {
-				list = append(list, s.Finding)
+		if j.streaks == 0 {
+			continue
+		}
+		for _, m := range j.members { // likewise
+			if m.streak.Failures >= reportFrom && now.Sub(m.streak.ended) < reportFor {
+				list = append(list, m.streak.Finding)
 			}
 		}
 	}

@@ -2,7 +2,6 @@ package exclude
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,101 +11,108 @@ import (
 
 var list = Job{Name: "job", List: core.TaskID{1}}
 
-const tick = time.Millisecond
-
 // play records results on members a, b and c, of tasks that run one after the other. A capital is a
-// failure, and a dot waits for MaxWait.
-func play(t *Tracker, job Job, results string) (now core.Instant) {
+// failure, a digit one on c that overlaps the task before it, and a dot waits for 25 hours. It
+// returns when the last task started.
+func play(t *Tracker, job Job, results string) (started core.Instant) {
+	var now core.Instant
 	for i, c := range results {
-		r := Result{Task: core.TaskID{byte(i), byte(i >> 8)}, Member: core.NodeID(c | ' '), Started: now + 1}
-		now = now.Add(tick)
+		if c == '.' {
+			now = now.Add(25 * time.Hour)
+			continue
+		}
+		if c == '0' {
+			c = 'C'
+		} else {
+			started = now + 1
+		}
+		now = now.Add(time.Millisecond)
+		r := Result{Task: core.TaskID{byte(i), byte(i >> 8)}, Member: core.NodeID(c | ' '), Started: started}
 		if c < 'a' {
 			r.Failure = "exit 1"
 		}
-		if c == '.' {
-			now = now.Add(MaxWait)
-		} else {
-			t.Record(now, job, r)
-		}
+		t.Record(now, job, r)
 	}
-	return now
+	return started
 }
 
-// paused returns the members that get no task. Those in running got one at started.
-func paused(t *Tracker, now core.Instant, running string, started core.Instant) (names string) {
+// failing returns the failing members, with a capital for one that is paused. Those in running have
+// had a task since started.
+func failing(t *Tracker, now core.Instant, running string, started core.Instant) (names string) {
 	var members []Member
 	for _, c := range "abc" {
-		members = append(members, Member{core.NodeID(c), slices.Repeat([]core.Instant{started}, strings.Count(running, string(c)))})
-	}
-	for _, s := range t.Suspects(now, list, members) {
-		if s.Paused {
-			names += string(rune(s.Last.Member))
+		m := Member{ID: core.NodeID(c)}
+		if strings.ContainsRune(running, c) {
+			m.Runs, m.Start = true, started
 		}
+		members = append(members, m)
+	}
+	for _, f := range t.Failing(now, list, members) {
+		name := string(rune(f.Last.Member))
+		if f.Paused {
+			name = strings.ToUpper(name)
+		}
+		names += name
 	}
 	return names
 }
 
-func TestWhoIsHeldBack(t *testing.T) {
+func TestTheRule(t *testing.T) {
 	for name, c := range map[string]struct {
 		results, running string
 		after            time.Duration
 		want             string
 	}{
-		"one failure":              {"Cab", "", 0, ""},
-		"two":                      {"CC", "", time.Second - 1, "c"},
-		"the first pause is over":  {"CC", "", time.Second, ""},
-		"a round counts once":      {"CCCCCCCC", "", time.Second, ""},
-		"the pause doubles":        {"CC.C.C", "", 4*time.Second - 1, "c"},
-		"and no more":              {"CC.C.C", "", 4 * time.Second, ""},
-		"up to a bound":            {strings.Repeat(".C", 99), "", MaxWait, ""},
-		"a success ends it":        {"CCac", "", 0, ""},
-		"an outage ends":           {"abcCCAABBa", "", 0, ""},
-		"all fail":                 {"abcCCAABB", "", 0, ""},
-		"all that have room fail":  {"CCBB", "", 0, ""},
-		"most fail, one succeeds":  {"CCBBa", "", 0, "bc"},
-		"most fail, one runs on":   {"CCBB", "a", 9 * tick, "bc"},
-		"the job often fails":      {"AaBbaaCCCa", "", 0, ""},
-		"an outage is no habit":    {strings.Repeat("a", 99) + strings.Repeat("ABC", 99) + "abcCC", "", 0, "c"},
-		"old failures are dropped": {"CC......aaaaaaaaC", "", 0, ""},
+		"one failure where others have none":  {"abC", "a", time.Second - 1, "C"},
+		"the first pause is a second":         {"abC", "a", time.Second, "c"},
+		"the pause doubles":                   {"abCCC", "a", 4*time.Second - 1, "C"},
+		"and no more":                         {"abCCC", "a", 4 * time.Second, "c"},
+		"up to ten minutes":                   {strings.Repeat("C", 99), "a", 10*time.Minute - 1, "C"},
+		"and no longer":                       {strings.Repeat("C", 99), "a", 10 * time.Minute, "c"},
+		"failures that overlap count as one":  {"abC0000000", "a", time.Second, "c"},
+		"no pause unless another runs":        {"abCCC", "", 0, "c"},
+		"nor for its own task":                {"abCCC", "c", 0, "c"},
+		"a success ends it":                   {"abCCCc", "a", 0, ""},
+		"a success elsewhere does not":        {"CCCab", "a", 0, "C"},
+		"twice the median is not more":        {"AAaBBbCCCC", "a", 0, ""},
+		"more than twice the median":          {"AAaBBbCCCCC", "a", 0, "C"},
+		"the median ignores one long streak":  {"AAAAAAAAaBbCCCCCCCCCCCCCCCCC", "a", 0, "C"},
+		"all fail":                            {"ABCABCABC", "abc", 0, ""},
+		"two of three fail":                   {"aBCBCBC", "a", 0, ""},
+		"of two members, the better decides":  {"aC", "a", 0, "C"},
+		"an outage counts for a day":          {"ABCABCabcC", "a", 0, ""},
+		"and is forgotten then":               {"ABCABCabc.C", "a", 0, "C"},
+		"a member alone is failing, but free": {"CCC", "c", 0, "c"},
 	} {
 		var tracker Tracker
-		now := play(&tracker, list, c.results)
-		if got := paused(&tracker, now.Add(c.after), c.running, now); got != c.want {
-			t.Errorf("%s: %q pause, want %q", name, got, c.want)
-		}
-		if alone := tracker.Suspects(now, list, []Member{{ID: 'c'}}); len(alone) > 0 {
-			t.Errorf("%s: the only member is %v", name, alone)
+		started := play(&tracker, list, c.results)
+		if got := failing(&tracker, started.Add(c.after), c.running, started); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }
 
-func TestOneTrialRunsAtATime(t *testing.T) {
+func TestTheSuccessOfAnOlderTaskEndsNoStreak(t *testing.T) {
 	var tracker Tracker
-	now := play(&tracker, list, "CC.")
-	if paused(&tracker, now, "c", now) != "c" || paused(&tracker, now.Add(time.Second), "c", now) != "" {
-		t.Error("want the next trial once the first has outlived the failures and the pause")
+	started := play(&tracker, list, "abC")
+	tracker.Record(started+2, list, Result{Member: 'c', Started: started - 1})
+	if got := failing(&tracker, started+2, "a", started); got != "C" {
+		t.Errorf("got %q", got)
 	}
 }
 
-func TestARetryDoesNotCountAgainstTheMember(t *testing.T) {
+func TestFindingsNeedTwoFailuresAndBlameNeedsProof(t *testing.T) {
 	var tracker Tracker
-	play(&tracker, list, "C")
-	if got := paused(&tracker, play(&tracker, list, "C"), "", 0); got != "" {
-		t.Errorf("%q pause", got)
+	now := play(&tracker, list, "BCC")
+	if found := tracker.Findings(now); len(found) != 1 || found[0].Last.Member != 'c' || found[0].Proven {
+		t.Errorf("got %v", found)
 	}
-}
-
-func TestBlameNeedsProof(t *testing.T) {
-	for results, want := range map[string]bool{
-		"CCCCCCCC" + strings.Repeat("ab", 99): false,
-		strings.Repeat("CaAab", 12):           false,
-		strings.Repeat("Cababab", 7):          true,
-	} {
-		var tracker Tracker
-		now := play(&tracker, list, results)
-		if found := tracker.Findings(now); len(found) != 1 || found[0].Proven != want || len(tracker.Findings(now.Add(reportFor))) > 0 {
-			t.Errorf("%s: %v", results, found)
-		}
+	tracker.Prove(list, 'c')
+	if found := tracker.Findings(now); len(found) != 1 || !found[0].Proven {
+		t.Errorf("after the proof: %v", found)
+	}
+	if found := tracker.Findings(now.Add(16 * time.Minute)); len(found) > 0 {
+		t.Errorf("later: %v", found)
 	}
 }
 
@@ -120,10 +126,26 @@ func TestTheEvidenceIsBounded(t *testing.T) {
 	}
 }
 
-func TestALongTaskEndsAStreakBeforeItSucceeds(t *testing.T) {
-	var tracker Tracker
-	now := play(&tracker, list, strings.Repeat("C.", 12))
-	if paused(&tracker, now.Add(outlast), "c", now) != "c" || paused(&tracker, now.Add(2*outlast), "c", now) != "" {
-		t.Error("want the pause to end once the task has far outlasted the failures")
+func TestWhereFailuresGather(t *testing.T) {
+	for name, c := range map[string]struct {
+		tally Tally
+		want  string
+	}{
+		"one broken member":       {Tally{1: {20, 0}, 2: {20, 1}, 3: {7, 7}}, "[3]"},
+		"two broken members":      {Tally{1: {20, 0}, 2: {5, 5}, 3: {7, 7}}, "[3 2]"},
+		"it took the whole list":  {Tally{3: {60, 60}}, "[3]"},
+		"a single failure":        {Tally{1: {20, 0}, 3: {1, 1}}, "[]"},
+		"all lines are bad":       {Tally{1: {9, 9}, 2: {9, 9}, 3: {30, 30}}, "[]"},
+		"half of them are bad":    {Tally{1: {20, 9}, 2: {20, 10}, 3: {20, 13}}, "[]"},
+		"a few bad lines met one": {Tally{1: {20, 0}, 2: {20, 0}, 3: {20, 5}}, "[]"},
+	} {
+		members, _ := c.tally.Gathered()
+		var got []int
+		for _, id := range members {
+			got = append(got, int(id))
+		}
+		if fmt.Sprint(got) != c.want {
+			t.Errorf("%s: got %v, want %s", name, got, c.want)
+		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 // brings says whether an attempt needs something on this machine's disk before it can begin.
 func brings(spec *wire.Spec) bool {
-	return spec.GetFiles() != nil || len(spec.GetInput().GetId()) > 0 || spec.GetItems() != nil
+	return spec.GetFiles() != nil || len(spec.GetInput().GetId()) > 0 || spec.GetItems() != nil || spec.GetEnvironment() != nil
 }
 
 // fetch has the files of a new attempt fetched, while it may still wait for a slot.

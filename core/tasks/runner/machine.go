@@ -85,6 +85,9 @@ type (
 	// Stopping says that this machine's part in the cluster is over.
 	Stopping struct{}
 
+	// Ignored says that the node has ignored a grant.
+	Ignored struct{}
+
 	// Parting says that this run of the node ends, and another will follow.
 	Parting struct{}
 
@@ -129,6 +132,7 @@ func (Journaled) event() {}
 func (Answer) event()    {}
 func (Orphaned) event()  {}
 func (Stopping) event()  {}
+func (Ignored) event()   {}
 func (Parting) event()   {}
 func (Resumed) event()   {}
 func (Leased) event()    {}
@@ -187,6 +191,10 @@ type (
 	Held struct {
 		Fences, Waiting []core.Fence
 		Begun           []Begun
+		// Stopping says that the runner takes no more grants. Ended are then the attempts
+		// whose results are not acknowledged yet.
+		Stopping bool
+		Ended    []core.Fence
 	}
 
 	// Note is a line for the operator. Warn marks what needs a look.
@@ -218,6 +226,7 @@ type Machine struct {
 	reportsDue core.Instant
 	past       past
 	last       core.Fence
+	stops      bool // it was told Stopping
 	begun      bool // the journal's leftovers were brought out
 
 	// seq numbers the journal's writes; records gather during a step.
@@ -299,6 +308,10 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		m.orphaned()
 	case Stopping:
 		m.stopping(now)
+		m.stops = true
+		m.sayFarewell()
+	case Ignored:
+		m.sayFarewell()
 	case Parting:
 		m.parting()
 	case Resumed:

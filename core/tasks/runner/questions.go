@@ -43,7 +43,9 @@ func (m *Machine) Fences() []core.Fence {
 // Busy says whether there are attempts whose end this node can wait for: not so those that end
 // with the machine.
 func (m *Machine) Busy() bool {
-	return slices.ContainsFunc(m.live, func(a *attempt) bool { return a.phase != reporting && (a.phase != running || a.again == 0) })
+	return slices.ContainsFunc(m.live, func(a *attempt) bool {
+		return a.phase != reporting && (a.phase != running || a.again == 0) || m.awaitsAck(a)
+	})
 }
 
 // LastGrant is the highest fence that was granted here: Load.Granted.

@@ -129,6 +129,7 @@ func (m *Machine) sayHeld(now core.Instant) {
 			held.Begun = append(held.Begun, Begun{a.fence, a.begun, a.process.StartedNanos})
 		}
 	}
+	m.addFarewell(&held)
 	m.heldSent, m.heldChanged, m.heldDue = now, false, core.Never
 	if len(held.Fences) > 0 {
 		m.heldDue = now.Add(heldEvery + m.opt.Overload.Slack())

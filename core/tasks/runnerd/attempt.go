@@ -12,6 +12,7 @@ import (
 	"hb/core"
 	"hb/core/linux"
 	"hb/core/linux/proc"
+	"hb/core/tasks/supervise"
 	"hb/core/wire"
 )
 
@@ -25,13 +26,14 @@ type attempt struct {
 	oomKillsBefore int
 	stdin          string // the proc.Descriptor of its input, if it has any
 	usage          meter
+	finished       bool // see supervise.Ended
 	// unkillable is closed reapPatience after the first SIGKILL. A process that is still there hangs
 	// in the kernel, and will run none of its own code again.
 	unkillable chan struct{}
 
 	mu      sync.Mutex
 	pid     int            // 0 before it is a process
-	sent    syscall.Signal // 0, SIGTERM, or from the first one on SIGKILL
+	sent    syscall.Signal // 0, the signal that began its grace, or from the first one on SIGKILL
 	reaped  bool
 	guard   *proc.Watchdog // nil: it has no lease
 	renewed core.Instant   // the end of its lease; 0: as in exec
@@ -47,11 +49,12 @@ type surroundings struct {
 	disk    diskGuard
 	inputs  sharedInputs
 	lookups lookups
+	private privateMounts
 	oom     oomPolicy
 	family  *family
 	cgroups *cgroups
 	started func(*wire.Started)
-	ended   func(core.Fence, *wire.Result)
+	ended   func(supervise.Ended)
 }
 
 // signal sends a signal to everything of the attempt, while it has a number of
@@ -71,6 +74,18 @@ func (a *attempt) signal(sig syscall.Signal) {
 	} else if a.exec.Until == 0 { // a key stays taken while a write may be under way
 		time.AfterFunc(reapPatience, func() { close(a.unkillable) })
 	}
+}
+
+// signalCommand sends a signal to the attempt's first process alone.
+func (a *attempt) signalCommand(sig syscall.Signal) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.pid == 0 || a.reaped || a.sent == syscall.SIGKILL {
+		return
+	}
+	a.sent = sig
+	_ = unix.Kill(a.pid, sig)
+	a.family.signal(a, syscall.SIGCONT) // a stopped process handles no signal
 }
 
 // signaled returns the most severe signal that the attempt was sent, or 0.
@@ -130,7 +145,7 @@ func (a *attempt) run() {
 	if why != nil {
 		result.OutputLost = linux.Errno(why).Error()
 	}
-	a.ended(a.fence, result)
+	a.ended(supervise.Ended{Fence: a.fence, Result: result, Finished: a.finished})
 }
 
 // note adds to the error output of an attempt what the command cannot have said itself.

@@ -6,6 +6,7 @@
 //	fork.go     a process, from its fork to its end
 //	command.go  what is forked: the command, its environment, its directory, its user
 //	lookup.go   finds its program without hanging on a dead mount
+//	fuse.go     the same on a user's own FUSE mount
 //	script.go   the file of a task with --script
 //	oom.go      its OOM score, and kills for memory
 //	limits.go   what it may use
@@ -19,6 +20,7 @@
 //	controllers.go  what limits there are in them
 //	scope.go    a unit of systemd for this process
 //	settings.go what tasks inherit from the node
+//	filters.go  what they do not inherit from its service
 //	elder.go    an earlier runner process that still has tasks
 //	spool.go    the output of one attempt, in files; segments.go
 //	work.go     the directories of attempts that bring files, or leave some
@@ -50,8 +52,9 @@
 // which output is seen; of one that ends within watchAfter, first all of stdout.
 //
 // It ends when all its processes have. After SIGTERM each has the whole grace time. If the
-// leader exits by itself, the others are killed after 200 ms, filters such as a logger after
-// proc.FilterTime, and the result counts them.
+// leader exits by itself, or after a signal that went to it alone, the others get SIGTERM after
+// 200 ms, filters such as a logger after proc.FilterTime, and SIGKILL when the grace time is
+// over. The result counts them.
 // Until then the leader is not reaped, so that its group's number cannot become
 // another's, and a signal never hits a stranger. Nor does its cgroup become another's
 // while a signal may be on its way.

@@ -153,18 +153,26 @@ func (f *family) owns(a *attempt, pid int) bool {
 	return len(f.unknown[pid]) == 0 || len(f.unknown[pid]) == 1 && f.unknown[pid][0] == a
 }
 
-// signal sends a signal to everything of an attempt whose leader was not reaped
-// yet.
+// signal sends a signal to everything of an attempt whose leader was not reaped yet. It signals
+// whole process groups, parents first, so that no shell sees its child end and starts a command
+// that misses the signal.
 func (f *family) signal(a *attempt, sig syscall.Signal) {
+	before := f.descendants(a.pid) // they change parents once the leader dies, and may then be missed
 	_ = unix.Kill(-a.pid, sig)
 	if sig == syscall.SIGKILL {
 		a.cgroup.kill()
 	}
-	for _, pid := range f.of(a) {
-		if s, ok := proc.StatOf(pid); ok && s.Group != a.pid {
-			_ = unix.Kill(pid, sig)
+	signaled := map[int]bool{a.pid: true}
+	signalGroups := func(pids []int) {
+		for _, pid := range pids {
+			if s, ok := proc.StatOf(pid); ok && s.Group > 1 && s.Group != unix.Getpgrp() && !signaled[s.Group] {
+				signaled[s.Group] = true
+				_ = unix.Kill(-s.Group, sig)
+			}
 		}
 	}
+	signalGroups(before)
+	signalGroups(f.of(a))
 }
 
 // living are the processes of an attempt that have not ended, beside its leader.

@@ -99,7 +99,9 @@ func (a *attempt) lookUp(result *wire.Result) (*command, *core.Fault) {
 	}
 	var fault *core.Fault
 	if a.lookups.do(name, timeout, func() {
-		if err := a.asUser(func() { fault = c.locate() }); err != nil {
+		if e.User != nil && name != self && a.private.ownedBy(e.User.Uid) {
+			fault = a.locateInChild(c)
+		} else if err := a.asUser(func() { fault = c.locate() }); err != nil {
 			fault = startFault("cannot act as the task's user: %v", err)
 		}
 	}) {

@@ -43,6 +43,9 @@ func Main(args []string) int {
 	if len(args) > 0 && args[0] == helperWord {
 		return helperMain(args[1:])
 	}
+	if len(args) > 0 && args[0] == lookupWord {
+		return lookupMain()
+	}
 	if len(args) > 0 && args[0] == placeWord {
 		return placeMain(args[1:])
 	}

@@ -155,7 +155,7 @@ func open(o Options) (*runner, *core.Fault) {
 		slack:   linux.TimerSlack(),
 		boot:    boot, family: newFamily(), cgroups: places, nothing: nothing, clean: startCleanThread(),
 		started: func(s *wire.Started) { r.tell(supervise.Forked{Started: s}) },
-		ended:   func(f core.Fence, res *wire.Result) { r.tell(supervise.Ended{Fence: f, Result: res}) },
+		ended:   func(ev supervise.Ended) { r.tell(ev) },
 	}
 	r.around.oom.open()
 	if r.elder == nil {
@@ -347,6 +347,10 @@ func (r *runner) carry(f supervise.Effect) {
 	case supervise.Kill:
 		if a := r.attempts[f.Fence]; a != nil {
 			go a.signal(f.Sig)
+		}
+	case supervise.Signal:
+		if a := r.attempts[f.Fence]; a != nil {
+			go a.signalCommand(f.Sig)
 		}
 	case supervise.Reap:
 		go r.reap(f.Started)

@@ -29,6 +29,7 @@ type meter struct {
 	counted time.Duration // processor time by the cgroup; 0: unknown
 	largest int64         // peak of the largest one that was waited for, in bytes
 	peak    int64         // largest sample of all together
+	mapped  int64         // largest sample of the files that one of them had mapped
 	sampled bool          // while they ran
 }
 
@@ -64,7 +65,7 @@ func (m *meter) report(result *wire.Result) {
 	// The kernel counts this process's peak as that of a child, which begins with its memory.
 	var own unix.Rusage
 	if unix.Getrusage(unix.RUSAGE_SELF, &own) == nil && m.largest > int64(own.Maxrss)<<10 {
-		result.MaxRssBytes = max(m.peak, m.largest)
+		result.MaxRssBytes = max(m.peak, m.largest-m.mapped) // the kernel's peak catches what samples miss
 	}
 }
 
@@ -73,19 +74,19 @@ func (m *meter) report(result *wire.Result) {
 func (a *attempt) sampleMemory() (stop func()) {
 	done, began := make(chan struct{}), time.Now()
 	go func() {
-		var peak int64
+		var peak, mapped int64
 		for pause := minSamplePause; ; {
 			select {
 			case <-done:
 				return
 			case <-time.After(pause):
 			}
-			cost := cpuCost(func() { peak = max(peak, a.memoryInUse(peak)) })
+			cost := cpuCost(func() { peak, mapped = max(peak, a.memoryInUse(peak)), max(mapped, a.largestMapping()) })
 			a.usage.mu.Lock()
 			select {
 			case <-done: // the cgroup may be another attempt's by now
 			default:
-				a.usage.peak, a.usage.sampled = peak, peak > 0
+				a.usage.peak, a.usage.mapped, a.usage.sampled = peak, mapped, peak > 0
 			}
 			a.usage.mu.Unlock()
 			pause = max(minSamplePause, min(time.Since(began)/10, maxSamplePause), sampleCostFactor*cost)
@@ -118,6 +119,15 @@ func (a *attempt) memoryInUse(floor int64) int64 {
 		}
 	}
 	return proportional
+}
+
+// largestMapping returns the most bytes of mapped files that one of the attempt's processes has in
+// memory. A cgroup would not tell: it lacks the pages that others have read first.
+func (a *attempt) largestMapping() (most int64) {
+	for _, pid := range append(a.family.of(a), a.pid) {
+		most = max(most, procBytes(pid, "status", "RssFile:"))
+	}
+	return most
 }
 
 // procBytes is sumFields for a file of a process that counts in KiB.

@@ -1,12 +1,15 @@
 package runnerd
 
 import (
+	"cmp"
+	"slices"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"hb/core/linux/proc"
+	"hb/core/tasks/supervise"
 )
 
 // An ending describes how the processes of an attempt have ended.
@@ -14,7 +17,7 @@ type ending struct {
 	byItself bool // the leader exited before hb sent a signal
 	kept     bool // the others run on, because of keep_children
 	empty    bool // none is left
-	killed   int  // how many outlived the leader, and were killed
+	killed   int  // how many outlived the leader, and were ended
 }
 
 // wait reads the attempt's output until its processes have ended. It does not reap the leader.
@@ -40,29 +43,59 @@ func (a *attempt) endOthers(exited time.Time) (end ending) {
 		end.kept = true
 		return end
 	}
-	left := a.awaitOthers(exited.Add(leaveTime))
-	if len(left) > 0 && a.signaled() == 0 {
-		if filters, others := proc.SplitFilters(left, a.stdin); len(filters) > 0 {
-			for _, pid := range others { // they may keep a filter's input open
-				_ = unix.Kill(pid, unix.SIGKILL)
-			}
-			end.killed, left = len(others), a.awaitOthers(exited.Add(proc.FilterTime))
-		}
+	left := a.family.living(a)
+	for len(left) > 0 && time.Since(exited) < leaveTime && a.signaled() != syscall.SIGKILL {
+		proc.AwaitEnd(left[0], pollOthers)
+		left = a.family.living(a)
 	}
-	end.killed += len(left)
+	switch sig := a.signaled(); {
+	case len(left) == 0:
+	case sig == 0 || sig != syscall.SIGKILL && a.exec.Signal != 0: // they have had no signal yet
+		left, end.killed = a.terminateOthers(left)
+	default:
+		left = a.awaitOthers(nil, time.Now())
+	}
 	end.empty = a.family.kill(a, left)
 	return end
 }
 
-// awaitOthers waits for the processes besides the leader, and returns those that still run at the
-// deadline. After SIGTERM the supervisor's SIGKILL takes the place of the deadline.
-func (a *attempt) awaitOthers(deadline time.Time) []int {
-	const poll = 50 * time.Millisecond
+// terminateOthers sends SIGTERM to the processes that the command has left, and gives them the
+// attempt's grace period. Filters first get time to read their input to its end. It returns the
+// processes that still run then, and how many were signalled.
+func (a *attempt) terminateOthers(pids []int) (left []int, signaled int) {
+	grace := cmp.Or(time.Duration(a.exec.GraceNanos), supervise.KillAfter)
+	filters, others := proc.SplitFilters(pids, a.stdin)
+	proc.Terminate(others)
+	if len(filters) == 0 {
+		a.finished = a.signaled() == 0
+		return a.awaitOthers(nil, time.Now().Add(grace)), len(others)
+	}
+	if len(others) > 0 {
+		for _, pid := range a.awaitOthers(others, time.Now().Add(grace)) { // they may keep a filter's input open
+			_ = unix.Kill(pid, unix.SIGKILL)
+		}
+	}
+	late := a.awaitOthers(nil, time.Now().Add(proc.FilterTime))
+	a.finished = a.signaled() == 0
+	proc.Terminate(late)
+	return a.awaitOthers(nil, time.Now().Add(grace)), len(others) + len(late)
+}
+
+// pollOthers is how often the processes besides the leader are listed while they are awaited.
+const pollOthers = 50 * time.Millisecond
+
+// awaitOthers waits for the processes besides the leader, or only for those in a list that is not
+// nil. It returns those that still run at the deadline. Once the attempt's grace has begun, the
+// supervisor's SIGKILL takes the place of the deadline.
+func (a *attempt) awaitOthers(only []int, deadline time.Time) []int {
 	for {
 		left := a.family.living(a)
+		if only != nil {
+			left = slices.DeleteFunc(left, func(pid int) bool { return !slices.Contains(only, pid) })
+		}
 		if sig := a.signaled(); len(left) == 0 || sig == syscall.SIGKILL || sig == 0 && !time.Now().Before(deadline) {
 			return left
 		}
-		proc.AwaitEnd(left[0], poll)
+		proc.AwaitEnd(left[0], pollOthers)
 	}
 }

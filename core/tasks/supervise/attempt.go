@@ -1,6 +1,7 @@
 package supervise
 
 import (
+	"cmp"
 	"syscall"
 	"time"
 
@@ -33,13 +34,15 @@ type attempt struct {
 	limitAt  core.Instant  // Never before it is a process
 	until    core.Instant  // its lease; 0: none
 	cause    cause
-	earlier  cause         // the cause before its lease expired
-	kill     core.Instant  // when SIGKILL is due
-	grace    time.Duration // until kill, once it is a process
-	ownGrace time.Duration // from its order; 0: none
-	stray    bool          // no daemon knows it
-	abreast  int           // it begins when fewer run; 0: it did not wait
-	untold   bool          // its end
+	earlier  cause          // the cause before its lease expired
+	kill     core.Instant   // when SIGKILL is due
+	grace    time.Duration  // until kill, once it is a process
+	ownGrace time.Duration  // from its order; 0: none
+	signal   syscall.Signal // for the command alone when its grace begins; 0: SIGTERM for all
+	cutTo    time.Duration  // the grace that it got instead of its own; 0: its own
+	stray    bool           // no daemon knows it
+	abreast  int            // it begins when fewer run; 0: it did not wait
+	untold   bool           // its end
 }
 
 // due is when a running attempt needs attention.
@@ -109,6 +112,9 @@ func (m *Machine) terminate(now core.Instant, a *attempt, why cause, grace time.
 	case m.unqueue(a):
 		m.conclude(now, a, &wire.Result{Cancelled: true})
 	case a.cause != byItself:
+		if a.started != nil && a.grace > 0 && now.Add(grace) < a.kill {
+			a.cutTo = cmp.Or(a.cutTo, a.grace) - a.kill.Sub(now.Add(grace))
+		}
 		a.kill = core.Earlier(a.kill, now.Add(grace))
 		a.grace = min(a.grace, grace)
 	default:
@@ -121,6 +127,13 @@ func (m *Machine) terminate(now core.Instant, a *attempt, why cause, grace time.
 
 func (m *Machine) term(now core.Instant, a *attempt) {
 	a.kill = now.Add(a.grace)
+	if a.grace < a.ownGrace {
+		a.cutTo = a.grace
+	}
+	if a.signal != 0 {
+		m.put(Signal{a.fence, a.signal})
+		return
+	}
 	m.put(Kill{a.fence, syscall.SIGTERM})
 }
 
@@ -156,6 +169,9 @@ func (m *Machine) ended(now core.Instant, ev Ended) {
 		m.remove(a)
 		m.answer(&wire.FromRunner_Gone{Gone: uint64(a.fence)})
 		return
+	}
+	if ev.Finished {
+		a.cause = byItself
 	}
 	m.conclude(now, a, ev.Result)
 }
@@ -211,6 +227,9 @@ func (m *Machine) tellEnd(a *attempt) {
 
 // judge says in the result why the attempt was ended.
 func (a *attempt) judge() {
+	if a.cutTo < a.ownGrace {
+		a.result.GraceNanos = int64(a.cutTo)
+	}
 	why := a.cause
 	if why == byLease && a.result.Signal == 0 { // its main process had exited by then
 		why = a.earlier

@@ -11,7 +11,8 @@
 //	its lease          SIGKILL when it is over, again and again until it is gone
 //	no daemon          see below
 //
-// The first of them is what the result says: timed out, cancelled, or lost.
+// The first of them is what the result says: timed out, cancelled, or lost. If the order names a
+// signal, the command alone gets that in place of the SIGTERM.
 //
 // # Begun here
 //

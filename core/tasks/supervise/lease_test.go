@@ -29,7 +29,7 @@ func TestALostLeaseCutsTheGraceShortAndKeepsTheCause(t *testing.T) {
 	b.want("TERM 1")
 	b.after(2 * time.Second)
 	b.want("KILL 1")
-	b.do(Ended{1, &wire.Result{}}) // the main process had exited, but not its child
+	b.do(Ended{Fence: 1, Result: &wire.Result{}}) // the main process had exited, but not its child
 	b.want("ended 1 timed out")
 }
 
@@ -43,7 +43,7 @@ func TestARenewedLeaseLastsLonger(t *testing.T) {
 	b.want("")
 	b.after(1)
 	b.want("KILL 1")
-	b.do(Ended{1, &wire.Result{Exit: 3}})
+	b.do(Ended{Fence: 1, Result: &wire.Result{Exit: 3}})
 	b.want("ended 1 exit 3") // by itself, just then
 }
 

@@ -71,6 +71,9 @@ type (
 	Ended struct {
 		Fence  core.Fence
 		Result *wire.Result
+		// Finished says that the command had exited before any signal, and that only processes
+		// which it had left behind were still being ended. Its result then stands.
+		Finished bool
 	}
 
 	// Unable says that a Fork did not become a process for a reason of this machine,
@@ -106,6 +109,12 @@ type (
 		Sig   syscall.Signal
 	}
 
+	// Signal sends a signal to the command of an attempt alone.
+	Signal struct {
+		Fence core.Fence
+		Sig   syscall.Signal
+	}
+
 	// Reap ends what an earlier runner process may have left of an attempt.
 	// Reaped follows.
 	Reap struct{ Started *wire.Started }
@@ -119,6 +128,7 @@ type (
 
 func (Fork) effect()   {}
 func (Kill) effect()   {}
+func (Signal) effect() {}
 func (Reap) effect()   {}
 func (Answer) effect() {}
 func (Exit) effect()   {}
@@ -239,7 +249,7 @@ func (m *Machine) exec(now core.Instant, e *wire.RunnerExec) {
 		return
 	}
 	a := &attempt{fence: f, exec: e, limit: time.Duration(e.GetLimitNanos()), until: core.Instant(e.GetUntil()), kill: core.Never, limitAt: core.Never, tellAt: core.Never}
-	a.ownGrace = time.Duration(e.GetGraceNanos())
+	a.ownGrace, a.signal = time.Duration(e.GetGraceNanos()), syscall.Signal(e.GetSignal())
 	m.attempts = slices.Insert(m.attempts, at, a)
 	switch {
 	case m.stopping || m.quitting != core.Never:

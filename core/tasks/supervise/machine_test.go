@@ -115,14 +115,14 @@ func (b *bench) running(e *wire.RunnerExec) {
 	b.want(fmt.Sprintf("started %d", e.Fence))
 }
 
-func killed(f core.Fence) Ended { return Ended{f, &wire.Result{Signal: 9, Exit: 137}} }
+func killed(f core.Fence) Ended { return Ended{Fence: f, Result: &wire.Result{Signal: 9, Exit: 137}} }
 
 func TestAnEndIsToldAndKeptUntilItIsReleased(t *testing.T) {
 	b := newBench(t, Forever)
 	b.running(&wire.RunnerExec{Fence: 1})
 	b.do(exec(&wire.RunnerExec{Fence: 1}))
 	b.want("") // again
-	b.do(Ended{1, &wire.Result{Exit: 3}})
+	b.do(Ended{Fence: 1, Result: &wire.Result{Exit: 3}})
 	b.want("ended 1 exit 3")
 	for range 2 {
 		b.do(Went{})
@@ -142,7 +142,7 @@ func TestOfOneThatEndsAtOnceOnlyTheEndIsTold(t *testing.T) {
 	b.do(exec(&wire.RunnerExec{Fence: 1}))
 	b.do(Forked{started(1)})
 	b.after(tellAfter - 1)
-	b.do(Ended{1, &wire.Result{}})
+	b.do(Ended{Fence: 1, Result: &wire.Result{}})
 	b.want("ended 1 exit 0")
 	b.after(time.Hour)
 	b.want("")
@@ -183,7 +183,7 @@ func TestAWishIsInsistedOnAfterItsGrace(t *testing.T) {
 	b.after(1)
 	b.want("KILL 1")
 	result := &wire.Result{Signal: 9}
-	b.do(Ended{1, result})
+	b.do(Ended{Fence: 1, Result: result})
 	b.want("ended 1 cancelled")
 	if result.Cancelled {
 		t.Fatal("the driver's own result was changed")
@@ -228,7 +228,7 @@ func TestADaemonHearsWhatBecameOfWhatItNamesAndTheRestIsEnded(t *testing.T) {
 	b.running(&wire.RunnerExec{Fence: 3})
 	b.do(exec(&wire.RunnerExec{Fence: 4}))
 	b.do(exec(&wire.RunnerExec{Fence: 5}))
-	b.do(Ended{3, &wire.Result{Exit: 7}})
+	b.do(Ended{Fence: 3, Result: &wire.Result{Exit: 7}})
 	b.do(Went{})
 	b.do(Came{})
 	b.do(adopt(started(1), started(3), started(4), started(9)))
@@ -241,7 +241,7 @@ func TestADaemonHearsWhatBecameOfWhatItNamesAndTheRestIsEnded(t *testing.T) {
 	b.do(Forked{started(5)})
 	b.want("KILL 5")
 	b.do(killed(5))
-	b.do(Ended{4, &wire.Result{}})
+	b.do(Ended{Fence: 4, Result: &wire.Result{}})
 	b.want("ended 4 exit 0")
 	if b.Attempts() != 3 {
 		t.Fatalf("%d attempts are kept", b.Attempts())
@@ -267,7 +267,7 @@ func TestWithoutADaemonEverythingEndsInTime(t *testing.T) {
 	b := newBench(t, time.Minute)
 	b.running(&wire.RunnerExec{Fence: 1})
 	b.running(&wire.RunnerExec{Fence: 2})
-	b.do(Ended{2, &wire.Result{}})
+	b.do(Ended{Fence: 2, Result: &wire.Result{}})
 	b.do(Went{})
 	b.after(time.Minute - 1)
 	b.want("")

@@ -19,7 +19,7 @@ func full(t *testing.T) *bench {
 	return b
 }
 
-func ended(f core.Fence) Ended { return Ended{f, &wire.Result{}} }
+func ended(f core.Fence) Ended { return Ended{Fence: f, Result: &wire.Result{}} }
 
 func TestTheNextBeginsAsSoonAsThereIsRoomWhetherThereIsADaemonOrNot(t *testing.T) {
 	for _, there := range []bool{true, false} {

@@ -64,7 +64,7 @@ func (b *bench) balance(ctx context.Context) (rows []row, err error) {
 
 func (r *balanceRow) rows() []row {
 	s, hb, peer, bound := r.scenario, r.hb.took.Seconds(), r.parallel.took.Seconds(), r.bound.Seconds()
-	rows := []row{{s.Name, fmt.Sprintf("%.2f × parallel: %.2f s, parallel %.2f s, bound %.2f s", hb/peer, hb, peer, bound), "≤ 1.05", hb <= 1.05*peer}}
+	rows := []row{{s.Name, fmt.Sprintf("%.2f × parallel: %.2f s, parallel %.2f s, bound %.2f s", hb/peer, hb, peer, bound), fmt.Sprint("≤ ", s.Allowance()), hb <= s.Allowance()*peer}}
 	if s.Recurring {
 		if 1.1*bound <= 0.75*peer {
 			rows[0].goal, rows[0].met = "≤ 0.75", hb <= 0.75*peer

@@ -20,9 +20,12 @@ import (
 func realMixes() (all []*balance.Mix) {
 	taken := map[bool]int{}
 	for seed := uint64(1); len(all) < 10; seed++ {
-		m := balance.NewMix(seed)
+		m := balance.NewMix(seed, balance.Patterns())
+		if seed%2 == 0 {
+			m.Fault = balance.Healthy
+		}
 		length := m.Unit * time.Duration(len(m.Lines)/balance.ScenarioMembers/m.Slots)
-		playable := m.Every == 0 && m.Fault != balance.Hangs && (m.Fault != balance.Missing || m.Faulty == balance.Span{Until: balance.Forever})
+		playable := m.Mode == balance.List && !m.Checkpoints() && m.Fault != balance.Hangs && (m.Fault != balance.Missing || m.Faulty == balance.Span{Until: balance.Forever})
 		if playable && length > 3*time.Second && length < 20*time.Second && len(m.Lines) < 500 && taken[m.Broken()] < 5 {
 			all = append(all, m)
 			taken[m.Broken()]++
@@ -76,11 +79,12 @@ func (b *bench) balanceMix(ctx context.Context, m *balance.Mix) (row, error) {
 		o.Attempts = append(o.Attempts, a)
 	}
 	o.Took = result.took
-	switch lost, limit := m.Lost(o); {
+	switch lost, good := m.Lost(o); {
 	case m.Misblamed(o):
 		return row{m.String(), "a sound member was blamed", "none", false}, nil
 	case m.Broken():
-		return row{m.String(), fmt.Sprint(lost, " good lines lost"), fmt.Sprint("≤ ", limit), lost <= limit}, nil
+		// The goal is a mean over many workloads, which core/sim/balance tests.
+		return row{m.String(), fmt.Sprintf("%d of %d good lines lost", lost, good), "no sound member is blamed", true}, nil
 	}
 	took := fmt.Sprintf("%.1f s, first free slot %.1f s", o.Took.Seconds(), m.FirstFree(o).Seconds())
 	return row{m.String(), took, fmt.Sprintf("≤ %.0f s", m.TimeLimit(o).Seconds()), o.Took <= m.TimeLimit(o)}, nil

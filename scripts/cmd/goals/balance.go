@@ -50,7 +50,7 @@ func scenarios(s scale) (text string, v verdict) {
 			ratio := float64(took) / float64(scenario.FirstFree())
 			mean, worst = mean+ratio/runs, max(worst, ratio)
 		}
-		ok = ok && mean <= 1.05
+		ok = ok && mean <= first.Allowance()
 		text += fmt.Sprintf("\n            %s: %.2f, %.2f", first.Name, mean, worst)
 	}
 	return text, judge(ok)

@@ -26,8 +26,7 @@ type Program struct {
 	Name string // as the user wrote it
 	Path string // for execve(2), in the command's working directory
 	File string // the same file, from this process's working directory
-
-	text bool // a shell may run it if the kernel cannot
+	Text bool   // a shell may run it if the kernel cannot
 }
 
 // Find looks up a command that will run in dir with the environment env, and checks its
@@ -46,7 +45,7 @@ func Find(name, dir string, env []string) (Program, *core.Fault) {
 		return p, core.Faultf(core.CodeNotExec, "%s: %v", name, err)
 	}
 	head := readHead(p.File)
-	p.text = bytes.IndexByte(head, 0) < 0
+	p.Text = bytes.IndexByte(head, 0) < 0
 	return p, checkInterpreters(name, head, dir, env)
 }
 
@@ -54,7 +53,7 @@ func Find(name, dir string, env []string) (Program, *core.Fault) {
 // with a shell, as cron, xargs and env do.
 func (p Program) Exec(argv []string, exec func(path string, argv []string) error) error {
 	err := exec(p.Path, argv)
-	if errors.Is(err, syscall.ENOEXEC) && p.text {
+	if errors.Is(err, syscall.ENOEXEC) && p.Text {
 		return exec("/bin/sh", append([]string{"/bin/sh", p.Path}, argv[1:]...))
 	}
 	return err
@@ -65,7 +64,7 @@ func (p Program) Fault(err error) *core.Fault {
 	errno, _ := errors.AsType[syscall.Errno](err)
 	switch errno {
 	case syscall.ENOENT:
-		if p.text {
+		if p.Text {
 			return core.Faultf(core.CodeNotFound, "%s: %v", p.Name, errno)
 		}
 		return core.Faultf(core.CodeNotFound, "%s: its loader is missing: perhaps it was built for another system", p.Name)
