@@ -73,7 +73,8 @@
 // And back:
 //
 //  19. The result returns through 17, 15, 13 and 12 to the leader. If it comes from a worker, which may
-//     lie, node/workers/frames.go checks it first, like each of that worker's frames.
+//     lie, node/workers/frames.go checks it first, like each of that worker's frames. Before a worker
+//     reports, daemon/handover copies the output and files to members, because the worker may go.
 //  20. consensus/ledger/attempts.go ends the task. A late result, whose grant is closed, is only noted.
 //  21. daemon/results later moves the record from memory to consensus/history.
 //

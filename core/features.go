@@ -118,5 +118,7 @@ const (
 	FeaturesDeparture    Features = 10 // tasks with --on end when their machine departs, and its token is remembered
 	FeaturesEventBounds  Features = 10 // long events, and the tasks that one command starts, are limited
 	FeaturesEphemeral    Features = 10 // a worker can ask to be forgotten once it is down
+	FeaturesResultCopies Features = 10 // members keep copies of the results of workers, and of tasks with --replicate
+	FeaturesResume       Features = 10 // a machine that returns takes its attempts back, and tokens have --down-after
 	FeaturesPoolShares   Features = 10 // each pool has a share of the queue, the records, the offers and the workers
 )

@@ -77,6 +77,7 @@ Examples:
 					&cli.UintFlag{Name: "uses", Usage: "at most `N` machines can join with it (default: any number)"},
 					&cli.StringFlag{Name: "worker", Usage: "machines join as workers of `POOL`, not as members"},
 					&cli.BoolFlag{Name: "any-task", Usage: "these workers also get tasks without --pool"},
+					&cli.DurationFlag{Name: "down-after", Usage: "run the tasks of such a worker elsewhere only once it is silent for `DURATION` (default: 10s)"},
 					&cli.StringSliceFlag{Name: "secret", KeepSpace: true, Usage: "their tasks may get the secret `KEY`; may be repeated"},
 					&cli.StringSliceFlag{Name: "values", KeepSpace: true, Usage: "they may read the values whose keys begin with `PREFIX`; may be repeated"},
 				}},
@@ -261,7 +262,13 @@ func WarnPending(c *call.Call, t api.Token) {
 // workerRights returns the rights that the flags give to workers, or nil for a token for members.
 func workerRights(c *call.Call) (*api.WorkerRights, error) {
 	if c.IsSet("worker") {
-		return &api.WorkerRights{Pool: c.String("worker"), AnyTask: c.Bool("any-task"), Secrets: c.StringSlice("secret"), Values: c.StringSlice("values")}, nil
+		return &api.WorkerRights{
+			Pool: c.String("worker"), AnyTask: c.Bool("any-task"), Secrets: c.StringSlice("secret"), Values: c.StringSlice("values"),
+			DownAfter: c.Duration("down-after").Seconds(),
+		}, nil
+	}
+	if c.IsSet("down-after") {
+		return nil, call.Usagef("--down-after needs --worker POOL")
 	}
 	for _, flag := range []string{"any-task", "secret", "values"} {
 		if c.IsSet(flag) {
@@ -279,6 +286,9 @@ func rightsText(r *api.WorkerRights) string {
 	words := []string{r.Pool}
 	if r.AnyTask {
 		words = append(words, "--any-task")
+	}
+	if r.DownAfter != 0 {
+		words = append(words, "--down-after", core.FormatDuration(time.Duration(r.DownAfter*float64(time.Second))))
 	}
 	for _, key := range r.Secrets {
 		words = append(words, "--secret", key)

@@ -31,6 +31,8 @@ run again on another member; those with --once end as cancelled. If it comes to
 that, tasks with --on NODE wait until hb resume, too. ^C ends the waiting, but
 the member stays drained.
 
+hb also waits, for up to ten minutes, while somebody fetches files from there.
+
 Examples:
 
     hb drain web2 --kill-after 10m`,

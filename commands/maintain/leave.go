@@ -26,8 +26,9 @@ its vote and leadership to other members, tells them that it leaves, and stops.
 Its files stay in the data directory, in aside-N. If you end the command with ^C
 or --timeout before the others are told, the node stays a member.
 
-The output and files of its tasks leave with it. It waits while a client like hb
-run reads those of its last tasks; fetch all others first.
+The output and files of its tasks leave with it, unless it is a worker or the
+tasks had --replicate. It waits while a client like hb run reads those of its
+last tasks; fetch all others first. It passes on the copies that it holds.
 
 hb refuses to remove the last member that can vote. To give up the whole
 cluster, stop that node and move its data directory away.

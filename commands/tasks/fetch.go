@@ -27,6 +27,9 @@ tasks submitted with --send or --fetch have such a directory (hb help run). Its
 files are kept as long as the task's output. Given the name of a schedule, hb
 copies those of the schedule's last task.
 
+If the task ran on a worker, or had --replicate, the members have a copy of the
+files that its --fetch named. All other files need the machine that ran it.
+
 What is copied: without PATH, everything. After your own hb submit --fetch
 without --wait, or a retry of it, hb copies only what --fetch named, to the
 places that hb run would have used; the PATH "." then gets everything. After hb

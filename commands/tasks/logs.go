@@ -43,6 +43,9 @@ attempt may use a quarter of this space; of a longer output hb keeps the
 beginning and the end. If some output is missing, hb logs exits 125. On a
 worker, --keep does not shorten the time for a task with elements.
 
+The output of a task on a worker, or with --replicate, is also copied to other
+members. You can then read it while its machine is down or gone.
+
 hb logs and hb tasks logs are the same.
 
 Examples:

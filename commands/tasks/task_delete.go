@@ -19,8 +19,9 @@ find its command and the last 4 KiB of each stream in the files of the log and
 the journal until hb replaces them, so change a password that it has printed.
 
 A member that is down deletes its part when it is back. If it stays away so
-long that it needs a snapshot, it keeps that part until the usual expiry. So
-does a worker that is down or cannot connect to this member; hb names it.
+long that it needs a snapshot, it keeps that part until the usual expiry. hb
+names a worker that is down, and this member repeats the deletion there when the
+worker is back.
 
 Examples:
 
@@ -40,8 +41,8 @@ func runTaskDelete(c *call.Call) error {
 	defer done()
 	task, err := cl.DeleteTask(ctx, id)
 	if err == nil && len(task.KeptOn) > 0 {
-		c.Warn("the task is deleted, but its output and files may stay until the usual expiry on "+render.Safe(hostlist.Some(task.KeptOn)),
-			"a worker must be up and reach this member to delete them; keep under [output] in its hb.toml sets the expiry")
+		c.Warn("the task is deleted, but its output and files are still on "+render.Safe(hostlist.Some(task.KeptOn)),
+			"this member repeats the deletion when such a worker is up again")
 	}
 	if err != nil || !c.IsJSON() {
 		return err

@@ -89,6 +89,7 @@ func printTask(c *call.Call, t *api.Task, problems []string) error {
 	}
 	if t.Result != nil {
 		add("error", render.Text(t.Result.Error))
+		add("results", resultsText(t))
 		addUsage(t, add)
 		if n := t.Result.EndedChildren; n > 0 {
 			add("left running", render.Processes(int(n))+", which ended with it")
@@ -102,6 +103,21 @@ func printTask(c *call.Call, t *api.Task, problems []string) error {
 		errs = append(errs, printTail(c, t.ID, "stdout", t.Result.StdoutTail), printTail(c, t.ID, "stderr", t.Result.StderrTail))
 	}
 	return errors.Join(errs...)
+}
+
+// resultsText says where the output and files of a task were copied to, or returns "".
+func resultsText(t *api.Task) string {
+	switch r := t.Result; {
+	case len(t.Attempts) == 0:
+		return ""
+	case r.NotCopied != "":
+		return "only on " + t.Attempts[len(t.Attempts)-1].Node + ": " + r.NotCopied
+	case r.Copies == 1:
+		return "on 1 member"
+	case r.Copies > 1:
+		return fmt.Sprintf("on %d members", r.Copies)
+	}
+	return ""
 }
 
 func printAttempts(c *call.Call, t *api.Task) error {

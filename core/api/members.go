@@ -60,6 +60,8 @@ type Member struct {
 	Ephemeral bool `json:"ephemeral,omitempty"`
 	// Copy is the last other machine that has used the identity of this worker; absent if none has.
 	Copy *WorkerCopy `json:"copy,omitempty"`
+	// Uncopied is absent unless this machine has failed to hand over results.
+	Uncopied *Uncopied `json:"uncopied,omitempty"`
 }
 
 // ScaledIn reports whether m is a worker with --forget-after whose node was shut down in order. That is

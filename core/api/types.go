@@ -204,6 +204,9 @@ type Spec struct {
 	// Environment has variables that other users cannot see, each as K=V and a zero byte. Env
 	// takes precedence. Such a task runs on workers only with Pool.
 	Environment *Blob `json:"environment,omitempty"`
+	// Replicate copies the output, and the files that Fetch names, to other members before the task
+	// ends. Workers always do that. It needs hb 0.7.
+	Replicate bool `json:"replicate,omitempty"`
 }
 
 // The limits of Spec.Environment, in bytes and in variables.
@@ -385,6 +388,7 @@ type Task struct {
 	AskedTimeLimit float64 `json:"asked_time_limit_seconds,omitempty"`
 	// FailuresOn lists the members on which the failures of its elements gather.
 	FailuresOn []MemberFailures `json:"failures_on,omitempty"`
+	Replicate  bool             `json:"replicate,omitempty"`
 
 	Progress *Progress `json:"progress,omitempty"` // of a task with elements
 	// KeptOn names the workers that have not confirmed a deletion. Only its response has it.

@@ -14,12 +14,24 @@ type WorkerRights struct {
 	AnyTask bool     `json:"any_task"` // they also get tasks that name no pool
 	Secrets []string `json:"secrets"`  // the keys of the secrets that their tasks may get
 	Values  []string `json:"values"`   // prefixes of the keys that they may read
+	// DownAfter is for how many seconds they may be silent before their tasks run elsewhere; 0: the
+	// default. It needs hb 0.7.
+	DownAfter float64 `json:"down_after_seconds,omitempty"`
 }
 
 // WorkerCopy is a machine that has used the identity of a worker, and was told to stop.
 type WorkerCopy struct {
 	Address string    `json:"address"` // the IP address from which it connected
 	Seen    time.Time `json:"seen"`
+}
+
+// Uncopied counts the recent tasks whose results are only on the machine that ran them, because it
+// could not hand them over to the members.
+type Uncopied struct {
+	Tasks    uint32    `json:"tasks"`
+	Last     time.Time `json:"last"`      // when the last of them ended
+	LastTask string    `json:"last_task"` // its ID, or ID.N
+	Why      string    `json:"why"`
 }
 
 // All returns the members, followed by the workers.

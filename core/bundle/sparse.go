@@ -74,7 +74,17 @@ func (p *packer) sparse(f *os.File, h *tar.Header, data []extent) error {
 	}
 	list = append(list, make([]byte, padding(int64(len(list))))...)
 	h.Size += int64(len(list))
+	if err := p.sparseHeader(h, size); err != nil {
+		return err
+	}
+	if err := p.write(list); err != nil {
+		return err
+	}
+	return p.contents(f, data)
+}
 
+// sparseHeader writes the header of a file that has this size with its holes.
+func (p *packer) sparseHeader(h *tar.Header, size int64) error {
 	// archive/tar drops records called GNU.sparse: they get that name afterwards. They
 	// stand before all others, behind the block that announces them.
 	others := h.PAXRecords
@@ -85,13 +95,7 @@ func (p *packer) sparse(f *os.File, h *tar.Header, data []extent) error {
 		return err
 	}
 	records := bytes.Replace(b[blockSize:], []byte(" HB_.sparse."), []byte(" GNU.sparse."), 3)
-	if err := p.write(append(b[:blockSize:blockSize], records...)); err != nil {
-		return err
-	}
-	if err := p.write(list); err != nil {
-		return err
-	}
-	return p.contents(f, data)
+	return p.write(append(b[:blockSize:blockSize], records...))
 }
 
 // isSparse reports whether an entry holds a list and data. Known is false for the formats

@@ -138,6 +138,9 @@ func whyMissing(task *api.Task, none bool, now time.Time) string {
 
 // whyLost explains why the end of a task's output cannot be read.
 func (c *Client) whyLost(ctx context.Context, task *api.Task, none bool) string {
+	if task.Result != nil && task.Result.Copies > 0 && task.Result.OutputLost == nil {
+		return "the members that had copies of it are down, or have deleted them"
+	}
 	if why := whyAbsent(ctx, c, task); why != "" {
 		return why
 	}

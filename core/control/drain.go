@@ -11,6 +11,15 @@ import (
 	"hb/core/node/status"
 )
 
+// fetchWait is how long a drain waits for those who fetch files from the machine, at most.
+const fetchWait = 10 * time.Minute
+
+// Drainer is a Backend that knows whether files are being fetched from a machine.
+type Drainer interface {
+	// AwaitFetches returns when none are, or ctx has ended.
+	AwaitFetches(ctx context.Context, machine core.NodeID)
+}
+
 func (s server) drain(r *http.Request) (any, error)  { return s.drainNode(r, true) }
 func (s server) resume(r *http.Request) (any, error) { return s.drainNode(r, false) }
 
@@ -37,7 +46,18 @@ func (s server) drainNode(r *http.Request, on bool) (any, error) {
 	if q.Node, err = s.memberOrSelf(r.Context(), want.Node); err != nil {
 		return nil, err
 	}
-	return one[api.Empty](r.Context(), s, q)
+	began := time.Now()
+	done, err := one[api.Empty](r.Context(), s, q)
+	if drainer, ok := s.backend.(Drainer); ok && err == nil && q.On && q.Wait {
+		deadline := time.Now().Add(fetchWait)
+		if q.KillAfter >= 0 && q.KillAfter < time.Until(deadline)+time.Since(began) {
+			deadline = began.Add(q.KillAfter)
+		}
+		ctx, cancel := context.WithDeadline(r.Context(), deadline)
+		defer cancel()
+		drainer.AwaitFetches(ctx, q.Node)
+	}
+	return done, err
 }
 
 // memberOrSelf finds a member, or the node itself when none is named.

@@ -130,6 +130,7 @@ func memberOf(v *status.MemberView) Member {
 		DefinitionsRefused: ledger.WasRefused(v.Offer),
 		Ephemeral:          v.Ephemeral,
 		Copy:               workerCopyOf(v.Record.GetRow().GetCopy()),
+		Uncopied:           uncopiedOf(v.Record.GetUncopied()),
 	}
 }
 
@@ -312,7 +313,7 @@ func commandOf(c *wire.Command, who names) Command {
 	if task := c.GetSubmit().GetTask(); task != nil {
 		out.Task = known(taskID(task), true)
 	}
-	for _, m := range []interface{ GetTask() []byte }{c.GetAssign(), c.GetFinish(), c.GetCancel(), c.GetRequeue(), c.GetFire()} {
+	for _, m := range []interface{ GetTask() []byte }{c.GetAssign(), c.GetFinish(), c.GetCancel(), c.GetRequeue(), c.GetResumeAttempt(), c.GetFire()} {
 		if task := m.GetTask(); task != nil {
 			out.Task = known(taskID(task), true)
 		}

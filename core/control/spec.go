@@ -21,7 +21,8 @@ func specOf(s *Spec) (*wire.Spec, *core.Fault) {
 		Array: s.Array, All: s.All, Parallel: s.Parallel, MaxFailures: s.MaxFailures, SkipDown: s.SkipDown,
 		Stdin: s.Stdin, OnFailure: s.OnFailure, Rerun: s.Rerun, NoTruncate: s.NoTruncate, Pool: s.Pool,
 		Here: s.Here, Umask: s.Umask, Urgent: s.Urgent,
-		Signal: strings.TrimPrefix(strings.ToUpper(s.Signal), "SIG"),
+		Signal:    strings.TrimPrefix(strings.ToUpper(s.Signal), "SIG"),
+		Replicate: s.Replicate,
 	}
 	var fault *core.Fault
 	if out.Files, fault = blobFrom(s.Files); fault != nil {
@@ -124,6 +125,7 @@ func specFrom(w *wire.Spec) Spec {
 		Files: blobOf(w.Files), Input: blobOf(w.Input), Items: blobOf(w.Items), Place: placeOf(w.Place),
 		Here: w.Here, Umask: w.Umask, Grace: time.Duration(w.GraceNanos).Seconds(), Urgent: w.Urgent,
 		Signal: w.Signal, Environment: blobOf(w.Environment),
+		Replicate: w.Replicate,
 	}
 }
 
@@ -162,6 +164,7 @@ func setOptions(t *Task, spec *wire.Spec) {
 	t.SkipDown, t.Rerun, t.NoQueue, t.NoTruncate = spec.GetSkipDown(), spec.GetRerun(), spec.GetNoQueue(), spec.GetNoTruncate()
 	t.Here, t.Umask, t.Urgent = spec.GetHere(), spec.GetUmask(), spec.GetUrgent()
 	t.Signal, t.Environment = spec.GetSignal(), blobOf(spec.GetEnvironment())
+	t.Replicate = spec.GetReplicate()
 	t.Grace = time.Duration(spec.GetGraceNanos()).Seconds()
 }
 

@@ -119,6 +119,9 @@ func resultOf(r *wire.Result) *Result {
 		EndedChildren: r.EndedChildren,
 		TailTruncated: tailTruncated(r),
 		OutOfMemory:   outOfMemory(r), CPUComplete: r.CpuComplete, MemoryComplete: r.MemoryComplete,
+
+		Copies:    r.Copies,
+		NotCopied: r.NotCopied,
 	}
 }
 

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"encoding/hex"
 	"net/http"
 	"time"
@@ -48,7 +49,11 @@ func (s server) addToken(r *http.Request) (any, error) {
 	create := &wire.CreateToken{Id: id, Hash: hash, TtlNanos: int64(want.TTL * float64(time.Second)), Uses: want.Uses, ForgetAfterNanos: after}
 	if w := want.Worker; w != nil {
 		create.Worker = &wire.WorkerRights{Pool: w.Pool, AnyTask: w.AnyTask, Secrets: w.Secrets, Values: w.Values}
-		if err := ledger.CheckRights(create.Worker); err != nil {
+		create.Worker.DownAfterNanos, fault = nanosOf("down after", w.DownAfter)
+		if fault != nil {
+			return nil, fault
+		}
+		if err := cmp.Or(ledger.CheckRights(create.Worker), ledger.CheckDownAfter(create)); err != nil {
 			return nil, core.Faultf(core.CodeUsage, "%v", err)
 		}
 	}
@@ -78,6 +83,7 @@ func shownTokens(v admission.TokensView) Tokens {
 		}
 		if w := t.Worker; w != nil {
 			shown.Worker = &api.WorkerRights{Pool: w.Pool, AnyTask: w.AnyTask, Secrets: list(w.Secrets), Values: list(w.Values)}
+			shown.Worker.DownAfter = time.Duration(w.DownAfterNanos).Seconds()
 		}
 		if t.Uses > 0 {
 			shown.Uses = &t.Uses

@@ -57,6 +57,15 @@ func workerCopyOf(c *wire.WorkerCopy) *api.WorkerCopy {
 	return &api.WorkerCopy{Address: c.Addr, Seen: *seen}
 }
 
+// uncopiedOf converts u, which may be nil.
+func uncopiedOf(u *wire.Uncopied) *api.Uncopied {
+	last := wallTime(u.GetLastNanos())
+	if last == nil {
+		return nil
+	}
+	return &api.Uncopied{Tasks: u.Tasks, Last: *last, LastTask: u.LastTask, Why: u.Why}
+}
+
 // addContacts sets list.Contacts to the known members if this node is a worker.
 func addContacts(ctx context.Context, s server, list *Members) {
 	if len(list.Members) == 1 && list.Members[0].Pool != "" {

@@ -16,6 +16,7 @@ import (
 	"hb/core/daemon/access"
 	"hb/core/daemon/disk"
 	"hb/core/daemon/executor"
+	"hb/core/daemon/handover"
 	"hb/core/daemon/identity"
 	"hb/core/daemon/policy"
 	"hb/core/daemon/results"
@@ -56,6 +57,8 @@ type daemon struct {
 	writer             *disk.Writer
 	damage             *disk.Monitor
 	results            *results.Keeper
+	copies             *handover.Store
+	handover           *handover.Service
 	tasks              *executor.Executor
 	problems           monitor.Monitor
 
@@ -94,6 +97,10 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	calls := http.NewServeMux()
 	d.Routes(calls)
 	d.results.Start(d.Manager, calls, d.tasks.Printed())
+	if !d.credentials.IsWorker() {
+		d.handover.Routes(calls)
+		d.group.Go(d.handover.Run)
+	}
 	d.network.Start(calls)
 	d.group.Go(d.Manager.Run)
 	d.watchProblems()
@@ -180,6 +187,12 @@ func (d *daemon) carry(f node.Effect) {
 		d.tasks.Order(f)
 	case node.FetchFiles:
 		d.tasks.FetchFiles(f.Grant)
+	case node.SendResults:
+		d.handover.Send(f.Grant)
+	case node.AbortResults:
+		d.handover.Abort(f.Fence)
+	case node.ReadCopy:
+		d.handover.ReadOutput(f.Read)
 	case node.ResolveSeeds:
 		d.group.Go(d.seeds.Resolve)
 	case node.LogLine:

@@ -18,6 +18,7 @@
 //	results     records and outputs of ended tasks
 //	retention   deleting those when they expire, or when the disk is full
 //	taskfiles   the files that were sent with tasks, and their copies
+//	handover    the copies of results that outlive their machine
 //	executor    attempts, and the runner process
 //	policy      what may run here, and as whom
 //	resources   the machine's size and load
@@ -58,6 +59,8 @@
 //	pki/, aside-pki-N/               keys and certificates; old ones     core/trust/pki
 //	joining/                         a join that is not complete         core/enroll
 //	blobs/                           files sent with tasks               core/files/blobs
+//	deletions                        those that workers have missed      core/daemon/taskfiles
+//	results/                         copies of other machines' results   core/daemon/handover
 //	spool/, work/                    attempts' output and directories    core/tasks/runnerd
 //	scripts/                         scripts of running attempts         core/tasks/runnerd
 //	tasks.sock, tasks.lock           of the runner process               core/tasks/runnerd

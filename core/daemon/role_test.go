@@ -55,6 +55,9 @@ func openDoorwayOf(t *testing.T, ca *servicetest.CA, id core.NodeID, members ...
 		} else if ok {
 			return workers.Admission{Refusal: []byte("forgotten")}
 		}
+		if upload, ok := q.(workers.CheckResults); ok && upload.Worker == 9 && upload.Fence == 7 {
+			return nil
+		}
 		caller, _ := q.(node.CheckCaller)
 		if blob, _ := q.(workers.CheckBlob); caller.Peer == 2 || blob.Worker == 9 && bytes.Equal(blob.Blob, grantedBlob[:]) {
 			return nil
@@ -139,6 +142,19 @@ func TestRolesLeaveAWorkerOnlyItsBlobs(t *testing.T) {
 	}, listed...) {
 		for _, method := range []string{"GET", "POST", "CONNECT"} {
 			if got := d.status(u.Call, method+" "+path); (got == http.StatusTeapot) != (method == "GET" && slices.Contains(listed, path)) {
+				t.Errorf("%s %s: status %d", method, path, got)
+			}
+		}
+	}
+}
+
+func TestRolesLetAWorkerUploadOnlyItsResults(t *testing.T) {
+	d := openDoorway(t)
+	u := workerlink.NewUplink(d.env, d.guard(pki.RoleWorker, 9), d.deliver, workerlink.UplinkOptions{})
+	task := "?task=" + core.TaskID{1}.String()
+	for _, path := range []string{"/results/7", "/results/8", "/results/7/../../copies/7", "/copies/7", "/copies", "/fetching"} {
+		for _, method := range []string{"GET", "PUT", "POST"} {
+			if got := d.status(u.Call, method+" "+path+task); (got == http.StatusTeapot) != (method+path == "PUT/results/7") {
 				t.Errorf("%s %s: status %d", method, path, got)
 			}
 		}

@@ -3,6 +3,7 @@ package daemon
 import (
 	"cmp"
 	"context"
+	"io"
 	"path/filepath"
 
 	"hb/core"
@@ -13,6 +14,7 @@ import (
 	"hb/core/daemon/access"
 	"hb/core/daemon/disk"
 	"hb/core/daemon/executor"
+	"hb/core/daemon/handover"
 	"hb/core/daemon/identity"
 	"hb/core/daemon/policy"
 	"hb/core/daemon/resources"
@@ -36,6 +38,7 @@ var _ interface {
 	control.Meter
 	control.Keeper
 	control.Deleter
+	control.Drainer
 } = (*daemon)(nil)
 
 // Kept implements control.Keeper.
@@ -44,18 +47,41 @@ func (d *daemon) Kept(ctx context.Context) *api.Kept { return d.results.Status(c
 // Damage implements control.Keeper.
 func (d *daemon) Damage(hasLeader bool) string { return d.damage.Status(hasLeader) }
 
+// Left implements control.Files. It finds the copies of results, too.
+func (d *daemon) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (io.ReadCloser, error) {
+	return d.handover.Left(ctx, t, q)
+}
+
+// HandOver implements control.Replicas.
+func (d *daemon) HandOver(ctx context.Context) {
+	d.Manager.HandOver(ctx)
+	if !d.credentials.IsWorker() {
+		d.handover.Leave(ctx)
+	}
+}
+
 func (d *daemon) env() service.Env {
 	return service.Env{Context: d.ctx, Ask: d.Ask, Tell: d.queue.tell, Log: d.logger.line, Go: d.group.Go}
 }
 
 func (d *daemon) openResults(id *wire.Identity) {
+	d.copies = handover.OpenStore(d.options.Config.Node.Data)
+	d.copies.Damaged = func(path string) {
+		d.logger.line(true, path+" is damaged and was deleted; those results are read from another member's copy")
+	}
 	d.results = results.Open(d.env(), results.Options{
 		DataDir: d.options.Config.Node.Data, Keep: cmp.Or(d.options.Config.Output.Keep, ledger.DefaultKeep), Damaged: d.damage.RecordHistory,
 		Worker:     d.credentials.IsWorker(),
 		Replay:     func(upTo uint64) (ledger.Moved, error) { return recovery.Moved(d.files, upTo) },
-		LiveFences: func() ([]core.Fence, bool) { return d.tasks.LiveFences() },
+		LiveFences: d.liveFences, Copies: d.copies,
 	})
 	d.claimHistory(id)
+}
+
+// liveFences returns the attempts whose output and files must stay, and whether all are known yet.
+func (d *daemon) liveFences() ([]core.Fence, bool) {
+	running, known := d.tasks.LiveFences()
+	return append(running, d.handover.Sending()...), known
 }
 
 // claimHistory sets the owner of the history, if that is known.
@@ -107,6 +133,7 @@ func (d *daemon) openTasks(id core.NodeID, journalDamaged bool) *core.Fault {
 		return service.DiskFault(err)
 	}
 	d.policy, d.Manager = d.newPolicy(o), d.newFiles(dir)
+	d.handover = handover.New(d.env(), handover.Options{DataDir: dir, Worker: d.credentials.IsWorker(), Store: d.copies, Files: d.Manager})
 	name := o.Config.Node.Name
 	if d.credentials.IsWorker() { // the cluster knows it by no other
 		name = d.credentials.Current().Identity.Name
@@ -114,6 +141,7 @@ func (d *daemon) openTasks(id core.NodeID, journalDamaged bool) *core.Fault {
 	d.tasks = executor.New(d.env(), executor.Options{
 		Runner: runnerd.Options{DataDir: dir, Linger: lingering(o), Build: o.Version, Untuned: !tuned()},
 		Policy: d.policy, Name: name, ID: id, JournalDamaged: journalDamaged, Noop: o.Nothing, Files: d.Manager, MakeRoom: d.results.MakeRoom,
+		Worker:     d.credentials.IsWorker(),
 		OpenSecret: func(key string) ([]byte, *core.Fault) { return d.machine.Secret(key) },
 	})
 	return nil

@@ -121,6 +121,16 @@ type (
 	// FetchFiles wants the files of a task on this machine's disk; see runner.Fetch.
 	FetchFiles runner.Fetch
 
+	// SendResults hands the results of an attempt over to the members; see runner.SendResults.
+	SendResults runner.SendResults
+
+	// AbortResults gives that up.
+	AbortResults runner.AbortResults
+
+	// ReadCopy reads a spool from the copies that members hold. The answer is a RunnerAnswer, as
+	// if the runner process had read it.
+	ReadCopy struct{ Read *wire.RunnerRead }
+
 	// ResolveSeeds asks for a Seeds event.
 	ResolveSeeds struct{}
 
@@ -150,6 +160,9 @@ func (SetRoute) effect()        {}
 func (Bar) effect()             {}
 func (Append) effect()          {}
 func (FetchFiles) effect()      {}
+func (SendResults) effect()     {}
+func (AbortResults) effect()    {}
+func (ReadCopy) effect()        {}
 func (SaveSnapshot) effect()    {}
 func (DecodeSnapshot) effect()  {}
 func (SaveIdentity) effect()    {}
@@ -169,7 +182,7 @@ type Record = events.Record
 // StartOf returns the start of a node that a cursor is of.
 func StartOf(cursor uint64) core.Instance { return core.Instance(cursor >> events.InstanceBits) }
 
-// ForDriver returns the Effect that stands for a Journal, Start, Order or Fetch of a runner.
+// ForDriver returns the Effect that stands for one of a runner that only a driver can carry out.
 func ForDriver(f runner.Effect) Effect {
 	switch f := f.(type) {
 	case runner.Journal:
@@ -180,6 +193,10 @@ func ForDriver(f runner.Effect) Effect {
 		return RunnerOrder(f)
 	case runner.Fetch:
 		return FetchFiles(f)
+	case runner.SendResults:
+		return SendResults(f)
+	case runner.AbortResults:
+		return AbortResults(f)
 	}
 	panic(fmt.Sprintf("node: no driver carries out %T", f))
 }

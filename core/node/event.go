@@ -129,6 +129,9 @@ type (
 	// FilesFetched answers FetchFiles.
 	FilesFetched runner.Fetched
 
+	// ResultsSent answers SendResults.
+	ResultsSent runner.ResultsSent
+
 	// Orphaned says that the process that runs the tasks is gone.
 	Orphaned struct{}
 
@@ -169,6 +172,7 @@ func (Gone) event()            {}
 func (RunnerAnswer) event()    {}
 func (Taken) event()           {}
 func (FilesFetched) event()    {}
+func (ResultsSent) event()     {}
 func (Orphaned) event()        {}
 func (Shutdown) event()        {}
 func (Reconfigured) event()    {}

@@ -122,6 +122,8 @@ func (h tasksHost) ReadOutput(read *wire.RunnerRead) {
 	h.n.put(RunnerOrder{Body: &wire.ToRunner_Read{Read: read}})
 }
 
+func (h tasksHost) ReadCopy(read *wire.RunnerRead) { h.n.put(ReadCopy{Read: read}) }
+
 func (h tasksHost) CheckMember(word string) *core.Fault {
 	view := h.n.status.Members(h.n.view.Lookup(word))
 	_, f := view.Find(word)

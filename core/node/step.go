@@ -165,6 +165,8 @@ func (n *Node) outerDisk(ev Event) {
 		}
 	case FilesFetched:
 		n.work.StepRunner(runner.Fetched(ev))
+	case ResultsSent:
+		n.work.StepRunner(runner.ResultsSent(ev))
 	case Orphaned:
 		n.work.StepRunner(runner.Orphaned{})
 	default:

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/node/workers"
+	"hb/core/tasks/dispatch"
 	"hb/core/wire"
 )
 
@@ -70,4 +71,5 @@ func (h workersHost) Pause(w workers.Peer, d time.Duration)            { h.n.put
 func (h workersHost) ShareUsedUp(pool, resource string)                { h.n.status.ShareUsedUp(pool, resource) }
 func (h workersHost) HandleTaskFrame(id core.NodeID, e *wire.Envelope) { h.n.taskFrame(id, e) }
 func (h workersHost) HandleLoad(id core.NodeID, load core.Load)        { h.n.work.HandleLoad(id, load) }
+func (h workersHost) Suspect(id core.NodeID)                           { h.n.work.StepDispatcher(dispatch.Lost{Node: id}) }
 func (h workersHost) Secret(key string) ([]byte, *core.Fault)          { return h.n.keys.Secret(key) }

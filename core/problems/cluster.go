@@ -132,6 +132,7 @@ func (j *judge) members() {
 		j.absence(m)
 		j.fitness(m)
 		j.copied(m)
+		j.uncopied(m)
 		if m.Status != "alive" {
 			continue
 		}

@@ -86,6 +86,7 @@ var Kinds = []Kind{
 	{"lock-vacant", api.Critical, Job, "", "Nobody holds a lock with --ready, so its service runs nowhere.", "start the service on a member that may hold the lock; hb help lock says how to force another"},
 	{"state-machine", api.Warning, Job, "replicas", "A program's state machine fails, or is near a limit.", "read that program's log; hb-library(7) says how to shrink or delete a state machine"},
 	{"not-kept", api.Warning, Job, "", "Within the last day, this node lost results of tasks or deleted them early; or it still fetches them.", "make room on its disk if that is short; other members may still have the records"},
+	{"results-not-copied", api.Warning, Job, "", "Within the last day, a worker could not hand over the results of a task to the members, or a member could not copy those of a task with --replicate. They are only on that machine. It is a note once the machine has left, and while it runs another version of hb.", "fetch the results while the machine is up; the message says why they were not copied"},
 	{"jobs-unchecked", api.Note, Job, "", "The leader did not answer in time, so the list may lack problems of jobs. It is not logged.", "ask again"},
 
 	{"member-suspect", api.Note, Advice, "suspect", "A member did not answer, but may still do so.", "if it stays so, see which members reach each other: hb probe --mesh"},

@@ -104,6 +104,7 @@ var incidents = []struct {
 	{"disk-full", "which takes no new tasks", func(f *Facts) { f.Status.Unfit, f.Machine.Free = "its disk is full", new(uint64(0)) }},
 	{"member-name", "another: b", func(f *Facts) { f.Members[2].Name, f.Members[2].Agreed = "b", nil }},
 	{"worker-copied", "10.0.0.9", func(f *Facts) { f.Members[1].Copy = &api.WorkerCopy{Address: "10.0.0.9", Seen: f.Now} }},
+	{"results-not-copied", "3 tasks are only on b", func(f *Facts) { f.Members[1].Uncopied = &api.Uncopied{Tasks: 3, Last: f.Now} }},
 	{"definitions-refused", "c defines", func(f *Facts) { f.Members[2].DefinitionsRefused = true }},
 	{"clock", "b is 2m behind", func(f *Facts) { f.Status.WrongClocks = []api.WrongClock{{Name: "b", Ahead: -120}} }},
 	{"round-trip", "500 ms", func(f *Facts) { f.Status.RoundTrip = 0.5 }},

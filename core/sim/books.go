@@ -118,6 +118,14 @@ func (b *taskBook) see(t *wire.Task) error {
 	return nil
 }
 
+// last returns the record of t's task that the book has seen last, or nil.
+func (b *taskBook) last(t *wire.Task) *wire.Task {
+	if t == nil {
+		return nil
+	}
+	return b.tasks[core.TaskID(t.Id)]
+}
+
 func orEmpty(r *wire.Result) *wire.Result {
 	if r == nil {
 		return &wire.Result{}
@@ -145,7 +153,9 @@ func (b *taskBook) attempts(id core.TaskID, before, t *wire.Task) error {
 			open++
 		}
 		old := was[a.N]
-		if old != nil && (old.Fence != a.Fence || old.Node != a.Node || old.Outcome != "" && a.Outcome == "") {
+		// resumeBook judges a task that goes from the queue back to its last attempt.
+		reopened := old.GetOutcome() != "" && a.Outcome == "" && (old.Outcome != ledger.Requeued || old.Result != nil || before.Status != ledger.Queued)
+		if old != nil && (old.Fence != a.Fence || old.Node != a.Node || reopened) {
 			return fmt.Errorf("task %s: attempt %d was (fence %d, %q) and is (fence %d, %q)",
 				id, a.N, old.Fence, old.Outcome, a.Fence, a.Outcome)
 		}

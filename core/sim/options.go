@@ -35,6 +35,8 @@ type Options struct {
 	Tokens bool
 	// Workers is how many of the last hosts are workers (workers.go). It takes Sealed, and is not for Run.
 	Workers int
+	// DownAfter is the --down-after of the honest workers' token.
+	DownAfter time.Duration
 	// Voters is how many nodes vote; default 3.
 	Voters int
 	// Cores is how many processor cores all hosts share (cpu.go); by default nothing

@@ -3,6 +3,7 @@ package sim
 import (
 	"time"
 
+	"hb/core"
 	"hb/core/node"
 )
 
@@ -40,6 +41,12 @@ func (h *host) perform(eff node.Effect) {
 		h.children.order(e)
 	case node.FetchFiles:
 		h.children.fetch(e.Grant)
+	case node.SendResults:
+		h.sendResults(core.Fence(e.Grant.Fence))
+	case node.AbortResults:
+		h.w.referee.handOvers.failed[e.Fence] = true
+	case node.ReadCopy:
+		h.readCopy(e.Read)
 	case node.ResolveSeeds:
 		h.resolve()
 	case node.Reply:

@@ -20,7 +20,7 @@ const poolMembers = 3
 
 // newPool returns a running cluster of poolMembers voters and n workers.
 func newPool(o Options, n int) *World {
-	w := New(Options{Seed: o.Seed, Nodes: poolMembers + n, Workers: n, Sealed: true, Trace: o.Trace, Watch: o.Watch, hashed: true})
+	w := New(Options{Seed: o.Seed, Nodes: poolMembers + n, Workers: n, DownAfter: o.DownAfter, Sealed: true, Trace: o.Trace, Watch: o.Watch, hashed: true})
 	w.Start(len(w.hosts))
 	for i := range poolMembers {
 		w.insist(i, status.Await{Conditions: []node.Condition{{Kind: "ready"}, {Kind: "voters", N: poolMembers}, {Kind: "workers", N: uint64(n)}}})
@@ -30,8 +30,10 @@ func newPool(o Options, n int) *World {
 
 // poolDrill runs tasks on two honest workers and a liar while machines and links fail. It adds its
 // hash to r.
-func poolDrill(o Options, r *Report) error {
-	w := newPool(o, 3)
+func poolDrill(o Options, r *Report) error { return runPoolDrill(newPool(o, 3), o, r) }
+
+// runPoolDrill is poolDrill in a world that it closes.
+func runPoolDrill(w *World, o Options, r *Report) error {
 	defer w.Close()
 	w.insist(0, values.Set{Command: &wire.SetValue{Key: "app/url", Value: []byte(private)}})
 	w.insist(0, values.Set{Command: &wire.SetValue{Key: "password", Value: []byte(private)}, Secret: true})
@@ -143,7 +145,10 @@ func checkCalls(w *World) {
 		if a, ok := stranger.Answer().(workers.Admission); !ok || a.Pool != "" {
 			w.fail("only a worker's key admits it", "%s answers %v", w.hosts[i].name, stranger.Answer())
 		}
-		for _, q := range []node.Request{node.CheckCaller{Peer: liar}, workers.CheckBlob{Worker: liar, Blob: make([]byte, 32)}} {
+		refused := []node.Request{
+			node.CheckCaller{Peer: liar}, workers.CheckBlob{Worker: liar, Blob: make([]byte, 32)}, workers.CheckResults{Worker: liar, Fence: 1},
+		}
+		for _, q := range refused {
 			if c := w.Ask(i, q); !w.advance(func() bool { return c.Done }, patience) || c.Fault() == nil {
 				w.fail("a worker gets only the files of its own tasks", "%s does not refuse %T", w.hosts[i].name, q)
 			}
@@ -167,6 +172,9 @@ func poolTask(luck *rand.Rand) *wire.Spec {
 		spec.Array, spec.Argv[1] = 10, "5ms"
 	case 6:
 		spec = &wire.Spec{Name: "steal", Pool: liarPool}
+	case 7: // it may outlast an outage, and has output that its record cannot hold
+		spec.Argv[1] = time.Duration(luck.Int64N(int64(maxPoolFault * 3 / 2))).String()
+		spec.Argv = append(spec.Argv, "err="+private)
 	}
 	return spec
 }
@@ -194,6 +202,11 @@ func poolFault(w *World, luck *rand.Rand) {
 			w.Cut(i, member)
 			w.after(lasts, func() { w.network.unblock(i, member) })
 		}
+	case 7: // the honest pool loses its line, so that nobody else can take its tasks
+		eachPair([][]int{{0, 1, 2}, {3, 4}}, func(a, b int) {
+			w.Cut(a, b)
+			w.after(maxPoolFault, func() { w.network.unblock(a, b) })
+		})
 	}
 	for _, delay := range []time.Duration{lasts, maxPoolFault + time.Second, time.Minute} { // a stop takes its time
 		w.after(delay, func() { w.Restart(i) })

@@ -34,6 +34,10 @@ type referee struct {
 	clocks   clockBook
 	fences   fenceBook
 	ledger   *ledger.State
+
+	handOvers handOverBook
+	resumes   resumeBook
+
 	// reconfigured is when the voters or learners changed last.
 	reconfigured moment
 	preVotes     int
@@ -47,7 +51,7 @@ type referee struct {
 }
 
 func newReferee(w *World) *referee {
-	return &referee{w: w, records: newRecords(), saved: map[uint64]uint64{}, who: map[int]core.NodeID{}, raft: map[uint64]int{}}
+	return &referee{w: w, records: newRecords(), saved: map[uint64]uint64{}, who: map[int]core.NodeID{}, raft: map[uint64]int{}, handOvers: newHandOverBook()}
 }
 
 // found gives the referee the genesis of the cluster.
@@ -124,6 +128,7 @@ func (r *referee) apply(rec status.LogRecord, entry *wire.Entry) {
 		r.check("nothing is done by a wrong clock", r.clocks.see(r.w, rec.Wall))
 	}
 	for _, o := range r.ledger.Apply(rec.Index, entry) {
+		r.check("a closed grant comes back only where that does no harm", r.resumes.see(&o, r.tasks.last(o.Task)))
 		for _, t := range o.Also {
 			r.check("a task has one final record, and its grants only advance", r.tasks.see(t))
 		}
@@ -133,6 +138,7 @@ func (r *referee) apply(rec status.LogRecord, entry *wire.Entry) {
 			}
 			r.check("a task has one final record, and its grants only advance", r.tasks.see(o.Task))
 			r.check("what is recorded is what happened", r.runs.confirm(o.Task))
+			r.confirmHandOvers(o.Task)
 		}
 		if back := o.Command.GetRequeue(); back.GetUnstarted() && o.Verdict == nil {
 			r.check("what never started never runs", r.runs.disown(core.Fence(back.Fence)))

@@ -30,6 +30,7 @@ func (h *host) workerID() core.NodeID { return core.NodeID(h.w.identityOf(h.i, 0
 
 func (h *host) workerCredential() *wire.Credential {
 	rights := &wire.WorkerRights{Pool: honestPool, AnyTask: true, Secrets: []string{"password"}, Values: []string{"app/"}}
+	rights.DownAfterNanos = int64(h.w.options.DownAfter)
 	if h.isLiar() {
 		rights = &wire.WorkerRights{Pool: liarPool, Values: []string{"public/", "pass"}}
 	}

@@ -33,7 +33,7 @@ func TestEveryEntryComesBackAsItWent(t *testing.T) {
 }
 
 func TestEverythingOnDiskOrSaidAtTheDoorComesBackAsItWent(t *testing.T) {
-	for _, of := range []proto.Message{&Record{}, &Identity{}, &Ledger{}, &Enroll{}, &Enrolled{}, &VoteMoves{}} {
+	for _, of := range []proto.Message{&Record{}, &Identity{}, &Ledger{}, &Enroll{}, &Enrolled{}, &VoteMoves{}, &ResultIndex{}} {
 		for name, m := range wiretest.EachBody(of) {
 			got := m.ProtoReflect().New().Interface()
 			if err := Unmarshal(Marshal(m), got); err != nil || !proto.Equal(got, m) {

@@ -3253,7 +3253,8 @@ type Running struct {
 	Begun         []uint64               `protobuf:"varint,415,rep,packed,name=begun,proto3" json:"begun,omitempty"`                             // of them: their processes run
 	BegunNanos    []int64                `protobuf:"varint,416,rep,packed,name=begun_nanos,json=begunNanos,proto3" json:"begun_nanos,omitempty"` // and since when (Unix time); 0: not known
 	Stopping      bool                   `protobuf:"varint,1750,opt,name=stopping,proto3" json:"stopping,omitempty"`                             // the node takes no more grants
-	Ended         []uint64               `protobuf:"varint,1751,rep,packed,name=ended,proto3" json:"ended,omitempty"`                            // with stopping: ended, and not acknowledged
+	Ended         []uint64               `protobuf:"varint,1751,rep,packed,name=ended,proto3" json:"ended,omitempty"`                            // not among the fences: ended, and not acknowledged
+	Sending       []uint64               `protobuf:"varint,1600,rep,packed,name=sending,proto3" json:"sending,omitempty"`                        // of the fences: their processes have ended, and their results are being handed over
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3326,6 +3327,13 @@ func (x *Running) GetStopping() bool {
 func (x *Running) GetEnded() []uint64 {
 	if x != nil {
 		return x.Ended
+	}
+	return nil
+}
+
+func (x *Running) GetSending() []uint64 {
+	if x != nil {
+		return x.Sending
 	}
 	return nil
 }
@@ -4383,13 +4391,14 @@ func (x *OutputChunk) GetAt() uint64 {
 
 // WorkerRights is what a join token allows the workers that join with it.
 type WorkerRights struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Pool          string                 `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
-	AnyTask       bool                   `protobuf:"varint,2,opt,name=any_task,json=anyTask,proto3" json:"any_task,omitempty"` // they also get tasks that name no pool
-	Secrets       []string               `protobuf:"bytes,3,rep,name=secrets,proto3" json:"secrets,omitempty"`                 // keys of the secrets that their tasks may get
-	Values        []string               `protobuf:"bytes,4,rep,name=values,proto3" json:"values,omitempty"`                   // prefixes of the keys that they may read
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Pool           string                 `protobuf:"bytes,1,opt,name=pool,proto3" json:"pool,omitempty"`
+	AnyTask        bool                   `protobuf:"varint,2,opt,name=any_task,json=anyTask,proto3" json:"any_task,omitempty"`                           // they also get tasks that name no pool
+	Secrets        []string               `protobuf:"bytes,3,rep,name=secrets,proto3" json:"secrets,omitempty"`                                           // keys of the secrets that their tasks may get
+	Values         []string               `protobuf:"bytes,4,rep,name=values,proto3" json:"values,omitempty"`                                             // prefixes of the keys that they may read
+	DownAfterNanos int64                  `protobuf:"varint,1600,opt,name=down_after_nanos,json=downAfterNanos,proto3" json:"down_after_nanos,omitempty"` // how long they may be silent before their tasks run elsewhere; since feature level 10
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *WorkerRights) Reset() {
@@ -4448,6 +4457,13 @@ func (x *WorkerRights) GetValues() []string {
 		return x.Values
 	}
 	return nil
+}
+
+func (x *WorkerRights) GetDownAfterNanos() int64 {
+	if x != nil {
+		return x.DownAfterNanos
+	}
+	return 0
 }
 
 // WorkerHello is a worker's heartbeat. Every member answers it with a WorkerStatus.
@@ -5778,6 +5794,7 @@ type Command struct {
 	//	*Command_DeleteTask
 	//	*Command_ChangeSchedules
 	//	*Command_ChangeStateMachine
+	//	*Command_ResumeAttempt
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -6215,6 +6232,15 @@ func (x *Command) GetChangeStateMachine() *ChangeStateMachine {
 	return nil
 }
 
+func (x *Command) GetResumeAttempt() *ResumeAttempt {
+	if x != nil {
+		if x, ok := x.Body.(*Command_ResumeAttempt); ok {
+			return x.ResumeAttempt
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -6379,6 +6405,10 @@ type Command_ChangeStateMachine struct {
 	ChangeStateMachine *ChangeStateMachine `protobuf:"bytes,1100,opt,name=change_state_machine,json=changeStateMachine,proto3,oneof"`
 }
 
+type Command_ResumeAttempt struct {
+	ResumeAttempt *ResumeAttempt `protobuf:"bytes,1600,opt,name=resume_attempt,json=resumeAttempt,proto3,oneof"`
+}
+
 func (*Command_MemberUp) isCommand_Body() {}
 
 func (*Command_MemberDown) isCommand_Body() {}
@@ -6458,6 +6488,8 @@ func (*Command_DeleteTask) isCommand_Body() {}
 func (*Command_ChangeSchedules) isCommand_Body() {}
 
 func (*Command_ChangeStateMachine) isCommand_Body() {}
+
+func (*Command_ResumeAttempt) isCommand_Body() {}
 
 // Deed says what an administrator did that no other command tells: to the proposer itself, or
 // by way of it.
@@ -10577,6 +10609,7 @@ type Spec struct {
 	Signal        string   `protobuf:"bytes,1750,opt,name=signal,proto3" json:"signal,omitempty"`           // like USR1: it goes to the command alone, in place of SIGTERM to all processes
 	Environment   *Blob    `protobuf:"bytes,1751,opt,name=environment,proto3" json:"environment,omitempty"` // more variables, each K=V and a zero byte; env takes precedence
 	Avoid         []uint64 `protobuf:"fixed64,1752,rep,packed,name=avoid,proto3" json:"avoid,omitempty"`    // members on which the task that it repeats has failed; no part of what is run
+	Replicate     bool     `protobuf:"varint,1600,opt,name=replicate,proto3" json:"replicate,omitempty"`    // its results are copied to other members; since feature level 10
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10968,6 +11001,196 @@ func (x *Spec) GetAvoid() []uint64 {
 	return nil
 }
 
+func (x *Spec) GetReplicate() bool {
+	if x != nil {
+		return x.Replicate
+	}
+	return false
+}
+
+// ResultIndex lists the sections of an archive of results (core/daemon/handover/archive), in their order.
+type ResultIndex struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Output        []*OutputSection       `protobuf:"bytes,1,rep,name=output,proto3" json:"output,omitempty"`
+	Files         []*FileSection         `protobuf:"bytes,2,rep,name=files,proto3" json:"files,omitempty"`
+	Exclude       []string               `protobuf:"bytes,3,rep,name=exclude,proto3" json:"exclude,omitempty"` // as in FetchPlan
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResultIndex) Reset() {
+	*x = ResultIndex{}
+	mi := &file_hb_proto_msgTypes[116]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResultIndex) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResultIndex) ProtoMessage() {}
+
+func (x *ResultIndex) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[116]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResultIndex.ProtoReflect.Descriptor instead.
+func (*ResultIndex) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{116}
+}
+
+func (x *ResultIndex) GetOutput() []*OutputSection {
+	if x != nil {
+		return x.Output
+	}
+	return nil
+}
+
+func (x *ResultIndex) GetFiles() []*FileSection {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
+func (x *ResultIndex) GetExclude() []string {
+	if x != nil {
+		return x.Exclude
+	}
+	return nil
+}
+
+// OutputSection holds whole records of a spool.
+type OutputSection struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Size          uint64                 `protobuf:"varint,1,opt,name=size,proto3" json:"size,omitempty"`
+	Start         uint64                 `protobuf:"varint,2,opt,name=start,proto3" json:"start,omitempty"` // the offset in the spool of its first record
+	At            uint64                 `protobuf:"varint,3,opt,name=at,proto3" json:"at,omitempty"`       // how many bytes of output come before it, kept or not
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OutputSection) Reset() {
+	*x = OutputSection{}
+	mi := &file_hb_proto_msgTypes[117]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OutputSection) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OutputSection) ProtoMessage() {}
+
+func (x *OutputSection) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[117]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OutputSection.ProtoReflect.Descriptor instead.
+func (*OutputSection) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{117}
+}
+
+func (x *OutputSection) GetSize() uint64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *OutputSection) GetStart() uint64 {
+	if x != nil {
+		return x.Start
+	}
+	return 0
+}
+
+func (x *OutputSection) GetAt() uint64 {
+	if x != nil {
+		return x.At
+	}
+	return 0
+}
+
+// FileSection holds the bundle of one path in an attempt's directory.
+type FileSection struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Size          uint64                 `protobuf:"varint,1,opt,name=size,proto3" json:"size,omitempty"` // 0: the attempt has left nothing at that path
+	Path          []byte                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
+	Pattern       []byte                 `protobuf:"bytes,3,opt,name=pattern,proto3" json:"pattern,omitempty"` // unless empty, the bundle has only what matches
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FileSection) Reset() {
+	*x = FileSection{}
+	mi := &file_hb_proto_msgTypes[118]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FileSection) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FileSection) ProtoMessage() {}
+
+func (x *FileSection) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[118]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FileSection.ProtoReflect.Descriptor instead.
+func (*FileSection) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{118}
+}
+
+func (x *FileSection) GetSize() uint64 {
+	if x != nil {
+		return x.Size
+	}
+	return 0
+}
+
+func (x *FileSection) GetPath() []byte {
+	if x != nil {
+		return x.Path
+	}
+	return nil
+}
+
+func (x *FileSection) GetPattern() []byte {
+	if x != nil {
+		return x.Pattern
+	}
+	return nil
+}
+
 // FetchPlan is where the submitter wants a task's results (core/fetch).
 type FetchPlan struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -10981,7 +11204,7 @@ type FetchPlan struct {
 
 func (x *FetchPlan) Reset() {
 	*x = FetchPlan{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10993,7 +11216,7 @@ func (x *FetchPlan) String() string {
 func (*FetchPlan) ProtoMessage() {}
 
 func (x *FetchPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11006,7 +11229,7 @@ func (x *FetchPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchPlan.ProtoReflect.Descriptor instead.
 func (*FetchPlan) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *FetchPlan) GetPaths() []string {
@@ -11051,7 +11274,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11063,7 +11286,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11076,7 +11299,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Turns) GetBare() bool {
@@ -11119,7 +11342,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11131,7 +11354,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11144,7 +11367,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Amount) GetName() string {
@@ -11174,7 +11397,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11186,7 +11409,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11199,7 +11422,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Share) GetName() string {
@@ -11237,7 +11460,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11249,7 +11472,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11262,7 +11485,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Place) GetTo() string {
@@ -11312,7 +11535,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11324,7 +11547,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11337,7 +11560,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Blob) GetId() []byte {
@@ -11369,7 +11592,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11381,7 +11604,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11394,7 +11617,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -11451,7 +11674,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11463,7 +11686,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11476,7 +11699,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -11515,7 +11738,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11527,7 +11750,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11540,7 +11763,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -11578,6 +11801,59 @@ func (x *Requeue) GetAbandoned() bool {
 	return false
 }
 
+// ResumeAttempt opens a grant again whose machine is back, and still has the attempt. Since feature level 10.
+type ResumeAttempt struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Task          []byte                 `protobuf:"bytes,1,opt,name=task,proto3" json:"task,omitempty"`
+	Fence         uint64                 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeAttempt) Reset() {
+	*x = ResumeAttempt{}
+	mi := &file_hb_proto_msgTypes[128]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeAttempt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeAttempt) ProtoMessage() {}
+
+func (x *ResumeAttempt) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[128]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeAttempt.ProtoReflect.Descriptor instead.
+func (*ResumeAttempt) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{128}
+}
+
+func (x *ResumeAttempt) GetTask() []byte {
+	if x != nil {
+		return x.Task
+	}
+	return nil
+}
+
+func (x *ResumeAttempt) GetFence() uint64 {
+	if x != nil {
+		return x.Fence
+	}
+	return 0
+}
+
 // Drain keeps new work from a member, or lets it come again.
 type Drain struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11592,7 +11868,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11604,7 +11880,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11617,7 +11893,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -11666,7 +11942,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11678,7 +11954,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11691,7 +11967,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -11720,7 +11996,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11732,7 +12008,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11745,7 +12021,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -11772,7 +12048,7 @@ type DeleteTask struct {
 
 func (x *DeleteTask) Reset() {
 	*x = DeleteTask{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11784,7 +12060,7 @@ func (x *DeleteTask) String() string {
 func (*DeleteTask) ProtoMessage() {}
 
 func (x *DeleteTask) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11797,7 +12073,7 @@ func (x *DeleteTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTask.ProtoReflect.Descriptor instead.
 func (*DeleteTask) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *DeleteTask) GetTask() []byte {
@@ -11832,13 +12108,15 @@ type Result struct {
 	Unstarted       bool                   `protobuf:"varint,1260,opt,name=unstarted,proto3" json:"unstarted,omitempty"`                                    // it never became a process; with cancelled or timed_out, its start hung; since feature level 8
 	MemoryExhausted bool                   `protobuf:"varint,1261,opt,name=memory_exhausted,json=memoryExhausted,proto3" json:"memory_exhausted,omitempty"` // the kernel killed it because its member ran out of memory; since feature level 8
 	GraceNanos      int64                  `protobuf:"varint,1750,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"`                // the grace that it got, if that was cut short, as by a stop of its node; since feature level 10
+	Copies          uint32                 `protobuf:"varint,1600,opt,name=copies,proto3" json:"copies,omitempty"`                                          // how many members got its output and files; since feature level 10
+	NotCopied       string                 `protobuf:"bytes,1601,opt,name=not_copied,json=notCopied,proto3" json:"not_copied,omitempty"`                    // why none did, although they should have; since feature level 10
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11850,7 +12128,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11863,7 +12141,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Result) GetExit() int32 {
@@ -12020,6 +12298,20 @@ func (x *Result) GetGraceNanos() int64 {
 	return 0
 }
 
+func (x *Result) GetCopies() uint32 {
+	if x != nil {
+		return x.Copies
+	}
+	return 0
+}
+
+func (x *Result) GetNotCopied() string {
+	if x != nil {
+		return x.NotCopied
+	}
+	return ""
+}
+
 // Record is one line of a log on disk: of the write-ahead log, or of the
 // runner's journal.
 type Record struct {
@@ -12040,7 +12332,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12052,7 +12344,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12065,7 +12357,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -12195,7 +12487,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12207,7 +12499,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12220,7 +12512,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{131}
+	return file_hb_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -12248,7 +12540,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12260,7 +12552,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12273,7 +12565,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{132}
+	return file_hb_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -12304,7 +12596,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12316,7 +12608,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12329,7 +12621,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{133}
+	return file_hb_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -12387,7 +12679,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12399,7 +12691,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12412,7 +12704,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{134}
+	return file_hb_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -12534,7 +12826,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12546,7 +12838,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12559,7 +12851,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{135}
+	return file_hb_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -12795,7 +13087,7 @@ type HeldKey struct {
 
 func (x *HeldKey) Reset() {
 	*x = HeldKey{}
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12807,7 +13099,7 @@ func (x *HeldKey) String() string {
 func (*HeldKey) ProtoMessage() {}
 
 func (x *HeldKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12820,7 +13112,7 @@ func (x *HeldKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
 func (*HeldKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{136}
+	return file_hb_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *HeldKey) GetName() []byte {
@@ -12887,7 +13179,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12899,7 +13191,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12912,7 +13204,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{137}
+	return file_hb_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Lock) GetName() string {
@@ -12968,7 +13260,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12980,7 +13272,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12993,7 +13285,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{138}
+	return file_hb_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -13028,7 +13320,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13040,7 +13332,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13053,7 +13345,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{139}
+	return file_hb_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -13135,7 +13427,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13147,7 +13439,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13160,7 +13452,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{140}
+	return file_hb_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -13232,13 +13524,14 @@ type Agreed struct {
 	OwnDrain      bool                   `protobuf:"varint,1400,opt,name=own_drain,json=ownDrain,proto3" json:"own_drain,omitempty"`  // only the worker itself has asked for its drain; since feature level 9
 	Losses        *Losses                `protobuf:"bytes,1690,opt,name=losses,proto3" json:"losses,omitempty"`                       // since feature level 9
 	Token         []byte                 `protobuf:"bytes,1540,opt,name=token,proto3" json:"token,omitempty"`                         // of one that has left: as in Tombstone
+	Uncopied      *Uncopied              `protobuf:"bytes,1600,opt,name=uncopied,proto3" json:"uncopied,omitempty"`                   // since feature level 10
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13250,7 +13543,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13263,7 +13556,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{141}
+	return file_hb_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -13385,6 +13678,82 @@ func (x *Agreed) GetToken() []byte {
 	return nil
 }
 
+func (x *Agreed) GetUncopied() *Uncopied {
+	if x != nil {
+		return x.Uncopied
+	}
+	return nil
+}
+
+// Uncopied counts the recent tasks whose results a machine could not hand over to the members.
+type Uncopied struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Tasks         uint32                 `protobuf:"varint,1,opt,name=tasks,proto3" json:"tasks,omitempty"`
+	LastNanos     int64                  `protobuf:"varint,2,opt,name=last_nanos,json=lastNanos,proto3" json:"last_nanos,omitempty"` // when the last of them ended (Unix time)
+	LastTask      string                 `protobuf:"bytes,3,opt,name=last_task,json=lastTask,proto3" json:"last_task,omitempty"`     // its ID, or ID.N
+	Why           string                 `protobuf:"bytes,4,opt,name=why,proto3" json:"why,omitempty"`                               // as in its Result.not_copied
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Uncopied) Reset() {
+	*x = Uncopied{}
+	mi := &file_hb_proto_msgTypes[146]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Uncopied) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Uncopied) ProtoMessage() {}
+
+func (x *Uncopied) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[146]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Uncopied.ProtoReflect.Descriptor instead.
+func (*Uncopied) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{146}
+}
+
+func (x *Uncopied) GetTasks() uint32 {
+	if x != nil {
+		return x.Tasks
+	}
+	return 0
+}
+
+func (x *Uncopied) GetLastNanos() int64 {
+	if x != nil {
+		return x.LastNanos
+	}
+	return 0
+}
+
+func (x *Uncopied) GetLastTask() string {
+	if x != nil {
+		return x.LastTask
+	}
+	return ""
+}
+
+func (x *Uncopied) GetWhy() string {
+	if x != nil {
+		return x.Why
+	}
+	return ""
+}
+
 // Losses says how often a member was lost lately while its node ran (core/consensus/ledger/flapping.go).
 type Losses struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13396,7 +13765,7 @@ type Losses struct {
 
 func (x *Losses) Reset() {
 	*x = Losses{}
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13408,7 +13777,7 @@ func (x *Losses) String() string {
 func (*Losses) ProtoMessage() {}
 
 func (x *Losses) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13421,7 +13790,7 @@ func (x *Losses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Losses.ProtoReflect.Descriptor instead.
 func (*Losses) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{142}
+	return file_hb_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Losses) GetCount() uint32 {
@@ -13451,7 +13820,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13463,7 +13832,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13476,7 +13845,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{143}
+	return file_hb_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -13547,7 +13916,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13559,7 +13928,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13572,7 +13941,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{144}
+	return file_hb_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *Task) GetId() []byte {
@@ -13805,7 +14174,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13817,7 +14186,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13830,7 +14199,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{145}
+	return file_hb_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -13879,13 +14248,14 @@ type Attempt struct {
 	// What its member allows, if that is less than the spec asks for. Since feature level 10.
 	GraceNanos     int64 `protobuf:"varint,1750,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"`
 	TimeLimitNanos int64 `protobuf:"varint,1751,opt,name=time_limit_nanos,json=timeLimitNanos,proto3" json:"time_limit_nanos,omitempty"`
+	Resumable      bool  `protobuf:"varint,1600,opt,name=resumable,proto3" json:"resumable,omitempty"` // it was requeued, but its machine may take it back; since feature level 10
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13897,7 +14267,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13910,7 +14280,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{146}
+	return file_hb_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -14011,6 +14381,13 @@ func (x *Attempt) GetTimeLimitNanos() int64 {
 	return 0
 }
 
+func (x *Attempt) GetResumable() bool {
+	if x != nil {
+		return x.Resumable
+	}
+	return false
+}
+
 // ToRunner is an order of a node to its runner process, the process that runs its
 // tasks. core/tasks/runner gives the orders and core/tasks/supervise carries them out; what is
 // between them hands the same value on. Either process may be older than the other:
@@ -14037,7 +14414,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14049,7 +14426,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14062,7 +14439,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{147}
+	return file_hb_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -14262,7 +14639,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14274,7 +14651,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14287,7 +14664,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{148}
+	return file_hb_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -14419,7 +14796,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14431,7 +14808,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14444,7 +14821,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{149}
+	return file_hb_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -14494,7 +14871,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14506,7 +14883,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14519,7 +14896,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{150}
+	return file_hb_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -14565,7 +14942,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14577,7 +14954,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14590,7 +14967,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{151}
+	return file_hb_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -14752,7 +15129,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14764,7 +15141,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14777,7 +15154,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{152}
+	return file_hb_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -14814,7 +15191,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14826,7 +15203,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14839,7 +15216,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{153}
+	return file_hb_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -14880,7 +15257,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14892,7 +15269,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14905,7 +15282,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{154}
+	return file_hb_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -14934,7 +15311,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14946,7 +15323,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14959,7 +15336,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{155}
+	return file_hb_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -14996,7 +15373,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15008,7 +15385,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15021,7 +15398,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{156}
+	return file_hb_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -15073,7 +15450,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15085,7 +15462,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15098,7 +15475,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{157}
+	return file_hb_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -15153,7 +15530,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15165,7 +15542,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15178,7 +15555,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{158}
+	return file_hb_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -15480,7 +15857,7 @@ const file_hb_proto_rawDesc = "" +
 	"\tunstarted\x18\xa2\x02 \x01(\bR\tunstarted\x12\x1f\n" +
 	"\n" +
 	"repeatable\x18\xf5\x03 \x01(\bR\n" +
-	"repeatable\"\xa9\x01\n" +
+	"repeatable\"\xc4\x01\n" +
 	"\aRunning\x12\x16\n" +
 	"\x06fences\x18\x01 \x03(\x04R\x06fences\x12\x19\n" +
 	"\awaiting\x18\xa3\x02 \x03(\x04R\awaiting\x12\x15\n" +
@@ -15488,7 +15865,8 @@ const file_hb_proto_rawDesc = "" +
 	"\vbegun_nanos\x18\xa0\x03 \x03(\x03R\n" +
 	"begunNanos\x12\x1b\n" +
 	"\bstopping\x18\xd6\r \x01(\bR\bstopping\x12\x15\n" +
-	"\x05ended\x18\xd7\r \x03(\x04R\x05ended\"/\n" +
+	"\x05ended\x18\xd7\r \x03(\x04R\x05ended\x12\x19\n" +
+	"\asending\x18\xc0\f \x03(\x04R\asending\"/\n" +
 	"\aRunsAsk\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05tasks\x18\x02 \x03(\fR\x05tasks\"i\n" +
@@ -15581,12 +15959,13 @@ const file_hb_proto_rawDesc = "" +
 	"\x03eof\x18\x05 \x01(\bR\x03eof\x12\x14\n" +
 	"\x05error\x18\x06 \x01(\tR\x05error\x12\x19\n" +
 	"\askipped\x18\x91\x01 \x01(\x04R\askipped\x12\x0f\n" +
-	"\x02at\x18\x92\x01 \x01(\x04R\x02at\"o\n" +
+	"\x02at\x18\x92\x01 \x01(\x04R\x02at\"\x9a\x01\n" +
 	"\fWorkerRights\x12\x12\n" +
 	"\x04pool\x18\x01 \x01(\tR\x04pool\x12\x19\n" +
 	"\bany_task\x18\x02 \x01(\bR\aanyTask\x12\x18\n" +
 	"\asecrets\x18\x03 \x03(\tR\asecrets\x12\x16\n" +
-	"\x06values\x18\x04 \x03(\tR\x06values\"\xac\x01\n" +
+	"\x06values\x18\x04 \x03(\tR\x06values\x12)\n" +
+	"\x10down_after_nanos\x18\xc0\f \x01(\x03R\x0edownAfterNanos\"\xac\x01\n" +
 	"\vWorkerHello\x12\"\n" +
 	"\x04load\x18\x01 \x01(\v2\x0e.hb.WorkerLoadR\x04load\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12+\n" +
@@ -15704,7 +16083,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x05Entry\x12\x1d\n" +
 	"\n" +
 	"wall_nanos\x18\x01 \x01(\x03R\twallNanos\x12'\n" +
-	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xdf\x0f\n" +
+	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\x9c\x10\n" +
 	"\aCommand\x12\x1a\n" +
 	"\bproposer\x18\x01 \x01(\x06R\bproposer\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x12\n" +
@@ -15764,7 +16143,8 @@ const file_hb_proto_rawDesc = "" +
 	"\vdelete_task\x18\xb6\a \x01(\v2\x0e.hb.DeleteTaskH\x00R\n" +
 	"deleteTask\x12A\n" +
 	"\x10change_schedules\x18\xb4\v \x01(\v2\x13.hb.ChangeSchedulesH\x00R\x0fchangeSchedules\x12K\n" +
-	"\x14change_state_machine\x18\xcc\b \x01(\v2\x16.hb.ChangeStateMachineH\x00R\x12changeStateMachineB\x06\n" +
+	"\x14change_state_machine\x18\xcc\b \x01(\v2\x16.hb.ChangeStateMachineH\x00R\x12changeStateMachine\x12;\n" +
+	"\x0eresume_attempt\x18\xc0\f \x01(\v2\x11.hb.ResumeAttemptH\x00R\rresumeAttemptB\x06\n" +
 	"\x04bodyJ\x04\b)\x10-\"4\n" +
 	"\x04Deed\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x12\n" +
@@ -16126,8 +16506,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x1c\n" +
 	"\tabsent_at\x18\xb6\a \x01(\x04R\babsentAt\x12\x11\n" +
 	"\x03met\x18\xb7\a \x03(\fR\x03met\x12\x1b\n" +
-	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\xf0\n" +
-	"\n" +
+	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\x8f\v\n" +
 	"\x04Spec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04argv\x18\x02 \x03(\tR\x04argv\x12\x10\n" +
@@ -16193,7 +16572,20 @@ const file_hb_proto_rawDesc = "" +
 	" \x01(\bR\x06urgent\x12\x17\n" +
 	"\x06signal\x18\xd6\r \x01(\tR\x06signal\x12+\n" +
 	"\venvironment\x18\xd7\r \x01(\v2\b.hb.BlobR\venvironment\x12\x15\n" +
-	"\x05avoid\x18\xd8\r \x03(\x06R\x05avoidJ\x04\b4\x105J\x04\b5\x106\"r\n" +
+	"\x05avoid\x18\xd8\r \x03(\x06R\x05avoid\x12\x1d\n" +
+	"\treplicate\x18\xc0\f \x01(\bR\treplicateJ\x04\b4\x105J\x04\b5\x106\"y\n" +
+	"\vResultIndex\x12)\n" +
+	"\x06output\x18\x01 \x03(\v2\x11.hb.OutputSectionR\x06output\x12%\n" +
+	"\x05files\x18\x02 \x03(\v2\x0f.hb.FileSectionR\x05files\x12\x18\n" +
+	"\aexclude\x18\x03 \x03(\tR\aexclude\"I\n" +
+	"\rOutputSection\x12\x12\n" +
+	"\x04size\x18\x01 \x01(\x04R\x04size\x12\x14\n" +
+	"\x05start\x18\x02 \x01(\x04R\x05start\x12\x0e\n" +
+	"\x02at\x18\x03 \x01(\x04R\x02at\"O\n" +
+	"\vFileSection\x12\x12\n" +
+	"\x04size\x18\x01 \x01(\x04R\x04size\x12\x12\n" +
+	"\x04path\x18\x02 \x01(\fR\x04path\x12\x18\n" +
+	"\apattern\x18\x03 \x01(\fR\apattern\"r\n" +
 	"\tFetchPlan\x12\x14\n" +
 	"\x05paths\x18\x01 \x03(\tR\x05paths\x12\x18\n" +
 	"\aexclude\x18\x02 \x03(\tR\aexclude\x12\x1d\n" +
@@ -16238,7 +16630,10 @@ const file_hb_proto_rawDesc = "" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1c\n" +
 	"\tunstarted\x18\x04 \x01(\bR\tunstarted\x12\x1d\n" +
-	"\tabandoned\x18\xbc\x05 \x01(\bR\tabandoned\"h\n" +
+	"\tabandoned\x18\xbc\x05 \x01(\bR\tabandoned\"9\n" +
+	"\rResumeAttempt\x12\x12\n" +
+	"\x04task\x18\x01 \x01(\fR\x04task\x12\x14\n" +
+	"\x05fence\x18\x02 \x01(\x04R\x05fence\"h\n" +
 	"\x05Drain\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x14\n" +
@@ -16255,7 +16650,7 @@ const file_hb_proto_rawDesc = "" +
 	"doubtNanos\" \n" +
 	"\n" +
 	"DeleteTask\x12\x12\n" +
-	"\x04task\x18\x01 \x01(\fR\x04task\"\xc7\x05\n" +
+	"\x04task\x18\x01 \x01(\fR\x04task\"\x80\x06\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04exit\x18\x01 \x01(\x05R\x04exit\x12\x16\n" +
 	"\x06signal\x18\x02 \x01(\x05R\x06signal\x12\x1b\n" +
@@ -16284,7 +16679,10 @@ const file_hb_proto_rawDesc = "" +
 	"\tunstarted\x18\xec\t \x01(\bR\tunstarted\x12*\n" +
 	"\x10memory_exhausted\x18\xed\t \x01(\bR\x0fmemoryExhausted\x12 \n" +
 	"\vgrace_nanos\x18\xd6\r \x01(\x03R\n" +
-	"graceNanos\"\xfa\x01\n" +
+	"graceNanos\x12\x17\n" +
+	"\x06copies\x18\xc0\f \x01(\rR\x06copies\x12\x1e\n" +
+	"\n" +
+	"not_copied\x18\xc1\f \x01(\tR\tnotCopied\"\xfa\x01\n" +
 	"\x06Record\x12\x16\n" +
 	"\x05entry\x18\x01 \x01(\fH\x00R\x05entry\x12\x1f\n" +
 	"\n" +
@@ -16405,7 +16803,7 @@ const file_hb_proto_rawDesc = "" +
 	"\bsettings\x18\x05 \x01(\v2\x12.hb.MemberSettingsR\bsettings\x12\x13\n" +
 	"\x04pool\x18\xf8\n" +
 	" \x01(\tR\x04pool\x12\x15\n" +
-	"\x05token\x18\x84\f \x01(\fR\x05token\"\xf3\x03\n" +
+	"\x05token\x18\x84\f \x01(\fR\x05token\"\x9e\x04\n" +
 	"\x06Agreed\x12\x19\n" +
 	"\x03row\x18\x01 \x01(\v2\a.hb.RowR\x03row\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x16\n" +
@@ -16427,7 +16825,14 @@ const file_hb_proto_rawDesc = "" +
 	" \x01(\bR\bownDrain\x12#\n" +
 	"\x06losses\x18\x9a\r \x01(\v2\n" +
 	".hb.LossesR\x06losses\x12\x15\n" +
-	"\x05token\x18\x84\f \x01(\fR\x05token\":\n" +
+	"\x05token\x18\x84\f \x01(\fR\x05token\x12)\n" +
+	"\buncopied\x18\xc0\f \x01(\v2\f.hb.UncopiedR\buncopied\"n\n" +
+	"\bUncopied\x12\x14\n" +
+	"\x05tasks\x18\x01 \x01(\rR\x05tasks\x12\x1d\n" +
+	"\n" +
+	"last_nanos\x18\x02 \x01(\x03R\tlastNanos\x12\x1b\n" +
+	"\tlast_task\x18\x03 \x01(\tR\blastTask\x12\x10\n" +
+	"\x03why\x18\x04 \x01(\tR\x03why\":\n" +
 	"\x06Losses\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\x1a\n" +
 	"\bdeferred\x18\x02 \x01(\bR\bdeferred\"\x9b\x01\n" +
@@ -16478,7 +16883,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
 	"\x03why\x18\x03 \x01(\tR\x03why\x12\x1f\n" +
 	"\vsince_nanos\x18\x04 \x01(\x03R\n" +
-	"sinceNanos\"\x81\x03\n" +
+	"sinceNanos\"\xa0\x03\n" +
 	"\aAttempt\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x12\n" +
@@ -16495,7 +16900,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x04pool\x18\xdc\v \x01(\tR\x04pool\x12 \n" +
 	"\vgrace_nanos\x18\xd6\r \x01(\x03R\n" +
 	"graceNanos\x12)\n" +
-	"\x10time_limit_nanos\x18\xd7\r \x01(\x03R\x0etimeLimitNanos\"\x95\x03\n" +
+	"\x10time_limit_nanos\x18\xd7\r \x01(\x03R\x0etimeLimitNanos\x12\x1d\n" +
+	"\tresumable\x18\xc0\f \x01(\bR\tresumable\"\x95\x03\n" +
 	"\bToRunner\x12(\n" +
 	"\x05hello\x18\x82\x01 \x01(\v2\x0f.hb.RunnerHelloH\x00R\x05hello\x12(\n" +
 	"\x05adopt\x18\x83\x01 \x01(\v2\x0f.hb.RunnerAdoptH\x00R\x05adopt\x12%\n" +
@@ -16611,7 +17017,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 163)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 168)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -16729,53 +17135,58 @@ var file_hb_proto_goTypes = []any{
 	(*Definition)(nil),         // 113: hb.Definition
 	(*Submit)(nil),             // 114: hb.Submit
 	(*Spec)(nil),               // 115: hb.Spec
-	(*FetchPlan)(nil),          // 116: hb.FetchPlan
-	(*Turns)(nil),              // 117: hb.Turns
-	(*Amount)(nil),             // 118: hb.Amount
-	(*Share)(nil),              // 119: hb.Share
-	(*Place)(nil),              // 120: hb.Place
-	(*Blob)(nil),               // 121: hb.Blob
-	(*Assign)(nil),             // 122: hb.Assign
-	(*Finish)(nil),             // 123: hb.Finish
-	(*Requeue)(nil),            // 124: hb.Requeue
-	(*Drain)(nil),              // 125: hb.Drain
-	(*Cancel)(nil),             // 126: hb.Cancel
-	(*Expire)(nil),             // 127: hb.Expire
-	(*DeleteTask)(nil),         // 128: hb.DeleteTask
-	(*Result)(nil),             // 129: hb.Result
-	(*Record)(nil),             // 130: hb.Record
-	(*Mark)(nil),               // 131: hb.Mark
-	(*Intent)(nil),             // 132: hb.Intent
-	(*Started)(nil),            // 133: hb.Started
-	(*Identity)(nil),           // 134: hb.Identity
-	(*Ledger)(nil),             // 135: hb.Ledger
-	(*HeldKey)(nil),            // 136: hb.HeldKey
-	(*Lock)(nil),               // 137: hb.Lock
-	(*Succession)(nil),         // 138: hb.Succession
-	(*LockSession)(nil),        // 139: hb.LockSession
-	(*Tombstone)(nil),          // 140: hb.Tombstone
-	(*Agreed)(nil),             // 141: hb.Agreed
-	(*Losses)(nil),             // 142: hb.Losses
-	(*TurnState)(nil),          // 143: hb.TurnState
-	(*Task)(nil),               // 144: hb.Task
-	(*Missing)(nil),            // 145: hb.Missing
-	(*Attempt)(nil),            // 146: hb.Attempt
-	(*ToRunner)(nil),           // 147: hb.ToRunner
-	(*FromRunner)(nil),         // 148: hb.FromRunner
-	(*RunnerHello)(nil),        // 149: hb.RunnerHello
-	(*RunnerAdopt)(nil),        // 150: hb.RunnerAdopt
-	(*RunnerExec)(nil),         // 151: hb.RunnerExec
-	(*RunnerUser)(nil),         // 152: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 153: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 154: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 155: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 156: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 157: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 158: hb.RunnerNote
-	nil,                        // 159: hb.Row.TagsEntry
-	nil,                        // 160: hb.WorkerProfile.TagsEntry
-	nil,                        // 161: hb.MemberSettings.TagsEntry
-	nil,                        // 162: hb.Identity.TagsEntry
+	(*ResultIndex)(nil),        // 116: hb.ResultIndex
+	(*OutputSection)(nil),      // 117: hb.OutputSection
+	(*FileSection)(nil),        // 118: hb.FileSection
+	(*FetchPlan)(nil),          // 119: hb.FetchPlan
+	(*Turns)(nil),              // 120: hb.Turns
+	(*Amount)(nil),             // 121: hb.Amount
+	(*Share)(nil),              // 122: hb.Share
+	(*Place)(nil),              // 123: hb.Place
+	(*Blob)(nil),               // 124: hb.Blob
+	(*Assign)(nil),             // 125: hb.Assign
+	(*Finish)(nil),             // 126: hb.Finish
+	(*Requeue)(nil),            // 127: hb.Requeue
+	(*ResumeAttempt)(nil),      // 128: hb.ResumeAttempt
+	(*Drain)(nil),              // 129: hb.Drain
+	(*Cancel)(nil),             // 130: hb.Cancel
+	(*Expire)(nil),             // 131: hb.Expire
+	(*DeleteTask)(nil),         // 132: hb.DeleteTask
+	(*Result)(nil),             // 133: hb.Result
+	(*Record)(nil),             // 134: hb.Record
+	(*Mark)(nil),               // 135: hb.Mark
+	(*Intent)(nil),             // 136: hb.Intent
+	(*Started)(nil),            // 137: hb.Started
+	(*Identity)(nil),           // 138: hb.Identity
+	(*Ledger)(nil),             // 139: hb.Ledger
+	(*HeldKey)(nil),            // 140: hb.HeldKey
+	(*Lock)(nil),               // 141: hb.Lock
+	(*Succession)(nil),         // 142: hb.Succession
+	(*LockSession)(nil),        // 143: hb.LockSession
+	(*Tombstone)(nil),          // 144: hb.Tombstone
+	(*Agreed)(nil),             // 145: hb.Agreed
+	(*Uncopied)(nil),           // 146: hb.Uncopied
+	(*Losses)(nil),             // 147: hb.Losses
+	(*TurnState)(nil),          // 148: hb.TurnState
+	(*Task)(nil),               // 149: hb.Task
+	(*Missing)(nil),            // 150: hb.Missing
+	(*Attempt)(nil),            // 151: hb.Attempt
+	(*ToRunner)(nil),           // 152: hb.ToRunner
+	(*FromRunner)(nil),         // 153: hb.FromRunner
+	(*RunnerHello)(nil),        // 154: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 155: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 156: hb.RunnerExec
+	(*RunnerUser)(nil),         // 157: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 158: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 159: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 160: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 161: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 162: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 163: hb.RunnerNote
+	nil,                        // 164: hb.Row.TagsEntry
+	nil,                        // 165: hb.WorkerProfile.TagsEntry
+	nil,                        // 166: hb.MemberSettings.TagsEntry
+	nil,                        // 167: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
 	104, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
@@ -16828,7 +17239,7 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 47: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 48: hb.Welcome.log:type_name -> hb.Page
 	12,  // 49: hb.Rows.rows:type_name -> hb.Row
-	159, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	164, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	49,  // 51: hb.Row.copy:type_name -> hb.WorkerCopy
 	21,  // 52: hb.Page.digest:type_name -> hb.Digest
 	62,  // 53: hb.Propose.command:type_name -> hb.Command
@@ -16841,18 +17252,18 @@ var file_hb_proto_depIdxs = []int32{
 	28,  // 60: hb.LinkCounts.out:type_name -> hb.LinkDirection
 	28,  // 61: hb.LinkCounts.back:type_name -> hb.LinkDirection
 	115, // 62: hb.Grant.spec:type_name -> hb.Spec
-	119, // 63: hb.Grant.has:type_name -> hb.Share
+	122, // 63: hb.Grant.has:type_name -> hb.Share
 	115, // 64: hb.Explain.spec:type_name -> hb.Spec
 	38,  // 65: hb.Explained.candidates:type_name -> hb.Candidate
 	37,  // 66: hb.Explained.problems:type_name -> hb.TaskProblem
-	129, // 67: hb.Done.result:type_name -> hb.Result
+	133, // 67: hb.Done.result:type_name -> hb.Result
 	50,  // 68: hb.WorkerHello.load:type_name -> hb.WorkerLoad
 	48,  // 69: hb.WorkerHello.profile:type_name -> hb.WorkerProfile
-	160, // 70: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
+	165, // 70: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
 	111, // 71: hb.WorkerProfile.offer:type_name -> hb.Offer
 	52,  // 72: hb.WorkerStatus.leader:type_name -> hb.Contact
 	52,  // 73: hb.WorkerStatus.members:type_name -> hb.Contact
-	125, // 74: hb.WorkerAsk.drain:type_name -> hb.Drain
+	129, // 74: hb.WorkerAsk.drain:type_name -> hb.Drain
 	67,  // 75: hb.WorkerAnswer.refused:type_name -> hb.Verdict
 	65,  // 76: hb.WorkerAnswer.values:type_name -> hb.Value
 	52,  // 77: hb.WorkerCall.member:type_name -> hb.Contact
@@ -16867,13 +17278,13 @@ var file_hb_proto_depIdxs = []int32{
 	68,  // 86: hb.Command.member_up:type_name -> hb.MemberUp
 	73,  // 87: hb.Command.member_down:type_name -> hb.MemberDown
 	114, // 88: hb.Command.submit:type_name -> hb.Submit
-	122, // 89: hb.Command.assign:type_name -> hb.Assign
-	123, // 90: hb.Command.finish:type_name -> hb.Finish
-	126, // 91: hb.Command.cancel:type_name -> hb.Cancel
+	125, // 89: hb.Command.assign:type_name -> hb.Assign
+	126, // 90: hb.Command.finish:type_name -> hb.Finish
+	130, // 91: hb.Command.cancel:type_name -> hb.Cancel
 	105, // 92: hb.Command.note:type_name -> hb.Note
-	124, // 93: hb.Command.requeue:type_name -> hb.Requeue
-	127, // 94: hb.Command.expire:type_name -> hb.Expire
-	125, // 95: hb.Command.drain:type_name -> hb.Drain
+	127, // 93: hb.Command.requeue:type_name -> hb.Requeue
+	131, // 94: hb.Command.expire:type_name -> hb.Expire
+	129, // 95: hb.Command.drain:type_name -> hb.Drain
 	74,  // 96: hb.Command.set_voters:type_name -> hb.SetVoters
 	75,  // 97: hb.Command.set_vote:type_name -> hb.SetVote
 	77,  // 98: hb.Command.forget:type_name -> hb.Forget
@@ -16901,107 +17312,111 @@ var file_hb_proto_depIdxs = []int32{
 	70,  // 120: hb.Command.move_address:type_name -> hb.AddressMove
 	88,  // 121: hb.Command.unpause:type_name -> hb.Unpause
 	7,   // 122: hb.Command.set_health:type_name -> hb.Health
-	128, // 123: hb.Command.delete_task:type_name -> hb.DeleteTask
+	132, // 123: hb.Command.delete_task:type_name -> hb.DeleteTask
 	85,  // 124: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
 	110, // 125: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
-	12,  // 126: hb.MemberUp.rows:type_name -> hb.Row
-	63,  // 127: hb.VoteMoves.moves:type_name -> hb.Deed
-	161, // 128: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
-	79,  // 129: hb.AcquireLock.service:type_name -> hb.LockService
-	90,  // 130: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	83,  // 131: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
-	115, // 132: hb.Schedule.spec:type_name -> hb.Spec
-	91,  // 133: hb.Schedule.ended:type_name -> hb.LastEnd
-	91,  // 134: hb.Schedule.runs:type_name -> hb.LastEnd
-	46,  // 135: hb.CreateToken.worker:type_name -> hb.WorkerRights
-	104, // 136: hb.Entrust.endorsements:type_name -> hb.Endorsement
-	100, // 137: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	100, // 138: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	100, // 139: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	46,  // 140: hb.JoinToken.worker:type_name -> hb.WorkerRights
-	72,  // 141: hb.Credential.inherited:type_name -> hb.MemberSettings
-	104, // 142: hb.Credential.endorsements:type_name -> hb.Endorsement
-	46,  // 143: hb.Credential.worker:type_name -> hb.WorkerRights
-	109, // 144: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
-	108, // 145: hb.StateMachine.batches:type_name -> hb.Batch
-	108, // 146: hb.StateMachine.writers:type_name -> hb.Batch
-	109, // 147: hb.StateMachine.upload:type_name -> hb.Checkpoint
-	107, // 148: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
-	107, // 149: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
-	108, // 150: hb.ChangeStateMachine.batch:type_name -> hb.Batch
-	109, // 151: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
-	107, // 152: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
-	113, // 153: hb.Offer.tasks:type_name -> hb.Definition
-	112, // 154: hb.Offer.unable:type_name -> hb.Unable
-	118, // 155: hb.Offer.has:type_name -> hb.Amount
-	118, // 156: hb.Definition.need:type_name -> hb.Amount
-	115, // 157: hb.Submit.spec:type_name -> hb.Spec
-	121, // 158: hb.Spec.files:type_name -> hb.Blob
-	121, // 159: hb.Spec.input:type_name -> hb.Blob
-	120, // 160: hb.Spec.place:type_name -> hb.Place
-	118, // 161: hb.Spec.need:type_name -> hb.Amount
-	118, // 162: hb.Spec.at_most:type_name -> hb.Amount
-	121, // 163: hb.Spec.items:type_name -> hb.Blob
-	117, // 164: hb.Spec.turns:type_name -> hb.Turns
-	116, // 165: hb.Spec.fetch:type_name -> hb.FetchPlan
-	121, // 166: hb.Spec.environment:type_name -> hb.Blob
-	129, // 167: hb.Finish.result:type_name -> hb.Result
-	132, // 168: hb.Record.intent:type_name -> hb.Intent
-	133, // 169: hb.Record.started:type_name -> hb.Started
-	42,  // 170: hb.Record.ended:type_name -> hb.Done
-	131, // 171: hb.Record.mark:type_name -> hb.Mark
-	30,  // 172: hb.Intent.grant:type_name -> hb.Grant
-	162, // 173: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	58,  // 174: hb.Identity.worker:type_name -> hb.WorkerState
-	141, // 175: hb.Ledger.members:type_name -> hb.Agreed
-	144, // 176: hb.Ledger.tasks:type_name -> hb.Task
-	140, // 177: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	90,  // 178: hb.Ledger.schedules:type_name -> hb.Schedule
-	102, // 179: hb.Ledger.tokens:type_name -> hb.JoinToken
-	103, // 180: hb.Ledger.credentials:type_name -> hb.Credential
-	101, // 181: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	137, // 182: hb.Ledger.locks:type_name -> hb.Lock
-	65,  // 183: hb.Ledger.values:type_name -> hb.Value
-	64,  // 184: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 185: hb.Ledger.health:type_name -> hb.Health
-	136, // 186: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	106, // 187: hb.Ledger.state_machines:type_name -> hb.StateMachine
-	139, // 188: hb.Lock.sessions:type_name -> hb.LockSession
-	138, // 189: hb.Lock.succession:type_name -> hb.Succession
-	81,  // 190: hb.Lock.move:type_name -> hb.MoveLock
-	79,  // 191: hb.LockSession.service:type_name -> hb.LockService
-	72,  // 192: hb.Tombstone.settings:type_name -> hb.MemberSettings
-	12,  // 193: hb.Agreed.row:type_name -> hb.Row
-	111, // 194: hb.Agreed.offer:type_name -> hb.Offer
-	143, // 195: hb.Agreed.turn_state:type_name -> hb.TurnState
-	69,  // 196: hb.Agreed.absence:type_name -> hb.Absence
-	70,  // 197: hb.Agreed.move:type_name -> hb.AddressMove
-	142, // 198: hb.Agreed.losses:type_name -> hb.Losses
-	115, // 199: hb.Task.spec:type_name -> hb.Spec
-	146, // 200: hb.Task.attempts:type_name -> hb.Attempt
-	129, // 201: hb.Task.result:type_name -> hb.Result
-	145, // 202: hb.Task.missing:type_name -> hb.Missing
-	129, // 203: hb.Attempt.result:type_name -> hb.Result
-	119, // 204: hb.Attempt.has:type_name -> hb.Share
-	149, // 205: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	150, // 206: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	151, // 207: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	154, // 208: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	155, // 209: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	156, // 210: hb.ToRunner.read:type_name -> hb.RunnerRead
-	149, // 211: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	133, // 212: hb.FromRunner.started:type_name -> hb.Started
-	42,  // 213: hb.FromRunner.ended:type_name -> hb.Done
-	157, // 214: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	158, // 215: hb.FromRunner.note:type_name -> hb.RunnerNote
-	133, // 216: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	152, // 217: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	153, // 218: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	219, // [219:219] is the sub-list for method output_type
-	219, // [219:219] is the sub-list for method input_type
-	219, // [219:219] is the sub-list for extension type_name
-	219, // [219:219] is the sub-list for extension extendee
-	0,   // [0:219] is the sub-list for field type_name
+	128, // 126: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
+	12,  // 127: hb.MemberUp.rows:type_name -> hb.Row
+	63,  // 128: hb.VoteMoves.moves:type_name -> hb.Deed
+	166, // 129: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
+	79,  // 130: hb.AcquireLock.service:type_name -> hb.LockService
+	90,  // 131: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	83,  // 132: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
+	115, // 133: hb.Schedule.spec:type_name -> hb.Spec
+	91,  // 134: hb.Schedule.ended:type_name -> hb.LastEnd
+	91,  // 135: hb.Schedule.runs:type_name -> hb.LastEnd
+	46,  // 136: hb.CreateToken.worker:type_name -> hb.WorkerRights
+	104, // 137: hb.Entrust.endorsements:type_name -> hb.Endorsement
+	100, // 138: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	100, // 139: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	100, // 140: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	46,  // 141: hb.JoinToken.worker:type_name -> hb.WorkerRights
+	72,  // 142: hb.Credential.inherited:type_name -> hb.MemberSettings
+	104, // 143: hb.Credential.endorsements:type_name -> hb.Endorsement
+	46,  // 144: hb.Credential.worker:type_name -> hb.WorkerRights
+	109, // 145: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
+	108, // 146: hb.StateMachine.batches:type_name -> hb.Batch
+	108, // 147: hb.StateMachine.writers:type_name -> hb.Batch
+	109, // 148: hb.StateMachine.upload:type_name -> hb.Checkpoint
+	107, // 149: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
+	107, // 150: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
+	108, // 151: hb.ChangeStateMachine.batch:type_name -> hb.Batch
+	109, // 152: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
+	107, // 153: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
+	113, // 154: hb.Offer.tasks:type_name -> hb.Definition
+	112, // 155: hb.Offer.unable:type_name -> hb.Unable
+	121, // 156: hb.Offer.has:type_name -> hb.Amount
+	121, // 157: hb.Definition.need:type_name -> hb.Amount
+	115, // 158: hb.Submit.spec:type_name -> hb.Spec
+	124, // 159: hb.Spec.files:type_name -> hb.Blob
+	124, // 160: hb.Spec.input:type_name -> hb.Blob
+	123, // 161: hb.Spec.place:type_name -> hb.Place
+	121, // 162: hb.Spec.need:type_name -> hb.Amount
+	121, // 163: hb.Spec.at_most:type_name -> hb.Amount
+	124, // 164: hb.Spec.items:type_name -> hb.Blob
+	120, // 165: hb.Spec.turns:type_name -> hb.Turns
+	119, // 166: hb.Spec.fetch:type_name -> hb.FetchPlan
+	124, // 167: hb.Spec.environment:type_name -> hb.Blob
+	117, // 168: hb.ResultIndex.output:type_name -> hb.OutputSection
+	118, // 169: hb.ResultIndex.files:type_name -> hb.FileSection
+	133, // 170: hb.Finish.result:type_name -> hb.Result
+	136, // 171: hb.Record.intent:type_name -> hb.Intent
+	137, // 172: hb.Record.started:type_name -> hb.Started
+	42,  // 173: hb.Record.ended:type_name -> hb.Done
+	135, // 174: hb.Record.mark:type_name -> hb.Mark
+	30,  // 175: hb.Intent.grant:type_name -> hb.Grant
+	167, // 176: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	58,  // 177: hb.Identity.worker:type_name -> hb.WorkerState
+	145, // 178: hb.Ledger.members:type_name -> hb.Agreed
+	149, // 179: hb.Ledger.tasks:type_name -> hb.Task
+	144, // 180: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	90,  // 181: hb.Ledger.schedules:type_name -> hb.Schedule
+	102, // 182: hb.Ledger.tokens:type_name -> hb.JoinToken
+	103, // 183: hb.Ledger.credentials:type_name -> hb.Credential
+	101, // 184: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	141, // 185: hb.Ledger.locks:type_name -> hb.Lock
+	65,  // 186: hb.Ledger.values:type_name -> hb.Value
+	64,  // 187: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 188: hb.Ledger.health:type_name -> hb.Health
+	140, // 189: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	106, // 190: hb.Ledger.state_machines:type_name -> hb.StateMachine
+	143, // 191: hb.Lock.sessions:type_name -> hb.LockSession
+	142, // 192: hb.Lock.succession:type_name -> hb.Succession
+	81,  // 193: hb.Lock.move:type_name -> hb.MoveLock
+	79,  // 194: hb.LockSession.service:type_name -> hb.LockService
+	72,  // 195: hb.Tombstone.settings:type_name -> hb.MemberSettings
+	12,  // 196: hb.Agreed.row:type_name -> hb.Row
+	111, // 197: hb.Agreed.offer:type_name -> hb.Offer
+	148, // 198: hb.Agreed.turn_state:type_name -> hb.TurnState
+	69,  // 199: hb.Agreed.absence:type_name -> hb.Absence
+	70,  // 200: hb.Agreed.move:type_name -> hb.AddressMove
+	147, // 201: hb.Agreed.losses:type_name -> hb.Losses
+	146, // 202: hb.Agreed.uncopied:type_name -> hb.Uncopied
+	115, // 203: hb.Task.spec:type_name -> hb.Spec
+	151, // 204: hb.Task.attempts:type_name -> hb.Attempt
+	133, // 205: hb.Task.result:type_name -> hb.Result
+	150, // 206: hb.Task.missing:type_name -> hb.Missing
+	133, // 207: hb.Attempt.result:type_name -> hb.Result
+	122, // 208: hb.Attempt.has:type_name -> hb.Share
+	154, // 209: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	155, // 210: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	156, // 211: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	159, // 212: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	160, // 213: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	161, // 214: hb.ToRunner.read:type_name -> hb.RunnerRead
+	154, // 215: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	137, // 216: hb.FromRunner.started:type_name -> hb.Started
+	42,  // 217: hb.FromRunner.ended:type_name -> hb.Done
+	162, // 218: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	163, // 219: hb.FromRunner.note:type_name -> hb.RunnerNote
+	137, // 220: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	157, // 221: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	158, // 222: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	223, // [223:223] is the sub-list for method output_type
+	223, // [223:223] is the sub-list for method input_type
+	223, // [223:223] is the sub-list for extension type_name
+	223, // [223:223] is the sub-list for extension extendee
+	0,   // [0:223] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -17093,6 +17508,7 @@ func file_hb_proto_init() {
 		(*Command_DeleteTask)(nil),
 		(*Command_ChangeSchedules)(nil),
 		(*Command_ChangeStateMachine)(nil),
+		(*Command_ResumeAttempt)(nil),
 	}
 	file_hb_proto_msgTypes[110].OneofWrappers = []any{
 		(*ChangeStateMachine_Batch)(nil),
@@ -17100,7 +17516,7 @@ func file_hb_proto_init() {
 		(*ChangeStateMachine_Delete)(nil),
 		(*ChangeStateMachine_Failure)(nil),
 	}
-	file_hb_proto_msgTypes[130].OneofWrappers = []any{
+	file_hb_proto_msgTypes[134].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -17109,7 +17525,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[147].OneofWrappers = []any{
+	file_hb_proto_msgTypes[152].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -17122,7 +17538,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[148].OneofWrappers = []any{
+	file_hb_proto_msgTypes[153].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -17137,7 +17553,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   163,
+			NumMessages:   168,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -197,13 +197,14 @@ func TestWorkersThatCannotReachAMemberAreNamed(t *testing.T) {
 	}
 	var beside sync.WaitGroup // all of these wait for timeouts
 	defer beside.Wait()
-	id := strings.TrimSpace(c.must(leader, "submit", "--pool", "spot", "env", "--", "seq", "100000"))
-	c.must(leader, "task", "wait", id)
+	id := strings.TrimSpace(c.must(leader, "submit", "--pool", "spot", "env", "--", "sh", "-c", "seq 100000; sleep 15"))
 	beside.Go(func() {
-		if r := c.hb(member, "logs", id); r.code == 0 || strings.Count(r.err, "waiting: the output is on the worker w1") != 1 {
-			t.Errorf("hb logs: exit %d: %s", r.code, r.err)
+		// Live output is only on the worker. Once the task has ended, it comes from a copy.
+		r := c.hb(member, "logs", "--follow", id)
+		if r.code != 0 || !strings.HasSuffix(r.out, "\n100000\n") || strings.Count(r.err, "waiting: the output is on the worker w1") != 1 {
+			t.Errorf("hb logs: exit %d after %d bytes: %s", r.code, len(r.out), r.err)
 		}
-		if r := c.hb(member, "task", "delete", id); r.code != 0 || !strings.Contains(r.err, "until the usual expiry on w1") {
+		if r := c.hb(member, "task", "delete", id); r.code != 0 || !strings.Contains(r.err, "are still on w1") {
 			t.Errorf("hb task delete: exit %d: %s", r.code, r.err)
 		}
 	})
@@ -215,9 +216,9 @@ func TestWorkersThatCannotReachAMemberAreNamed(t *testing.T) {
 			}
 		}
 	})
-	r := output(t, c.shell(member, "hb run --pool spot --fetch o env -- touch o"))
-	if r.code != 125 || !strings.Contains(r.err, "on the leader: hb fetch ") ||
-		!strings.Contains(r.err, "waiting up to 30s: the files are on the worker w1: it does not connect") {
+	// A file that --fetch has not named stays on the worker.
+	r := output(t, c.shell(member, `id=$(hb submit --pool spot --fetch o env -- touch o other); hb task wait $id; hb fetch $id; test -e o; hb fetch $id other`))
+	if r.code == 0 || !strings.Contains(r.err, "the files are on the worker w1: it does not connect") || !strings.Contains(r.err, "--fetch did not name them") {
 		t.Errorf("exit %d: %s", r.code, r.err)
 	}
 }

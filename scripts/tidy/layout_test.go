@@ -32,7 +32,7 @@ func allowedSideways() []sideways {
 		base      = "node/cluster node/requests node/commit"
 		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/workers node/turns node/paths node/fitness node/lifecycle node/status"
 		subjects  = "commands/tasks commands/host commands/cluster commands/maintain commands/inspect commands/values commands/locks commands/demo"
-		services  = "daemon/access daemon/disk daemon/executor daemon/identity daemon/policy daemon/results daemon/transport daemon/workerlink"
+		services  = "daemon/access daemon/disk daemon/executor daemon/handover daemon/identity daemon/policy daemon/results daemon/transport daemon/workerlink"
 		output    = "commands/console commands/render"
 	)
 	return []sideways{
@@ -51,6 +51,7 @@ func allowedSideways() []sideways {
 		{"consensus/ledger", "consensus/fsm", "that is a part of its state"},
 		{"consensus/replog", "consensus/placement", "it carries out the moves of votes"},
 		{"tasks/dispatch", "tasks/estimate tasks/exclude", "they hold what it learns from results"},
+		{"tasks/runner", "consensus/ledger", "it asks what the record of a task will hold"},
 		{"tasks/dispatch tasks/timetable tasks/rolling locks/lock consensus/events", "consensus/ledger", "they read the ledger"},
 
 		{"node/requests", "node/cluster", "a question goes to the leader"},
@@ -75,7 +76,7 @@ func allowedSideways() []sideways {
 		{"client", "api locks/lease config/paths", "it uses those types, holds locks and finds the socket"},
 		{"client/clienttest", "client", "it returns one for each node"},
 		{"control", "api client", "it serves those types, and keeps aliases for older importers"},
-		{"daemon/executor daemon/results", "daemon/taskfiles", "it has the files of tasks, and calls other members"},
+		{"daemon/executor daemon/handover daemon/results", "daemon/taskfiles", "it has the files of tasks, and calls other members"},
 		{services + " daemon/service/servicetest", "daemon/service", "a service sees the base package, and no other service"},
 		{"daemon/executor", "daemon/policy", "it runs only what that allows"},
 

@@ -136,6 +136,8 @@ func (o *Options) table() []group {
 				usage: "run it in a new directory, and copy `PATH[:TO]` from there when it ends, or with hb fetch; may be repeated"},
 			{name: "exclude", field: &o.Exclude, in: Run | Submit, keepSpace: true,
 				usage: "leave out what matches `PATTERN`, like .git or '*.o', of directories that are sent or fetched; may be repeated"},
+			{name: "replicate", field: &o.Replicate, in: common, shown: places{278, 235, 75},
+				usage: "copy its output, and what --fetch names, to other members, so that you can read them while its machine is down; workers always do that"},
 		}},
 		{"Many members, elements or lines", []option{
 			{name: "each", field: &o.Each, in: common, shown: places{80, 40, 170}, label: "lines", stored: storedLines,

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"maps"
@@ -73,14 +74,16 @@ func decodeOwner(b []byte) owner {
 	return owner{core.TaskID(b), int64(binary.BigEndian.Uint64(b[16:])), b[24] == 1, string(b[25:])}
 }
 
-// indexOutputs records the owner of each output that a task has left on this member.
+// indexOutputs records the owner of each output that a task has left on this member, and of each
+// copy that this member holds or may get later.
 func (h *Tasks) indexOutputs(t *wire.Task, by owner) error {
 	var value []byte
 	var b Batch
 	r := elementReader{db: h.db, of: t}
 	for n, e := 0, t; ; {
 		for i, a := range e.GetAttempts() {
-			if a.Node != h.self.Load() || i == len(e.Attempts)-1 && leftNothing(e) {
+			here := a.Node == h.self.Load() && (i < len(e.Attempts)-1 || !leftNothing(e))
+			if !here && !ledger.MayHaveCopies(e, a) {
 				continue
 			}
 			if value == nil {
@@ -97,10 +100,22 @@ func (h *Tasks) indexOutputs(t *wire.Task, by owner) error {
 			return nil
 		}
 		var err error
-		if e, err = r.readIfOn(n, h.self.Load()); err != nil {
+		if e, err = r.readIfKept(n, h.self.Load()); err != nil {
 			return err
 		}
 	}
+}
+
+// poolTag begins the field of an encoded attempt that names its worker's pool: number 1500, with a length.
+const poolTag = "\xe2\x5d"
+
+// readIfKept is like readIfOn, but also returns an element of which there may be copies.
+func (r *elementReader) readIfKept(n int, member uint64) (*wire.Task, error) {
+	record, err := r.encoded(n)
+	if err == nil && (r.of.Spec.Replicate || bytes.Contains(record, []byte(poolTag))) {
+		return r.read(n)
+	}
+	return r.readIfOn(n, member)
 }
 
 // KeepOutput records when an output expires whose task has no record here, as on a worker.
@@ -198,7 +213,7 @@ func (s *Sweep) ownByLedger(self uint64) {
 			by, open = ownerOf(t), !ledger.IsFinal(t.Status)
 		}
 		for _, a := range t.Attempts {
-			if o := s.find(a.Fence); o != nil && a.Node == self {
+			if o := s.find(a.Fence); o != nil && (a.Node == self || ledger.MayHaveCopies(t, a)) {
 				if s.own(o, by); open {
 					o.pinned, o.expires = true, 1<<63-1
 				}

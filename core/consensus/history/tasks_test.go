@@ -304,3 +304,42 @@ func TestATaskThatEndsWithoutAResultKeepsItsOutput(t *testing.T) {
 		t.Errorf("the record is %v, and its output is at %d of those kept", task, at)
 	}
 }
+
+func TestACopyOfAnotherMachinesResultsExpiresWithItsTask(t *testing.T) {
+	const other, keep = self + 1, 30 * day
+	for _, moved := range []bool{false, true} {
+		m := newMember(t)
+		row := &wire.Row{Id: other, Name: "b", Addr: "10.0.0.2:7117", Instance: 1, Features: uint32(core.FeaturesNow)}
+		m.apply(&wire.Command{Body: &wire.Command_MemberUp{MemberUp: &wire.MemberUp{Rows: []*wire.Row{row}}}})
+		spec := batch(2)
+		spec.Replicate, spec.KeepNanos = true, int64(keep)
+		m.submit(spec)
+		for _, e := range m.state.QueuedTasks() {
+			fence := m.apply(&wire.Command{Body: &wire.Command_Assign{Assign: &wire.Assign{Task: e.Id, Attempt: 1, Node: other, Instance: 1}}})[0].Fence
+			m.apply(&wire.Command{Body: &wire.Command_Finish{Finish: &wire.Finish{Task: e.Id, Fence: uint64(fence), Result: &wire.Result{Copies: 2}}}})
+			m.outputs = append(m.outputs, Output{Fence: fence, Bytes: 1, Written: m.now})
+		}
+		copies, began := slices.Clone(m.outputs), m.now
+		if moved {
+			m.flood()
+		}
+		expired := func(after time.Duration) (n int) {
+			m.now = began + int64(after)
+			for _, o := range m.sweep(math.MaxInt64, false).Expired {
+				if o.Fence == copies[0].Fence || o.Fence == copies[1].Fence {
+					n++
+				}
+			}
+			return n
+		}
+		if before, after := expired(keep-time.Minute), expired(keep+time.Minute); before != 0 || after != 2 {
+			t.Errorf("moved %t: %d copies expire a minute before their task, and %d a minute after", moved, before, after)
+		}
+	}
+}
+
+func TestPoolTagBeginsThePoolOfAnAttempt(t *testing.T) {
+	if got := wire.Marshal(&wire.Attempt{Pool: "p"}); string(got) != poolTag+"\x01p" {
+		t.Errorf("an attempt's pool is encoded as %q", got)
+	}
+}

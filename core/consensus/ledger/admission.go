@@ -151,7 +151,7 @@ func (s *State) createToken(c *wire.CreateToken) *wire.Verdict {
 	case c.TtlNanos <= 0 || c.TtlNanos > int64(MaxTokenLife):
 		return refuse(core.CodeBadInput, "a token for %v: must be for more than 0 and at most %v", core.FormatDuration(time.Duration(c.TtlNanos)), core.FormatDuration(MaxTokenLife))
 	}
-	if v := cmp.Or(s.judgeForgetAfter(c), Workers{s}.checkToken(c.Worker)); v != nil {
+	if v := cmp.Or(s.judgeForgetAfter(c), Workers{s}.checkToken(c.Worker), s.checkDownAfter(c)); v != nil {
 		return v
 	}
 	if t := s.token(c.Id); t != nil {

@@ -73,6 +73,8 @@ func (s *State) apply(o *Outcome) {
 		s.finish(o, b.Finish)
 	case *wire.Command_Requeue:
 		s.requeue(o, b.Requeue)
+	case *wire.Command_ResumeAttempt:
+		s.resumeAttempt(o, b.ResumeAttempt)
 	case *wire.Command_Cancel:
 		s.cancel(o, b.Cancel)
 	case *wire.Command_Release:

@@ -23,11 +23,17 @@ func (s *State) finish(o *Outcome, c *wire.Finish) {
 		return
 	}
 	r := trim(c.Result, s.tailOf(e.spec()))
+	if s.countsLate(o.Task, c.Fence, r) {
+		s.replace(o, e, reopened(o.Task))
+	}
 	if open := OpenAttempt(o.Task); open == nil || open.Fence != c.Fence {
 		s.finishLate(o, e, c.Fence, r)
 		return
 	}
 	s.settle(o, e, Pools{s}.fitResult(e.task, r))
+	if r.NotCopied != "" {
+		s.noteUncopied(core.TaskID(c.Task))
+	}
 }
 
 // settle ends the open attempt with a result and decides what becomes of the
@@ -102,6 +108,7 @@ func (s *State) requeue(o *Outcome, c *wire.Requeue) {
 	}
 	t := closeAttempt(e.task, Requeued, nil)
 	t.Attempts[len(t.Attempts)-1].Lost = s.features >= core.FeaturesStarts && !c.Unstarted && m.GetState() == Down && m.Reason != Shutdown && m.Reason != Restart
+	t.Attempts[len(t.Attempts)-1].Resumable = !c.Unstarted && s.mayReturnTo(t, m)
 	why := c.Reason
 	if why == "" {
 		why = s.nameOf(core.NodeID(open.Node)) + " is gone"
@@ -199,6 +206,7 @@ func cut(r *wire.Result, most int) *wire.Result {
 		Truncated: truncated, CpuNanos: r.CpuNanos, MaxRssBytes: r.MaxRssBytes, OutputLost: r.OutputLost, Unlimited: r.Unlimited,
 		EndedChildren: r.EndedChildren, OutOfMemory: r.OutOfMemory, Unstarted: r.Unstarted, MemoryExhausted: r.MemoryExhausted,
 		CpuComplete: r.CpuComplete, MemoryComplete: r.MemoryComplete, GraceNanos: r.GraceNanos,
+		Copies: r.Copies, NotCopied: r.NotCopied,
 	}
 }
 
@@ -207,6 +215,10 @@ func (s *State) Tellable(r *wire.Result) *wire.Result {
 	if r.GetGraceNanos() != 0 && s.features < core.FeaturesCheckpoints {
 		r = proto.CloneOf(r)
 		r.GraceNanos = 0
+	}
+	if (r.GetCopies() != 0 || r.GetNotCopied() != "") && s.features < core.FeaturesResultCopies {
+		r = proto.CloneOf(r)
+		r.Copies, r.NotCopied = 0, ""
 	}
 	if (r.GetCpuComplete() || r.GetMemoryComplete()) && s.features < core.FeaturesUsage {
 		r = proto.CloneOf(r)

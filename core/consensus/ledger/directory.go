@@ -185,6 +185,9 @@ func (s *State) drain(o *Outcome, c *wire.Drain) {
 	if m.Drained != old.Drained {
 		o.Events = append(o.Events, drainEvent(o, m, c.Turn))
 	}
+	if m.Evict {
+		s.voidSuspended(func(a *wire.Attempt) bool { return a.Node == m.Row.Id })
+	}
 	skipDrained(s, o, m)
 }
 
@@ -220,6 +223,9 @@ func (s *State) setMember(m *wire.Agreed) {
 	}
 	if m.State == Up {
 		s.names[m.Row.Name] = id
+	}
+	if m.Uncopied == nil {
+		m.Uncopied = old.GetUncopied() // it is about earlier tasks, so no change of the row ends it
 	}
 	s.tasks.pools.countOffer(old, m)
 	s.members[id] = m

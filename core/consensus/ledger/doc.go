@@ -49,6 +49,9 @@
 // fence of the open grant; a late one is kept beside its attempt with the
 // outcome "superseded" and changes nothing else. A task ends once.
 //
+// There is one way back. A grant that was closed because its machine went down can be opened
+// again while the task still waits in the queue, by ResumeAttempt or by its result (resume.go).
+//
 // A result that the runner calls lost or cancelled, though nobody asked the
 // ledger to cancel, says that the attempt was cut short: the task is queued
 // again and no retry is spent. With --once a lost one is unknown. A Requeue is

@@ -211,6 +211,7 @@ func (s *State) Begin(epoch core.Epoch, index uint64, leader core.NodeID, raft c
 		}
 		s.setMember(m)
 	}
+	s.voidSuspended(func(*wire.Attempt) bool { return true })
 	s.takeRestoreLock(leader)
 	s.machines.Begin(epoch)
 }

@@ -377,6 +377,7 @@ func TestRevisionsLoseNoField(t *testing.T) {
 		t.Fatalf("revise forgets a field of\n%v\nit gives\n%v", full, revise(full))
 	}
 	a := full.Attempts[0]
+	a.Resumable = false // only requeue sets it, so that any later change of the attempt ends it
 	if got := closed(a, a.Outcome, a.Result); !proto.Equal(got, a) {
 		t.Fatalf("closed forgets a field: %v", got)
 	}

@@ -181,9 +181,14 @@ func (s *State) tailOf(spec *wire.Spec) int {
 		return KeepTail
 	}
 	if s.archives() {
-		return min(KeepTail, max(leastTail, fewerTails/int(spec.Array)))
+		return TailOf(spec)
 	}
 	return min(KeepTail, elementTails/2/int(spec.Array))
+}
+
+// TailOf returns how much of each stream the result of a task keeps from core.FeaturesHistory on.
+func TailOf(spec *wire.Spec) int {
+	return min(KeepTail, max(leastTail, fewerTails/int(max(1, spec.GetArray()))))
 }
 
 // Brief is a result of a task as its record will have it, so that the log has no more.

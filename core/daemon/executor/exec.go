@@ -3,6 +3,7 @@ package executor
 import (
 	"errors"
 	"strings"
+	"syscall"
 	"time"
 
 	"hb/core"
@@ -34,6 +35,11 @@ func (e *Executor) StartAttempt(start node.StartAttempt) {
 // variables, files and limits. If the attempt cannot start here, it tells the node so and returns nil.
 func (e *Executor) buildExec(start node.StartAttempt) *wire.RunnerExec {
 	grant, fence := start.Grant, start.Grant.Fence
+	if e.fitness.losesOutput() {
+		e.fitness.checkNow()
+		e.giveBack(fence, policy.Account{Err: syscall.ENOSPC})
+		return nil
+	}
 	spec, err := e.files.FillEnvironment(core.Fence(fence), wire.PlainSpec(grant.Spec))
 	if err == nil {
 		spec, err = e.files.FillLine(core.Fence(fence), spec)

@@ -20,6 +20,7 @@ type Options struct {
 	ID             core.NodeID
 	JournalDamaged bool // the journal may have forgotten attempts
 	Noop           bool // attempts succeed without running, for benchmarks
+	Worker         bool // this machine is a worker
 	Files          *taskfiles.Manager
 	MakeRoom       func(bytes, inodes int64) error        // evicts old results
 	OpenSecret     func(key string) ([]byte, *core.Fault) // called on the loop's goroutine
@@ -55,7 +56,7 @@ func New(env service.Env, o Options) *Executor {
 		env: env, runner: o.Runner, policy: o.Policy, name: o.Name, id: o.ID, journalDamaged: o.JournalDamaged,
 		files:   &attemptFiles{Manager: o.Files, env: env, dataDir: dir, makeRoom: o.MakeRoom},
 		secrets: secrets{open: o.OpenSecret, data: dir, dirs: map[core.Fence]string{}},
-		fitness: fitness{dir: dir, log: env.Log}, live: attempts{pids: map[core.Fence]int{}},
+		fitness: fitness{dir: dir, log: env.Log, worker: o.Worker, urgent: make(chan struct{}, 1)}, live: attempts{pids: map[core.Fence]int{}},
 		sessions: service.NewMailbox[*session](), stop: make(chan bool, 1), done: make(chan struct{}), printed: make(chan struct{}, 1),
 	}
 	if o.Noop {

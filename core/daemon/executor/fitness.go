@@ -40,6 +40,8 @@ type fitness struct {
 	runner     atomic.Int64           // the runner process; 0: there is none, or none is needed
 	connectErr atomic.Pointer[string] // why there is no runner process, or nil
 	log        func(warn bool, text string)
+	worker     bool          // see losesOutput
+	urgent     chan struct{} // asks for a check whose result is reported at once
 
 	stopped int // looks in a row that found the runner process stopped
 }
@@ -53,7 +55,10 @@ func (f *fitness) run(quit <-chan struct{}, tell func(node.Event) bool) {
 		pause = f.every
 	}
 	for {
+		urgent := false
 		select {
+		case <-f.urgent:
+			urgent = true
 		case <-time.After(pause):
 		case <-quit:
 			return
@@ -62,13 +67,27 @@ func (f *fitness) run(quit <-chan struct{}, tell func(node.Event) bool) {
 			tell(node.DiskFailed{Err: f.errGone()})
 			return
 		}
-		f.continueRunner()
+		if !urgent {
+			f.continueRunner()
+		}
 		why := f.check()
-		if why != told && (why == last || why == "") {
+		if why != told && (why == last || why == "" || urgent) {
 			told = why
 			tell(node.Unfit{Why: why})
 		}
 		last = why
+	}
+}
+
+// losesOutput reports whether this is a worker whose disk would not take the output of a task. A
+// member runs tasks then, so that they can be used to examine it. A worker has others to stand in for it.
+func (f *fitness) losesOutput() bool { return f.worker && space.Exhausted(f.dir) }
+
+// checkNow makes run check and report without its usual delay.
+func (f *fitness) checkNow() {
+	select {
+	case f.urgent <- struct{}{}:
+	default:
 	}
 }
 
@@ -136,6 +155,9 @@ func replaced(was os.FileInfo, name string) bool {
 func (f *fitness) check() string {
 	if u, err := space.Of(f.dir); err == nil && noRoom(f.dir, u) != "" {
 		return noRoom(f.dir, u)
+	}
+	if f.losesOutput() {
+		return fmt.Sprintf("the disk of %s is too full for the output of tasks", f.dir)
 	}
 	if pid := int(f.runner.Load()); pid != 0 {
 		if why := processProblem(pid); why != "" {

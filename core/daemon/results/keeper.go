@@ -29,6 +29,8 @@ type Options struct {
 	Damaged func(text string)                       // records damage to the history
 	// LiveFences returns the attempts whose output must stay, and whether all are known yet.
 	LiveFences func() ([]core.Fence, bool)
+	// Copies are the results that other machines have handed over to this one.
+	Copies Copies
 }
 
 // A Keeper owns a member's history and outputs. It is safe for concurrent use.
@@ -50,7 +52,7 @@ func Open(env service.Env, o Options) *Keeper {
 	k.records = history.NewTasks(k.db)
 	k.records.Replay = o.Replay
 	k.sweeper = retention.New(retention.Options{
-		Disk: outputDisk{runnerd.OutputOf(k.dir), k.dir, o.LiveFences}, Records: k.records, Keep: o.Keep, Now: time.Now, Log: env.Log,
+		Disk: outputDisk{runnerd.OutputOf(k.dir), k.dir, o.LiveFences, o.Copies}, Records: k.records, Keep: o.Keep, Now: time.Now, Log: env.Log,
 		View: func() (tasks.RetentionView, error) { return k.view(env.Context) },
 	})
 	return k

@@ -1,6 +1,7 @@
 package results
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -15,8 +16,25 @@ import (
 // outputDisk implements retention.Disk on a data directory.
 type outputDisk struct {
 	*runnerd.Output
-	dir  string
-	live func() ([]core.Fence, bool)
+	dir    string
+	live   func() ([]core.Fence, bool)
+	copies Copies // nil if there are none
+}
+
+// Copies holds the results of attempts that ran on other machines. They expire like this machine's own.
+type Copies interface {
+	// List returns all copies, in any order.
+	List() ([]runnerd.Left, error)
+	// Drop deletes a copy, if it is there.
+	Drop(core.Fence) error
+}
+
+func (o outputDisk) Drop(f core.Fence) error {
+	err := o.Output.Drop(f)
+	if o.copies != nil {
+		err = cmp.Or(err, o.copies.Drop(f))
+	}
+	return err
 }
 
 func (o outputDisk) Usage() (space.Usage, error) { return space.Of(o.dir) }
@@ -27,6 +45,11 @@ func (o outputDisk) Outputs() ([]history.Output, bool, error) {
 		return nil, false, nil // what an earlier run of this node has left may still run
 	}
 	left, err := o.List(func(f core.Fence) bool { return slices.Contains(fences, f) })
+	if err == nil && o.copies != nil {
+		var copies []runnerd.Left
+		copies, err = o.copies.List()
+		left = runnerd.Merge(append(left, copies...))
+	}
 	outputs := make([]history.Output, len(left))
 	for i, l := range left {
 		outputs[i] = history.Output{Fence: l.Fence, Bytes: l.Bytes, Inodes: l.Inodes, Written: l.Written, Failed: l.Failed}

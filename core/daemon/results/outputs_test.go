@@ -31,7 +31,7 @@ func (d fixedDisk) Usage() (space.Usage, error) { return d.usage, nil }
 // testSweeper returns the sweeper of a node without records.
 func testSweeper(dir string, live func() ([]core.Fence, bool), keep time.Duration, usage space.Usage) *retention.Sweeper {
 	return retention.New(retention.Options{
-		Disk: fixedDisk{outputDisk{runnerd.OutputOf(dir), dir, live}, usage}, Keep: keep, Records: history.NewTasks(history.Memory()),
+		Disk: fixedDisk{outputDisk{runnerd.OutputOf(dir), dir, live, nil}, usage}, Keep: keep, Records: history.NewTasks(history.Memory()),
 		View: func() (tasks.RetentionView, error) {
 			return tasks.RetentionView{Applied: uint64(time.Now().UnixNano()), Now: time.Now().UnixNano()}, nil
 		},

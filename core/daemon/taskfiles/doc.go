@@ -8,7 +8,8 @@
 //	replicate.go  how many copies a blob needs, and where
 //	prepare.go    the directory of an attempt; lines.go the line of an element
 //	environment.go  the variables of --all-env
-//	results.go    what an attempt has left
+//	results.go    what an attempt has left; drain.go waits for those who fetch it
+//	delete.go     how workers learn of deleted tasks
 //	backup.go     the files in a snapshot
 //
 // # Copies

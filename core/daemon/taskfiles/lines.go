@@ -118,6 +118,20 @@ func elementOf(spec *wire.Spec) uint32 {
 	return 0
 }
 
+// Item returns the line of the element that a spec was made for, or the zero value if the task has
+// no lines.
+func (m *Manager) Item(ctx context.Context, spec *wire.Spec) (items.Item, error) {
+	if spec.GetItems() == nil {
+		return items.Item{}, nil
+	}
+	list, err := m.Items(ctx, spec.Items)
+	if err != nil {
+		return items.Item{}, err
+	}
+	item, _ := list.At(elementOf(spec)) // without it, the attempt would not have started
+	return item, nil
+}
+
 // prepareElement prepares an attempt of a task with lines.
 func (m *Manager) prepareElement(ctx context.Context, a Attempt) error {
 	list, err := m.Items(ctx, a.Spec.Items)

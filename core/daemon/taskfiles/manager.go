@@ -67,6 +67,9 @@ type Manager struct {
 	uploads uploads
 	// environments has the variables of each prepared attempt that has not started, by core.Fence.
 	environments sync.Map
+
+	lastFetch atomic.Pointer[time.Time] // when this machine was last sending files of an attempt
+	deletions deletions
 }
 
 // New returns a Manager. The caller serves its Routes and calls Run.
@@ -82,6 +85,7 @@ func New(o Options) *Manager {
 func (m *Manager) Routes(mux *http.ServeMux) {
 	mux.Handle("/blobs/", m.Fetcher.Handler())
 	mux.HandleFunc("GET /left/{fence}", m.serveResults)
+	mux.HandleFunc("GET /fetching", m.serveFetching)
 }
 
 // Stored implements control.Files.
@@ -106,6 +110,9 @@ func ask[T any](ctx context.Context, m *Manager, q node.Request) (answer T, err 
 func (m *Manager) Run() {
 	defer m.Fetcher.Close()
 	defer m.workers.CloseIdleConnections()
+	if !m.o.Worker {
+		m.o.Spawn(m.repeatDeletions)
+	}
 	ctx, confirmed := m.o.Context, map[blobs.ID][]Peer{}
 	var up []Peer
 	var warned string

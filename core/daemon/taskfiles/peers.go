@@ -3,6 +3,7 @@ package taskfiles
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -71,6 +72,30 @@ func (m *Manager) Peers(ctx context.Context) ([]Peer, error) {
 	return withoutSelf(c.up), err
 }
 
+// A Roster lists the members that can take a copy.
+type Roster struct {
+	Others []Peer // those that are up, without this machine
+	Down   int    // how many are not
+	Copies int    // how many members must have a file for it to outlast the failures that the log does
+}
+
+// Roster returns the current roster. On a worker it has only the members that the leader has named.
+func (m *Manager) Roster(ctx context.Context) (Roster, error) {
+	c, err := m.cluster(ctx, false)
+	return Roster{withoutSelf(c.up), c.members - len(c.up), min(c.largeCopies(), c.members)}, err
+}
+
+// Name returns the peer's name.
+func (p Peer) Name() string { return p.name }
+
+// Rank sorts peers by how much the copy with this key belongs to each, as for a blob.
+func Rank(key uint64, peers []Peer) []Peer {
+	var id blobs.ID
+	binary.BigEndian.PutUint64(id[:], key)
+	ranked, _ := rank(id, peers, len(peers), false)
+	return ranked
+}
+
 func withoutSelf(peers []Peer) []Peer {
 	return slices.DeleteFunc(slices.Clone(peers), func(p Peer) bool { return p.self })
 }
@@ -132,7 +157,7 @@ func (m *Manager) search(ctx context.Context, c cluster, id blobs.ID, get func(s
 
 // Call calls do with a context that ends when the peer is no longer up.
 func (m *Manager) Call(p Peer, do func(context.Context) error) error {
-	ctx, cancel := m.whileUp(m.o.Context, p)
+	ctx, cancel := m.WhileUp(m.o.Context, p)
 	defer cancel()
 	if err := do(ctx); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
@@ -140,9 +165,9 @@ func (m *Manager) Call(p Peer, do func(context.Context) error) error {
 	return nil
 }
 
-// whileUp returns a context that ends when the peer is no longer up. A process that hangs does
+// WhileUp returns a context that ends when the peer is no longer up. A process that hangs does
 // not answer, and its kernel keeps the stream open.
-func (m *Manager) whileUp(ctx context.Context, p Peer) (context.Context, context.CancelFunc) {
+func (m *Manager) WhileUp(ctx context.Context, p Peer) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	m.o.Spawn(func() {
 		for {

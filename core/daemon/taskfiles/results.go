@@ -49,9 +49,10 @@ func notBelow(path string) error {
 }
 
 var (
-	// errGone means that the directory was deleted, and errAbsent that it lacks the file.
-	errGone   = core.Faultf(core.CodeUnheard, "the files of the task are no longer kept").WithHint("members keep them until the task expires, if their disks have room; hb status there says what was deleted early").WithCause(core.CauseOther)
-	errAbsent = core.Faultf(core.CodeUnheard, "the task has left no such file").WithHint("hb fetch ID . copies all that it has left").WithCause(core.CauseNoSuchFile)
+	// ErrGone means that the directory of an attempt was deleted.
+	ErrGone = core.Faultf(core.CodeUnheard, "the files of the task are no longer kept").WithHint("members keep them until the task expires, if their disks have room; hb status there says what was deleted early").WithCause(core.CauseOther)
+	// ErrAbsent means that it lacks the file.
+	ErrAbsent = core.Faultf(core.CodeUnheard, "the task has left no such file").WithHint("hb fetch ID . copies all that it has left").WithCause(core.CauseNoSuchFile)
 )
 
 // openResults opens the files that an attempt has left on a member.
@@ -69,7 +70,7 @@ func (m *Manager) openResults(ctx context.Context, at core.NodeID, fence core.Fe
 	if holder.Status != core.Alive && holder.Status != core.Suspect {
 		return nil, core.Faultf(core.CodeBusy, "the files are on %s, which is down", holder.Name).WithHint("try again when that member is up")
 	}
-	ctx, cancel := m.whileUp(ctx, Peer{ID: at, Addr: holder.Addr})
+	ctx, cancel := m.WhileUp(ctx, Peer{ID: at, Addr: holder.Addr})
 	via, host := m.Fetcher.Client(), holder.Addr.String()
 	if holder.Pool != "" {
 		via, host = m.workers, at.String()
@@ -97,10 +98,10 @@ func (m *Manager) openResults(ctx context.Context, at core.NodeID, fence core.Fe
 	why, _ := io.ReadAll(io.LimitReader(answer.Body, 500))
 	switch {
 	case answer.StatusCode != http.StatusNotFound:
-	case string(bytes.TrimSpace(why)) == errAbsent.Message:
-		return nil, errAbsent
+	case string(bytes.TrimSpace(why)) == ErrAbsent.Message:
+		return nil, ErrAbsent
 	default:
-		return nil, errGone
+		return nil, ErrGone
 	}
 	return nil, core.Faultf(core.CodeIO, "the member that ran the task cannot send the files: %s", bytes.Map(printable, bytes.TrimSpace(why)))
 }
@@ -143,15 +144,26 @@ func (b *cancelingBody) Close() error {
 	return b.ReadCloser.Close()
 }
 
-// packResults packs the files that an attempt has left on this member.
-func (m *Manager) packResults(fence core.Fence, q control.FileQuery) (_ io.ReadCloser, err error) {
+// WriteResults writes the bundle of the files that an attempt has left on this machine.
+func (m *Manager) WriteResults(w io.Writer, fence core.Fence, q control.FileQuery) error {
+	items, err := m.findResults(fence, q)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = items[0].In.Close() }() // it is only a handle
+	return bundle.Pack(w, items)
+}
+
+// findResults returns the one item that a query selects of an attempt's directory. The caller must
+// close its root.
+func (m *Manager) findResults(fence core.Fence, q control.FileQuery) (_ []bundle.Item, err error) {
 	path := cmp.Or(q.Path, ".")
 	if !filepath.IsLocal(path) {
 		return nil, notBelow(path)
 	}
 	root, err := os.OpenRoot(runnerd.WorkDir(m.o.DataDir, fence))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, errGone
+		return nil, ErrGone
 	}
 	if err != nil {
 		return nil, core.Faultf(core.CodeIO, "%v", err)
@@ -162,7 +174,7 @@ func (m *Manager) packResults(fence core.Fence, q control.FileQuery) (_ io.ReadC
 		}
 	}()
 	if _, err := root.Stat(path); err != nil {
-		return nil, errAbsent
+		return nil, ErrAbsent
 	}
 	dir, err := root.Stat(".")
 	if err != nil {
@@ -177,6 +189,15 @@ func (m *Manager) packResults(fence core.Fence, q control.FileQuery) (_ io.ReadC
 			return nil, err
 		}
 	}
+	return items, nil
+}
+
+// packResults packs the files that an attempt has left on this member, in the background.
+func (m *Manager) packResults(fence core.Fence, q control.FileQuery) (io.ReadCloser, error) {
+	items, err := m.findResults(fence, q)
+	if err != nil {
+		return nil, err
+	}
 	r, w := io.Pipe()
 	ctx, done := context.WithCancel(m.o.Context)
 	m.o.Spawn(func() { m.delayLeave(ctx) })
@@ -184,7 +205,7 @@ func (m *Manager) packResults(fence core.Fence, q control.FileQuery) (_ io.ReadC
 		defer done()
 		out := bufio.NewWriterSize(w, bundle.BufferSize)
 		_ = w.CloseWithError(cmp.Or(bundle.Pack(out, items), out.Flush())) // the files before an error still arrive
-		_ = root.Close()
+		_ = items[0].In.Close()
 	})
 	return r, nil
 }
@@ -192,6 +213,7 @@ func (m *Manager) packResults(fence core.Fence, q control.FileQuery) (_ io.ReadC
 // delayLeave keeps the node from leaving its cluster until ctx is done.
 func (m *Manager) delayLeave(ctx context.Context) {
 	for tick := time.Tick(time.Second); ; {
+		m.lastFetch.Store(new(time.Now()))
 		<-m.o.Ask(m.o.Context, lifecycle.ResultsRead{})
 		select {
 		case <-tick:
@@ -211,7 +233,7 @@ func (m *Manager) serveResults(w http.ResponseWriter, r *http.Request) {
 	body, err := m.packResults(core.Fence(fence), control.ParseFileQuery(r.URL.Query()))
 	if err != nil {
 		status := http.StatusInternalServerError
-		if err == errGone || err == errAbsent {
+		if err == ErrGone || err == ErrAbsent {
 			status = http.StatusNotFound
 		}
 		http.Error(w, err.Error(), status)

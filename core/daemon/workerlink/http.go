@@ -35,7 +35,8 @@ func (h *Hub) Start(members http.Handler) {
 	serveHTTP(h.env, h.blobs, h.routes(members), 2*writeTimeout)
 }
 
-// routes lists all that a worker may request: the blobs of its own open grants.
+// routes lists all that a worker may request: the blobs of its own open grants, and to hand over the
+// results of its own attempts.
 func (h *Hub) routes(members http.Handler) http.Handler {
 	granted := func(w http.ResponseWriter, r *http.Request) {
 		peer, key := stream.Caller(r.Context())
@@ -55,6 +56,7 @@ func (h *Hub) routes(members http.Handler) http.Handler {
 		mux.HandleFunc("GET /blobs/{id}"+path, granted)
 	}
 	mux.HandleFunc("GET /blobs/{id}/from", func(http.ResponseWriter, *http.Request) {}) // all pieces come from here
+	mux.HandleFunc("PUT /results/{fence}", h.checkUpload(members))
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "not for workers", http.StatusForbidden) })
 	return mux
 }

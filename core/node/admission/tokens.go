@@ -45,5 +45,9 @@ func (p *Part) handleChangeToken(id uint64, q ChangeToken) {
 		p.clients.Reply(id, cluster.Unsupported("workers"))
 		return
 	}
+	if q.Command.GetCreateToken().GetWorker().GetDownAfterNanos() != 0 && p.view.Ledger().Features() < core.FeaturesResume {
+		p.clients.Reply(id, cluster.Unsupported("--down-after"))
+		return
+	}
 	p.commit.ProposeFor(id, q.Command, func(commit.Result) { p.handleGetTokens(id) })
 }

@@ -32,6 +32,7 @@ type drainWaiter struct {
 	index   uint64 // of the command in the log, or 0 if none was needed
 	request Drain
 	evictAt core.Instant // when to end the remaining tasks, or Never
+	evicted bool         // that has been proposed
 }
 
 // drain proposes the change that q asks for.
@@ -69,10 +70,11 @@ func (d *drainWaiter) Serve() core.Instant {
 		p.clients.Reply(d.ID, nil)
 	case !ok || !m.Drained:
 		p.clients.Reply(d.ID, core.Faultf(core.CodeNo, "%s is no longer drained: hb resume has ended the drain", p.view.Name(d.request.Node)))
-	case p.isEmpty(d.request.Node):
+	case p.isEmpty(d.request.Node) && !p.view.Ledger().HasSuspended(d.request.Node):
 		p.clients.Reply(d.ID, nil)
-	case p.view.Now() >= d.evictAt:
-		d.evictAt = core.Never
+	// A machine that is down may still run attempts, which must not continue after a complete drain.
+	case p.view.Now() >= d.evictAt, p.isEmpty(d.request.Node) && !d.evicted:
+		d.evictAt, d.evicted = core.Never, true
 		p.commit.Propose(p.commit.WithUser(d.ID, drainCommand(d.request.Node, true, true)), func(r commit.Result) {
 			if r.Unanswered != nil || r.Err() != nil && r.Err().Code == core.CodeBusy {
 				d.evictAt = p.view.Now().Add(evictRetry)

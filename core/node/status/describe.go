@@ -84,6 +84,8 @@ func (p *Part) taskText(c *wire.Command) string {
 		return fmt.Sprintf("finish %s: %s", taskIDText(b.Finish.Task), resultText(b.Finish.Result))
 	case *wire.Command_Requeue:
 		return fmt.Sprintf("requeue %s: %s", taskIDText(b.Requeue.Task), b.Requeue.Reason)
+	case *wire.Command_ResumeAttempt:
+		return fmt.Sprintf("resume %s: its machine is back", taskIDText(b.ResumeAttempt.Task))
 	case *wire.Command_Cancel:
 		return fmt.Sprintf("cancel %s by %s", taskIDText(b.Cancel.Task), b.Cancel.By)
 	case *wire.Command_Release:

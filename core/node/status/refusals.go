@@ -48,7 +48,7 @@ func (p *Part) factsOf(index uint64, commands []*wire.Command) []CommandFacts {
 	facts := make([]CommandFacts, len(commands))
 	for i, c := range commands {
 		facts[i].Outcome = p.refusals.outcome(core.NewFence(index, i))
-		for _, id := range [][]byte{c.GetAssign().GetTask(), c.GetFinish().GetTask(), c.GetRequeue().GetTask(), c.GetCancel().GetTask()} {
+		for _, id := range [][]byte{c.GetAssign().GetTask(), c.GetFinish().GetTask(), c.GetRequeue().GetTask(), c.GetResumeAttempt().GetTask(), c.GetCancel().GetTask()} {
 			if len(id) != len(core.TaskID{}) {
 				continue
 			}

@@ -91,6 +91,8 @@ func (p *Part) checkFeatures(spec *wire.Spec) *core.Fault {
 		return cluster.Unsupported("--signal")
 	case spec.GetEnvironment() != nil && level < core.FeaturesCheckpoints:
 		return cluster.Unsupported("--all-env")
+	case spec.GetReplicate() && level < core.FeaturesResultCopies:
+		return cluster.Unsupported("--replicate")
 	case len(spec.GetAmong()) > 0 && level < core.FeaturesItems:
 		return cluster.Unsupported("how to run a task on some of all members")
 	case spec.GetPool() != "" && level < core.FeaturesWorkers:

@@ -114,7 +114,7 @@ func (p *Part) OutputTaken(client uint64, weight int) {
 // on the old path.
 func (p *Part) PathChanged(from core.NodeID) {
 	for r := range requests.Waiting[*outputReader](p.clients) {
-		if t := r.record(); r.pull != 0 && r.attempt < len(t.Attempts) && core.NodeID(t.Attempts[r.attempt].Node) == from {
+		if t := r.record(); r.pull != 0 && !r.fromCopy && r.attempt < len(t.Attempts) && core.NodeID(t.Attempts[r.attempt].Node) == from {
 			r.due, r.retries, r.unsent = p.view.Now(), 0, 0
 		}
 	}
@@ -146,6 +146,10 @@ type outputReader struct {
 	wasClosed bool
 	// keepingAlive reports whether the reader sends keepalives instead of pulls.
 	keepingAlive bool
+
+	fromCopy  bool   // the open pull is of a copy, which the driver always answers
+	noCopy    uint64 // the fence of an attempt whose copies could not be read
+	suspended bool   // the reader waits to see whether the attempt continues
 }
 
 // pausedPull is the value of outputReader.pull during a pullPause.
@@ -180,10 +184,17 @@ func (r *outputReader) Serve() core.Instant {
 	p := r.part
 	late, mayBeStuck := p.view.Now() >= r.due, r.retries >= stuckRetries
 	cutOff := r.unsent >= stuckRetries // PathDown starts over with each search for a path
-	if r.pull != 0 && (late || mayBeStuck || cutOff) {
-		switch t := r.record(); {
-		case r.pull == pausedPull || r.attempt >= len(t.Attempts):
+	if r.pull != 0 && !r.fromCopy && (late || mayBeStuck || cutOff || r.suspended) {
+		t := r.record()
+		r.suspended = r.mayContinue(t)
+		switch {
+		case r.pull == pausedPull || r.attempt >= len(t.Attempts) || r.hasCopy(t.Attempts[r.attempt]):
 			r.pull = 0
+		case r.suspended:
+			if late {
+				r.retries, r.unsent = 0, 0
+				r.sendPull(t.Attempts[r.attempt])
+			}
 		case p.runnerUnreachable(t.Attempts[r.attempt]), mayBeStuck && p.runnerStuck(t.Attempts[r.attempt]),
 			cutOff && t.Attempts[r.attempt].Outcome != "" && t.Attempts[r.attempt].Result == nil,
 			r.retries >= workerRetries && p.onWorker(t.Attempts[r.attempt]) && t.Attempts[r.attempt].Outcome != "":
@@ -226,7 +237,7 @@ func (r *outputReader) awaitEnd() bool {
 
 // sendRecorded sends the output in a task's record if that is all of it, and reports whether it is.
 func (r *outputReader) sendRecorded(t *wire.Task) bool {
-	out, ok := recordedOutput(t)
+	out, ok := recordedOutput(t, r.attempt)
 	if ok {
 		r.attempt++
 		if len(out.Data) > 0 {
@@ -236,14 +247,14 @@ func (r *outputReader) sendRecorded(t *wire.Task) bool {
 	return ok
 }
 
-// recordedOutput returns the output in a task's record, and whether it equals that in the spool.
-// A record does not say how two streams were interleaved.
-func recordedOutput(t *wire.Task) (Output, bool) {
+// recordedOutput returns the output of the attempt with this index that a task's record has, and
+// whether it equals that in the spool. A record does not say how two streams were interleaved.
+func recordedOutput(t *wire.Task, attempt int) (Output, bool) {
 	r := t.Result
-	if len(t.Attempts) != 1 || t.Status != ledger.Succeeded || r.Truncated || r.OutputLost != "" || len(r.StderrTail) > 0 || len(r.StdoutTail) >= ledger.KeepTail {
+	if attempt != len(t.Attempts)-1 || t.Status != ledger.Succeeded || r.Truncated || r.OutputLost != "" || len(r.StderrTail) > 0 || len(r.StdoutTail) >= ledger.KeepTail {
 		return Output{}, false
 	}
-	return Output{Attempt: t.Attempts[0].N, Stream: 1, Data: r.StdoutTail}, true
+	return Output{Attempt: t.Attempts[attempt].N, Stream: 1, Data: r.StdoutTail}, true
 }
 
 // advance pulls the next chunk if the client has room for it, or ends the request if all
@@ -258,10 +269,12 @@ func (r *outputReader) advance() {
 		return
 	}
 	r.keepingAlive = false
-	if out, whole := recordedOutput(t); r.attempt < len(t.Attempts) && (!whole || len(out.Data) > 0) {
+	r.skipWorkers(t)
+	if out, whole := recordedOutput(t, r.attempt); r.attempt < len(t.Attempts) && (!whole || len(out.Data) > 0) {
 		a := t.Attempts[r.attempt]
 		p.lastOutputID++
-		r.pull, r.wasClosed, r.retries, r.unsent = p.lastOutputID, a.Outcome != "", 0, 0
+		r.suspended, r.fromCopy = r.mayContinue(t), r.hasCopy(a)
+		r.pull, r.wasClosed, r.retries, r.unsent = p.lastOutputID, a.Outcome != "" && !r.suspended, 0, 0
 		r.sendPull(a)
 		return
 	}
@@ -274,7 +287,7 @@ func (r *outputReader) advance() {
 // runner then blocks a task with NoTruncate instead of dropping its output.
 func (r *outputReader) keepAlive(t *wire.Task) {
 	now := r.part.view.Now()
-	r.keepingAlive = t.Spec.GetNoTruncate() && r.attempt < len(t.Attempts)
+	r.keepingAlive = t.Spec.GetNoTruncate() && r.attempt < len(t.Attempts) && !r.fromCopy
 	if !r.keepingAlive || now < r.due {
 		return
 	}
@@ -291,6 +304,12 @@ func (r *outputReader) sendPull(a *wire.Attempt) {
 	pull := &wire.OutputPull{Id: r.pull, Task: r.task.Id, From: r.offset, MaxBytes: maxChunk, Reader: r.ID}
 	if r.paced {
 		pull.MaxBytes = maxPacedChunk
+	}
+	if r.fromCopy {
+		r.source, r.due = p.view.ID(), core.Never
+		pull.Fence = a.Fence
+		p.readSpool(spoolRead{pull: pull, local: true, copy: true})
+		return
 	}
 	p.sendToRunner(a, pull)
 }
@@ -315,6 +334,8 @@ func (r *outputReader) deliver(c *wire.OutputChunk) {
 	}
 	r.offset += c.Skipped + uint64(len(c.Data)-len(rest))
 	switch {
+	case c.Error != "" && r.fromCopy:
+		r.noCopy = a.Fence // its machine may still have the original
 	case c.Eof, c.Error != "" && r.wasClosed:
 		r.attempt, r.offset = r.attempt+1, 0
 	case c.Error != "": // the attempt is granted, but has not started

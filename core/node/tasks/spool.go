@@ -23,6 +23,7 @@ type spoolRead struct {
 	from  core.NodeID // 0 if local
 	pull  *wire.OutputPull
 	local bool // the pull is of this node's own client
+	copy  bool // it is for the copy of a spool, which the driver reads
 }
 
 // HandleOutputPull reads a spool of this node for another member.
@@ -37,6 +38,10 @@ func (p *Part) readSpool(r spoolRead) {
 		p.lastOutputID++
 		read.Ticket = p.lastOutputID
 		p.spoolReads[read.Ticket] = r
+	}
+	if r.copy {
+		p.host.ReadCopy(read)
+		return
 	}
 	p.host.ReadOutput(read)
 }

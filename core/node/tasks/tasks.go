@@ -22,6 +22,8 @@ type Host interface {
 	Recall(ticket uint64, ids []core.TaskID)
 	// ReadOutput asks the runner process to read a spool. The answer goes to OutputRead.
 	ReadOutput(*wire.RunnerRead)
+	// ReadCopy is like ReadOutput, but reads the copy that this or another member holds.
+	ReadCopy(*wire.RunnerRead)
 	// Explain returns how this node's dispatcher would place a task.
 	Explain(*wire.Explain) *wire.Explained
 	// CheckMember returns an error unless word is the name or ID of exactly one member.

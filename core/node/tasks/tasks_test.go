@@ -43,11 +43,12 @@ func (h *fakeHistory) Find(ledger.Query) (found []*wire.Task, _ error) {
 // answered at each Settle.
 type fixture struct {
 	*parttest.Cluster
-	t        *testing.T
-	part     *tasks.Part
-	history  fakeHistory
-	recalled []tasks.Recalled
-	reads    []*wire.RunnerRead
+	t         *testing.T
+	part      *tasks.Part
+	history   fakeHistory
+	recalled  []tasks.Recalled
+	reads     []*wire.RunnerRead
+	copyReads []*wire.RunnerRead
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -87,6 +88,7 @@ func (f *fixture) CheckMember(word string) *core.Fault {
 }
 
 func (f *fixture) ReadOutput(read *wire.RunnerRead)    { f.reads = append(f.reads, read) }
+func (f *fixture) ReadCopy(read *wire.RunnerRead)      { f.copyReads = append(f.copyReads, read) }
 func (*fixture) Explain(*wire.Explain) *wire.Explained { return &wire.Explained{Choice: 3} }
 func (*fixture) Labels(id core.NodeID) *wire.Row       { return member.ToWire(0, parttest.Row(id)) }
 func (*fixture) PathRTT(core.NodeID) time.Duration     { return 0 }

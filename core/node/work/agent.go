@@ -38,7 +38,7 @@ type Agent struct {
 	linger     linger
 }
 
-// NewAgent returns an Agent that drives r. It passes each runner.Journal, Start, Order and Fetch to toDriver.
+// NewAgent returns an Agent that drives r. The effects that need a disk or a process go to toDriver.
 func NewAgent(host AgentHost, toDriver func(runner.Effect), r *runner.Machine) *Agent {
 	a := &Agent{host: host, toDriver: toDriver, runner: r}
 	a.stepper = part.NewStepper(r.Step, a.perform)
@@ -50,7 +50,7 @@ func (a *Agent) StepRunner(ev runner.Event) { a.stepper.Do(a.host.Now(), ev) }
 
 func (a *Agent) perform(f runner.Effect) {
 	switch f := f.(type) {
-	case runner.Journal, runner.Start, runner.Order, runner.Fetch:
+	case runner.Journal, runner.Start, runner.Order, runner.Fetch, runner.SendResults, runner.AbortResults:
 		a.toDriver(f)
 	case runner.Note:
 		a.host.Log(f.Warn, f.Text)
@@ -73,6 +73,7 @@ func (a *Agent) perform(f runner.Effect) {
 func (a *Agent) sendRunning(held runner.Held) {
 	r := &wire.Running{Fences: fencesToWire(held.Fences), Waiting: fencesToWire(held.Waiting)}
 	r.Stopping, r.Ended = held.Stopping, fencesToWire(held.Ended)
+	r.Sending = fencesToWire(held.Sending)
 	for _, b := range held.Begun {
 		since := b.Nanos
 		if since == 0 && b.At != core.Never {

@@ -7,6 +7,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node/cluster"
 	"hb/core/tasks/dispatch"
+	"hb/core/tasks/runner"
 	"hb/core/wire"
 )
 
@@ -99,6 +100,9 @@ func (p *Part) MembersChanged(members []*wire.Agreed) {
 		id := core.NodeID(m.Row.Id)
 		if peer := p.view.Peer(id); peer.HasLoad && m.State == ledger.Up {
 			p.StepDispatcher(dispatch.Heard{Node: id, Load: peer.Load, Known: true})
+		}
+		if id == p.view.ID() && m.State == ledger.Up {
+			p.StepRunner(runner.NewLeader{}) // the leader waits to hear which attempts have outlasted an outage
 		}
 	}
 }

@@ -25,6 +25,10 @@ func (p *Part) HandleDone(from core.NodeID, d *wire.Done) {
 	if p.grantedToOther(from, task, fence) {
 		return
 	}
+	t, _ := p.view.Ledger().Task(task)
+	if p.view.Ledger().AwaitsReturn(t, d.Fence, d.Result) {
+		return
+	}
 	p.finishing[fence] = true
 	finish := &wire.Finish{Task: d.Task, Fence: d.Fence, Result: p.view.Ledger().Brief(task, d.Result)}
 	p.commit.Propose(&wire.Command{Body: &wire.Command_Finish{Finish: finish}}, func(r commit.Result) {

@@ -16,7 +16,7 @@ import (
 
 // Host is what the part needs of its node.
 type Host interface {
-	// Perform passes a runner.Journal, Start, Order or Fetch to the driver.
+	// Perform passes an effect of the runner to the driver.
 	Perform(runner.Effect)
 	// AskLease asks the leader, which may be this node, to renew leases.
 	AskLease(*wire.LeaseAsk)

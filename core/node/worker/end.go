@@ -15,6 +15,8 @@ import (
 const (
 	// goodbyeTimeout is how long a worker that stops waits for the log to say so.
 	goodbyeTimeout = 3 * time.Second
+	// fetchGap is how long after the last lifecycle.ResultsRead a fetch counts as running.
+	fetchGap = 1500 * time.Millisecond
 	// stopTimeout is how long it waits for its tasks and its disk.
 	stopTimeout = runner.StopAfter + 5*time.Second
 )
@@ -29,6 +31,8 @@ type ending struct {
 	fault    *core.Fault  // stops it in this step
 	saved    bool         // the identity says that this start has ended in order
 	stopped  bool
+
+	fetchedUntil core.Instant // an orderly stop waits until then, for somebody who fetches files
 }
 
 // begun reports whether the worker takes no more tasks.
@@ -107,6 +111,9 @@ func (w *Worker) mayStop() bool {
 	}
 	told := e.left || e.expelled != nil || w.connected() && !w.link.status.Up || w.now.Sub(e.since) >= goodbyeTimeout || w.leaderless() >= lostAfter
 	if !told || e.goodbye != ledger.Restart && w.work.Busy() || w.work.synced < w.work.written {
+		return false
+	}
+	if e.expelled == nil && w.now < e.fetchedUntil {
 		return false
 	}
 	if !e.saved && w.joined() {

@@ -41,6 +41,7 @@ func (w *Worker) handleRequest(id uint64, q node.Request) {
 		w.leave(id)
 	case lifecycle.ResultsRead:
 		w.work.ResultsRead()
+		w.end.fetchedUntil = w.now.Add(fetchGap)
 		w.clients.Reply(id, nil)
 	case values.Get:
 		w.readValues(id, q.Keys, false)

@@ -148,6 +148,8 @@ func (w *Worker) handle(ev node.Event) {
 		}
 	case node.FilesFetched:
 		w.work.StepRunner(runner.Fetched(ev))
+	case node.ResultsSent:
+		w.work.StepRunner(runner.ResultsSent(ev))
 	case node.Orphaned:
 		w.work.StepRunner(runner.Orphaned{})
 	}

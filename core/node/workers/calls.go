@@ -2,6 +2,7 @@ package workers
 
 import (
 	"bytes"
+	"slices"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -64,4 +65,30 @@ func (p *Part) handleCheckBlob(id uint64, q CheckBlob) {
 		return false
 	}
 	p.commit.Check(id, granted, core.Faultf(core.CodeDenied, "no task of this worker has that file"))
+}
+
+// CheckResults asks whether a worker may hand over the results of an attempt: the attempt is its own,
+// and has no result yet. The answer is nil if so.
+type CheckResults struct {
+	request
+	Worker core.NodeID
+	Key    Key
+	Task   core.TaskID
+	Fence  core.Fence
+}
+
+func (p *Part) handleCheckResults(id uint64, q CheckResults) {
+	unreported := func(a *wire.Attempt) bool {
+		return core.Fence(a.Fence) == q.Fence && core.NodeID(a.Node) == q.Worker && a.Result == nil
+	}
+	allowed := func() bool {
+		state := p.view.Ledger()
+		if p.authenticate(q.Worker, q.Key) == nil || state.Features() < core.FeaturesResultCopies {
+			return false
+		}
+		p.keys[q.Worker] = q.Key
+		t, _ := state.Task(q.Task)
+		return slices.ContainsFunc(t.GetAttempts(), unreported)
+	}
+	p.commit.Check(id, allowed, core.Faultf(core.CodeDenied, "the cluster expects no results of that attempt from this worker"))
 }

@@ -80,6 +80,17 @@ func cleanResult(r *wire.Result, age time.Duration) *wire.Result {
 	return r
 }
 
+// cleanCopies makes r say either how many members have the attempt's results, or why none has, if the
+// record alone does not hold them. A worker that claims copies which do not exist loses only its own results.
+func cleanCopies(r *wire.Result, spec *wire.Spec) {
+	switch {
+	case r.Copies > 0:
+		r.Copies, r.NotCopied = min(r.Copies, maxList), ""
+	case r.NotCopied == "" && ledger.NeedsCopy(spec, r):
+		r.NotCopied = "the worker ran the task with an hb older than 0.7"
+	}
+}
+
 // isStrained reports whether the texts of a worker must be short, because its pool has used up its
 // share of the records.
 func (p *Part) isStrained(id core.NodeID) bool {

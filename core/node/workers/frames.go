@@ -72,7 +72,7 @@ func (p *Part) handleInSession(s *session, e *wire.Envelope) error {
 		p.handleAsk(s, body.WorkerAsk)
 		return nil
 	case *wire.Envelope_Running:
-		if r := body.Running; max(len(r.Fences), len(r.Waiting), len(r.Begun), len(r.Ended)) > maxFences {
+		if r := body.Running; max(len(r.Fences), len(r.Waiting), len(r.Begun), len(r.Sending), len(r.Ended)) > maxFences {
 			return errNotAllowed
 		} else if !s.reports.take(p.view.Now(), reportRate) {
 			return nil
@@ -125,7 +125,9 @@ func (p *Part) acceptResult(id core.NodeID, d *wire.Done) bool {
 	t, _ := state.Task(core.TaskID(d.Task))
 	for _, a := range t.GetAttempts() {
 		if a.Fence == d.Fence && core.NodeID(a.Node) == id && a.Result == nil {
-			d.Result = state.Tellable(cleanResult(d.Result, time.Duration(p.view.ClusterWall()-a.GrantedNanos)))
+			cleanResult(d.Result, time.Duration(p.view.ClusterWall()-a.GrantedNanos))
+			cleanCopies(d.Result, t.Spec)
+			d.Result = state.Tellable(d.Result)
 			p.shortenResult(id, d)
 			return true
 		}

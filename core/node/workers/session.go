@@ -3,6 +3,7 @@ package workers
 import (
 	"cmp"
 	"net/netip"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -16,7 +17,10 @@ import (
 
 const (
 	// downAfter is how long a worker may be silent.
-	downAfter = 10 * time.Second
+	downAfter = ledger.DefaultDownAfter
+	// suspectAfter is how long it may be silent and still get new work. Workers that lose their line
+	// together are called down one by one, and must not get each other's tasks in between.
+	suspectAfter = downAfter / 2
 	// findLeader is how long workers have to find a new leader.
 	findLeader = 30 * time.Second
 	// checkInterval is how often the leader looks for silent workers.
@@ -30,7 +34,8 @@ type session struct {
 	id core.NodeID
 	run
 	heard     core.Instant
-	proposing int // open proposals
+	proposing int  // open proposals
+	suspected bool // the dispatcher gives it no work
 
 	assigned assignment
 	parted   parting
@@ -119,14 +124,15 @@ func (p *Part) update(s *session, h *wire.WorkerHello) {
 	}
 	now, last := s.load, s.passed
 	if now.Slots != last.Slots || now.Running != last.Running || now.Granted != last.Granted || now.Slowdown != last.Slowdown ||
-		max(now.Stress, last.Stress)-min(now.Stress, last.Stress) >= stressStep || s.heard.Sub(s.passedAt) >= cluster.LoadInterval {
+		max(now.Stress, last.Stress)-min(now.Stress, last.Stress) >= stressStep || s.heard.Sub(s.passedAt) >= cluster.LoadInterval ||
+		s.suspected {
 		p.passLoad(s)
 	}
 }
 
 func (p *Part) passLoad(s *session) {
 	if p.isUp(s) && s.heard != 0 {
-		s.passed, s.passedAt = s.load, p.view.Now()
+		s.passed, s.passedAt, s.suspected = s.load, p.view.Now(), false
 		p.host.HandleLoad(s.id, s.load)
 	}
 }
@@ -225,6 +231,22 @@ func (p *Part) Silence(id core.NodeID) time.Duration {
 		since = max(since, s.heard)
 	}
 	return p.view.Now().Sub(since)
+}
+
+// suspectSilent keeps new work from the workers that may soon be called down.
+func (p *Part) suspectSilent() {
+	limit := suspectAfter + cluster.TimeoutTrips*p.view.Overload.Slack()
+	var silent []core.NodeID
+	for id, s := range p.sessions { // the list is sorted below
+		if s.heard != 0 && !s.suspected && p.Silence(id) >= limit {
+			silent = append(silent, id)
+		}
+	}
+	slices.Sort(silent)
+	for _, id := range silent {
+		p.sessions[id].suspected = true
+		p.host.Suspect(id)
+	}
 }
 
 // proposeSilent proposes that the workers which have been silent for too long are down.

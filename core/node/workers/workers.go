@@ -41,6 +41,8 @@ type Host interface {
 	HandleTaskFrame(core.NodeID, *wire.Envelope)
 	// HandleLoad passes a worker's load to the dispatcher.
 	HandleLoad(core.NodeID, core.Load)
+	// Suspect keeps new work from a worker until its next HandleLoad.
+	Suspect(core.NodeID)
 	// Secret returns the plain text of a secret.
 	Secret(key string) ([]byte, *core.Fault)
 }
@@ -151,6 +153,7 @@ func (p *Part) Advance() {
 			p.led = now // this node has stood still, so silence says nothing
 		}
 		p.due = now.Add(checkInterval)
+		p.suspectSilent()
 		p.proposeSilent()
 	}
 }
@@ -183,6 +186,8 @@ func (p *Part) Handle(id uint64, q Request) {
 		p.handleCall(id, q)
 	case CheckBlob:
 		p.handleCheckBlob(id, q)
+	case CheckResults:
+		p.handleCheckResults(id, q)
 	default:
 		panic(fmt.Sprintf("workers: no handler for %T", q))
 	}

@@ -44,6 +44,7 @@ func (f *fixture) HandleTaskFrame(_ core.NodeID, e *wire.Envelope) { f.passed = 
 func (f *fixture) Pause(w Peer, d time.Duration)                   { f.paused[w.ID] = d }
 func (f *fixture) ShareUsedUp(pool, resource string)               { f.usedUp[pool+"/"+resource] = true }
 func (f *fixture) HandleLoad(core.NodeID, core.Load)               {}
+func (f *fixture) Suspect(core.NodeID)                             {}
 func (f *fixture) Secret(key string) ([]byte, *core.Fault)         { return []byte("plain " + key), nil }
 
 func keyOf(id core.NodeID) []byte  { return bytes.Repeat([]byte{byte(id)}, 32) }
@@ -201,6 +202,24 @@ func TestAWorkerReadsOnlyTheBlobsOfItsGrants(t *testing.T) {
 	}
 	if !allowed(gpu, gpu) || allowed(gpu, other) || allowed(other, gpu) {
 		t.Errorf("own %t, another's %t, with another key %t", allowed(gpu, gpu), allowed(gpu, other), allowed(other, gpu))
+	}
+}
+
+func TestAWorkerHandsOverOnlyTheResultsOfItsOpenAttempts(t *testing.T) {
+	f := newFixture(t)
+	allowed := func(key, task core.NodeID) bool {
+		id := f.Open("")
+		f.part.Handle(id, CheckResults{Worker: gpu, Key: Key(keyOf(key)), Task: core.TaskID(taskOf(task)), Fence: core.Fence(f.fences[task])})
+		f.Settle()
+		refusal, ok := f.Answer(id)
+		return ok && refusal == nil
+	}
+	if !allowed(gpu, gpu) || allowed(gpu, other) || allowed(other, gpu) {
+		t.Errorf("own %t, another's %t, with another key %t", allowed(gpu, gpu), allowed(gpu, other), allowed(other, gpu))
+	}
+	f.Apply(&wire.Command{Body: &wire.Command_Finish{Finish: &wire.Finish{Task: taskOf(gpu), Fence: f.fences[gpu], Result: &wire.Result{}}}})
+	if allowed(gpu, gpu) {
+		t.Error("a worker may replace the results of a task that has ended")
 	}
 }
 

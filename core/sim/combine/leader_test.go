@@ -133,7 +133,7 @@ func (l *leader) takeUnreliably() []*wire.Command {
 
 // drawStaleProposal returns what an earlier leader may have proposed, or nil.
 func (w *world) drawStaleProposal() *wire.Command {
-	switch w.Rand.IntN(6) {
+	switch w.Rand.IntN(7) {
 	case 0, 1:
 		t, m := OneOf(w.Generator, w.state.QueuedTasks()...), OneOf(w.Generator, w.directory()...)
 		if t == nil || t.Target == 0 && ledger.Objection(t.Spec, m) != "" {
@@ -152,6 +152,8 @@ func (w *world) drawStaleProposal() *wire.Command {
 		return OneOf(w.Generator,
 			&wire.Command{Body: &wire.Command_Expire{Expire: &wire.Expire{Tasks: [][]byte{id[:]}, DoubtNanos: int64(time.Second)}}},
 			&wire.Command{Body: &wire.Command_Release{Release: &wire.Release{}}})
+	case 4:
+		return w.drawResume()
 	}
 	sc := OneOf(w.Generator, w.state.Schedules()...)
 	if sc.GetCron() == "" {
@@ -159,6 +161,35 @@ func (w *world) drawStaleProposal() *wire.Command {
 	}
 	fire := &wire.Fire{Name: sc.Name, Order: sc.Order, AtNanos: w.Now / 1e9 * 1e9, Missed: w.Chance(20), Overdue: w.Chance(10), Rewind: sc.LastNanos > w.Now}
 	return &wire.Command{Body: &wire.Command_Fire{Fire: fire}}
+}
+
+// drawResume takes a grant from a machine that goes down and comes back. It returns what may follow
+// then, or nil if the runner's report has gone to the dispatcher.
+func (w *world) drawResume() *wire.Command {
+	t := OneOf(w.Generator, w.state.OpenGrants()...)
+	if t == nil || w.state.Features() < core.FeaturesResume {
+		return nil
+	}
+	a := ledger.OpenAttempt(t)
+	m, _ := w.state.Member(core.NodeID(a.Node))
+	if m.GetState() != ledger.Up || a.Node == founder {
+		return nil
+	}
+	requeue := &wire.Command{Body: &wire.Command_Requeue{Requeue: &wire.Requeue{Task: t.Id, Fence: a.Fence}}}
+	w.apply(downCommand(ledger.Crash, m), requeue, w.comeUp(m, false))
+	switch w.Rand.IntN(3) {
+	case 0:
+		return &wire.Command{Body: &wire.Command_ResumeAttempt{ResumeAttempt: &wire.ResumeAttempt{Task: t.Id, Fence: a.Fence}}}
+	case 1:
+		return finishCommand(t.Id, a.Fence, &wire.Result{Exit: int32(w.Rand.IntN(2))})
+	}
+	held := dispatch.Held{Node: core.NodeID(a.Node), Instance: core.Instance(m.Row.Instance), Fences: []core.Fence{core.Fence(a.Fence)}}
+	for _, other := range w.state.OpenOn(held.Node) {
+		fence := core.Fence(ledger.OpenAttempt(other).Fence)
+		held.Fences, held.Sending = append(held.Fences, fence), append(held.Sending, fence)
+	}
+	w.leader.stepDispatch(held)
+	return nil
 }
 
 // drawResult returns the report of a runner, which may come late or twice, or nil.
@@ -171,6 +202,9 @@ func (w *world) drawResult() *wire.Command {
 		&wire.Result{Exit: 1, Error: long}, &wire.Result{Lost: true, Error: long, OutputLost: long},
 		&wire.Result{Exit: 127, Error: "no such file", Unstarted: true}, &wire.Result{Error: "it hangs", Unstarted: true, Cancelled: true},
 	)
+	if w.state.Features() >= core.FeaturesResultCopies && w.Chance(20) {
+		result.Copies, result.NotCopied = OneOf[uint32](w.Generator, 0, 2), OneOf(w.Generator, "", "no room", long)
+	}
 	if w.Chance(w.Large) {
 		result.StdoutTail = make([]byte, 5000)
 	}

@@ -60,6 +60,9 @@ func (w *world) join() []*wire.Command {
 	token := &wire.CreateToken{Id: tokenID(id), Hash: keyOf(id), TtlNanos: int64(time.Hour), Uses: uint32(w.Rand.IntN(2))}
 	if w.Chance(w.workers) {
 		token.Worker = &wire.WorkerRights{Pool: OneOf(w.Generator, w.Pools...), AnyTask: w.Chance(50)}
+		if w.state.Features() >= core.FeaturesResume && token.ForgetAfterNanos == 0 && w.Chance(30) {
+			token.Worker.DownAfterNanos = int64(30 * time.Second)
+		}
 	}
 	if w.Chance(30) {
 		token.ForgetAfterNanos = int64(ledger.LeastForgetAfter)

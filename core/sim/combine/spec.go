@@ -238,6 +238,7 @@ func (g *Generator) addData(s *wire.Spec) {
 		s.Fetch = &wire.FetchPlan{Paths: []string{"out:{}"}, Exclude: []string{"*.tmp"}, SentNanos: g.Now, Waited: g.Chance(50)}
 	}
 	s.NoTruncate = g.option("no-truncate")
+	s.Replicate = g.option("replicate")
 }
 
 // fill makes a spec almost as large as the limit allows, with its densest or its longest content.

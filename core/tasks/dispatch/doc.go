@@ -107,7 +107,11 @@
 // for returnGrace those of tasks that may not run again: until then it can tell
 // how they ended. An attempt that is in its grace period, because its node stops or for
 // any other reason, keeps its grant until it has ended or the grace is over (grace.go).
+// A worker whose token has --down-after keeps its grants for that long.
 // Any other grant of a member that is agreed down is taken back at once.
+//
+// If the machine returns before such a task is granted again, the attempt continues. Until
+// the machine has said which attempts it still has, it gets no new work (resume.go).
 //
 // # Members that do not start tasks
 //

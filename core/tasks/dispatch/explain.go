@@ -302,6 +302,8 @@ func (m *Machine) against(p *placement, h, only *host) string {
 		return h.impaired
 	case h.lost:
 		return "does not answer"
+	case h.returning:
+		return "has just returned"
 	case h.known && h.slots() == 0:
 		return "takes no tasks for now (hb doctor there says why)"
 	}

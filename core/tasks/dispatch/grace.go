@@ -41,7 +41,7 @@ func (m *Machine) graceEnd(g *grant) core.Instant {
 		if h.farewell.lacks(attempt) {
 			return 0
 		}
-		if grace == 0 || grace > stopAfter {
+		if grace == 0 || grace > stopAfter || g.sending { // a hand-over of results may take as long
 			grace = stopAfter
 		}
 	case !g.killed && !reachedLimit(t, g, h):

@@ -39,6 +39,7 @@ type grant struct {
 	recalled  bool         // its runner was asked to give it back
 	exempt    bool         // from an earlier eviction: a rolling run needs its member drained
 	abandoned bool         // it is being taken back without its runner's word
+	sending   bool         // its results are being handed over, and its slots are free
 	spec      *wire.Spec
 	job       *jobShare      // nil if its member is unknown
 	need      []*wire.Amount // what it has of its host
@@ -59,6 +60,7 @@ func without(runs []*grant, g *grant) []*grant {
 // refresh brings the soft state about a task up to date with its record.
 func (m *Machine) refresh(now core.Instant, t *wire.Task) {
 	id := core.TaskID(t.Id)
+	m.trackSuspended(t)
 	open := ledger.OpenAttempt(t)
 	if g := m.grants[id]; g != nil && (open == nil || core.Fence(open.Fence) != g.fence) {
 		m.closeGrant(now, g)
@@ -81,9 +83,22 @@ func (m *Machine) refresh(now core.Instant, t *wire.Task) {
 	}
 }
 
-// closeGrant frees the slots of a grant that is no longer open.
+// closeGrant forgets a grant that is no longer open.
 func (m *Machine) closeGrant(now core.Instant, g *grant) {
 	delete(m.grants, g.task)
+	if !g.sending {
+		m.freeSlots(now, g)
+	}
+	if h := m.byID[g.node]; h != nil {
+		h.pool.large -= largeSize(g.need)
+		if g.sending {
+			h.sending--
+		}
+	}
+}
+
+// freeSlots frees the slots of a grant whose process has ended, or will not start.
+func (m *Machine) freeSlots(now core.Instant, g *grant) {
 	if m.firstRuns[g.key] == g {
 		delete(m.firstRuns, g.key)
 	}
@@ -96,10 +111,20 @@ func (m *Machine) closeGrant(now core.Instant, g *grant) {
 			h.extra -= g.width
 		}
 		h.wide -= g.width - 1
-		h.pool.large -= largeSize(g.need)
 		h.runs = without(h.runs, g)
 		h.begin(now)
 	}
+}
+
+// noteSending frees the slots of an attempt that only hands over its results. It does so for as
+// many attempts as the machine has slots, so that one whose uploads lag gets no further work.
+func (m *Machine) noteSending(now core.Instant, h *host, g *grant) {
+	if g.sending || h.sending >= h.slots() {
+		return
+	}
+	g.sending = true
+	h.sending++
+	m.freeSlots(now, g)
 }
 
 // follow tells the runner of an open grant, and of the wish to end it.
@@ -202,7 +227,7 @@ func (m *Machine) takeBack(now core.Instant, g *grant, why string, unstarted boo
 	if now < g.taken {
 		return
 	}
-	if until := max(m.leaseEnd(g), m.returnEnd(g), m.graceEnd(g)); now < until && !unstarted {
+	if until := max(m.leaseEnd(g), m.returnEnd(g), m.graceEnd(g), m.downAfterEnd(now, g)); now < until && !unstarted {
 		m.wakeAt(g, until)
 		return
 	}
@@ -240,6 +265,7 @@ func (m *Machine) held(now core.Instant, ev Held) {
 	}
 	fences := slices.Clone(ev.Fences)
 	slices.Sort(fences)
+	sending := slices.Sorted(slices.Values(ev.Sending))
 	for _, t := range m.opt.Ledger().OpenOn(ev.Node) {
 		g := m.grants[core.TaskID(t.Id)]
 		if g == nil {
@@ -253,12 +279,15 @@ func (m *Machine) held(now core.Instant, ev Held) {
 		if g.runsSince, g.runs = ev.Begun[g.fence]; g.runs {
 			m.started(h, g)
 		}
+		if _, sends := slices.BinarySearch(sending, g.fence); sends {
+			m.noteSending(now, h, g)
+		}
 	}
 	if ev.Stopping {
 		m.noteFarewell(now, h, ev)
 	}
 	m.askBack(now, h, ev.Waiting)
-	m.killStrays(h, ev.Fences)
+	m.killStrays(h, m.resumeHeld(now, h, ev))
 }
 
 // Runs says whether a task's open attempt runs, as its runner last said, under which

@@ -28,7 +28,9 @@ type host struct {
 	refusals  int          // attempts in a row that it gave back unasked
 	arrived   core.Instant // since when this leader knows its present run to be up
 	steady    core.Instant // when it no longer counts as flapping
-	open      int          // its open grants in the ledger
+	open      int          // its open grants in the ledger, without those in sending
+	sending   int          // its open grants whose slots are free; see noteSending
+	returning bool         // it gets no work until it is known which attempts it continues
 	plans     []*plan      // assignments to it that were not applied yet
 	wide      int          // slots that these take besides one each
 	extra     int          // slots of all these that are in addition to its own: alarms and urgent tasks
@@ -67,11 +69,11 @@ func (h *host) short(spec *wire.Spec) string {
 
 // ready says whether it could start a task now.
 func (h *host) ready() bool {
-	return h.state == ledger.Up && !h.lost && h.busy() < h.slots()
+	return h.usable() && h.busy() < h.slots()
 }
 
 // usable reports whether it gets tasks when it has room.
-func (h *host) usable() bool { return h.state == ledger.Up && !h.lost && h.slots() > 0 }
+func (h *host) usable() bool { return h.state == ledger.Up && !h.lost && !h.returning && h.slots() > 0 }
 
 // takes reports whether a host may be given a task now.
 func (m *Machine) takes(p *placement, h *host) bool { return m.fits(p, h) && p.objection(h) == "" }
@@ -132,6 +134,9 @@ func (m *Machine) memberChanged(now core.Instant, row *wire.Agreed) {
 	h := m.hostFor(now, row)
 	if h.state != ledger.Up {
 		h.known, h.gone = false, now
+	}
+	if h.arrived == now {
+		m.awaitReport(now, h)
 	}
 	for _, t := range m.opt.Ledger().OpenOn(h.id) {
 		if g := m.grants[core.TaskID(t.Id)]; g != nil {

@@ -87,10 +87,11 @@ type (
 		Instance        core.Instance
 		Fences, Waiting []core.Fence
 		Begun           map[core.Fence]int64
-		// Stopping says that the runner takes no more grants. Ended are then those whose
-		// results it has yet to deliver.
+		// Sending are those of Fences whose processes have ended, and whose results are being
+		// handed over. Ended are other attempts, whose ends the runner is reporting.
+		Sending, Ended []core.Fence
+		// Stopping says that the runner takes no more grants.
 		Stopping bool
-		Ended    []core.Fence
 	}
 
 	// Refused says that a runner does not have an attempt, never started it
@@ -194,6 +195,7 @@ type Machine struct {
 	model      *estimate.Model
 	firstRuns  map[estimate.Key]*grant // an early one of the open grants of each job
 	failures   exclude.Tracker
+	returns    returns
 	emptySince map[*host]core.Instant // of those with a slot that is left empty for a faster one
 	estimated  []*host                // whose frees or room are cached
 	matches    []*host                // see filter
@@ -239,6 +241,7 @@ func (m *Machine) reset() {
 	m.flying = map[core.TaskID]int{}
 	m.queue, m.pools = newQueue(), nil
 	m.emptySince = map[*host]core.Instant{}
+	m.returns = newReturns()
 }
 
 // Step takes an event and gives what is to be done, in order. The slice is
@@ -286,6 +289,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	}
 	m.lookAtDue(now)
 	m.checkStarts(now)
+	m.advanceReturns(now)
 	m.wake(now)
 	m.fill(now)
 	m.fillReserve(now)
@@ -294,7 +298,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 
 // Next is when the machine wants a Tick at the latest.
 func (m *Machine) Next() core.Instant {
-	return min(m.due, m.expiry, m.starts, m.again, m.queue.next())
+	return min(m.due, m.expiry, m.starts, m.again, m.queue.next(), m.returns.next())
 }
 
 func (m *Machine) put(e Effect) { m.effects = append(m.effects, e) }
@@ -310,6 +314,9 @@ func (m *Machine) lead(now core.Instant) {
 	}
 	m.learnAgain(now)
 	m.followAll(now)
+	for _, h := range m.hosts {
+		m.awaitReport(now, h)
+	}
 }
 
 // followAll takes in all open grants and queued tasks that the soft state does not have yet.
@@ -319,6 +326,7 @@ func (m *Machine) followAll(now core.Instant) {
 		m.refresh(now, t)
 	}
 	for _, t := range l.QueuedTasks() {
+		m.trackSuspended(t)
 		m.ready(now, t)
 	}
 }

@@ -140,6 +140,8 @@ func TestATaskThatBringsItsMemberDownWaitsEverLonger(t *testing.T) {
 		d.apply(down(1, uint32(i+1)))
 		d.settle()
 		d.boot(1, uint32(i+2), 1)
+		d.do(Held{Node: 1, Instance: core.Instance(i + 2)}) // a runner that starts says that it has nothing
+		d.settle()
 		if _, after := d.again(1); after != want*time.Second || (len(d.Problems(d.now)) == 1) != (i >= 2) {
 			t.Fatalf("after loss %d it waited %v, with %v", i+1, after, d.Problems(d.now))
 		}

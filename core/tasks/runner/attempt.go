@@ -18,6 +18,7 @@ const (
 	starting               // for the driver to start it
 	running
 	adopting  // left by an earlier run; for news of what became of it
+	sending   // its process has ended; for its results to reach the members
 	ending    // for its end to be on disk
 	reporting // for its end to be acknowledged
 	phases    // how many there are
@@ -68,16 +69,19 @@ type attempt struct {
 	lease    core.Instant // of an exclusive attempt: until when it may run
 	cause    cause
 
+	handsOver bool         // its results go to the members before it counts as ended
+	stopBy    core.Instant // if its cause is byStop: when the node will end
+
 	process *wire.Started // as far as it is known
 	begun   core.Instant  // when it began to run; core.Never: in an earlier run of the node
 	result  *wire.Result  // of ending and reporting
-	again   core.Instant  // of reporting: when to report next; of running: when the reboot is overdue
+	again   core.Instant  // of reporting: when to report next; of running: when the reboot is overdue; of sending: when to give up
 	wait    time.Duration // and how long to wait after that
 }
 
 // due is when an attempt needs attention.
 func (a *attempt) due() core.Instant {
-	if a.phase == reporting || a.phase == running && a.again != 0 {
+	if a.phase == reporting || (a.phase == running || a.phase == sending) && a.again != 0 {
 		return a.again
 	}
 	return core.Never
@@ -119,6 +123,7 @@ func (m *Machine) granted(now core.Instant, g *wire.Grant, uptime time.Duration)
 	if a.reboots() {
 		a.boot = m.opt.Boot
 	}
+	a.handsOver = m.opt.HandsOver || g.Spec.Replicate
 	a.early = a.spec.Repeatable() && !a.reboots() && g.Instance != 0 && m.opt.Instance != 0
 	m.insert(a)
 	m.fetch(a)
@@ -243,6 +248,9 @@ func intent(a *attempt) *wire.Record {
 	if a.reboots() {
 		spec.Turns = &wire.Turns{Reboot: true}
 	}
+	if a.handsOver {
+		addHandOver(spec, a.spec)
+	}
 	return &wire.Record{Body: &wire.Record_Intent{Intent: &wire.Intent{Grant: a.grant(spec), Boot: a.boot}}}
 }
 
@@ -257,7 +265,7 @@ func (m *Machine) note(a *attempt) (seq uint64) {
 // noteBegun journals what may run when this run of the node ends, for the next to adopt.
 func (m *Machine) noteBegun() {
 	for _, a := range m.live {
-		if a.phase >= handed && a.phase <= running {
+		if a.phase >= handed && a.phase <= running || a.phase == sending {
 			m.note(a)
 		}
 	}
@@ -276,7 +284,7 @@ func (m *Machine) olderRuns(a *attempt) bool {
 		return false
 	}
 	for _, b := range m.live {
-		if b.task == a.task && b.n < a.n && b.phase != reporting {
+		if b.task == a.task && b.n < a.n && b.phase != reporting && b.phase != sending {
 			return true
 		}
 	}
@@ -336,7 +344,11 @@ func (m *Machine) ended(now core.Instant, d *wire.Done) {
 	if r == nil {
 		r = &wire.Result{Exit: int32(core.CodeTaskLost), Error: "the driver gave no result"}
 	}
-	if !m.awaitsReboot(now, a, r) {
+	switch {
+	case m.awaitsReboot(now, a, r):
+	case a.mustSend(r):
+		m.beginSending(now, a, r)
+	default:
 		m.end(now, a, r)
 	}
 }
@@ -379,111 +391,4 @@ func (m *Machine) backlog() bool {
 
 func (m *Machine) done(a *attempt) *wire.Done {
 	return &wire.Done{Task: a.task[:], Fence: uint64(a.fence), Result: a.result}
-}
-
-// killed takes the leader's wish to end an attempt.
-func (m *Machine) killed(now core.Instant, k *wire.Kill) {
-	f := core.Fence(k.GetFence())
-	if a, ok := m.find(f); ok {
-		if len(k.Task) == 0 && !k.Unstarted {
-			m.kill(now, a, bySuperseded)
-		} else if !k.Unstarted {
-			m.kill(now, a, byKill)
-		} else if a.phase <= starting && a.cause == byItself {
-			m.giveBack(a, "it was asked back before it began")
-		}
-		return
-	}
-	// Who does not say which task it is knows that the grant is closed.
-	if len(k.GetTask()) != len(core.TaskID{}) || f == 0 {
-		return
-	}
-	task := core.TaskID(k.Task)
-	if m.mayHaveRun(k.Instance, k.Repeatable) && !m.past.done(f) {
-		m.giveUp(f, task, 1)
-		return
-	}
-	m.past.add(f, task, 0)
-	m.refuse(task, f, "it never came here")
-}
-
-// parting gives back what has not started: this run of the node ends, what runs
-// goes on without it.
-func (m *Machine) parting() {
-	m.noteBegun()
-	for _, a := range slices.Clone(m.live) {
-		if a.revocable() && a.cause == byItself {
-			m.giveBack(a, "its member is started again")
-		}
-	}
-}
-
-// resumed gives back what has not started. It may have been cancelled meanwhile.
-func (m *Machine) resumed() {
-	for _, a := range slices.Clone(m.live) {
-		if a.phase <= handed && a.cause == byItself {
-			m.giveBack(a, "its member stood still before it began")
-		}
-	}
-}
-
-// stopping begins to end every attempt.
-func (m *Machine) stopping(now core.Instant) {
-	m.noteBegun()
-	for _, a := range slices.Clone(m.live) {
-		if a.phase != reporting {
-			m.kill(now, a, byStop)
-		}
-	}
-}
-
-// kill begins to end an attempt.
-func (m *Machine) kill(now core.Instant, a *attempt, why cause) {
-	switch {
-	case a.phase == waiting, a.revocable() && a.cause == byItself:
-		a.cause = why // of what was handed on: when it turns out to have begun
-		m.giveBack(a, "it was ended before it began")
-	case a.phase == reporting:
-		m.report(now, a)
-	case a.cause != byItself && (a.cause != byKill || why == byKill), a.phase == ending: // another cause cuts a kill's grace short
-	default:
-		a.cause = why // of starting and adopting: when there is news of it
-		switch {
-		case a.phase == running:
-			m.terminate(a)
-		case a.phase == intending && a.seq == 0:
-			m.end(now, a, &wire.Result{Cancelled: true})
-		}
-	}
-}
-
-// terminate ends what runs, for the cause that is noted.
-func (m *Machine) terminate(a *attempt) {
-	m.order(&wire.ToRunner_Terminate{Terminate: &wire.RunnerTerminate{Fence: uint64(a.fence), GraceNanos: int64(a.cause.grace()), MayExtend: a.cause == byKill}})
-}
-
-// giveBack gives an attempt back, if it has not started.
-func (m *Machine) giveBack(a *attempt, why string) {
-	if a.phase == handed || a.phase == starting {
-		m.order(&wire.ToRunner_Recall{Recall: uint64(a.fence)})
-		return
-	}
-	m.withdraw(a, why)
-}
-
-// withdraw gives an attempt back that has not started. Should its intent outlive
-// that, it is reported as lost once more, and nobody counts it.
-func (m *Machine) withdraw(a *attempt, why string) {
-	if brings(a.spec) {
-		m.order(&wire.ToRunner_Drop{Drop: uint64(a.fence)})
-	}
-	m.forget(a)
-	m.remove(a)
-	m.past.add(a.fence, a.task, a.n)
-	m.refuse(a.task, a.fence, why)
-	m.changed()
-}
-
-func (m *Machine) refuse(task core.TaskID, f core.Fence, why string) {
-	m.put(Refuse{&wire.Refused{Task: task[:], Fence: uint64(f), Reason: why}})
 }

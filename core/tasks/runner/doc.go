@@ -113,6 +113,11 @@
 // Output is spooled by the driver under the fence. The driver deletes it when its task expires
 // (core/consensus/history).
 //
+// # Results that are handed over
+//
+// On a worker, and for a task with --replicate, an attempt has not ended until the driver has sent
+// its results to the members, or has said why it cannot (handover.go). Its slot is free meanwhile.
+//
 // # Reports
 //
 // Report and Held go to whoever leads. A report is repeated with a back-off

@@ -15,16 +15,3 @@ func (m *Machine) sayFarewell() {
 func (m *Machine) awaitsAck(a *attempt) bool {
 	return m.stops && a.phase == reporting && a.wait <= 2*reportFirst
 }
-
-// addFarewell completes the Held of a node that stops.
-func (m *Machine) addFarewell(held *Held) {
-	if !m.stops {
-		return
-	}
-	held.Stopping = true
-	for _, a := range m.live {
-		if a.phase == reporting {
-			held.Ended = append(held.Ended, a.fence)
-		}
-	}
-}

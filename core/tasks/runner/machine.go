@@ -52,6 +52,8 @@ type Options struct {
 	Doubtful core.Instance
 	// Overload lengthens the pauses between repeated reports; nil if there is no gauge.
 	Overload *overload.Gauge
+	// HandsOver says that the results of every attempt go to the members, as on a worker.
+	HandsOver bool
 }
 
 // Event is what the node tells the machine.
@@ -117,6 +119,13 @@ type (
 		Lost  bool
 	}
 
+	// ResultsSent answers SendResults: so many members have the results, or why none has.
+	ResultsSent struct {
+		Fence  core.Fence
+		Copies uint32
+		Why    string
+	}
+
 	// Resized says that another number of tasks may run at once from now on, and that
 	// this node has something else that they can need. What runs beyond that is not ended.
 	Resized struct {
@@ -140,6 +149,8 @@ func (Acked) event()     {}
 func (NewLeader) event() {}
 func (Resized) event()   {}
 func (Fetched) event()   {}
+
+func (ResultsSent) event() {}
 
 // Effect is what the machine wants done.
 type Effect interface{ effect() }
@@ -171,6 +182,13 @@ type (
 	// disk. Fetched follows.
 	Fetch struct{ Grant *wire.Grant }
 
+	// SendResults wants the output of an attempt, and the files that the grant's Spec.fetch
+	// names, handed over to the members. ResultsSent follows, unless AbortResults comes first.
+	SendResults struct{ Grant *wire.Grant }
+
+	// AbortResults gives up a SendResults.
+	AbortResults struct{ Fence core.Fence }
+
 	// AskLease asks whoever leads whether these exclusive attempts may run.
 	AskLease struct {
 		ID     uint64
@@ -191,10 +209,11 @@ type (
 	Held struct {
 		Fences, Waiting []core.Fence
 		Begun           []Begun
-		// Stopping says that the runner takes no more grants. Ended are then the attempts
-		// whose results are not acknowledged yet.
+		// Sending are those of Fences whose results are being handed over. Ended are the other
+		// attempts, whose ends are being reported.
+		Sending, Ended []core.Fence
+		// Stopping says that the runner takes no more grants.
 		Stopping bool
-		Ended    []core.Fence
 	}
 
 	// Note is a line for the operator. Warn marks what needs a look.
@@ -213,6 +232,9 @@ func (Report) effect()   {}
 func (Refuse) effect()   {}
 func (Held) effect()     {}
 func (Note) effect()     {}
+
+func (SendResults) effect()  {}
+func (AbortResults) effect() {}
 
 // Machine is the runner.
 type Machine struct {
@@ -268,7 +290,7 @@ func (m *Machine) recall(r *wire.Record) {
 		if _, known := m.find(core.Fence(g.GetFence())); !known && wellFormed(g) {
 			m.insert(&attempt{
 				fence: core.Fence(g.Fence), task: core.TaskID(g.Task), n: g.Attempt, spec: g.Spec, has: g.Has, reserve: g.Reserve, phase: adopting,
-				process: &wire.Started{Fence: g.Fence}, boot: b.Intent.Boot, noted: true,
+				process: &wire.Started{Fence: g.Fence}, boot: b.Intent.Boot, noted: true, handsOver: g.Spec.GetReplicate(),
 			})
 		}
 	case *wire.Record_Started:
@@ -277,8 +299,12 @@ func (m *Machine) recall(r *wire.Record) {
 		}
 	case *wire.Record_Ended:
 		if a, ok := m.find(core.Fence(b.Ended.GetFence())); ok {
-			m.move(a, reporting)
-			a.result, a.kept = b.Ended.Result, true
+			a.result, a.kept = b.Ended.Result, !a.mustSend(b.Ended.Result)
+			if a.kept {
+				m.move(a, reporting)
+			} else {
+				m.move(a, sending)
+			}
 		}
 	case *wire.Record_Forgotten:
 		if a, ok := m.find(core.Fence(b.Forgotten)); ok {
@@ -322,6 +348,8 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		m.newLeader(now)
 	case Fetched:
 		m.fetched(now, ev)
+	case ResultsSent:
+		m.resultsSent(now, ev)
 	case Resized:
 		m.opt.Slots, m.opt.Has = max(1, ev.Slots), ev.Has
 	}
@@ -379,6 +407,7 @@ func (m *Machine) begin(now core.Instant) {
 	}
 	m.begun = true
 	m.adopt()
+	m.resumeSending()
 	m.changed()
 }
 

@@ -36,6 +36,10 @@ func (m *Machine) reportOrGiveUp(now core.Instant, a *attempt) {
 		m.report(now, a)
 		return
 	}
+	if a.phase == sending {
+		m.abortSending(now, a)
+		return
+	}
 	m.end(now, a, &wire.Result{Exit: 1, Error: "the machine has not gone down for " + core.FormatDuration(rebootWithin)})
 }
 

@@ -127,9 +127,14 @@ func (m *Machine) sayHeld(now core.Instant) {
 			held.Waiting = append(held.Waiting, a.fence)
 		case a.phase == running:
 			held.Begun = append(held.Begun, Begun{a.fence, a.begun, a.process.StartedNanos})
+		case a.phase == sending:
+			held.Begun = append(held.Begun, Begun{a.fence, core.Never, a.result.StartedNanos})
+			held.Sending = append(held.Sending, a.fence)
+		case a.phase == reporting:
+			held.Ended = append(held.Ended, a.fence)
 		}
 	}
-	m.addFarewell(&held)
+	held.Stopping = m.stops
 	m.heldSent, m.heldChanged, m.heldDue = now, false, core.Never
 	if len(held.Fences) > 0 {
 		m.heldDue = now.Add(heldEvery + m.opt.Overload.Slack())

@@ -64,7 +64,7 @@ func (o *Output) List(live func(core.Fence) bool) ([]Left, error) {
 	var st unix.Statfs_t
 	tmpfs := unix.Statfs(o.dataDir, &st) == nil && st.Type == unix.TMPFS_MAGIC
 	for _, dir := range []string{spoolsDir(o.dataDir), workDir(o.dataDir)} {
-		err := eachEntry(dir, func(info fs.FileInfo) {
+		err := EachEntry(dir, func(info fs.FileInfo) {
 			name, suffix, _ := strings.Cut(info.Name(), ".")
 			number, err := strconv.ParseUint(name, 10, 64)
 			if err != nil || live(core.Fence(number)) {
@@ -90,6 +90,11 @@ func (o *Output) List(live func(core.Fence) bool) ([]Left, error) {
 		}
 	}
 	o.dirs = dirs
+	return Merge(all), nil
+}
+
+// Merge sorts a list by fence, and adds up the entries of each attempt. It overwrites the list.
+func Merge(all []Left) []Left {
 	slices.SortFunc(all, func(a, b Left) int { return cmp.Compare(a.Fence, b.Fence) })
 	merged := all[:0]
 	for _, left := range all {
@@ -99,7 +104,7 @@ func (o *Output) List(live func(core.Fence) bool) ([]Left, error) {
 			merged = append(merged, left)
 		}
 	}
-	return merged, nil
+	return merged
 }
 
 // Drop deletes what an attempt has left.
@@ -111,8 +116,8 @@ func (o *Output) Drop(f core.Fence) error {
 	return err
 }
 
-// eachEntry visits what is in a directory, if that exists, without holding all names at once.
-func eachEntry(path string, visit func(fs.FileInfo)) error {
+// EachEntry visits what is in a directory, if that exists, without holding all names at once.
+func EachEntry(path string, visit func(fs.FileInfo)) error {
 	dir, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -1,0 +1,231 @@
+package handover
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"hb/core"
+	"hb/core/bundle"
+	"hb/core/control"
+	"hb/core/daemon/service/servicetest"
+	"hb/core/daemon/taskfiles"
+	"hb/core/files/blobs"
+	"hb/core/files/space"
+	"hb/core/node"
+	"hb/core/node/status"
+	"hb/core/tasks/runnerd"
+	"hb/core/wire"
+)
+
+// A fixture is a cluster of three voters and a worker, whose services talk plain HTTP.
+type fixture struct {
+	*testing.T
+	members    []*machine
+	worker     *machine
+	leaderless atomic.Bool
+}
+
+type machine struct {
+	*Service
+	id     core.NodeID
+	addr   netip.AddrPort
+	events <-chan node.Event
+
+	down      atomic.Bool
+	free      atomic.Int64 // bytes on its disk
+	intercept atomic.Pointer[func(w http.ResponseWriter, r *http.Request, next http.Handler)]
+}
+
+// diskSize is the size of each disk. The log's reserve is then 50 MiB.
+const diskSize = 1000 << 20
+
+func newFixture(t *testing.T) *fixture {
+	f := &fixture{T: t}
+	for id := range core.NodeID(3) {
+		f.members = append(f.members, f.newMachine(id+1, false))
+	}
+	f.worker = f.newMachine(9, true)
+	f.worker.down.Store(true) // members cannot call it
+	return f
+}
+
+func (f *fixture) newMachine(id core.NodeID, worker bool) *machine {
+	m, dir := &machine{id: id}, f.TempDir()
+	env, events := servicetest.NewEnv(f.T, func(q node.Request) any { return f.answer(m, q) })
+	files := taskfiles.New(taskfiles.Options{
+		DataDir: dir, Store: blobs.Open(filepath.Join(dir, "blobs")), Worker: worker, Ask: env.Ask, Spawn: env.Go, Context: env.Context,
+		Dial: func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "tcp", to.String())
+		},
+	})
+	f.Cleanup(files.Fetcher.Close)
+	m.free.Store(diskSize)
+	store := OpenStore(dir)
+	store.usage = func(string) (space.Usage, error) {
+		store.mu.Lock()
+		defer store.mu.Unlock()
+		free := m.free.Load()
+		for _, held := range store.held {
+			free -= held.Bytes
+		}
+		return space.Usage{Total: space.Amount{Bytes: diskSize}, Free: space.Amount{Bytes: free, Inodes: space.Unlimited}}, nil
+	}
+	m.Service, m.events = New(env, Options{DataDir: dir, Worker: worker, Store: store, Files: files}), events
+	m.limits.retry = 10 * time.Millisecond
+
+	mux := http.NewServeMux()
+	m.Routes(mux)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("task") {
+			r.URL.RawQuery = "pool=spot" // as the hub does
+		}
+		if intercept := m.intercept.Load(); intercept != nil {
+			(*intercept)(w, r, mux)
+			return
+		}
+		mux.ServeHTTP(w, r)
+	}))
+	f.Cleanup(server.Close)
+	m.addr = netip.MustParseAddrPort(server.Listener.Addr().String())
+	return m
+}
+
+// answer stands in for the node of a machine.
+func (f *fixture) answer(self *machine, q node.Request) any {
+	switch q := q.(type) {
+	case status.Get:
+		view := status.View{}
+		if !f.leaderless.Load() {
+			view.Leader.ID = 1
+		}
+		return view
+	case status.GetMembers:
+		var view status.MembersView
+		for _, m := range append(f.members[:3:3], f.worker) {
+			v := status.MemberView{ID: m.id, Name: fmt.Sprint("m", uint64(m.id)), Addr: m.addr, Self: m == self, Role: "voter", Status: core.Alive}
+			if m == f.worker {
+				v.Role, v.Pool = "worker", "spot"
+			}
+			if m.down.Load() {
+				v.Status = core.Dead
+			}
+			if len(q.Of) == 0 && (m != f.worker || m == self) || len(q.Of) > 0 && q.Of[0] == m.id {
+				view.Members = append(view.Members, v)
+			}
+		}
+		return view
+	}
+	return nil
+}
+
+// setDown marks members as down or up, and makes all machines see that at once.
+func (f *fixture) setDown(down bool, members ...*machine) {
+	for _, m := range members {
+		m.down.Store(down)
+	}
+	for _, m := range append(f.members[:3:3], f.worker) {
+		m.mu.Lock()
+		m.rosterAt = time.Time{}
+		m.mu.Unlock()
+	}
+}
+
+// onRequest puts a function in front of the handlers of all members.
+func (f *fixture) onRequest(intercept func(w http.ResponseWriter, r *http.Request, next http.Handler)) {
+	for _, m := range f.members {
+		m.intercept.Store(&intercept)
+	}
+}
+
+func (f *fixture) writeFile(path string, data []byte) {
+	f.Helper()
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, data, 0o600)); err != nil {
+		f.Fatal(err)
+	}
+}
+
+// record returns a record of a spool.
+func record(stream uint32, data []byte) []byte {
+	return append(binary.BigEndian.AppendUint32(nil, stream<<24|uint32(len(data))), data...)
+}
+
+func (f *fixture) spoolPath(fence core.Fence) string {
+	return filepath.Join(f.worker.dataDir, "spool", fence.String())
+}
+
+// leave puts files into the directory of an attempt on the worker, and returns its grant.
+func (f *fixture) leave(fence core.Fence, files map[string][]byte, fetch ...string) *wire.Grant {
+	f.Helper()
+	for name, data := range files {
+		f.writeFile(filepath.Join(runnerd.WorkDir(f.worker.dataDir, fence), name), data)
+	}
+	spec := &wire.Spec{Files: &wire.Blob{}, Fetch: &wire.FetchPlan{Paths: fetch}}
+	return &wire.Grant{Task: make([]byte, 16), Fence: uint64(fence), Spec: spec}
+}
+
+// handOver has the worker send an attempt's results, and returns the task as the log would have it.
+func (f *fixture) handOver(g *wire.Grant) *wire.Task {
+	f.Helper()
+	f.worker.Send(g)
+	return f.awaitSent(g)
+}
+
+func (f *fixture) awaitSent(g *wire.Grant) *wire.Task {
+	f.Helper()
+	sent := servicetest.AwaitEvent[node.ResultsSent](f.T, f.worker.events)
+	result := &wire.Result{Copies: sent.Copies, NotCopied: sent.Why}
+	return &wire.Task{Id: g.Task, Spec: g.Spec, Result: result, Attempts: []*wire.Attempt{{Fence: g.Fence, Node: uint64(f.worker.id), Result: result}}}
+}
+
+// holders returns the members that have a copy, and those that have none.
+func (f *fixture) holders(fence core.Fence) (with, without []*machine) {
+	for _, m := range f.members {
+		if _, err := m.store.find(fence); err == nil {
+			with = append(with, m)
+		} else {
+			without = append(without, m)
+		}
+	}
+	return with, without
+}
+
+// fetch returns the regular files and the warning that a member gives for a query.
+func (f *fixture) fetch(m *machine, t *wire.Task, q control.FileQuery) (files map[string]string, warning string, err error) {
+	q.Skip = true
+	body, err := m.Left(f.Context(), t, q)
+	if err != nil {
+		return nil, "", err
+	}
+	defer func() { _ = body.Close() }()
+	files = map[string]string{}
+	err = bundle.Walk(body, func(e *bundle.Entry) error {
+		warning += e.Warning
+		if e.Name == "" || !e.Mode.IsRegular() {
+			return nil
+		}
+		var data bytes.Buffer
+		err := e.Print(&data)
+		files[e.Name] = data.String()
+		return err
+	})
+	return files, warning, err
+}
+
+// swallow reads a request, and never answers it.
+func swallow(_ http.ResponseWriter, r *http.Request, _ http.Handler) {
+	_, _ = io.Copy(io.Discard, r.Body)
+	<-r.Context().Done()
+}

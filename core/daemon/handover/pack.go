@@ -1,0 +1,128 @@
+package handover
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"os"
+
+	"hb/core"
+	"hb/core/bundle"
+	"hb/core/control"
+	"hb/core/daemon/handover/archive"
+	"hb/core/daemon/taskfiles"
+	"hb/core/fetch"
+	"hb/core/tasks/runnerd"
+	"hb/core/text/glob"
+	"hb/core/wire"
+)
+
+// A packList says what goes into the archive of an attempt.
+type packList struct {
+	fence   core.Fence
+	spool   []runnerd.SpoolFile
+	targets []fetch.Target
+	exclude []string
+}
+
+// listResults returns the output of an attempt, and the paths that a fetch with its task's plan
+// will ask for.
+func (s *Service) listResults(ctx context.Context, g *wire.Grant) (*packList, error) {
+	list := &packList{fence: core.Fence(g.Fence)}
+	var err error
+	list.spool, err = runnerd.SpoolFiles(s.dataDir, list.fence)
+	plan := g.Spec.GetFetch()
+	if err != nil || len(plan.GetPaths()) == 0 || g.Spec.Files == nil {
+		return list, err
+	}
+	item, err := s.files.Item(ctx, g.Spec)
+	if err != nil {
+		return nil, err
+	}
+	for _, word := range plan.Paths {
+		list.targets = append(list.targets, targetsOf(word, fetch.Element{Item: item})...)
+	}
+	for _, pattern := range plan.Exclude {
+		list.exclude = append(list.exclude, glob.Normalize(pattern))
+	}
+	return list, nil
+}
+
+// targetsOf returns the target of one --fetch for an element. There is none if the element's line
+// makes the path invalid; a fetch reports that itself.
+func targetsOf(word string, e fetch.Element) []fetch.Target {
+	rule, err := fetch.ParseRule(word)
+	if err != nil {
+		return nil
+	}
+	isDir := func(string) bool { return false } // it decides only where files go on the user's machine
+	targets, _ := fetch.Plan{Rules: []fetch.Rule{rule}}.Targets(e, isDir)
+	return targets
+}
+
+// A packer writes the archive of an attempt.
+type packer struct {
+	*packList
+	files   *taskfiles.Manager
+	archive *archive.Writer
+	present map[[2]string]bool // by path and pattern: whether a section that was written has anything
+}
+
+// pack writes the archive with what a list names.
+func (s *Service) pack(w io.Writer, list *packList) error {
+	buffered := bufio.NewWriterSize(w, bundle.BufferSize)
+	p := &packer{list, s.files, archive.NewWriter(buffered, list.exclude), map[[2]string]bool{}}
+	for _, file := range list.spool {
+		if err := p.addOutput(file); err != nil {
+			return err
+		}
+	}
+	for _, t := range list.targets {
+		if err := p.addTarget(t); err != nil {
+			return err
+		}
+	}
+	if err := p.archive.Close(); err != nil {
+		return err
+	}
+	return buffered.Flush()
+}
+
+func (p *packer) addOutput(f runnerd.SpoolFile) error {
+	file, err := os.Open(f.Path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }() // it was only read
+	p.archive.BeginOutput(f.Start, f.At)
+	_, err = io.Copy(p.archive, file)
+	return err
+}
+
+// addTarget adds a target, and its other readings as far as a fetch may try them.
+func (p *packer) addTarget(t fetch.Target) error {
+	for _, reading := range append([]fetch.Target{t}, t.Else...) {
+		present, err := p.addFiles(reading.Path, glob.Normalize(reading.Pattern))
+		if err != nil || present && reading.Pattern == "" {
+			return err
+		}
+	}
+	return nil
+}
+
+// addFiles adds the section of a path, unless the archive has it. It reports whether the path exists.
+func (p *packer) addFiles(path, pattern string) (present bool, err error) {
+	key := [2]string{path, pattern}
+	if present, written := p.present[key]; written {
+		return present, nil
+	}
+	p.archive.BeginFiles(path, pattern)
+	query := control.FileQuery{Path: path, Filter: bundle.Filter{Pattern: pattern, Exclude: p.exclude}, Skip: true}
+	err = p.files.WriteResults(p.archive, p.fence, query)
+	p.present[key] = err == nil
+	if errors.Is(err, taskfiles.ErrAbsent) {
+		return false, nil
+	}
+	return err == nil, err
+}

@@ -1,0 +1,88 @@
+package handover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"net/textproto"
+	"strings"
+	"time"
+
+	"hb/core"
+	"hb/core/daemon/taskfiles"
+	"hb/core/linux"
+)
+
+// A transfer is one upload of an archive to a member.
+//
+// The sender cannot judge progress by its writes, which buffers on the way absorb. So the receiver
+// sends a 102 response every progressEvery in which it has got on, and the sender gives up when
+// those stay out.
+type transfer struct {
+	to       taskfiles.Peer
+	path     string // of the URL, with its query
+	body     io.Reader
+	silence  time.Duration // for how long the receiver may say nothing
+	progress func()        // is called for each sign of progress
+}
+
+// A refusal is the answer of a member that has not taken an archive.
+type refusal struct {
+	status int
+	text   string
+}
+
+// Error returns the member's reason.
+func (r *refusal) Error() string { return r.text }
+
+// isFinal reports whether it is useless to ask the member again for the same hand-over.
+func isFinal(err error) bool {
+	r, refused := errors.AsType[*refusal](err)
+	return refused && r.status != http.StatusServiceUnavailable
+}
+
+// upload carries out a transfer, and returns the text of the answer.
+func (s *Service) upload(ctx context.Context, t transfer) (string, error) {
+	ctx, stop := s.files.WhileUp(ctx, t.to)
+	defer stop()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watchdog := time.AfterFunc(t.silence, func() { cancel(fmt.Errorf("no progress for %s", core.FormatDuration(t.silence.Round(time.Second)))) })
+	defer watchdog.Stop()
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		Got1xxResponse: func(int, textproto.MIMEHeader) error {
+			watchdog.Reset(t.silence)
+			t.progress()
+			return nil
+		},
+	})
+	r, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+t.to.Addr.String()+t.path, t.body)
+	if err != nil {
+		return "", err
+	}
+	answer, err := s.files.Fetcher.Client().Do(r)
+	if err != nil {
+		return "", causeOf(ctx, err)
+	}
+	defer func() { _ = answer.Body.Close() }() // it was only read
+	body, err := io.ReadAll(io.LimitReader(answer.Body, 500))
+	text := strings.TrimSpace(string(body))
+	if answer.StatusCode != http.StatusOK {
+		return "", &refusal{answer.StatusCode, text}
+	}
+	return text, err
+}
+
+// causeOf returns why a request has failed, without its URL.
+func causeOf(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	if inner := errors.Unwrap(err); inner != nil {
+		err = inner
+	}
+	return linux.Errno(err)
+}

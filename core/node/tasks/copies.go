@@ -1,0 +1,39 @@
+package tasks
+
+import (
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+// This file decides where an outputReader finds the output of an attempt whose machine may be gone.
+
+// hasCopy reports whether the reader is to read a copy of an attempt's output.
+func (r *outputReader) hasCopy(a *wire.Attempt) bool {
+	return a.Result.GetCopies() > 0 && r.noCopy != a.Fence
+}
+
+// mayContinue reports whether the reader follows an attempt that is suspended. Its output must not
+// be given up, because its machine may return and go on with it.
+func (r *outputReader) mayContinue(t *wire.Task) bool {
+	return r.follow && r.attempt == len(t.Attempts)-1 && r.part.view.Ledger().Suspended(t) != nil
+}
+
+// skipWorkers advances past the attempts on workers for which nothing needs to be pulled, or nothing
+// can be. It sends the output of one that the record holds.
+func (r *outputReader) skipWorkers(t *wire.Task) {
+	for r.attempt < len(t.Attempts) {
+		a := t.Attempts[r.attempt]
+		if a.Pool == "" || a.Outcome == "" || r.mayContinue(t) {
+			return
+		}
+		if r.offset == 0 && r.sendRecorded(t) {
+			continue
+		}
+		worker, _ := r.part.view.Ledger().Member(core.NodeID(a.Node))
+		if r.hasCopy(a) || worker.GetState() == ledger.Up {
+			return
+		}
+		r.attempt, r.offset = r.attempt+1, 0
+	}
+}
