@@ -126,7 +126,7 @@ func main() {
 	flag.IntVar(&b.queued, "queued", 99_000, "how many tasks are to wait in the queue (the ledger takes 100,000)")
 	flag.DurationVar(&b.length, "length", 3*time.Second, "how long to keep up each load, three times")
 	flag.StringVar(&b.peers, "peers", os.Getenv("PEERS"), "put etcd and hashicorp/raft, as this `PROGRAM` (scripts/peers) has them, under the same load by turns (default: $PEERS)")
-	flag.StringVar(&b.beside, "beside", "", "put another hb, this `PROGRAM`, under the same commits by turns: the one before a change")
+	flag.StringVar(&b.beside, "beside", "", "put another hb, this `PROGRAM`, under the same commits, or results of workers, by turns: the one before a change")
 	only := flag.String("only", ".", "take only the figures ("+names()+") that match this `REGEXP`; long ones only if it names them")
 	where := flag.String("dir", "", "keep the nodes' data under `DIR`, whose disk is measured (default: the temporary directory)")
 	strict := flag.Bool("strict", false, "exit 1 when a goal is missed")

@@ -21,6 +21,11 @@ func (b *bench) workers(ctx context.Context) (rows []row, err error) {
 	if b.parts.MatchString("processes") {
 		rows, err = b.workerProcesses(ctx, n)
 	}
+	if err == nil && b.parts.MatchString("results") {
+		var more []row
+		more, err = b.workerResults(ctx)
+		rows = append(rows, more...)
+	}
 	if err == nil && b.parts.MatchString("sessions") {
 		more, err := b.workerSessions(ctx, 10*n)
 		return append(rows, more...), err
