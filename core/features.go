@@ -120,5 +120,9 @@ const (
 	FeaturesEphemeral    Features = 10 // a worker can ask to be forgotten once it is down
 	FeaturesResultCopies Features = 10 // members keep copies of the results of workers, and of tasks with --replicate
 	FeaturesResume       Features = 10 // a machine that returns takes its attempts back, and tokens have --down-after
+	FeaturesUser         Features = 10 // administrators choose the user of a command
+	FeaturesDelays       Features = 10 // retries have a delay, and schedules a jitter
+	FeaturesIncidents    Features = 10 // a schedule fires once when a job begins to fail
+	FeaturesChanges      Features = 10 // a run records its circumstances
 	FeaturesPoolShares   Features = 10 // each pool has a share of the queue, the records, the offers and the workers
 )

@@ -47,8 +47,9 @@ NAME, or read the list through a pipe (hb members | less).
               with the size of the cluster. It is not in -o plain
 
 Members that left more than an hour ago appear only with --status left or by
-name. Below the table, on stderr, stand the problems that hb status shows, or
-those of the members that you select. JSON has "blame", which says who suspects
+name. Below the table, on stderr, stand the problems of the cluster and its
+members, or those of the members that you select; hb status adds those of jobs.
+JSON has "blame", which says who suspects
 a member and why, and "isolated".
 
 A machine that hb join has let in, but whose node has never reached the cluster,
@@ -369,7 +370,8 @@ func memberNotes(ctx context.Context, c *call.Call, cl *client.Client, list *api
 	selected := c.IsSet("status") || c.IsSet("tag") || len(c.Words) > 0
 	for _, p := range problems.Fold(slices.DeleteFunc(found.Problems, func(p api.Problem) bool {
 		listed := slices.ContainsFunc(list.Members, func(m api.Member) bool { return m.Name == p.Subject })
-		return selected && !listed && p.Severity != api.Critical || problems.KindOf(p.Code).Scope == problems.Advice && p.Code != "member-suspect"
+		ofJobs := problems.KindOf(p.Code).Scope == problems.Job && !listed && p.Severity != api.Critical
+		return ofJobs || selected && !listed && p.Severity != api.Critical || problems.KindOf(p.Code).Scope == problems.Advice && p.Code != "member-suspect"
 	})) {
 		lines = append(lines, render.Safe(p.Text()+problemLabel(p)))
 	}

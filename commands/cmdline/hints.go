@@ -19,7 +19,7 @@ var commandHints = map[string]string{
 	"start":   "systemctl start hb, or hb node, starts this machine's node; hb run and hb submit start tasks",
 	"stop":    "systemctl stop hb, or ^C where hb node runs, stops this machine's node; hb task cancel ends a task",
 	"restart": "systemctl restart hb restarts this machine's node (without the service: stop hb node and start it again); tasks go on meanwhile",
-	"reload":  "systemctl reload hb, or SIGHUP to hb node, has it read hb.toml again",
+	"reload":  "hb config reload makes this machine's node read hb.toml again",
 	"remove":  "hb leave, on a running member, takes it out; hb forget NODE takes out one that is dead",
 	"exec":    "hb run -- CMD runs a command on a member, hb run --all -- CMD on each",
 	"kill":    "hb task cancel ID ends a task",
@@ -55,6 +55,9 @@ var commandHints = map[string]string{
 	"node drain":  "hb drain NODE gives a member no new tasks",
 	"node join":   "hb join TOKEN joins a cluster",
 	"node logs":   "journalctl -u hb shows the node's log",
+
+	"schedule logs": "hb logs SCHEDULE prints the output of its last run",
+	"schedule edit": "hb schedule show SCHEDULE --toml prints a file to edit, which hb schedule apply FILE reads; or use hb schedule add --replace",
 }
 
 // sameHint maps further commands that users try to keys of commandHints.
@@ -64,7 +67,7 @@ var sameHint = map[string]string{
 	"job": "jobs", "queue": "jobs", "put": "kv", "uncordon": "undrain", "watch": "monitor", "force-leave": "remove",
 	"node info": "node status", "node show": "node status", "node inspect": "node status", "node health": "health",
 	"node start": "start", "node stop": "stop", "node restart": "restart", "node reload": "reload",
-	"node rm": "remove", "node remove": "remove", "node leave": "remove", "node add": "node join",
+	"node rm": "remove", "node remove": "remove", "node leave": "remove", "schedule log": "schedule logs", "schedule update": "schedule edit", "node add": "node join",
 }
 
 // commandHint returns the hint for a command that hb does not have, or "".
@@ -78,6 +81,14 @@ var flagSynonyms = map[string]string{
 	"node": "on", "host": "on", "chdir": "cwd", "workdir": "cwd", "label": "where", "tag": "where",
 	"j": "parallel", "P": "parallel", "jobs": "parallel", "max-procs": "parallel", "halt": "max-failures", "arg-file": "each",
 	"dependency": "after", "begin": "at", "time": "time-limit", "gres": "need", "gpus": "need", "mem": "need", "cpus": "need",
+	"e": "env", "u": "user", "become": "user", "sudo": "user", "random-delay": "jitter", "splay": "jitter",
+}
+
+// taskFlagHints has a hint for each flag that users try on a command that submits a task.
+var taskFlagHints = map[string]string{
+	"secret": "only a task that hb.toml defines gets secrets: secrets = [\"KEY\"] under [tasks.NAME]; see hb help set",
+	"d":      "hb submit starts a task without waiting for it, and --cwd sets its directory",
+	"detach": "hb submit starts a task without waiting for it",
 }
 
 func (a *arranger) unknownCommand(word string, known []*cli.Command) error {
@@ -128,6 +139,9 @@ func (a *arranger) unknownFlag(shown string) *core.Fault {
 	name := strings.TrimLeft(shown, "-") // the dashes would make everything look near
 	if slices.Contains([]string{"format", "fmt", "write-out", "yaml", "csv", "tsv", "plain", "jsonl", "no-headers"}, name) {
 		return fault.WithHint("-o json, -o jsonl and -o plain choose the format")
+	}
+	if taskFlagHints[name] != "" && slices.Contains(candidates, "retries") {
+		return fault.WithHint("%s", taskFlagHints[name])
 	}
 	if other := flagSynonyms[name]; slices.Contains(candidates, other) {
 		return fault.WithHint("did you mean --%s?", other)

@@ -14,16 +14,16 @@ import (
 func ConfigCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "config",
-		Usage: "check or print the configuration",
+		Usage: "check, print or reload the configuration",
 		Description: `hb.toml(5) describes the configuration. hb reads the file named by --config or
 HB_CONFIG; without them, root's is /etc/hb/hb.toml and that of other users
 $XDG_CONFIG_HOME/hb/hb.toml. If there is no file, the defaults apply.
 
 Examples:
 
-    hb config check && systemctl reload hb`,
+    hb config show`,
 		Action: call.Action(-1, func(c *call.Call) error {
-			return call.Usagef("hb config needs a subcommand: check, show or default")
+			return call.Usagef("hb config needs a subcommand: check, reload, show or default")
 		}),
 		Subcommands: []*cli.Command{
 			{Name: "check", Usage: "check the configuration for errors", ArgsUsage: "[FILE]", Action: call.PlainAction(1, runConfigCheck),
@@ -39,6 +39,23 @@ code.
 Examples:
 
     hb config check hb.toml`},
+			{Name: "reload", Usage: "make this machine's node read its configuration again", Action: call.PlainAction(0, runConfigReload),
+				Description: `Makes the node on this machine read hb.toml and hb.d again, and waits until the
+new settings are in effect. It works with and without systemd, and only for
+administrators. Running tasks are not affected. It prints the keys that have
+changed, and those that need a restart of the node:
+
+    applied: tasks.backup
+    needs a restart: node.bind
+
+If the configuration has errors, the node keeps its old one. hb then prints the
+errors like hb config check, and exits 78.
+
+To reload all members, run it as a task; hb-jobs(7) shows how.
+
+Examples:
+
+    hb config reload`},
 			{Name: "show", Usage: "print the configuration in effect", Action: call.PlainAction(0, runConfigShow),
 				Description: `Prints the configuration in effect, including defaults, in the format of
 hb.toml, also with --json.

@@ -19,6 +19,7 @@ import (
 	"hb/commands/doctor"
 	"hb/commands/render"
 	"hb/core"
+	"hb/core/api"
 	"hb/core/config"
 	"hb/core/daemon"
 	"hb/core/linux"
@@ -79,8 +80,8 @@ Values that are missing or unreadable count as unchanged. So does the UUID in
 any container, and the machine ID in one of Docker, Podman or Kubernetes. A
 --dev node checks nothing.
 
-SIGHUP makes the node read hb.toml again (hb.toml(5) says which keys change); a
---dev node without an hb.toml exits. Under systemd the node reports its
+hb config reload makes the node read hb.toml again (hb.toml(5) says which keys
+change). So does SIGHUP, at which a --dev node without an hb.toml exits. Under systemd the node reports its
 readiness and status and answers the watchdog. Tasks continue across systemctl
 reload hb and systemctl restart hb. A unit that needs the cluster, not only the
 node, waits for hb-online.target.
@@ -299,18 +300,19 @@ func reloadOnHangup(c *call.Call, started *config.Config) *daemon.Reload {
 	if checkConfigExists(path) != nil { // it has started with hb.d alone
 		path = ""
 	}
-	return &daemon.Reload{Wishes: wishes, Watch: watch, Read: func() (*config.Config, []string, error) {
+	return &daemon.Reload{Wishes: wishes, Watch: watch, Read: func() (*config.Config, api.Reloaded, error) {
 		if err := checkConfigExists(path); err != nil {
-			return nil, nil, err
+			return nil, api.Reloaded{}, err
 		}
 		conf, err := nodeConfig(c)
 		if err != nil {
-			return nil, nil, err
+			return nil, api.Reloaded{Errors: configFindings(c)}, err
 		}
-		remarks := reloadNotes(started, now, conf)
+		report := reloadReport(started, now, conf)
+		report.Warnings = configFindings(c)
 		now = conf
 		watch.Reloaded()
-		return conf, remarks, nil
+		return conf, report, nil
 	}}
 }
 

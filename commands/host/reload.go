@@ -1,34 +1,102 @@
 package host
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"strings"
+	"time"
 
+	"hb/commands/call"
+	"hb/commands/render"
 	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
 	"hb/core/config"
 )
 
-// reloadNotes describes the settings that a reload has applied, and those that need a restart.
-func reloadNotes(started, before, conf *config.Config) (remarks []string) {
-	var taken []string
+// reloadTimeout covers a node's waits for the cluster to learn of its new tags and tasks.
+const reloadTimeout = 30 * time.Second
+
+func runConfigReload(c *call.Call) error {
+	cl, err := c.Client()
+	if err != nil {
+		return err
+	}
+	limit, err := c.Timeout(reloadTimeout)
+	if err != nil {
+		return err
+	}
+	ctx := c.Context.Context
+	if limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
+	}
+	report, err := cl.Reload(ctx)
+	if client.IsOlder(err) {
+		return core.Faultf(core.CodeNo, "the node runs an hb older than 0.7").WithHint("restart it; until then, systemctl reload hb or SIGHUP reloads it")
+	}
+	if err != nil {
+		return err
+	}
+	if c.IsJSON() {
+		err = render.JSON(c.Stdout, report)
+	} else {
+		_, err = fmt.Fprint(c.Stdout, reloadText(report))
+	}
+	for _, warning := range report.Warnings {
+		c.Warn(warning, "hb config check lists it too")
+	}
+	if err == nil && len(report.Errors) > 0 {
+		return core.Faultf(core.CodeConfig, "the node keeps its old configuration")
+	}
+	return err
+}
+
+// reloadText returns the lines that hb config reload prints.
+func reloadText(report *api.Reloaded) string {
+	var b strings.Builder
+	for _, line := range report.Errors {
+		b.WriteString(render.Safe(line) + "\n")
+	}
+	if len(report.Applied) > 0 {
+		b.WriteString("applied: " + render.Safe(strings.Join(report.Applied, ", ")) + "\n")
+	}
+	if len(report.NeedRestart) > 0 {
+		b.WriteString("needs a restart: " + strings.Join(report.NeedRestart, ", ") + "\n")
+	}
+	return b.String()
+}
+
+// reloadReport lists the settings that a reload applies, and those that need a restart.
+func reloadReport(started, before, conf *config.Config) (report api.Reloaded) {
 	for _, change := range config.Changes(before, conf) {
 		if change.Live {
-			taken = append(taken, change.Key)
+			report.Applied = append(report.Applied, change.Key)
 		}
-	}
-	if len(taken) > 0 {
-		remarks = append(remarks, "the node has read its configuration again and applied: "+strings.Join(taken, ", "))
-	} else {
-		remarks = append(remarks, "the node has read its configuration again; there was nothing to apply")
 	}
 	for _, change := range config.Changes(started, conf) {
 		if !change.Live {
-			remarks = append(remarks, change.Key+": needs a restart")
+			report.NeedRestart = append(report.NeedRestart, change.Key)
 		}
 	}
-	return remarks
+	return report
+}
+
+// configFindings returns a line for each fault in the files that nodeConfig reads.
+func configFindings(c *call.Call) (lines []string) {
+	path, explicit := c.ConfigPath()
+	if !explicit && (c.Bool("dev") || path == "") {
+		return nil
+	}
+	_, findings := config.Load(path)
+	for _, f := range findings {
+		lines = append(lines, f.String())
+	}
+	return lines
 }
 
 // checkConfigExists returns an error if the node's configuration file has disappeared, so that a

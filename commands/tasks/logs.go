@@ -24,12 +24,12 @@ func LogsCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "logs",
 		Usage:     "print the output of a task",
-		ArgsUsage: "ID|SCHEDULE",
+		ArgsUsage: "ID|SCHEDULE|NAME",
 		Description: `Prints what a task has written so far, whichever member runs it: its stdout on
 stdout and its stderr on stderr, for all its attempts. Given the name of a
 schedule, it prints the output of the schedule's last task, and says on stderr if
-that failed. With -f it goes on until the task ends; ^C ends hb logs, never
-the task.
+that failed. Any other name stands for the last task with that name. With -f it
+goes on until the task ends; ^C ends hb logs, never the task.
 
 A task on many members (--all) or with many elements (--array) prints the output
 of all, with the same labels as in hb run; ID.N selects element N. With --each,
@@ -76,9 +76,12 @@ func runLogs(c *call.Call) error {
 	cl.NoReconnect = c.Bool("no-reconnect")
 	ctx, cancel := c.WaitContext()
 	defer cancel()
-	var run *api.Task // of a schedule
+	var run *api.Task // of a schedule or a name
 	resolve := func(ctx context.Context, cl *client.Client, name string, unheard error) (_ *api.Task, err error) {
 		run, err = lastRun(ctx, cl, name, unheard)
+		if errors.Is(err, client.ErrNotFound) {
+			run, err = lastNamed(ctx, cl, name, err)
+		}
 		return run, err
 	}
 	o := follow.LogOptions{Follow: c.Bool("follow"), LastAttempt: c.Bool("last-attempt"), Resolve: resolve}
@@ -138,4 +141,18 @@ func lastRun(ctx context.Context, cl *client.Client, name string, unheard error)
 		return nil, core.Faultf(core.CodeUnheard, "the schedule %s has made no task yet", name)
 	}
 	return cl.Task(ctx, *schedule.Task)
+}
+
+// lastNamed returns the last task with a name, or else notFound. A schedule of that name that has
+// made no task yet is not passed over.
+func lastNamed(ctx context.Context, cl *client.Client, name string, notFound error) (*api.Task, error) {
+	_, err := cl.Schedule(ctx, name)
+	if err == nil || name == "" {
+		return nil, notFound
+	}
+	page, err := cl.TaskPage(ctx, client.TaskQuery{Name: name, Newest: 1})
+	if err != nil || len(page.Tasks) == 0 {
+		return nil, notFound
+	}
+	return cl.Task(ctx, page.Tasks[0].ID)
 }

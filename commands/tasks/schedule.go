@@ -49,15 +49,34 @@ Examples:
 			show,
 			name("run", "submit the task of a schedule now",
 				"Submits the task of a schedule now, even if the schedule is paused, and prints the\ntask's ID. If the last task still runs and the schedule has --overlap skip, it exits 1.\n\nExamples:\n\n    hb schedule run disks", runScheduleRun),
-			name("pause", "stop submitting tasks until resumed",
-				"Makes a schedule submit no more tasks. Tasks that it has submitted continue.\n\nExamples:\n\n    hb schedule pause disks", changeSchedule("pause")),
-			name("resume", "end a pause",
-				"Makes a paused schedule submit tasks again. It does not make up for times in the pause.\n\nExamples:\n\n    hb schedule resume disks", changeSchedule("resume")),
+			{Name: "pause", Usage: "stop submitting tasks until resumed", ArgsUsage: "SCHEDULE...", Action: pauseSchedules("pause"),
+				Description: `Makes schedules submit no more tasks. Tasks that they have submitted continue.
+
+` + patternHelp + `
+
+Examples:
+
+    hb schedule pause disks
+    hb schedule pause 'dis*'`},
+			{Name: "resume", Usage: "end a pause", ArgsUsage: "SCHEDULE...", Action: pauseSchedules("resume"),
+				Description: `Makes paused schedules submit tasks again. They do not make up for times in the
+pause.
+
+` + patternHelp + `
+
+Examples:
+
+    hb schedule resume disks`},
 			name("remove", "remove a schedule",
-				"Removes a schedule. Tasks that it has submitted continue.\n\nExamples:\n\n    hb schedule remove disks", changeSchedule("remove")),
+				"Removes a schedule. Tasks that it has submitted continue.\n\nExamples:\n\n    hb schedule remove disks", runScheduleRemove),
 		},
 	}
 }
+
+const patternHelp = `A SCHEDULE may be a pattern with *, ? or [...], in quotes. hb prints the name of
+each schedule that a pattern has changed, so that you can undo exactly that. If
+you give several words and one matches no schedule, hb changes nothing and exits
+66. If it cannot change a schedule, it says so and goes on with the others.`
 
 const scheduleHelp = `A schedule submits a task each time it is due. The leader does this, and the
 replicated log records it, so a change of leader neither repeats nor loses a
@@ -77,12 +96,13 @@ The columns of the list:
     SKIPPED   how often it was due and submitted none`
 
 func scheduleAddCommand() *cli.Command {
-	flags := call.GroupFlags([][2]string{{"The schedule", "tz event overlap catch-up within overdue-after replace"}}, []cli.Flag{
+	flags := call.GroupFlags([][2]string{{"The schedule", "tz event overlap catch-up within jitter overdue-after replace"}}, []cli.Flag{
 		&cli.StringFlag{Name: "tz", Usage: "read the cron line in the time zone `ZONE`, like Europe/Berlin (default: UTC)"},
-		&cli.StringFlag{Name: "event", Usage: "instead of a cron line: submit the task at each event of this `KIND`: succeeded:NAME, failed:NAME, overdue:NAME, recovered:NAME, set:KEY, agreed-up, agreed-down, drained or resumed"},
+		&cli.StringFlag{Name: "event", Usage: "instead of a cron line: submit the task at each event of this `KIND`: succeeded:NAME, failed:NAME, failing:NAME, overdue:NAME, recovered:NAME, set:KEY, agreed-up, agreed-down, drained or resumed"},
 		&cli.StringFlag{Name: "overlap", Usage: "what to do if the last task still runs: `WORD` is skip (default), queue, or allow (default with --event)"},
 		&cli.StringFlag{Name: "catch-up", Usage: "how many tasks make up for times missed in an interruption: `WORD` is skip (none), once (one for all, default) or all (one for each)"},
 		&cli.DurationFlag{Name: "within", Usage: "make up only for times missed in the last `DURATION`, at least 1m (default: no limit)"},
+		&cli.DurationFlag{Name: "jitter", Usage: "start each run up to `DURATION` late, at random; with --all, each member has its own delay"},
 		&cli.DurationFlag{Name: "overdue-after", Usage: "report the schedule as overdue when it has not succeeded for `DURATION`, whatever the reason"},
 		&cli.BoolFlag{Name: "replace", Usage: "replace a schedule of this name that has another definition"},
 	})
@@ -107,6 +127,9 @@ the first Tuesday of the month.
 
 An edited @every schedule keeps its rhythm, unless the interval changes.
 
+With --jitter, the task is submitted on time and then waits in the queue, for
+another random time in each run. hb schedule run starts it at once.
+
 With --overlap queue, a run waits until the one before it has ended. If it has
 elements (--each, --array or --all), they run one at a time, unless --parallel
 allows more.
@@ -120,7 +143,7 @@ Events: with --event the schedule submits a task at each event instead:
 
     hb schedule add vanish --event agreed-down -- /usr/local/bin/page
     hb schedule add verify --event succeeded:backup -- /usr/local/bin/verify
-    hb schedule add alarm --event failed:backup,report -- /usr/local/bin/page
+    hb schedule add alarm --event failing:backup,report -- /usr/local/bin/page
     hb schedule add late --event 'overdue:*' -- /usr/local/bin/page
 
 These events are in the replicated log, so without a majority there are none.
@@ -128,12 +151,16 @@ succeeded:NAME and failed:NAME stand for the end of any task called NAME or made
 by the schedule NAME. A task has also failed if it timed out, its result is
 unknown or a shutdown ended it, but not if a person cancelled it. So has a run
 that cannot start: see hb-jobs(7). hb warns if nothing has that NAME yet.
+A list of names means any one of them: succeeded:a,b fires after a, and again
+after b. hb-jobs(7) shows how to run a job after both.
+failing:NAME comes at the first failure of a job, and then not again until that
+job has succeeded. Use it for alerts.
 overdue:NAME comes once when the schedule NAME has not succeeded within its
 --overdue-after, also if it is paused; recovered:NAME at its first success after
 that or after a failure. The NAME * stands for all other schedules, and all tasks
 that an hb.toml defines. With owners_only = true in hb.toml, a schedule gets
 these events only for the jobs of its own owner, even an administrator's.
-hb-jobs(7) has recipes for mail and webhooks.
+hb-jobs(7) has recipes for mail, and for webhooks such as Slack.
 agreed-down means that a member is down for any reason except a restart from
 which it returns in time. agreed-down:crash,overdue selects reasons; hb help
 events lists them. If a member's link fails again within 10 minutes of its
@@ -261,9 +288,13 @@ func runScheduleRun(c *call.Call, s *schedule.Command) error {
 	return printSubmitted(c, made)
 }
 
-// changeSchedule returns the action of pause, resume or remove.
-func changeSchedule(word string) func(*call.Call, *schedule.Command) error {
-	return func(c *call.Call, s *schedule.Command) error { return s.Change(c.Words[0], word) }
+func runScheduleRemove(c *call.Call, s *schedule.Command) error {
+	return s.Change(c.Words[0], "remove")
+}
+
+// pauseSchedules returns the action of pause or resume.
+func pauseSchedules(verb string) cli.ActionFunc {
+	return call.PlainAction(-1, withNamedSchedule(func(c *call.Call, s *schedule.Command) error { return s.Pause(c.Words, verb) }))
 }
 
 // tomlFlag is on the commands that show schedules.

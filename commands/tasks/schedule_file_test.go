@@ -42,7 +42,7 @@ func asShown(want *control.NewSchedule) control.Schedule {
 	}
 	sc := control.Schedule{
 		Name: want.Name, Cron: text(want.Cron), Event: text(want.Event), Zone: want.Zone,
-		Overlap: want.Overlap, CatchUp: want.CatchUp, Within: &want.Within, Spec: want.Spec,
+		Overlap: want.Overlap, CatchUp: want.CatchUp, Within: &want.Within, Jitter: want.Jitter, Spec: want.Spec,
 	}
 	if want.OverdueAfter != 0 {
 		sc.OverdueAfter = &want.OverdueAfter
@@ -58,6 +58,7 @@ func asShown(want *control.NewSchedule) control.Schedule {
 func TestEachFlagOfAScheduleIsInItsFile(t *testing.T) {
 	also := map[string]string{ // what a flag does not go without, or stands for
 		"rerun": "on = \"a\"\n", "null": "each = \"schedule.go\"\n", "parallel": "all = true\n", "max-failures": "all = true\n", "skip-down": "all = true\n",
+		"retry-delay": "retries = 1\n",
 	}
 	other := map[string]string{"send": "[\"schedule.go\"]", "each": `"schedule.go"`, "array": `"1-10"`, "where": `["a=b"]`, "env": `["A=b"]`, "cwd": `"/tmp"`, "stdin": `"text"`, "need": `["gpu=1"]`, "at-most": `["db=2"]`}
 	for _, f := range scheduleAddCommand().Flags {

@@ -53,6 +53,11 @@ members must define: --tasks writes these definitions to a file for /etc/hb/hb.d
 Without --tasks they end the output, as comments. Other jobs are commands, which
 need allow_exec = true and run as the user hb; see hb.toml(5).
 
+With --keep-users, a job with a user becomes a command that runs as that user,
+as with hb run --user. The members then need allow_exec = true, and no
+definitions. Only an administrator can apply such a file. Its jobs are named
+after their user and program. For one user's crontab, add --user NAME.
+
 A task's variables and input stay in its definition, and hb then makes that file
 readable only by its owner. Those of a command are part of its schedule, which
 other users can read; see owners_only in hb.toml(5).
@@ -64,6 +69,7 @@ Examples:
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "system", Usage: "each line names a user, as in /etc/cron.d"},
 			&cli.StringFlag{Name: "user", Usage: "the jobs of a user's crontab run as the user `NAME`"},
+			&cli.BoolFlag{Name: "keep-users", Usage: "jobs with a user become commands that run as that user, and need no definitions"},
 			&cli.StringFlag{Name: "tasks", Usage: "write the definitions of tasks to `FILE`"},
 			&cli.StringFlag{Name: "group", Usage: "the jobs form the group `NAME`, which a later import with this NAME replaces as a whole"},
 			&cli.StringFlag{Name: "tz", Usage: "the times are in the time zone `ZONE` (default: this machine's)"},
@@ -81,5 +87,6 @@ func runScheduleImport(c *call.Call) error {
 	return schedule.Import(c.Console(), c.Words[0], schedule.ImportOptions{
 		System: c.Bool("system"), SystemSet: c.IsSet("system"), User: c.String("user"), Tasks: c.String("tasks"),
 		Zone: c.String("tz"), On: hostlist.Clean(c.String("on")), All: c.Bool("all"), Group: c.String("group"),
+		KeepUsers: c.Bool("keep-users"),
 	})
 }

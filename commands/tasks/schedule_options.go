@@ -17,8 +17,8 @@ import (
 // scheduleOptions describe a schedule, from the flags of hb schedule add or from a file.
 type scheduleOptions struct {
 	taskopt.Options
-	want                 api.NewSchedule
-	within, overdueAfter time.Duration
+	want                         api.NewSchedule
+	within, overdueAfter, jitter time.Duration
 }
 
 func newScheduleOptions(stdin io.Reader) *scheduleOptions {
@@ -30,7 +30,7 @@ func (o *scheduleOptions) fields() map[string]any {
 	fields := o.Options.Fields()
 	maps.Copy(fields, map[string]any{
 		"event": &o.want.Event, "tz": &o.want.Zone, "overlap": &o.want.Overlap, "catch-up": &o.want.CatchUp,
-		"within": &o.within, "overdue-after": &o.overdueAfter, "replace": &o.want.Replace,
+		"within": &o.within, "overdue-after": &o.overdueAfter, "jitter": &o.jitter, "replace": &o.want.Replace,
 	})
 	return fields
 }
@@ -45,6 +45,7 @@ func (o *scheduleOptions) define(c *console.Console) (*schedule.Definition, erro
 		return nil, core.Faultf(core.CodeBadInput, "--each %s: there are no lines, so the schedule would never run anything", o.Each)
 	}
 	o.want.Within, o.want.OverdueAfter, o.want.Spec = o.within.Seconds(), o.overdueAfter.Seconds(), job.Spec
+	o.want.Jitter = o.jitter.Seconds()
 	return &schedule.Definition{NewSchedule: &o.want, Job: job}, nil
 }
 

@@ -42,6 +42,9 @@ func showTask(c *call.Call, id string, ask func(context.Context, *client.Client,
 	if err != nil {
 		return err
 	}
+	if c.Format != "plain" {
+		addChanges(ctx, c, cl, task)
+	}
 	switch {
 	case c.IsJSON():
 		return render.JSON(c.Stdout, task)
@@ -98,7 +101,7 @@ func printTask(c *call.Call, t *api.Task, problems []string) error {
 			add("no limits", runnerd.NoLimits(t.Result.Unlimited))
 		}
 	}
-	errs := []error{render.Pairs(c.Stdout, facts, c.Width(), c.Color(), "command"), printAttempts(c, t), printElements(c, t), printCandidates(c, t)}
+	errs := []error{render.Pairs(c.Stdout, facts, c.Width(), c.Color(), "command"), printChanges(c, t.Changes), printAttempts(c, t), printElements(c, t), printCandidates(c, t)}
 	if t.Result != nil {
 		errs = append(errs, printTail(c, t.ID, "stdout", t.Result.StdoutTail), printTail(c, t.ID, "stderr", t.Result.StderrTail))
 	}

@@ -27,7 +27,8 @@ func ListCommand() *cli.Command {
 		Description: listHelp + `
 
 hb tasks is the same as hb tasks list; hb task works too. Where a subcommand
-takes an ID, six or more of its first characters do, if no other ID has them.
+takes an ID, its first characters do, if no other ID has them. An ID begins with
+the time of the submit, so give about twelve; hb needs at least six.
 
 Examples:
 

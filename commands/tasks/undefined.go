@@ -85,5 +85,5 @@ func reloadHint(c *call.Call, task string) string {
 	case slices.ContainsFunc(findings, func(f config.Finding) bool { return !f.Private }):
 		return "this machine's configuration defines " + task + ", but has errors: hb config check lists them; then reload the node"
 	}
-	return "this machine's configuration defines " + task + ", but the node has not read it yet: systemctl reload hb, or SIGHUP to hb node"
+	return "this machine's configuration defines " + task + ", but the node has not read it yet: hb config reload"
 }

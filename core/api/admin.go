@@ -69,3 +69,23 @@ type TagsBody struct {
 	Set  map[string]string `json:"set"`
 	Drop []string          `json:"drop"`
 }
+
+// Reloaded is the shape hb.reloaded/1: what came of reading a node's configuration again.
+type Reloaded struct {
+	Schema string `json:"schema"`
+	// Errors has a line for each error. If there is any, the node keeps its old configuration.
+	Errors []string `json:"errors"`
+	// Warnings has a line for each fault with which the node can run.
+	Warnings []string `json:"warnings"`
+	// Applied are the keys that have changed, and are now in effect.
+	Applied []string `json:"applied"`
+	// NeedRestart are the keys that have changed since the node started, and need a restart.
+	NeedRestart []string `json:"need_restart"`
+}
+
+// Caller is the shape hb.caller/1: who the node takes the client for.
+type Caller struct {
+	Schema string `json:"schema"`
+	User   string `json:"user"`
+	Right  string `json:"right"` // read, submit or admin
+}

@@ -16,6 +16,9 @@ type NewSchedule struct {
 	Spec    Spec    `json:"spec"`
 	// OverdueAfter is after how many seconds without a success the schedule is overdue; 0: never.
 	OverdueAfter float64 `json:"overdue_after,omitempty"`
+	// Jitter delays each run, and each machine of an All, by a random part of so many seconds. It
+	// needs hb 0.7.
+	Jitter float64 `json:"jitter,omitempty"`
 }
 
 // Schedules is the shape hb.schedules/1: the schedules by name, from the part of the log
@@ -67,6 +70,8 @@ type Schedule struct {
 	// SkippedSince is how often it was skipped since it submitted its last task. Clusters
 	// with members older than hb 0.3 do not count this.
 	SkippedSince uint64 `json:"skipped_since"`
+	// Jitter is as in NewSchedule.
+	Jitter float64 `json:"jitter,omitempty"`
 }
 
 // ScheduleRun is an ended task of a schedule.
@@ -77,6 +82,8 @@ type ScheduleRun struct {
 	At     *time.Time `json:"at"`   // when it ended
 	Node   *string    `json:"node"` // the member's name; null: it never ran, or on several
 	Took   float64    `json:"took_seconds"`
+	// Reason is set if it has failed although no command has, as when it missed a member.
+	Reason string `json:"reason,omitempty"`
 }
 
 // ScheduleEnd is how a task of a schedule ended.
@@ -85,6 +92,8 @@ type ScheduleEnd struct {
 	Status string     `json:"status"`
 	Exit   int        `json:"exit"`
 	At     *time.Time `json:"at"`
+	// Reason is as in ScheduleRun.
+	Reason string `json:"reason,omitempty"`
 }
 
 // ScheduleChange is the shape hb.schedule-change/1: what adding a schedule would change.

@@ -258,6 +258,9 @@ type TaskRow struct {
 	Ended     *time.Time `json:"ended"`
 	Exit      *int       `json:"exit"`
 
+	// Took is how long its last attempt ran, or all its elements; missing unless it has run and ended.
+	Took float64 `json:"took_seconds,omitempty"`
+
 	After      []string   `json:"after"` // the tasks that it waits for, or waited for
 	AfterEnded []string   `json:"after_ended"`
 	At         *time.Time `json:"at"`

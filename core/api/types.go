@@ -207,6 +207,11 @@ type Spec struct {
 	// Replicate copies the output, and the files that Fetch names, to other members before the task
 	// ends. Workers always do that. It needs hb 0.7.
 	Replicate bool `json:"replicate,omitempty"`
+	// User is whom the command runs as. It is for administrators, and closes the task to all other
+	// users. Like RetryDelay, it needs hb 0.7.
+	User string `json:"user,omitempty"`
+	// RetryDelay is the time between a failure and the next attempt; 0: a few seconds.
+	RetryDelay float64 `json:"retry_delay_seconds,omitempty"`
 }
 
 // The limits of Spec.Environment, in bytes and in variables.
@@ -389,6 +394,12 @@ type Task struct {
 	// FailuresOn lists the members on which the failures of its elements gather.
 	FailuresOn []MemberFailures `json:"failures_on,omitempty"`
 	Replicate  bool             `json:"replicate,omitempty"`
+	User       string           `json:"user,omitempty"`
+	RetryDelay float64          `json:"retry_delay_seconds,omitempty"`
+	// Changes is added to a failed run by hb task show and hb web, from GET /v1/tasks/{id}/changes.
+	Changes *Changes `json:"changes,omitempty"`
+	// NotBefore is when the jitter or the retry delay of a queued task ends.
+	NotBefore *time.Time `json:"not_before,omitempty"`
 
 	Progress *Progress `json:"progress,omitempty"` // of a task with elements
 	// KeptOn names the workers that have not confirmed a deletion. Only its response has it.

@@ -217,3 +217,14 @@ func (c *Client) AddToken(ctx context.Context, t api.NewToken) (*api.Tokens, err
 func (c *Client) RevokeToken(ctx context.Context, id string) (*api.Tokens, error) {
 	return post[api.Tokens](ctx, c, "/v1/tokens/"+segment(id)+"/revoke", nil)
 }
+
+// Reload makes the node read its configuration again, and waits for the result. Errors in the
+// configuration are part of that result.
+func (c *Client) Reload(ctx context.Context) (*api.Reloaded, error) {
+	return post[api.Reloaded](ctx, c, "/v1/config/reload", nil)
+}
+
+// Caller returns who the node takes this client for.
+func (c *Client) Caller(ctx context.Context) (*api.Caller, error) {
+	return get[api.Caller](ctx, c, "/v1/caller")
+}

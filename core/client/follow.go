@@ -124,6 +124,8 @@ type TaskEvent struct {
 	Line    *api.EndedElement
 	// Incomplete says with ElementEnded and Ended that some output is missing from the events.
 	Incomplete bool
+	// Salvaged says with OutputLost that the events before it had the tails of the record.
+	Salvaged bool
 }
 
 // FollowOptions change what FollowWith reports.
@@ -134,6 +136,8 @@ type FollowOptions struct {
 	NoReasons bool
 	// NoRepair does not take output that its member has lost from the task's record.
 	NoRepair bool
+	// Salvage reports the tails in the record if a member sends none of a long output.
+	Salvage bool
 	// NoWait ends with what has been printed so far; the task of Ended may still run.
 	NoWait bool
 	// LastAttempt reports standard output only of the last attempt, when that has ended.

@@ -39,12 +39,26 @@ func (r *outputReader) run(ctx context.Context) (task *api.Task, whole bool, err
 		err = r.announce(ctx, task.Attempts[n-1].N, task)
 	}
 	if err == nil && r.ends.missing(task) {
-		err = r.emit(ctx, TaskEvent{Kind: OutputLost, Element: r.element, Task: task, Reason: r.client.whyLost(ctx, task, len(r.ends.ends) == 0)})
+		err = r.reportLoss(ctx, task)
 	}
 	if whole = r.ends.whole(task); !whole {
 		r.incomplete.Store(true)
 	}
 	return task, whole, err
+}
+
+// reportLoss emits OutputLost. With Salvage, the tails in the record come before it.
+func (r *outputReader) reportLoss(ctx context.Context, task *api.Task) (err error) {
+	lost := TaskEvent{Kind: OutputLost, Element: r.element, Task: task, Reason: r.client.whyLost(ctx, task, len(r.ends.ends) == 0)}
+	if r.Salvage {
+		lost.Salvaged, err = r.ends.salvage(task, func(piece *api.Output) error {
+			return r.emit(ctx, TaskEvent{Kind: Printed, Element: r.element, Output: piece})
+		})
+	}
+	if err != nil {
+		return err
+	}
+	return r.emit(ctx, lost)
 }
 
 func (r *outputReader) output(ctx context.Context, follow bool, each func(*api.Output) error) (*api.Task, error) {

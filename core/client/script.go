@@ -35,7 +35,8 @@ func (j *Job) readScript() error {
 	s, name := &j.Spec, filepath.Base(j.Script)
 	s.Name = cmp.Or(s.Name, name)
 	bare := lacksTools(s.Env)
-	if whole && !bare && len(text) <= maxInlineScript && (j.Lines == nil || !items.Marked(string(text))) {
+	private := s.User != "" // every user of a machine can see a command line
+	if whole && !bare && !private && len(text) <= maxInlineScript && (j.Lines == nil || !items.Marked(string(text))) {
 		s.Argv = []string{"/bin/sh", "-c", inlineLauncher, name, string(text)}
 	} else {
 		dir := "."

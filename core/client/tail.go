@@ -78,6 +78,29 @@ func (t *tails) complete(task *api.Task, print func(*api.Output) error) error {
 	return nil
 }
 
+// salvage passes to print the tails in the record of those streams of which nothing has arrived.
+// The output still counts as incomplete. It reports whether there were any.
+func (t *tails) salvage(task *api.Task, print func(*api.Output) error) (bool, error) {
+	if len(task.Attempts) == 0 {
+		return false, nil
+	}
+	last, some := task.Attempts[len(task.Attempts)-1].N, false
+	for _, piece := range []*api.Output{
+		{Attempt: last, Stream: "stdout", Data: []byte(task.Result.StdoutTail)},
+		{Attempt: last, Stream: "stderr", Data: []byte(task.Result.StderrTail)},
+	} {
+		if len(piece.Data) == 0 || t.attempt == last && len(t.ends[piece.Stream]) > 0 {
+			continue
+		}
+		some = true
+		err := print(piece)
+		if err != nil {
+			return some, err
+		}
+	}
+	return some, nil
+}
+
 // whyAbsent explains that the member that ran a task last is down or has left, or returns "".
 func whyAbsent(ctx context.Context, c *Client, task *api.Task) string {
 	if len(task.Attempts) == 0 {

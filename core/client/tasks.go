@@ -125,6 +125,25 @@ func (c *Client) Task(ctx context.Context, id string) (*api.Task, error) {
 	return get[api.Task](ctx, c, taskPath(id, ""))
 }
 
+// Changes returns how a run of a schedule or a named task differs from the last successful one.
+func (c *Client) Changes(ctx context.Context, id string) (*api.Changes, error) {
+	return get[api.Changes](ctx, c, taskPath(id, "/changes"))
+}
+
+// ChangesIfFailed is like Changes, but returns nil unless t is a failed run of a job that has
+// succeeded before. It also returns nil if the node is older than hb 0.7.
+func (c *Client) ChangesIfFailed(ctx context.Context, t *api.Task) (*api.Changes, error) {
+	failed := t.Status == api.Failed || t.Status == api.TimedOut || t.Status == api.Unknown
+	if !failed || t.Schedule == nil && len(t.Argv) > 0 && !t.All {
+		return nil, nil
+	}
+	changes, err := c.Changes(ctx, t.ID)
+	if IsOlder(err) || err == nil && changes.LastSuccess == nil {
+		return nil, nil
+	}
+	return changes, err
+}
+
 // WaitTask waits for a task to end, and returns it.
 func (c *Client) WaitTask(ctx context.Context, id string) (*api.Task, error) {
 	return persist(ctx, c, func() (*api.Task, error) { return get[api.Task](ctx, c, taskPath(id, "/wait")) })

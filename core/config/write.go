@@ -27,7 +27,7 @@ func (c *Config) Commented() string {
 	none := New()
 	text := "# hb.toml: the configuration of the hb node on this machine. See hb.toml(5).\n" +
 		"# Each key is shown with its default. To change one, remove the # and edit it,\n" +
-		"# then run: hb config check && systemctl reload hb\n" +
+		"# then run: hb config reload\n" +
 		outline(func(k key) string {
 			line := "# " + k.name + " = " + k.fallback
 			if value := k.toml(c); value != k.toml(none) {
@@ -124,7 +124,7 @@ included. A task that two files define is an error.
 **hb init** and **hb join** write a commented file, as **hb config default** prints it. After
 a change:
 
-    hb config check && systemctl reload hb
+    hb config reload
 
 **hb config check** prints a line for each fault: file, line, column, key, what is wrong, and
 what is right. **hb config show** prints the configuration in force.

@@ -116,5 +116,5 @@ func stateMachineInPath(s server, r *http.Request) (*resource, error) {
 	if err != nil || list[0].History == 0 {
 		return nil, err
 	}
-	return &resource{"state machine", list[0].Name, ledger.UserOf(list[0].By)}, nil
+	return &resource{kind: "state machine", name: list[0].Name, owner: ledger.UserOf(list[0].By)}, nil
 }

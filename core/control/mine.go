@@ -17,15 +17,30 @@ import (
 // What a task brings, leaves and prints belongs to whoever has submitted it, to whom it runs
 // as, and to administrators. Others may list it and see how it ends; what it prints they may
 // read as far as hb.toml lets them ([socket] output). The ID of what it brings is kept from
-// them: whoever knows that could have it given to a task of his own.
+// them: whoever knows that could have it given to a task of his own. A closed task (ledger.Closed)
+// belongs to administrators alone, whatever hb.toml says.
 
 // owns reports whether a caller may have all of a task.
 func (c Caller) owns(spec *wire.Spec) bool {
+	if ledger.Closed(spec) {
+		return c.Right >= Admin
+	}
 	return c.Right >= Admin || spec.GetBy() != "" && c.name() == spec.By || c.RunsAs != nil && c.RunsAs(spec)
+}
+
+// toward returns the caller with the settings of [socket] that hold for a task.
+func (c Caller) toward(spec *wire.Spec) Caller {
+	if ledger.Closed(spec) {
+		c.Output, c.OwnersOnly = false, true
+	}
+	return c
 }
 
 // notYours is the answer to whoever wants what belongs to others.
 func notYours(t *wire.Task, what string) *core.Fault {
+	if ledger.Closed(t.GetSpec()) {
+		return ledger.NotAdmin("what task " + ledger.Name(t) + " has " + what)
+	}
 	owner := t.GetSpec().GetBy()
 	if owner == "" {
 		owner = "an unknown user"
@@ -37,11 +52,11 @@ func notYours(t *wire.Task, what string) *core.Fault {
 // mayRead returns an error if a caller may not read what a task prints.
 func (s server) mayRead(ctx context.Context, id core.TaskID) error {
 	c := callerOf(ctx)
-	if c.Output || c.Right >= Admin {
+	if c.Right >= Admin {
 		return nil
 	}
-	t, err := one[*wire.Task](ctx, s, tasks.Get{Task: id})
-	if err == nil && !c.owns(t.GetSpec()) {
+	t, err := one[*wire.Task](ctx, s, tasks.Get{Task: id, SpecOnly: true})
+	if err == nil && !c.toward(t.GetSpec()).Output && !c.owns(t.GetSpec()) {
 		err = notYours(t, "printed")
 	}
 	return err
@@ -55,6 +70,7 @@ func forCaller(ctx context.Context, t *wire.Task) *wire.Task {
 		t = proto.CloneOf(t)
 		t.Spec.Fetch = nil
 	}
+	c = c.toward(t.GetSpec())
 	if c.Right >= Admin || !c.hidesPartOf(t.GetSpec()) && (c.Output || t.GetResult() == nil) || c.owns(t.GetSpec()) {
 		return t
 	}
@@ -69,9 +85,10 @@ func forCaller(ctx context.Context, t *wire.Task) *wire.Task {
 // scheduleFor returns a schedule as the caller may see it.
 func scheduleFor(ctx context.Context, sc *wire.Schedule) Schedule {
 	c := callerOf(ctx)
-	if c.hidesPartOf(sc.GetSpec()) && !c.owns(sc.GetSpec()) {
+	reader := c.toward(sc.GetSpec())
+	if reader.hidesPartOf(sc.GetSpec()) && !reader.owns(sc.GetSpec()) {
 		sc = proto.CloneOf(sc)
-		c.hide(sc.Spec)
+		reader.hide(sc.Spec)
 	}
 	out := shownSchedule(sc, time.Now())
 	if sc.GetSpec().GetBy() != c.name() {
@@ -84,11 +101,11 @@ func scheduleFor(ctx context.Context, sc *wire.Schedule) Schedule {
 // logRecordFor returns an entry of the log without the scripts that the caller may not see.
 func logRecordFor(ctx context.Context, v status.LogRecord) status.LogRecord {
 	c := callerOf(ctx)
-	if !c.restricted() {
+	if c.Right >= Admin {
 		return v
 	}
 	for _, command := range v.Commands {
-		if spec := command.GetSubmit().GetSpec(); hasScript(spec) && !c.owns(spec) {
+		if spec := command.GetSubmit().GetSpec(); hasScript(spec) && c.toward(spec).OwnersOnly && !c.owns(spec) {
 			// With the words before it, so that one script cannot match a part of another.
 			before := strings.Join(spec.Argv[:scriptWord], " ") + " "
 			before = taskID(command.GetSubmit().Task) + ": " + before

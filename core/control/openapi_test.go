@@ -119,6 +119,9 @@ var operations = map[string]operation{
 	"POST /v1/schedules/{name}/pause":  {id: "pauseSchedule", summary: "make a schedule submit no more tasks", answer: api.Empty{}},
 	"POST /v1/schedules/{name}/resume": {id: "resumeSchedule", summary: "make a paused schedule submit tasks again", answer: api.Empty{}},
 	"POST /v1/schedules/{name}/remove": {id: "removeSchedule", summary: "remove a schedule", answer: api.Empty{}},
+	"GET /v1/caller":                   {id: "caller", summary: "show the name and the right of the user who asks", answer: api.Caller{}},
+	"POST /v1/config/reload":           {id: "reload", summary: "make this node read its configuration again; the answer comes once that is in effect, or lists its errors", answer: api.Reloaded{}},
+	"GET /v1/tasks/{id}/changes":       {id: "taskChanges", summary: "show how a run of a schedule or of a named task differs from the last successful run before it", answer: api.Changes{}},
 	"GET /metrics":                     {id: "metrics", summary: "serve metrics for Prometheus", answer: words{}},
 	"GET /v1/openapi.json":             {id: "description", summary: "serve this description", answer: map[string]any{}},
 }

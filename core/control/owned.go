@@ -21,6 +21,12 @@ import (
 type resource struct {
 	kind, name string
 	owner      string // a user name; empty if unknown
+	closed     bool   // see ledger.Closed
+}
+
+// specResource returns the task or schedule with a spec.
+func specResource(kind, name string, spec *wire.Spec) *resource {
+	return &resource{kind: kind, name: name, owner: spec.GetBy(), closed: ledger.Closed(spec)}
 }
 
 // The kinds of resources.
@@ -45,7 +51,11 @@ func (c Caller) restricted() bool { return c.OwnersOnly && c.Right < Admin }
 // even without owners_only.
 func (c Caller) checkOwner(res *resource) error {
 	switch {
-	case res == nil, c.Right >= Admin, res.owner != "" && res.owner == c.name():
+	case res == nil, c.Right >= Admin:
+		return nil
+	case res.closed:
+		return ledger.NotAdmin(res.kind + " " + res.name)
+	case res.owner != "" && res.owner == c.name():
 		return nil
 	case res.kind == kindLock:
 		return core.Faultf(core.CodeDenied, "this session of lock %s belongs to %s", res.name, res.owner).
@@ -128,7 +138,7 @@ func taskInPath(s server, r *http.Request) (*resource, error) {
 	if err != nil {
 		return nil, s.explainMissing(r, err)
 	}
-	return &resource{kindTask, ledger.Name(t), t.GetSpec().GetBy()}, nil
+	return specResource(kindTask, ledger.Name(t), t.GetSpec()), nil
 }
 
 func scheduleInPath(s server, r *http.Request) (*resource, error) {
@@ -148,7 +158,7 @@ func (s server) scheduleResource(r *http.Request, name string) (*resource, error
 	if sc == nil {
 		return nil, err
 	}
-	return &resource{kindSchedule, name, sc.GetSpec().GetBy()}, nil
+	return specResource(kindSchedule, name, sc.GetSpec()), nil
 }
 
 // findSchedule returns the schedule of a name, or nil if there is none.
@@ -172,7 +182,7 @@ func valueInBody(s server, r *http.Request) (*resource, error) {
 	if err != nil || len(v.Values) == 0 {
 		return nil, err
 	}
-	res := &resource{kindValue, want.Key, ledger.UserOf(v.Values[0].By)}
+	res := &resource{kind: kindValue, name: want.Key, owner: ledger.UserOf(v.Values[0].By)}
 	if v.Values[0].Generation != 0 {
 		res.kind = kindSecret
 	}
@@ -197,7 +207,7 @@ func lockInBody(s server, r *http.Request) (*resource, error) {
 	for _, l := range v.Locks {
 		for _, x := range l.Sessions {
 			if x.User != "" && bytes.Equal(x.Session, id[:]) {
-				return &resource{kindLock, l.Name, x.User}, nil
+				return &resource{kind: kindLock, name: l.Name, owner: x.User}, nil
 			}
 		}
 	}

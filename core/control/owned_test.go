@@ -52,7 +52,8 @@ var access = map[string]struct {
 	"GET /v1/tasks/{id}/ended":   {Read, ownersAlways}, // likewise
 	"POST /v1/tasks/{id}/cancel": {Submit, withOwnersOnly},
 	"POST /v1/tasks/{id}/delete": {Submit, ownersAlways},
-	"POST /v1/tasks/{id}/retry":  {Submit, withOwnersOnly},
+	"GET /v1/tasks/{id}/changes": {Read, anybodys}, "GET /v1/caller": {Read, anybodys}, "POST /v1/config/reload": {Admin, anybodys},
+	"POST /v1/tasks/{id}/retry": {Submit, withOwnersOnly},
 
 	"GET /v1/locks":          {Read, anybodys},
 	"POST /v1/locks":         {Submit, ownersAlways},
@@ -242,6 +243,8 @@ type endless struct{}
 func (endless) Ask(_ context.Context, r node.Request) <-chan node.Reply {
 	out := make(chan node.Reply, 1)
 	switch r.(type) {
+	case tasks.Get:
+		out <- node.Reply{Body: exampleTask(), Last: true}
 	case tasks.FollowOutput:
 		out <- node.Reply{Body: tasks.Output{Data: []byte("x")}}
 	case status.FollowEvents:

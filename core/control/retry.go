@@ -36,7 +36,7 @@ func (s server) retry(r *http.Request) (any, error) {
 	if want.Failed || len(want.Elements) > 0 || want.Change != nil {
 		return s.retryChanged(r.Context(), id, as, want)
 	}
-	v, err := one[tasks.Submitted](r.Context(), s, tasks.Retry{Task: id, As: as})
+	v, err := one[tasks.Submitted](r.Context(), s, tasks.Retry{Task: id, As: as, Admin: isAdmin(r.Context())})
 	return submittedOf(v), err
 }
 
@@ -51,7 +51,7 @@ func (s server) retryChanged(ctx context.Context, id, as core.TaskID, want api.R
 	if want.Change != nil && c.Right < Admin && (owner == "" || owner != c.name()) {
 		return nil, core.Faultf(core.CodeDenied, "only the owner of task %v, %s, or an administrator may change its options", id, cmp.Or(owner, "an unknown user"))
 	}
-	again := tasks.Submit{Task: as}
+	again := tasks.Submit{Task: as, Admin: isAdmin(ctx)}
 	var fault *core.Fault
 	if want.Failed || len(want.Elements) > 0 {
 		if again.Spec, err = s.onlyFailed(ctx, t, want); err != nil {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/wire"
 )
 
@@ -80,6 +81,15 @@ func UserOf(ctx context.Context) string {
 func callerOf(ctx context.Context) Caller {
 	caller, _ := ctx.Value(callerKey{}).(Caller)
 	return caller
+}
+
+// isAdmin reports whether an administrator makes a request.
+func isAdmin(ctx context.Context) bool { return callerOf(ctx).Right >= Admin }
+
+// describeCaller tells a client who it is here.
+func describeCaller(r *http.Request) (any, error) {
+	c := callerOf(r.Context())
+	return api.Caller{Schema: "hb.caller/1", User: c.name(), Right: c.Right.String()}, nil
 }
 
 // admit reports whether a request's caller has the right, and gives the request with what

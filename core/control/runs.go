@@ -77,10 +77,12 @@ func (s server) listTasks(ctx context.Context, q ledger.Query) (Tasks, error) {
 	if err != nil {
 		return Tasks{}, err
 	}
-	if callerOf(ctx).restricted() {
+	if callerOf(ctx).Right < Admin {
 		v.Tasks = slices.Clone(v.Tasks)
 		for i, t := range v.Tasks {
-			v.Tasks[i] = forCaller(ctx, t)
+			if callerOf(ctx).toward(t.GetSpec()).OwnersOnly {
+				v.Tasks[i] = forCaller(ctx, t)
+			}
 		}
 	}
 	out := tasksOf(v, s.namesIn(ctx, v.Tasks...), s.running(ctx, v.Tasks...))

@@ -70,6 +70,10 @@ func scheduleOf(want *NewSchedule) (*wire.Schedule, error) {
 	if sc.OverdueAfterNanos, fault = nanosOf("overdue after", want.OverdueAfter); fault != nil {
 		return nil, fault
 	}
+	sc.JitterNanos, fault = nanosOf("a jitter of", want.Jitter)
+	if fault != nil {
+		return nil, fault
+	}
 	if sc.Cron != "" {
 		if err := readCron(sc); err != nil {
 			return nil, err
@@ -164,6 +168,10 @@ func (s server) checkSchedule(r *http.Request) (any, error) {
 		return nil, err
 	}
 	if err := s.sign(r.Context(), c.GetSetSchedule().Schedule.Spec); err != nil {
+		return nil, err
+	}
+	err = s.checkNotClosed(r, c.GetSetSchedule().Schedule.Name)
+	if err != nil {
 		return nil, err
 	}
 	v, err := one[tasks.ScheduleChange](r.Context(), s, tasks.ChangeSchedule{Command: c, Dry: true, IgnoreLimit: r.URL.Query().Get("ignore_limit") == "true"})
@@ -284,9 +292,10 @@ func scheduleWithoutNext(sc *wire.Schedule, now time.Time) Schedule {
 		Task: known(taskID(sc.Task), len(sc.Task) > 0), Spec: specFrom(sc.Spec),
 		Within: known(time.Duration(sc.WithinNanos).Seconds(), sc.WithinNanos != 0), Group: text(sc.Group), By: text(sc.By),
 		Cronie: cron.Reading(sc.Reading) != cron.First || cron.ReadAlike(sc.Cron),
+		Jitter: time.Duration(sc.JitterNanos).Seconds(),
 	}
 	if end := sc.Ended; end != nil {
-		out.Ended = &ScheduleEnd{Task: taskID(end.Task), Status: end.Status, Exit: int(end.Exit), At: wallTime(end.Nanos)}
+		out.Ended = &ScheduleEnd{Task: taskID(end.Task), Status: end.Status, Exit: int(end.Exit), At: wallTime(end.Nanos), Reason: end.Reason}
 	}
 	showState(&out, sc, now)
 	if out.Zone == "" {
@@ -299,12 +308,17 @@ func scheduleWithoutNext(sc *wire.Schedule, now time.Time) Schedule {
 func showState(out *api.Schedule, sc *wire.Schedule, now time.Time) {
 	out.Runs = make([]api.ScheduleRun, len(sc.Runs))
 	for i, r := range sc.Runs {
-		out.Runs[i] = api.ScheduleRun{
-			Task: taskID(r.Task), Status: r.Status, Exit: int(r.Exit), At: wallTime(r.Nanos), Node: text(r.Member), Took: time.Duration(r.TookNanos).Seconds(),
-		}
+		out.Runs[i] = scheduleRunOf(r)
 	}
 	at, watched := ledger.OverdueAt(sc)
 	out.Succeeded, out.Failing, out.SkippedSince = wallTime(lastSuccess(sc)), isFailing(sc), sc.SkippedSince
 	out.OverdueAfter = known(time.Duration(sc.OverdueAfterNanos).Seconds(), sc.OverdueAfterNanos != 0)
 	out.Overdue = sc.Overdue || watched && at <= now.UnixNano()
+}
+
+func scheduleRunOf(r *wire.LastEnd) api.ScheduleRun {
+	return api.ScheduleRun{
+		Task: taskID(r.Task), Status: r.Status, Exit: int(r.Exit), At: wallTime(r.Nanos), Node: text(r.Member), Took: time.Duration(r.TookNanos).Seconds(),
+		Reason: r.Reason,
+	}
 }

@@ -61,7 +61,7 @@ func (s server) ownedOfBatch(r *http.Request, changes *wire.ChangeSchedules) (to
 	for _, sc := range v.Schedules {
 		replaces := func(set *wire.SetSchedule) bool { return set.Schedule.Name == sc.Name }
 		if slices.Contains(changes.Drop, sc.Name) || slices.ContainsFunc(changes.Set, replaces) {
-			res := &resource{kindSchedule, sc.Name, sc.GetSpec().GetBy()}
+			res := specResource(kindSchedule, sc.Name, sc.GetSpec())
 			touched, err = append(touched, res), cmp.Or(err, callerOf(r.Context()).checkOwner(res))
 		}
 	}

@@ -19,6 +19,10 @@ func (s server) sign(ctx context.Context, spec *wire.Spec) error {
 	if spec.Urgent && c.Right < Admin {
 		return core.Faultf(core.CodeDenied, "%s may not use --urgent: only administrators may", c.title()).WithHint("--priority high takes one of the next free slots")
 	}
+	if ledger.Closed(spec) && c.Right < Admin {
+		return core.Faultf(core.CodeDenied, "%s may not use --user: only administrators may", c.title()).
+			WithHint("an administrator can define a task with a user in hb.toml, and let you start it")
+	}
 	if spec.By != "" {
 		return nil
 	}
@@ -67,6 +71,9 @@ func (s server) mayRepeat(ctx context.Context, spec *wire.Spec) error {
 	if c.Right >= Admin {
 		return nil
 	}
+	if ledger.Closed(spec) {
+		return ledger.NotAdmin("this task")
+	}
 	if spec.GetUrgent() {
 		return core.Faultf(core.CodeDenied, "%s may not repeat a task with --urgent: only administrators may", c.title())
 	}
@@ -77,6 +84,18 @@ func (s server) mayRepeat(ctx context.Context, spec *wire.Spec) error {
 			return core.Faultf(core.CodeDenied, "%s may not start %s: only %s and administrators may", c.title(), spec.GetName(), strings.Join(who, ", ")).
 				WithHint("in a member's hb.toml, who under [tasks.NAME] lists the users and groups that may")
 		}
+	}
+	return err
+}
+
+// checkNotClosed returns an error if a schedule exists, and is closed to the caller.
+func (s server) checkNotClosed(r *http.Request, name string) error {
+	if isAdmin(r.Context()) {
+		return nil
+	}
+	sc, err := s.findSchedule(r, name)
+	if ledger.Closed(sc.GetSpec()) {
+		return ledger.NotAdmin("schedule " + name)
 	}
 	return err
 }

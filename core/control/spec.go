@@ -20,7 +20,7 @@ func specOf(s *Spec) (*wire.Spec, *core.Fault) {
 		Weight: s.Weight, NoQueue: s.NoQueue, Prefer: s.Prefer, Exclusive: s.Exclusive,
 		Array: s.Array, All: s.All, Parallel: s.Parallel, MaxFailures: s.MaxFailures, SkipDown: s.SkipDown,
 		Stdin: s.Stdin, OnFailure: s.OnFailure, Rerun: s.Rerun, NoTruncate: s.NoTruncate, Pool: s.Pool,
-		Here: s.Here, Umask: s.Umask, Urgent: s.Urgent,
+		Here: s.Here, Umask: s.Umask, Urgent: s.Urgent, User: s.User,
 		Signal:    strings.TrimPrefix(strings.ToUpper(s.Signal), "SIG"),
 		Replicate: s.Replicate,
 	}
@@ -64,6 +64,10 @@ func specOf(s *Spec) (*wire.Spec, *core.Fault) {
 	if out.GraceNanos, fault = nanosOf("a grace period of", s.Grace); fault != nil {
 		return nil, fault
 	}
+	out.RetryDelayNanos, fault = nanosOf("a retry delay of", s.RetryDelay)
+	if fault != nil {
+		return nil, fault
+	}
 	if fault = checkRanges(s, out); fault != nil {
 		return nil, fault
 	}
@@ -72,6 +76,10 @@ func specOf(s *Spec) (*wire.Spec, *core.Fault) {
 	}
 	if fault := ledger.CheckBatchOptions(out); fault != nil {
 		return nil, fault
+	}
+	err := ledger.CheckUser(out)
+	if err != nil {
+		return nil, core.Faultf(core.CodeUsage, "%v", err)
 	}
 	for _, kv := range s.Env {
 		if k, _, ok := strings.Cut(kv, "="); !ok || k == "" {
@@ -105,6 +113,10 @@ func checkRanges(s *Spec, out *wire.Spec) *core.Fault {
 		return core.Faultf(core.CodeUsage, "prefer %q: expected idle", s.Prefer)
 	case s.Umask > 0o777 || s.Umask != 0 && !s.Here:
 		return core.Faultf(core.CodeUsage, "umask %#o: expected at most 0777, together with here", s.Umask)
+	case out.RetryDelayNanos > 0 && s.Retries == 0:
+		return core.Faultf(core.CodeUsage, "--retry-delay needs --retries")
+	case out.RetryDelayNanos > int64(ledger.MaxDelay):
+		return core.Faultf(core.CodeUsage, "--retry-delay may be at most %s", core.FormatDuration(ledger.MaxDelay))
 	case s.Here && len(s.Argv) == 0:
 		return core.Faultf(core.CodeUsage, "here is only for commands")
 	}
@@ -126,6 +138,7 @@ func specFrom(w *wire.Spec) Spec {
 		Here: w.Here, Umask: w.Umask, Grace: time.Duration(w.GraceNanos).Seconds(), Urgent: w.Urgent,
 		Signal: w.Signal, Environment: blobOf(w.Environment),
 		Replicate: w.Replicate,
+		User:      w.User, RetryDelay: time.Duration(w.RetryDelayNanos).Seconds(),
 	}
 }
 
@@ -166,6 +179,8 @@ func setOptions(t *Task, spec *wire.Spec) {
 	t.Signal, t.Environment = spec.GetSignal(), blobOf(spec.GetEnvironment())
 	t.Replicate = spec.GetReplicate()
 	t.Grace = time.Duration(spec.GetGraceNanos()).Seconds()
+	t.User = spec.GetUser()
+	t.RetryDelay = time.Duration(spec.GetRetryDelayNanos()).Seconds()
 }
 
 // nanosOf reads a duration in seconds.

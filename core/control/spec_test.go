@@ -24,6 +24,9 @@ func specWith(name string) Spec {
 		Signal: "USR1", Environment: blob,
 	}
 	spec := Spec{Name: "x", Argv: []string{"x"}, Here: name == "Umask"}
+	if name == "RetryDelay" {
+		spec.Retries = 1
+	}
 	if name == "Args" || name == "Place" {
 		spec.Argv, spec.Files = nil, blob
 	}
@@ -39,7 +42,7 @@ func specWith(name string) Spec {
 func TestEveryFieldOfASpecIsStoredAndReturned(t *testing.T) {
 	notInSpec := map[string]string{"Task": "it is the task's ID"}
 	notInTask := map[string]string{"Task": "it is the task's ID", "Stdin": "it may be private", "Place": "the command shows it"}
-	setByNode := []string{"admin", "among", "avoid", "by", "groups", "owners_only", "turns"}
+	setByNode := []string{"admin", "among", "avoid", "by", "closed", "groups", "owners_only", "turns"}
 
 	unset := map[string]bool{}
 	for fields, i := new(wire.Spec).ProtoReflect().Descriptor().Fields(), 0; i < fields.Len(); i++ {

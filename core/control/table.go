@@ -31,6 +31,7 @@ func (s server) routes() map[string]route {
 		"GET /v1/tasks/{id}/wait":    {Read, handler(s.waitTask)},
 		"GET /v1/tasks/{id}/output":  {Read, s.stream(s.output)},
 		"GET /v1/tasks/{id}/ended":   {Read, handler(s.ended)},
+		"GET /v1/tasks/{id}/changes": {Read, handler(s.changes)},
 		"POST /v1/tasks/{id}/cancel": {Submit, s.owned(taskInPath, "cancelled", noFields(s.cancel))},
 		"POST /v1/tasks/{id}/retry":  {Submit, s.owned(taskInPath, "retried", s.retry)},
 		"POST /v1/tasks/{id}/delete": {Submit, s.owned(taskInPath, "deleted", noFields(s.deleteTask))},
@@ -54,6 +55,9 @@ func (s server) routes() map[string]route {
 		"GET /v1/keys":               {Read, handler(s.keys)},
 		"POST /v1/keys/rotate":       {Admin, noFields(s.rotateKeys)},
 		"GET /v1/snapshot":           {Admin, http.HandlerFunc(s.snapshot)},
+
+		"GET /v1/caller":         {Read, handler(describeCaller)},
+		"POST /v1/config/reload": {Admin, noFields(s.reload)},
 
 		"GET /v1/locks":          {Read, handler(s.locks)},
 		"POST /v1/locks":         {Submit, asItself(s.stream(s.ownSession(s.lock)))},

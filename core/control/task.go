@@ -46,6 +46,9 @@ func taskOf(t *wire.Task, who names, runs work.RunsView) *Task {
 	}
 	setOptions(out, ledger.StepSpec(t))
 	showLimitsInForce(out, t)
+	if t.Status == ledger.Queued {
+		out.NotBefore = wallTime(t.NotBeforeNanos)
+	}
 	if out.Result != nil && t.Elements > 0 {
 		out.Result.TailTruncated = true // only the elements have output
 	}
@@ -164,6 +167,7 @@ func tasksOf(v tasks.ListView, who names, runs work.RunsView) Tasks {
 			By:       text(t.By),
 			Progress: progressOf(t),
 		}
+		row.Took = runTime(t).Seconds()
 		if n := len(t.Attempts); n > 0 {
 			last := t.Attempts[n-1]
 			row.Node, row.Attempt = known(who.of(core.NodeID(last.Node)), true), known(last.N, true)
@@ -171,6 +175,19 @@ func tasksOf(v tasks.ListView, who names, runs work.RunsView) Tasks {
 		out.Tasks = append(out.Tasks, row)
 	}
 	return out
+}
+
+// runTime returns how long the last attempt of an ended task ran, or all its elements.
+func runTime(t *wire.Task) time.Duration {
+	switch {
+	case t.EndedNanos == 0:
+		return 0
+	case t.Elements > 0:
+		return time.Duration(max(0, t.EndedNanos-max(t.SubmittedNanos, t.ReleasedNanos)))
+	case t.Result.GetStartedNanos() == 0:
+		return 0
+	}
+	return time.Duration(max(0, t.Result.EndedNanos-t.Result.StartedNanos))
 }
 
 // elementsOf is how far each element of a task is.

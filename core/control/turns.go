@@ -52,6 +52,6 @@ func (s server) submitTurns(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	v, err := one[tasks.Submitted](r.Context(), s, tasks.Submit{Task: id, Spec: spec})
+	v, err := one[tasks.Submitted](r.Context(), s, tasks.Submit{Task: id, Spec: spec, Admin: isAdmin(r.Context())})
 	return shared.submitted(v), err
 }

@@ -9,7 +9,7 @@ import (
 
 func TestAWorkerRefusesEveryRouteUnlessListed(t *testing.T) {
 	listed := strings.Split("GET /v1/status,GET /v1/problems,GET /v1/members,GET /v1/wait,GET /v1/values,GET /v1/values/watch,"+
-		"POST /v1/tags,POST /v1/drain,POST /v1/resume,POST /v1/leave,GET /metrics,GET /v1/openapi.json,GET /debug/pprof/{name}", ",")
+		"POST /v1/tags,POST /v1/drain,POST /v1/resume,POST /v1/leave,POST /v1/config/reload,GET /metrics,GET /v1/openapi.json,GET /debug/pprof/{name}", ",")
 	h := NewWorkerServer(nil)
 	for pattern := range (server{}).routes() {
 		method, path, _ := strings.Cut(pattern, " ")

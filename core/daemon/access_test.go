@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/config"
 	"hb/core/control"
 	"hb/core/daemon/service"
@@ -187,7 +188,7 @@ func TestAReloadWithdrawsRights(t *testing.T) {
 	o.Config.Socket = config.Socket{Group: fmt.Sprint(socketGroup), Read: []string{"*"}}
 	next, hangups := o.Config, make(chan os.Signal)
 	o.Config.Socket.Submit = []string{fmt.Sprint(submitter)}
-	o.Reload = &Reload{Wishes: hangups, Read: func() (*config.Config, []string, error) { return &next, nil, nil }}
+	o.Reload = &Reload{Wishes: hangups, Read: func() (*config.Config, api.Reloaded, error) { return &next, api.Reloaded{}, nil }}
 	launch(t, o).wait("leader")
 	for _, want := range []string{"0 0 77", "0 77 77"} {
 		if got := askAs(t, dir+"/program", o.Config.Node.Socket, &syscall.Credential{Uid: submitter, Gid: socketGroup}); !strings.HasPrefix(got, want) {

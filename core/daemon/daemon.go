@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/consensus/store"
 	"hb/core/daemon/access"
 	"hb/core/daemon/disk"
@@ -45,8 +46,9 @@ type daemon struct {
 	machine nodeMachine
 	queue   *queue
 	store   disk.Store
-	files   store.FS      // of store
-	policy  policy.Policy // at the start
+	files   store.FS               // of store
+	policy  policy.Policy          // at the start
+	reloads chan chan api.Reloaded // the requests of clients, for keepReloading
 
 	// The services.
 	*taskfiles.Manager                       // implements control.Files
@@ -182,6 +184,7 @@ func (d *daemon) carry(f node.Effect) {
 	case node.Append, node.Journal:
 		d.writer.Put(f)
 	case node.StartAttempt:
+		d.auditUser(f.Grant)
 		d.tasks.StartAttempt(f)
 	case node.RunnerOrder:
 		d.tasks.Order(f)

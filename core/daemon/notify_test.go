@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/config"
 	"hb/core/control"
 	"hb/core/linux"
@@ -161,9 +162,9 @@ func TestAReloadTakesOverWhatItCanAndAFaultChangesNothing(t *testing.T) {
 		err  error
 	}
 	wishes, readings := make(chan os.Signal, 1), make(chan reading, 1)
-	o.Notify, o.Reload = n, &Reload{Wishes: wishes, Read: func() (*config.Config, []string, error) {
+	o.Notify, o.Reload = n, &Reload{Wishes: wishes, Read: func() (*config.Config, api.Reloaded, error) {
 		r := <-readings
-		return &r.conf, []string{"read"}, r.err
+		return &r.conf, api.Reloaded{}, r.err
 	}}
 	r := launch(t, o)
 	r.wait("ready", "leader")

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/config"
 	"hb/core/linux"
 	"hb/core/tasks/supervise"
@@ -47,8 +48,9 @@ type Reload struct {
 	// Wishes brings a value whenever that is to be done.
 	Wishes <-chan os.Signal
 	// Read gives what is configured now, of which the node takes over what it can, and
-	// what to tell the operator of it. With an error everything stays as it was.
-	Read func() (*config.Config, []string, error)
+	// what to tell the operator of it. With an error everything stays as it was, and the
+	// report may list further errors.
+	Read func() (*config.Config, api.Reloaded, error)
 	// Watch finds changes that have not been read yet. It may be nil.
 	Watch *config.Watch
 }

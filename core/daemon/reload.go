@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"strings"
 	"time"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/config"
 	"hb/core/consensus/ledger"
 	"hb/core/daemon/access"
@@ -50,9 +52,9 @@ func (d *daemon) keepReloading(may policy.Policy) {
 		case <-may.UserMissed():
 			d.lookAgain(&o, &may)
 		case <-wishes:
-			d.herald.reloading()
 			d.reload(&o, &may)
-			d.herald.reloaded()
+		case answer := <-d.reloads:
+			answer <- d.reload(&o, &may)
 		case <-again:
 			d.lookAgain(&o, &may)
 		case <-d.ctx.Done():
@@ -63,17 +65,44 @@ func (d *daemon) keepReloading(may policy.Policy) {
 
 // reload takes over what a running node can. A configuration with a fault changes
 // nothing.
-func (d *daemon) reload(o *Options, may *policy.Policy) {
-	next, remarks, err := o.Reload.Read()
+func (d *daemon) reload(o *Options, may *policy.Policy) api.Reloaded {
+	d.herald.reloading()
+	defer d.herald.reloaded()
+	next, report, err := o.Reload.Read()
 	if err == nil {
 		err = d.takeOver(next, o, may)
 	}
 	if err != nil {
 		d.logger.line(true, fmt.Sprintf("this node keeps its old configuration, because the reload failed: %v", err))
-		return
+		if len(report.Errors) == 0 {
+			report.Errors = []string{err.Error()}
+		}
+		return api.Reloaded{Errors: report.Errors}
 	}
-	for _, remark := range remarks {
-		d.logger.line(false, remark)
+	if len(report.Applied) > 0 {
+		d.logger.line(false, "the node has read its configuration again and applied: "+strings.Join(report.Applied, ", "))
+	} else {
+		d.logger.line(false, "the node has read its configuration again; there was nothing to apply")
+	}
+	for _, key := range report.NeedRestart {
+		d.logger.line(false, key+": needs a restart")
+	}
+	return report
+}
+
+// Reload implements control.Reloader.
+func (d *daemon) Reload(ctx context.Context) (api.Reloaded, error) {
+	if d.options.Reload == nil {
+		return api.Reloaded{}, core.Faultf(core.CodeConfig, "this node reads no configuration").WithHint("start it with --config FILE")
+	}
+	answer := make(chan api.Reloaded, 1)
+	select {
+	case d.reloads <- answer:
+		return <-answer, nil
+	case <-d.ctx.Done():
+		return api.Reloaded{}, core.Faultf(core.CodeNoNode, "the node is stopping")
+	case <-ctx.Done():
+		return api.Reloaded{}, ctx.Err()
 	}
 }
 

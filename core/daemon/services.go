@@ -3,6 +3,7 @@ package daemon
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"path/filepath"
 
@@ -22,6 +23,7 @@ import (
 	"hb/core/daemon/service"
 	"hb/core/daemon/taskfiles"
 	"hb/core/files/blobs"
+	"hb/core/linux"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )
@@ -39,6 +41,7 @@ var _ interface {
 	control.Keeper
 	control.Deleter
 	control.Drainer
+	control.Reloader
 } = (*daemon)(nil)
 
 // Kept implements control.Keeper.
@@ -123,7 +126,8 @@ func (d *daemon) accessOptions(o *Options) *access.Options {
 }
 
 func (d *daemon) newPolicy(o *Options) policy.Policy {
-	return policy.New(&policy.Options{Config: o.Config, Dev: o.Dev, Has: resources.Amounts(&o.Config)}, d.logger.line)
+	options := policy.Options{Config: o.Config, Dev: o.Dev, Has: resources.Amounts(&o.Config), Boot: linux.BootHash(), Kernel: linux.KernelRelease()}
+	return policy.New(&options, d.logger.line)
 }
 
 func (d *daemon) openTasks(id core.NodeID, journalDamaged bool) *core.Fault {
@@ -161,4 +165,12 @@ func (d *daemon) newFiles(dataDir string) *taskfiles.Manager {
 			d.damage.Record(text)
 		},
 	})
+}
+
+// auditUser writes an attempt with --user to the journal of the machine that it is to run on.
+func (d *daemon) auditUser(g *wire.Grant) {
+	spec := g.GetSpec()
+	if spec.GetUser() != "" {
+		d.logger.line(false, fmt.Sprintf("task %v (%q) of the administrator %s starts with --user %s", core.TaskID(g.Task), spec.Name, spec.By, spec.User))
+	}
 }

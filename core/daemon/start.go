@@ -12,6 +12,7 @@ import (
 	"net/netip"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/config"
 	"hb/core/consensus/store"
 	"hb/core/daemon/disk"
@@ -46,6 +47,7 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 	}
 	d = &daemon{options: o, queue: newQueue(), logger: newLogger(), credentials: credentials, herald: newHerald(o.Notify)}
 	d.ctx, d.quit = context.WithCancel(context.Background())
+	d.reloads = make(chan chan api.Reloaded)
 	d.seeds = transport.NewSeeds(d.env(), o.Config.Node.Data, o.Config.Cluster.Seeds)
 	d.damage = disk.NewMonitor(d.env(), o.Config.Node.Data)
 	defer func() {

@@ -216,6 +216,8 @@ func (j *judge) fitness(m *api.Member) {
 	s := j.Status
 	if m.Self && s.Unfit != "" {
 		j.about(m, "member-unfit", "%s takes no new tasks", m.Name).because("%s", s.Unfit).follows("disk-full")
+	} else if unfit(m) && (m.Self || text(m.Agreed) == ledger.Left) { // it would know of any other cause
+		j.about(m, "member-leaving", "%s is leaving or stopping", m.Name)
 	} else if unfit(m) {
 		j.about(m, "member-unfit", "%s takes no new tasks", m.Name).
 			because("its disk is full, read-only or hangs, it cannot start processes, or it is leaving; %s", j.margin(m)).fix("see which, on %s: hb status", m.Name)

@@ -2,6 +2,7 @@ package problems
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -102,7 +103,7 @@ func (j *judge) schedules() {
 		case s.Paused:
 			run = "it is paused: hb schedule resume " + s.Name + " && hb schedule run " + s.Name
 		case e != nil && e.Status != api.Succeeded && e.Status != api.Cancelled:
-			add("schedule-failed", "has failed").because("task %s ended as %s, exit %d", e.Task, e.Status, e.Exit).fix("see its output: hb logs %s", s.Name).fix("%s", run).Since = e.At
+			add("schedule-failed", "has failed").because("%s", endText(e)).fix("see its output: hb logs %s", s.Name).fix("%s", run).Since = e.At
 		case s.Failing:
 			add("schedule-failed", "has failed").because("no success since a run failed or did not start").fix("%s", run)
 		}
@@ -116,6 +117,14 @@ func (j *judge) schedules() {
 			j.add("schedule-days", s.Name, "schedule %s (%s) is due on other days than cron would run it", s.Name, *s.Cron).because("it was added with hb 0.1")
 		}
 	}
+}
+
+// endText says how the last run of a schedule has failed.
+func endText(e *api.ScheduleEnd) string {
+	if e.Reason != "" {
+		return fmt.Sprintf("task %s ended as %s: %s", e.Task, e.Status, e.Reason)
+	}
+	return fmt.Sprintf("task %s ended as %s, exit %d", e.Task, e.Status, e.Exit)
 }
 
 // services reports the remaining problems of jobs.

@@ -23,9 +23,8 @@ const (
 
 // Machine is what a node has measured of its own machine. The zero value has no problem.
 type Machine struct {
-	// Service reports that systemd runs the node, whose process is PID.
+	// Service reports that systemd runs the node.
 	Service bool
-	PID     int
 	// ServiceLimits names the limits on that service which do not reach tasks.
 	ServiceLimits []string
 	// Free is how many bytes are left for the data directory, or nil if that is unknown.
@@ -77,7 +76,10 @@ func (j *judge) disk() {
 		j.add("damage", s.Name, "%s", s.Damage)
 	}
 	if lost := Missing(s.Kept, j.Now.Add(-24*time.Hour)); lost != "" {
-		j.add("not-kept", s.Name, "%s", lost)
+		p := j.add("not-kept", s.Name, "%s", lost)
+		if s.Kept.Dropped != nil && s.Kept.Dropped.After(j.Now.Add(-24*time.Hour)) {
+			p.fix("make room on the disk of %s", s.Name)
+		}
 	}
 }
 
@@ -114,7 +116,7 @@ func (j *judge) config() {
 	}
 	if len(m.Reload) > 0 {
 		j.add("config-reload", s.Name, "the configuration of %s has changes that need a reload: %s", s.Name, hostlist.Some(m.Reload)).
-			fix("apply them, on %s: %s", s.Name, map[bool]string{true: "systemctl reload hb.service", false: fmt.Sprint("kill -HUP ", m.PID)}[m.Service])
+			fix("apply them, on %s: hb config reload", s.Name)
 	}
 	if len(m.ServiceLimits) > 0 {
 		j.add("service-limits", s.Name, "the service of %s has limits or filters that miss its tasks: %s", s.Name, hostlist.Some(m.ServiceLimits))

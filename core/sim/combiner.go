@@ -81,7 +81,7 @@ func (c *combiner) request() node.Request {
 		return tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_Fire{Fire: &wire.Fire{Name: g.ScheduleName(), Task: id[:]}}}}
 	case n <= 3:
 		set := &wire.SetSchedule{Schedule: g.Schedule(), Replace: true}
-		return tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: set}}}
+		return tasks.ChangeSchedule{Command: &wire.Command{Admin: ledger.Closed(set.Schedule.Spec), Body: &wire.Command_SetSchedule{SetSchedule: set}}}
 	}
 	spec := g.Spec()
 	if spec.Turns != nil && c.w.referee.ledger.Features() < core.FeaturesNoStranding {
@@ -90,7 +90,7 @@ func (c *combiner) request() node.Request {
 	if spec.OwnersOnly && spec.Key != "" { // such a key is its owner's alone, but the referee has one name space
 		spec.Key += " of " + spec.By
 	}
-	return tasks.Submit{Task: c.w.mintTask(), Spec: spec}
+	return tasks.Submit{Task: c.w.mintTask(), Spec: spec, Admin: spec.Admin}
 }
 
 // isCombined reports whether a schedule is the combiner's.

@@ -8231,6 +8231,8 @@ type Schedule struct {
 	SkippedSince      uint64     `protobuf:"varint,905,opt,name=skipped_since,json=skippedSince,proto3" json:"skipped_since,omitempty"`                  // times that were skipped since the last task was made
 	Runs              []*LastEnd `protobuf:"bytes,906,rep,name=runs,proto3" json:"runs,omitempty"`                                                       // its last tasks that ended, oldest first
 	MissedNanos       int64      `protobuf:"varint,1100,opt,name=missed_nanos,json=missedNanos,proto3" json:"missed_nanos,omitempty"`                    // the last time for which no run could start; since feature level 7
+	JitterNanos       int64      `protobuf:"varint,1800,opt,name=jitter_nanos,json=jitterNanos,proto3" json:"jitter_nanos,omitempty"`                    // each run waits for a random part of this; since feature level 10
+	Incidents         []uint64   `protobuf:"fixed64,1801,rep,packed,name=incidents,proto3" json:"incidents,omitempty"`                                   // the ledger's: the jobs that failing:NAME has fired for, oldest first; likewise
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -8468,6 +8470,20 @@ func (x *Schedule) GetMissedNanos() int64 {
 	return 0
 }
 
+func (x *Schedule) GetJitterNanos() int64 {
+	if x != nil {
+		return x.JitterNanos
+	}
+	return 0
+}
+
+func (x *Schedule) GetIncidents() []uint64 {
+	if x != nil {
+		return x.Incidents
+	}
+	return nil
+}
+
 // LastEnd is how a task of a schedule ended. It outlives the task's record.
 type LastEnd struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8477,6 +8493,7 @@ type LastEnd struct {
 	Nanos         int64                  `protobuf:"varint,4,opt,name=nanos,proto3" json:"nanos,omitempty"`                            // when
 	Member        string                 `protobuf:"bytes,900,opt,name=member,proto3" json:"member,omitempty"`                         // name of the member of its last attempt; only in Schedule.runs
 	TookNanos     int64                  `protobuf:"varint,901,opt,name=took_nanos,json=tookNanos,proto3" json:"took_nanos,omitempty"` // how long that attempt ran, or all elements; only in Schedule.runs
+	Reason        string                 `protobuf:"bytes,1800,opt,name=reason,proto3" json:"reason,omitempty"`                        // of a failure that no exit code describes; since feature level 10
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8551,6 +8568,13 @@ func (x *LastEnd) GetTookNanos() int64 {
 		return x.TookNanos
 	}
 	return 0
+}
+
+func (x *LastEnd) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
 }
 
 // CreateToken lets machines in that can prove its secret.
@@ -10162,6 +10186,8 @@ type Offer struct {
 	UnknownUsers  []string               `protobuf:"bytes,621,rep,name=unknown_users,json=unknownUsers,proto3" json:"unknown_users,omitempty"`        // submitters whose commands it cannot run as them, sorted; since feature level 6
 	KeepNanos     int64                  `protobuf:"varint,950,opt,name=keep_nanos,json=keepNanos,proto3" json:"keep_nanos,omitempty"`                // its [output] keep; 0: the default; since feature level 6
 	MaxGraceNanos int64                  `protobuf:"varint,1750,opt,name=max_grace_nanos,json=maxGraceNanos,proto3" json:"max_grace_nanos,omitempty"` // 0: it says neither this nor the limits of its definitions; since feature level 10
+	Boot          uint64                 `protobuf:"fixed64,1800,opt,name=boot,proto3" json:"boot,omitempty"`                                         // a hash of its kernel's boot ID; since feature level 10
+	Kernel        string                 `protobuf:"bytes,1801,opt,name=kernel,proto3" json:"kernel,omitempty"`                                       // its kernel's release; likewise
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -10271,6 +10297,20 @@ func (x *Offer) GetMaxGraceNanos() int64 {
 		return x.MaxGraceNanos
 	}
 	return 0
+}
+
+func (x *Offer) GetBoot() uint64 {
+	if x != nil {
+		return x.Boot
+	}
+	return 0
+}
+
+func (x *Offer) GetKernel() string {
+	if x != nil {
+		return x.Kernel
+	}
+	return ""
 }
 
 // Unable is what a member would run, if something were not in the way.
@@ -10606,12 +10646,15 @@ type Spec struct {
 	GraceNanos int64  `protobuf:"varint,1352,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"` // between SIGTERM and SIGKILL; 0: the member's default
 	Urgent     bool   `protobuf:"varint,1353,opt,name=urgent,proto3" json:"urgent,omitempty"`                           // it may run in addition to a member's slots
 	// Since feature level 10:
-	Signal        string   `protobuf:"bytes,1750,opt,name=signal,proto3" json:"signal,omitempty"`           // like USR1: it goes to the command alone, in place of SIGTERM to all processes
-	Environment   *Blob    `protobuf:"bytes,1751,opt,name=environment,proto3" json:"environment,omitempty"` // more variables, each K=V and a zero byte; env takes precedence
-	Avoid         []uint64 `protobuf:"fixed64,1752,rep,packed,name=avoid,proto3" json:"avoid,omitempty"`    // members on which the task that it repeats has failed; no part of what is run
-	Replicate     bool     `protobuf:"varint,1600,opt,name=replicate,proto3" json:"replicate,omitempty"`    // its results are copied to other members; since feature level 10
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	User            string   `protobuf:"bytes,1800,opt,name=user,proto3" json:"user,omitempty"`                                                 // whom the command runs as; only administrators may say so
+	Closed          bool     `protobuf:"varint,1801,opt,name=closed,proto3" json:"closed,omitempty"`                                            // it is the --on-failure of a task with a user, whose output it reads
+	RetryDelayNanos int64    `protobuf:"varint,1802,opt,name=retry_delay_nanos,json=retryDelayNanos,proto3" json:"retry_delay_nanos,omitempty"` // between a failure and the next attempt; 0: the default
+	Signal          string   `protobuf:"bytes,1750,opt,name=signal,proto3" json:"signal,omitempty"`                                             // like USR1: it goes to the command alone, in place of SIGTERM to all processes
+	Environment     *Blob    `protobuf:"bytes,1751,opt,name=environment,proto3" json:"environment,omitempty"`                                   // more variables, each K=V and a zero byte; env takes precedence
+	Avoid           []uint64 `protobuf:"fixed64,1752,rep,packed,name=avoid,proto3" json:"avoid,omitempty"`                                      // members on which the task that it repeats has failed; no part of what is run
+	Replicate       bool     `protobuf:"varint,1600,opt,name=replicate,proto3" json:"replicate,omitempty"`                                      // its results are copied to other members; since feature level 10
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Spec) Reset() {
@@ -10978,6 +11021,27 @@ func (x *Spec) GetUrgent() bool {
 		return x.Urgent
 	}
 	return false
+}
+
+func (x *Spec) GetUser() string {
+	if x != nil {
+		return x.User
+	}
+	return ""
+}
+
+func (x *Spec) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
+}
+
+func (x *Spec) GetRetryDelayNanos() int64 {
+	if x != nil {
+		return x.RetryDelayNanos
+	}
+	return 0
 }
 
 func (x *Spec) GetSignal() string {
@@ -13910,6 +13974,10 @@ type Task struct {
 	Skipped        uint32                 `protobuf:"varint,1350,opt,name=skipped,proto3" json:"skipped,omitempty"`                                 // of a parent: how many of done were cancelled in the queue; since feature level 9
 	Origin         string                 `protobuf:"bytes,1501,opt,name=origin,proto3" json:"origin,omitempty"`                                    // the pool of the worker whose event led to it; since feature level 10
 	Withdrawn      uint32                 `protobuf:"varint,1750,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"`                             // of a parent: how many of failed were cancelled singly before they ran; since feature level 10
+	// Since feature level 10:
+	NotBeforeNanos int64          `protobuf:"varint,1800,opt,name=not_before_nanos,json=notBeforeNanos,proto3" json:"not_before_nanos,omitempty"` // Unix time at which its jitter or retry delay ends; 0 once it is assigned
+	ByNonAdmin     bool           `protobuf:"varint,1801,opt,name=by_non_admin,json=byNonAdmin,proto3" json:"by_non_admin,omitempty"`             // it has an administrator's spec, but another user has caused it
+	Circumstances  *Circumstances `protobuf:"bytes,1802,opt,name=circumstances,proto3" json:"circumstances,omitempty"`                            // of a run of a schedule, or of a named task
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -14161,6 +14229,113 @@ func (x *Task) GetWithdrawn() uint32 {
 	return 0
 }
 
+func (x *Task) GetNotBeforeNanos() int64 {
+	if x != nil {
+		return x.NotBeforeNanos
+	}
+	return 0
+}
+
+func (x *Task) GetByNonAdmin() bool {
+	if x != nil {
+		return x.ByNonAdmin
+	}
+	return false
+}
+
+func (x *Task) GetCircumstances() *Circumstances {
+	if x != nil {
+		return x.Circumstances
+	}
+	return nil
+}
+
+// Circumstances are what may differ between two runs of a job. All but the schedule's are of the
+// machine of the last attempt.
+type Circumstances struct {
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Version          string                 `protobuf:"bytes,1,opt,name=version,proto3" json:"version,omitempty"`         // of hb
+	Definition       uint64                 `protobuf:"fixed64,2,opt,name=definition,proto3" json:"definition,omitempty"` // the digest of a named task's Definition
+	Boot             uint64                 `protobuf:"fixed64,3,opt,name=boot,proto3" json:"boot,omitempty"`             // as in Offer
+	Kernel           string                 `protobuf:"bytes,4,opt,name=kernel,proto3" json:"kernel,omitempty"`
+	ScheduleSetNanos int64                  `protobuf:"varint,5,opt,name=schedule_set_nanos,json=scheduleSetNanos,proto3" json:"schedule_set_nanos,omitempty"` // as in Schedule
+	ScheduleSetBy    string                 `protobuf:"bytes,6,opt,name=schedule_set_by,json=scheduleSetBy,proto3" json:"schedule_set_by,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *Circumstances) Reset() {
+	*x = Circumstances{}
+	mi := &file_hb_proto_msgTypes[150]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Circumstances) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Circumstances) ProtoMessage() {}
+
+func (x *Circumstances) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[150]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Circumstances.ProtoReflect.Descriptor instead.
+func (*Circumstances) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{150}
+}
+
+func (x *Circumstances) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
+func (x *Circumstances) GetDefinition() uint64 {
+	if x != nil {
+		return x.Definition
+	}
+	return 0
+}
+
+func (x *Circumstances) GetBoot() uint64 {
+	if x != nil {
+		return x.Boot
+	}
+	return 0
+}
+
+func (x *Circumstances) GetKernel() string {
+	if x != nil {
+		return x.Kernel
+	}
+	return ""
+}
+
+func (x *Circumstances) GetScheduleSetNanos() int64 {
+	if x != nil {
+		return x.ScheduleSetNanos
+	}
+	return 0
+}
+
+func (x *Circumstances) GetScheduleSetBy() string {
+	if x != nil {
+		return x.ScheduleSetBy
+	}
+	return ""
+}
+
 // Missing is a member that has no element, and why.
 type Missing struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -14174,7 +14349,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14186,7 +14361,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14199,7 +14374,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{150}
+	return file_hb_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -14255,7 +14430,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14267,7 +14442,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14280,7 +14455,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{151}
+	return file_hb_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -14414,7 +14589,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14426,7 +14601,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14439,7 +14614,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{152}
+	return file_hb_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -14639,7 +14814,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14651,7 +14826,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14664,7 +14839,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{153}
+	return file_hb_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -14796,7 +14971,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14808,7 +14983,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14821,7 +14996,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{154}
+	return file_hb_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -14871,7 +15046,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14883,7 +15058,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14896,7 +15071,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{155}
+	return file_hb_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -14942,7 +15117,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14954,7 +15129,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14967,7 +15142,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{156}
+	return file_hb_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -15129,7 +15304,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15141,7 +15316,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15154,7 +15329,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{157}
+	return file_hb_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -15191,7 +15366,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15203,7 +15378,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15216,7 +15391,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{158}
+	return file_hb_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -15257,7 +15432,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15269,7 +15444,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15282,7 +15457,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{159}
+	return file_hb_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -15311,7 +15486,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15323,7 +15498,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15336,7 +15511,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{160}
+	return file_hb_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -15373,7 +15548,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15385,7 +15560,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15398,7 +15573,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{161}
+	return file_hb_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -15450,7 +15625,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15462,7 +15637,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15475,7 +15650,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{162}
+	return file_hb_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -15530,7 +15705,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15542,7 +15717,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15555,7 +15730,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{163}
+	return file_hb_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -16273,7 +16448,7 @@ const file_hb_proto_rawDesc = "" +
 	"\aoverdue\x18\x84\a \x01(\bR\aoverdue\x12\x17\n" +
 	"\x06missed\x18\xcc\b \x01(\bR\x06missed\"\t\n" +
 	"\aUnpause\"\t\n" +
-	"\aRelease\"\xd3\x06\n" +
+	"\aRelease\"\x96\a\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x12\n" +
@@ -16306,7 +16481,9 @@ const file_hb_proto_rawDesc = "" +
 	"\afailing\x18\x88\a \x01(\bR\afailing\x12$\n" +
 	"\rskipped_since\x18\x89\a \x01(\x04R\fskippedSince\x12 \n" +
 	"\x04runs\x18\x8a\a \x03(\v2\v.hb.LastEndR\x04runs\x12\"\n" +
-	"\fmissed_nanos\x18\xcc\b \x01(\x03R\vmissedNanosJ\x04\b(\x10/\"\x98\x01\n" +
+	"\fmissed_nanos\x18\xcc\b \x01(\x03R\vmissedNanos\x12\"\n" +
+	"\fjitter_nanos\x18\x88\x0e \x01(\x03R\vjitterNanos\x12\x1d\n" +
+	"\tincidents\x18\x89\x0e \x03(\x06R\tincidentsJ\x04\b(\x10/\"\xb1\x01\n" +
 	"\aLastEnd\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12\x12\n" +
@@ -16314,7 +16491,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x05nanos\x18\x04 \x01(\x03R\x05nanos\x12\x17\n" +
 	"\x06member\x18\x84\a \x01(\tR\x06member\x12\x1e\n" +
 	"\n" +
-	"took_nanos\x18\x85\a \x01(\x03R\ttookNanos\"\xbb\x01\n" +
+	"took_nanos\x18\x85\a \x01(\x03R\ttookNanos\x12\x17\n" +
+	"\x06reason\x18\x88\x0e \x01(\tR\x06reason\"\xbb\x01\n" +
 	"\vCreateToken\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04hash\x18\x02 \x01(\fR\x04hash\x12\x1b\n" +
@@ -16461,7 +16639,7 @@ const file_hb_proto_rawDesc = "" +
 	"checkpoint\x12\x18\n" +
 	"\x06delete\x18\x04 \x01(\bH\x00R\x06delete\x12.\n" +
 	"\afailure\x18\x05 \x01(\v2\x12.hb.ReplicaFailureH\x00R\afailureB\b\n" +
-	"\x06change\"\xe1\x02\n" +
+	"\x06change\"\x8f\x03\n" +
 	"\x05Offer\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04free\x18\x02 \x01(\bR\x04free\x12$\n" +
@@ -16477,7 +16655,9 @@ const file_hb_proto_rawDesc = "" +
 	"\runknown_users\x18\xed\x04 \x03(\tR\funknownUsers\x12\x1e\n" +
 	"\n" +
 	"keep_nanos\x18\xb6\a \x01(\x03R\tkeepNanos\x12'\n" +
-	"\x0fmax_grace_nanos\x18\xd6\r \x01(\x03R\rmaxGraceNanos\"D\n" +
+	"\x0fmax_grace_nanos\x18\xd6\r \x01(\x03R\rmaxGraceNanos\x12\x13\n" +
+	"\x04boot\x18\x88\x0e \x01(\x06R\x04boot\x12\x17\n" +
+	"\x06kernel\x18\x89\x0e \x01(\tR\x06kernel\"D\n" +
 	"\x06Unable\x12\x10\n" +
 	"\x03why\x18\x01 \x01(\tR\x03why\x12\x12\n" +
 	"\x04free\x18\x02 \x01(\bR\x04free\x12\x14\n" +
@@ -16506,7 +16686,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x1c\n" +
 	"\tabsent_at\x18\xb6\a \x01(\x04R\babsentAt\x12\x11\n" +
 	"\x03met\x18\xb7\a \x03(\fR\x03met\x12\x1b\n" +
-	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\x8f\v\n" +
+	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\xea\v\n" +
 	"\x04Spec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04argv\x18\x02 \x03(\tR\x04argv\x12\x10\n" +
@@ -16569,7 +16749,10 @@ const file_hb_proto_rawDesc = "" +
 	" \x01(\x03R\n" +
 	"graceNanos\x12\x17\n" +
 	"\x06urgent\x18\xc9\n" +
-	" \x01(\bR\x06urgent\x12\x17\n" +
+	" \x01(\bR\x06urgent\x12\x13\n" +
+	"\x04user\x18\x88\x0e \x01(\tR\x04user\x12\x17\n" +
+	"\x06closed\x18\x89\x0e \x01(\bR\x06closed\x12+\n" +
+	"\x11retry_delay_nanos\x18\x8a\x0e \x01(\x03R\x0fretryDelayNanos\x12\x17\n" +
 	"\x06signal\x18\xd6\r \x01(\tR\x06signal\x12+\n" +
 	"\venvironment\x18\xd7\r \x01(\v2\b.hb.BlobR\venvironment\x12\x15\n" +
 	"\x05avoid\x18\xd8\r \x03(\x06R\x05avoid\x12\x1d\n" +
@@ -16840,7 +17023,7 @@ const file_hb_proto_rawDesc = "" +
 	"\fkeep_drained\x18\x01 \x01(\bR\vkeepDrained\x12\x1c\n" +
 	"\trebooting\x18\x02 \x01(\bR\trebooting\x12!\n" +
 	"\fcheck_paused\x18\x03 \x01(\bR\vcheckPaused\x12*\n" +
-	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\xd3\x06\n" +
+	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\xdb\a\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x16\n" +
@@ -16877,7 +17060,20 @@ const file_hb_proto_rawDesc = "" +
 	"\askipped\x18\xc6\n" +
 	" \x01(\rR\askipped\x12\x17\n" +
 	"\x06origin\x18\xdd\v \x01(\tR\x06origin\x12\x1d\n" +
-	"\twithdrawn\x18\xd6\r \x01(\rR\twithdrawnJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"d\n" +
+	"\twithdrawn\x18\xd6\r \x01(\rR\twithdrawn\x12)\n" +
+	"\x10not_before_nanos\x18\x88\x0e \x01(\x03R\x0enotBeforeNanos\x12!\n" +
+	"\fby_non_admin\x18\x89\x0e \x01(\bR\n" +
+	"byNonAdmin\x128\n" +
+	"\rcircumstances\x18\x8a\x0e \x01(\v2\x11.hb.CircumstancesR\rcircumstancesJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"\xcb\x01\n" +
+	"\rCircumstances\x12\x18\n" +
+	"\aversion\x18\x01 \x01(\tR\aversion\x12\x1e\n" +
+	"\n" +
+	"definition\x18\x02 \x01(\x06R\n" +
+	"definition\x12\x12\n" +
+	"\x04boot\x18\x03 \x01(\x06R\x04boot\x12\x16\n" +
+	"\x06kernel\x18\x04 \x01(\tR\x06kernel\x12,\n" +
+	"\x12schedule_set_nanos\x18\x05 \x01(\x03R\x10scheduleSetNanos\x12&\n" +
+	"\x0fschedule_set_by\x18\x06 \x01(\tR\rscheduleSetBy\"d\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
@@ -17017,7 +17213,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 168)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 169)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -17169,24 +17365,25 @@ var file_hb_proto_goTypes = []any{
 	(*Losses)(nil),             // 147: hb.Losses
 	(*TurnState)(nil),          // 148: hb.TurnState
 	(*Task)(nil),               // 149: hb.Task
-	(*Missing)(nil),            // 150: hb.Missing
-	(*Attempt)(nil),            // 151: hb.Attempt
-	(*ToRunner)(nil),           // 152: hb.ToRunner
-	(*FromRunner)(nil),         // 153: hb.FromRunner
-	(*RunnerHello)(nil),        // 154: hb.RunnerHello
-	(*RunnerAdopt)(nil),        // 155: hb.RunnerAdopt
-	(*RunnerExec)(nil),         // 156: hb.RunnerExec
-	(*RunnerUser)(nil),         // 157: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 158: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 159: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 160: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 161: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 162: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 163: hb.RunnerNote
-	nil,                        // 164: hb.Row.TagsEntry
-	nil,                        // 165: hb.WorkerProfile.TagsEntry
-	nil,                        // 166: hb.MemberSettings.TagsEntry
-	nil,                        // 167: hb.Identity.TagsEntry
+	(*Circumstances)(nil),      // 150: hb.Circumstances
+	(*Missing)(nil),            // 151: hb.Missing
+	(*Attempt)(nil),            // 152: hb.Attempt
+	(*ToRunner)(nil),           // 153: hb.ToRunner
+	(*FromRunner)(nil),         // 154: hb.FromRunner
+	(*RunnerHello)(nil),        // 155: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 156: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 157: hb.RunnerExec
+	(*RunnerUser)(nil),         // 158: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 159: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 160: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 161: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 162: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 163: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 164: hb.RunnerNote
+	nil,                        // 165: hb.Row.TagsEntry
+	nil,                        // 166: hb.WorkerProfile.TagsEntry
+	nil,                        // 167: hb.MemberSettings.TagsEntry
+	nil,                        // 168: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
 	104, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
@@ -17239,7 +17436,7 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 47: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 48: hb.Welcome.log:type_name -> hb.Page
 	12,  // 49: hb.Rows.rows:type_name -> hb.Row
-	164, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	165, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	49,  // 51: hb.Row.copy:type_name -> hb.WorkerCopy
 	21,  // 52: hb.Page.digest:type_name -> hb.Digest
 	62,  // 53: hb.Propose.command:type_name -> hb.Command
@@ -17259,7 +17456,7 @@ var file_hb_proto_depIdxs = []int32{
 	133, // 67: hb.Done.result:type_name -> hb.Result
 	50,  // 68: hb.WorkerHello.load:type_name -> hb.WorkerLoad
 	48,  // 69: hb.WorkerHello.profile:type_name -> hb.WorkerProfile
-	165, // 70: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
+	166, // 70: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
 	111, // 71: hb.WorkerProfile.offer:type_name -> hb.Offer
 	52,  // 72: hb.WorkerStatus.leader:type_name -> hb.Contact
 	52,  // 73: hb.WorkerStatus.members:type_name -> hb.Contact
@@ -17318,7 +17515,7 @@ var file_hb_proto_depIdxs = []int32{
 	128, // 126: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
 	12,  // 127: hb.MemberUp.rows:type_name -> hb.Row
 	63,  // 128: hb.VoteMoves.moves:type_name -> hb.Deed
-	166, // 129: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
+	167, // 129: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
 	79,  // 130: hb.AcquireLock.service:type_name -> hb.LockService
 	90,  // 131: hb.SetSchedule.schedule:type_name -> hb.Schedule
 	83,  // 132: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
@@ -17365,7 +17562,7 @@ var file_hb_proto_depIdxs = []int32{
 	42,  // 173: hb.Record.ended:type_name -> hb.Done
 	135, // 174: hb.Record.mark:type_name -> hb.Mark
 	30,  // 175: hb.Intent.grant:type_name -> hb.Grant
-	167, // 176: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	168, // 176: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
 	58,  // 177: hb.Identity.worker:type_name -> hb.WorkerState
 	145, // 178: hb.Ledger.members:type_name -> hb.Agreed
 	149, // 179: hb.Ledger.tasks:type_name -> hb.Task
@@ -17393,30 +17590,31 @@ var file_hb_proto_depIdxs = []int32{
 	147, // 201: hb.Agreed.losses:type_name -> hb.Losses
 	146, // 202: hb.Agreed.uncopied:type_name -> hb.Uncopied
 	115, // 203: hb.Task.spec:type_name -> hb.Spec
-	151, // 204: hb.Task.attempts:type_name -> hb.Attempt
+	152, // 204: hb.Task.attempts:type_name -> hb.Attempt
 	133, // 205: hb.Task.result:type_name -> hb.Result
-	150, // 206: hb.Task.missing:type_name -> hb.Missing
-	133, // 207: hb.Attempt.result:type_name -> hb.Result
-	122, // 208: hb.Attempt.has:type_name -> hb.Share
-	154, // 209: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	155, // 210: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	156, // 211: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	159, // 212: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	160, // 213: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	161, // 214: hb.ToRunner.read:type_name -> hb.RunnerRead
-	154, // 215: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	137, // 216: hb.FromRunner.started:type_name -> hb.Started
-	42,  // 217: hb.FromRunner.ended:type_name -> hb.Done
-	162, // 218: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	163, // 219: hb.FromRunner.note:type_name -> hb.RunnerNote
-	137, // 220: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	157, // 221: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	158, // 222: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	223, // [223:223] is the sub-list for method output_type
-	223, // [223:223] is the sub-list for method input_type
-	223, // [223:223] is the sub-list for extension type_name
-	223, // [223:223] is the sub-list for extension extendee
-	0,   // [0:223] is the sub-list for field type_name
+	151, // 206: hb.Task.missing:type_name -> hb.Missing
+	150, // 207: hb.Task.circumstances:type_name -> hb.Circumstances
+	133, // 208: hb.Attempt.result:type_name -> hb.Result
+	122, // 209: hb.Attempt.has:type_name -> hb.Share
+	155, // 210: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	156, // 211: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	157, // 212: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	160, // 213: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	161, // 214: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	162, // 215: hb.ToRunner.read:type_name -> hb.RunnerRead
+	155, // 216: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	137, // 217: hb.FromRunner.started:type_name -> hb.Started
+	42,  // 218: hb.FromRunner.ended:type_name -> hb.Done
+	163, // 219: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	164, // 220: hb.FromRunner.note:type_name -> hb.RunnerNote
+	137, // 221: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	158, // 222: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	159, // 223: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	224, // [224:224] is the sub-list for method output_type
+	224, // [224:224] is the sub-list for method input_type
+	224, // [224:224] is the sub-list for extension type_name
+	224, // [224:224] is the sub-list for extension extendee
+	0,   // [0:224] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -17525,7 +17723,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[152].OneofWrappers = []any{
+	file_hb_proto_msgTypes[153].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -17538,7 +17736,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[153].OneofWrappers = []any{
+	file_hb_proto_msgTypes[154].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -17553,7 +17751,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   168,
+			NumMessages:   169,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -19,7 +19,7 @@ func apiSpec(w *wire.Spec) api.Spec {
 		On: w.On, Where: w.Where, Pool: w.Pool, Prefer: w.Prefer, NoQueue: w.NoQueue, Weight: w.Weight, Urgent: w.Urgent,
 		Once: w.Once, Rerun: w.Rerun, Retries: w.Retries, OnFailure: w.OnFailure, Key: w.Key, Exclusive: w.Exclusive,
 		Array: w.Array, All: w.All, Parallel: w.Parallel, MaxFailures: w.MaxFailures, SkipDown: w.SkipDown,
-		NoTruncate: w.NoTruncate, Here: w.Here, Umask: w.Umask,
+		NoTruncate: w.NoTruncate, Here: w.Here, Umask: w.Umask, User: w.User, RetryDelay: seconds(w.RetryDelayNanos),
 		Signal: w.Signal, Environment: apiBlob(w.Environment),
 		TimeLimit: seconds(w.TimeLimitNanos), Keep: seconds(w.KeepNanos), Grace: seconds(w.GraceNanos),
 		Files: apiBlob(w.Files), Input: apiBlob(w.Input), Items: apiBlob(w.Items),
@@ -56,7 +56,7 @@ func apiSpec(w *wire.Spec) api.Spec {
 func apiSchedule(w *wire.Schedule) api.NewSchedule {
 	sc := api.NewSchedule{
 		Name: w.Name, Cron: w.Cron, Zone: w.Zone, Event: w.Event, Overlap: w.Overlap, Group: w.Group, Replace: true,
-		Within: seconds(w.WithinNanos), OverdueAfter: seconds(w.OverdueAfterNanos), Spec: apiSpec(w.Spec),
+		Within: seconds(w.WithinNanos), OverdueAfter: seconds(w.OverdueAfterNanos), Jitter: seconds(w.JitterNanos), Spec: apiSpec(w.Spec),
 	}
 	if w.Event == "" {
 		sc.CatchUp = w.CatchUp

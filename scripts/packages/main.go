@@ -114,7 +114,11 @@ func contentsOf(tree string, at time.Time) (contents files.Contents, err error) 
 		}})
 		return err
 	})
-	return contents, err
+	// hb copy needs a directory that exists, to roll out definitions.
+	definitions := &files.Content{Destination: "/etc/hb/hb.d", Type: files.TypeDir, FileInfo: &files.ContentFileInfo{
+		Mode: 0o755, Owner: "root", Group: "root", MTime: at,
+	}}
+	return append(contents, definitions), err
 }
 
 func write(packager nfpm.Packager, info *nfpm.Info, path string) error {

@@ -131,7 +131,7 @@ func configIncidents() []incident {
 		},
 		{
 			name: "tag-awaits-reload", cause: `sed -i '/^.node.$/a tags = {role = "db"}' /etc/hb/hb.toml`,
-			affected: symptom{"config-reload", "reload: node.tags", ""}, paste: "systemctl reload",
+			affected: symptom{"config-reload", "reload: node.tags", ""}, paste: "hb config reload",
 		},
 		{
 			name: "key-awaits-restart", cause: `sed -i '/^.node.$/a interface = ["eth0"]' /etc/hb/hb.toml; systemctl reload hb`,

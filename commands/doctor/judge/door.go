@@ -143,7 +143,7 @@ func (f *Facts) door(d Door) Finding {
 	if d.Seed && finding.Severity != OK && d.Seen == nil && !f.cut() && f.called(d.Addr) == d.Addr {
 		// The others answer, and none of them has this address.
 		finding.Severity = Warn
-		return finding.mend("if no member has this address any more, remove it from cluster.seeds in hb.toml, then " + f.reload())
+		return finding.mend("if no member has this address any more, remove it from cluster.seeds in hb.toml, then " + reload)
 	}
 	return finding
 }

@@ -41,7 +41,7 @@ func (f *Facts) config() []Finding {
 	case len(c.Faults) > 0:
 		first, then := bad("config", "%s", c.Faults[0]), f.start()
 		if f.answers() {
-			first, then = first.because("the node still uses the configuration that it read before, but it would not start again"), f.reload()
+			first, then = first.because("the node still uses the configuration that it read before, but it would not start again"), reload
 		}
 		if more := len(c.Faults) - 1; more > 0 {
 			first = first.mend(fmt.Sprintf("hb config check shows %d more faults", more))
@@ -219,7 +219,7 @@ func (f *Facts) unable() (found []Finding) {
 			words = append([]string{"any command"}, words...)
 		}
 		why := strings.TrimSuffix(u.Why, ": "+u.Remedy)
-		remedy := cmp.Or(u.Remedy, "correct the task in hb.toml, then "+f.reload())
+		remedy := cmp.Or(u.Remedy, "correct the task in hb.toml, then "+reload)
 		found = append(found, warn("tasks-user", "this machine %s, and so cannot run %s", why, hostlist.Some(words)).
 			because("the cluster gives such tasks to other members only").mend(remedy))
 	}

@@ -24,13 +24,8 @@ func (f *Facts) restart() string {
 	return "systemctl restart hb.service"
 }
 
-// reload returns how to make this machine's node read hb.toml again.
-func (f *Facts) reload() string {
-	if f.NoUnit {
-		return "send hb node a SIGHUP"
-	}
-	return "systemctl reload hb.service"
-}
+// reload makes this machine's node read hb.toml again.
+const reload = "hb config reload"
 
 // nodeLog returns where to read the log of this machine's node.
 func (f *Facts) nodeLog() string {

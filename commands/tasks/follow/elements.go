@@ -93,6 +93,8 @@ func (r *run) followElements(ctx context.Context, task *client.TaskHandle) error
 	}
 	if !p.rolling {
 		p.failures.note(r.console, end.Task)
+	} else if !r.console.IsJSON() {
+		p.failures.noteUser(r.console, end.Task)
 	}
 	if !end.Task.All {
 		r.noteProblems(ctx, end.Task)

@@ -26,7 +26,7 @@ type LogOptions struct {
 
 // Logs prints the output of a task, or of all its elements.
 func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string, o LogOptions) (err error) {
-	r := &run{Options: Options{KeepOrder: true, LastAttempt: o.LastAttempt}, console: c, client: cl, noWait: !o.Follow}
+	r := &run{Options: Options{KeepOrder: true, LastAttempt: o.LastAttempt}, console: c, client: cl, noWait: !o.Follow, salvage: !c.IsJSON()}
 	if o.Timeout > 0 {
 		silent := core.Faultf(core.CodeTimeout, "no answer in time").WithHint("--timeout gives the node longer")
 		var cancel context.CancelCauseFunc

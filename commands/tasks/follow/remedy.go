@@ -2,6 +2,7 @@ package follow
 
 import (
 	"cmp"
+	"regexp"
 	"strings"
 	"time"
 
@@ -12,12 +13,16 @@ import (
 )
 
 // failures records why a task or its elements have failed, where an option can help.
-type failures struct{ timedOut, outOfMemory, denied bool }
+type failures struct{ timedOut, outOfMemory, denied, needsRoot bool }
+
+// asksForRoot matches what systemctl, apt, dnf, sudo and others say to a user who is not root.
+var asksForRoot = regexp.MustCompile(`(?i)interactive authentication required|are you root|must be (run as )?(root|superuser)|superuser privilege|"no new privileges" flag`)
 
 func (f *failures) add(status string, outOfMemory bool, stderr string) {
 	f.timedOut = f.timedOut || status == api.TimedOut
 	f.outOfMemory = f.outOfMemory || outOfMemory
 	f.denied = f.denied || status == api.Failed && strings.Contains(stderr, "ermission denied")
+	f.needsRoot = f.needsRoot || status == api.Failed && asksForRoot.MatchString(stderr)
 }
 
 // failuresOf returns the failures that the record of a task shows.
@@ -76,9 +81,14 @@ func (f failures) note(c *console.Console, t *api.Task) {
 	f.noteUser(c, t)
 }
 
-// noteUser explains a "Permission denied" in the submitter's own directory.
+// noteUser explains a command that has asked for root, or a "Permission denied" in the
+// submitter's own directory.
 func (f failures) noteUser(c *console.Console, t *api.Task) {
-	if f.denied && t.Here {
+	switch {
+	case t.User != "":
+	case f.needsRoot && len(t.Argv) > 0:
+		c.Notef("hint: the command does not run as root; an administrator can add --user root")
+	case f.denied && t.Here:
 		c.Notef(`hint: tasks have your rights only on members with run_as = "submitter" under [node] in hb.toml`)
 	}
 }

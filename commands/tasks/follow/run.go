@@ -58,6 +58,7 @@ type printer interface {
 
 // run is one use of this package.
 type run struct {
+	salvage bool // see client.FollowOptions
 	Options
 	console    *console.Console
 	client     *client.Client
@@ -152,6 +153,7 @@ func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (la
 	}
 	for e, err := range task.FollowWith(ctx, client.FollowOptions{
 		NoOutput: r.noOutput, NoReasons: c.Quiet, NoRepair: c.IsJSON(), NoWait: r.noWait, LastAttempt: r.LastAttempt, KeepOrder: r.KeepOrder,
+		Salvage: r.salvage,
 	}) {
 		if err != nil {
 			return last, err
@@ -163,6 +165,8 @@ func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (la
 		switch {
 		case e.Kind == client.Waiting:
 			c.Notef("hb: waiting: %s", render.Safe(render.LocalTimes(e.Reason, time.Local)))
+		case e.Kind == client.OutputLost && e.Salvaged:
+			c.Notef("hb: this is only the end of the output of task %s, from its record; the rest is missing: %s", e.Task.ID, render.Safe(e.Reason))
 		case e.Kind == client.OutputLost:
 			c.Notef("hb: the end of the output of task %s is missing: %s\nhint: hb task show %[1]s has the last lines", e.Task.ID, render.Safe(e.Reason))
 		case c.IsJSON():

@@ -62,6 +62,7 @@ func (c *Command) Apply(path string, dryRun bool) error {
 		if change.Change != removed {
 			c.warnOfShortLimit(&change.Schedule)
 			c.warnOfShortened(wanted[change.Schedule.Name])
+			c.warnOfLongJitter(&change.Schedule)
 		}
 		c.warnOfNewOwner(&change)
 		c.warnOfDuplicates(&change, staying)

@@ -25,6 +25,8 @@ type conversion struct {
 	zone   string
 	on     string
 	all    bool
+	// keepUsers makes a job with a user a command with --user, and no task.
+	keepUsers bool
 
 	machineEnv []string // what PAM gives to cron's jobs on this machine
 
@@ -89,7 +91,8 @@ func (conv *conversion) add(e *cron.Entry) {
 		s.text("tz", zone)
 	}
 	env := slices.DeleteFunc(slices.Clone(e.Env), func(kv string) bool { return strings.HasPrefix(kv, "CRON_TZ=") })
-	if user == "" {
+	if user == "" || conv.keepUsers {
+		s.text("user", user)
 		s.text("command", jobScript(e, nil, false))
 		s.text("stdin", e.Input)
 		s.list("env", env)

@@ -20,7 +20,7 @@ import (
 func (conv *conversion) remark(e *cron.Entry, user string) {
 	conv.remarkOnMail(e, user)
 	if _, set := e.Getenv("RANDOM_DELAY"); set {
-		conv.noteAt(e, "RANDOM_DELAY has no effect: the job starts on time")
+		conv.noteAt(e, "RANDOM_DELAY has no effect: the job starts on time, unless you add a line like jitter = \"30m\" to its schedule")
 	}
 	if _, set := e.Getenv("CRON_TZ"); set {
 		conv.noteAt(e, "CRON_TZ sets the time zone, as in cronie, and is not in the environment; Debian's cron ignores it")
@@ -55,6 +55,9 @@ func (conv *conversion) remark(e *cron.Entry, user string) {
 	if len(own) > 0 {
 		conv.noteAt(e, "hb sets %s, which may differ from cron's; limits.conf of PAM does not apply", strings.Join(own, ", "))
 	}
+	if user != "" && conv.keepUsers {
+		conv.remarkOnCommand(e, user)
+	}
 	if user != "" {
 		return
 	}
@@ -68,6 +71,18 @@ func (conv *conversion) remark(e *cron.Entry, user string) {
 	if _, err := exec.LookPath(words[0]); err != nil && len(words) > 1 && config.ValidAccount(words[0]) && !slices.Contains(shellWords, words[0]) {
 		conv.noteAt(e, "this machine has no program %s; if that is a user, give --system", words[0])
 	}
+}
+
+// remarkOnCommand notes how a command with --user differs from a task of that user.
+func (conv *conversion) remarkOnCommand(e *cron.Entry, user string) {
+	conv.noteAt(e, "runs on members with allow_exec = true, and what it leaves running is ended; only an administrator can apply it")
+	if user != "root" {
+		conv.noteAt(e, "sudo, sendmail and other setuid programs need allow_setuid = true under [node] in the members' hb.toml")
+	}
+	if startsBackground(e) {
+		conv.noteAt(e, "the run lasts, and keeps its slot, until its background processes have ended")
+	}
+	conv.noteAt(e, "other users of hb can read its command, but not its variables, input and output")
 }
 
 // debianRefuses returns what Debian's cron does not accept in an entry, or "".

@@ -1,6 +1,7 @@
 // Package schedule does the work of hb schedule and its subcommands.
 //
-//	command.go   what a run needs from the command line; add, pause, resume and remove
+//	command.go   what a run needs from the command line; add and remove
+//	pause.go     pausing and resuming by names and patterns
 //	list.go, show.go   schedules for people and scripts
 //	file.go, export.go   reading and writing files of schedules
 //	apply.go     making the cluster match such a file

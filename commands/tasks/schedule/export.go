@@ -62,6 +62,7 @@ func settings(sc *api.Schedule) []string {
 	if sc.OverdueAfter != nil {
 		s.seconds("overdue-after", *sc.OverdueAfter)
 	}
+	s.seconds("jitter", sc.Jitter)
 	s.task(sc.Spec)
 	return s.lines
 }
@@ -250,6 +251,6 @@ func unexportable(sc *api.Schedule) string {
 	add(t.Files != nil, "its files")
 	add(t.Input != nil || !utf8.Valid(t.Stdin), "its standard input")
 	add(t.Items != nil, "its lines")
-	add(sc.Foreign && slices.ContainsFunc(slices.Concat(t.Env, t.Argv), isHidden), "what only its owner may see")
+	add((sc.Foreign || t.User != "") && slices.ContainsFunc(slices.Concat(t.Env, t.Argv), isHidden), "what only its owner may see")
 	return strings.Join(parts, " and ")
 }

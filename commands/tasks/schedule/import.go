@@ -26,7 +26,7 @@ const maxCrontab = 1 << 20
 type ImportOptions struct {
 	System, SystemSet            bool // SystemSet: the flag was given, as true or false
 	User, Tasks, Zone, On, Group string
-	All                          bool
+	All, KeepUsers               bool
 }
 
 // Import prints the crontab at path, or the standard input for "-", as a file for Apply.
@@ -103,7 +103,7 @@ func readCrontab(c *console.Console, path string) (string, error) {
 
 // newConversion reads the flags, and decides what they leave open.
 func newConversion(o ImportOptions, path, text string) (*conversion, error) {
-	conv := &conversion{source: path, user: o.User, zone: o.Zone, on: o.On, all: o.All, group: o.Group}
+	conv := &conversion{source: path, user: o.User, zone: o.Zone, on: o.On, all: o.All, group: o.Group, keepUsers: o.KeepUsers}
 	conv.names = namer{given: nameSet{}, former: nameSet{}, kept: map[string][]string{}}
 	conv.machineEnv = machineEnvironment()
 	stdin := path == "-"
@@ -119,6 +119,8 @@ func newConversion(o ImportOptions, path, text string) (*conversion, error) {
 	switch {
 	case conv.on != "" && conv.all:
 		return nil, usage("--on and --all exclude each other")
+	case o.KeepUsers && o.Tasks != "":
+		return nil, usage("--keep-users makes commands, so there are no tasks for --tasks")
 	case o.User != "" && o.System:
 		return nil, usage("--user is for a crontab whose lines name no user, so not with --system")
 	case o.SystemSet, conv.user != "":
@@ -128,6 +130,9 @@ func newConversion(o ImportOptions, path, text string) (*conversion, error) {
 	case namesUsers(text):
 		conv.system = true
 		conv.note("%s names users, so it is read like a file of /etc/cron.d; --system=false prevents that", conv.source)
+	}
+	if o.KeepUsers && !conv.system && conv.user == "" {
+		return nil, usage("--keep-users: the lines of %s name no user", conv.source).WithHint("--user NAME gives them one; --system reads the sixth field as the user")
 	}
 	if conv.zone == "" {
 		if conv.zone = localZone(); conv.zone == "" {
@@ -209,7 +214,7 @@ func (conv *conversion) placeTasks(file string) error {
 		if err := writeTasks(file, text, conv.private); err != nil {
 			return core.Faultf(core.CodeIO, "cannot write %s: %v", file, linux.Errno(err))
 		}
-		conv.note("put %s into /etc/hb/hb.d on the members that shall run these jobs, and reload hb there", file)
+		conv.note("put %s into /etc/hb/hb.d on the members that shall run these jobs, and type hb config reload there", file)
 		if conv.private {
 			conv.note("keep the mode of %s, 0600; members older than hb 0.4 refuse it if it has the key env", file)
 		}
@@ -219,7 +224,7 @@ func (conv *conversion) placeTasks(file string) error {
 		for line := range strings.Lines(text) {
 			conv.schedules.WriteString(strings.TrimSpace("# "+line) + "\n")
 		}
-		conv.note("the members must define the tasks at the end of the output; --tasks FILE writes them to a file")
+		conv.note("the members must define the tasks at the end of the output; --tasks FILE writes them to a file, and --keep-users needs none")
 	}
 	return nil
 }

@@ -59,6 +59,8 @@ func endOf(sc *api.Schedule) string {
 	switch {
 	case sc.Ended == nil:
 		return ""
+	case sc.Ended.Reason != "":
+		return sc.Ended.Status + " (not reached)"
 	case sc.Ended.Exit != 0:
 		return fmt.Sprintf("%s (%d)", sc.Ended.Status, sc.Ended.Exit)
 	}

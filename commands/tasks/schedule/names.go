@@ -67,7 +67,7 @@ func (conv *conversion) nameFor(e *cron.Entry) (name string, former []string) {
 		conv.names.kept[sum] = kept[1:]
 		return kept[0], nil
 	}
-	if conv.prefix != "" {
+	if conv.prefix != "" && !conv.keepUsers { // numbers stay only with a file of tasks
 		return conv.names.given.take(conv.prefix), nil
 	}
 	words := strings.Fields(e.Command)
@@ -80,6 +80,9 @@ func (conv *conversion) nameFor(e *cron.Entry) (name string, former []string) {
 	}
 	if trimmed := withoutBlanks(e); trimmed != nil {
 		former = append(former, conv.names.former.take(program+conv.lineSum(trimmed)))
+	}
+	if conv.prefix != "" {
+		return conv.names.given.take(program + checksum(sum, conv.prefix)), nil
 	}
 	if conv.group != "" {
 		former = append(former, conv.names.former.take(program+sum))

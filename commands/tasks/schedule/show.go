@@ -30,7 +30,7 @@ func (c *Command) Show(name string, toml bool) error {
 	}
 	facts := c.scheduleFacts(sc)
 	if c.Form == "plain" { // scripts of 0.1 count the columns: what it did not print comes behind them
-		newer := []string{"within", "group", "by", "last end", "days", "need", "at most", "files", "input", "overdue after", "overdue"}
+		newer := []string{"within", "group", "by", "last end", "days", "need", "at most", "files", "input", "overdue after", "overdue", "jitter"}
 		// Scripts of 0.2 take the last column for the last end.
 		facts = slices.DeleteFunc(facts, func(f [2]string) bool { return f[0] == "last success" })
 		slices.SortStableFunc(facts, func(a, b [2]string) int { return cmp.Compare(slices.Index(newer, a[0]), slices.Index(newer, b[0])) })
@@ -67,6 +67,9 @@ func (c *Command) scheduleFacts(sc *api.Schedule) [][2]string {
 	if sc.Within != nil {
 		add("within", c.length(*sc.Within))
 	}
+	if sc.Jitter > 0 {
+		add("jitter", c.length(sc.Jitter))
+	}
 	add("group", render.Text(sc.Group))
 	add("set", c.Time(sc.Set))
 	add("by", render.Text(sc.By))
@@ -75,6 +78,9 @@ func (c *Command) scheduleFacts(sc *api.Schedule) [][2]string {
 	add("last", c.Time(sc.Last))
 	add("last task", render.Text(sc.Task))
 	if end := sc.Ended; end != nil {
+		if c.Form != "plain" {
+			add("reason", end.Reason)
+		}
 		add("last end", fmt.Sprintf("%s at %s", endOf(sc), c.Time(end.At)))
 	}
 	add("last success", c.Time(sc.Succeeded))
@@ -108,7 +114,7 @@ func (c *Command) printRuns(runs []api.ScheduleRun) error {
 	t := &render.Table{Header: []string{"TASK", "ENDED", "STATUS", "EXIT", "NODE", "TOOK"}, Shrink: []int{4}, Paint: 3}
 	for _, r := range slices.Backward(runs) {
 		exit, took := "", time.Duration(r.Took*float64(time.Second))
-		if r.Exit != 0 || r.Status == api.Succeeded {
+		if r.Exit != 0 && r.Reason == "" || r.Status == api.Succeeded {
 			exit = strconv.Itoa(r.Exit)
 		}
 		if took = took.Round(time.Millisecond); took >= time.Minute {

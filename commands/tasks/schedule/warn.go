@@ -29,6 +29,18 @@ func (c *Command) tellNext(sc *api.Schedule) {
 		c.Tipf("hb: %s is due next on %s (%s)", sc.Name, sc.Next[0].In(zone).Format("Mon 2006-01-02 15:04:05 -07:00"), sc.Zone)
 	}
 	c.warnOfShortLimit(sc)
+	c.warnOfLongJitter(sc)
+}
+
+// warnOfLongJitter warns if a run may still wait for its jitter when the next one is due.
+func (c *Command) warnOfLongJitter(sc *api.Schedule) {
+	for i := 1; i < len(sc.Next) && sc.Overlap == ledger.OverlapSkip; i++ {
+		gap := sc.Next[i].Sub(sc.Next[i-1])
+		if gap.Seconds() <= sc.Jitter {
+			c.Warn(fmt.Sprintf("some runs of %s will be skipped: its jitter is not shorter than the %s between two runs", sc.Name, core.FormatDuration(gap)), "use a shorter --jitter")
+			return
+		}
+	}
 }
 
 // warnOfShortLimit warns if more time can pass between two runs than --overdue-after allows.
@@ -128,7 +140,7 @@ func (c *Command) warnOfForeignJobs(wanted []*api.NewSchedule) {
 // awaitedNames are the tasks and schedules for whose end an event stands, or ledger.AnyJob.
 func awaitedNames(event string) []string {
 	kind, names, _ := strings.Cut(event, ":")
-	if !slices.Contains([]string{"succeeded", "failed", "overdue", "recovered"}, kind) {
+	if !slices.Contains([]string{"succeeded", "failed", "failing", "overdue", "recovered"}, kind) {
 		return nil
 	}
 	return strings.Split(names, ",")

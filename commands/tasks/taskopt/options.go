@@ -102,6 +102,13 @@ func (o *Options) readCommand(job *client.Job) error {
 		return call.Usagef("--once and --retries contradict each other")
 	case (spec.On != "" || spec.All) && spec.Retries > 0 && !spec.Rerun:
 		return call.Usagef("--on and --all imply --once, which --retries contradicts").WithHint("--rerun lifts that")
+	case spec.RetryDelay > 0 && spec.Retries == 0:
+		return call.Usagef("--retry-delay needs --retries")
+	case o.Given["user"] && spec.User == "":
+		return call.Usagef("--user has no name").WithHint("leave the flag out, or name a user")
+	case spec.User != "" && o.Defined != "":
+		return call.Usagef("--user is for a command or a script: a task that hb.toml defines has its user").
+			WithHint("put the command after --: %s --user %s -- %s", o.CommandName, shellwords.Quote(spec.User), shellwords.Join(append([]string{o.Defined}, o.Command...)...))
 	case o.Script == "-" && o.Stdin:
 		return call.Usagef("--stdin is for the task, and --script - takes the same input")
 	case o.Script != "" && o.Defined != "":

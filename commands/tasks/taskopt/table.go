@@ -104,6 +104,8 @@ func (o *Options) table() []group {
 		{"If it fails or takes too long", []option{
 			{name: "retries", field: &o.Retries, in: common, shown: places{150, 110, 40},
 				usage: "if it fails, run it again, up to `N` times, on another member if possible"},
+			{name: "retry-delay", field: (*Seconds)(&o.RetryDelay), in: common, shown: places{155, 115, 45},
+				usage: "with --retries: wait `DURATION` after each failure (default: one second, then twice as long each time, up to a minute)"},
 			{name: "once", field: &o.Once, in: common, shown: places{130, 90, 30},
 				usage: "never run it again: if its member fails, its result is unknown"},
 			{name: "time-limit", field: (*Seconds)(&o.TimeLimit), in: common | Retry, shown: places{250, 120, 50},
@@ -126,6 +128,8 @@ func (o *Options) table() []group {
 				usage: "set the environment variable `K=V`, or with K alone pass on yours; may be repeated"},
 			{name: "cwd", field: &o.Cwd, in: common, shown: places{270, 230, 70}, label: "directory",
 				usage: "run it in `DIR` instead of /; a relative one starts at your current directory"},
+			{name: "user", field: &o.User, in: common, shown: places{265, 225, 65},
+				usage: "for administrators: run the command as the user `NAME`, like root; other users then cannot read its output, or run it again"},
 			{name: "script", field: &o.Script, in: common,
 				usage: "run the local script `FILE` (-: stdin), with the words after -- as its arguments"},
 			{name: "stdin", field: &o.Stdin, in: common,

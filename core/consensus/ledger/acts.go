@@ -146,6 +146,10 @@ func (s *State) deed(o *Outcome) (subject, text string) {
 	case *wire.Command_Deed:
 		return b.Deed.Subject, b.Deed.Text
 	}
+	subject, text = userDeed(o)
+	if text != "" {
+		return subject, text
+	}
 	return s.scheduleDeed(o)
 }
 
@@ -164,6 +168,9 @@ func (s *State) scheduleDeed(o *Outcome) (subject, text string) {
 	case *wire.Command_SetSchedule:
 		name := b.SetSchedule.Schedule.Name
 		if sc, _ := s.Schedule(name); sc.GetOrder() == uint64(o.Fence) {
+			if sc.Spec.User != "" {
+				return name, "schedule set with --user " + sc.Spec.User
+			}
 			return name, "schedule set"
 		}
 	case *wire.Command_DropSchedule:

@@ -71,10 +71,11 @@ func (s *State) miss(o *Outcome, name string, at int64, chain []string, why stri
 	t := &wire.Task{
 		Id: id[:], Spec: sc.Spec, Schedule: name, Status: Failed, Reason: notStarted + ": " + why,
 		Order: madeByEvent + o.made, Chain: s.chain(chain, sc), By: sc.By, Origin: o.origin,
+		ByNonAdmin: s.byNonAdmin(sc.Spec, o.byNonAdmin),
 	}
 	if !old.Failing {
 		o.Events = append(o.Events, Event{ScheduleFailed, name, endDetail(t)})
 	}
 	s.afterFailure(o, t)
-	s.answerJob(o, endEvent(EndFailed, t))
+	s.answerFailure(o, t)
 }

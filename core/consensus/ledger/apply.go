@@ -31,6 +31,7 @@ func (s *State) Apply(index uint64, e *wire.Entry) []Outcome {
 				continue
 			}
 			s.apply(&outcomes[i])
+			s.delayRetry(&outcomes[i])
 			Pools{s}.trimAfter(&outcomes[i])
 		}
 		s.answerEvents(&outcomes[i])

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -117,7 +118,9 @@ func TestAHeldTaskForAListOfMachinesFailsIfOneOfThemGoes(t *testing.T) {
 		b.yes(departure)
 		b.runs(b.task(1), exit(0))
 		b.run(2, 1, 1, exit(0))
-		b.wantStatus(2, Failed, "1 members were not reached")
+		if task := b.task(2); task.Status != Failed || !strings.HasPrefix(task.Reason, "web2 was not reached: ") {
+			t.Errorf("the task is %s: %s", task.Status, task.Reason)
+		}
 		if got := b.task(2).Missing[0]; got.Name != name || got.Why != Left {
 			t.Errorf("the task misses %v, want %s, which has left", got, name)
 		}

@@ -194,6 +194,9 @@ func (s *State) endParent(o *Outcome, e *entry, p *wire.Task) {
 			status, reason = Failed, failureSummary(p, s.features)
 		case unreached:
 			status, reason = Failed, fmt.Sprintf("%d members were not reached", len(p.Missing))
+			if len(p.Missing) == 1 && s.features >= core.FeaturesChanges {
+				reason = p.Missing[0].Name + " was not reached: " + plain(p.Missing[0].Why)
+			}
 		case s.features >= core.FeaturesMustRun && !slices.ContainsFunc(s.tasks.elementsOf(e, p.Elements), hasSucceeded):
 			status, reason = Failed, ranNowhere(p)
 		}

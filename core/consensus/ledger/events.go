@@ -48,7 +48,7 @@ const (
 // Behind agreed-down may stand a colon and those of DownDetails that count, and behind
 // the ends of tasks stands whose: names of tasks or schedules.
 func ScheduleEvents() []string {
-	return []string{"agreed-up", "agreed-down", Drained, Resumed, EndSucceeded, EndFailed, JobOverdue, JobRecovered, ValueSet}
+	return []string{"agreed-up", "agreed-down", Drained, Resumed, EndSucceeded, EndFailed, JobFailing, JobOverdue, JobRecovered, ValueSet}
 }
 
 // checkEvent returns an error unless a schedule can wait for that.
@@ -57,7 +57,7 @@ func checkEvent(word string) error {
 	if !slices.Contains(ScheduleEvents(), kind) {
 		return fmt.Errorf("no event %q stands in the log: there is %s", kind, strings.Join(ScheduleEvents(), ", "))
 	}
-	if kind == EndSucceeded || kind == EndFailed || kind == JobOverdue || kind == JobRecovered {
+	if kind == EndSucceeded || kind == EndFailed || kind == JobFailing || kind == JobOverdue || kind == JobRecovered {
 		if slices.Contains(strings.Split(details, ","), "") {
 			return fmt.Errorf("an event %s is of a task or a schedule: %s:NAME", kind, kind)
 		}
@@ -152,14 +152,15 @@ func (s *State) answerEnd(o *Outcome, t *wire.Task) {
 	if t.N > 0 || len(s.schedules) == 0 || s.features < core.FeaturesTaskEvents {
 		return
 	}
-	o.origin = t.Origin
+	o.origin, o.byNonAdmin = t.Origin, t.ByNonAdmin
 	s.noteRun(o, t)
 	if t.Status == Succeeded {
+		s.closeIncident(endEvent(EndSucceeded, t))
 		s.answerJob(o, endEvent(EndSucceeded, t))
 	} else if isFailure(t, s.features) {
-		s.answerJob(o, endEvent(EndFailed, t))
+		s.answerFailure(o, t)
 	}
-	o.origin = ""
+	o.origin, o.byNonAdmin = "", false
 }
 
 func endEvent(kind string, t *wire.Task) jobEvent {
@@ -172,8 +173,11 @@ func (s *State) answerJob(o *Outcome, ev jobEvent) {
 	if s.features >= core.FeaturesJobState {
 		env = []string{EnvEventName + "=" + oneLine(cmp.Or(ev.schedule, ev.task))}
 	}
+	before := o.byNonAdmin
+	defer func() { o.byNonAdmin = before }()
+	o.byNonAdmin = before || !ByAdmin(ev.spec)
 	for _, sc := range s.schedules { // a record may be replaced meanwhile, and none is added
-		if sc.Paused || !s.waitsForJob(sc, ev) {
+		if sc.Paused || !s.waitsForJob(sc, ev) || isReported(sc, ev) {
 			continue
 		}
 		why := ""
@@ -189,7 +193,11 @@ func (s *State) answerJob(o *Outcome, ev jobEvent) {
 			s.skip(o, sc, why)
 			continue
 		}
+		fired := sc.Fired
 		s.answerEvent(o, sc, ev.Event, ev.chain, env...)
+		if ev.Kind == JobFailing && sc.Fired > fired {
+			s.openIncident(sc.Name, ev)
+		}
 	}
 }
 
@@ -200,6 +208,10 @@ const madeByEvent = 1 << 63
 func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []string, env ...string) {
 	if s.holdsEvents() {
 		s.skip(o, sc, "the cluster is paused")
+		return
+	}
+	if o.byNonAdmin && Closed(sc.Spec) {
+		s.skip(o, sc, "it has --user, and no administrator has caused the event "+ev.Kind+" of "+ev.Subject)
 		return
 	}
 	o.made++
@@ -225,6 +237,9 @@ func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []str
 	}
 	spec := s.scheduledSpec(sc, 0, append([]string{EnvEventKind + "=" + ev.Kind, EnvEventSubject + "=" + ev.Subject, EnvEventDetail + "=" + ev.Detail}, env...)...)
 	t := &wire.Task{Id: id[:], Spec: spec, Schedule: sc.Name, Cause: madeByEvent + o.made, Chain: s.chain(chain, sc), By: sc.By, Origin: o.origin}
+	t.ByNonAdmin = s.byNonAdmin(spec, o.byNonAdmin)
+	t.NotBeforeNanos = s.jitter(sc, t.Id)
+	t.Circumstances = s.scheduleCircumstances(sc)
 	s.fired(o, sc, t)
 	before := o.Task
 	s.create(o, t, targets, missing)

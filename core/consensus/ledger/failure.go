@@ -51,7 +51,7 @@ func (s *State) afterFailure(o *Outcome, t *wire.Task) {
 	}
 	made := &wire.Task{
 		Id: id[:], Status: Queued, Index: o.Fence.Index(), Order: uint64(o.Fence), Cause: s.hookCause(o, t), SubmittedNanos: s.wall, Chain: t.Chain, By: t.By,
-		Origin: t.Origin,
+		Origin: t.Origin, ByNonAdmin: t.ByNonAdmin,
 		Spec: &wire.Spec{
 			Name: command[strings.LastIndexByte(command, '/')+1:],
 			Argv: []string{command, failed, t.Status, core.TaskID(t.Id).String()},
@@ -59,6 +59,7 @@ func (s *State) afterFailure(o *Outcome, t *wire.Task) {
 		},
 	}
 	made.Spec = signedLike(made.Spec, t.Spec)
+	made.Spec.Closed = Closed(t.Spec)
 	program, _, isLine := strings.Cut(command, " ")
 	switch {
 	case s.features >= core.FeaturesNamedTasks && s.defines(command):

@@ -61,6 +61,9 @@ func watchesState(sc *wire.Schedule) bool {
 // replacement does not restart the time within which the schedule must succeed.
 func inheritState(sc, old *wire.Schedule, wall int64) {
 	sc.Runs, sc.SucceededNanos, sc.Failing = old.GetRuns(), old.GetSucceededNanos(), old.GetFailing()
+	if WaitsForFailing(sc) {
+		sc.Incidents = old.GetIncidents()
+	}
 	if sc.OverdueAfterNanos == 0 {
 		return
 	}
@@ -147,7 +150,7 @@ func (s *State) noteRun(o *Outcome, t *wire.Task) {
 
 // runOf returns what a schedule remembers of an ended task.
 func (s *State) runOf(t *wire.Task) *wire.LastEnd {
-	run := &wire.LastEnd{Task: t.Id, Status: t.Status, Exit: cmp.Or(t.Result.GetExit(), t.Worst), Nanos: t.EndedNanos}
+	run := &wire.LastEnd{Task: t.Id, Status: t.Status, Exit: cmp.Or(t.Result.GetExit(), t.Worst), Nanos: t.EndedNanos, Reason: s.unreachedReason(t)}
 	if t.Elements > 0 {
 		run.TookNanos = max(0, t.EndedNanos-t.SubmittedNanos)
 	} else if n := len(t.Attempts); n > 0 {
@@ -155,6 +158,15 @@ func (s *State) runOf(t *wire.Task) *wire.LastEnd {
 		run.TookNanos = max(0, t.Result.GetEndedNanos()-t.Result.GetStartedNanos())
 	}
 	return run
+}
+
+// unreachedReason returns the reason of a run for all members that has failed although none of its
+// commands has, or "".
+func (s *State) unreachedReason(t *wire.Task) string {
+	if t.Status != Failed || !t.Spec.All || t.Failed > 0 || s.features < core.FeaturesChanges {
+		return ""
+	}
+	return shortened(t.Reason)
 }
 
 // endDetail returns how a task has ended, like "failed: exit 3".

@@ -113,6 +113,9 @@ func (s *State) Offerable(o *wire.Offer) *wire.Offer {
 	if s.archives() {
 		taken.KeepNanos = o.GetKeepNanos()
 	}
+	if s.features >= core.FeaturesChanges {
+		taken.Boot, taken.Kernel = o.GetBoot(), boundedRelease(o.GetKernel())
+	}
 	if s.features >= core.FeaturesNeeds {
 		taken.Has = o.GetHas()
 	} else {
@@ -137,6 +140,7 @@ func plainly(tasks []*wire.Definition) []*wire.Definition {
 func SameOffer(a, b *wire.Offer) bool {
 	return free(a) == free(b) && a.GetRunOnce() == b.GetRunOnce() && a.GetReboots() == b.GetReboots() && a.GetKeepNanos() == b.GetKeepNanos() &&
 		a.GetMaxGraceNanos() == b.GetMaxGraceNanos() &&
+		a.GetBoot() == b.GetBoot() && a.GetKernel() == b.GetKernel() &&
 		a.GetOwnersOnly() == b.GetOwnersOnly() && slices.Equal(a.GetUnknownUsers(), b.GetUnknownUsers()) &&
 		slices.EqualFunc(a.GetTasks(), b.GetTasks(), func(x, y *wire.Definition) bool { return proto.Equal(x, y) }) &&
 		slices.EqualFunc(a.GetUnable(), b.GetUnable(), func(x, y *wire.Unable) bool { return proto.Equal(x, y) }) &&

@@ -76,10 +76,10 @@ func TestATaskIsHopelessIfNobodyMayEverRunIt(t *testing.T) {
 		"by name where it is":         {&wire.Spec{Name: "backup", On: "a"}, 0, ""},
 		"by name where it is not":     {&wire.Spec{Name: "backup", On: "b"}, core.CodeDenied, "b does not define backup|[tasks.backup] command"},
 		"with arguments it takes":     {byName("say", "x"), 0, ""},
-		"with arguments it does not":  {byName("backup", "x"), core.CodeDenied, "a takes no arguments for backup|[tasks.backup] args = true; then, on that machine: systemctl reload hb"},
+		"with arguments it does not":  {byName("backup", "x"), core.CodeDenied, "a takes no arguments for backup|[tasks.backup] args = true; then, on that machine: hb config reload"},
 		"with input it does not take": {&wire.Spec{Name: "backup", Stdin: []byte("x")}, core.CodeDenied, "takes no input"},
 		"a command":                   {&wire.Spec{Argv: []string{"true"}}, 0, ""},
-		"a command elsewhere":         {&wire.Spec{Argv: []string{"true", "a b"}, On: "a"}, core.CodeDenied, `a runs only the tasks that its hb.toml defines|allow_exec = true under [node] in its hb.toml; to allow only this one, add [tasks.NAME] with command = ["true", "a b"]; then, on that machine: systemctl reload hb`},
+		"a command elsewhere":         {&wire.Spec{Argv: []string{"true", "a b"}, On: "a"}, core.CodeDenied, `a runs only the tasks that its hb.toml defines|allow_exec = true under [node] in its hb.toml; to allow only this one, add [tasks.NAME] with command = ["true", "a b"]; then, on that machine: hb config reload`},
 		"a command on the leader":     {&wire.Spec{Argv: []string{"true"}, On: OnLeader}, 0, ""},
 	} {
 		v := offered(t).Hopeless(c.spec)

@@ -46,7 +46,8 @@ type Outcome struct {
 	made  uint64       // how many tasks schedules have made of that, and of its events
 	twins uint64       // see hookCause
 
-	origin string // of the tasks that the event at hand makes; see wire.Task
+	origin     string // of the tasks that the event at hand makes; see wire.Task
+	byNonAdmin bool   // another user than an administrator has caused that event
 }
 
 // afterLastEntry returns an outcome for a change that no command makes. Its position follows those of

@@ -30,6 +30,8 @@ func Objection(spec *wire.Spec, m *wire.Agreed) string {
 		return poolObjection(spec, m.Row)
 	case !named && spec.GetOn() != "" && spec.GetOn() != OnLeader:
 		return "is not " + spec.On
+	case ignoresUser(spec, m.Row):
+		return tooOld
 	case !named && m.Drained:
 		return "drained"
 	case Outdated(spec, m.Row) != "":
@@ -132,6 +134,9 @@ func unlike(spec *wire.Spec, o *wire.Offer) (why string, near int) {
 		return why, near
 	}
 	named := len(spec.GetArgv()) == 0
+	if spec.GetUser() != "" && (free(o) || slices.ContainsFunc(o.GetUnable(), (*wire.Unable).GetFree)) {
+		return "", 0 // the users that other commands run as do not matter
+	}
 	for _, u := range o.GetUnable() {
 		if !named && u.Free || named && slices.Contains(u.Tasks, spec.GetName()) {
 			return u.Why, incapable
@@ -227,7 +232,7 @@ func (s *State) Hopeless(spec *wire.Spec) *wire.Verdict {
 }
 
 // thenReload ends a hint that changes a member's hb.toml: the member goes by it only then.
-const thenReload = "; then, on that machine: systemctl reload hb, or SIGHUP to hb node"
+const thenReload = "; then, on that machine: hb config reload"
 
 // remedy is what a member's hb.toml must say for a spec to be run there.
 func remedy(spec *wire.Spec, near int) string {

@@ -59,12 +59,17 @@ func (s *State) applyToSchedule(o *Outcome) {
 	if o.Verdict = s.judgeScheduleOwner(o.Command); o.Verdict != nil {
 		return
 	}
+	o.Verdict = s.judgeClosed(o.Command)
+	if o.Verdict != nil {
+		return
+	}
 	switch b := o.Command.GetBody().(type) {
 	case *wire.Command_SetSchedule:
 		s.setSchedule(o, b.SetSchedule)
 	case *wire.Command_DropSchedule:
 		if s.knownSchedule(o, b.DropSchedule.GetName()) != nil {
 			i, _ := s.findSchedule(b.DropSchedule.Name)
+			s.closeIncident(jobEvent{schedule: b.DropSchedule.Name, spec: s.schedules[i].Spec})
 			s.schedules = slices.Delete(s.schedules, i, i+1)
 		}
 	case *wire.Command_ChangeSchedules:
@@ -183,7 +188,7 @@ func definition(sc *wire.Schedule) *wire.Schedule {
 	return &wire.Schedule{
 		Name: sc.GetName(), Cron: sc.GetCron(), Zone: sc.GetZone(), Event: sc.GetEvent(),
 		Overlap: sc.GetOverlap(), CatchUp: sc.GetCatchUp(), Spec: sc.GetSpec(), Reading: sc.GetReading(),
-		WithinNanos: sc.GetWithinNanos(), OverdueAfterNanos: sc.GetOverdueAfterNanos(),
+		WithinNanos: sc.GetWithinNanos(), OverdueAfterNanos: sc.GetOverdueAfterNanos(), JitterNanos: sc.GetJitterNanos(),
 	}
 }
 
@@ -211,6 +216,12 @@ func (s *State) judgeSchedule(sc *wire.Schedule) *wire.Verdict {
 	}
 	if watchesState(sc) && s.features < core.FeaturesJobState {
 		return refuse(core.CodeBusy, "schedule %q: not every member's hb knows of overdue and recovered schedules yet", sc.Name)
+	}
+	if WaitsForFailing(sc) && s.features < core.FeaturesIncidents {
+		return refuse(core.CodeBusy, "schedule %q: not every member's hb supports --event failing yet", sc.Name)
+	}
+	if sc.JitterNanos != 0 && s.features < core.FeaturesDelays {
+		return refuse(core.CodeBusy, "schedule %q: not every member's hb supports --jitter yet", sc.Name)
 	}
 	one := [len(core.TaskID{})]byte{1}
 	v := s.judgeSpec(&wire.Submit{Task: one[:], Spec: sc.Spec})
@@ -248,6 +259,8 @@ func checkDefinition(sc *wire.Schedule) error {
 		return fmt.Errorf("it is made good within %d ns, and never", sc.WithinNanos)
 	case sc.OverdueAfterNanos < 0:
 		return fmt.Errorf("the time after which it is overdue is negative")
+	case sc.JitterNanos < 0 || sc.JitterNanos > int64(MaxDelay):
+		return fmt.Errorf("--jitter must be between 0 and %s", core.FormatDuration(MaxDelay))
 	case sc.Spec == nil:
 		return fmt.Errorf("it says nothing to run")
 	case sc.Spec.Key != "":
@@ -345,6 +358,11 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 		return
 	}
 	t := &wire.Task{Id: id, Spec: s.scheduledSpec(sc, c.AtNanos/1e9), Schedule: sc.Name, DueNanos: c.AtNanos, Chain: s.chain(nil, sc), By: cmp.Or(o.By, sc.By)}
+	t.ByNonAdmin = s.byNonAdmin(t.Spec, byHand && !o.Command.Admin)
+	t.Circumstances = s.scheduleCircumstances(sc)
+	if !byHand {
+		t.NotBeforeNanos = s.jitter(sc, id)
+	}
 	s.fired(o, sc, t)
 	s.create(o, t, targets, missing)
 }
@@ -378,7 +396,7 @@ func (s *State) keepLastEnd(t *wire.Task) {
 		return
 	}
 	sc = proto.CloneOf(sc)
-	sc.Ended = &wire.LastEnd{Task: t.Id, Status: t.Status, Exit: t.Result.GetExit(), Nanos: t.EndedNanos}
+	sc.Ended = &wire.LastEnd{Task: t.Id, Status: t.Status, Exit: t.Result.GetExit(), Nanos: t.EndedNanos, Reason: s.unreachedReason(t)}
 	s.keepSchedule(sc)
 }
 

@@ -17,6 +17,10 @@ func (s *State) submit(o *Outcome, c *wire.Submit) {
 	if o.Verdict = s.judgeSpec(c); o.Verdict != nil {
 		return
 	}
+	o.Verdict = s.judgeClosed(o.Command)
+	if o.Verdict != nil {
+		return
+	}
 	id := core.TaskID(c.Task)
 	if e := s.tasks.find(id); e != nil {
 		o.Task = e.record()
@@ -38,8 +42,9 @@ func (s *State) submit(o *Outcome, c *wire.Submit) {
 	if o.Verdict != nil {
 		return
 	}
-	t := &wire.Task{Id: c.Task, Spec: c.Spec, By: o.By}
-	if sc, known := s.Schedule(c.Schedule); known && SameOwner(sc.Spec, c.Spec) { // its name may have passed to another user
+	t := &wire.Task{Id: c.Task, Spec: c.Spec, By: o.By, ByNonAdmin: s.byNonAdmin(c.Spec, !o.Command.Admin)}
+	sc, known := s.Schedule(c.Schedule)
+	if known && SameOwner(sc.Spec, c.Spec) && (o.Command.Admin || !Closed(sc.Spec)) { // its name may have passed to another user
 		t.Schedule, t.Chain = sc.Name, s.chain(nil, sc)
 	}
 	targets, missing := s.split(c.Spec)
@@ -135,6 +140,9 @@ func (s *State) assign(o *Outcome, c *wire.Assign) {
 	case !Serves(old.Spec, m.Row):
 		o.Verdict = refuse(core.CodeDenied, "%s %s", m.Row.Name, poolObjection(old.Spec, m.Row))
 		return
+	case ignoresUser(old.Spec, m.Row):
+		o.Verdict = refuse(core.CodeDenied, "%s %s", m.Row.Name, tooOld)
+		return
 	}
 	if old.N > 0 {
 		if earlier, waits := s.EarlierRun(core.TaskID(old.Parent)); waits {
@@ -159,7 +167,8 @@ func (s *State) assign(o *Outcome, c *wire.Assign) {
 		return
 	}
 	t := revise(old)
-	t.Status, t.Reason = Assigned, ""
+	t.Status, t.Reason, t.NotBeforeNanos = Assigned, "", 0
+	s.noteMachine(t, m)
 	t.Attempts = append(t.Attempts, &wire.Attempt{
 		N: c.Attempt, Fence: uint64(o.Fence), Node: c.Node, Instance: c.Instance, GrantedNanos: s.wall, Why: shortened(c.Why),
 		Has: s.shares(old.Spec, m), Reserve: c.Reserve,
@@ -283,6 +292,7 @@ func (s *State) end(o *Outcome, e *entry, t *wire.Task, status, reason string, r
 func (s *State) seal(o *Outcome, t *wire.Task, status, reason string, r *wire.Result) {
 	t.Status, t.Reason, t.Result = status, reason, r
 	t.EndedNanos, t.Final = s.wall, uint64(o.Fence)
+	s.noteBoot(t)
 	if t.N == 0 && s.archives() {
 		t.KeepNanos = s.keepOf(t)
 	}
@@ -335,5 +345,6 @@ func revise(t *wire.Task) *wire.Task {
 		Done: t.Done, Failed: t.Failed, Skipped: t.Skipped, Withdrawn: t.Withdrawn, Worst: t.Worst, Missing: t.Missing, Cause: t.Cause,
 		Schedule: t.Schedule, DueNanos: t.DueNanos, Held: t.Held, Chain: t.Chain, ReleasedNanos: t.ReleasedNanos, By: t.By,
 		KeepNanos: t.KeepNanos, Origin: t.Origin,
+		NotBeforeNanos: t.NotBeforeNanos, ByNonAdmin: t.ByNonAdmin, Circumstances: t.Circumstances,
 	}
 }

@@ -69,7 +69,7 @@ func stepSpec(whole *wire.Spec, is step) *wire.Spec {
 		if whole.Turns.Named {
 			return signedLike(&wire.Spec{Name: words[0], Args: words[1:], Once: true, TimeLimitNanos: whole.TimeLimitNanos}, whole)
 		}
-		return signedLike(&wire.Spec{Name: words[0], Argv: words, Once: true, TimeLimitNanos: whole.TimeLimitNanos}, whole)
+		return signedLike(&wire.Spec{Name: words[0], Argv: words, User: whole.User, Once: true, TimeLimitNanos: whole.TimeLimitNanos}, whole)
 	}
 	spec := proto.CloneOf(whole)
 	spec.Turns = nil

@@ -194,11 +194,13 @@ func (s *State) changeValue(o *Outcome, c *wire.SetValue, i int, known bool) {
 		ev.Detail = "a secret"
 	}
 	o.Events = append(o.Events, ev)
+	o.byNonAdmin = !o.Command.GetAdmin()
 	for _, sc := range s.Schedules() {
 		if !sc.Paused && sc.Event == ValueSet+":"+c.Key {
 			s.answerEvent(o, proto.CloneOf(sc), ev, nil)
 		}
 	}
+	o.byNonAdmin = false
 }
 
 // loadValues takes records from outside.

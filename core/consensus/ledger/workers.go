@@ -90,7 +90,7 @@ func Serves(spec *wire.Spec, row *wire.Row) bool {
 	if spec.GetPool() != "" || row.Pool == "" {
 		return spec.GetPool() == row.Pool
 	}
-	return row.AnyTask && spec.GetOn() == "" && !spec.GetAll() && spec.GetPlace() == nil && spec.GetEnvironment() == nil && !IsHook(spec)
+	return row.AnyTask && spec.GetOn() == "" && !spec.GetAll() && spec.GetPlace() == nil && spec.GetEnvironment() == nil && !IsHook(spec) && !Closed(spec)
 }
 
 // IsHook reports whether a task was made by an event or by the failure of another.

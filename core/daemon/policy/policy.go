@@ -31,6 +31,9 @@ type Options struct {
 	Config config.Config
 	Dev    bool           // any command may run, as the node's user
 	Has    []*wire.Amount // what tasks can reserve
+	// Boot and Kernel are as in wire.Offer.
+	Boot   uint64
+	Kernel string
 }
 
 // Policy says what may run on this member, whatever the log or other members say. It does not
@@ -48,6 +51,9 @@ type Policy struct {
 	reboot         []string       // what reboots this machine; empty: nothing
 
 	maxGrace time.Duration // of commands
+	chosen   *chosenUsers
+	boot     uint64
+	kernel   string
 
 	// submitters is nil unless commands run as their submitters.
 	submitters   *submitters
@@ -69,6 +75,7 @@ func New(o *Options, log func(bool, string)) Policy {
 		allowExec: o.Config.Node.AllowExec || o.Dev, copyDirs: o.Config.Copy.Into, byName: map[string]*definition{}, has: o.Has,
 		once: o.Config.Node.RunOnce, reboot: o.Config.Node.Reboot, setuid: o.Config.Node.AllowSetuid,
 		owner: linux.UserName(os.Geteuid()), ownersOnly: o.Config.Socket.OwnersOnly, maxGrace: o.Config.Node.MaxGrace,
+		chosen: newChosenUsers(), boot: o.Boot, kernel: o.Kernel,
 	}
 	if o.Config.Output.Keep != ledger.DefaultKeep {
 		d.keep = o.Config.Output.Keep
@@ -114,6 +121,12 @@ func (p *Policy) Refreshed() Policy {
 // Apply fills in the command, user and limits of e for a spec, or returns why the spec may not run
 // here.
 func (p *Policy) Apply(e *wire.RunnerExec, spec *wire.Spec) (Account, error) {
+	if spec.GetUser() != "" {
+		err := checkUser(spec)
+		if err != nil {
+			return Account{}, err
+		}
+	}
 	if place := spec.GetPlace(); place != nil {
 		below, err := p.copyRoot(place)
 		e.Argv = ByteSlices(runnerd.PlaceCommand(place, below))
@@ -128,7 +141,10 @@ func (p *Policy) Apply(e *wire.RunnerExec, spec *wire.Spec) (Account, error) {
 			return Account{}, errors.New("this member runs only the tasks that its hb.toml defines: allow_exec is false there")
 		}
 		as := p.defaultAccount
-		if p.submitters != nil {
+		switch {
+		case spec.User != "":
+			as = p.chosen.account(spec.User)
+		case p.submitters != nil:
 			as = p.submitters.account(spec.By, p.defaultAccount)
 		}
 		e.Argv, e.Cwd, e.Stdin, e.User = ByteSlices(spec.Argv), spec.Cwd, spec.Stdin, as.User
@@ -246,6 +262,7 @@ func isUserVariable(kv string) bool {
 func (p *Policy) Offer() *wire.Offer {
 	o := &wire.Offer{Free: p.allowExec && p.defaultAccount.Err == nil, Has: p.has, RunOnce: p.once, Reboots: len(p.reboot) > 0, OwnersOnly: p.ownersOnly, UnknownUsers: p.unknownUsers}
 	o.KeepNanos, o.MaxGraceNanos = int64(p.keep), int64(p.maxGrace)
+	o.Boot, o.Kernel = p.boot, p.kernel
 	unable := map[string]*wire.Unable{} // by why
 	cannot := func(bad error) *wire.Unable {
 		u := unable[bad.Error()]

@@ -93,6 +93,10 @@ func (p *Part) checkFeatures(spec *wire.Spec) *core.Fault {
 		return cluster.Unsupported("--all-env")
 	case spec.GetReplicate() && level < core.FeaturesResultCopies:
 		return cluster.Unsupported("--replicate")
+	case ledger.Closed(spec) && level < core.FeaturesUser:
+		return cluster.Unsupported("--user")
+	case spec.GetRetryDelayNanos() != 0 && level < core.FeaturesDelays:
+		return cluster.Unsupported("--retry-delay")
 	case len(spec.GetAmong()) > 0 && level < core.FeaturesItems:
 		return cluster.Unsupported("how to run a task on some of all members")
 	case spec.GetPool() != "" && level < core.FeaturesWorkers:

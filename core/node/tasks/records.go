@@ -15,6 +15,17 @@ import (
 type Get struct {
 	request
 	Task core.TaskID
+	// SpecOnly accepts an older record that this node has at hand. The spec never changes.
+	SpecOnly bool
+}
+
+func (p *Part) handleGet(id uint64, q Get) {
+	t, known := p.view.Ledger().Task(q.Task)
+	if known && q.SpecOnly {
+		p.clients.Reply(id, t)
+		return
+	}
+	p.readTask(id, q.Task, func(t *wire.Task) { p.clients.Reply(id, t) })
 }
 
 // readTask is like findTask after a linearizable read, so that it finds every task that was

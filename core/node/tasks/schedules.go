@@ -137,6 +137,10 @@ func (p *Part) checkScheduleFeatures(sc *wire.Schedule) *core.Fault {
 		return cluster.Unsupported("how late a schedule is made good")
 	case ledger.NeedsJobState(sc) && level < core.FeaturesJobState:
 		return cluster.Unsupported("overdue and recovered schedules, and events for any job")
+	case ledger.WaitsForFailing(sc) && level < core.FeaturesIncidents:
+		return cluster.Unsupported("--event failing")
+	case sc.JitterNanos != 0 && level < core.FeaturesDelays:
+		return cluster.Unsupported("--jitter")
 	case sc.Group != "" && level < core.FeaturesGroups:
 		return cluster.Unsupported("groups of schedules")
 	}

@@ -21,6 +21,8 @@ type Submit struct {
 	Spec *wire.Spec
 	// Schedule is the schedule for which the result counts, if the task repeats one of its runs.
 	Schedule string
+	// Admin says that an administrator asks for it. The spec of a retry is that of its first submitter.
+	Admin bool
 }
 
 // Submitted identifies a task that is in the log.
@@ -42,6 +44,9 @@ func (p *Part) handleSubmit(id uint64, q Submit) {
 	}
 	if p.view.Ledger().Features() < core.FeaturesAlarms {
 		q.Schedule = ""
+	}
+	if p.view.Ledger().Features() < core.FeaturesUser {
+		q.Admin = false
 	}
 	p.ifRunnable(id, q.Spec, func(spec *wire.Spec) {
 		if f := p.checkIDs(q.Task, spec); f != nil {
@@ -65,7 +70,7 @@ func (p *Part) checkIDs(task core.TaskID, spec *wire.Spec) *core.Fault {
 
 // proposeSubmit proposes a task whose spec has been checked.
 func (p *Part) proposeSubmit(id uint64, q Submit) {
-	c := &wire.Command{Body: &wire.Command_Submit{Submit: &wire.Submit{Task: q.Task[:], Spec: q.Spec, Schedule: q.Schedule}}}
+	c := &wire.Command{Admin: q.Admin, Body: &wire.Command_Submit{Submit: &wire.Submit{Task: q.Task[:], Spec: q.Spec, Schedule: q.Schedule}}}
 	p.commit.ProposeAs(id, c, func(r commit.Result) {
 		switch refusal := r.Err(); {
 		case refusal == nil:
@@ -128,7 +133,7 @@ func (p *Part) resubmit(client uint64, q Submit, refusal *core.Fault) {
 		case earlier == nil && c.AbsentAt == 0 && len(c.Met) == 0:
 			p.clients.Reply(client, refusal)
 		case earlier == nil:
-			p.commit.ProposeFor(client, &wire.Command{Body: &wire.Command_Submit{Submit: c}},
+			p.commit.ProposeFor(client, &wire.Command{Admin: q.Admin, Body: &wire.Command_Submit{Submit: c}},
 				func(r commit.Result) { p.replySubmitted(client, q.Task, q.Spec, r) })
 		case ledger.JudgeRepeat(earlier, q.Spec) != nil:
 			p.clients.Reply(client, ledger.JudgeRepeat(earlier, q.Spec).Fault())
@@ -184,6 +189,7 @@ func (p *Part) addHistory(client uint64, c *wire.Submit, then func(earlier *wire
 type Retry struct {
 	request
 	Task, As core.TaskID
+	Admin    bool // as in Submit
 }
 
 func (p *Part) handleRetry(id uint64, q Retry, t *wire.Task) {
@@ -192,7 +198,7 @@ func (p *Part) handleRetry(id uint64, q Retry, t *wire.Task) {
 		p.clients.Reply(id, fault)
 		return
 	}
-	p.handleSubmit(id, Submit{Task: q.As, Spec: spec, Schedule: t.Schedule})
+	p.handleSubmit(id, Submit{Task: q.As, Spec: spec, Schedule: t.Schedule, Admin: q.Admin})
 }
 
 // WholeRetrySpec is like [RetrySpec], but refuses a rolling run, which can only be continued.

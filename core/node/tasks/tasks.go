@@ -87,7 +87,7 @@ func (p *Part) Handle(id uint64, q Request) {
 	case Explain:
 		p.handleExplain(id, q)
 	case Get:
-		p.readTask(id, q.Task, func(t *wire.Task) { p.clients.Reply(id, t) })
+		p.handleGet(id, q)
 	case Wait:
 		p.readTask(id, q.Task, func(t *wire.Task) { p.handleWait(id, t) })
 	case Cancel:

@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"maps"
-	"os"
 	"slices"
 	"sync"
 	"time"
@@ -114,7 +113,7 @@ func (s *Sensors) readFiles() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	m := &s.state
-	m.Service, m.PID, m.ServiceLimits, m.Free = s.Service, os.Getpid(), limits, nil
+	m.Service, m.ServiceLimits, m.Free = s.Service, limits, nil
 	m.ConfigPath, m.ConfigFault, m.Reload, m.Restart = drift.Path, drift.Fault, drift.Reload, drift.Restart
 	if err == nil && usage.Total.Bytes > 0 {
 		m.Free = new(uint64(usage.Free.Bytes))

@@ -32,6 +32,9 @@ func (g *Generator) Schedule() *wire.Schedule {
 	if g.option("overdue-after") {
 		sc.OverdueAfterNanos = g.duration(10 * time.Second)
 	}
+	if g.option("jitter") {
+		sc.JitterNanos = min(g.duration(time.Second), int64(ledger.MaxDelay))
+	}
 	if g.Chance(65) {
 		sc.Event = g.event()
 		return sc
@@ -63,7 +66,7 @@ func (g *Generator) event() string {
 	if g.extreme() {
 		jobs = strings.Repeat("z,", 600) + jobs
 	}
-	return OneOf(g, ledger.EndFailed, ledger.EndFailed, ledger.EndSucceeded, ledger.JobOverdue, ledger.JobRecovered) + ":" + jobs
+	return OneOf(g, ledger.EndFailed, ledger.EndFailed, ledger.JobFailing, ledger.EndSucceeded, ledger.JobOverdue, ledger.JobRecovered) + ":" + jobs
 }
 
 // BulkySchedule returns a schedule with the longest event that fits into a request, or else with the

@@ -49,6 +49,7 @@ func (g *Generator) Spec() *wire.Spec {
 		s.Avoid = []uint64{OneOf(g, g.Members...).Id}
 	}
 	s.Urgent = s.Admin && g.option("urgent")
+	s.Closed = s.Admin && s.User == "" && g.option("closed") // as the retry of a hook has it
 	return s
 }
 
@@ -168,6 +169,9 @@ func (g *Generator) addPlacement(s *wire.Spec) {
 	if g.option("priority") {
 		s.Priority = OneOf[int32](g, -1, 1)
 	}
+	if s.Admin && len(s.Argv) > 0 && s.Place == nil && g.option("user") {
+		s.User = "root"
+	}
 	if g.option("weight") {
 		s.Weight = OneOf(g, 0.01, 2)
 		if g.extreme() {
@@ -184,6 +188,9 @@ func (g *Generator) addLimits(s *wire.Spec) {
 		s.Retries = uint32(1 + g.Rand.IntN(2))
 		if g.slowExtreme() {
 			s.Retries = math.MaxUint32
+		}
+		if g.Chance(30) {
+			s.RetryDelayNanos = min(g.duration(time.Second), int64(ledger.MaxDelay))
 		}
 	}
 	if g.option("time-limit") {

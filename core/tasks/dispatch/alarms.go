@@ -31,7 +31,7 @@ func isAlarm(l *ledger.State, t *wire.Task) bool {
 	}
 	sc, _ := l.Schedule(t.Schedule)
 	kind, _, _ := strings.Cut(sc.GetEvent(), ":")
-	return slices.Contains([]string{ledger.EndFailed, ledger.JobOverdue, ledger.JobRecovered, "agreed-down"}, kind)
+	return slices.Contains([]string{ledger.EndFailed, ledger.JobFailing, ledger.JobOverdue, ledger.JobRecovered, "agreed-down"}, kind)
 }
 
 // fillReserve assigns the alarms and urgent tasks for which no slot was free. Users take turns, however

@@ -19,6 +19,9 @@ const (
 // and from the second loss in a row on, because the task may be what brings its members down. It
 // also doubles if a task with files is given back: a full disk stays so for a while.
 func backOff(t *wire.Task, wall int64) time.Duration {
+	if t.NotBeforeNanos != 0 {
+		return delayLeft(t, wall)
+	}
 	inRow := 0
 	for inRow < len(t.Attempts) && t.Attempts[len(t.Attempts)-1-inRow].Outcome != ledger.Ended {
 		inRow++
@@ -42,6 +45,16 @@ func backOff(t *wire.Task, wall int64) time.Duration {
 		return min(RetryMost, doubled(inRow-1))
 	}
 	return RetryFirst
+}
+
+// delayLeft returns what remains of a task's jitter or retry delay. A clock that has stepped back
+// makes it wait no longer than it was to wait in all.
+func delayLeft(t *wire.Task, wall int64) time.Duration {
+	whole := t.Spec.RetryDelayNanos
+	if len(t.Attempts) == 0 {
+		whole = t.NotBeforeNanos - t.SubmittedNanos
+	}
+	return time.Duration(max(0, min(whole, t.NotBeforeNanos-wall)))
 }
 
 // losses returns how many of a task's attempts in a row were lost or hung at their start, and the

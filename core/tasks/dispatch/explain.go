@@ -195,6 +195,9 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 			if t.Reason != "" {
 				again = t.Reason + "; " + again
 			}
+			if len(t.Attempts) == 0 {
+				again = "the jitter of its schedule ends in " + core.FormatDuration(max(time.Second, w.until.Sub(now).Round(time.Second)))
+			}
 			return again, core.CauseBackoff
 		}
 	}

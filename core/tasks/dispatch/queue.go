@@ -37,6 +37,9 @@ func groupOf(w waiting) string {
 	if spec.Signal != "" || spec.Environment != nil || len(spec.Avoid) > 0 { // not all machines get it
 		named += fmt.Sprint("\x0a", spec.Signal != "", spec.Environment != nil, spec.Avoid)
 	}
+	if ledger.Closed(spec) {
+		named += "\x0b" + spec.User + "\x00"
+	}
 	if spec.Leased() {
 		named += "\x06"
 	}
@@ -183,7 +186,7 @@ func (m *Machine) rank(t *wire.Task) int64 {
 
 // came is when a task was submitted, or let go if it had to wait for others: Unix time in
 // nanoseconds.
-func came(t *wire.Task) int64 { return max(t.SubmittedNanos, t.ReleasedNanos) }
+func came(t *wire.Task) int64 { return max(t.SubmittedNanos, t.ReleasedNanos, t.NotBeforeNanos) }
 
 // lengthWorth is how much earlier a task of this demand has its turn, for a long
 // one that begins last ends last. It grows with the demand, and never beyond
@@ -214,8 +217,12 @@ func earlier(a, b *lane) bool {
 	return before(a.tasks.first(), b.tasks.first())
 }
 
-// ready puts a task into its lane unless it waits already.
+// ready puts a task into its lane unless it waits already, or for the end of a delay.
 func (m *Machine) ready(now core.Instant, t *wire.Task) {
+	if t.NotBeforeNanos > m.opt.Wall() {
+		m.later(t, now.Add(delayLeft(t, m.opt.Wall())))
+		return
+	}
 	if w, fresh := m.enter(now, t); fresh {
 		m.move(w)
 	}

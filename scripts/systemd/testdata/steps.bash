@@ -55,7 +55,7 @@ soon() {
 define() {
 	mkdir -p /etc/hb/hb.d
 	echo "$2" >"/etc/hb/hb.d/$1.toml"
-	systemctl reload hb
+	hb config reload >/dev/null
 }
 
 # program NAME LINE writes a script that stands for one of the reader's own.
@@ -73,6 +73,26 @@ ended() {
 start() {
 	systemctl -q add-wants hb-test.target "$@"
 	systemctl start "$@"
+}
+
+# start_slack serves an incoming webhook on port 8081, and writes its messages to /var/log/slack. As
+# Slack documents it, it takes only a POST of a JSON object with a text, in which &, < and > are escaped.
+start_slack() {
+	systemd-run -u slack python3 -c '
+import http.server, json, re
+class Hook(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        try:
+            assert self.path == "/services/T0/B0/XXXX" and self.headers.get_content_type() == "application/json"
+            text = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["text"]
+            assert 0 < len(text) <= 40000 and not re.search("[<>]|&(?!amp;|lt;|gt;)", text)
+        except Exception:
+            return self.send_error(400, "invalid_payload")
+        with open("/var/log/slack", "a") as log:
+            print(json.dumps(text), file=log)
+        self.send_response(200)
+        self.end_headers()
+http.server.HTTPServer(("127.0.0.1", 8081), Hook).serve_forever()'
 }
 
 # prepare_machine installs the programs that the examples use, and adds the user alice.

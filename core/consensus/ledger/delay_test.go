@@ -1,0 +1,57 @@
+package ledger
+
+import (
+	"testing"
+	"time"
+
+	"hb/core"
+)
+
+func TestARetryDelayFollowsOnlyFailures(t *testing.T) {
+	b := chained(t)
+	s := spec("flaky")
+	s.Retries, s.RetryDelayNanos = 2, int64(10*time.Minute)
+	fence := b.out(1, s)
+	b.yes(finish(1, fence, exit(1)))
+	want := b.now + int64(10*time.Minute)
+	b.yes(finish(1, fence, exit(1))) // a repeated report does not restart it
+	if got := b.task(1).NotBeforeNanos; got != want {
+		t.Errorf("the delay ends at %d, want %d", got, want)
+	}
+	b.yes(unstarted(1, b.again(1, 1)))
+	if got := b.task(1).NotBeforeNanos; got != 0 {
+		t.Errorf("an attempt that was given back is delayed until %d", got)
+	}
+	bookAt(t, core.FeaturesDelays-1).no(core.CodeBusy, submit(1, s))
+	long := spec("flaky")
+	long.RetryDelayNanos = int64(MaxDelay) + 1
+	b.no(core.CodeBadInput, submit(2, long))
+}
+
+func TestJitterSpreadsRunsAndMachines(t *testing.T) {
+	b := bookAt(t, core.FeaturesNow)
+	sc := schedule("update", everywhere())
+	sc.JitterNanos, sc.Overlap = int64(time.Hour), OverlapAllow
+	bookAt(t, core.FeaturesDelays-1).no(core.CodeBusy, setSchedule(sc, false))
+	sc = b.scheduled(sc)
+	quarters, delays := map[int64]int{}, map[int64]bool{}
+	for range 100 {
+		run := b.yes(fireAt(sc, b.now+1)).Task
+		for _, e := range b.Elements(core.TaskID(run.Id)) {
+			delay := e.NotBeforeNanos - b.now
+			if delay <= 0 || delay > int64(time.Hour) {
+				t.Fatalf("a delay of %v", time.Duration(delay))
+			}
+			quarters[delay/int64(15*time.Minute)]++
+			delays[delay] = true
+		}
+	}
+	if len(delays) != 200 || min(quarters[0], quarters[1], quarters[2], quarters[3]) < 25 {
+		t.Errorf("200 elements have %d different delays; by quarter of an hour: %v", len(delays), quarters)
+	}
+	for _, e := range b.Elements(core.TaskID(b.yes(fireByHand("update", 1)).Task.Id)) {
+		if e.NotBeforeNanos != 0 {
+			t.Error("a run by hand is delayed")
+		}
+	}
+}

@@ -1,0 +1,75 @@
+package ledger
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"hb/core/wire"
+)
+
+// A schedule for failing:NAME fires for the first failure of a job, and for the next one only
+// after that job has succeeded. Each such schedule remembers for itself which jobs it has
+// reported. A failure that it could not report, for example because it was paused, thus does not
+// silence the next one.
+
+// JobFailing is the kind of that event.
+const JobFailing = "failing"
+
+// maxIncidents is how many failing jobs a schedule remembers. One that it has forgotten is
+// reported again.
+const maxIncidents = 2048
+
+// WaitsForFailing reports whether a schedule has the event failing:NAME.
+func WaitsForFailing(sc *wire.Schedule) bool { return strings.HasPrefix(sc.GetEvent(), JobFailing+":") }
+
+// incident identifies the job of an event: its schedule, or else the name of its task.
+func (ev jobEvent) incident() uint64 {
+	job := "task\x00" + ev.task
+	if ev.schedule != "" {
+		job = "schedule\x00" + ev.schedule
+	}
+	sum := sha256.Sum256([]byte(job))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
+// isReported reports whether a schedule has already fired for the incident of an event.
+func isReported(sc *wire.Schedule, ev jobEvent) bool {
+	return ev.Kind == JobFailing && slices.Contains(sc.Incidents, ev.incident())
+}
+
+// openIncident records that a schedule has fired for an event.
+func (s *State) openIncident(schedule string, ev jobEvent) {
+	old, _ := s.Schedule(schedule)
+	sc := proto.CloneOf(old)
+	sc.Incidents = append(sc.Incidents[max(0, len(sc.Incidents)+1-maxIncidents):], ev.incident())
+	s.keepSchedule(sc)
+}
+
+// closeIncident ends the incident of a job that has succeeded or was removed.
+func (s *State) closeIncident(ev jobEvent) {
+	var incident uint64
+	for i, old := range s.schedules {
+		if len(old.Incidents) == 0 || separated(old.Spec, ev.spec) {
+			continue
+		}
+		if incident == 0 {
+			incident = ev.incident()
+		}
+		at := slices.Index(old.Incidents, incident)
+		if at >= 0 {
+			sc := proto.CloneOf(old)
+			sc.Incidents = slices.Delete(sc.Incidents, at, at+1)
+			s.schedules[i] = sc
+		}
+	}
+}
+
+// answerFailure makes the tasks of the schedules that wait for a failed run.
+func (s *State) answerFailure(o *Outcome, t *wire.Task) {
+	s.answerJob(o, endEvent(EndFailed, t))
+	s.answerJob(o, endEvent(JobFailing, t))
+}

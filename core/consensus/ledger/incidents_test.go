@@ -1,0 +1,59 @@
+package ledger
+
+import (
+	"testing"
+
+	"hb/core"
+)
+
+func TestFailingFiresOnceForAnIncident(t *testing.T) {
+	b := chained(t)
+	b.onEvent("alert", "failing:*")
+	b.scheduled(schedule("a", spec("sh")))
+	b.scheduled(schedule("b", spec("sh")))
+	n := byte(0)
+	run := func(name string, code int32, alerts uint64) {
+		t.Helper()
+		n++
+		b.runByHand(name, n, exit(code))
+		b.wantCounts("alert", alerts, 0)
+	}
+	run("a", 1, 1)
+	run("a", 1, 1)
+	run("b", 1, 2)
+	b.reload()
+	b.yes(onEvent("alert", "failing:a,b", spec("page")))
+	b.yes(setSchedule(schedule("a", spec("edited")), true))
+	run("a", 1, 2)
+	run("a", 0, 2)
+	run("b", 1, 2)
+	run("a", 1, 3)
+
+	// A failure during a pause was not reported, so the next one is. A success during it counts.
+	b.yes(pauseSchedule("alert", true))
+	run("a", 0, 3)
+	run("a", 1, 3)
+	b.yes(pauseSchedule("alert", false))
+	run("a", 1, 4)
+
+	// A new schedule with an old name is another job.
+	b.yes(dropSchedule("a"))
+	b.scheduled(schedule("a", spec("sh")))
+	run("a", 1, 5)
+}
+
+func TestFailingCoversTasksByName(t *testing.T) {
+	b := chained(t)
+	b.onEvent("alert", "failing:backup")
+	for i, tt := range []struct {
+		code   int32
+		alerts uint64
+	}{{1, 1}, {1, 1}, {0, 1}, {1, 2}} {
+		b.runs(b.yes(submit(byte(i+1), spec("backup"))).Task, exit(tt.code))
+		b.wantCounts("alert", tt.alerts, 0)
+	}
+}
+
+func TestFailingNeedsItsFeatureLevel(t *testing.T) {
+	bookAt(t, core.FeaturesIncidents-1).no(core.CodeBusy, onEvent("alert", "failing:*", spec("page")))
+}
