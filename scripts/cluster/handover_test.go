@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"bufio"
+	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,6 +13,7 @@ import (
 	"testing"
 
 	"hb/core/api"
+	"hb/core/files/space"
 )
 
 // script runs a shell script with an hb that asks n, and returns what it has printed.
@@ -77,7 +80,7 @@ func TestResultsOutliveTheirWorkerAndAMember(t *testing.T) {
 	}
 	// A member that is forgotten takes its copies along, so the others make new ones.
 	survivor := c.other(leader)
-	c.must(survivor, "forget", "--force", leader.Name)
+	c.must(survivor, "forget", "--force", "--yes", leader.Name)
 	survivors := slices.DeleteFunc(slices.Clone(members), func(n *node) bool { return n == leader })
 	untilTrue(t, "both members have all copies", func() bool { return c.countCopies(survivors) == 2*6 })
 	c.must(survivor, "task", "delete", list)
@@ -89,6 +92,15 @@ func TestReplicateLetsOutputBeReadWhileItsMemberIsDown(t *testing.T) {
 	l, c := founded(t, 3)
 	leader := c.leader(c.nodes[0])
 	member := c.other(leader)
+	config, err := os.ReadFile(member.Config)
+	if err == nil {
+		config = append(config, "[tasks.env]\ncommand = ['env']\nuser = 'root'\nargs = true\naccept_files = true\n"...)
+		err = errors.Join(os.WriteFile(member.Config, config, 0o644), member.Cmd.Process.Signal(syscall.SIGHUP))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	untilTrue(t, "the member defines the task", func() bool { return strings.Contains(c.must(leader, "tasks", "defined"), "env") })
 	c.must(leader, "schedule", "add", "nightly", "@daily", "--replicate", "--on", member.Name, "env", "--", "seq", "50000")
 	c.script(leader, `hb task wait $(hb schedule run nightly)`)
 	plain := c.script(leader, `id=$(hb submit --on `+member.Name+` env -- seq 50000); hb task wait $id; echo $id`)
@@ -111,9 +123,12 @@ func TestResultsThatNoMemberHasRoomForStayOnTheWorker(t *testing.T) {
 	t.Parallel()
 	l, c := founded(t, 3)
 	for _, m := range c.nodes {
+		c.kill(m) // a node sees only the mounts from before its start
 		mountSmall(t, filepath.Join(m.Data(), "results"), "8m")
+		c.start(m)
 	}
 	member := c.nodes[0]
+	c.must(member, "wait", "healthy", "--timeout", "60s")
 	c.addWorker(l, "w1", c.workerToken())
 	id := c.script(member, `id=$(hb submit --pool spot --fetch big env -- sh -c 'head -c 20M /dev/zero >big'); hb task wait $id
 		hb fetch $id; test $(wc -c <big) = 20971520; echo $id`)
@@ -189,14 +204,25 @@ func TestAWorkerWithAFullDiskStartsNoTask(t *testing.T) {
 	t.Parallel()
 	l, c := founded(t, 3)
 	member, token := c.nodes[0], c.workerToken()
-	mountSmall(t, filepath.Join(filepath.Dir(member.Dir), "full"), "64m")
-	full := c.addWorker(l, "full", token)
+	l.more(len(c.nodes))
+	full := c.set(l, len(c.nodes), "full")
+	mountSmall(t, full.Dir, "64m")
+	if err := os.WriteFile(full.Config, fmt.Appendf(nil, workerConfig, full.Name, full.Data(), full.Socket), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	c.startThrough(full, token, member.Addr)
 	c.script(member, `hb run --pool spot env -- true`)
 	// Less than half of the log's reserve stays free, but enough for the journal.
 	filler := filepath.Join(full.Dir, "filler")
-	c.script(member, `head -c $(($(df -B1 --output=avail `+full.Dir+` | tail -1) - 1300000)) /dev/zero >`+filler)
+	disk, err := space.Of(full.Dir)
+	if err == nil {
+		err = os.WriteFile(filler, make([]byte, min(disk.Free.Bytes, 64<<20)-1_300_000), 0o600)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 	id := c.script(member, `hb submit --pool spot env -- seq 20000`)
-	untilTrue(t, "hb status names the worker", func() bool { return strings.Contains(c.hb(member, "status").out, "full") })
+	untilTrue(t, "the worker takes no tasks", func() bool { return strings.Contains(c.must(member, "task", "show", id), "takes no tasks") })
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}

@@ -168,6 +168,11 @@ func (m *Manager) Call(p Peer, do func(context.Context) error) error {
 // WhileUp returns a context that ends when the peer is no longer up. A process that hangs does
 // not answer, and its kernel keeps the stream open.
 func (m *Manager) WhileUp(ctx context.Context, p Peer) (context.Context, context.CancelFunc) {
+	return m.whileUpOr(ctx, p, func() bool { return false })
+}
+
+// whileUpOr is like WhileUp, but does not end the context while flows reports true.
+func (m *Manager) whileUpOr(ctx context.Context, p Peer, flows func() bool) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	m.o.Spawn(func() {
 		for {
@@ -175,6 +180,9 @@ func (m *Manager) WhileUp(ctx context.Context, p Peer) (context.Context, context
 			case <-time.After(upEvery):
 			case <-ctx.Done():
 				return
+			}
+			if flows() {
+				continue
 			}
 			view, _ := ask[status.MembersView](ctx, m, status.GetMembers{Of: []core.NodeID{p.ID}}) // empty if the node is stopping
 			if !slices.ContainsFunc(view.Members, func(v status.MemberView) bool {

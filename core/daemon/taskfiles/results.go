@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 	"unicode"
 
@@ -70,7 +71,10 @@ func (m *Manager) openResults(ctx context.Context, at core.NodeID, fence core.Fe
 	if holder.Status != core.Alive && holder.Status != core.Suspect {
 		return nil, core.Faultf(core.CodeBusy, "the files are on %s, which is down", holder.Name).WithHint("try again when that member is up")
 	}
-	ctx, cancel := m.WhileUp(ctx, Peer{ID: at, Addr: holder.Addr})
+	// A node that stops finishes its fetches although it is down already.
+	body := &resultBody{}
+	body.noteWait()
+	ctx, cancel := m.whileUpOr(ctx, Peer{ID: at, Addr: holder.Addr}, body.flows)
 	via, host := m.Fetcher.Client(), holder.Addr.String()
 	if holder.Pool != "" {
 		via, host = m.workers, at.String()
@@ -91,7 +95,9 @@ func (m *Manager) openResults(ctx context.Context, at core.NodeID, fence core.Fe
 		cancel()
 		return nil, core.Faultf(core.CodeBusy, "the member that ran the task does not answer: %v", linux.Errno(err))
 	case answer.StatusCode == http.StatusOK:
-		return &cancelingBody{answer.Body, cancel}, nil
+		body.from, body.cancel = answer.Body, cancel
+		body.waiting.Store(nil)
+		return body, nil
 	}
 	defer cancel()
 	defer func() { _ = answer.Body.Close() }() // it was only read
@@ -132,16 +138,32 @@ func workerClient(dial func(context.Context, core.NodeID) (net.Conn, error)) *ht
 	}
 }
 
-// A cancelingBody cancels its request's context when it is closed.
-type cancelingBody struct {
-	io.ReadCloser
-	cancel context.CancelFunc
+// A resultBody reads the files that another machine sends, and cancels its request when it is closed.
+type resultBody struct {
+	from    io.ReadCloser
+	cancel  context.CancelFunc
+	waiting atomic.Pointer[time.Time] // since when it waits for that machine, or nil
+}
+
+func (b *resultBody) noteWait() { b.waiting.Store(new(time.Now())) }
+
+// flows reports whether the other machine keeps up with the reader.
+func (b *resultBody) flows() bool {
+	since := b.waiting.Load()
+	return since == nil || time.Since(*since) < upEvery
+}
+
+// Read implements io.Reader.
+func (b *resultBody) Read(p []byte) (int, error) {
+	b.noteWait()
+	defer b.waiting.Store(nil)
+	return b.from.Read(p)
 }
 
 // Close implements io.Closer.
-func (b *cancelingBody) Close() error {
+func (b *resultBody) Close() error {
 	b.cancel()
-	return b.ReadCloser.Close()
+	return b.from.Close()
 }
 
 // WriteResults writes the bundle of the files that an attempt has left on this machine.
