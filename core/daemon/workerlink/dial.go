@@ -24,6 +24,8 @@ const (
 	// handshakeHeadStart is the same for a way that has one. It doubles with each such way, so that
 	// workers do not add to the load of a member that is slow.
 	handshakeHeadStart = 1500 * time.Millisecond
+	// slowHandshakes is for how many handshakes like the last a worker waits at least.
+	slowHandshakes = 4
 	// maxUnreachable is how many relays must fail to reach a member before a dial gives up.
 	maxUnreachable = 2
 )
@@ -37,9 +39,10 @@ type finalError struct{ error }
 func (e finalError) Unwrap() error { return e.error }
 
 // race tries the ways one after the other, and returns the first connection that comes about. A
-// way that is slow stays in the race. Try calls connected once it has a TCP connection. The error
+// way that is slow stays in the race. Try calls connected once it has a TCP connection; the next
+// way then waits for firstHeadStart. The error
 // is that of the way which has come furthest.
-func race(ctx context.Context, ways []way, try func(ctx context.Context, w way, connected func()) (net.Conn, error)) (net.Conn, way, error) {
+func race(ctx context.Context, ways []way, firstHeadStart time.Duration, try func(ctx context.Context, w way, connected func()) (net.Conn, error)) (net.Conn, way, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type result struct {
@@ -69,7 +72,7 @@ func race(ctx context.Context, ways []way, try func(ctx context.Context, w way, 
 	next := time.NewTimer(0)
 	defer next.Stop()
 	var directErr, proxyErr, memberErr error
-	headStart := handshakeHeadStart
+	headStart := firstHeadStart
 	for started, ended := 0, 0; ended < len(ways); {
 		select {
 		case <-next.C:
@@ -88,7 +91,7 @@ func race(ctx context.Context, ways []way, try func(ctx context.Context, w way, 
 				return r.conn, ways[r.index], nil
 			case r.connected:
 				memberErr = cmp.Or(memberErr, r.err)
-				headStart = max(headStart/2, handshakeHeadStart)
+				headStart = max(headStart/2, firstHeadStart)
 			case ways[r.index].proxied:
 				proxyErr = cmp.Or(proxyErr, r.err)
 			default:
@@ -112,7 +115,7 @@ func race(ctx context.Context, ways []way, try func(ctx context.Context, w way, 
 // begin TLS.
 func (u *Uplink) reach(ctx context.Context, t target, secure bool) (net.Conn, way, error) {
 	var unreachable atomic.Int32
-	return race(ctx, u.atlas.waysTo(t, time.Now()), func(ctx context.Context, w way, connected func()) (net.Conn, error) {
+	return race(ctx, u.atlas.waysTo(t, time.Now()), u.stretch(handshakeHeadStart), func(ctx context.Context, w way, connected func()) (net.Conn, error) {
 		tcp, err := u.connect(ctx, w)
 		if w.addr == t.addr && errors.Is(err, syscall.ECONNREFUSED) && u.atlas.refused(t, time.Now()) {
 			return nil, finalError{err}
@@ -157,7 +160,7 @@ func (u *Uplink) connect(ctx context.Context, w way) (net.Conn, error) {
 
 // continueTo finds out which member answers on tcp. If that is not the target, it asks for a tunnel.
 func (u *Uplink) continueTo(ctx context.Context, tcp net.Conn, t target, secure bool) (net.Conn, error) {
-	g, err := u.guard.HandshakeAsGuest(ctx, tcp)
+	g, err := u.handshake(ctx, tcp)
 	switch {
 	case err != nil:
 		return nil, err
@@ -172,11 +175,27 @@ func (u *Uplink) continueTo(ctx context.Context, tcp net.Conn, t target, secure 
 	if !secure {
 		return g, nil
 	}
-	inner, err := u.guard.HandshakeAsGuest(ctx, g)
+	inner, err := u.handshake(ctx, g)
 	if err == nil && inner.Key != t.key {
 		err = errOtherMember
 	}
 	return inner, err
+}
+
+// handshake begins TLS with a member, and records how long that has taken.
+func (u *Uplink) handshake(ctx context.Context, conn net.Conn) (stream.Guest, error) {
+	began := time.Now()
+	g, err := u.guard.HandshakeAsGuest(ctx, conn)
+	if err == nil {
+		u.lastHandshake.Store(int64(time.Since(began)))
+	}
+	return g, err
+}
+
+// stretch lengthens a time after which a worker opens a further connection, if members are slow.
+// A fleet that has lost its leader would otherwise bury them under handshakes.
+func (u *Uplink) stretch(d time.Duration) time.Duration {
+	return max(d, min(slowHandshakes*time.Duration(u.lastHandshake.Load()), lastPatience))
 }
 
 // dial opens a connection to a target, and says what it is for.

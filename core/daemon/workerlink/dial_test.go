@@ -47,7 +47,7 @@ func TestRace(t *testing.T) {
 			}
 			var started atomic.Int32
 			begin := time.Now()
-			_, won, err := race(t.Context(), ways, func(ctx context.Context, w way, connected func()) (net.Conn, error) {
+			_, won, err := race(t.Context(), ways, handshakeHeadStart, func(ctx context.Context, w way, connected func()) (net.Conn, error) {
 				started.Add(1)
 				p := c.plans[w.addr.Port()]
 				if p.connects == 0 {

@@ -27,6 +27,8 @@ const (
 	// retireAfter is how long a connection is still read after it was replaced. Its member may
 	// only be slow.
 	retireAfter = 10 * time.Second
+	// calmAfter is after how long on one connection a slow handshake is forgotten.
+	calmAfter = 30 * time.Second
 	// frameTimeout ends a connection whose member takes no frames.
 	frameTimeout = 10 * time.Second
 )
@@ -101,9 +103,13 @@ func (l *line) current(ctx context.Context, fail context.CancelFunc) *lineConn {
 	if since == 0 && !searching {
 		l.patience = firstPatience
 	}
-	silent := since != 0 && now.Sub(max(since, l.conn.opened)) >= l.patience
+	if since == 0 && !searching && now.Sub(l.conn.opened) >= calmAfter {
+		u.lastHandshake.Store(0)
+	}
+	patience := u.stretch(l.patience)
+	silent := since != 0 && now.Sub(max(since, l.conn.opened)) >= patience
 	// The member that a balancer has chosen may be cut off from the leader.
-	fruitless := searching && now.Sub(l.conn.opened) >= l.patience && u.atlas.isShared(l.route.to)
+	fruitless := searching && now.Sub(l.conn.opened) >= patience && u.atlas.isShared(l.route.to)
 	if l.route.kind != forSession || l.redialing || !silent && !fruitless {
 		return l.conn
 	}

@@ -32,6 +32,7 @@ type Uplink struct {
 	atlas   atlas
 
 	bytesIn, bytesOut atomic.Uint64
+	lastHandshake     atomic.Int64 // a time.Duration
 
 	mu     sync.Mutex // taken before that of the atlas
 	lines  map[route]*line

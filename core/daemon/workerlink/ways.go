@@ -19,8 +19,10 @@ const (
 	// refusalGrace is how long a member that was reached directly may refuse connections before
 	// detours are tried. Until then its node has probably ended, and all workers would try in vain.
 	refusalGrace = 3 * time.Second
-	// absenceMemory is how long a relay's word holds that a member's node does not run.
-	absenceMemory = time.Second
+	// firstAbsence is how long a relay's word holds that a member's node does not run. It doubles
+	// each time, up to lastAbsence.
+	firstAbsence = time.Second
+	lastAbsence  = 4 * time.Second
 	// maxSeedsTried and maxRelaysTried limit the seeds and the other members that one dial tries.
 	maxSeedsTried  = 4
 	maxRelaysTried = 2
@@ -45,8 +47,9 @@ type way struct {
 type memory struct {
 	way     way // that has worked last
 	since   time.Time
-	refused time.Time // since when its own address refuses, or zero
-	absent  time.Time // when a relay last found its node gone
+	refused time.Time     // since when its own address refuses, or zero
+	absent  time.Time     // when a relay last found its node gone
+	absence time.Duration // how long that holds
 }
 
 // An atlas knows the members, and the ways to them. It is safe for concurrent use.
@@ -141,7 +144,7 @@ func (a *atlas) waysTo(t target, now time.Time) []way {
 		}
 	}
 	m := a.memories[t.id]
-	if m == nil || now.Sub(m.absent) < absenceMemory {
+	if m == nil || now.Sub(m.absent) < m.absence {
 		add(false, t.addr)
 		add(true, t.addr)
 		if shared && m == nil { // a balancer may have chosen a dead member
@@ -194,7 +197,7 @@ func (a *atlas) worked(w way, id core.NodeID, now time.Time) (detour bool) {
 	if m.way != w || now.Sub(m.since) >= detourMemory {
 		m.way, m.since = w, now
 	}
-	m.refused, m.absent = time.Time{}, time.Time{}
+	m.refused, m.absence = time.Time{}, 0
 	return detour
 }
 
@@ -218,6 +221,6 @@ func (a *atlas) absent(id core.NodeID, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if m := a.memories[id]; m != nil {
-		m.absent = now
+		m.absent, m.absence = now, min(max(2*m.absence, firstAbsence), lastAbsence)
 	}
 }
