@@ -26,6 +26,16 @@ func (b *bench) workers(ctx context.Context) (rows []row, err error) {
 		more, err = b.workerResults(ctx)
 		rows = append(rows, more...)
 	}
+	if err == nil && b.parts.MatchString("ephemeral") {
+		var more []row
+		more, err = b.ephemeralStart(ctx)
+		rows = append(rows, more...)
+	}
+	if err == nil && b.parts.MatchString("balanced") {
+		var more []row
+		more, err = b.workersBehindBalancer(ctx, 10*n)
+		rows = append(rows, more...)
+	}
 	if err == nil && b.parts.MatchString("sessions") {
 		more, err := b.workerSessions(ctx, 10*n)
 		return append(rows, more...), err

@@ -29,30 +29,18 @@ func (b *bench) workerSessions(ctx context.Context, n int) ([]row, error) {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	terms := make([]atomic.Uint64, n)
-	for k := range terms {
-		if err := startLightWorker(ctx, fmt.Sprint("w", k), p.token, p.members[0].addr, &terms[k]); err != nil {
-			return nil, err
-		}
-	}
-	allAfter := func(term uint64) error {
-		return await(ctx, 20*time.Millisecond, "all workers to be up at the leader", func() bool {
-			for k := range terms {
-				if terms[k].Load() <= term {
-					return false
-				}
-			}
-			return true
-		})
+	fleet := &lightFleet{terms: make([]atomic.Uint64, n)}
+	if err := fleet.start(ctx, p.token, p.members[0].addr); err != nil {
+		return nil, err
 	}
 	lead, err := leader(ctx, p.members)
-	if err = cmp.Or(err, allAfter(0), sleep(ctx, idleWatch)); err != nil {
+	if err = cmp.Or(err, sleep(ctx, idleWatch)); err != nil {
 		return nil, err
 	}
 	cpu, span, err := clusterCPU([]*instance{lead}, func() error { return sleep(ctx, idleWatch) })
 	_, memory := usage(lead.process.Process.Pid)
-	term, killed := terms[0].Load(), time.Now()
-	if err = cmp.Or(err, lead.kill(), allAfter(term)); err != nil {
+	term, killed := fleet.terms[0].Load(), time.Now()
+	if err = cmp.Or(err, lead.kill(), fleet.awaitAfter(ctx, term)); err != nil {
 		return nil, err
 	}
 	return []row{
@@ -62,9 +50,37 @@ func (b *bench) workerSessions(ctx context.Context, n int) ([]row, error) {
 	}, nil
 }
 
-// startLightWorker joins a worker that has the real state machine and connections, but no disk and
-// no runner process. It stores in term that of the last leader which has said that it is up.
-func startLightWorker(ctx context.Context, name, tokenText, seed string, term *atomic.Uint64) error {
+// A lightFleet is workers in this process. They have the real state machine and connections, but no
+// disk and no runner process, so their tasks never end.
+type lightFleet struct {
+	terms  []atomic.Uint64          // for each, that of the last leader which has said that it is up
+	starts atomic.Int64             // of attempts
+	edit   func(*wire.WorkerStatus) // if not nil, it changes what members tell the workers
+}
+
+// start joins all workers, and waits until they are up.
+func (l *lightFleet) start(ctx context.Context, token, seed string) error {
+	for k := range l.terms {
+		if err := l.startWorker(ctx, fmt.Sprint("w", k), token, seed, &l.terms[k]); err != nil {
+			return err
+		}
+	}
+	return l.awaitAfter(ctx, 0)
+}
+
+// awaitAfter waits until all workers are up at a leader of a later term.
+func (l *lightFleet) awaitAfter(ctx context.Context, term uint64) error {
+	return await(ctx, 20*time.Millisecond, "all workers to be up at the leader", func() bool {
+		for k := range l.terms {
+			if l.terms[k].Load() <= term {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+func (l *lightFleet) startWorker(ctx context.Context, name, tokenText, seed string, term *atomic.Uint64) error {
 	token, bad := pki.ParseToken(tokenText)
 	keys, err := pki.NewKeys(crand.Reader)
 	if err = cmp.Or(bad, err); err != nil {
@@ -83,10 +99,16 @@ func startLightWorker(ctx context.Context, name, tokenText, seed string, term *a
 		return ctx.Err() == nil
 	}}
 	link := workerlink.NewUplink(env, identity.New(got.Credentials).Guard(), func(ev node.Event, _ func()) bool {
-		if e, _ := wire.DecodeEnvelope(ev.(node.Frame).Data); e.GetWorkerStatus().GetRecorded() {
+		frame := ev.(node.Frame)
+		e, _ := wire.DecodeEnvelope(frame.Data)
+		if st := e.GetWorkerStatus(); st != nil && l.edit != nil {
+			l.edit(st)
+			frame.Data = wire.EncodeEnvelope(e)
+		}
+		if e.GetWorkerStatus().GetRecorded() {
 			term.Store(e.GetWorkerStatus().Term)
 		}
-		return env.Tell(ev)
+		return env.Tell(frame)
 	}, workerlink.UplinkOptions{})
 	options := node.Options{Name: name, Version: "bench", Rand: rand.New(rand.NewPCG(uint64(id.Node), 0))}
 	w := worker.New(worker.Options{Options: options, ID: id.Node, Cluster: id.Cluster}, node.Restored{Instance: 1})
@@ -98,6 +120,11 @@ func startLightWorker(ctx context.Context, name, tokenText, seed string, term *a
 					link.SendFrame(f)
 				case node.SetContacts:
 					link.SetContacts(f)
+				case node.Journal:
+					go env.Tell(node.Journaled{Seq: f.Seq})
+				case node.StartAttempt:
+					l.starts.Add(1)
+					go env.Tell(node.RunnerAnswer{Body: &wire.FromRunner_Started{Started: &wire.Started{Fence: f.Grant.Fence, Pid: 1}}})
 				case node.SaveIdentity:
 					go env.Tell(node.IdentitySaved{})
 				}
