@@ -186,7 +186,7 @@ func (s *setup) waitReporter() func(*core.Fault) {
 func (s *setup) joinOptions(host []string) enroll.Joining {
 	return enroll.Joining{
 		Data: s.data, Name: s.name, Program: s.App.Version, Random: rand.Reader, Now: time.Now,
-		Rejoin: rejoin, Local: s.local, Proxies: s.proxies,
+		Rejoin: rejoin, Local: s.local, Proxies: s.proxies, Ephemeral: s.Bool("ephemeral"),
 		Look: func(data string) (*ledger.State, error) {
 			all, err := inspectDirs([]string{data})
 			if err != nil {
@@ -218,6 +218,9 @@ func (s *setup) findSeeds(ctx context.Context, known []string) ([]string, error)
 	}
 	if found, some := reachableFirst(ctx, hosts, s.proxies.Use); some {
 		return found, nil
+	}
+	if s.Bool("ephemeral") { // it must not broadcast in a network that is not its user's
+		return hosts, nil
 	}
 	found, err := s.findMembers(ctx)
 	if len(hosts) > 0 { // they may be gone for good

@@ -51,6 +51,8 @@ shell how to reach it:
 
     export HB_SOCKET=/tmp/hb-dev-1234567890/hb.sock
 
+` + ephemeralHelp + `
+
 Restarts: a separate process, the runner, runs the tasks. If the node is killed,
 or ends by SIGUSR1 to be started again (for an upgrade), the tasks continue, and
 the next start of the node finds them, their output and their results. If no
@@ -92,14 +94,15 @@ node is hb.sock in its data directory.
 
 Examples:
 
-    hb node --dev --name web4 --seed 127.0.0.1:7117 --tag disk=big`,
-		Flags: call.GroupFlags(nodeFlagGroups(), append([]cli.Flag{
+    hb node --dev --name web4 --seed 127.0.0.1:7117 --tag disk=big
+    HB_JOIN_TOKEN=@token hb node --ephemeral --seed web1 --idle-exit 5m`,
+		Flags: call.GroupFlags(nodeFlagGroups(), slices.Concat([]cli.Flag{
 			&cli.BoolFlag{Name: "dev", Usage: "try hb on loopback, without credentials"},
 			&cli.StringFlag{Name: "name", Usage: "the node's `NAME` (default: the host's name)"},
 			&cli.StringFlag{Name: "data", Usage: "keep credentials, log and output of tasks in `DIR` (default: /var/lib/hb for root, with --dev a temporary one)"},
 			&cli.StringSliceFlag{Name: "seed", Usage: "contact the node at `HOST:PORT` first, with --dev to join its cluster; may be repeated"},
 			&cli.BoolFlag{Name: "join", Usage: "with --dev: never create a cluster (--seed implies this); without --seed, only for a data directory that belongs to one"},
-		}, addressFlags()...)),
+		}, addressFlags(), workerFlags())),
 		Action: call.PlainAction(0, runNode),
 	}
 }
@@ -123,6 +126,12 @@ func runNode(c *call.Call) error {
 	dev := c.Bool("dev")
 	if c.Bool("join") && !dev {
 		return call.Usagef("--join is for --dev nodes only").WithHint("a node with credentials needs no such flag: hb init founds a cluster, hb join TOKEN joins one")
+	}
+	if err := checkWorkerFlags(c); err != nil {
+		return err
+	}
+	if c.Bool("ephemeral") {
+		return runEphemeral(c)
 	}
 	conf, err := nodeConfig(c)
 	if err != nil {
@@ -250,6 +259,9 @@ func ApplyFlags(c *call.Call, conf *config.Config) error {
 		if values == nil {
 			values = []string{fmt.Sprint(c.Value(flag))}
 		}
+		if flag == "seed" && c.Bool("ephemeral") {
+			values = WithPorts(values)
+		}
 		if flag == "data" {
 			if abs, err := filepath.Abs(values[0]); err == nil {
 				values[0] = abs
@@ -278,6 +290,7 @@ func nodeOptions(c *call.Call, conf *config.Config) *daemon.Options {
 			}
 		},
 	}
+	o.IdleExit = c.Duration("idle-exit")
 	if c.Quiet {
 		o.Log = nil
 	}

@@ -58,6 +58,7 @@ func nodeFlagGroups() [][2]string {
 	return [][2]string{
 		{"The cluster", "dev cluster seed replace new-machine"},
 		{"This node", "name tag slots allow-exec"},
+		{"Workers", "ephemeral idle-exit"},
 		{"Network", "bind advertise interface"},
 		{"Seldom needed", "data join no-start"},
 	}

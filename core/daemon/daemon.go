@@ -142,6 +142,9 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	close(over)
 	late.Wait()
 	d.results.Close()
+	if d.options.Stopped != nil {
+		d.options.Stopped(d.handover.OnlyHere())
+	}
 	d.logger.box.Close()
 	logging.Wait()
 	return fault
@@ -196,6 +199,8 @@ func (d *daemon) carry(f node.Effect) {
 		d.handover.Abort(f.Fence)
 	case node.ReadCopy:
 		d.handover.ReadOutput(f.Read)
+	case node.CountResults:
+		d.group.Go(func() { d.queue.tell(node.ResultsCounted{OnlyHere: d.handover.OnlyHere()}) })
 	case node.ResolveSeeds:
 		d.group.Go(d.seeds.Resolve)
 	case node.LogLine:

@@ -23,6 +23,14 @@ type Options struct {
 	Config config.Config
 	// Dev runs without credentials, and therefore on loopback only.
 	Dev bool
+	// Ephemeral makes a worker leave its cluster when it stops, and stop when it has long had no
+	// leader. As under Dev, it runs any command as this process's user, who alone may use the socket.
+	Ephemeral bool
+	// IdleExit is how long a worker may have no work before it stops; 0 means for ever.
+	IdleExit time.Duration
+	// Stopped, if not nil, is called when the node has stopped, with the number of attempts whose
+	// results are only on this worker.
+	Stopped func(onlyHere int)
 	// Found founds a cluster if the data directory belongs to none yet.
 	Found bool
 	// Linger is how long tasks go on when the daemon is gone without having

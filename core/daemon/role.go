@@ -163,7 +163,7 @@ func (d *daemon) newMachine(o node.Options, from node.Restored) nodeMachine {
 	}
 	o.Name = id.Name
 	_, kept, _ := pki.KeptToken(d.options.Config.Node.Data)
-	return worker.New(worker.Options{Options: o, ID: id.Node, Cluster: id.Cluster, CanRejoin: kept}, from)
+	return worker.New(worker.Options{Options: o, ID: id.Node, Cluster: id.Cluster, CanRejoin: kept, Ephemeral: d.options.Ephemeral, IdleExit: d.options.IdleExit}, from)
 }
 
 // localAPI returns the handler of the local socket.

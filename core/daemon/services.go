@@ -122,11 +122,14 @@ func (d *daemon) openSocket() (fault *core.Fault) {
 }
 
 func (d *daemon) accessOptions(o *Options) *access.Options {
-	return &access.Options{Config: o.Config, Dev: o.Dev, AttemptPID: func(f core.Fence) (int, bool) { return d.tasks.AttemptPID(f) }}
+	return &access.Options{Config: o.Config, Dev: o.Dev || o.Ephemeral, AttemptPID: func(f core.Fence) (int, bool) { return d.tasks.AttemptPID(f) }}
 }
 
 func (d *daemon) newPolicy(o *Options) policy.Policy {
-	options := policy.Options{Config: o.Config, Dev: o.Dev, Has: resources.Amounts(&o.Config), Boot: linux.BootHash(), Kernel: linux.KernelRelease()}
+	if n := resources.HiddenGPUs(&o.Config); n > 0 {
+		d.logger.line(true, fmt.Sprintf("this node does not offer %d of the GPUs in its hb.toml: its CUDA_VISIBLE_DEVICES lists fewer", n))
+	}
+	options := policy.Options{Config: o.Config, Dev: o.Dev || o.Ephemeral, TellSocket: o.Ephemeral, Has: resources.Amounts(&o.Config), Boot: linux.BootHash(), Kernel: linux.KernelRelease()}
 	return policy.New(&options, d.logger.line)
 }
 

@@ -45,6 +45,9 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 	if fault != nil {
 		return nil, fault
 	}
+	if o.IdleExit != 0 && !credentials.IsWorker() {
+		return nil, core.Faultf(core.CodeUsage, "--idle-exit is only for workers, and this machine is none")
+	}
 	d = &daemon{options: o, queue: newQueue(), logger: newLogger(), credentials: credentials, herald: newHerald(o.Notify)}
 	d.ctx, d.quit = context.WithCancel(context.Background())
 	d.reloads = make(chan chan api.Reloaded)

@@ -43,6 +43,8 @@ type Application struct {
 	Replace bool
 	// Previous is the ID under which the machine was forgotten, if it is to keep its settings.
 	Previous core.NodeID
+	// Ephemeral asks that this worker be forgotten once it is down, even if the token does not say so.
+	Ephemeral bool
 	// Program is the version of hb.
 	Program string
 	// Now is the machine's clock.
@@ -145,6 +147,7 @@ func exchange(conn *tls.Conn, a Application) (*wire.Enrolled, error) {
 		Version: version, Program: a.Program, Token: a.Token.RawID(), Secret: a.Token.Secret.Reveal(),
 		Node: uint64(a.Node), Previous: uint64(a.Previous), Name: a.Name, SignKey: public.Sign, WrapKey: public.Wrap,
 		Proof: a.Keys.Prove(proving, bound), Replace: a.Replace, WallNanos: a.Now().UnixNano(), Features: uint32(core.FeaturesNow),
+		Ephemeral: a.Ephemeral,
 	})
 	if _, err := conn.Write(stream.AppendFrame(nil, said)); err != nil {
 		return nil, err

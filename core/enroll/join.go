@@ -30,8 +30,9 @@ type Joining struct {
 	// as a new node, and never uses the credentials that are there.
 	NewMachine bool
 	Local      LocalNode
-	// Proxies are for a token for workers.
-	Proxies Proxies
+	// Ephemeral, as in Application, and Proxies are for a token for workers.
+	Ephemeral bool
+	Proxies   Proxies
 	// Look reads what the log in a data directory means whose node does not run.
 	Look func(data string) (*ledger.State, error)
 	// Rejoin puts the log of an older epoch in a data directory aside.
@@ -143,7 +144,7 @@ func (j Joining) save(dir string, got *Admitted) (err error) {
 
 // application is what the machine says under these keys and this ID.
 func (j Joining) application(keys *pki.Keys, id core.NodeID) Application {
-	return Application{Token: j.Token, Keys: keys, Node: id, Name: j.Name, Replace: j.Replace, Program: j.Program, Now: j.Now, Dial: j.Proxies.Use.Dial}
+	return Application{Token: j.Token, Keys: keys, Node: id, Name: j.Name, Replace: j.Replace, Program: j.Program, Now: j.Now, Dial: j.Proxies.Use.Dial, Ephemeral: j.Ephemeral}
 }
 
 // again is what a member says: it keeps its name, whatever its host is called.

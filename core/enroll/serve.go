@@ -93,7 +93,7 @@ func admission(said *wire.Enroll) *wire.Admit {
 	token := pki.Token{Secret: pki.NewSecret(said.Secret)}
 	return &wire.Admit{
 		Token: token.RawID(), Hash: token.Hash(), Node: said.Node, Name: said.Name,
-		SignKey: said.SignKey, WrapKey: said.WrapKey, Replace: said.Replace, Previous: said.Previous,
+		SignKey: said.SignKey, WrapKey: said.WrapKey, Replace: said.Replace, Previous: said.Previous, Ephemeral: said.Ephemeral,
 	}
 }
 

@@ -45,6 +45,10 @@ type (
 		Seeds   []netip.AddrPort
 		Members []*wire.Contact
 	}
+	// CountResults asks a worker's driver for a ResultsCounted.
+	CountResults struct{}
+	// ResultsCounted says how many attempts have results that are only on this worker.
+	ResultsCounted struct{ OnlyHere int }
 	// AnswerCall makes a worker connect to the member with this key, and serve its call.
 	AnswerCall struct {
 		To   netip.AddrPort
@@ -59,6 +63,8 @@ func (DisconnectWorker) effect() {}
 func (PauseWorker) effect()      {}
 func (AnswerCall) effect()       {}
 func (SetContacts) effect()      {}
+func (CountResults) effect()     {}
+func (ResultsCounted) event()    {}
 func (KeepOutput) effect()       {}
 
 type workersHost struct{ n *Node }

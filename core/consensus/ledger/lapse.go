@@ -18,6 +18,9 @@ import (
 // should be back by then.
 const LeastForgetAfter = 10 * time.Second
 
+// EphemeralForgetAfter is that time for a worker which has asked to be forgotten, if its token says none.
+const EphemeralForgetAfter = 10 * time.Minute
+
 // judgeForgetAfter refuses a time after which no member can be forgotten.
 func (s *State) judgeForgetAfter(c *wire.CreateToken) *wire.Verdict {
 	after := time.Duration(c.ForgetAfterNanos)
@@ -96,6 +99,9 @@ func settingsOf(m *wire.Agreed) *wire.MemberSettings {
 func inherit(s *State, fresh, old *wire.Credential, c *wire.Admit) {
 	if s.features < core.FeaturesRejoin {
 		return
+	}
+	if c.Ephemeral && fresh.ForgetAfterNanos == 0 && s.features >= core.FeaturesEphemeral {
+		fresh.ForgetAfterNanos = int64(EphemeralForgetAfter)
 	}
 	if fresh.ForgetAfterNanos != 0 {
 		fresh.AdmittedNanos = s.wall

@@ -240,6 +240,9 @@ func (w Workers) checkAdmit(a *wire.Admit, t *wire.JoinToken) *wire.Verdict {
 		return wire.VerdictOf(core.Faultf(core.CodeBadInput, "this machine is %s, but the token is for %s", roleText(was), roleText(pool)).
 			WithHint("run hb leave here, and join again"))
 	}
+	if pool == "" && a.Ephemeral {
+		return refuse(core.CodeBadInput, "an ephemeral worker needs a token for workers")
+	}
 	if pool == "" {
 		return nil
 	}

@@ -143,3 +143,19 @@ func TestWorkersUndoOnlyTheirOwnDrain(t *testing.T) {
 		t.Error("a worker has cancelled its eviction")
 	}
 }
+
+func TestAnEphemeralWorkerLapsesWhateverItsToken(t *testing.T) {
+	ephemeral := func(a *wire.Admit) { a.Ephemeral = true }
+	b := pooled(t)
+	b.no(core.CodeBadInput, admitting(1, 7, "e", ephemeral)) // the token is for members
+	b.yes(admitting(2, 7, "e", ephemeral))
+	b.yes(coming(7, "e"))
+	b.yes(down(Crash, 7, 1))
+	b.yes(down(Crash, 2, 1))
+	b.restart()
+	b.later(9 * time.Minute)
+	b.no(core.CodeNo, lapsed(7))
+	b.later(time.Minute)
+	b.yes(lapsed(7))
+	b.no(core.CodeNo, lapsed(2))
+}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hb/core"
+	"hb/core/linux/allocation"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )
@@ -34,6 +35,9 @@ func variablesOf(u *user.User) []string {
 // of its user, its own, and hb's.
 func Environment(g *wire.Grant, own, user []string, name string, id core.NodeID) []string {
 	env := []string{"PATH=" + cleanPath, "LANG=C.UTF-8", "SHELL=/bin/sh"}
+	if devices, limited := allocation.GPUs(); limited {
+		env = append(env, allocation.GPUVariable+"="+strings.Join(devices, ","))
+	}
 	for _, has := range g.Has {
 		if g.Spec.GetHere() && has.Name == wire.Processors { // in thousandths
 			env = append(env, "OMP_NUM_THREADS="+strconv.FormatUint((has.Amount+999)/1000, 10))
@@ -65,18 +69,27 @@ func shareVariables(shares []*wire.Share) (env []string) {
 		case has.Name == wire.Memory:
 			value = strconv.FormatUint(has.Amount, 10)
 		case has.Name != wire.Processors:
-			var pieces []string
-			for _, n := range has.Pieces {
-				pieces = append(pieces, strconv.FormatUint(uint64(n), 10))
-			}
-			value = strings.Join(pieces, ",")
+			value = strings.Join(pieceNames(has), ",")
 		}
 		env = append(env, "HB_"+strings.ToUpper(has.Name)+"="+value)
 		if has.Name == "gpu" {
-			env = append(env, "CUDA_VISIBLE_DEVICES="+value)
+			env = append(env, allocation.GPUVariable+"="+value)
 		}
 	}
 	return env
+}
+
+// pieceNames returns the numbers of a share's pieces. GPUs count within those that this process may use.
+func pieceNames(has *wire.Share) (names []string) {
+	devices, limited := allocation.GPUs()
+	for _, n := range has.Pieces {
+		if has.Name != "gpu" || !limited {
+			names = append(names, strconv.FormatUint(uint64(n), 10))
+		} else if uint64(n) < uint64(len(devices)) {
+			names = append(names, devices[n])
+		}
+	}
+	return names
 }
 
 // SetVariable replaces the entry for key in env by kv, or appends kv.

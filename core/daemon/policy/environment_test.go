@@ -72,3 +72,17 @@ func TestSharesSetVariablesAndLimits(t *testing.T) {
 		}
 	}
 }
+
+func TestATaskSeesOnlyGPUsThatItsNodeWasGiven(t *testing.T) {
+	t.Setenv("CUDA_VISIBLE_DEVICES", "2,GPU-8932f937,5")
+	for want, shares := range map[string][]*wire.Share{
+		"2,GPU-8932f937,5": nil,
+		"GPU-8932f937,5":   {{Name: "gpu", Amount: 2, Pieces: []uint32{1, 2}}},
+		"":                 {{Name: "gpu", Amount: 1, Pieces: []uint32{3}}},
+	} {
+		env := Environment(&wire.Grant{Task: make([]byte, 16), Has: shares}, nil, nil, "n", 1)
+		if !slices.Contains(env, "CUDA_VISIBLE_DEVICES="+want) {
+			t.Errorf("got %q, want the GPUs %q", env, want)
+		}
+	}
+}

@@ -34,6 +34,8 @@ type Options struct {
 	// Boot and Kernel are as in wire.Offer.
 	Boot   uint64
 	Kernel string
+	// TellSocket gives tasks the node's socket in HB_SOCKET, because hb would not find it.
+	TellSocket bool
 }
 
 // Policy says what may run on this member, whatever the log or other members say. It does not
@@ -54,6 +56,7 @@ type Policy struct {
 	chosen   *chosenUsers
 	boot     uint64
 	kernel   string
+	socket   string // for HB_SOCKET; may be empty
 
 	// submitters is nil unless commands run as their submitters.
 	submitters   *submitters
@@ -80,6 +83,9 @@ func New(o *Options, log func(bool, string)) Policy {
 	if o.Config.Output.Keep != ledger.DefaultKeep {
 		d.keep = o.Config.Output.Keep
 	}
+	if o.TellSocket {
+		d.socket = o.Config.Node.Socket
+	}
 	if !o.Dev && os.Geteuid() == 0 {
 		d.defaultUser = config.TaskUser
 	}
@@ -100,6 +106,9 @@ func New(o *Options, log func(bool, string)) Policy {
 func (p *Policy) Refreshed() Policy {
 	now := *p
 	now.defaultAccount, now.byName = ownAccount(), map[string]*definition{}
+	if p.socket != "" {
+		now.defaultAccount.Env = append(now.defaultAccount.Env, "HB_SOCKET="+p.socket)
+	}
 	if p.defaultUser != "" {
 		now.defaultAccount = lookUpAccount(p.defaultUser)
 	}

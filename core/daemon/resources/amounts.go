@@ -25,7 +25,7 @@ func Amounts(c *config.Config) []*wire.Amount {
 			words = append(words[:len(words):len(words)], own.Word())
 		}
 	}
-	return words.List()
+	return withoutHiddenGPUs(c, words.List())
 }
 
 func hasAmount(words config.Amounts, name string) bool {

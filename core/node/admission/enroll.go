@@ -60,6 +60,9 @@ func (p *Part) enroll(id uint64, a *wire.Admit, delayed bool) {
 	if p.view.Ledger().Features() < core.FeaturesRejoin {
 		a.Previous = 0
 	}
+	if p.view.Ledger().Features() < core.FeaturesEphemeral {
+		a.Ephemeral = false
+	}
 	w := &enrollment{Pending: requests.Pending{ID: id}, part: p, admit: a, routine: delayed}
 	wait := func() {
 		w.deadline = p.view.Now().Add(certifyTimeout)

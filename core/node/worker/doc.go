@@ -19,6 +19,11 @@
 // A leader that was forgotten could go on answering, and list only itself. So every few minutes a
 // worker asks the voters that it knew before who leads, and believes their majority (witness.go).
 //
+// # Ending by itself
+//
+// An idle worker first offers no slots, so that no task is on its way when it stops. An ephemeral
+// one stops like any other, and then also leaves (idle.go).
+//
 // # Epochs
 //
 // After a restore or recovery, a worker that has had no leader for abandonAfter follows the later

@@ -33,6 +33,7 @@ type ending struct {
 	stopped  bool
 
 	fetchedUntil core.Instant // an orderly stop waits until then, for somebody who fetches files
+	departing    core.Instant // since when an ephemeral worker is about to leave, or 0
 }
 
 // begun reports whether the worker takes no more tasks.
@@ -86,7 +87,7 @@ func (w *Worker) hasLeft() {
 // advanceEnd stops the worker when nothing is left to wait for.
 func (w *Worker) advanceEnd() {
 	e := &w.end
-	if e.leaving = slices.DeleteFunc(e.leaving, func(id uint64) bool { return !w.clients.IsOpen(id) }); e.goodbye == ledger.Left && len(e.leaving) == 0 {
+	if e.leaving = slices.DeleteFunc(e.leaving, func(id uint64) bool { return !w.clients.IsOpen(id) }); e.goodbye == ledger.Left && len(e.leaving) == 0 && e.departing == 0 {
 		e.goodbye = ""
 	}
 	if e.fault == nil && !w.mayStop() {
@@ -114,6 +115,9 @@ func (w *Worker) mayStop() bool {
 		return false
 	}
 	if e.expelled == nil && w.now < e.fetchedUntil {
+		return false
+	}
+	if !w.hasDeparted() {
 		return false
 	}
 	if !e.saved && w.joined() {

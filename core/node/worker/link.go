@@ -112,7 +112,7 @@ func (w *Worker) advanceLink() {
 		l.leader, l.status = peer{}, nil
 	}
 	pause := idlePeriod
-	if w.work.HasAttempts() || w.clients.Len() > 0 || !w.ready() {
+	if w.work.HasAttempts() || w.clients.Len() > 0 || !w.ready() || w.idle.withdrawn != 0 {
 		pause = busyPeriod
 	}
 	if l.status == nil || l.asked != 0 && w.now.Sub(l.asked) >= busyPeriod {

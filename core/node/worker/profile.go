@@ -33,7 +33,7 @@ func (w *Worker) ready() bool {
 func (w *Worker) load() core.Load {
 	load := w.profile.sample
 	load.Slots, load.Running, load.Granted = uint16(w.opts.Slots), uint16(w.work.runner.Running()), w.work.runner.LastGrant()
-	if w.profile.obstacle != "" || w.end.begun() {
+	if w.profile.obstacle != "" || w.end.begun() || w.idle.withdrawn != 0 {
 		load.Slots = 0
 	}
 	return load

@@ -22,6 +22,10 @@ type Options struct {
 	// CanRejoin reports that the machine has kept its join token. The worker then stops with
 	// [core.CauseStranded] if the cluster does not know it.
 	CanRejoin bool
+	// Ephemeral makes the worker leave when it stops, and stop when it has long had no leader.
+	Ephemeral bool
+	// IdleExit is how long the worker may have no work before it stops; 0 means for ever.
+	IdleExit time.Duration
 }
 
 // pauseAfter is how late a step must come for the leader to have possibly closed this worker's grants.
@@ -44,6 +48,7 @@ type Worker struct {
 	profile profile
 	work    attempts
 	clients *requests.Table
+	idle    idleness
 	end     ending
 }
 
@@ -98,6 +103,8 @@ func (w *Worker) Step(now core.Instant, ev node.Event) []node.Effect {
 	w.advancePoll()
 	w.advanceAttempts()
 	w.clients.Advance()
+	w.advanceIdle()
+	w.advanceOrphan()
 	w.advanceEnd()
 	return w.effects
 }
@@ -122,6 +129,8 @@ func (w *Worker) handle(ev node.Event) {
 	case node.Unfit:
 		w.profile.obstacle = ev.Why
 		w.helloSoon()
+	case node.ResultsCounted:
+		w.resultsCounted(ev.OnlyHere)
 	case node.Reconfigured:
 		w.opts.Slots, w.opts.Offer = max(1, ev.Slots), ev.Offer
 		w.work.StepRunner(runner.Resized{Slots: w.opts.Slots, Has: ev.Offer.GetHas()})

@@ -50,3 +50,6 @@ func (m *Machine) Busy() bool {
 
 // LastGrant is the highest fence that was granted here: Load.Granted.
 func (m *Machine) LastGrant() core.Fence { return m.last }
+
+// Unsettled reports whether there are attempts, including those whose end the leader has not confirmed.
+func (m *Machine) Unsettled() bool { return len(m.live) > 0 }
