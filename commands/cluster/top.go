@@ -18,11 +18,13 @@ func TopCommand() *cli.Command {
 		Name:  "top",
 		Usage: "watch members, tasks and events on the terminal",
 		Description: `Shows the cluster as this node sees it, and updates it all the time: the leader,
-the log, the number of waiting and running tasks, and each member with its
-stress (0 idle, 1000 saturated), round-trip time, tasks (running/slots) and the
-number of log entries that it has yet to apply. Below are recent events (without
-those of tasks, and only the newest schedule-fired and schedule-skipped; hb
-events shows all) and, if there is room, the newest tasks.
+the log, the number of waiting and running tasks, the progress of running lists,
+and each member with its stress (0 idle, 1000 saturated), round-trip time, tasks
+(running/slots) and the number of log entries that it has yet to apply.
+
+Below are recent events (without those of tasks, and only the newest
+schedule-fired and schedule-skipped; hb events shows all) and, if there is room,
+the newest tasks.
 
 Keys: q quits, / shows only members whose row has certain words (dead, zone=a,
 web1), and ? lists the others. If there are more than 50 members, those with a

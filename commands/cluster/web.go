@@ -34,8 +34,9 @@ func WebCommand() *cli.Command {
 		Usage: "show the cluster on a page in your browser",
 		Description: `Opens a page in your browser that shows the cluster: what is wrong and what to do
 about it, a timeline of up to 24 hours, events, schedules with their last runs,
-locks, tasks by job and their output, members with their load over the last hour,
-and which members reach each other. The page changes nothing.
+locks, tasks by job and their output, running lists, pools, members with their
+load over the last hour, and which members reach each other. Each schedule, list,
+task and member has a page with its own URL. The page changes nothing.
 Without a browser (xdg-open and a display) hb web only prints the link.
 
 hb web serves the page on 127.0.0.1 until ^C, or until the page has been closed for
@@ -44,6 +45,13 @@ new one. The page shows what this user may see of the node.
 
 To open the page on a phone, or on another machine without hb, forward a port with
 ssh, as in the last example, and open the link there.
+
+To share the page as a dashboard for a team, give --listen unix:PATH, and put a
+reverse proxy with TLS and a login in front of that socket; hb-operations(7) has
+a unit and a configuration for nginx. hb then serves the page until it is stopped,
+and asks for no link. Whoever can open the socket sees what this user may see, so
+hb refuses to do that as an administrator. Only this user and the group of
+--group can open it.
 
 Examples:
 
@@ -54,6 +62,8 @@ Examples:
     ssh -t -L 8080:127.0.0.1:8080 alice@web1 hb web --port 8080`,
 		Flags: []cli.Flag{
 			&cli.IntFlag{Name: "port", Usage: "serve the page on `PORT` (default: a free one)"},
+			&cli.StringFlag{Name: "listen", Usage: "serve the page permanently on the socket `unix:PATH`, for a reverse proxy"},
+			&cli.StringFlag{Name: "group", Usage: "with --listen: let the group `NAME` open the socket, like www-data"},
 			&cli.BoolFlag{Name: "no-browser", Usage: "only print the link"},
 		},
 		Action: call.PlainAction(0, runWeb),
@@ -61,6 +71,12 @@ Examples:
 }
 
 func runWeb(c *call.Call) error {
+	if c.IsSet("listen") {
+		return runSharedWeb(c)
+	}
+	if c.IsSet("group") {
+		return call.Usagef("--group is for --listen")
+	}
 	port := c.Int("port")
 	if port < 0 || port > 65535 {
 		return call.Usagef("--port %d: must be from 1 to 65535", port)
@@ -92,6 +108,11 @@ func runWeb(c *call.Call) error {
 	if err := offerPage(c, site.Open(listener.Addr().String()), listener.Addr()); err != nil {
 		return err
 	}
+	return servePage(ctx, site, listener)
+}
+
+// servePage serves a site until ctx ends.
+func servePage(ctx context.Context, site *web.Site, listener net.Listener) error {
 	server := &http.Server{Handler: site, ReadHeaderTimeout: 10 * time.Second}
 	defer context.AfterFunc(ctx, func() { server.Close() })()
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {

@@ -146,3 +146,11 @@ func TestThePageGetsTasksAndWhatTheyPrintWhileTheyRun(t *testing.T) {
 		t.Errorf("%+v", mesh)
 	}
 }
+
+func TestTheHeadlineCountsProblemsThatShareALine(t *testing.T) {
+	var look web.Overview
+	read(t, &scene{members: 3, tasks: 4, failing: 5}).get("look", 200, &look)
+	if len(look.Wrong) != 1 || look.Count != 5 {
+		t.Errorf("five failed schedules are %d things in %d lines", look.Count, len(look.Wrong))
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -35,6 +36,7 @@ type scene struct {
 	members int
 	worker  bool // the last member is one, with markup in a tag
 	tasks   int
+	failing int           // further schedules, which have failed
 	trouble bool          // members dead or suspected, no leader, a queue that does not move
 	name    string        // of the first member and of the newest task's command; empty: an ordinary one
 	founded time.Duration // if not 0, the only event is an election so long ago
@@ -43,6 +45,8 @@ type scene struct {
 	now     time.Time
 	view    status.MembersView
 	list    []*wire.Task
+	right   *atomic.Uint32 // a control.Right, if more than Read
+	server  *http.Server
 }
 
 // serveScene gives the socket of such a node.
@@ -63,7 +67,10 @@ func serveScene(t *testing.T, s *scene) string {
 		t.Fatal(err)
 	}
 	server := &http.Server{Handler: control.NewServer(s)}
-	go server.Serve(control.Limit(server, l, 1000, func(net.Conn) control.Caller { return control.Caller{Right: control.Read, Output: true} }))
+	s.server, s.right = server, new(atomic.Uint32)
+	go server.Serve(control.Limit(server, l, 1000, func(net.Conn) control.Caller {
+		return control.Caller{Right: max(control.Read, control.Right(s.right.Load())), Output: true}
+	}))
 	t.Cleanup(func() { server.Close() })
 	return socket
 }
@@ -241,6 +248,9 @@ func (s *scene) status() status.View {
 			v.Work.Granted++
 		}
 	}
+	if s.worker {
+		v.Wall, v.Pools = s.ago(0), []ledger.Demand{{Pool: "spot", Waiting: 7, Running: 2, Oldest: s.ago(5 * time.Minute)}}
+	}
 	if s.trouble {
 		v.Health, v.NoLeaderReason, v.NoLeaderHint = "no-quorum", "3 of 5 voters are dead: web2, web3, web4", "start hb on two of them: systemctl start hb.service"
 	}
@@ -322,7 +332,13 @@ func (s *scene) schedules() []*wire.Schedule {
 		}
 		nightly.Runs = append(nightly.Runs, run)
 	}
-	return []*wire.Schedule{sched("certificates", "@daily", "renew"), nightly, sched("metrics", "*/5 * * * *", "push-metrics")}
+	all := []*wire.Schedule{sched("certificates", "@daily", "renew"), nightly, sched("metrics", "*/5 * * * *", "push-metrics")}
+	for n := range s.failing {
+		sc := sched(fmt.Sprint("report", n), "@daily", "report")
+		sc.Ended.Status = ledger.Failed
+		all = append(all, sc)
+	}
+	return all
 }
 
 func (s *scene) locks() locks.ListView {

@@ -122,6 +122,8 @@ func TestThePageShowsNamesAsTheyAreAndIsUsedByKeyboard(t *testing.T) {
 		t.Errorf("%v images", n)
 	}
 	b.size(1280, false)
+	b.until(`/spot\s+1 worker, 2 running.*7 waiting, the oldest for 5 min/s.test(document.querySelector("#pools").innerText)`)
+	b.keep("pools", 1280)
 	b.eval(`document.querySelector("#tasks .rows li:nth-child(3) a").focus()`)
 	b.press("Enter", 13)
 	b.until(`document.querySelector("#detail[open] pre[role=log]").textContent.includes("ok  step 40 of 40 <b>&amp;\nwarning: 3 files")`) // while it runs

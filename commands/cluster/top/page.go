@@ -67,7 +67,27 @@ func (v *View) head() [][]render.Item {
 			{Label: "at", Value: v.at.Format(time.TimeOnly)},
 		},
 		wrong,
+		v.progress(),
 	}
+}
+
+// listsShown is how many running lists the summary names.
+const listsShown = 3
+
+// progress returns how far the oldest running lists are.
+func (v *View) progress() (items []render.Item) {
+	for _, t := range v.lists[:min(len(v.lists), listsShown)] {
+		p := t.Progress
+		text := fmt.Sprintf("%d of %d (%d%%)", p.Done, p.Total, 100*uint64(p.Done)/uint64(max(1, p.Total)))
+		if p.Failed > 0 {
+			text += fmt.Sprintf(", %d failed", p.Failed)
+		}
+		items = append(items, render.Item{Label: fmt.Sprintf("list %.24s:", cmp.Or(render.Text(t.Schedule), t.Name)), Value: text})
+	}
+	if len(v.lists) > listsShown {
+		items = append(items, render.Item{Value: fmt.Sprintf("and %d more", len(v.lists)-listsShown)})
+	}
+	return items
 }
 
 // endedText returns how many tasks have ended since the node started, and how many have

@@ -43,6 +43,7 @@ type View struct {
 	status  *api.Status
 	members []api.Member
 	tasks   []api.TaskRow // submitted last
+	lists   []api.TaskRow // running tasks with elements
 	rates   rates
 
 	following sync.Once
@@ -69,11 +70,13 @@ func (v *View) Fetch(ctx context.Context, cl *client.Client) (func(), error) {
 		return nil, err
 	}
 	tasks := &api.Tasks{}
+	var lists []api.TaskRow
 	if v.c.Form == "table" {
 		list.Members = list.All()
 		if page, err := cl.TaskPage(ctx, client.TaskQuery{Newest: tasksShown}); err == nil {
 			tasks = page
 		}
+		lists = runningLists(ctx, cl)
 	}
 	at, status := time.Now(), found.Status
 	status.Problems = found.Problems
@@ -83,8 +86,21 @@ func (v *View) Fetch(ctx context.Context, cl *client.Client) (func(), error) {
 			v.rates.add(v.status, status, at.Sub(v.at))
 		}
 		v.at, v.status, v.members, v.tasks = at, status, list.Members, tasks.Tasks
+		v.lists = lists
 		v.selected = min(v.selected, len(v.sorted())-1)
 	}, nil
+}
+
+// runningSearched is among how many running tasks the lists are looked for.
+const runningSearched = 2000
+
+// runningLists returns the running tasks that have elements, oldest first, or none if the node does not answer.
+func runningLists(ctx context.Context, cl *client.Client) []api.TaskRow {
+	page, err := cl.TaskPage(ctx, client.TaskQuery{Newest: runningSearched, Status: []string{api.Running, api.Assigned, api.Cancelling}})
+	if err != nil {
+		return nil
+	}
+	return slices.DeleteFunc(page.Tasks, func(t api.TaskRow) bool { return t.Progress == nil })
 }
 
 // follow stores recent events. It drops its error, which the next Fetch reports.

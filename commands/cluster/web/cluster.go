@@ -26,6 +26,7 @@ func New(cl *client.Client, timeout time.Duration) *Site {
 	site := &Site{Answers: map[string]Answer{}, Streams: map[string]http.HandlerFunc{"output": p.output}}
 	for name, answer := range map[string]func(context.Context, *http.Request) (any, error){
 		"look": p.look, "load": p.load, "mesh": p.mesh, "tasks": p.tasks, "task": p.task, "work": p.work, "story": p.story,
+		"schedule": p.schedule, "lists": p.lists,
 	} {
 		site.Answers[name] = func(r *http.Request) (any, error) {
 			ctx, cancel := context.WithTimeout(r.Context(), timeout)
@@ -43,6 +44,7 @@ type Overview struct {
 	Spare   int             `json:"spare"`  // voters that may still be lost
 	Cursor  string          `json:"cursor"` // of the newest event: when it changes, the story has
 	Wrong   []judge.Finding `json:"wrong"`
+	Count   int             `json:"count"` // of the problems that are no notes; Wrong may have several in one line
 }
 
 // look returns the state of the cluster, and looks for events after the cursor ?since=.
@@ -55,6 +57,11 @@ func (p *source) look(ctx context.Context, r *http.Request) (any, error) {
 	g.Status, g.Wrong = list.Status, []judge.Finding{}
 	for _, problem := range problems.Fold(list.Problems) {
 		g.Wrong = append(g.Wrong, judge.FindingOf(problem))
+	}
+	for _, problem := range list.Problems {
+		if judge.FindingOf(problem).Severity != judge.Note {
+			g.Count++
+		}
 	}
 	members, err := p.client.Members(ctx)
 	if err != nil {

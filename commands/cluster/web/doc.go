@@ -1,8 +1,9 @@
-// Package web serves the page of hb web to one browser. The page (page/, embedded whole) asks
-// for data by name, and cluster.go, work.go and output.go get it from the node.
+// Package web serves the page of hb web to one browser, or to a reverse proxy (shared.go). The
+// page (page/, embedded whole) asks for data by name, and cluster.go, work.go, task.go,
+// schedule.go and output.go get it from the node.
 //
 // Anything on this machine, and any page that its user has open, can reach a port on
-// loopback. So a request gets an answer only
+// loopback. So a request on that port gets an answer only
 //
 //   - under a path that nobody can guess. Cookies know no ports: the path also keeps this
 //     one from other servers on the same host.

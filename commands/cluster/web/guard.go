@@ -61,9 +61,20 @@ func foreign(r *http.Request) *core.Fault {
 	if !isHere(r.Host) {
 		return core.Faultf(core.CodeDenied, "this page is for this machine alone, and not for %q", r.Host)
 	}
-	site, origin := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Origin")
-	if site != "" && site != "same-origin" && site != "none" || origin != "" && origin != "http://"+r.Host {
-		return core.Faultf(core.CodeDenied, "another page may not ask this one")
+	origin := r.Header.Get("Origin")
+	if origin != "" && origin != "http://"+r.Host {
+		return errCrossSite
+	}
+	return crossSite(r)
+}
+
+var errCrossSite = core.Faultf(core.CodeDenied, "another page may not ask this one")
+
+// crossSite returns an error if the browser says that another site makes the request.
+func crossSite(r *http.Request) *core.Fault {
+	site := r.Header.Get("Sec-Fetch-Site")
+	if site != "" && site != "same-origin" && site != "none" {
+		return errCrossSite
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 // Answer gives what the page has asked for, to be told as JSON.
 type Answer func(*http.Request) (any, error)
 
-// Site is the page, for one browser.
+// Site is the page, for one browser (Open) or for a reverse proxy (Share).
 type Site struct {
 	// Answers are what the page can ask for by GET, by name; Streams likewise, for answers that go on.
 	Answers map[string]Answer
@@ -42,6 +42,8 @@ type Site struct {
 	pass  pass
 	timer *time.Timer // until Closed
 	mux   http.ServeMux
+
+	shared bool // any Host is accepted, and no link is needed
 }
 
 // Open makes the site ready to be served at HOST:PORT, and gives the link to it.
@@ -49,19 +51,24 @@ func (s *Site) Open(at string) (link string) {
 	s.path = "/" + strings.ToLower(rand.Text()[:12]) + "/"
 	s.root = "http://" + at + s.path
 	s.timer = time.AfterFunc(s.Patience, s.Closed)
+	s.mux.HandleFunc("POST "+s.path+"enter", s.enter)
+	s.route(s.known)
+	return s.link()
+}
+
+// route serves the page's files, and its data behind guard.
+func (s *Site) route(guard func(http.HandlerFunc) http.HandlerFunc) {
 	files, err := fs.Sub(pageFiles, "page")
 	if err != nil {
 		panic(err) // it is embedded
 	}
 	s.mux.Handle("GET "+s.path, http.StripPrefix(s.path, http.FileServerFS(files)))
-	s.mux.HandleFunc("POST "+s.path+"enter", s.enter)
 	for name, answer := range s.Answers {
-		s.mux.Handle("GET "+s.path+"data/"+name, s.known(answer.ServeHTTP))
+		s.mux.Handle("GET "+s.path+"data/"+name, guard(answer.ServeHTTP))
 	}
 	for name, stream := range s.Streams {
-		s.mux.Handle("GET "+s.path+"data/"+name, s.known(stream))
+		s.mux.Handle("GET "+s.path+"data/"+name, guard(stream))
 	}
-	return s.link()
 }
 
 // link makes a new one.
@@ -77,8 +84,11 @@ func (s *Site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header.Set("Referrer-Policy", "no-referrer")
 	header.Set("Cache-Control", "no-store")
 	fault := foreign(r)
+	if s.shared { // the proxy knows its own name and scheme
+		fault = crossSite(r)
+	}
 	switch {
-	case r.URL.Path == s.path && r.Method == http.MethodGet && isHere(r.Host): // a link may stand anywhere
+	case r.URL.Path == s.path && r.Method == http.MethodGet && (s.shared || isHere(r.Host)): // a link may stand anywhere
 	case fault != nil:
 		refuse(w, http.StatusForbidden, fault)
 		return

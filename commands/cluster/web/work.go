@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"hb/commands/render"
@@ -15,62 +16,63 @@ import (
 
 // TaskRow is a task in a list.
 type TaskRow struct {
-	ID        string     `json:"id"`
-	Command   string     `json:"command"`
-	Status    string     `json:"status"`
-	Node      *string    `json:"node"`
-	Submitted *time.Time `json:"submitted"`
-	Ended     *time.Time `json:"ended"`
-	Exit      *int       `json:"exit"`
-	Job       string     `json:"job"` // the name of its schedule, or else its own
-	Scheduled bool       `json:"scheduled"`
+	ID        string        `json:"id"`
+	Command   string        `json:"command"`
+	Status    string        `json:"status"`
+	Node      *string       `json:"node"`
+	Submitted *time.Time    `json:"submitted"`
+	Ended     *time.Time    `json:"ended"`
+	Exit      *int          `json:"exit"`
+	Job       string        `json:"job"` // the name of its schedule, or else its own
+	Scheduled bool          `json:"scheduled"`
+	Progress  *api.Progress `json:"progress"`
 }
 
-// tasks returns the newest ?limit= tasks, filtered by ?status= and ?node=.
+// maxTasks is how many tasks the page gets, and among how many it searches.
+const maxTasks = 2000
+
+// tasks returns the newest ?limit= tasks, filtered by ?status= and ?node=. With ?find=, they are
+// those of the newest that contain it, or else older ones with exactly that name.
 func (p *source) tasks(ctx context.Context, r *http.Request) (any, error) {
 	limit, _ := strconv.Atoi(r.FormValue("limit"))
-	page, err := p.client.TaskPage(ctx, client.TaskQuery{Newest: min(max(limit, 1), 2000), Status: r.Form["status"], Node: r.FormValue("node")})
+	limit = min(max(limit, 1), maxTasks)
+	q := client.TaskQuery{Newest: limit, Status: r.Form["status"], Node: r.FormValue("node")}
+	find := r.FormValue("find")
+	if find != "" {
+		q.Newest = maxTasks
+	}
+	list, err := p.taskRows(ctx, q)
+	list = slices.DeleteFunc(list, func(t TaskRow) bool { return !contains(t.Job+" "+t.Command+" "+t.ID, find) })
+	if len(list) == 0 && find != "" && err == nil {
+		q.Newest, q.Name = limit, find
+		list, err = p.taskRows(ctx, q)
+	}
+	return list[:min(len(list), limit)], err
+}
+
+// contains reports whether text has a part, in whatever case.
+func contains(text, part string) bool {
+	return strings.Contains(strings.ToLower(text), strings.ToLower(part))
+}
+
+// taskRows returns the tasks of a query, newest first.
+func (p *source) taskRows(ctx context.Context, q client.TaskQuery) ([]TaskRow, error) {
+	page, err := p.client.TaskPage(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	list := []TaskRow{}
 	for _, t := range slices.Backward(page.Tasks) {
-		list = append(list, TaskRow{t.ID, render.NamedCommand(&t), t.Status, t.Node, t.Submitted, t.Ended, t.Exit, cmp.Or(render.Text(t.Schedule), t.Name), t.Schedule != nil})
+		job := cmp.Or(render.Text(t.Schedule), t.Name)
+		list = append(list, TaskRow{t.ID, render.NamedCommand(&t), t.Status, t.Node, t.Submitted, t.Ended, t.Exit, job, t.Schedule != nil, t.Progress})
 	}
 	return list, nil
 }
 
-// elementsShown is how many elements of a task the page gets.
-const elementsShown = 500
-
-// task returns the task ?id= with at most elementsShown elements. Those that run or have
-// failed come first.
-func (p *source) task(ctx context.Context, r *http.Request) (any, error) {
-	t, err := p.client.Task(ctx, r.FormValue("id"))
-	if err != nil {
-		return nil, err
-	}
-	out := struct {
-		*api.Task
-		Command string         `json:"command"`
-		Counts  map[string]int `json:"counts"` // of elements, by status
-	}{t, render.Command(t.Name, t.Argv, t.Args), map[string]int{}}
-	for _, e := range t.Elements {
-		out.Counts[e.Status]++
-	}
-	if len(t.Elements) > elementsShown {
-		var first, last []api.Element
-		for _, e := range t.Elements {
-			if e.Status == api.Succeeded || e.Status == api.Queued {
-				last = append(last, e)
-			} else {
-				first = append(first, e)
-			}
-		}
-		t.Elements = append(first, last...)
-		t.Elements = t.Elements[:elementsShown]
-	}
-	return out, nil
+// lists returns the running tasks that have elements.
+func (p *source) lists(ctx context.Context, _ *http.Request) (any, error) {
+	list, err := p.taskRows(ctx, client.TaskQuery{Newest: maxTasks, Status: []string{api.Running, api.Assigned, api.Cancelling}})
+	return slices.DeleteFunc(list, func(t TaskRow) bool { return t.Progress == nil }), err
 }
 
 // WorkView holds the schedules and the locks.

@@ -36,7 +36,7 @@ type bench struct {
 	peers          string        // the program of scripts/peers; empty: no peers
 	beside         string        // another hb, for commits; empty: none
 	past           int           // of the history
-	ended          int           // tasks, for retention
+	ended          int           // tasks, for retention and page
 	size           int           // of the crowd
 	sized          bool          // somebody has chosen that
 	parts          *regexp.Regexp
@@ -102,6 +102,7 @@ func figures() []figure {
 		{name: "credentials", measure: (*bench).credentials, long: true},
 		{name: "history", measure: (*bench).history, long: true},
 		{name: "retention", measure: (*bench).retention, long: true},
+		{name: "page", measure: (*bench).page, long: true},
 		{name: "crowd", measure: (*bench).crowded, long: true},
 		{name: "workers", measure: (*bench).workers, long: true},
 		{name: "prediction", measure: (*bench).predictions, long: true},
@@ -131,7 +132,7 @@ func main() {
 	where := flag.String("dir", "", "keep the nodes' data under `DIR`, whose disk is measured (default: the temporary directory)")
 	strict := flag.Bool("strict", false, "exit 1 when a goal is missed")
 	flag.IntVar(&b.past, "history", 1_000_000, "for the figure history, how many entries, and how many tasks")
-	flag.IntVar(&b.ended, "ended", 100_000, "for the figure retention, how many tasks have ended")
+	flag.IntVar(&b.ended, "ended", 100_000, "for the figures retention and page, how many tasks have ended")
 	idler := flag.String("idler", "", "internal: be a node whose tasks are nothing, as this `JSON` says")
 	kind := flag.String("appender", "", "internal: be a log of this `KIND` in the directory named, as told on standard input")
 	flag.StringVar(&b.serf, "serf", os.Getenv("SERF"), "put as many agents of serf, this `PROGRAM`, beside the crowd (default: $SERF)")

@@ -1,6 +1,6 @@
 // What a task prints, as it comes.
 
-import { el } from './dom.js'
+import { el, say } from './dom.js'
 
 // escapes are what terminals obey.
 const escapes = /\x1b(?:\[[0-9;?]*[ -/]*[@-~]|\][^\x07\x1b]*(?:\x07|\x1b\\)|[@-Z\\-_])/g
@@ -14,11 +14,16 @@ export class Output {
   constructor() {
     this.tail = el('div')
     this.node = el('pre', { tabindex: 0, role: 'log', 'aria-label': 'What it has printed' }, this.tail)
-    this.cut = el('p', { class: 'note', hidden: true }, 'Only the last lines are here; hb logs prints all.')
+    this.cut = el('p', { class: 'note', hidden: true }, 'Only the last lines are here; hb logs prints more.')
     this.empty = true
     this.lines = 0
     this.open = {} // lines without an end, by stream
     this.decoders = {}
+  }
+
+  // note says what is missing from the output.
+  note(text) {
+    say(this.cut, text).hidden = false
   }
 
   decode({ stream, data }) {

@@ -4,7 +4,7 @@ import { again, ask, enter } from './ask.js'
 import { chart, draw } from './chart.js'
 import { openDetail } from './detail.js'
 import { el, linked, plain, rows, say, set } from './dom.js'
-import { byJob, showLocks, showSchedules } from './jobs.js'
+import { byJob, showLists, showLocks, showPools, showSchedules } from './jobs.js'
 import { most, showMembers } from './members.js'
 import { showMesh } from './mesh.js'
 import { choices, showTasks, showWrong } from './tasks.js'
@@ -14,9 +14,21 @@ import { clock, many } from './words.js'
 const id = (name) => document.getElementById(name)
 
 // seen is what the page knows.
-const seen = { look: null, load: { times: [], queued: [], members: [] }, work: { schedules: [], locks: [] }, story: { events: [] }, tasks: [], fault: null, at: null }
-let choice = 'by job', limit = 50
-let range = null // of the timeline, once the user has chosen one
+const seen = { look: null, load: { times: [], queued: [], members: [] }, work: { schedules: [], locks: [] }, story: { events: [] }, tasks: [], lists: [], fault: null, at: null }
+
+// What the user has chosen is in the address, so that a link shows the same view.
+const chosen = new URLSearchParams(location.search)
+let choice = Object.hasOwn(choices, chosen.get('tasks')) ? chosen.get('tasks') : 'by job', limit = 50
+let range = Object.hasOwn(ranges, chosen.get('range')) ? chosen.get('range') : null // of the timeline
+let find = chosen.get('find') ?? ''
+
+function remember() {
+  const query = String(new URLSearchParams(Object.entries({ find, tasks: choice === 'by job' ? '' : choice, range }).filter(([, value]) => value)))
+  history.replaceState(null, '', `${location.pathname}${query && `?${query}`}${location.hash}`)
+}
+
+// matching returns the items whose name contains the text of the filter box.
+const matching = (items, name = (item) => item.name) => items.filter((item) => name(item).toLowerCase().includes(find.toLowerCase()))
 
 // perJob is how many more tasks are asked for when they are grouped.
 const perJob = 8
@@ -90,8 +102,8 @@ function show() {
 function showNow() {
   due = false
   const found = trouble()
-  const wrong = found.filter((f) => f.severity !== 'note')
-  const state = seen.fault ? (seen.fault.status === 403 ? 'closed' : 'no answer') : wrong.length ? `${many(wrong.length, 'thing')} to look at` : 'all is well'
+  const wrong = found.filter((f) => f.severity !== 'note'), count = (seen.look?.count ?? 0) + (seen.fault ? 1 : 0)
+  const state = seen.fault ? (seen.fault.status === 403 ? 'closed' : 'no answer') : wrong.length ? `${many(count, 'thing')} to look at` : 'all is well'
   say(id('state'), state)
   set(id('state'), 'class', wrong.some((f) => f.severity === 'bad') ? 'bad' : wrong.length ? 'warn' : 'well')
   showWrong(id('wrong'), found)
@@ -100,25 +112,30 @@ function showNow() {
   set(id('parts'), 'hidden', !seen.look)
   set(id('nav'), 'hidden', !seen.look)
   if (!seen.look) return
-  const { status, members } = seen.look, name = status.cluster.name ?? status.name
+  const { status } = seen.look, name = status.cluster.name ?? status.name
+  const members = matching(seen.look.members, (m) => `${m.name} ${m.pool ?? ''}`), events = matching(seen.story.events, (e) => e.subject)
+  const schedules = matching(seen.work.schedules), locks = matching(seen.work.locks)
   say(id('cluster'), name)
   say(id('seen'), `as ${status.name} sees it, ${clock(seen.at)}`)
-  document.title = `${wrong.length ? `(${wrong.length}) ` : ''}${plain(name)} – hb`
+  document.title = `${wrong.length ? `(${count}) ` : ''}${plain(name)} – hb`
   rows(id('figures'), figures(seen.look), (f) => f.name, figure)
   showMembers(id('members'), members, seen.load, !id('members').querySelector('.few'))
   const tasks = choice === 'by job' ? byJob(seen.tasks) : seen.tasks
-  showTasks(id('tasks'), tasks, choice)
+  showTasks(id('tasks'), tasks, find ? `named like ${find}` : choice)
   set(id('more-tasks'), 'hidden', id('tasks').querySelector('.few') ? tasks.length <= 6 : seen.tasks.length < limit)
-  showSchedules(id('schedules'), seen.work.schedules)
+  showSchedules(id('schedules'), schedules)
+  set(id('schedules').querySelector('.none'), 'hidden', seen.work.schedules.length > 0)
+  showLists(id('lists'), matching(seen.lists, (t) => `${t.job} ${t.command}`))
+  showPools(id('pools'), matching(status.pools ?? []))
   const stale = Boolean(seen.fault || status.plight || !status.leader.name)
   for (const note of document.querySelectorAll('.stale')) set(note, 'hidden', !stale)
-  showLocks(id('locks'), seen.work.locks, stale)
-  rows(id('events').querySelector('ul'), seen.story.events, (e) => e.cursor + e.subject, eventRow)
-  whole(id('all-schedules'), seen.work.schedules.length, 8, 'schedule')
-  whole(id('all-locks'), seen.work.locks.length, 4, 'lock')
+  showLocks(id('locks'), locks, stale)
+  rows(id('events').querySelector('ul'), events, (e) => e.cursor + e.subject, eventRow)
+  whole(id('all-schedules'), schedules.length, 8, 'schedule')
+  whole(id('all-locks'), locks.length, 4, 'lock')
   whole(id('all-members'), members.length, 12, 'member')
   set(id('all-members'), 'class', members.length > most ? 'more many' : 'more')
-  whole(id('all-events'), seen.story.events.length, 18, 'event')
+  whole(id('all-events'), events.length, 18, 'event')
 }
 
 // keeping has an answer kept, and shown; without one the page says why.
@@ -178,17 +195,25 @@ async function look() {
 }
 
 // choose fills a group of buttons of which one is pressed.
-function choose(group, names, chosen) {
-  names.forEach((name, i) => group.append(el('button', { type: 'button', 'aria-pressed': String(i === 0), on: { click: (event) => {
+function choose(group, names, first, take) {
+  names.forEach((name) => group.append(el('button', { type: 'button', 'aria-pressed': String(name === first), on: { click: (event) => {
     for (const other of group.children) set(other, 'aria-pressed', String(other === event.target))
-    chosen(name)
+    take(name)
+    remember()
   } } }, name)))
 }
 
 function chooseTasks(refresh) {
-  choose(id('tasks').querySelector('.choice'), Object.keys(choices), (name) => {
+  choose(id('tasks').querySelector('.choice'), Object.keys(choices), choice, (name) => {
     choice = name
     limit = 50
+    refresh()
+  })
+  id('find').value = find
+  id('find').addEventListener('input', () => {
+    find = id('find').value.trim()
+    remember()
+    show()
     refresh()
   })
   id('more-tasks').addEventListener('click', () => {
@@ -218,10 +243,11 @@ async function begin() {
     return show()
   }
   again(2, keeping(look), true)
-  chooseTasks(again(2, optional(async () => { seen.tasks = await ask('tasks', { limit: choice === 'by job' ? limit * perJob : limit, status: choices[choice] }) })))
+  chooseTasks(again(2, optional(async () => { seen.tasks = await ask('tasks', { limit: choice === 'by job' ? limit * perJob : limit, status: choices[choice], find }) })))
+  again(2, optional(async () => { seen.lists = await ask('lists') }))
   const jobs = [again(10, optional(async () => { seen.work = await ask('work') })), again(60, optional(story))]
   retell = () => jobs.forEach((now) => now())
-  choose(id('timeline').querySelector('.choice'), Object.keys(ranges), (name) => {
+  choose(id('timeline').querySelector('.choice'), Object.keys(ranges), range, (name) => {
     range = name
     drawTimeline()
   })

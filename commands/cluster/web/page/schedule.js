@@ -1,0 +1,56 @@
+// The page of one schedule: its settings, its runs, and how long they took.
+
+import { ask } from './ask.js'
+import { el } from './dom.js'
+import { runWords } from './jobs.js'
+import { commands, facts, head, pause, table } from './parts.js'
+import { exitWords, mood } from './tasks.js'
+import { ago, clock, many, span, until } from './words.js'
+
+// plot has a bar for each run that has ended, the newest last.
+function plot(runs) {
+  const ended = runs.filter((r) => r.at).reverse(), longest = Math.max(0, ...ended.map((r) => r.took_seconds))
+  if (!longest) return ''
+  const bar = (r) => {
+    const node = el('a', { href: `#task=${r.task}`, class: mood(r.status), title: runWords(r), 'aria-label': runWords(r), tabindex: -1 })
+    node.style.height = `${(100 * r.took_seconds) / longest}%`
+    return node
+  }
+  const median = ended.map((r) => r.took_seconds).sort((a, b) => a - b)[Math.floor(ended.length / 2)]
+  return el('figure', {}, el('div', { class: 'durations' }, ...ended.map(bar)),
+    el('figcaption', {}, `Durations of the last ${many(ended.length, 'run')}, oldest first: the median is ${span(median)}, the longest ${span(longest)}`))
+}
+
+const runCells = (r) => [
+  r.at ? clock(r.at) : '', el('span', {}, el('span', { class: `status ${mood(r.status)}` }, r.status), ` ${r.reason ?? exitWords(r.exit)}`),
+  r.node, r.took_seconds ? span(r.took_seconds) : '', el('a', { href: `#task=${r.task}` }, 'output'),
+]
+
+function page(s) {
+  const state = s.overdue ? 'overdue' : s.failing ? 'failing' : s.paused ? 'paused' : ''
+  return [
+    head(s.name, state, s.overdue || s.failing ? 'bad' : ''),
+    el('pre', { class: 'command', tabindex: 0, 'aria-label': 'Command' }, s.command),
+    facts([
+      ['when', s.cron ? `${s.cron} (${s.zone})` : `at the event ${s.event}`],
+      ['next', s.paused ? 'it is paused' : s.next[0] && `${clock(s.next[0])}, ${until(s.next[0])}`],
+      ['last success', s.succeeded && `${clock(s.succeeded)}, ${ago(s.succeeded)}`],
+      ['overdue after', s.overdue_after && span(s.overdue_after)], ['jitter', s.jitter && span(s.jitter)],
+      ['overlap', s.overlap], ['catch up', s.cron && `${s.catch_up}${s.within ? `, within ${span(s.within)}` : ''}`],
+      ...(s.options ?? []), ['group', s.group],
+      ['set', s.set && `${clock(s.set)}${s.by ? `, by ${s.by}` : ''}`], ['runs', `${s.fired} submitted, ${s.skipped} skipped`],
+    ]),
+    commands(s.advice),
+    plot(s.runs),
+    s.runs.length ? table('Runs', ['ended', 'result', 'machine', 'took', ''], s.runs.map(runCells)) : el('p', { class: 'none' }, 'It has not run yet.'),
+  ].filter(Boolean)
+}
+
+// showSchedule keeps the page up to date until the signal.
+export async function showSchedule(dialog, name, signal) {
+  for (let shown = ''; !signal.aborted; await pause(5)) {
+    const s = await ask('schedule', { name }), state = JSON.stringify(s)
+    if (state !== shown && !signal.aborted) dialog.replaceChildren(...page(s))
+    shown = state
+  }
+}
