@@ -37,3 +37,11 @@ func TestALoggerFinishesAfterItsScript(t *testing.T) {
 		t.Errorf("the log is %q; %+v", written(), r)
 	}
 }
+
+func TestALeftoverGetsSIGTERMAndThenSIGKILL(t *testing.T) {
+	w, written := startBash(t, Command{}, `(trap 'echo TERM >>"$0"' TERM; echo ready >"$0"; while :; do sleep 0.05; done) &
+		until [ -s "$0" ]; do sleep 0.01; done`)
+	if r := w.Wait(func(Report) {}); written() != "ready\nTERM\n" || r.Cleared == 0 {
+		t.Errorf("the leftover wrote %q; %+v", written(), r)
+	}
+}

@@ -82,7 +82,7 @@ func (m *Machine) dropUnlisted() {
 	inUse := map[*pool]bool{}
 	m.hosts = slices.DeleteFunc(m.hosts, func(h *host) bool {
 		_, listed := m.opt.Ledger().Member(h.id)
-		if listed || h.pool.name == "" || h.busy()+h.sending > 0 {
+		if listed || h.pool.name == "" || h.busy()+h.extra+h.sending > 0 {
 			inUse[h.pool] = true
 			return false
 		}
