@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -21,6 +22,8 @@ const (
 	// connectHeadStart is how long a way may be without a TCP connection before the next is tried
 	// beside it.
 	connectHeadStart = 300 * time.Millisecond
+	// repeatHeadStart replaces it if the next way repeats an earlier one.
+	repeatHeadStart = time.Second
 	// handshakeHeadStart is the same for a way that has one. It doubles with each such way, so that
 	// workers do not add to the load of a member that is slow.
 	handshakeHeadStart = 1500 * time.Millisecond
@@ -80,6 +83,9 @@ func race(ctx context.Context, ways []way, firstHeadStart time.Duration, try fun
 				go run(started, ways[started])
 				started++
 				next.Reset(connectHeadStart)
+				if started < len(ways) && slices.Contains(ways[:started], ways[started]) {
+					next.Reset(repeatHeadStart)
+				}
 			}
 		case <-progress:
 			next.Reset(headStart)

@@ -24,6 +24,9 @@ const (
 	// connections bring no answer either.
 	firstPatience = 2500 * time.Millisecond
 	lastPatience  = 10 * time.Second
+	// fruitlessAfter is how long a search stays with the member behind a shared address. That
+	// outlasts an election.
+	fruitlessAfter = 4 * time.Second
 	// retireAfter is how long a connection is still read after it was replaced. Its member may
 	// only be slow.
 	retireAfter = 10 * time.Second
@@ -60,7 +63,8 @@ type line struct {
 // A lineConn is one connection of a line.
 type lineConn struct {
 	stream.Guest
-	opened core.Instant
+	opened   core.Instant
+	answered atomic.Int64 // the core.Instant of its first frame, or 0
 }
 
 // run sends the line's frames until it is idle or old, or fails.
@@ -108,8 +112,7 @@ func (l *line) current(ctx context.Context, fail context.CancelFunc) *lineConn {
 	}
 	patience := u.stretch(l.patience)
 	silent := since != 0 && now.Sub(max(since, l.conn.opened)) >= patience
-	// The member that a balancer has chosen may be cut off from the leader.
-	fruitless := searching && now.Sub(l.conn.opened) >= patience && u.atlas.isShared(l.route.to)
+	fruitless := searching && l.isFruitless(now, max(patience, fruitlessAfter))
 	if l.route.kind != forSession || l.redialing || !silent && !fruitless {
 		return l.conn
 	}
@@ -126,6 +129,13 @@ func (l *line) current(ctx context.Context, fail context.CancelFunc) *lineConn {
 		l.redialing = false
 	})
 	return l.conn
+}
+
+// isFruitless reports whether a search has long had answers that lead nowhere. The member that a
+// balancer has chosen may be cut off from the leader. The caller holds Uplink.mu.
+func (l *line) isFruitless(now core.Instant, patience time.Duration) bool {
+	first := core.Instant(l.conn.answered.Load())
+	return first != 0 && now.Sub(first) >= patience && l.uplink.atlas.isShared(l.route.to)
 }
 
 func (l *line) isCurrent(c *lineConn) bool {
@@ -145,14 +155,14 @@ func (l *line) dial(ctx context.Context, fail context.CancelFunc) bool {
 	if err != nil {
 		return false
 	}
-	c := &lineConn{g, service.Now()}
+	c := &lineConn{Guest: g, opened: service.Now()}
 	if !l.install(c, r) {
 		_ = g.Close()
 		return false
 	}
 	stop := context.AfterFunc(ctx, func() { _ = g.Close() })
 	u.env.Go(func() {
-		l.read(r.to, g)
+		l.read(r.to, c)
 		stop()
 		_ = g.Close()
 		if l.isCurrent(c) {
@@ -178,15 +188,16 @@ func (l *line) install(c *lineConn, r route) bool {
 	return true
 }
 
-func (l *line) read(from netip.AddrPort, g stream.Guest) {
-	for r := stream.NewFrameReader(g); ; {
+func (l *line) read(from netip.AddrPort, c *lineConn) {
+	for r := stream.NewFrameReader(c); ; {
 		data, err := r.Next()
 		if err != nil {
 			return
 		}
 		l.unanswered.Store(0)
+		c.answered.CompareAndSwap(0, int64(service.Now()))
 		l.uplink.bytesIn.Add(uint64(len(data)))
-		if !l.uplink.deliver(node.Frame{From: from, Peer: core.NodeID(g.Peer), Key: g.Key, Data: data}, nil) {
+		if !l.uplink.deliver(node.Frame{From: from, Peer: core.NodeID(c.Peer), Key: c.Key, Data: data}, nil) {
 			return
 		}
 	}

@@ -254,7 +254,8 @@ func (p *Part) proposeSilent() {
 	down := &wire.MemberDown{Reason: ledger.Crash}
 	for _, m := range p.view.Workers().Rows() {
 		id, limit := core.NodeID(m.Row.Id), findLeader
-		if s := p.sessions[id]; s != nil && s.began != 0 {
+		// A worker sends its profile once it follows this leader. Until then it may have to connect again.
+		if s := p.sessions[id]; s != nil && s.began != 0 && (s.profile != nil || p.view.Now().Sub(p.led) >= findLeader) {
 			limit = downAfter
 		}
 		if m.State == ledger.Up && p.Silence(id) >= limit+cluster.TimeoutTrips*p.view.Overload.Slack() {

@@ -104,6 +104,24 @@ func (f *fixture) say(id core.NodeID, e *wire.Envelope) bool {
 	return f.part.HandleFrame(peerOf(id), encode(e)) == nil
 }
 
+func TestAWorkerThatHasOnlyFoundANewLeaderHasTimeToFollowIt(t *testing.T) {
+	f := newFixture(t)
+	f.part.Deposed()
+	f.part.Led()
+	f.say(gpu, hello(1, nil))
+	f.say(other, hello(1, &wire.WorkerProfile{}))
+	for _, want := range [][2]string{{ledger.Up, ledger.Down}, {ledger.Down, ledger.Down}} {
+		for range 20 {
+			f.Pass(time.Second)
+		}
+		found, _ := f.Ledger.Member(gpu)
+		followed, _ := f.Ledger.Member(other)
+		if got := [2]string{found.State, followed.State}; got != want {
+			t.Errorf("the worker that has found the leader and the one that has followed it are %v, want %v", got, want)
+		}
+	}
+}
+
 func TestEveryFrameFromAWorkerIsRefusedUnlessListed(t *testing.T) {
 	listed := strings.Fields("worker_hello worker_ask running done refused output_chunk") // and lease_ask without locks
 	frames := wiretest.EachBody(&wire.Envelope{})

@@ -42,11 +42,11 @@ func (b *bench) workerResults(ctx context.Context) ([]row, error) {
 	duration := func(s float64) string { return short(seconds(s)) }
 	size := func(bytes float64) string { return fmt.Sprintf("%.1f MiB", bytes/(1<<20)) }
 	compare := func(name string, format func(float64) string, goal float64, of func(resultFigures) []float64) row {
-		ours := middle(of(figures[0]))
+		ours := medianTime(of(figures[0]))
 		if len(figures) == 1 {
 			return row{name, format(ours), "", true}
 		}
-		theirs := middle(of(figures[1]))
+		theirs := medianTime(of(figures[1]))
 		measured := fmt.Sprintf("%s; %.2f × the hb beside (%s)", format(ours), ours/theirs, format(theirs))
 		return row{name, measured, fmt.Sprintf("≤ %g ×", goal), ours <= goal*theirs}
 	}
@@ -59,7 +59,7 @@ func (b *bench) workerResults(ctx context.Context) ([]row, error) {
 	}, nil
 }
 
-func middle(values []float64) float64 { return median(values, func(v float64) float64 { return v }) }
+func medianTime(values []float64) float64 { return median(values, func(v float64) float64 { return v }) }
 
 // measureResults adds one round to the figures of b.hb.
 func (b *bench) measureResults(ctx context.Context, name string, f *resultFigures) (err error) {
