@@ -26,6 +26,7 @@
 //	console   streams, progress bars, live views, signals and exit codes
 //	render    tables, JSON, and numbers as text
 //	doctor    examines this machine and its network
+//	guide     finds a guide of the manual, and renders it as text
 //
 // Only tests import these:
 //

@@ -13,28 +13,55 @@ import (
 
 	"hb/commands/call"
 	"hb/commands/cmdline"
+	"hb/commands/guide"
+	"hb/core/text/shellwords"
 )
 
 func helpCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "help",
-		Usage:     "explain a command",
-		ArgsUsage: "[COMMAND...]",
+		Usage:     "explain a command, or show a guide",
+		UsageText: "hb help [COMMAND...]\nhb help GUIDE [WORD...]",
 		Description: `Explains a command, like hb COMMAND --help; hb COMMAND -h prints a summary.
-Without COMMAND it lists all commands.
+Without arguments it lists all commands and guides.
+
+hb help GUIDE prints a guide of the manual. Where a message names hb-jobs(7),
+type hb help jobs. With WORDs it prints only the sections whose headings contain
+all of them.
 
 Examples:
 
-    hb help tasks show`,
-		Action: call.PlainAction(-1, func(c *call.Call) error {
-			app := withAllCommands(c.App)
-			line, err := cmdline.Arrange(app, append([]string{"hb"}, c.Words...))
-			if err != nil {
-				return err
-			}
-			return printHelp(c.Stdout, app, line.Path)
-		}),
+    hb help tasks show
+    hb help jobs slack`,
+		Action: call.PlainAction(-1, help),
 	}
+}
+
+func help(c *call.Call) error {
+	app := withAllCommands(c.App)
+	if len(c.Words) > 0 && app.Command(c.Words[0]) == nil {
+		if page, ok := guide.Find(c.Words[0]); ok {
+			return printGuide(c.Stdout, page, c.Words, helpWidth(app))
+		}
+	}
+	line, err := cmdline.Arrange(app, append([]string{"hb"}, c.Words...))
+	if err != nil {
+		return err
+	}
+	return printHelp(c.Stdout, app, line.Path)
+}
+
+// printGuide prints a page. The first word is its name, and any others select sections.
+func printGuide(w io.Writer, page string, words []string, width int) error {
+	if len(words) > 1 {
+		page = guide.Sections(page, words[1:])
+	}
+	if page == "" {
+		return call.Usagef("no heading of that guide contains %q", strings.Join(words[1:], " ")).
+			WithHint("hb help %s prints the whole guide", shellwords.Join(words[0]))
+	}
+	_, err := io.WriteString(w, guide.Text(page, width))
+	return err
 }
 
 // printHelp explains the last command of a path, or hb itself.
@@ -50,14 +77,18 @@ func printHelp(w io.Writer, app *cli.App, path []*cli.Command) error {
 
 // printWrapped prints text at the width of the terminal.
 func printWrapped(w io.Writer, app *cli.App, text string) error {
-	width := 80
+	_, err := io.WriteString(w, wrap(text, helpWidth(app)))
+	return err
+}
+
+// helpWidth returns the width of the terminal, or 80 if there is none or it is too narrow.
+func helpWidth(app *cli.App) int {
 	if f, is := app.Writer.(*os.File); is {
 		if columns, _, err := term.GetSize(int(f.Fd())); err == nil && columns > flagColumn+20 {
-			width = columns
+			return columns
 		}
 	}
-	_, err := io.WriteString(w, wrap(text, width))
-	return err
+	return 80
 }
 
 func helpApp(b *strings.Builder, app *cli.App) {
@@ -69,6 +100,7 @@ func helpApp(b *strings.Builder, app *cli.App) {
 	b.WriteString("\nFlags, before or after the command:\n")
 	helpFlags(b, app.Flags)
 	b.WriteString("\nA DURATION is like 500ms, 10s, 5m, 1h30m, 7d or 2w.\n")
+	fmt.Fprintf(b, "\nhb help GUIDE prints one of these guides: %s.\n", strings.Join(guide.Names(), ", "))
 	b.WriteString("\nhb help COMMAND explains a command, with examples. Begin with hb demo.\n")
 }
 

@@ -77,7 +77,7 @@ const apiWords = "# LOCAL API\nThe socket serves HTTP/1.1 with the JSON that --j
 	"the user that it runs as, and administrators may read the files that it was sent and those that it produced.\n"
 
 // guides are the pages that are written by hand, as Markdown.
-var guides = []string{"hb-batch.7", "hb-benchmarks.7", "hb-design.7", "hb-guarantees.7", "hb-jobs.7", "hb-library.7", "hb-operations.7", "hb-security.7", "hb-workers.7"}
+var guides = []string{"hb-batch.7", "hb-benchmarks.7", "hb-concepts.7", "hb-design.7", "hb-guarantees.7", "hb-jobs.7", "hb-library.7", "hb-operations.7", "hb-security.7", "hb-tutorial.7", "hb-workers.7"}
 
 // manFiles returns the files of the manual by name: each page as roff and as Markdown, and the index.
 var manFiles = sync.OnceValue(func() map[string][]byte {

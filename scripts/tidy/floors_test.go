@@ -33,7 +33,7 @@ func isSystem(name string) bool {
 func floorOf(dir string) (name string, floor int, ok bool) {
 	if dir != "core" && !strings.HasPrefix(dir, "core/") {
 		top, _, _ := strings.Cut(dir, "/")
-		return dir, above, slices.Contains([]string{".", "commands", "scripts", netutil}, top)
+		return dir, above, slices.Contains([]string{".", "commands", "man", "scripts", netutil}, top)
 	}
 	name = strings.TrimPrefix(dir, "core/")
 	for outer := name; outer != "."; outer = path.Dir(outer) {

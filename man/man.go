@@ -1,0 +1,13 @@
+// Package man is the directory of the manual. The program includes its guides, so that hb help can
+// print them on a machine that has only the binary.
+//
+// The guides that commands/man_test.go lists are written by hand, as Markdown. That test generates
+// all other files.
+package man
+
+import "embed"
+
+// Guides holds the pages of sections 5 and 7 as Markdown, under names like hb-jobs.7.md.
+//
+//go:embed *.5.md *.7.md
+var Guides embed.FS
