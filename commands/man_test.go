@@ -95,7 +95,11 @@ var manFiles = sync.OnceValue(func() map[string][]byte {
 		if err != nil {
 			panic(err)
 		}
-		hosted[name], sources[name] = string(text), toMd2man(string(text))
+		hosted[name] = contentsSection().ReplaceAllString(string(text), "")
+		sources[name] = toMd2man(hosted[name])
+	}
+	for name, text := range hosted {
+		hosted[name] = withContents(text)
 	}
 	files := map[string][]byte{"README.md": []byte(manIndex(hosted))}
 	for name, source := range sources {
@@ -123,7 +127,7 @@ func hbPage(app *cli.App) string {
 		}
 	})
 	b.WriteString("# FLAGS\n" + flagList(app.Flags) + durationWords + exitStatus() + "\n" + environmentWords + "\n" + fileWords + "\n" + viaWords + "\n" + apiWords)
-	b.WriteString("\n# SEE ALSO\n**hb-operations**(7), **hb-problems**(7), **hb-jobs**(7), **hb-batch**(7), **hb-workers**(7), **hb-design**(7), **hb-guarantees**(7), **hb-security**(7), **hb-limits**(7), **hb-benchmarks**(7), **hb-library**(7), **hb-api**(7), **hb.toml**(5)\n")
+	b.WriteString("\n# SEE ALSO\n**hb-tutorial**(7), **hb-concepts**(7), **hb-operations**(7), **hb-problems**(7), **hb-jobs**(7), **hb-batch**(7), **hb-workers**(7), **hb-design**(7), **hb-guarantees**(7), **hb-security**(7), **hb-limits**(7), **hb-benchmarks**(7), **hb-library**(7), **hb-api**(7), **hb.toml**(5)\n")
 	return b.String()
 }
 
@@ -191,11 +195,16 @@ func marked(s string) string {
 	return strings.NewReplacer("*", `\*`, "_", `\_`, "<", `\<`, "[", `\[`, "]", `\]`, "|", `\|`, "`", "\\`").Replace(s)
 }
 
+// helpHeading matches a heading in the description of a command.
+var helpHeading = lazyRegexp(`^[A-Z][A-Z ,()]+$`)
+
 // prose marks a description, but for its indented examples.
 func prose(s string) string {
 	var out []string
 	for line := range strings.SplitSeq(s, "\n") {
-		if !strings.HasPrefix(line, "    ") {
+		if helpHeading().MatchString(line) {
+			line = "## " + line
+		} else if !strings.HasPrefix(line, "    ") {
 			line = marked(line)
 		}
 		out = append(out, line)

@@ -43,7 +43,7 @@ func TestText(t *testing.T) {
 	const page = "## A\nOne **two** [*three*](x.md) `*` four\nfive \\-\\-six.\n\n- **term**  \n  its meaning\n1. an item that is too long\n\n" +
 		"| key | is |\n|---|---|\n| a | b \\| c |\n\n![plot](plot.svg)\n```sh\nls **/*.c | an-example-that-is-too-long\n```\n"
 	const want = "A\n  One two three * four\n  five --six.\n\n  - term\n      its meaning\n  1. an item that is too\n     long\n\n" +
-		"  key\n  - a\n      is: b | c\n\n    ls **/*.c | an-example-that-is-too-long\n"
+		"  key / is\n  - a\n      b | c\n\n    ls **/*.c | an-example-that-is-too-long\n"
 	if got := Text(page, 24); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
@@ -58,7 +58,7 @@ func TestEveryGuideKeepsItsWords(t *testing.T) {
 		want := wordsOf(page)
 		for i, word := range want {
 			skip := slices.Index(got, word)
-			if skip < 0 || skip > 20 {
+			if skip < 0 || skip > 30 {
 				t.Errorf("%s: %q is printed as %q", name, want[i:min(i+8, len(want))], got[:min(8, len(got))])
 				break
 			}

@@ -86,13 +86,14 @@ func listMark(line string) string {
 	return ""
 }
 
-// row prints a row of a table: its first cell, and below that the others with their column's title.
+// row prints a row of a table: its first cell, and below that the others. If there are several
+// others, each gets the title of its column.
 func (p *printer) row(line string) {
 	p.flush()
 	cells := splitRow(line)
 	if p.columns == nil {
 		p.columns = cells
-		p.fill("  ", inline(cells[0]))
+		p.fill("  ", inline(strings.Join(cells, " / ")))
 		return
 	}
 	if strings.Trim(line, "|-: ") == "" {
@@ -101,7 +102,7 @@ func (p *printer) row(line string) {
 	p.fill("  - ", inline(cells[0]))
 	for i := 1; i < len(cells) && i < len(p.columns); i++ {
 		text := inline(cells[i])
-		if text != "" && p.columns[i] != "" {
+		if text != "" && len(p.columns) > 2 {
 			text = inline(p.columns[i]) + ": " + text
 		}
 		p.fill("      ", text)

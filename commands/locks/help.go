@@ -3,35 +3,50 @@ package locks
 const lockHelp = `Waits for the lock NAME, runs CMD, releases the lock, and exits with CMD's exit
 code, or with 128 plus the signal that ended CMD. Only one client in the cluster
 holds a lock at a time; those who wait get it in the order in which they asked.
-Locks need no setup: one exists while somebody holds it. A waiter that is stopped
-when its turn comes is passed over after one lease, and queues again when it is
-continued, unless its -w has run out.
+Locks need no setup: one exists while somebody holds it.
 
     hb lock deploy -- ./deploy.sh
     hb lock -n nightly -- ./backup.sh || echo "another machine does it"
 
-With -n or -w, hb prints nothing and exits 1, or CODE, if the lock is not free
-in time. If hb itself fails, it exits 125; so it does if the node or the cluster
-does not answer within 35 seconds (-n, -w 0) or five seconds after the wait
-(-w). However short the wait is, hb gets a lock that is free.
-After a restore from a backup no lock is free for twelve seconds, and hb says so.
+WAITING
 
-If this machine fails: the lock is a lease of ten seconds, which the node renews
-while CMD runs. If the node cannot renew it (the machine is cut off, or the node
-is gone), hb sends CMD SIGTERM two seconds before the lease ends and SIGKILL
-half a second before, and exits 125. If overload makes hb a quarter of a second
-late for that, the kernel kills hb, too. With --via, hb renews the lease itself,
-and loses the lock one lease after its network. The margins scale with --lease.
+With -n or -w, hb gives up if the lock is not free in time. It then prints
+nothing, and exits 1 or the CODE of -E. However short the wait is, hb gets a lock
+that is free. After a restore from a backup no lock is free for twelve seconds,
+and hb says so.
 
-When the lock is lost, CMD dies of a signal, or hb gets SIGHUP, SIGINT, SIGQUIT
-or SIGTERM, every process that CMD has started ends before the next holder
-begins, daemons too, whatever the exit code of CMD is. A second process,
-hb-watchdog, sees to that even if hb is killed or stopped; the kernel then kills
-a stopped hb. If both are killed at once, only CMD and its process group die,
-and other processes keep the lock for as long as they keep its inherited file
-descriptor open and the node runs. What CMD has another daemon start, such as
-systemd or Docker, hb cannot end. Nor does it end a task that CMD has submitted,
-as with hb run: give such a task --exclusive instead.
+If hb itself fails, it exits 125. That includes a node or cluster that does not
+answer: with -n or -w 0 within 35 seconds, and with a longer -w within five
+seconds after the wait.
+
+If you wait for more than a second, hb says so and names the member that holds
+the lock. Without a terminal it does so after ten seconds. If a waiting hb is
+stopped (as by ^Z) when its turn comes, the lock goes to the next waiter after
+one lease. The stopped hb queues again when it is continued, unless its -w has
+run out.
+
+IF THIS MACHINE FAILS
+
+The lock is a lease of ten seconds, which the node renews while CMD runs. If the
+node cannot renew it (the machine is cut off, or the node is gone), hb sends CMD
+SIGTERM two seconds before the lease ends and SIGKILL half a second before, and
+exits 125. These margins scale with --lease. If the machine is so overloaded
+that hb has not sent the SIGKILL a quarter of a second later, a kernel timer
+kills hb, and CMD dies with it. With --via, hb renews the lease itself, so it
+loses the lock one lease after it has lost its network.
+
+Every process that CMD has started, daemons too, ends before the next holder
+begins. This applies when the lock is lost, when CMD dies of a signal, and when
+hb gets SIGHUP, SIGINT, SIGQUIT or SIGTERM. A second process, hb-watchdog, sees
+to that even if hb is killed or stopped; the kernel then kills a stopped hb.
+
+If hb and hb-watchdog are killed at once, only CMD and its process group die. Any
+other process of CMD then keeps the lock, for as long as the node runs and the
+process keeps the file descriptor that it has inherited.
+
+hb cannot end a process that systemd or Docker has started for CMD. Nor does it
+end a task that CMD has submitted, as with hb run. Give such a task --exclusive
+instead.
 
 A machine that was suspended may run CMD for a moment after the lease has ended.
 No lock prevents this, but a fencing token does: HB_FENCE is a number that is
@@ -42,17 +57,21 @@ greatest number it has seen and refuse smaller ones:
 
 CMD also gets the lock's name, in HB_LOCK.
 
+TERMINALS AND SIGNALS
+
 On a terminal CMD behaves as under flock(1): it gets ^C and ^Z, and a pager
 behind a pipe can read keys. After ^Z the node keeps the lock. CMD ignores
 SIGHUP, SIGINT and SIGQUIT if the caller does, as with nohup. Otherwise hb passes
 them on to CMD and its process group, as it does SIGTERM, SIGUSR1, SIGUSR2,
 SIGABRT, SIGALRM, SIGPWR and SIGWINCH. So does hb-watchdog, the parent of CMD.
-If you wait for more than a second, hb says so and names the member that holds
-the lock; without a terminal, after ten seconds. When CMD ends by itself, hb
-ends the processes that it left in its process group, and says so; a daemon that
-it started runs on, and a logger behind a pipe gets ten seconds to finish.
 
-A service: with --service, --address, --check, --ready or --prefer, hb asks for
+When CMD ends by itself, hb ends the processes that CMD has left in its process
+group, and says so. A daemon that CMD has started runs on, and a logger behind a
+pipe gets ten seconds to finish.
+
+A SERVICE
+
+With --service, --address, --check, --ready or --prefer, hb asks for
 the lock again whenever it has lost it, and ends only with CMD or by a signal.
 hb events tells each change of the holder, and why.
 
@@ -61,6 +80,8 @@ to the main process of CMD alone, and not to its children. A waiter passes them
 to its standby, if it has one, and keeps waiting. A wrapper script must use exec
 or forward them. Under Type=notify, hb reports READY once it holds the lock or
 is known to wait, and systemctl status says which; CMD gets no NOTIFY_SOCKET.
+
+A SHARED ADDRESS (VIRTUAL IP)
 
 With --address, the machine that holds the lock also has ADDRESS, and announces
 it to its neighbours by ARP or neighbour advertisements. Several addresses move
@@ -73,50 +94,72 @@ address, as a service that always restarts:
 If the interface is gone or down, has no carrier, or loses the machine's own
 address, hb releases the lock at once, and asks again when that is repaired. The
 kernel removes the address when the lease ends, even if hb and the node are
-killed or stopped. While another machine answers for the address, hb waits, and
-exits 125 after twelve seconds, or five after the wait of -w if that is earlier.
+killed or stopped. If another machine still answers for the address, hb waits. It
+exits 125 after twelve seconds, or five seconds after the end of -w if that is
+earlier.
+
 When a machine fails, another has its address about three seconds later, or four
 if the failed machine was the leader. An IPv6 address takes up to two seconds
 more, for duplicate address detection.
 
+HEALTH CHECKS
+
 The COMMAND of --check runs every second (--check-interval), and is killed after
-five (--check-timeout). When it fails twice in a row, hb logs its output, ends
-CMD, and asks for the lock again, behind the machines that wait already. With
-CMD, it runs only while CMD runs, and may fail for up to a minute until CMD has
-started. Without CMD, hb asks for the lock only while COMMAND succeeds; with -n
-it exits 125 at the second failure. COMMAND is split at spaces; if one of its
-words is a shell operator (| || & && ; < > >> 2> 2>> 2>&1 >&2, or ! in front),
-sh -c runs it. Other shell syntax stays as it is, with a warning. A check that
-searches the output of ps also finds CMD in the command line of hb itself.
+five seconds (--check-timeout). When it fails twice in a row, hb logs its
+output, ends CMD, and asks for the lock again, behind the machines that wait
+already.
+
+If there is a CMD, the check runs only while CMD runs, and it may fail for up to
+a minute while CMD starts up. If there is no CMD, hb asks for the lock only while
+the check succeeds; with -n, hb exits 125 at the second failure.
+
+COMMAND is split at spaces; if one of its words is a shell operator (| || & && ;
+< > >> 2> 2>> 2>&1 >&2, or ! in front), sh -c runs it. hb does not interpret
+other shell syntax, and warns about it. A check that searches the output of ps
+also finds CMD in the command line of hb itself.
+
+A STANDBY THAT MUST BE READY
 
 The COMMAND of --standby, split at spaces, runs until this machine has the lock,
 like a replica that follows its primary. Then hb ends COMMAND, with SIGTERM and
 after 30 seconds (--standby-timeout) SIGKILL, and runs CMD. Processes that
-outlive COMMAND get only two seconds, so a wrapper script should use exec. From
-the moment hb ends COMMAND it is the holder, and the kernel kills it if it is
-stopped for a lease. If COMMAND ends by itself, hb does not wait any longer, and
-exits 125. When -w runs out, hb ends COMMAND in the same way before it exits;
-without --standby-timeout it warns if that takes more than five seconds. With
--n, COMMAND does not run.
+outlive COMMAND get only two seconds, so a wrapper script should use exec.
+
+hb already holds the lock while it ends COMMAND. So if hb is stopped for the
+time of a lease from then on, the kernel kills hb. If COMMAND ends by itself, hb
+does not wait any longer, and exits 125. When -w runs out, hb ends COMMAND in
+the same way before it exits; without --standby-timeout it warns if that takes
+more than five seconds. With -n, COMMAND does not run.
 
 The COMMAND of --ready runs like a check while this machine waits, and says
 whether it could take over, for example whether its replica has caught up. The
 lock then goes only to a member that was ready when the last holder stopped, or
 if none of them waits, back to that holder, also after the whole cluster was
-off. A member stays ready for five seconds after its check has begun to fail, so
-it can lack the changes of these seconds and of one check. The first holder is
-whoever asks first. If no such member is there, nobody gets the lock, and hb
-check is critical until one returns, or until an administrator chooses one with
---move NODE --force. The cluster remembers such a lock until --forget.
+off. The very first holder is whoever asks first.
+
+A member stays ready for five seconds after its check has begun to fail. So it
+can lack the changes of those five seconds, and of the time that one check
+takes.
+
+If neither a ready member nor the last holder is there, nobody gets the lock.
+hb check is then critical until one of them returns, or until an administrator
+chooses a member with --move NODE --force. The cluster remembers who was ready
+until you use --forget.
 
 The holder has stopped only when its CMD has ended. If that can take more than
 five seconds, the COMMAND of --ready must still succeed meanwhile.
 
-With --prefer, the holder hands the lock over when NODE asks for it, and is
+MOVING A LOCK
+
+With --prefer NODE, the holder hands the lock over when NODE asks for it, and is
 ready. If the lock comes back within two minutes, the holder tries once more
-after 30 seconds, and then no more. --move NODE has the holder end CMD, hands
-the lock to the waiter on NODE, and waits for that; it overrides --prefer while
-NODE holds the lock. A holder that is no service exits 125.
+after 30 seconds, and then no more.
+
+--move NODE makes the holder end CMD, and hands the lock to the waiter on NODE.
+It returns when that is done. It overrides --prefer for as long as NODE holds
+the lock. If the former holder does not run as a service, it exits 125.
+
+TWO MACHINES
 
 Without a majority of the voters nobody holds a lock or its address. A pair of
 machines therefore needs a third voter, which can be small, to survive the loss

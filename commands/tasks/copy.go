@@ -57,7 +57,7 @@ Examples:
 			&cli.StringFlag{Name: "on", Usage: "copy only to `NODE` (a name, an ID, or @leader)"},
 			&cli.StringFlag{Name: "pool", Usage: "copy to the workers of `POOL`, not to members"},
 			&cli.StringSliceFlag{Name: "where", Usage: "copy only to members with the tag `TAG=VALUE`, or without it (TAG!=VALUE); if repeated, all must be true"},
-			&cli.BoolFlag{Name: "skip-down", Usage: "do not fail because of members that are down or drained, unless all are"},
+			&cli.BoolFlag{Name: "skip-down", Usage: "leave out members that are down or drained without failing; at least one member must remain"},
 			&cli.UintFlag{Name: "parallel", Usage: "copy to at most `N` members at once"},
 			&cli.BoolFlag{Name: "fold", Usage: "print equal output once, as web[1-9] (9): ..."},
 			taskopt.Flag("priority"),

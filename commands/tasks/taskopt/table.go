@@ -191,7 +191,7 @@ func (o *Options) table() []group {
 			{name: "rerun", field: &o.Rerun, in: common, shown: places{140, 100, 220},
 				usage: "run it again if its result is unknown, despite --on, --all or run_once in hb.toml"},
 			{name: "skip-down", field: &o.SkipDown, in: common, shown: places{120, 80, 210},
-				usage: "with --all: do not fail because of members that are down or drained, unless all are"},
+				usage: "with --all: leave out members that are down or drained without failing; at least one member must remain"},
 			{name: "last-attempt", field: &o.Follow.LastAttempt, in: Run | Submit,
 				usage: "print on stdout only what the last attempt printed there, when it ends"},
 			{name: "no-truncate", field: &o.NoTruncate, in: Run | Submit, shown: places{280, 240, 0},

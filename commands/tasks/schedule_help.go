@@ -1,0 +1,100 @@
+package tasks
+
+const scheduleAddHelp = `Adds the schedule SCHEDULE, and on a terminal says when it is due next. CRON is
+a cron line with five fields (minute, hour, day of the month, month, weekday), or
+@hourly, @daily, @weekly, @monthly, @yearly or @every DURATION:
+
+    hb schedule add rotate '*/5 * * * *' --on @leader -- /usr/local/bin/rotate
+    hb schedule add backup '30 2 * * *' --exclusive backup --prefer idle \
+        --where disk=big --time-limit 4h --on-failure /usr/local/bin/page \
+        -- /usr/local/bin/backup
+    hb schedule add report '0 7 * * 1-5' --within 2h -- /usr/local/bin/report
+
+If the schedule exists already with the same definition, hb changes nothing and
+exits 0. It refuses another definition (exit code 65) unless you give --replace.
+
+TIMES
+
+The two day fields work as in a crontab. If both are restricted, it is enough
+that a day matches one of them. If either begins with *, a day must match both.
+So '0 5 */100,1-7 * tue' is the first Tuesday of the month.
+
+If you edit an @every schedule but keep its interval, its next run stays at the
+same time.
+
+With --jitter, the task is submitted on time and then waits in the queue for a
+random time, which is different in each run. hb schedule run starts it at once.
+
+With --overlap queue, a run waits until the one before it has ended. If it has
+elements (--each, --array or --all), they run one at a time, unless --parallel
+allows more.
+
+TIME ZONES
+
+Cron lines use UTC, unless --tz or a leading CRON_TZ=ZONE names
+another zone. When the clocks change, a line with * as minute or hour keeps its
+interval. Any other line runs once for each of its times: a time that is skipped
+runs right after the change, and a time that occurs twice runs the first time.
+
+EVENTS
+
+With --event the schedule submits a task at each event instead:
+
+    hb schedule add vanish --event agreed-down -- /usr/local/bin/page
+    hb schedule add verify --event succeeded:backup -- /usr/local/bin/verify
+    hb schedule add alarm --event failing:backup,report -- /usr/local/bin/page
+    hb schedule add late --event 'overdue:*' -- /usr/local/bin/page
+
+succeeded:NAME and failed:NAME come when a task ends that is called NAME, or that
+the schedule NAME has submitted. A task has also failed if it timed out, if its
+result is unknown, if a shutdown ended it, or if it could not start in time (see
+hb-jobs(7)). It has not failed if a person cancelled it.
+
+failing:NAME comes at the first failure of a job, and then not again until that
+job has succeeded. Use it for alerts. hb-jobs(7) has recipes for mail, and for
+webhooks such as Slack.
+
+overdue:NAME comes once when the schedule NAME has not succeeded within its
+--overdue-after, even if it is paused. recovered:NAME comes at the schedule's
+first success after it was overdue or has failed.
+
+A list of names means any one of them: succeeded:a,b comes after a, and again
+after b. hb-jobs(7) shows how to run a job after both. The NAME * stands for all
+other schedules, and all tasks that an hb.toml defines. hb warns if nothing has a
+NAME yet. With owners_only = true in hb.toml, a schedule gets these events only
+for the jobs of its own owner, even if that is an administrator.
+
+agreed-down comes when a member is down, except during a restart from which it
+returns in time. You can select reasons, as in agreed-down:crash,overdue; hb help
+events lists them. If a member's link fails again within 10 minutes of its
+return, hb reports that only if the member then stays away.
+
+All these events come from the replicated log, so there are none without a
+majority. A schedule ignores the end of a task that it has caused itself, even
+through other schedules. So schedules cannot trigger each other for ever.
+hb events reports each event that is ignored for this reason.
+
+LISTS
+
+With --each every task runs once for each line of FILE, as in hb help run.
+hb reads FILE when you add the schedule, and the cluster keeps its lines. For
+lines that are new each time, have the task itself make them. The user it runs
+as needs the right to submit: in hb.toml, submit = ["*", "hb"] under [socket].
+
+    hb schedule add hosts @daily --each hosts.txt -- ping -c 1 {}
+    hb schedule add music @hourly -- sh -c 'cd /srv/in && ls *.wav |
+        hb submit --each - -- lame /srv/in/{} /srv/out/{.}.mp3'
+
+FILES
+
+With --send each task runs in a new directory. hb fetch SCHEDULE copies
+what the last task has left there:
+
+    hb schedule add sales @daily --send sales.sh -- sh sales.sh
+    hb fetch sales sales.csv
+
+VARIABLES
+
+The task gets HB_SCHEDULE and HB_SCHEDULED_TIME (in Unix seconds), or with
+--event HB_EVENT_KIND, HB_EVENT_SUBJECT (for tasks: the ID) and HB_EVENT_DETAIL.
+For events of tasks and schedules HB_EVENT_NAME is the name of the job.`
