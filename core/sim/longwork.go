@@ -81,6 +81,6 @@ func (c *crowd) dropSchedules() {
 			c.tasks = append(c.tasks, core.TaskID(t.Id))
 		}
 		c.doing[client] = "removal of " + sc.Name
-		c.insist(client, tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_DropSchedule{DropSchedule: &wire.DropSchedule{Name: sc.Name}}}})
+		c.insist(client, tasks.ChangeSchedule{Command: &wire.Command{Admin: ledger.Closed(sc.Spec), Body: &wire.Command_DropSchedule{DropSchedule: &wire.DropSchedule{Name: sc.Name}}}})
 	}
 }
