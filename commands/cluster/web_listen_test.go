@@ -64,7 +64,8 @@ func TestASharedPage(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer resp.Body.Close()
-		if text, _ := io.ReadAll(resp.Body); resp.StatusCode != want {
+		text, _ := io.ReadAll(resp.Body)
+		if resp.StatusCode != want {
 			t.Errorf("%s %s from %s: HTTP %d, want %d: %.200s", method, path, site, resp.StatusCode, want, text)
 		}
 	}

@@ -164,7 +164,7 @@ func socketKeys() []key {
 			"Administrators: who may also drain and remove members, move the leadership and votes, save snapshots, and create join tokens. A token makes any machine a member, so an administrator can get every secret.",
 			func(c *Config) any { return &c.Socket.Admin }},
 		{"socket", "owners_only", flag, `false`, "true or false", nil,
-			"If true, only its owner or an administrator may change a task, schedule, value or secret, or see the --env and --script of a task or schedule. The owner is whoever submitted it or last set it. Keys of tasks, groups of schedules and the events succeeded, failed, overdue and recovered, also with the name *, then do not cross owners; administrators count as one owner. If false, everybody who may submit may change all of these. Set it alike on all members.",
+			"If true, only its owner or an administrator may change a task, schedule, value or secret, or see the --env and --script of a task or schedule. The owner is whoever submitted it or last set it. Keys of tasks, groups of schedules and the events succeeded, failed, failing, overdue and recovered, also with the name *, then do not cross owners; administrators count as one owner. If false, everybody who may submit may change all of these. Set it alike on all members.",
 			func(c *Config) any { return &c.Socket.OwnersOnly }},
 	}
 }
