@@ -83,6 +83,9 @@ var indexParts = []struct {
 var questions = [][3]string{
 	{"How do I install hb on my machines?", "hb-operations.7", "INSTALL"},
 	{"How many machines do I need for high availability?", "hb-operations.7", "CHOOSE THE NUMBER OF VOTERS"},
+	{"How do I add a machine?", "hb-operations.7", "ADD A MACHINE LATER"},
+	{"How do I take a machine out for maintenance?", "hb-operations.7", "TAKE A MACHINE OUT FOR MAINTENANCE"},
+	{"How do I change a schedule, or run it in local time?", "hb-jobs.7", "A job every five minutes, on one machine"},
 	{"How do I move my crontab over?", "hb-jobs.7", "A crontab, moved to the cluster"},
 	{"Where is last night's output?", "hb-jobs.7", "Last night's output"},
 	{"How do I get a Slack message when a job fails?", "hb-jobs.7", "A Slack message when a job fails"},
@@ -97,6 +100,7 @@ var questions = [][3]string{
 	{"How do I run a job on a GPU?", "hb-jobs.7", "A job on a free GPU"},
 	{"How do I add spot machines, and scale them to zero?", "hb-workers.7", "AN AUTOSCALER"},
 	{"How does my team get a dashboard?", "hb-operations.7", "GIVE YOUR TEAM A DASHBOARD"},
+	{"How do I monitor the cluster?", "hb-operations.7", "MONITOR WITH PROMETHEUS"},
 	{"How do I upgrade hb?", "hb-operations.7", "UPGRADE"},
 	{"How do I back up the cluster?", "hb-operations.7", "BACK UP"},
 	{"Something is wrong. Where do I look?", "hb-operations.7", "FIND OUT WHAT IS WRONG"},
