@@ -72,7 +72,7 @@ func listenPrivately(path, group string) (net.Listener, error) {
 	}
 	err = openToGroup(path, group)
 	if err != nil {
-		listener.Close()
+		_ = listener.Close()
 		return nil, core.Faultf(core.CodeIO, "cannot give %s to the group %s: %v", path, group, linux.Errno(err)).
 			WithHint("this user must be in that group")
 	}
@@ -109,7 +109,7 @@ func removeStaleSocket(path string) error {
 	}
 	conn, err := net.Dial("unix", path)
 	if err == nil {
-		conn.Close()
+		_ = conn.Close()
 	}
 	if !errors.Is(err, syscall.ECONNREFUSED) {
 		return core.Faultf(core.CodeNo, "%s is in use", path)

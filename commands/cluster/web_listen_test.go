@@ -30,8 +30,8 @@ func sharePage(t *testing.T, node, listen string) (*exec.Cmd, string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		hb.Process.Kill()
-		hb.Wait()
+		_ = hb.Process.Kill()
+		_ = hb.Wait()
 	})
 	line, _ := bufio.NewReader(complaints).ReadString('\n')
 	return hb, line
@@ -50,8 +50,8 @@ func TestASharedPage(t *testing.T) {
 			t.Errorf("--listen %s: %q, want %q", listen, said, want)
 		}
 	}
-	first.Process.Kill()
-	first.Wait()
+	_ = first.Process.Kill()
+	_ = first.Wait()
 	second, _ := sharePage(t, node, "unix:"+path) // in the place of the stale socket
 
 	proxy := http.Client{Transport: &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return net.Dial("unix", path) }}}
@@ -79,7 +79,7 @@ func TestASharedPage(t *testing.T) {
 	if _, said := sharePage(t, node, "unix:"+path+"2"); !strings.Contains(said, "administrator") {
 		t.Errorf("as an administrator: %q", said)
 	}
-	second.Process.Signal(syscall.SIGTERM)
+	_ = second.Process.Signal(syscall.SIGTERM)
 	err = second.Wait()
 	if _, gone := os.Stat(path); err != nil || gone == nil {
 		t.Errorf("after SIGTERM: %v; the socket: %v", err, gone)

@@ -28,7 +28,7 @@ func startDevCluster(t *testing.T) *devCluster {
 		t.Fatal(err)
 	}
 	first := free.Addr().String()
-	free.Close()
+	_ = free.Close()
 	for i, name := range []string{"web1", "web2", "web3"} {
 		where := "--seed=" + first
 		if i == 0 {
@@ -58,8 +58,8 @@ func startDevCluster(t *testing.T) *devCluster {
 }
 
 func (c *devCluster) kill(name string) {
-	c.nodes[name].Process.Kill()
-	c.nodes[name].Wait()
+	_ = c.nodes[name].Process.Kill()
+	_ = c.nodes[name].Wait()
 }
 
 // hb runs a command, and returns its stdout and stderr.

@@ -36,8 +36,7 @@ func (b *bench) page(ctx context.Context) ([]row, error) {
 	web := exec.CommandContext(ctx, b.hb, "web", "--no-browser", "--socket", i.socket())
 	browser, root, err := enterPage(web)
 	if web.Process != nil {
-		defer web.Wait()
-		defer web.Process.Kill()
+		defer func() { _, _ = web.Process.Kill(), web.Wait() }()
 	}
 	if err != nil {
 		return nil, err
@@ -130,7 +129,7 @@ func slowestLoad(browser *http.Client, root string, data []string) (slowest time
 				return 0, err
 			}
 			body, err := io.ReadAll(resp.Body)
-			resp.Body.Close()
+			_ = resp.Body.Close()
 			if err != nil || resp.StatusCode != http.StatusOK {
 				return 0, errors.Join(err, fmt.Errorf("%s: %s: %.200s", path, resp.Status, body))
 			}
