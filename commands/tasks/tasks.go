@@ -112,16 +112,17 @@ has neither of these columns.
 ` + call.TimeHelp
 
 func listFlags() []cli.Flag {
+	const which, when = "Which tasks", "From when"
 	return []cli.Flag{
-		&cli.StringSliceFlag{Name: "status", Usage: "only tasks of this `STATUS`; may be repeated, or a list"},
-		&cli.StringFlag{Name: "name", Usage: "only tasks called `NAME`"},
-		&cli.StringFlag{Name: "node", Usage: "only tasks that ran last, or run now, on `NODE`, or have an element that does"},
-		&cli.StringFlag{Name: "by", Usage: "only tasks that this `USER` submitted or owns, on any member, or USER@MEMBER on that one; also prints who it was"},
-		&cli.StringFlag{Name: "schedule", Usage: "only tasks that the schedule `NAME` submitted"},
-		&cli.StringFlag{Name: "pool", Usage: "only tasks that were submitted with --pool `POOL`"},
-		&cli.StringFlag{Name: "since", Usage: "only tasks submitted at `TIME` or later"},
-		&cli.StringFlag{Name: "until", Usage: "only tasks submitted before `TIME`"},
-		&cli.IntFlag{Name: "limit", Usage: "only the `N` newest of them"},
+		&cli.StringSliceFlag{Name: "status", Usage: "only tasks of this `STATUS`; may be repeated, or a list", Category: which},
+		&cli.StringFlag{Name: "name", Usage: "only tasks called `NAME`", Category: which},
+		&cli.StringFlag{Name: "node", Usage: "only tasks that ran last, or run now, on `NODE`, or have an element that does", Category: which},
+		&cli.StringFlag{Name: "by", Usage: "only tasks that this `USER` submitted or owns, on any member, or USER@MEMBER on that one; also prints who it was", Category: which},
+		&cli.StringFlag{Name: "schedule", Usage: "only tasks that the schedule `NAME` submitted", Category: which},
+		&cli.StringFlag{Name: "pool", Usage: "only tasks that were submitted with --pool `POOL`", Category: which},
+		&cli.StringFlag{Name: "since", Usage: "only tasks submitted at `TIME` or later", Category: when},
+		&cli.StringFlag{Name: "until", Usage: "only tasks submitted before `TIME`", Category: when},
+		&cli.IntFlag{Name: "limit", Usage: "only the `N` newest of them", Category: when},
 	}
 }
 

@@ -101,7 +101,9 @@ func TestEveryCommandOfTheTutorialPrintsWhatThePageShows(t *testing.T) {
 	}
 	input, terminal := startTutorialShell(t)
 	for _, l := range lessons {
-		fmt.Fprintln(input, l.command)
+		if _, err := fmt.Fprintln(input, l.command); err != nil {
+			t.Fatal(err)
+		}
 		awaited := []string{". Next?\r\n"}
 		if l.command == "hb web &" { // it prints after the shell has gone on
 			awaited = append(awaited, "http://")

@@ -53,7 +53,11 @@ func (p Pools) Demands(wall int64) []Demand {
 		}
 	}
 	p.eachWaiting(func(t *wire.Task, n int) {
-		d, since := of(t.Spec.Pool), cmp.Or(t.ReleasedNanos, t.SubmittedNanos)
+		d := of(t.Spec.Pool)
+		if t.NotBeforeNanos > wall { // --jitter or --retry-delay
+			return
+		}
+		since := max(cmp.Or(t.ReleasedNanos, t.SubmittedNanos), t.NotBeforeNanos)
 		d.Waiting += n
 		d.Oldest = min(cmp.Or(d.Oldest, since), since)
 	})

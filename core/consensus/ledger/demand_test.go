@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"hb/core"
 	"hb/core/wire"
 )
 
@@ -30,6 +31,21 @@ func TestDemandCountsWhatEachPoolCouldRun(t *testing.T) {
 	want := []Demand{{Pool: "gpu", Waiting: 1000, Oldest: submitted, Running: 1}, {Pool: "spot", Running: 1}, {Pool: "unused", TokenExpires: unusedEnds}}
 	if got := (Pools{b.State}).Demands(b.now); !slices.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestARetryIsNoDemandDuringItsDelay(t *testing.T) {
+	b := pooled(t)
+	spec := inPool("gpu")
+	spec.Retries, spec.RetryDelayNanos = 1, int64(10*time.Minute)
+	b.yes(submit(1, spec))
+	b.yes(assign(1, 1, 2, 1))
+	b.yes(finish(1, core.Fence(b.task(1).Attempts[0].Fence), exit(1)))
+	due := b.now + int64(10*time.Minute)
+	for wall, want := range map[int64]Demand{due - 1: {Pool: "gpu"}, due + 1: {Pool: "gpu", Waiting: 1, Oldest: due}} {
+		if got := (Pools{b.State}).Demands(wall)[0]; got != want {
+			t.Errorf("%d ns after the delay: got %+v, want %+v", wall-due, got, want)
+		}
 	}
 }
 
