@@ -109,33 +109,37 @@ hb.toml - configuration of an hb node
 
 $XDG_CONFIG_HOME/hb/hb.toml, $XDG_CONFIG_HOME/hb/hb.d/\*.toml
 
-# DESCRIPTION
-Each node has one such file, in TOML. A node that root runs reads /etc/hb/hb.toml; one
-that another user runs reads $XDG_CONFIG_HOME/hb/hb.toml (~/.config/hb/hb.toml if that
-variable is not set). **--config** and **HB_CONFIG** name another file. The file may be
-missing: every key has a default. If a setting is given more than once, a flag overrides the
-environment, the environment overrides the file, and the file overrides the default.
+# DESCRIPTION Each node has one such file, in TOML. A node that root runs reads
+/etc/hb/hb.toml; one that another user runs reads $XDG_CONFIG_HOME/hb/hb.toml
+(~/.config/hb/hb.toml if that variable is not set). **--config** and
+**HB_CONFIG** name another file. The file may be missing: every key has a
+default. If a setting is given more than once, a flag overrides the environment,
+the environment overrides the file, and the file overrides the default.
 
-The files NAME.toml in the directory hb.d beside it, at most 1000, are read after it in the
-order of their names, so that a package or a configuration manager can add a task with one
-file. They take the same keys. A key overrides that of an earlier file, a whole list or table
-included. A task that two files define is an error.
+After hb.toml, the node reads the files NAME.toml in the directory hb.d beside
+it, in the order of their names. There can be up to 1000 such files. They let a
+package or a configuration manager add a task with one file, and they take the
+same keys as hb.toml. If a key is in several files, the last file wins; lists
+and tables are replaced, not merged. It is an error if two files define the same
+task.
 
-**hb init** and **hb join** write a commented file, as **hb config default** prints it. After
-a change:
+**hb init** and **hb join** write a commented file, as **hb config default**
+prints it. After a change:
 
     hb config reload
 
-**hb config check** prints a line for each fault: file, line, column, key, what is wrong, and
-what is right. **hb config show** prints the configuration in force.
+**hb config check** prints a line for each fault: file, line, column, key, what
+is wrong, and what is right. **hb config show** prints the configuration in
+force.
 
-A reload (SIGHUP) applies all changes but those to keys marked *Needs a restart*, which it
-names in the journal; **systemctl restart hb** applies them, and tasks go on meanwhile. If the
-file has a fault, a reload changes nothing and says what is wrong. A node that starts with
-such a file exits with status 78.
+A reload (SIGHUP) applies all changes, except changes to keys that are marked
+*Needs a restart*. The node names such keys in its journal. **systemctl restart
+hb** applies them, and tasks keep running meanwhile. If the file has an error, a
+reload changes nothing and says what is wrong. A node that starts with such a
+file exits with status 78.
 
-A duration is a number and a unit, or several of them, in quotes: "500ms", "10s", "1h30m",
-"7d", "2w". A day has 24 hours.
+A duration is a number and a unit, or several of them, in quotes: "500ms",
+"10s", "1h30m", "7d", "2w". A day has 24 hours.
 
 # KEYS
 Each key is shown with its default.
