@@ -14,40 +14,40 @@ const problemsIntroduction = `hb-problems 7 "" hb "hb manual"
 hb-problems - what can be wrong with a cluster, and what to do
 
 # DESCRIPTION
-Each node has one list of problems. A problem has a code that never changes, a severity, a subject, a start, a cause and remedies. **hb status** shows all of that:
+Each node has one list of problems. A problem has a code that never changes, a severity, a subject, a start time, a cause and remedies. **hb status** shows all of that:
 
     warning  dead: c (since 2026-03-02 03:04:05) [member-dead]
       why    its node was shut down; 2 of 3 voters work: if one more fails, the cluster stops
       to do  start its node, on c: systemctl start hb.service
 
-The likeliest remedy comes first. What follows its first colon is a command. The start is the cluster's record of it, or else when this node first saw the problem since it started.
+The remedy that is most likely to help comes first. If a remedy has a colon, the text after the first colon is a command that you can paste. The start time comes from the cluster's records. If the cluster has no record of the problem, hb shows when this node first saw it since the node was started.
 
-A problem is **critical** if the cluster or a service has stopped, and otherwise a **warning**. A **note** harms nothing yet.
+A problem is **critical** if the cluster or a service has stopped. It is a **note** if it does no harm yet. All other problems are **warnings**.
 
-One cause gives one problem: a firewall that breaks a member's links, so that it gets no tasks, is one member-cut. The API lists what follows from it under consequences, and the figures of hb check count those, too. For people, more than three problems of a kind share a line.
+hb reports each cause once, and does not report its consequences as further problems. For example, if a firewall breaks a member's links and the member therefore gets no tasks, hb shows only the problem member-cut. The API lists the other problems under the key "consequences", and the figures of **hb check** count them, too. In output for people, more than three problems of one kind share a line.
 
 # WHERE THE LIST APPEARS
 **hb status**, **hb members**, **hb top**, **hb web**
-:   show it as it is now. The JSON of status and top has it in problems. It changes no exit code.
+:   show the current list. In the JSON of hb status and hb top, it is under the key "problems". The list does not change the exit code of these commands.
 
 **hb check**
-:   exits with the worst severity. A problem with a figure follows that figure's ranges. **--warning** *CODE*= switches a warning off, together with those of the same figure; its consequences then warn by their own figures. **--warning** *CODE*=0 warns of a note.
+:   exits with the code for the worst severity in the list. Some problems belong to a figure of hb check, which is named below. For such a problem, the ranges of that figure decide the severity. **--warning** *CODE*= switches off the warning for a problem, and for all problems with the same figure. The consequences of that problem can then still cause a warning, through their own figures. **--warning** *CODE*=0 makes hb check warn of a problem that is only a note.
 
 **hb doctor**
-:   adds what needs a look at the machine and its network. The code is the finding's ID. For the sake of scripts, it lists member-dead and member-unfit even where no-quorum or disk-full explains them.
+:   shows the list, and adds what it finds by examining the machine and its network. The ID of a finding is the code of the problem. hb doctor lists member-dead and member-unfit even if they are consequences of no-quorum or disk-full, because scripts may look for them.
 
 **GET /v1/problems**
-:   returns it; see **hb-api**(7).
+:   returns the list; see **hb-api**(7).
 
 the metrics
-:   count it, in hb\_problems{code} and hb\_problems\_by\_severity{severity}.
+:   count the problems, in hb\_problems{code} and hb\_problems\_by\_severity{severity}.
 
 the journal
-:   gets a line "problem *CODE*: ..." when a problem begins, and "resolved *CODE*: ..." when it ends. **systemctl status hb** shows the worst one.
+:   gets a line "problem *CODE*: ..." when a problem begins, and "resolved *CODE*: ..." when it ends. **systemctl status hb** shows the worst problem.
 
-For the metrics and the journal, a node judges every 5 s, and up to every 15 s if there are many members, schedules or waiting tasks. A problem of the cluster is logged once two rounds in a row have seen it. With more than 16 members, only voters look at single tasks in these rounds.
+For the metrics and the journal, a node looks for problems every 5 s. If there are many members, schedules or waiting tasks, it looks less often, but at least every 15 s. It writes a problem of the cluster to the journal once it has seen the problem twice in a row. In a cluster of more than 16 members, only the voters include individual tasks in these regular checks.
 
-For a node before hb 0.5, the commands make the list themselves. It then lacks the problems of configuration, disk speed and processor time.
+If the node is older than hb 0.5, the commands work out the list themselves. The list then lacks the problems of configuration, disk speed and processor time.
 
 `
 
@@ -56,10 +56,10 @@ func problemsPage() string {
 	var b strings.Builder
 	b.WriteString(problemsIntroduction)
 	for scope, heading := range []string{
-		problems.Cluster: "PROBLEMS OF THE CLUSTER\nEvery member shows them, as far as it can tell.",
-		problems.Local:   "PROBLEMS OF ONE NODE\nOnly that node shows them, so monitor every member.",
-		problems.Job:     "PROBLEMS OF JOBS\nThey do not change HEALTH, and are notes in hb doctor. Tasks, schedules and locks are judged only while there is a leader.",
-		problems.Advice:  "ADVICE\nhb doctor warns of these notes. The journal, hb top and the line of hb check omit them; hb members shows only suspects.",
+		problems.Cluster: "PROBLEMS OF THE CLUSTER\nEvery member shows these problems, as far as it knows of them.",
+		problems.Local:   "PROBLEMS OF ONE NODE\nOnly the affected node shows these problems, so monitor every member.",
+		problems.Job:     "PROBLEMS OF JOBS\nThese problems do not change the HEALTH in hb status, and hb doctor shows them as notes. hb checks tasks, schedules and locks only while the cluster has a leader.",
+		problems.Advice:  "ADVICE\nThese problems are notes, but hb doctor shows them as warnings. They do not appear in the journal, in hb top or in the summary line of hb check. hb members shows only one of them, member-suspect.",
 	} {
 		fmt.Fprintf(&b, "# %s\n\n", heading)
 		for _, k := range problems.Kinds {
