@@ -25,15 +25,19 @@ func CopyCommand() *cli.Command {
 		Usage:     "copy files to all members, or to some",
 		UsageText: "hb copy [FLAGS] --to PATH FILE...",
 		ArgsUsage: "FILE",
-		Description: `Copies files to PATH, a file or an existing directory, on every member that is
-up, or only on those that you select with --on or --where.
+		Description: `Copies files to every member that is up, or only to the members that you select
+with --on or --where. The PATH of --to is the target: a file, or a directory
+that exists.
 
 hb writes each file next to its target and then renames it, so no program sees
-half of it. A file that is identical already stays as it is ("kept" instead of
-"wrote"). A replaced file keeps its ACL, its extended attributes and, unless you
-give --owner, its owner. It gets the mode of FILE or --mode, and hb says if that
-is a change. hb does not replace links or mount points. Each member gets the
-data once, from any member that has it.
+half a file. If the target is identical already, hb leaves it as it is, and
+prints "kept" instead of "wrote". hb does not replace links or mount points.
+
+A replaced file keeps its ACL and its extended attributes. It also keeps its
+owner, unless you give --owner. It gets the mode of your FILE, or that of
+--mode, and hb says if this changes its mode.
+
+Each member gets the data once, from any member that has it.
 
 Users who may submit tasks can copy to the directories that a member's
 hb.toml(5) lists under [copy]. Administrators can copy anywhere on a member that
@@ -52,7 +56,7 @@ Examples:
 		}, []cli.Flag{
 			&cli.StringFlag{Name: "to", Usage: "the absolute `PATH` of a file or of an existing directory"},
 			&cli.StringFlag{Name: "owner", Usage: "make `USER[:GROUP]` the owner"},
-			&cli.StringFlag{Name: "mode", Usage: "set the permissions `MODE`, like 600 (default: those of FILE here)"},
+			&cli.StringFlag{Name: "mode", Usage: "set the permissions `MODE`, like 600 (default: those of your FILE)"},
 			&cli.BoolFlag{Name: "backup", Usage: "keep the file that is replaced, as NAME~"},
 			&cli.StringFlag{Name: "on", Usage: "copy only to `NODE` (a name, an ID, or @leader)"},
 			&cli.StringFlag{Name: "pool", Usage: "copy to the workers of `POOL`, not to members"},

@@ -19,60 +19,10 @@ import (
 // FetchCommand returns the command hb fetch.
 func FetchCommand() *cli.Command {
 	return &cli.Command{
-		Name:      "fetch",
-		Usage:     "copy the files that a task has produced to this machine",
-		ArgsUsage: "ID|SCHEDULE [PATH]",
-		Description: `Copies files that the last attempt of a task has left in its directory. Only
-tasks submitted with --send or --fetch have such a directory (hb help run). Its
-files are kept as long as the task's output. Given the name of a schedule, hb
-copies those of the schedule's last task.
-
-If the task ran on a worker, or had --replicate, the members have a copy of the
-files that its --fetch named. All other files need the machine that ran it.
-
-What is copied: without PATH, everything. After your own hb submit --fetch
-without --wait, or a retry of it, hb copies only what --fetch named, to the
-places that hb run would have used; the PATH "." then gets everything. After hb
-run --fetch, hb prints the flags that do the same. A PATH like out/a arrives as
-out/a, or with --to DIR as DIR/a. It may be a pattern, like '*.csv'.
-
-For a task with several elements, each element's files go into a directory
-named after its member or number; ID.N selects element N. With --each, {.}.mp3
-as PATH gets the file of each line to the place that its name says, as --fetch
-does. A line keeps its number when it is retried.
-
-hb copies what can be had, and ends with how many results that were. It names
-the tasks that have not succeeded, whose files may be incomplete, and prints the
-hb tasks retry command that runs again those whose files are lost.
-
-Your files: an existing file is replaced only once the new one is complete and
-on disk. It keeps its permissions, ACL and extended attributes, except that its
-owner may execute it if it is a program. A new file has the task's permissions
-less your umask. Other files in a directory stay. hb follows the symbolic links
-in a destination that you name, which includes the directory of an element, but
-none below it, not even where a single file goes into an existing directory.
-
-hb creates a link from the task only if all that can be reached through it is
-within the paths that this fetch copies from that task, and is not excluded. It
-skips other links and says so. That changes the exit code only if the link is
-absolute, or its .. may leave the task's directory: such a link counts as a file
-that could not be fetched, so --exclude it.
-
-hb keeps your file, and says so, if the task has not changed the copy of it that
-was sent, or if it is newer than what a task has left that has not succeeded. It
-then exits 1 if you asked for that file by a path, unless it is one that you sent.
-In other doubtful cases, as when you have changed it since the submit or may
-have moved its directory there, hb replaces it, keeps the old one as NAME.~1~,
-and says so. One result never replaces another of the same fetch.
-
-Only the user who submitted the task (from any machine), the user that it runs
-as, and administrators may fetch its files; others get exit code 77.
-
-Examples:
-
-    id=$(hb submit --send words.txt -- sort words.txt -o sorted.txt)
-    hb tasks wait $id
-    hb fetch $id sorted.txt --to results`,
+		Name:        "fetch",
+		Usage:       "copy the files that a task has produced to this machine",
+		ArgsUsage:   "ID|SCHEDULE [PATH]",
+		Description: fetchHelp,
 		Flags: []cli.Flag{
 			&cli.StringFlag{Name: "to", Usage: "put the files into `DIR`, which is created if needed (default: the current directory); - prints them"},
 			&cli.StringSliceFlag{Name: "fetch", KeepSpace: true, Usage: "copy `PATH[:TO]` as hb run --fetch does; may be repeated"},

@@ -25,26 +25,32 @@ func LogsCommand() *cli.Command {
 		Name:      "logs",
 		Usage:     "print the output of a task",
 		ArgsUsage: "ID|SCHEDULE|NAME",
-		Description: `Prints what a task has written so far, whichever member runs it: its stdout on
-stdout and its stderr on stderr, for all its attempts. Given the name of a
-schedule, it prints the output of the schedule's last task, and says on stderr if
-that failed. Any other name stands for the last task with that name. With -f it
-goes on until the task ends; ^C ends hb logs, never the task.
+		Description: `Prints what a task has written so far, whichever member runs it. The task's
+stdout goes to stdout and its stderr to stderr, for all its attempts. With -f,
+hb keeps printing until the task ends. ^C ends hb logs, never the task.
 
-A task on many members (--all) or with many elements (--array) prints the output
-of all, with the same labels as in hb run; ID.N selects element N. With --each,
-the output of the lines that have ended appears in their order.
+Instead of an ID you can give the name of a schedule. hb then prints the output
+of the schedule's last task, and says on stderr if that task failed. Any other
+name stands for the last task with that name.
 
-The member that ran the task keeps its output until the task expires: after two
-weeks, or as --keep or [output] in its hb.toml(5) says. If all output takes more
-than a tenth of the disk, or leaves less than 15 % and 12 GiB free, the job that takes
-the most loses its oldest output sooner; hb-design(7) has the rules. A single
-attempt may use a quarter of this space; of a longer output hb keeps the
-beginning and the end. If some output is missing, hb logs exits 125. On a
-worker, --keep does not shorten the time for a task with elements.
+For a task with --all or --array, hb prints the output of all elements, with the
+same labels as hb run. ID.N selects element N. For a task with --each, hb prints
+the output of the lines that have ended, in the order of the lines.
 
-The output of a task on a worker, or with --replicate, is also copied to other
-members. You can then read it while its machine is down or gone.
+The member that ran the task keeps the output until the task expires. That is
+after two weeks, unless the task has --keep, or [output] in the member's
+hb.toml(5) sets another time. A worker keeps the output of a task with elements
+for at least the usual time, even if --keep is shorter.
+
+A member deletes output sooner if all output together takes more than a tenth of
+its disk. It also does so if less than 15 % of the disk and less than 12 GiB are
+free. It begins with the oldest output of the job that takes the most room;
+hb-design(7) has the rules. One attempt may use a quarter of the room for
+output. If it prints more, hb keeps the beginning and the end. If some output is
+missing, hb logs exits 125.
+
+If a task ran on a worker or has --replicate, its output is also copied to other
+members. You can then read the output while the task's machine is down or gone.
 
 hb logs and hb tasks logs are the same.
 

@@ -24,7 +24,7 @@ func ScheduleCommand() *cli.Command {
 		return &cli.Command{Name: word, Usage: usage, ArgsUsage: "SCHEDULE", Description: description, Action: call.PlainAction(1, withNamedSchedule(run))}
 	}
 	show := name("show", "show a schedule, its last runs, and when it is due next",
-		"Shows everything that the cluster knows about a schedule, confirmed by a majority, and\nits last 20 runs; hb tasks --schedule lists older ones, and those that ended while\na member ran hb 0.2. It exits 66 if there is no schedule of this name.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
+		"Shows everything that the cluster knows about a schedule, confirmed by a\nmajority, and the schedule's last 20 runs. hb tasks --schedule lists older runs,\nand runs that ended while a member ran hb 0.2. hb exits 66 if there is no\nschedule of this name.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
 	show.Flags = tomlFlag()
 	return &cli.Command{
 		Name:  "schedule",
@@ -59,8 +59,8 @@ Examples:
     hb schedule pause disks
     hb schedule pause 'dis*'`},
 			{Name: "resume", Usage: "end a pause", ArgsUsage: "SCHEDULE...", Action: pauseSchedules("resume"),
-				Description: `Makes paused schedules submit tasks again. They do not make up for times in the
-pause.
+				Description: `Makes paused schedules submit tasks again. They do not make up for the times
+that they missed during the pause.
 
 ` + patternHelp + `
 
@@ -75,21 +75,27 @@ Examples:
 
 const patternHelp = `A SCHEDULE may be a pattern with *, ? or [...], in quotes. hb prints the name of
 each schedule that a pattern has changed, so that you can undo exactly that. If
-you give several words and one matches no schedule, hb changes nothing and exits
-66. If it cannot change a schedule, it says so and goes on with the others.`
+you give several names or patterns and one of them matches no schedule, hb
+changes nothing and exits 66. If hb cannot change one schedule, it says so and
+continues with the others.`
 
-const scheduleHelp = `A schedule submits a task each time it is due. The leader does this, and the
-replicated log records it, so a change of leader neither repeats nor loses a
-task. Without a majority no schedule runs; afterwards --catch-up and --within
-decide about the missed times, and one that is too late counts as a failure.
-Tasks that are more than a minute late start a few seconds apart; those that
-are due every minute start together, as always.
+const scheduleHelp = `A schedule submits a task each time it is due. The leader submits the task, and
+the replicated log records that, so a change of leader neither repeats nor loses
+a task.
+
+While the cluster has no majority, no schedule runs. Afterwards, --catch-up and
+--within decide whether a schedule makes up for the times that it has missed. A
+missed time that is too old to be made up for counts as a failure.
+
+After such an interruption, hb starts the tasks that are more than a minute late
+a few seconds apart, so that they do not all start at once. A schedule that is
+due every minute is never that late, so hb does not delay it.
 
 The columns of the list:
 
     WHEN      the cron line, or the event
     NEXT      when the schedule is due next
-    LAST      when it submitted its last task, and TASK, the ID of that task
+    LAST      when it submitted its last task; TASK is the ID of that task
     ENDED     the result of the last task that has ended, with its exit code,
               and whether the schedule is overdue
     FIRED     how often it has submitted a task
@@ -100,20 +106,20 @@ func scheduleAddCommand() *cli.Command {
 		&cli.StringFlag{Name: "tz", Usage: "read the cron line in the time zone `ZONE`, like Europe/Berlin (default: UTC)"},
 		&cli.StringFlag{Name: "event", Usage: "instead of a cron line: submit the task at each event of this `KIND`: succeeded:NAME, failed:NAME, failing:NAME, overdue:NAME, recovered:NAME, set:KEY, agreed-up, agreed-down, drained or resumed"},
 		&cli.StringFlag{Name: "overlap", Usage: "what to do if the last task still runs: `WORD` is skip (default), queue, or allow (default with --event)"},
-		&cli.StringFlag{Name: "catch-up", Usage: "how many tasks make up for times missed in an interruption: `WORD` is skip (none), once (one for all, default) or all (one for each)"},
+		&cli.StringFlag{Name: "catch-up", Usage: "what to do about times missed in an interruption: `WORD` is skip (run nothing), once (run one task, default) or all (run a task for each time)"},
 		&cli.DurationFlag{Name: "within", Usage: "make up only for times missed in the last `DURATION`, at least 1m (default: no limit)"},
 		&cli.DurationFlag{Name: "jitter", Usage: "start each run up to `DURATION` late, at random; with --all, each member has its own delay"},
 		&cli.DurationFlag{Name: "overdue-after", Usage: "report the schedule as overdue when it has not succeeded for `DURATION`, whatever the reason"},
 		&cli.BoolFlag{Name: "replace", Usage: "replace a schedule of this name that has another definition"},
 	})
 	return &cli.Command{
-		Name:      "add",
-		Usage:     "add a schedule",
-		UsageText: "hb schedule add SCHEDULE 'CRON' [FLAGS] -- CMD...\nhb schedule add SCHEDULE 'CRON' [FLAGS] NAME [-- ARG...]\nhb schedule add SCHEDULE --event KIND [FLAGS] -- CMD...",
-		ArgsUsage: "SCHEDULE",
+		Name:        "add",
+		Usage:       "add a schedule",
+		UsageText:   "hb schedule add SCHEDULE 'CRON' [FLAGS] -- CMD...\nhb schedule add SCHEDULE 'CRON' [FLAGS] NAME [-- ARG...]\nhb schedule add SCHEDULE --event KIND [FLAGS] -- CMD...",
+		ArgsUsage:   "SCHEDULE",
 		Description: scheduleAddHelp,
-		Flags:  append(flags, taskopt.Flags(taskopt.Schedule)...),
-		Action: call.Action(-1, runScheduleAdd),
+		Flags:       append(flags, taskopt.Flags(taskopt.Schedule)...),
+		Action:      call.Action(-1, runScheduleAdd),
 	}
 }
 

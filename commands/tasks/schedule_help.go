@@ -1,8 +1,8 @@
 package tasks
 
 const scheduleAddHelp = `Adds the schedule SCHEDULE, and on a terminal says when it is due next. CRON is
-a cron line with five fields (minute, hour, day of the month, month, weekday), or
-@hourly, @daily, @weekly, @monthly, @yearly or @every DURATION:
+a cron line with five fields (minute, hour, day of the month, month, weekday),
+or @hourly, @daily, @weekly, @monthly, @yearly or @every DURATION:
 
     hb schedule add rotate '*/5 * * * *' --on @leader -- /usr/local/bin/rotate
     hb schedule add backup '30 2 * * *' --exclusive backup --prefer idle \
@@ -25,16 +25,17 @@ same time.
 With --jitter, the task is submitted on time and then waits in the queue for a
 random time, which is different in each run. hb schedule run starts it at once.
 
-With --overlap queue, a run waits until the one before it has ended. If it has
-elements (--each, --array or --all), they run one at a time, unless --parallel
-allows more.
+With --overlap queue, a run waits until the one before it has ended. If a run
+has elements (--each, --array or --all), its elements also run one at a time,
+unless --parallel allows more.
 
 TIME ZONES
 
-Cron lines use UTC, unless --tz or a leading CRON_TZ=ZONE names
-another zone. When the clocks change, a line with * as minute or hour keeps its
-interval. Any other line runs once for each of its times: a time that is skipped
-runs right after the change, and a time that occurs twice runs the first time.
+Cron lines use UTC, unless --tz or a leading CRON_TZ=ZONE names another zone.
+When the clocks change for daylight saving time, a line with * as its minute or
+hour keeps its interval. Any other line runs once for each of its times. If the
+change skips that time, the task runs right after the change. If the time occurs
+twice, the task runs the first time.
 
 EVENTS
 
@@ -45,10 +46,11 @@ With --event the schedule submits a task at each event instead:
     hb schedule add alarm --event failing:backup,report -- /usr/local/bin/page
     hb schedule add late --event 'overdue:*' -- /usr/local/bin/page
 
-succeeded:NAME and failed:NAME come when a task ends that is called NAME, or that
-the schedule NAME has submitted. A task has also failed if it timed out, if its
-result is unknown, if a shutdown ended it, or if it could not start in time (see
-hb-jobs(7)). It has not failed if a person cancelled it.
+The events succeeded:NAME and failed:NAME come at the end of each task that is
+called NAME, or that the schedule NAME has submitted. A task also counts as
+failed if it timed out, if its result is unknown, if a shutdown ended it, or if
+it could not start in time (see hb-jobs(7)). A task that a person has cancelled
+does not count as failed.
 
 failing:NAME comes at the first failure of a job, and then not again until that
 job has succeeded. Use it for alerts. hb-jobs(7) has recipes for mail, and for
@@ -60,14 +62,16 @@ first success after it was overdue or has failed.
 
 A list of names means any one of them: succeeded:a,b comes after a, and again
 after b. hb-jobs(7) shows how to run a job after both. The NAME * stands for all
-other schedules, and all tasks that an hb.toml defines. hb warns if nothing has a
-NAME yet. With owners_only = true in hb.toml, a schedule gets these events only
-for the jobs of its own owner, even if that is an administrator.
+other schedules, and all tasks that an hb.toml defines. hb warns if no schedule
+or task is called NAME yet. With owners_only = true in hb.toml, a schedule gets
+these events only for jobs that have the same owner as the schedule. That holds
+even if the owner is an administrator.
 
-agreed-down comes when a member is down, except during a restart from which it
-returns in time. You can select reasons, as in agreed-down:crash,overdue; hb help
-events lists them. If a member's link fails again within 10 minutes of its
-return, hb reports that only if the member then stays away.
+agreed-down comes when a member is down. It does not come for a restart from
+which the member returns in time. You can select reasons, as in
+agreed-down:crash,overdue; hb help events lists the reasons. If a member returns
+and its link fails again within 10 minutes, the second event comes only if the
+member then stays away.
 
 All these events come from the replicated log, so there are none without a
 majority. A schedule ignores the end of a task that it has caused itself, even
@@ -76,10 +80,12 @@ hb events reports each event that is ignored for this reason.
 
 LISTS
 
-With --each every task runs once for each line of FILE, as in hb help run.
-hb reads FILE when you add the schedule, and the cluster keeps its lines. For
-lines that are new each time, have the task itself make them. The user it runs
-as needs the right to submit: in hb.toml, submit = ["*", "hb"] under [socket].
+With --each every task runs once for each line of FILE, as in hb help run. hb
+reads FILE when you add the schedule, and the cluster keeps its lines. If the
+lines are different each time, let the scheduled command produce them and pass
+them to hb submit, as in the second example. The user that this command runs as
+then needs the right to submit. For the user hb, write submit = ["*", "hb"]
+under [socket] in hb.toml.
 
     hb schedule add hosts @daily --each hosts.txt -- ping -c 1 {}
     hb schedule add music @hourly -- sh -c 'cd /srv/in && ls *.wav |
@@ -95,6 +101,8 @@ what the last task has left there:
 
 VARIABLES
 
-The task gets HB_SCHEDULE and HB_SCHEDULED_TIME (in Unix seconds), or with
---event HB_EVENT_KIND, HB_EVENT_SUBJECT (for tasks: the ID) and HB_EVENT_DETAIL.
-For events of tasks and schedules HB_EVENT_NAME is the name of the job.`
+The task gets the name of the schedule in HB_SCHEDULE, and the time at which it
+was due in HB_SCHEDULED_TIME (in Unix seconds). With --event it gets
+HB_EVENT_KIND, HB_EVENT_SUBJECT and HB_EVENT_DETAIL instead of the time. If the
+event is about a task, HB_EVENT_SUBJECT is the ID of that task. If it is about a
+task or a schedule, HB_EVENT_NAME is the name of the job.`

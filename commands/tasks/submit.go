@@ -29,21 +29,30 @@ func SubmitCommand() *cli.Command {
     hb tasks wait $id
     hb logs $id
 
-hb run does all three in one command. hb submit returns once a majority of the
-voters has the task on disk. The member that should finish it first runs it, and
-if that member fails, another one runs it again (unless you give --once).
+hb run does these three steps in one command. hb submit returns once a majority
+of the voters has the task on disk. The task runs on the member that should
+finish it first. If that member fails, another member runs the task again,
+unless you give --once.
 
---fold, --keep-order, --last-attempt and --no-truncate work only with --wait.
-Without it the task remembers --fetch, and hb fetch ID copies those files later.
-hb help run explains tasks by name, order, resources, --each and files.
+--fold, --keep-order, --last-attempt and --no-truncate work only with --wait. If
+you give --fetch without --wait, the task remembers the paths, and hb fetch ID
+copies those files later. hb help run explains named tasks, the order of tasks,
+resources, --each and files.
 
-If hb refuses the task, the exit code says why: 1 if a task that it must follow
-has failed already; 65 if its --key belongs to a task with other content; 66 for
-an unknown task, name or member; 75 if the cluster has no room for more tasks
-now, or with --no-queue if all members that may run it are down; 77 if no member
-may run it. With --wait the exit codes are those of hb run.
+If hb refuses the task, the exit code says why:
 
-With --key a script can repeat the command without making a second task:
+    1    a task that --after names has failed already
+    65   the --key belongs to a task with other content
+    66   a task, name or member is unknown
+    75   the cluster has no room for more tasks now; or you gave --no-queue, and
+         all members that may run the task are down
+    77   no member may run the task
+
+With --wait the exit codes are those of hb run.
+
+The cluster remembers a --key for one day after its task has succeeded, and for
+seven days after any other end. --keep sets another time. Within that time, a
+script can repeat the command without making a second task:
 
     hb submit --key report-$(date +%F) --retries 3 -- df -h /`,
 		Flags:  taskopt.Flags(taskopt.Submit),

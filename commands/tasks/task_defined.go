@@ -15,11 +15,14 @@ import (
 func definedCommand() *cli.Command {
 	return &cli.Command{
 		Name: "defined", Usage: "list the tasks that can be run by name, and where", Action: call.PlainAction(0, runTaskDefined),
-		Description: `Lists the tasks that members define in hb.toml under [tasks.NAME]; hb run NAME
-runs one. If members define a name differently, each definition has its own
-line, with its digest and its members. On stderr hb names the members that run
-any command (allow_exec), and the tasks that a member defines but cannot run,
-with the reason: usually their user does not exist there.
+		Description: `Lists the named tasks, which members define in hb.toml under [tasks.NAME]. hb
+run NAME runs such a task. If members define one name differently, each
+definition has its own line, with a checksum of the definition and the members
+that have it.
+
+On stderr hb lists the members that run any command (allow_exec). It also lists
+the tasks that a member defines but cannot run, with the reason. The usual
+reason is that the task's user does not exist on that member.
 
 Examples:
 

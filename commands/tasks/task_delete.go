@@ -11,17 +11,21 @@ import (
 func deleteCommand() *cli.Command {
 	return &cli.Command{
 		Name: "delete", Usage: "delete an ended task with its output and files", ArgsUsage: "ID", Action: call.PlainAction(1, runTaskDelete),
-		Description: `Lets a task that has ended expire now. Every member deletes its record, its
-output and the files that it left. The files that were sent with it go a day
-later, unless another task has them too. Its --key stays taken for its usual
-time. Only the submitter or an administrator may delete a task. Root can still
-find its command and the last 4 KiB of each stream in the files of the log and
-the journal until hb replaces them, so change a password that it has printed.
+		Description: `Deletes a task that has ended, without waiting for it to expire. Every member
+deletes the task's record, its output and the files that it left. The files that
+were sent with the task are deleted a day later, unless another task has them
+too. The task's --key stays taken for its usual time. Only the submitter or an
+administrator may delete a task.
 
-A member that is down deletes its part when it is back. If it stays away so
-long that it needs a snapshot, it keeps that part until the usual expiry. hb
-names a worker that is down, and this member repeats the deletion there when the
-worker is back.
+If the task has printed a password, change that password. Until hb replaces the
+files of the replicated log and of the directory journal/ in the data directory,
+root can still find the task's command there, and the last 4 KiB of its stdout
+and stderr.
+
+A member that is down deletes its part of the task when it is back. If the
+member stays away so long that it must catch up from a snapshot, it keeps that
+part until the task would have expired. If a worker is down, hb says so, and
+this member repeats the deletion on that worker when the worker is back.
 
 Examples:
 

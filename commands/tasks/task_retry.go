@@ -47,25 +47,31 @@ func retryBody(c *call.Call) (body api.RetryBody, err error) {
 }
 
 const retryHelp = `Submits an ended task once more, as a new task with the same content, and prints
-the new ID. The new task has no --key and waits for no other tasks. hb refuses a
-task that has not ended (exit code 1). The files that --send sent with a task
-are kept until it expires, if there is room on disk; without them, hb tasks
-retry exits 66. The retry of a schedule's task counts as a run of that schedule,
-except with --only alone.
+the new ID. The new task has no --key and waits for no other tasks. If the task
+has not ended, hb exits 1.
 
-The task's owner and administrators can replace some of its options; all others
-stay. --need changes only the amounts that it names. A need, --time-limit or
---parallel of 0 removes it.
+The files that --send sent with a task are kept until the task expires, if there
+is room on disk. If these files are gone, hb tasks retry exits 66.
 
-With --failed, hb runs only those elements of a task (--each, --array, --all)
-again that did not succeed or never started, with the same numbers and lines. It
-leaves out elements that may still run because their member was lost. If there
-is nothing to run again, it exits 1. --only is for elements whose files are
-lost: hb fetch prints that command.
+The task's owner and administrators can replace some of its options with the
+flags below. All other options stay. --need changes only the amounts that it
+names. To remove a need, --time-limit or --parallel, set it to 0.
 
-If the failures gathered on some members, which hb tasks show names, the
-elements of --failed wait up to ten minutes for the other members. A single task
-prefers another member to the one on which it failed.
+For a task with elements (--each, --array or --all), --failed runs only the
+elements that did not succeed or never started. They keep their array numbers
+and lines. hb leaves out an element whose member was lost, if that element may
+still be running there. If there is nothing to run again, hb exits 1.
 
-The N of ID.N counts the elements of the new task from 1, whatever their numbers
-were; hb tasks show ID says which is which.`
+--only runs the elements that you list, even if they have succeeded. Use it when
+their files are lost; hb fetch then prints the whole command.
+
+If you retry a task of a schedule, the new task counts as a run of that
+schedule. It does not count if you give --only without --failed.
+
+If most failures happened on certain members, hb tasks show names these members,
+and the retry avoids them. The elements of --failed wait up to ten minutes for
+one of the other members. A task without elements prefers another member to the
+one on which it failed.
+
+In the IDs of the new task's elements (ID.N), N counts from 1 again, whatever
+the N of the old elements was. hb tasks show ID says which element is which.`

@@ -26,9 +26,10 @@ func ListCommand() *cli.Command {
 		Usage:   "list, inspect and cancel tasks",
 		Description: listHelp + `
 
-hb tasks is the same as hb tasks list; hb task works too. Where a subcommand
-takes an ID, its first characters do, if no other ID has them. An ID begins with
-the time of the submit, so give about twelve; hb needs at least six.
+hb tasks is the same as hb tasks list, and you can also type hb task. You can
+shorten an ID to its first characters, if no other ID begins with them. hb needs
+at least six characters. Give about twelve, because an ID begins with the time
+at which the task was submitted.
 
 Examples:
 
@@ -53,23 +54,26 @@ Examples:
 			{Name: "wait", Usage: "wait for tasks, and exit with their exit code", ArgsUsage: "ID...", Action: call.PlainAction(-1, runTaskWait),
 				Description: `Waits until the task has ended, and exits with the same code as hb run would. It
 exits 125 if hb does not know the result, or if --timeout ends first. While the
-cluster has no leader, it waits for one. ^C ends the waiting, never the task.
-Of several tasks it waits for all, and exits with the code of the first that did
-not succeed. On a terminal it shows the progress of a task with elements.
+cluster has no leader, it waits for one. ^C ends the waiting, never the task. If
+you give several tasks, hb waits for all of them, and exits with the code of the
+first task that did not succeed. On a terminal it shows the progress of a task
+with elements.
 
 Examples:
 
     hb tasks wait $id`},
 			{Name: "cancel", Usage: "cancel tasks", ArgsUsage: "ID... | --by USER", Action: call.PlainAction(-1, runTaskCancel),
-				Flags: []cli.Flag{&cli.StringFlag{Name: "by", Usage: "all open tasks that `USER`, or USER@MEMBER, submitted, and those of USER that another retried or started"}},
+				Flags: []cli.Flag{&cli.StringFlag{Name: "by", Usage: "cancel all open tasks that `USER` has submitted or owns; with USER@MEMBER, those that USER submitted on that member"}},
 				Description: `Cancels tasks, and returns once the cancellation is in the replicated log. A
-running task and its child processes get SIGTERM, and SIGKILL if they have not
-ended after five seconds or their --grace; hb tasks wait waits for that. With
---signal, its command alone gets that signal instead of the SIGTERM. If a
-task has already ended in another way, hb exits 1.
+running task and its child processes get SIGTERM. They get SIGKILL if they have
+not ended after five seconds, or after the task's --grace. If the task was
+submitted with --signal, its command alone gets that signal instead of the
+SIGTERM. Use hb tasks wait to wait until the task has ended. If a task has
+already ended in another way, hb tasks cancel exits 1.
 
---by cancels every task of a user that has not ended, and prints their IDs. The
-user's schedules go on: hb schedule pause stops those.
+--by cancels every open task of a user, and prints the IDs. That includes tasks
+of this user that somebody else has retried or started. The user's schedules
+keep submitting tasks; stop them with hb schedule pause.
 
 Examples:
 
@@ -79,8 +83,8 @@ Examples:
 			deleteCommand(),
 			{Name: "retry", Usage: "submit an ended task again", ArgsUsage: "ID", Action: call.PlainAction(1, runTaskRetry),
 				Flags: append([]cli.Flag{
-					&cli.BoolFlag{Name: "failed", Usage: "only the elements that did not succeed, and the members where it failed or that it did not reach"},
-					&cli.StringFlag{Name: "only", Usage: "only the elements ID.N whose N is in `LIST`, like 3,7-9, whatever their result; with --failed, those too"},
+					&cli.BoolFlag{Name: "failed", Usage: "run only the elements that did not succeed or never started; with --all, each member is one element"},
+					&cli.StringFlag{Name: "only", Usage: "run only the elements ID.N whose N is in `LIST`, like 3,7-9, whatever their result; add --failed to run the failed elements, too"},
 				}, taskopt.Flags(taskopt.Retry)...),
 				Description: retryHelp + `
 
@@ -102,12 +106,12 @@ const listHelp = `Lists the tasks that this node knows, oldest first. STATUS is 
     cancelling, succeeded, failed, timed-out, cancelled
     unknown      its member failed, and hb may not run it again (--once)
 
-A task with several elements (--all, --array, --each) is running until all have
-ended. For these a last column, DONE, says how many of them have run; in JSON
-it is "progress".
+A task with several elements (--all, --array, --each) counts as running until
+all elements have ended. If the list has such a task, a last column, DONE, says
+how many of its elements have run. In JSON that is the key "progress".
 
-If a schedule has submitted some of the tasks, a column SCHEDULE names it; -o plain
-has neither of these columns.
+If a schedule has submitted some of the tasks, the column SCHEDULE names that
+schedule. -o plain has neither DONE nor SCHEDULE.
 
 ` + call.TimeHelp
 
@@ -116,13 +120,13 @@ func listFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringSliceFlag{Name: "status", Usage: "only tasks of this `STATUS`; may be repeated, or a list", Category: which},
 		&cli.StringFlag{Name: "name", Usage: "only tasks called `NAME`", Category: which},
-		&cli.StringFlag{Name: "node", Usage: "only tasks that ran last, or run now, on `NODE`, or have an element that does", Category: which},
-		&cli.StringFlag{Name: "by", Usage: "only tasks that this `USER` submitted or owns, on any member, or USER@MEMBER on that one; also prints who it was", Category: which},
+		&cli.StringFlag{Name: "node", Usage: "only tasks that run on `NODE` or last ran there, or that have such an element", Category: which},
+		&cli.StringFlag{Name: "by", Usage: "only tasks that `USER` has submitted or owns; with USER@MEMBER, those that USER submitted on that member; also prints the submitter", Category: which},
 		&cli.StringFlag{Name: "schedule", Usage: "only tasks that the schedule `NAME` submitted", Category: which},
 		&cli.StringFlag{Name: "pool", Usage: "only tasks that were submitted with --pool `POOL`", Category: which},
 		&cli.StringFlag{Name: "since", Usage: "only tasks submitted at `TIME` or later", Category: when},
 		&cli.StringFlag{Name: "until", Usage: "only tasks submitted before `TIME`", Category: when},
-		&cli.IntFlag{Name: "limit", Usage: "only the `N` newest of them", Category: when},
+		&cli.IntFlag{Name: "limit", Usage: "only the `N` newest tasks", Category: when},
 	}
 }
 
