@@ -126,7 +126,7 @@ func globalFlags() []cli.Flag {
 		&cli.StringFlag{Name: "config", Usage: "read `FILE` instead of the default hb.toml (HB_CONFIG)"},
 		&cli.StringFlag{Name: "socket", Usage: "use the node with the socket at `PATH` (HB_SOCKET)"},
 		&cli.StringFlag{Name: "via", Usage: "use the node of another machine, `[USER@]HOST`, through ssh (HB_VIA)"},
-		&cli.DurationFlag{Name: "timeout", Usage: "wait at most `DURATION` for an answer, and with a change for a leader (default: 10s, or HB_TIMEOUT; no limit for commands that wait for something)"},
+		&cli.DurationFlag{Name: "timeout", Usage: "wait at most `DURATION` for an answer, and for a leader if the command changes something (default: 10s, or HB_TIMEOUT; no limit for commands that wait for something)"},
 		&cli.StringFlag{Name: "output", Aliases: []string{"o"}, Usage: "print in this `FORM`: table, plain (tab-separated), json, or jsonl (a record per line)"},
 		&cli.BoolFlag{Name: "json", Usage: "the same as -o json"},
 		&cli.BoolFlag{Name: "quiet", Aliases: []string{"q"}, Usage: "print nothing: only the exit code answers"},

@@ -17,10 +17,10 @@ func completionCommand() *cli.Command {
 		Usage:     "complete commands, flags and names in bash, zsh or fish",
 		ArgsUsage: "SHELL",
 		Description: `Prints a script that makes bash, zsh or fish complete hb's commands and flags,
-and the members, tags, tasks, schedules, locks and keys of the cluster. For
-these names the shell asks this node each time that you press Tab, for at most a
-second. The packages install the script; otherwise add one line to the
-configuration of your shell. In ~/.bashrc:
+and the names of the cluster's members, tags, tasks, schedules, locks and keys.
+The shell asks this node for these names each time that you press Tab, and waits
+at most a second. The packages of hb install the script. Without a package, add
+one line to the configuration of your shell. In ~/.bashrc:
 
     source <(hb completion bash)
 
@@ -32,9 +32,10 @@ In ~/.config/fish/config.fish:
 
     hb completion fish | source
 
-To complete hb in another program, call hb completion words -- WORDS... with the
-words after hb. It completes the last one and prints a candidate per line, with
-its meaning after a tab, or :files if the names of files fit.`,
+Another program can get the same completions from hb completion words --
+WORDS..., where WORDS are the words that were typed after hb. hb completes the
+last word, and prints one candidate per line, followed by a tab and its meaning.
+The line :files means that names of files fit, too.`,
 		Action: call.Action(1, runCompletion),
 	}
 }

@@ -26,8 +26,8 @@ func helpCommand() *cli.Command {
 Without arguments it lists all commands and guides.
 
 hb help GUIDE prints a guide of the manual. Where a message names hb-jobs(7),
-type hb help jobs. With WORDs it prints only the sections whose headings contain
-all of them.
+type hb help jobs. If you add WORDs, hb prints only those sections of the guide
+whose headings contain all of these words.
 
 Examples:
 

@@ -42,7 +42,7 @@ const environmentWords = `# ENVIRONMENT
 :   if set and not empty: do not use colours.
 
 **HB_LOCK_CODE**
-:   if 1, as in hb.service, a node locks its code in memory, so that it answers when memory runs out.
+:   if this is 1, a node locks its program code in memory, so that it still answers when memory runs out. hb.service sets it.
 
 **HB_TASK_ID**, **HB_ATTEMPT**, **HB_FENCE**, **HB_NODE**, **HB_NODE_ID**
 :   set by hb for each task. HB_FENCE is a fencing token: a number that is greater for each later attempt.
@@ -53,9 +53,9 @@ const fileWords = `# FILES
 :   configuration, socket and data of a node that root runs
 
 $XDG_CONFIG_HOME/hb/hb.toml, $XDG_RUNTIME_DIR/hb/hb.sock, $XDG_STATE_HOME/hb
-:   those of a node that another user runs
+:   configuration, socket and data of a node that another user runs
 
-Commands use the socket named by --socket, HB_SOCKET or the configuration; without these, the user's own socket, then /run/hb/hb.sock.
+Commands use the socket that --socket, HB_SOCKET or the configuration names. Without these, they try the socket of the user's own node first, and then /run/hb/hb.sock.
 `
 
 const viaWords = `# FROM ANOTHER MACHINE
@@ -64,7 +64,7 @@ With --via a command uses the node of another machine, through ssh, with the rig
     hb --via alice@web1 members
     export HB_VIA=alice@web1
 
-With --via, commands that change one member (**drain**, **resume**, **tag**, **leave**) need its name, so that a forgotten HB_VIA does no harm:
+With --via, commands that change one member (**drain**, **resume**, **tag**, **leave**) need the name of that member. So you cannot change the wrong machine because you forgot that HB_VIA is set:
 
     hb --via alice@web1 drain web1
 
@@ -73,8 +73,8 @@ Input, output and files also go through ssh. hb must be installed on that machin
 
 const apiWords = "# LOCAL API\nThe socket serves HTTP/1.1 with the JSON that --json prints; **hb-api**(7) lists the requests:\n\n" +
 	"    curl --unix-socket /run/hb/hb.sock http://hb/v1/members\n\n" +
-	"[socket] in **hb.toml**(5) sets who may use the API and these commands, and for what. Only the user who submitted a task, " +
-	"the user that it runs as, and administrators may read the files that it was sent and those that it produced.\n"
+	"The section [socket] in **hb.toml**(5) sets who may use the API and these commands, and for what. Only the user who submitted a task, " +
+	"the user that it runs as, and administrators may read the files that were sent with the task and the files that it produced.\n"
 
 // guides are the pages that are written by hand, as Markdown.
 var guides = []string{"hb-batch.7", "hb-benchmarks.7", "hb-concepts.7", "hb-design.7", "hb-guarantees.7", "hb-jobs.7", "hb-library.7", "hb-operations.7", "hb-security.7", "hb-tutorial.7", "hb-workers.7"}
@@ -112,12 +112,12 @@ func hbPage(app *cli.App) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "hb 1 \"\" \"hb\" \"User Commands\"\n==================================================\n\n")
 	fmt.Fprintf(&b, "# NAME\nhb - %s\n\n# SYNOPSIS\n**hb** [*FLAGS*] *COMMAND* [*ARGUMENTS*]\n\n# DESCRIPTION\n", app.Usage)
-	b.WriteString("hb makes Linux machines one cluster. Its members find each other, detect failures and elect a leader. They run each task on the best member, " +
-		"and run it again elsewhere if that member fails. All members hold the same replicated log of members, tasks, schedules, locks, values and notes. " +
-		"The best member is the one that should finish the task first; a note is a text of your own (**hb log append**). " +
-		"**hb demo** shows this on one machine.\n\n" +
-		"A command asks one node, which these pages call this node: that of the machine where you type it, unless --socket or --via names another.\n\n" +
-		"Commands print results on stdout and messages on stderr. Tips, which change nothing about the result, appear only if stderr is a terminal; warnings appear everywhere. Flags may stand before or after a command and its arguments, but not after --.\n\n" +
+	b.WriteString("hb turns Linux machines into one cluster. The members of the cluster find each other, detect failures and elect a leader. They run each task on the member that should finish it first, " +
+		"and run it again elsewhere if that member fails. All members hold the same replicated log of members, tasks, schedules, locks and values. " +
+		"You can add notes of your own to that log (**hb log append**). " +
+		"**hb demo** shows a cluster at work on one machine.\n\n" +
+		"Each command talks to one node, which these pages call *this node*. It is the node of the machine where you type the command, unless --socket or --via names another node.\n\n" +
+		"Commands print results on stdout and messages on stderr. Warnings are always printed, but tips appear only if stderr is a terminal. Flags may stand before or after a command and its arguments, but not after --.\n\n" +
 		"Tables and messages are for people, and their wording may change. Scripts can rely on exit codes, on the keys of **--json** and **-o jsonl**, " +
 		"on the order of the fields of **-o plain**, and on the kinds of events and the names of metrics. Later versions only add to these.\n\n# COMMANDS\n")
 	eachCategory(app.Commands, func(title string, commands []*cli.Command) {

@@ -18,100 +18,23 @@ import (
 // EventsCommand returns the command hb events.
 func EventsCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "events",
-		Usage: "print what happens in the cluster",
-		Description: `Prints events as they happen, one per line: time, kind, subject and detail. With
---since or --until it prints past events in the order of their times, and ends;
-with -f it then goes on with new ones. If the node restarts, hb events continues
-where it was, and does not repeat events from the replicated log.
-
-` + call.TimeHelp + `
-
---brief tells what happened to the cluster in few lines. It leaves out tasks and
-values, and most of what only this node thinks of members; what happened to many
-members at once shares a line:
-
-    hb events --since yesterday --brief
-
-Each node keeps its last 5,000 to 10,000 events of tasks and values in memory,
-schedule-fired and schedule-skipped among them. It stores all others on disk for
-30 days, up to 4 MiB: about 25,000 events.
-
-Kinds of events:
-
-    member-alive, member-suspect, member-dead, member-left, member-unreachable
-                      what this node sees of a member
-    agreed-up, agreed-down
-                      a member is up or down, as the majority agrees
-    link-down, link-up
-                      the direct link between two members is broken, or no longer
-    member-impaired, member-working
-                      a member that is up gets no tasks, or gets some again
-    drained, resumed  a member gets no new tasks from now on, or gets some again
-    leader, voters    the leader, or the voters, have changed
-    vote-moved, address-moved
-                      what hb has moved, why, and which setting prevents it
-    task-submitted, task-assigned, task-done
-    schedule-fired, schedule-skipped
-    schedule-failed   the first failure of a schedule after a success
-    schedule-overdue  a schedule has not succeeded within its --overdue-after
-    schedule-recovered
-                      its first success after one of these two
-    value-set, value-unset
-    lock-acquired, lock-released
-                      a service has got its lock, or has given it up, and why
-    lock-lost         the lease of a lock's holder has expired
-    lock-blocked      no waiter is ready to take a lock over
-    admin             what else an administrator did, and who it was
-    health            the HEALTH in hb status of this node has changed, for at
-                      least two seconds
-    gap               events up to this time are missing, and why; only a --kind
-                      that excludes all missing events hides it
-
-The detail of agreed-down is the reason: crash (the member does not answer),
-unreachable (it lives, but the leader has no path to it, not even by a relay),
-unsteady (it was suspected repeatedly), shutdown (it was stopped), restart (it
-will be back in a moment, as in an upgrade), overdue (it was not back within
-five minutes), left or forgotten.
-
-An admin event names the user and the change: a member's vote or tags changed,
-another leader asked for, a token created or revoked, a key rotated, or a
-schedule set, paused or removed. With --kind admin, hb also prints the members
-that a user drained, resumed, forgot or took out of the cluster. The cluster
-remembers the last thousand of all these, so every node has them, even those
-from before its start:
-
-    hb events --kind admin --since 0
-
-The node logs agreed-up, agreed-down, leader and admin events and what users
-drained or resumed, too, many at once in one line: journalctl -u hb shows them.
-
---exec runs CMD with sh -c for each event, one at a time. The event is on its
-stdin as JSON; its kind and subject are in HB_EVENT_KIND and HB_EVENT_SUBJECT.
-If CMD fails, hb runs it again after a second, then after twice as long each
-time, up to a minute; later events wait.
-
---cursor-file stores the position of the last event handled, and at the first
-start the position at which it began. The next start continues there and misses
-no event that the node still has. If hb stops between CMD and the write to the
-file, CMD gets one event twice.
-
-    hb events --kind agreed-down --detail crash --detail overdue \
-        --cursor-file /var/lib/page/cursor --exec /usr/local/bin/page`,
+		Name:        "events",
+		Usage:       "print what happens in the cluster",
+		Description: eventsHelp,
 		Flags: call.GroupFlags([][2]string{
 			{"Which events", "kind subject detail by since until brief follow"},
 			{"A command for each event", "exec cursor-file"},
 			{"When it ends", "count for no-reconnect"},
 		}, append([]cli.Flag{
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep printing new events (the default without --since)"},
-			&cli.StringFlag{Name: "since", Usage: "print events from `TIME` on, or after a cursor, the number that --json shows with each event; 0: all that this node still has"},
+			&cli.StringFlag{Name: "since", Usage: "print events from `TIME` on; TIME can also be the cursor that --json shows with an event, or 0 for all events that this node still has"},
 			&cli.StringFlag{Name: "until", Usage: "print past events up to `TIME`"},
 			&cli.BoolFlag{Name: "brief", Usage: "only the main events of the cluster"},
 			&cli.StringFlag{Name: "cursor-file", Usage: "start at the position in `FILE`, if it exists, and keep it up to date"},
 			&cli.StringSliceFlag{Name: "kind", Usage: "only events of this `KIND`; may be repeated, or a list"},
 			&cli.StringSliceFlag{Name: "subject", Usage: "only events about this `SUBJECT`: a member, task, schedule or key; may be repeated"},
 			&cli.StringSliceFlag{Name: "detail", Usage: "only events with exactly this `DETAIL`; may be repeated"},
-			&cli.StringSliceFlag{Name: "by", Usage: "only events that this `USER`, on any member, or USER@MEMBER caused; may be repeated"},
+			&cli.StringSliceFlag{Name: "by", Usage: "only events that `USER` caused; USER@MEMBER limits that to one member; may be repeated"},
 			&cli.StringFlag{Name: "exec", Usage: "run `CMD` for each event instead of printing it"},
 		}, call.StreamFlags()...)),
 		Action: call.PlainAction(0, runEvents),

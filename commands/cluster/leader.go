@@ -26,19 +26,20 @@ its tasks. A majority of the voters confirms the answer while the command runs,
 so it is never out of date. Without a majority hb leader prints "unknown" after
 two seconds and exits 106.
 
-With -q or --is-self only the exit code answers: 0 if this node leads, 1 if not.
-To run a job on one machine only, hb leader run is safer: it also ends the job
-when another member becomes leader.
+With -q or --is-self, hb prints nothing. It exits 0 if this node is the leader,
+and 1 if it is not. To run a command on one machine only, hb leader run is
+safer, because it also ends the command when another member becomes leader.
 
---stale asks nobody else. It prints the leader that this node last knew, and how
-old that is.
+With --stale, this node answers without asking the voters, so the command also
+works without a majority. It prints the leader that this node last knew, and
+says how old that information is. Another member may have become leader since.
 
 Examples:
 
     hb leader
     hb leader --is-self || echo "another member leads"`,
 		Flags: append([]cli.Flag{
-			&cli.BoolFlag{Name: "is-self", Usage: "print nothing (without -o); exit 0 if this node leads, else 1"},
+			&cli.BoolFlag{Name: "is-self", Usage: "exit 0 if this node is the leader, and 1 if not; print nothing unless you give -o"},
 			&cli.BoolFlag{Name: "stale", Usage: "print the leader that this node last knew, without asking others"},
 			&cli.BoolFlag{Name: "wait", Usage: "wait until there is a leader"},
 			&cli.BoolFlag{Name: "watch", Usage: "print the time and the leader at each change"},
@@ -48,8 +49,9 @@ Examples:
 			Name:      "transfer",
 			Usage:     "make another voter the leader",
 			ArgsUsage: "[NODE]",
-			Description: `Makes NODE, a voter's name or ID, the leader and prints it; without NODE the
-leader chooses the best voter. Other hb commands do not fail meanwhile.
+			Description: `Makes the voter NODE (a name or an ID) the leader, and prints the new leader.
+Without NODE, the present leader chooses the best voter. Other hb commands do
+not fail during the change.
 
 Examples:
 

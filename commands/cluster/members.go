@@ -27,11 +27,11 @@ func MembersCommand() *cli.Command {
 		Name:      "members",
 		Usage:     "list the members of the cluster",
 		ArgsUsage: "[NAME...]",
-		Description: `Lists the members as this node sees them, or only those that you name: by name,
-by ID or by a quoted pattern like 'web*'. On a terminal, a list of more than 50
-members shows only voters and members with a problem (including those that are
-drained or too busy for tasks). To see the others, give --all, --status or a
-NAME, or read the list through a pipe (hb members | less).
+		Description: `Lists the members as this node sees them. To list only some, give their names,
+their IDs or a quoted pattern like 'web*'. If there are more than 50 members, a
+terminal shows only the voters and the members that have a problem, are drained
+or are too busy for tasks. To see the others, give --all, --status or a NAME, or
+read the list through a pipe (hb members | less).
 
     STATUS    alive; suspect (it did not answer, but may still do so); dead; left
               (on purpose); or unreachable (this node hears nothing of it, and
@@ -46,25 +46,31 @@ NAME, or read the list through a pipe (hb members | less).
     CONTACT   how long ago the last UDP packet came directly from it; this grows
               with the size of the cluster. It is not in -o plain
 
-Members that left more than an hour ago appear only with --status left or by
-name. Below the table, on stderr, stand the problems of the cluster and its
-members, or those of the members that you select; hb status adds those of jobs.
-JSON has "blame", which says who suspects
-a member and why, and "isolated".
+Members that left more than an hour ago appear only if you name them or give
+--status left.
+
+Below the table, hb prints on stderr the problems of the cluster and its
+members. If you select members, it prints only their problems. hb status also
+shows the problems of jobs.
+
+The JSON has two more keys. "blame" says who suspects a member, and why.
+"isolated" is true if this node hears no other member.
 
 A machine that hb join has let in, but whose node has never reached the cluster,
-is pending. It is no member yet, but holds its name and can become one at any
-time, until hb forget removes it. hb names pending machines below the table, and
-lists them with --status pending. In JSON they are in "pending".
+is pending. It is not a member yet, but its name is taken, and it can become a
+member at any time until hb forget removes it. hb names pending machines below
+the table, and lists them with --status pending. In JSON they are under the key
+"pending".
 
-Workers (hb help token create) follow the members, with the role worker and
-their POOL. They choose their own names and tags, so scripts get them only on
-request: in JSON they are in "workers", and other formats need --workers.
+In the table, workers (hb help token create) follow the members, with the role
+worker and their POOL. Workers choose their own names and tags, so a script does
+not get them mixed in with the members. In JSON they are under the key
+"workers". The other formats for scripts list them only with --workers.
 
---agreed shows what the majority agrees on: up, down or left. A quorum confirms
-that the list is current; without one the exit code is 106. With --stale hb asks
-no quorum: the list is what this node knows, and stderr says how old that may
-be.
+--agreed shows the state that the majority has agreed on: up, down or left. A
+majority of the voters confirms that the list is current. If no majority
+answers, hb exits 106. If you add --stale, hb does not ask the voters. It prints
+what this node knows, and says on stderr how old that may be.
 
 hb members exits 1 if no member matches, and 66 if there never was a member
 called NAME.

@@ -25,15 +25,19 @@ func StatusCommand() *cli.Command {
 		Usage: "show the state of this node and its cluster on one page",
 		Description: `Describes this node and what it knows of its cluster: the leader, how much of
 the replicated log it has applied, and how many voters the cluster can still
-lose. HEALTH is healthy, degraded (a member is missing, suspect, unfit or impaired, a
-link is broken, or the queue is full), isolated (this node hears no other
-member) or no-quorum.
+lose. HEALTH is one of these words:
 
-Below it stand the problems that this node knows, each with its code, its cause
-and what to do; hb-problems(7) lists them. Those of jobs do not change HEALTH.
-The exit code is 0 whenever the node answers.
+    healthy     none of the following applies
+    degraded    a member is missing or suspect, cannot start tasks or does not
+                keep up; or a link is broken; or the queue of tasks is full
+    isolated    this node hears no other member
+    no-quorum   no majority of the voters confirms a leader
 
-With --json, "pools" has what an autoscaler needs (hb-workers(7)).
+Below that, hb prints the problems that this node knows, each with its code, its
+cause and what to do. hb-problems(7) lists all problems. The problems of jobs do
+not change HEALTH. The exit code is 0 whenever the node answers.
+
+With --json, the key "pools" has what an autoscaler needs (hb-workers(7)).
 
 Examples:
 

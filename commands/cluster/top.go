@@ -17,18 +17,19 @@ func TopCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "top",
 		Usage: "watch members, tasks and events on the terminal",
-		Description: `Shows the cluster as this node sees it, and updates it all the time: the leader,
-the log, the number of waiting and running tasks, the progress of running lists,
-and each member with its stress (0 idle, 1000 saturated), round-trip time, tasks
-(running/slots) and the number of log entries that it has yet to apply.
+		Description: `Shows the cluster as this node sees it, and keeps the screen up to date. At the
+top are the leader, the log, the numbers of waiting and running tasks, and the
+progress of running lists. Each member has a row with its stress (0 is idle,
+1000 is saturated), its round-trip time, its running tasks and its slots, and
+the number of log entries that it has yet to apply.
 
-Below are recent events (without those of tasks, and only the newest
-schedule-fired and schedule-skipped; hb events shows all) and, if there is room,
-the newest tasks.
+Below the members are recent events and, if there is room, the newest tasks. hb
+top leaves out the events of tasks, and shows only the newest schedule-fired and
+schedule-skipped events. hb events shows all events.
 
-Keys: q quits, / shows only members whose row has certain words (dead, zone=a,
-web1), and ? lists the others. If there are more than 50 members, those with a
-problem come first until you sort them.
+Press q to quit, and ? for a list of all keys. Press / to show only the members
+whose row has certain words, such as dead, zone=a or web1. If there are more
+than 50 members, those with a problem come first until you sort the rows.
 
 If the output is not a terminal, hb top prints one page, or more with --count or
 --for. With TERM=dumb it prints page after page until you end it.

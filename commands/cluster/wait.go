@@ -30,10 +30,11 @@ func WaitCommand() *cli.Command {
     voters=N        the cluster has at least N voters
     applied=INDEX   this node has applied the log up to INDEX
     gone=NODE       the majority agrees that NODE (a name or an ID) is down, or
-                    it has left or was forgotten; 66 if it never was a member
+                    NODE has left or was forgotten; the exit code is 66 if NODE
+                    never was a member
 
-It also waits for the node to start. With --timeout it exits 124 if the
-conditions do not hold in time, and 69 if no node has answered.
+hb wait also waits for the node to start. If the time of --timeout runs out, it
+exits 124, or 69 if no node has answered by then.
 
 Examples:
 

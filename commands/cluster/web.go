@@ -32,26 +32,35 @@ func WebCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "web",
 		Usage: "show the cluster on a page in your browser",
-		Description: `Opens a page in your browser that shows the cluster: what is wrong and what to do
-about it, a timeline of up to 24 hours, events, schedules with their last runs,
-locks, tasks by job and their output, running lists, pools, members with their
-load over the last hour, and which members reach each other. Each schedule, list,
-task and member has a page with its own URL. The page changes nothing.
-Without a browser (xdg-open and a display) hb web only prints the link.
+		Description: `Opens a page in your browser that shows the cluster. The page says what is wrong
+and what to do about it. It has a timeline of up to 24 hours, and shows events,
+schedules with their last runs, locks, tasks and their output, running lists and
+pools. It also shows each member's load over the last hour, and which members
+reach each other. Each schedule, list, task and member has a page with its own
+URL. You cannot change anything on these pages, and they show only what your
+user may see with other hb commands.
 
-hb web serves the page on 127.0.0.1 until ^C, or until the page has been closed for
-an hour. The link works once, in one browser. If it is used again, hb web prints a
-new one. The page shows what this user may see of the node.
+hb web serves the page on 127.0.0.1 until you press ^C, or until the page has
+been closed for an hour. If there is no browser (no xdg-open, or no display), hb
+web only prints the link. The link works once, in one browser. If somebody uses
+it again, hb web prints a new link.
 
-To open the page on a phone, or on another machine without hb, forward a port with
-ssh, as in the last example, and open the link there.
+To open the page on a phone, or on another machine without hb, forward a port
+with ssh, as in the last example, and open the link there.
 
-To share the page as a dashboard for a team, give --listen unix:PATH, and put a
-reverse proxy with TLS and a login in front of that socket; hb-operations(7) has
-a unit and a configuration for nginx. hb then serves the page until it is stopped,
-and asks for no link. Whoever can open the socket sees what this user may see, so
-hb refuses to do that as an administrator. Only this user and the group of
---group can open it.
+A DASHBOARD FOR A TEAM
+
+With --listen unix:PATH, hb web serves the page on a Unix socket until you stop
+it, and visitors need no special link. The page has no login of its own, so put
+a reverse proxy with TLS and a login in front of the socket. hb-operations(7)
+has a systemd unit and a configuration for nginx.
+
+By default, only the user who runs hb web can open the socket. To let the proxy
+open it, name the proxy's group with --group. The user who runs hb web must be
+in that group, too.
+
+Every visitor sees whatever the user who runs hb web may see. hb therefore
+refuses --listen if that user is an administrator.
 
 Examples:
 
@@ -63,7 +72,7 @@ Examples:
 		Flags: []cli.Flag{
 			&cli.IntFlag{Name: "port", Usage: "serve the page on `PORT` (default: a free one)"},
 			&cli.StringFlag{Name: "listen", Usage: "serve the page permanently on the socket `unix:PATH`, for a reverse proxy"},
-			&cli.StringFlag{Name: "group", Usage: "with --listen: let the group `NAME` open the socket, like www-data"},
+			&cli.StringFlag{Name: "group", Usage: "with --listen: let users in the group `NAME` open the socket; give the proxy's group, like www-data"},
 			&cli.BoolFlag{Name: "no-browser", Usage: "only print the link"},
 		},
 		Action: call.PlainAction(0, runWeb),

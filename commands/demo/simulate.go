@@ -40,40 +40,46 @@ func simulateDetectorsCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "detectors",
 		Usage: "measure failure detectors and compare them with theory",
-		Description: `Crashes members of a simulated cluster, and measures how soon the others notice,
-how often they suspect a living member, how many packets this takes and how fast
-the news spreads, and compares this with theory. --detector, --nodes and --loss
-accept several values, separated by commas or in repeated flags; each
-combination gets a row.
+		Description: `Crashes members of a simulated cluster, and compares what happens with theory.
+It measures how soon the other members notice a crash, how often they suspect a
+living member, how many packets this takes, and how fast the news spreads.
+
+--detector, --nodes and --loss accept several values, separated by commas or in
+repeated flags; each combination gets a row.
 
 Times are in periods (--period). The columns:
 
-    DETECTED  from a crash until a member suspects the crashed one, on average;
-              P99, MAX, THEORY and BOUND (the longest without packet loss) belong
-              to it
-    DEAD      from a crash until the first, and until the last member considers
-              the crashed one dead
-    MISSED    crashes that not every member knew in time
-    MISTAKES  how often a living member is suspected, per member and period, with
-              the 95 % confidence interval; THEORY; COUNT is how many there were
-    SENT      datagrams that a member sends per period; MOST is the busiest
-              member's number, THEORY the expected one, BYTES their size together
-    SPREAD    from the first suspicion until half of the members know; P99 and
-              ALL until 99 % and all of them do; THEORY is for all
+    DETECTED  the average time from a crash until a member suspects the crashed
+              member. The next columns are about the same time: its 99th
+              percentile (P99), its maximum (MAX), the value that theory expects
+              (THEORY), and the longest possible without packet loss (BOUND)
+    DEAD      the time from a crash until the first member considers the crashed
+              member dead, and the time until the last member does
+    MISSED    the crashes that some member did not learn of in time
+    MISTAKES  how often a living member is suspected, per member and period,
+              with the 95 % confidence interval. THEORY is the expected rate,
+              and COUNT is the number of mistakes
+    SENT      the datagrams that a member sends per period. MOST is the number
+              for the busiest member, THEORY is the expected number, and BYTES
+              is the total size of a member's datagrams
+    SPREAD    the time from the first suspicion until half of the members know.
+              P99 is the time until 99 % know, ALL is the time until all know,
+              and THEORY is the expected value of ALL
 
-A crashed machine is silent. With --refuse only the process crashes: its host
-answers that no process listens, and closes the connections by which three
-others watch it; --exit is the time that this takes. --processors and --handling
-simulate a cluster that runs on one machine, as in tests.
+By default the whole machine crashes, and is silent. With --refuse only the
+node's process crashes. Its machine then answers that no process listens, and
+closes the connections by which three other members watch the node. --exit sets
+how long the machine takes to do that. --processors and --handling simulate a
+cluster whose members all run on one machine, as in tests.
 
 --pure leaves out everything that hb adds to the published algorithms, so the
 results must match the theory. SWIM then runs in synchronous rounds with random
-targets, as its paper computes it. Where mistakes are too rare to count, more of
-its packets are lost and the results are weighted accordingly; COUNT then has a
-*.
+targets, as its paper computes it. If mistakes are too rare to count, the
+simulator loses more packets than you asked for, and weights the results to make
+up for that. COUNT is then marked with an asterisk.
 
-With --config, the [detector] kind, spread and period of that file apply, unless
-a flag overrides them.
+With --config, the keys "kind", "spread" and "period" under [detector] in that
+file apply, unless a flag overrides them.
 
 Examples:
 
@@ -90,7 +96,7 @@ Examples:
 			&cli.StringSliceFlag{Name: "loss", Usage: "lose datagrams with probability `P` (default: 0)"},
 			&cli.DurationFlag{Name: "delay", Value: time.Millisecond, Usage: "a datagram takes `DURATION` on average (default: 1ms)"},
 			&cli.IntFlag{Name: "indirect", Value: 3, Usage: "with swim: `K` other members ping a member that did not answer (default: 3)"},
-			&cli.IntFlag{Name: "kills", Value: 200, Usage: "crash `N` members (default: 200); if this is more than a tenth of them, in several runs"},
+			&cli.IntFlag{Name: "kills", Value: 200, Usage: "crash `N` members (default: 200); if N is more than a tenth of the members, the crashes are spread over several runs"},
 			&cli.DurationFlag{Name: "period", Value: time.Second, Usage: "each member sends a probe or heartbeat every `DURATION` (default: 1s)"},
 			&cli.DurationFlag{Name: "time", Usage: "watch the members for `DURATION` before the first crash (default: 20 periods)"},
 			&cli.Uint64Flag{Name: "seed", Value: 1, Usage: "the random seed (default: 1); the same `N` gives the same output"},

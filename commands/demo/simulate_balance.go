@@ -22,32 +22,40 @@ func simulateBalanceCommand() *cli.Command {
 speeds, and compares the result with simpler policies and with the optimum:
 
     MAKESPAN   the time until all tasks have ended
-    BOUND      a time that no policy can beat: all the work divided by all the
-               speed, or the largest tasks on the fastest cores, for the tasks
-               that arrive from any moment on
+    BOUND      a time that no policy can beat. It is the total work divided by
+               the total speed, or the time that the largest tasks take on the
+               fastest cores. If tasks arrive over time, the same is computed
+               from each arrival on, for the tasks that are still to come
     OVER       MAKESPAN divided by BOUND, on average; WORST is the worst run
-    LEARNING   with learned estimates: MAKESPAN divided by the least that any
-               policy can have on average that learns how long a task takes
-               only when it has ended
-    IMBALANCE  the member with the most work for its capacity, compared with all
-               members together
+    LEARNING   only with learned estimates: MAKESPAN divided by the best average
+               that a policy can reach if it learns the length of a task only
+               when the task has ended
+    IMBALANCE  the work of the busiest member relative to its capacity, compared
+               with the same ratio for the whole cluster
 
-A task takes ten seconds on average on a core of speed 1. Members have --slots
-cores, with speeds spread evenly over --speeds. With known estimates, tasks
-state their size, with an --error. With learned ones they have one of ten names
-instead; tasks of one name differ by a fifth, and members misjudge their own
-speed by as much. Members report their load every --stale. Other programs use a
-share of each member (--others) that changes now and then. --straggler makes one
-member slower after a third of the time; BOUND then assumes that the scheduler
-knows at once, and SPARED is the number of the member's reports after which it
-got no more tasks.
+A task takes ten seconds on average on a core of speed 1. Each member has the
+number of cores that --slots gives. The speeds of the members are spread evenly
+over the range of --speeds. Members report their load at the interval of
+--stale.
 
-Each task takes one core, or what --needs says, out of what members have
-(--has); BOUND then depends on the scarcest resource. first-fit and best-fit
-keep one queue for all members and know at once what is free: first-fit gives a
-task to the first member with room for it, best-fit gives a member the task
-whose needs are closest to what it has free. The other policies, except hb,
-assign each task when it arrives.
+With --estimates known, each task states its size, and --error sets how wrong
+that statement is. With --estimates learned, each task has one of ten names
+instead, and the scheduler learns a size for each name. Tasks with the same name
+differ in size by a fifth, and members misjudge their own speed by a fifth, too.
+
+With --others, other programs use a share of each member, and that share changes
+now and then. --straggler makes one member slower after a third of the time.
+BOUND then assumes that the scheduler knows of this at once. The column SPARED
+says how many load reports the slow member sent before it got no more tasks.
+
+Each task takes one core, unless --needs says otherwise. --has says what each
+member has besides cores. With these flags, BOUND depends on the scarcest
+resource.
+
+The policies first-fit and best-fit keep one queue for all members, and know at
+once what is free. first-fit gives a task to the first member with room for it.
+best-fit gives a member the task whose needs are closest to what the member has
+free. The other policies, except hb, assign each task when it arrives.
 
 Where a flag's value can be a list, separate values by commas, or say all.
 

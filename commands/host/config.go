@@ -15,9 +15,10 @@ func ConfigCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "config",
 		Usage: "check, print or reload the configuration",
-		Description: `hb.toml(5) describes the configuration. hb reads the file named by --config or
-HB_CONFIG; without them, root's is /etc/hb/hb.toml and that of other users
-$XDG_CONFIG_HOME/hb/hb.toml. If there is no file, the defaults apply.
+		Description: `hb.toml(5) describes the configuration. hb reads the file that --config or
+HB_CONFIG names. Without these, it reads /etc/hb/hb.toml for root, and
+$XDG_CONFIG_HOME/hb/hb.toml for other users. If there is no file, the defaults
+apply.
 
 Examples:
 
@@ -27,14 +28,14 @@ Examples:
 		}),
 		Subcommands: []*cli.Command{
 			{Name: "check", Usage: "check the configuration for errors", ArgsUsage: "[FILE]", Action: call.PlainAction(1, runConfigCheck),
-				Description: `Prints each error on one line and exits 78. If there is none, it prints nothing
-and exits 0. The lines have this format:
+				Description: `Prints each error in the configuration on one line, and exits 78. If there is no
+error, it prints nothing and exits 0. The lines have this format:
 
     FILE:LINE:COL: key: what is wrong: what would be right
 
-Settings that are valid but give more rights than they seem to, such as a file
-that everybody may write to, get a warning on stderr and do not change the exit
-code.
+hb also warns on stderr about settings that are valid but give more rights than
+they seem to, such as a file that everybody may write to. These warnings do not
+change the exit code.
 
 Examples:
 
@@ -48,17 +49,17 @@ changed, and those that need a restart of the node:
     applied: tasks.backup
     needs a restart: node.bind
 
-If the configuration has errors, the node keeps its old one. hb then prints the
-errors like hb config check, and exits 78.
+If the configuration has errors, the node keeps its old configuration. hb then
+prints the errors like hb config check, and exits 78.
 
-To reload all members, run it as a task; hb-jobs(7) shows how.
+To reload all members, run hb config reload as a task; hb-jobs(7) shows how.
 
 Examples:
 
     hb config reload`},
 			{Name: "show", Usage: "print the configuration in effect", Action: call.PlainAction(0, runConfigShow),
 				Description: `Prints the configuration in effect, including defaults, in the format of
-hb.toml, also with --json.
+hb.toml. --json does not change that format.
 
 Examples:
 

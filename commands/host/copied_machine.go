@@ -21,7 +21,7 @@ import (
 )
 
 func newMachineFlag() cli.Flag {
-	return &cli.BoolFlag{Name: "new-machine", Usage: "this machine is a copy of another: set that one's keys and data aside"}
+	return &cli.BoolFlag{Name: "new-machine", Usage: "this machine is a clone: set the original's keys and data aside, and make new keys"}
 }
 
 // checkMachine updates the record of the machine in a data directory, and returns an error if

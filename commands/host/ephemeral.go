@@ -26,22 +26,31 @@ import (
 	"hb/core/trust/pki"
 )
 
-const ephemeralHelp = `--ephemeral runs a throwaway worker, and needs neither root nor hb join. It takes
-a token for workers from HB_JOIN_TOKEN, which may also be @FILE, and joins at a
---seed under a unique name. Its files are in a private temporary directory; with
---data DIR that is made in DIR. It ignores the default hb.toml. It runs any
-command of its pool as the user who started it, so whoever may submit gets that
-account, and can read the token.
+const ephemeralHelp = `THROWAWAY WORKERS
 
-On SIGTERM, SIGINT, SIGHUP or SIGUSR1 it ends its tasks, leaves the cluster and
-deletes its directory. So it does after ten minutes without a leader, or after
-an hour if tasks still run, and then exits 69. If results are only on this
-machine, it keeps the directory and names it. If it is killed, the cluster
-forgets it after the token's --forget-after, or else after ten minutes.
+--ephemeral runs a throwaway worker, and needs neither root nor hb join. The
+worker takes a token for workers from HB_JOIN_TOKEN, which may also be @FILE. It
+joins under a unique name, through the member that --seed names. It ignores the
+default hb.toml. It keeps its files in a private temporary directory, which it
+creates in DIR if you give --data DIR.
 
---idle-exit stops a worker that has had no task for so long, with exit code 0.
-An ephemeral one also leaves. A worker with results that the members lack is not
-idle. hb-workers(7) has recipes for autoscalers, spot machines and Slurm.`
+Such a worker runs any command that is submitted to its pool, as the user who
+started the worker. So everybody who may submit tasks can use that account, and
+can read the token.
+
+On SIGTERM, SIGINT, SIGHUP or SIGUSR1 the worker ends its tasks, leaves the
+cluster and deletes its directory. If some results exist only on this machine,
+it keeps the directory and prints its path. If the worker is killed, the cluster
+forgets it after the token's --forget-after, or after ten minutes if the token
+has none.
+
+The worker also stops in this way after ten minutes without a leader, and then
+exits 69. If tasks are still running, it waits an hour instead of ten minutes.
+
+With --idle-exit, any worker stops with exit code 0 once it has had no task for
+DURATION. A worker with --ephemeral then also leaves the cluster. A worker does
+not count as idle while it has results that the members lack. hb-workers(7) has
+recipes for autoscalers, spot machines and Slurm.`
 
 // uniqueLength is how many random characters end the name of an ephemeral worker.
 const uniqueLength = 8

@@ -17,17 +17,18 @@ func InitCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "init",
 		Usage: "create a cluster, with this machine as its first member",
-		Description: `Creates a cluster: its certificate authority, and for this machine a key, a
-certificate and hb.toml. On stdout it prints only a join token, with which other
-machines can join for one day (hb join); hb token create makes more. Anyone who
-has a token can join: protect it like a password.
+		Description: `Creates a cluster. hb creates the cluster's certificate authority, and a key, a
+certificate and hb.toml for this machine. On stdout it prints only a join token,
+with which other machines can join for one day (hb join). hb token create makes
+more tokens. Anyone who has a token can join, so protect it like a password.
 
 Run hb init on one machine only; all others join. If you run it again on the
 same machine, it prints the same token and exits 0. It refuses a data directory
 that belongs to another cluster (exit code 65).
 
-On a copy of another machine (see hb help node) hb init exits 65, too. With
---new-machine it sets the other's keys and data aside and creates a new cluster.
+hb init also exits 65 on a machine that is a clone of another (see hb help
+node). With --new-machine it sets the original's keys and data aside, and
+creates a new cluster.
 
 ` + setupHelp + `
 

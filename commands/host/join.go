@@ -32,63 +32,10 @@ import (
 // JoinCommand returns the command hb join.
 func JoinCommand() *cli.Command {
 	return &cli.Command{
-		Name:      "join",
-		Usage:     "join a cluster, with a token from one of its members",
-		ArgsUsage: "TOKEN|-|@FILE [HOST:PORT]",
-		Description: `Makes this machine a member of a cluster. The token comes from hb init or hb
-token create on a member. With it hb join asks a member for credentials, and
-writes them and hb.toml. To hide the token from other users of this machine,
-pass it on stdin (-), in a file (@FILE) or in HB_JOIN_TOKEN. A token that was
-created with --worker makes it a worker instead (hb help token create).
-
-HOST:PORT is the member to ask; without :PORT it is port 7117. If you name no
-member, hb join asks the [cluster] seeds of hb.toml, or finds a member by
-broadcast and multicast. If no member answers, it fails at once; with --timeout
-it tries again until that time is over (0: for ever), so that all machines can
-be set up at the same time.
-
-A worker that cannot connect directly uses the HTTP proxy in HTTPS_PROXY, unless
-NO_PROXY names the member. hb join stores both with the credentials, for the
-node. A member uses no proxy.
-
-hb join shows the token only to a member that proves that it belongs to the
-token's cluster. If you repeat hb join on a machine, this counts as one use of
-the token. A member whose certificate expired while it was off needs no token:
-its node renews the certificate when it starts.
-
-On a machine that has credentials, hb join asks the cluster whether it is a
-member. If so, it changes nothing and exits 0. If no member can be asked, it
-says so and exits 0. If the cluster was restored from a backup, or all members
-that this machine knew have been replaced, it joins again under its old ID and
-sets its log aside. A running node pauses for that, and goes on by itself.
-A worker takes the rights of the token. If that is expired, used up or revoked,
-it keeps its own, warns and exits 0, so that a boot script can repeat its line.
-
-On a copy of another machine (see hb help node) hb join exits 65. With
---new-machine it joins as a new member with new keys, and sets the original's
-keys and data aside. Unless hb.toml was edited, the original's name and
-advertised address are removed from it. The flag also works on a copy that hb
-has not noticed, if it has another name than the original; under the same name
-it does nothing.
-
---replace forgets a dead member with this machine's name, and names the tags,
-drain, promotion or demotion that are lost with it. With --timeout, it waits
-until the cluster has noticed that the old machine is down.
-
-A machine that hb forget removed joins as a new member. So does a machine on
-which you ran hb init by mistake, if you stop its node first and its cluster has
-no other member, task or schedule. hb keeps the old files in the data directory,
-under aside-N and similar names.
-
-Exit codes: 65 if the token is invalid or of another cluster, or the name is
-taken; 69 if no member answers; 77 if the token has expired, was revoked or is
-used up; 78 if this machine's clock is wrong.
-
-` + setupHelp + `
-
-Examples:
-
-    hb join @token web1:7117`,
+		Name:        "join",
+		Usage:       "join a cluster, with a token from one of its members",
+		ArgsUsage:   "TOKEN|-|@FILE [HOST:PORT]",
+		Description: joinHelp,
 		Flags: setupFlags(
 			&cli.StringSliceFlag{Name: "seed", Usage: "contact the node at `HOST:PORT` first, now and after a restart; may be repeated"},
 			&cli.BoolFlag{Name: "replace", Usage: "forget the dead member that has this machine's name"},

@@ -29,79 +29,15 @@ import (
 // NodeCommand returns the command hb node.
 func NodeCommand() *cli.Command {
 	return &cli.Command{
-		Name:  "node",
-		Usage: "run a node (the daemon) in the foreground",
-		Description: `Runs a node in the foreground until it gets SIGTERM or SIGINT. If it leads, it
-then makes another member leader. It ends its tasks (SIGTERM, and SIGKILL after
-30 s), writes its data to disk and exits. It stays a member of the cluster,
-which runs each task again on another member once it has ended here. Those with
---once are cancelled.
-
-A node reads hb.toml. It needs the credentials that hb init has written to its
-data directory on the first machine, and hb join on every other. Without them it
-exits 78.
-
---dev is for trying hb on one machine. The node needs no credentials, and anyone
-who can connect to it can run commands. It therefore listens on loopback only,
-neither sends nor answers beacons, and ignores the default hb.toml and the
-default paths: without --data it uses a temporary directory, without --bind a
-free port. It creates its own cluster, unless you name one with --seed or its
-data directory belongs to one. Once it is ready, it prints the line that tells a
-shell how to reach it:
-
-    export HB_SOCKET=/tmp/hb-dev-1234567890/hb.sock
-
-` + ephemeralHelp + `
-
-Restarts: a separate process, the runner, runs the tasks. If the node is killed,
-or ends by SIGUSR1 to be started again (for an upgrade), the tasks continue, and
-the next start of the node finds them, their output and their results. If no
-node starts again, the tasks run to their end; under systemd, systemctl stop
-'hb-tasks-*.scope' ends them. The runner ends the tasks of a --dev node after a
-minute, and those of any node at once if its data directory is gone or was
-temporary. If the runner is killed, its tasks die with it: the node reports them
-as lost, and the cluster runs them again, except those with --once.
-
-The node does not exit for problems that pass by themselves, like a machine that
-has no address yet or a clock that is years behind. It waits, and says what for
-in its log, in systemctl status and in hb status. When the machine's address
-changes, it tells the other members.
-
-If a bug keeps the node from applying an entry of the log, it prints the entry
-and a stack trace, and exits 65. It never skips the entry. hb-operations(7)
-describes the way out.
-
-Copies: the data directory records the machine ID, the hardware UUID and the
-host name. If one has changed, the node records the new value. If two have, the
-machine may be a clone with the keys of a member: the node starts, but contacts
-nobody and runs nothing, and hb status, hb check and hb doctor say so. On a new
-machine, run hb join --new-machine TOKEN; on the old one with new hardware, run
-hb recover --same-machine. The node then goes on by itself.
-
-Values that are missing or unreadable count as unchanged. So does the UUID in
-any container, and the machine ID in one of Docker, Podman or Kubernetes. A
---dev node checks nothing.
-
-hb config reload makes the node read hb.toml again (hb.toml(5) says which keys
-change). So does SIGHUP, at which a --dev node without an hb.toml exits. Under systemd the node reports its
-readiness and status and answers the watchdog. Tasks continue across systemctl
-reload hb and systemctl restart hb. A unit that needs the cluster, not only the
-node, waits for hb-online.target.
-
-The node creates its socket at the first of these paths: --socket; HB_SOCKET, if
-no other node answers there; the one in hb.toml; the default, which for a --dev
-node is hb.sock in its data directory.
-
-Examples:
-
-    hb node --dev --name web4 --seed 127.0.0.1:7117 --tag disk=big
-    HB_JOIN_TOKEN=@token hb node --ephemeral --seed web1 --idle-exit 5m`,
+		Name:        "node",
+		Usage:       "run a node (the daemon) in the foreground",
+		Description: nodeHelp,
 		Flags: call.GroupFlags(nodeFlagGroups(), slices.Concat([]cli.Flag{
 			&cli.BoolFlag{Name: "dev", Usage: "try hb on loopback, without credentials"},
 			&cli.StringFlag{Name: "name", Usage: "the node's `NAME` (default: the host's name)"},
 			&cli.StringFlag{Name: "data", Usage: "keep credentials, log and output of tasks in `DIR` (default: /var/lib/hb for root, with --dev a temporary one)"},
 			&cli.StringSliceFlag{Name: "seed", Usage: "contact the node at `HOST:PORT` first, with --dev to join its cluster; may be repeated"},
-			&cli.BoolFlag{Name: "join", Usage: "with --dev: never create a cluster (--seed implies this); without --seed, only for a data directory that belongs to one"},
+			&cli.BoolFlag{Name: "join", Usage: "with --dev: never create a cluster (--seed implies this); the node then needs --seed, or a data directory that already belongs to a cluster"},
 		}, addressFlags(), workerFlags())),
 		Action: call.PlainAction(0, runNode),
 	}

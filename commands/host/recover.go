@@ -20,80 +20,10 @@ import (
 // RecoverCommand returns the command hb recover.
 func RecoverCommand() *cli.Command {
 	return &cli.Command{
-		Name:      "recover",
-		Usage:     "restore a cluster that has lost most of its voters for good",
-		ArgsUsage: "[DIR...]",
-		Description: `Makes this node the only voter of its cluster, so that it can lead again. The
-node must be stopped. Use this only if most voters can never come back: if they
-can, start them, and nothing is lost.
-
-hb recover first prints what it will do and what may be lost; with --dry-run it
-stops there. It then asks for confirmation on a terminal; elsewhere it needs
---yes.
-
-    hb recover --dry-run
-
-To lose as little as possible, start from the most recent log: pass the data
-directories of other survivors, or copies of them, as arguments. hb recover
-compares the logs by the term and index of their last entry, names the most
-recent one and uses it. The logs of members that never voted count too. Without
-copies, run hb recover --dry-run on each machine and compare the numbers.
-
-hb recover refuses to run if you give it the directories of a majority of the
-voters (--force overrides this), or if a node runs on one of the directories.
-
-It changes nothing if the node is already the only voter, as in a cluster of one
-or two machines. If such a voter's disk was put back to an earlier copy, run hb
-recover --force before you start it, so that fencing tokens keep rising and no
-task with --once runs twice.
-
-Tasks that have not ended in that log may have run. Those with --once end as
-unknown, unless their time is still to come, and schedules with --once skip the
-times that they have missed. hb recover lists them, and what will run again.
-
-` + pausedHelp + `
-
-The cluster keeps its identity and starts a new epoch. Its log skips an entry
-for each millisecond since the last one, and more, so that fencing tokens keep
-rising; set this machine's clock first. It refuses the other members of the old
-epoch, because their logs may differ. Stop each of them, run this there, and
-start it again:
-
-    hb recover --rejoin --yes
-
-This moves the old log to aside-N in the data directory. The node joins under
-its old ID, through a member that [cluster] seeds in its hb.toml (or --seed)
-names, or one that it finds.
-
-Certificates: only voters hold the key of the cluster's certificate authority.
-If this node did not vote, hb recover creates a new authority, and all older
-certificates and tokens are void. On each other survivor, run hb join with a
-token from hb token create here, instead of hb recover --rejoin; they keep their
-IDs, tasks and tags.
-
---new-authority replaces the authority on purpose: use it if no member holds the
-key any more (hb check reports this) or if someone may have read a voter's disk.
-Stop all other members first. Forgotten members stay out.
-
---before is for a cluster whose nodes have stopped because a bug keeps hb from
-applying a log entry. Their message names the entry. Try another version of hb
-first, which loses nothing. Otherwise stop all members, and run this on one
-voter, which may be the only one:
-
-    hb recover --before 4711
-
-It gives up that entry and all later ones, and lists them. Machines that were
-forgotten in them are members again, and revoked tokens are valid again; it
-prints the commands that remove them. The old log is kept. The cluster starts
-paused, and events start no tasks either, so that you can remove the cause
-before hb resume --cluster. The other members then rejoin as above, and need hb
-0.7 or later. Without --before, hb recover refuses such a log. See
-hb-operations(7).
-
---same-machine is for a node that takes its machine for a copy (see hb help
-node). It records that this machine is the old one, changes no log and asks no
-question; a node that waits goes on by itself. The old machine must never run hb
-again. A recovery, or hb snapshot restore, records the same.`,
+		Name:        "recover",
+		Usage:       "restore a cluster that has lost most of its voters for good",
+		ArgsUsage:   "[DIR...]",
+		Description: recoverHelp,
 		Flags: call.GroupFlags([][2]string{
 			{"How to recover", "before paused new-authority force"},
 			{"Instead of a recovery", "rejoin same-machine"},
@@ -106,7 +36,7 @@ again. A recovery, or hb snapshot restore, records the same.`,
 			&cli.BoolFlag{Name: "new-authority", Usage: "create a new certificate authority: every other machine joins again with a token"},
 			&cli.Uint64Flag{Name: "before", Usage: "give up the log entry `ENTRY`, which hb cannot apply, and all later ones"},
 			pausedFlag(),
-			&cli.BoolFlag{Name: "force", Usage: "recover even an only voter, or if the directories of a majority of the voters are given"},
+			&cli.BoolFlag{Name: "force", Usage: "recover even if this node is the single voter, or if you give the directories of a majority of the voters"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask for confirmation"},
 		}),
 		Action: call.PlainAction(-1, runRecover),

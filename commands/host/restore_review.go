@@ -51,9 +51,9 @@ func pausedFlag() cli.Flag {
 	return &cli.BoolFlag{Name: "paused", Usage: "start no task and fire no schedule until hb resume --cluster"}
 }
 
-const pausedHelp = `With --paused the cluster starts no task, takes no new one and fires no schedule
-until hb resume --cluster. Meanwhile you can cancel tasks and pause schedules.
-All members then need hb 0.3 or later.`
+const pausedHelp = `With --paused, the cluster starts no task, accepts no new task and runs no
+schedule until you type hb resume --cluster. Meanwhile you can cancel tasks and
+pause schedules. --paused needs hb 0.3 or later on all members.`
 
 // pausedParagraph reminds of the pause, if it was asked for.
 func pausedParagraph(c *call.Call) []string {

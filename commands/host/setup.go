@@ -75,15 +75,19 @@ func addressFlags() []cli.Flag {
 	}
 }
 
-const setupHelp = `hb writes the values of the flags to hb.toml. If that file exists already, the
-flags must agree with it (exit code 65), though it may have more seeds. The
-credentials are in the data directory; only its owner can read them.
+const setupHelp = `FILES AND THE SERVICE
+
+hb writes the values of the flags to hb.toml. If that file exists already and
+contradicts a flag, hb exits 65. The file may list more seeds than the flags do.
+The credentials go to the data directory, where only the owner of that directory
+can read them.
 
 If systemd has the unit hb.service, hb enables and starts it. Without that unit,
-or with --no-start, hb prints on stderr the command that starts the node. If
-root runs the node, tasks run as the user hb unless hb.toml names another. The
-packages create this user; if it does not exist, create it with useradd --system
-hb.`
+or with --no-start, hb prints on stderr the command that starts the node.
+
+If root runs the node, tasks run as the user hb unless hb.toml names another
+user. The packages create the user hb. If it does not exist, create it with
+useradd --system hb.`
 
 // newSetup reads hb.toml, if there is one, and the flags.
 func newSetup(c *call.Call) (*setup, error) {

@@ -37,9 +37,10 @@ func SnapshotCommand() *cli.Command {
 		Usage: "save, inspect and restore snapshots of the cluster's state",
 		Description: `A snapshot is one file, with a checksum, that holds the state of the cluster at
 one entry of the replicated log: members, tasks, schedules, locks, values and
-settings. It also holds the files and lines of all schedules, and up to 256 MiB
-of those of open tasks, the smallest first. Nodes keep snapshots of their own;
-these commands are for backups outside the cluster.
+settings. The snapshot includes the --send files and the --each list of every
+schedule. For tasks that have not ended, it includes up to 256 MiB of such data,
+the smallest first. Nodes keep snapshots of their own; these commands are for
+backups outside the cluster.
 
 Examples:
 
@@ -52,23 +53,26 @@ Examples:
 				Flags: []cli.Flag{&cli.BoolFlag{Name: "stale", Usage: "save what this node knows, without asking a majority"}},
 				Description: `Saves to FILE (-: stdout) everything that was committed when the command
 started, and prints what the snapshot holds. An existing FILE is replaced only
-once the new one is complete. hb follows a symbolic link, and writes to a pipe
-or a device as it does to stdout. Without a majority of the voters, only --stale
-works.
+once the new snapshot is complete. If FILE is a symbolic link, hb follows it. If
+FILE is a pipe or a device, hb writes to it as it does to stdout. While the
+cluster has no majority of the voters, you can save a snapshot only with
+--stale.
 
-If this node cannot get some records of ended tasks or some files, or the files
-of open tasks exceed the limit, the snapshot is partial: it has everything else,
-and hb saves it with a warning. A snapshot in FILE that lacks less is then kept
-as FILE.before-N.
+A snapshot is partial if this node cannot get some files, or some records of
+ended tasks. It is also partial if the files of open tasks exceed 256 MiB. A
+partial snapshot has everything else, and hb saves it with a warning. If FILE
+already holds a snapshot that may have what the new one lacks, hb keeps the old
+snapshot as FILE.before-N.
 
 Examples:
 
     hb snapshot save cluster.snapshot`},
 			{Name: "inspect", Usage: "check a snapshot and show what it holds", ArgsUsage: "FILE", Action: call.PlainAction(1, withSnapshot(runSnapshotInspect)),
 				Description: `Checks the file of a snapshot and shows its cluster, its last log entry and what
-it holds. A partial snapshot lacks records of ended tasks, or the files of
-schedules or open tasks, and hb says which; it can be restored. hb exits 65 if
-the file is truncated or damaged, and 78 if a newer hb wrote it.
+it holds. If the snapshot is partial, hb says what it lacks: records of ended
+tasks, or the files of schedules or open tasks. A partial snapshot can still be
+restored. hb exits 65 if the file is truncated or damaged, and 78 if a newer hb
+wrote it.
 
 Examples:
 
@@ -88,35 +92,42 @@ Examples:
 	}
 }
 
-const restoreHelp = `Starts a lost cluster again: gives this machine a data directory with the state
-in the snapshot, as the cluster's only voter. The node here must be stopped;
-when you start it, it leads at once, and other machines can join.
+const restoreHelp = `Starts a cluster again from a snapshot. hb gives this machine a data directory
+with the state in the snapshot, and makes the machine the cluster's single
+voter. The node on this machine must be stopped. When you start the node, it
+becomes leader at once, and other machines can join.
 
-Use this only if the disks of all voters are lost: everything after the snapshot
-is gone. If any voter's disk survives, hb recover loses less. Restore a snapshot
-on one machine only: two restored nodes would be two clusters with the same
-identity.
+Everything that happened after the snapshot is lost. Use a restore if the disks
+of all members are lost, or to go back to an older version of hb after an
+upgrade; hb-operations(7) has the steps for both. If you have lost the voters
+but still have the disk of any member, hb recover loses less.
 
-Tasks that had not ended in the snapshot may have run since. hb lists them on
-stderr before it asks. Those with --once end as unknown, unless their time is
-still to come; hb task retry runs one again. All others run again. Schedules
-catch up on the times since the snapshot, except those with --once.
+Restore a snapshot on one machine only. Two restored nodes would be two clusters
+with the same identity.
+
+A task that is open in the snapshot may have run since. hb lists these tasks on
+stderr before it asks for confirmation. Open tasks with --once end as unknown,
+unless their start time is still to come; hb tasks retry runs such a task again.
+All other open tasks run again. Schedules make up for the times since the
+snapshot, except schedules with --once.
 
 ` + pausedHelp + `
 
-If the data directory holds older data of the same cluster, hb keeps that in
-before-N there; it refuses the directory of another cluster (exit code 65). The
-cluster keeps its identity and starts a new epoch. It refuses members that still
-have data of an older epoch, until hb recover --rejoin has moved that data
-aside.
+If the data directory holds older data of the same cluster, hb moves that data
+to the subdirectory before-N. If it holds data of another cluster, hb exits 65.
 
-Set this machine's clock first. The log skips an entry for each millisecond
-since the snapshot, and more, so that fencing tokens keep rising, even if the
-snapshot was restored before.
+The cluster keeps its identity, but starts a new epoch, which is a new history
+of its log. It refuses each member that still has data of an older epoch. Run hb
+recover --rejoin on such a member to move that data aside.
 
-On a machine without the key of the cluster's certificate authority, such as a
-new one, hb creates a new authority. Then every other machine, including old
-members, joins with hb join and a token from hb token create here.`
+Set this machine's clock before you restore. Fencing tokens must keep rising,
+even if the same snapshot was restored before. So hb raises the numbers of the
+log's entries by more than the milliseconds that have passed since the snapshot.
+
+If this machine lacks the key of the cluster's certificate authority, as a new
+machine does, hb creates a new authority. Every other machine must then run hb
+join, even if it was a member before. Create the token for that on this machine,
+with hb token create.`
 
 // saveTimeout is how long saving a snapshot may take, unless --timeout is given.
 const saveTimeout = 12 * time.Hour

@@ -44,27 +44,38 @@ Examples:
 machines. Anyone who has it can join: protect it like a password. The cluster
 stores no copy, so it cannot show the token again.
 
+TEMPORARY MACHINES
+
 --forget-after is for machines that come and go, like those that a cloud starts
-and stops with the load. The cluster forgets a member that joined with such a
-token once it has been down for that long, as hb forget does, but the token
-stays good for the next machine. Choose more time than a machine needs for a
-restart.
+and stops with the load. If a machine has joined with such a token and stays
+down for DURATION, the cluster removes it automatically. Unlike hb forget, this
+removal does not revoke the token, so the next machine can still use it. Choose
+more time than a machine needs for a restart.
 
-A member that votes is never forgotten; the cluster gives its vote to another
-member first, if there is one. A forgotten machine that comes back joins again
-by itself, as a new member, if the token is still good: it keeps the token with
-its credentials.
+The cluster never removes a voter automatically. It first gives the vote to
+another member, if there is one.
 
-With --worker, machines join as workers of POOL. Root on a member controls the
-whole cluster; a worker only runs tasks. It has no log, no vote and no open
-port. It only needs to reach the TCP port of one member (hb-workers(7)).
-It gets the tasks with --pool POOL. With --any-task it also gets those without
---pool, except hb copy, --on, --all and hooks. Its hb.toml must allow them.
+A temporary machine stores the token with its credentials. If the machine comes
+back after its removal and the token is still good, it joins again by itself, as
+a new machine.
 
-On a worker, hb status, check, doctor, members, wait ready, tag, drain, resume
-and leave concern that machine, and hb get reads what --values allows. All else
-is refused, also in tasks. To change a worker's rights, run hb join there with
-another token of its pool.
+WORKERS
+
+With --worker, machines join as workers of POOL, and not as members. Root on a
+member controls the whole cluster, whereas a worker only runs tasks. A worker
+has no log, no vote and no open port. It only needs to reach the TCP port of one
+member (hb-workers(7)).
+
+A worker gets the tasks that are submitted with --pool POOL. If its token has
+--any-task, it also gets tasks without --pool. That excludes hb copy, tasks with
+--on or --all, and the commands of --on-failure. In any case a worker runs only
+what its own hb.toml allows.
+
+Few commands work on a worker. hb status, check, doctor, members, wait ready,
+tag, drain, resume and leave apply to that worker alone. hb get reads the values
+that --values allows. The worker refuses all other commands, even if a task runs
+them. To change a worker's rights, run hb join on the worker with another token
+of its pool.
 
 Examples:
 
@@ -73,13 +84,13 @@ Examples:
     hb token create --worker spot --secret db-password --values app/ >token`,
 				Flags: []cli.Flag{
 					&cli.DurationFlag{Name: "ttl", Value: enroll.FirstToken, Usage: "the token expires after `DURATION` (default: 1d)"},
-					&cli.DurationFlag{Name: "forget-after", Usage: "forget members that joined with it once they are down for `DURATION` (default: never)"},
+					&cli.DurationFlag{Name: "forget-after", Usage: "remove a machine that joined with this token once it has been down for `DURATION` (default: never)"},
 					&cli.UintFlag{Name: "uses", Usage: "at most `N` machines can join with it (default: any number)"},
 					&cli.StringFlag{Name: "worker", Usage: "machines join as workers of `POOL`, not as members"},
 					&cli.BoolFlag{Name: "any-task", Usage: "these workers also get tasks without --pool"},
 					&cli.DurationFlag{Name: "down-after", Usage: "run the tasks of such a worker elsewhere only once it is silent for `DURATION` (default: 10s)"},
-					&cli.StringSliceFlag{Name: "secret", KeepSpace: true, Usage: "their tasks may get the secret `KEY`; may be repeated"},
-					&cli.StringSliceFlag{Name: "values", KeepSpace: true, Usage: "they may read the values whose keys begin with `PREFIX`; may be repeated"},
+					&cli.StringSliceFlag{Name: "secret", KeepSpace: true, Usage: "the tasks of these workers may get the secret `KEY`; may be repeated"},
+					&cli.StringSliceFlag{Name: "values", KeepSpace: true, Usage: "these workers may read the values whose keys begin with `PREFIX`; may be repeated"},
 				}},
 			{Name: "list", Usage: "list the join tokens", Action: call.PlainAction(0, runTokenList), Description: tokenHelp + `
 
@@ -87,11 +98,13 @@ Examples:
 
     hb token list -o plain`},
 			{Name: "revoke", Usage: "revoke a join token before it expires", ArgsUsage: "ID|TOKEN", Action: call.PlainAction(1, runTokenRevoke),
-				Description: `Revokes a token, named by its ID or by the token itself: no more machines can
-join with it. Those that have joined stay members; hb forget removes a member.
+				Description: `Revokes a token, so that no more machines can join with it. Name the token by
+its ID, or give the token itself. Machines that have already joined stay in the
+cluster; hb forget removes them.
 
-A machine that has joined with it, but has not started its node, can also still
-become a member. hb names such machines on stderr; hb forget keeps them out.
+A machine that has run hb join with the token, but has not started its node yet,
+can still become a member. hb lists such machines on stderr. To keep one out,
+run hb forget for it.
 
 Examples:
 
@@ -103,11 +116,12 @@ Examples:
 const tokenHelp = `Lists the join tokens:
 
     EXPIRES   when machines can no longer join with it
-    USED      how many machines have joined with it, of how many may
+    USED      how many machines have joined with it, and how many are allowed to
     STATE     good, expired, revoked or "used up"
-    FORGETS   how long a member that joined with it can be down before the cluster
-              forgets it (only shown if a token has --forget-after)
-    WORKER    the pool and the rights of a token for workers (likewise)
+    FORGETS   how long a machine that joined with it can be down before the
+              cluster removes it (only shown if a token has --forget-after)
+    WORKER    the pool and the rights of a token for workers (only shown if
+              there is such a token)
 
 The cluster stores only hashes of the tokens, so it cannot show them again.`
 

@@ -33,28 +33,33 @@ func CheckCommand() *cli.Command {
 
     HB WARNING - dead: c; lab: 2 of 3 members alive, leader b | alive=2;;;0;3 dead=1;0;;0 ...
 
-It is CRITICAL if no node answers within five seconds, the node is in no cluster
-or hears no other member, or no quorum confirms a leader. It is UNKNOWN if hb
-check could not look: a flag is wrong, or this user may not use the socket. Many
-monitoring systems end a plugin after ten seconds; --timeout changes the five.
+The result is CRITICAL if no node answers within five seconds, if the node is in
+no cluster or hears no other member, or if no majority confirms a leader.
+--timeout changes the five seconds, but many monitoring systems end a plugin
+after ten. The result is UNKNOWN if hb check could not ask the node, because a
+flag is wrong or this user may not use the socket.
 
-The line has the problems that hb status shows, and -v adds their codes, causes
-and remedies. hb-problems(7) lists them with their severities; a note changes no
-exit code. --warning CODE= switches a warning off, and --warning CODE=0 warns of
-a note.
+The line names the problems that hb status shows, and -v adds their codes,
+causes and remedies. hb-problems(7) lists the problems with their severities. A
+problem with the severity "note" does not change the exit code. To get a warning
+for such a problem, give --warning CODE=0. To switch the warning for a problem
+off, give --warning CODE= with nothing after the equals sign.
 
-In addition, each of these figures can have a range outside of which hb check
-warns or is critical:
+hb check also measures the following figures. With --warning and --critical you
+can give each figure a range, and hb check reports a value outside that range:
 
 ` + figureList() + `
 ` + strings.Join(render.Fill([]string{check.DefaultsText()}, 80), "\n") + `
 
-Ranges follow the plugin guidelines: 10 means 0 to 10, 10: means 10 or more,
-~:10 means 10 or less, 10:20 means between, and @10:20 means not between. An
-empty range removes a default: --warning dead= --critical dead=1
+Ranges are written as for other monitoring plugins. 10 allows 0 to 10, 10:
+allows 10 or more, ~:10 allows 10 or less, 10:20 allows 10 to 20, and @10:20
+allows everything but 10 to 20. An empty range removes a default. For example,
+--warning dead= --critical dead=1 accepts one dead member, and is critical for
+more.
 
---prometheus prints the same figures for node_exporter's textfile collector. A
-node's own metrics have more, but cannot say that the node is down.
+--prometheus prints the same figures for node_exporter's textfile collector. The
+node's own metrics have more detail, but they cannot report that the node is
+down.
 
 As in other plugins, -t 10 and --timeout 10 mean seconds, -v prints more, -V
 prints the version, and --help and -V exit 3.

@@ -30,25 +30,29 @@ func DoctorCommand() *cli.Command {
 		ArgsUsage: "[HOST[:PORT]]",
 		Description: `Checks everything that a node needs: configuration, data directory and disk,
 credentials, socket, interfaces, ports, addresses, this machine's firewall and
-the local network, and the settings of NFS and logind that hb-batch(7) asks for.
-If a node runs, it adds the problems that hb status shows, and
-checks whether each member answers over UDP and TCP. Of a broken link
-it tells packet loss, a small MTU, a cut of one direction, a duplicate address
-and a firewall apart. For each problem it says why it matters and what to do.
+the local network. It also checks the settings of NFS and logind that
+hb-batch(7) asks for. For each problem it says why it matters and what to do.
+
+If a node is running, hb doctor adds the problems that hb status shows, and
+checks whether each member answers over UDP and TCP. If a link is broken, it
+looks for the cause: packet loss, a small MTU, a link that works in only one
+direction, a duplicate address or a firewall.
 
 hb doctor changes nothing and works without a node, so you can use it before a
-machine joins, or when hb join has failed: with HOST[:PORT] it contacts that
-member as hb join would, and with --token it asks there whether the token is
-valid.
+machine joins, or when hb join has failed. With HOST[:PORT] it contacts that
+member as hb join would. With --token it also asks that member whether the token
+is valid.
 
 Run it as root to see more: firewalls, other machines with a member's IPv4
 address, and files and processes of other users. If another user runs the node,
-hb doctor checks that node, and says what it may not see.
+hb doctor checks that node, and says what it could not check for lack of
+permission.
 
 Each finding is ok, note, warn or bad. The exit code is 1 if any is warn or bad.
-Problems of jobs are notes here. With -o plain each line has an ID, the severity,
-the problem, why it matters and what to do. IDs do not change between versions;
-those of the node's problems are their codes in hb-problems(7).
+Problems of jobs are notes here. With -o plain each line has an ID, the
+severity, the problem, why it matters and what to do. The IDs do not change
+between versions. For a problem that the node reports, the ID is the problem's
+code in hb-problems(7).
 
 Examples:
 
@@ -60,8 +64,8 @@ Examples:
 			&cli.BoolFlag{Name: "wrong", Usage: "print only what is not ok"},
 			// The remaining arguments are those of hb join.
 			&cli.StringSliceFlag{Name: "bind", Usage: "check whether a node can listen on `IP:PORT`, as with hb join --bind; may be repeated"},
-			&cli.StringSliceFlag{Name: "advertise", Usage: "check the `ADDRESS` as that of hb join --advertise"},
-			&cli.StringSliceFlag{Name: "interface", Usage: "check the network interface `IF` as that of hb join --interface; may be repeated"},
+			&cli.StringSliceFlag{Name: "advertise", Usage: "check whether `ADDRESS` would work for hb join --advertise"},
+			&cli.StringSliceFlag{Name: "interface", Usage: "check whether the network interface `IF` would work for hb join --interface; may be repeated"},
 		},
 		Action: call.PlainAction(1, runDoctor),
 	}

@@ -24,18 +24,22 @@ func LogCommand() *cli.Command {
 		Name:  "log",
 		Usage: "print the replicated log",
 		Description: `Prints the entries of the replicated log: all changes to members, tasks,
-schedules, locks, values and notes, in the order on which the members agree.
-(The output of tasks is in hb logs, that of the node in the system journal.)
-Each line has the index, the term, the time and the change. It starts at the
-oldest entry that this node still has, or at --from, and ends at the last one
-that the node has applied. A terminal shows at most three lines of an entry.
+schedules, locks, values and notes, in the order on which the members agree. For
+the output of tasks, see hb logs. The node's own messages are in the system
+journal.
 
-A node deletes old entries. If one that is due is gone, hb log says so on the
-standard error and goes on; with --json the next entry has missing_from. A note
-that is not UTF-8 has its bytes in base64 there.
+Each line has the entry's index, its term (the number of the election period),
+its time and the change. hb log starts at the oldest entry that this node still
+has, or at --from. It ends at the last entry that the node has applied. A
+terminal shows at most three lines of an entry.
 
-The log also holds requests that the cluster refused. They end with (refused),
-or with (outcome unknown) if they are too old; --json has it in outcome.
+A node deletes old entries. If an entry that hb log should print is gone, hb log
+says so on stderr and continues. With --json, the next entry then has the key
+"missing_from". In JSON, the bytes of a note that is not UTF-8 are in base64.
+
+The log also holds requests that the cluster has refused. Their lines end with
+(refused). If a request is too old for the node to know its outcome, its line
+ends with (outcome unknown). With --json, see the key "outcome".
 
 Examples:
 
@@ -59,12 +63,15 @@ Examples:
 		}, {
 			Name:  "status",
 			Usage: "show how far the log of each member is",
-			Description: `Asks each living member how far its log is. COMMITTED is the last entry that it
-knows to be committed, APPLIED the last one that it has applied, and LAG the
-difference. LOG is the range of entries that it stores, SNAPSHOT the last entry
-in its newest snapshot. If a member does not answer within a second, its row
-shows what its last heartbeats said. Of more than 50 members a terminal shows
-those that vote, are not alive or are furthest behind.
+			Description: `Asks each living member how far its log is. COMMITTED is the last entry that the
+member knows to be committed. APPLIED is the last entry that it has applied, and
+LAG is the difference between the two. LOG is the range of entries that it
+stores, and SNAPSHOT is the last entry in its newest snapshot.
+
+If a member does not answer within a second, its row shows what its last
+heartbeats said. If there are more than 50 members, a terminal shows only the
+voters, the members that are not alive, and the members that are furthest
+behind.
 
 Examples:
 

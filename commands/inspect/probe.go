@@ -32,11 +32,12 @@ other members. A target is the name or ID of a member, a pattern for names like
 UDP packets on the direct link, fewer if there are very many targets, and a few
 large ones.
 
-    UDP, TCP    the round-trip time; that of TCP may include connecting
+    UDP, TCP    the round-trip time; for TCP it may include the time to connect
     LOSS        how many UDP round trips failed
     OUT, BACK   how many packets were lost on the way there, and on the way back
-    LARGE       the largest packet that passed, of 1280 and 1500 bytes, or
-                "lost"; OUT/BACK if they differ. hb needs 1280
+    LARGE       the largest test packet that arrived (1280 or 1500 bytes), or
+                "lost"; two values if the way there and the way back differ.
+                hb needs 1280 bytes
     VIA         the round-trip time through other members
 
 OUT, BACK and LARGE need a member that runs hb 0.3 or later. With --count the
@@ -45,18 +46,29 @@ answered over both UDP and TCP, else 1. On a terminal, a list of more than 50
 targets shows only those with a problem. With -o plain the columns are TARGET,
 UDP, TCP and VIA; the JSON has all figures.
 
---mesh makes all members, or the named ones, probe each other at the same time.
-Each cell shows how packets from the row's member reach the column's: the
-round-trip time, "arrive" if only this direction works, "lost" if it does not,
-or "unknown" if neither side could tell. It adds a loss of 5% or more, and
-whether large packets are lost. With --count it shows the sum of all probes, and
-a summary of each direction. With more than 16 members each gets a line instead,
-on a terminal only if it loses packets. With more than 128 members, and none
-named, a sample takes part: members with a problem, voters, and others that
-change each time. Dead members are not tested, only named. Problems are listed
-below the table; the exit code is 1 if there are any. The mesh tests UDP. Of
-TCP it lists the broken links that hb status knows; hb probe on a member tests
-all TCP links of that member.
+TESTING ALL LINKS
+
+--mesh makes all members, or the members that you name, probe each other at the
+same time. Each cell of the table is about the packets from the row's member to
+the column's member. It shows the round-trip time if both directions work. It
+shows "arrive" if only this direction works, "lost" if this direction does not
+work, and "unknown" if neither member could tell. A cell also shows a loss of 5%
+or more, and whether large packets are lost.
+
+Problems are listed below the table, and the exit code is 1 if there are any.
+Dead members are listed, but not tested. With --count, the table shows the sum
+of all probes, followed by a summary of each direction.
+
+With more than 16 members, hb prints a line for each member instead of the
+table. A terminal then shows only the members that lose packets. If the cluster
+has more than 128 members and you name none, only a sample takes part. The
+sample has the members with a problem, the voters, and other members that change
+each time.
+
+The mesh tests only UDP. For TCP, it lists the broken links that hb status
+knows. To test all TCP links of a member, run hb probe on that member.
+
+FINDING NODES
 
 --lan finds every node on the local network that answers a UDP broadcast or
 multicast, whatever its cluster, even nodes that are in none. Nodes on loopback

@@ -28,8 +28,8 @@ func LockCommand() *cli.Command {
 		}, []cli.Flag{
 			&cli.BoolFlag{Name: "nonblock", Aliases: []string{"n"}, Usage: "do not wait for the lock"},
 			&cli.StringFlag{Name: "wait", Aliases: []string{"w"}, Usage: "wait at most `DURATION` for the lock (a plain number means seconds)"},
-			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: 1, Usage: "exit with `CODE` if another has the lock (default: 1)"},
-			&cli.DurationFlag{Name: "lease", Usage: "if this machine fails, keep the lock for `DURATION`: 2s to 10s (default: 10s, with --address 2.5s)"},
+			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: 1, Usage: "exit with `CODE` if the lock is not free (default: 1)"},
+			&cli.DurationFlag{Name: "lease", Usage: "if this machine fails, the lock becomes free after `DURATION`: 2s to 10s (default: 10s, with --address 2.5s)"},
 			&cli.StringFlag{Name: "standby", Usage: "run `COMMAND`, split at spaces, until this machine has the lock"},
 			&cli.DurationFlag{Name: "standby-timeout", Usage: "kill the standby if it still runs `DURATION` after SIGTERM (default: 30s)"},
 			&cli.BoolFlag{Name: "list", Usage: "list the locks that are held, and who waits for them"},
@@ -39,7 +39,7 @@ func LockCommand() *cli.Command {
 			&cli.StringFlag{Name: "ready", Usage: "take the lock over only if `COMMAND` succeeded here while the last holder had it"},
 			&cli.StringFlag{Name: "move", Usage: "have the holder hand the lock over to the waiter on the member `NODE`"},
 			&cli.BoolFlag{Name: "force", Usage: "with --move: even if NODE is not ready, and may lack data"},
-			&cli.BoolFlag{Name: "forget", Usage: "forget the last holder of a lock with --ready that is not in use"},
+			&cli.BoolFlag{Name: "forget", Usage: "for a lock with --ready that nobody holds or waits for: forget which members may take it over, so that any member can"},
 			&cli.DurationFlag{Name: "check-interval", Usage: "pause for `DURATION` between two runs of a check (default: 1s)"},
 			&cli.DurationFlag{Name: "check-timeout", Usage: "kill a check after `DURATION`, and count it as failed (default: 5s)"},
 			&cli.StringFlag{Name: "prefer", Usage: "hand the lock over to the member `NODE` when NODE asks for it"},
@@ -139,9 +139,9 @@ func LeaderRunCommand() *cli.Command {
 		Usage:     "run CMD only while this node leads",
 		UsageText: "hb leader run [-E CODE] [--wait] [--service] -- CMD...",
 		ArgsUsage: "-- CMD...",
-		Description: `Runs CMD if this node leads, and exits with CMD's exit code. Otherwise it prints
-nothing and exits 1, or CODE. In the crontab of every machine, this line runs a
-job on one of them:
+		Description: `Runs CMD if this node is the leader, and exits with CMD's exit code. Otherwise
+it prints nothing and exits 1, or with the CODE of -E. If you put this line in
+the crontab of every machine, the command runs on only one of them:
 
     */5 * * * *  hb leader run -- /usr/local/bin/rotate
 
@@ -151,10 +151,10 @@ leader, hb leader run waits until CMD has ended here, for at most twelve
 seconds, before it starts CMD there. The lease, HB_FENCE and --service work as
 in hb help lock.
 
-With --wait it waits until this node leads, and then runs CMD. If the node stops
-leading, it ends CMD and waits again; if CMD ends by itself, it ends, too. It
-also waits for the node to start. A service that must run on the leader only is
-therefore this unit on every machine:
+With --wait, hb waits until this node is the leader, and then runs CMD. It also
+waits for the node to start. If the node stops leading, hb ends CMD and waits
+again. If CMD ends by itself, hb ends, too. So to run a service on the leader
+only, install this unit on every machine:
 
     [Unit]
     After=hb.service
@@ -172,7 +172,7 @@ Examples:
 
     hb leader run -- echo "this node leads"`,
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "wait", Usage: "wait until this node leads, each time"},
+			&cli.BoolFlag{Name: "wait", Usage: "wait until this node is the leader, and wait again whenever it stops leading"},
 			serviceFlag(),
 			&cli.IntFlag{Name: "conflict-exit-code", Aliases: []string{"E"}, Value: 1, Usage: "exit with `CODE` if this node does not lead (default: 1)"},
 		},

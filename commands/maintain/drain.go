@@ -20,18 +20,22 @@ func DrainCommand() *cli.Command {
 		Name:      "drain",
 		Usage:     "give a member no new tasks, and wait until its tasks have ended",
 		ArgsUsage: "[NODE]",
-		Description: `Stops giving new tasks to a member (by default this node), makes another member
-leader if it leads, and returns when no task runs there any more. The member
-stays drained, even after a restart, until hb resume. Of the new tasks, only
-those for this one member (--on NODE) still run there; --all and a list like
---on web1,web2 leave it out, and say so.
+		Description: `Stops giving new tasks to the member NODE, or without NODE to this node, and
+returns when no task runs there any more. If that member is the leader, another
+member becomes leader. The member stays drained until you run hb resume, even
+across a restart.
 
-With --kill-after, hb ends the tasks that still run there after DURATION. They
-run again on another member; those with --once end as cancelled. If it comes to
-that, tasks with --on NODE wait until hb resume, too. ^C ends the waiting, but
-the member stays drained.
+A new task still runs on a drained member if it is meant for that member alone
+(--on NODE). A task with --all, or with a list like --on web1,web2, leaves the
+drained member out and says so.
 
-hb also waits, for up to ten minutes, while somebody fetches files from there.
+With --kill-after, hb ends the tasks that still run on the member after
+DURATION. They run again on another member, except that tasks with --once end as
+cancelled. Once hb has had to end tasks in this way, new tasks with --on NODE
+also wait until hb resume.
+
+If somebody is fetching files from the member, hb drain waits for that, too, for
+up to ten minutes. ^C ends the waiting, but the member stays drained.
 
 Examples:
 

@@ -23,33 +23,48 @@ func ForgetCommand() *cli.Command {
 		Name:      "forget",
 		Usage:     "remove a dead member from the cluster for good",
 		ArgsUsage: "NODE",
-		Description: `Removes a member (a name or an ID) that will never come back. It loses its vote,
-its name is free for another machine, and its ID and certificate are no longer
-valid. If it does come back, its node is told so and stops; it can join again as
-a new member. hb forget also removes a machine that hb join has let in, but whose
+		Description: `Removes a member (a name or an ID) that will never come back. The member loses
+its vote, its name is free for another machine, and its ID and certificate are
+no longer valid. If the machine does come back, its node learns that it was
+removed and stops. The machine can then join again as a new member.
+
+hb forget also removes a pending machine: one that hb join has let in, but whose
 node has not started (hb members --status pending).
 
-hb revokes the join token that the member used, because it may still be on its
-disk. Machines that have yet to join need another token (hb token create).
-hb also names the tokens that are still valid: the member may have created them.
-If the machine has already left, or was forgotten because of --forget-after, hb
-revokes nothing. It names that machine's token, and the command that revokes it.
-
-Tasks that wait for this machine alone, with --on or as a part of --all, fail.
-Those that ran there run elsewhere, unless they have --once. To keep the tasks
-with --on NAME for a new machine of that name, use hb join --replace instead. It
-does not keep a task for a list of machines, or for --all.
-
-The member's disk still holds keys: wipe it. If someone may have read it, give
-the cluster's secrets new values (hb help keys). If the member was ever a voter,
-the disk also has the key of the cluster's certificate authority; hb recover
---new-authority replaces that.
-
-hb forget refuses a name that several members have, a voter without which no
-majority would be alive, and a member that is alive. To remove a live member,
-run hb leave on it; with --force, forget removes it and its node stops.
-
 hb forget asks for confirmation on a terminal; elsewhere it needs --yes.
+
+WHEN HB REFUSES
+
+hb forget refuses a name that several members have. It refuses to remove a voter
+if no majority would be alive without that voter. It also refuses a member that
+is alive: run hb leave on that member instead. With --force, hb forget removes a
+member that is alive, and the member's node stops.
+
+TASKS
+
+Tasks that were running on the member run again elsewhere, unless they have
+--once. Tasks that wait for this member alone fail. These are the tasks with
+--on NAME, and this member's part of a task with --all.
+
+If a new machine will take over the name, run hb join --replace on the new
+machine instead of hb forget. The tasks with --on NAME then run on the new
+machine. That does not apply to tasks with --all or with a list of machines.
+
+TOKENS AND KEYS
+
+hb revokes the join token that the member used, because the token may still be
+on the member's disk. Machines that have yet to join need another token (hb
+token create). hb also lists the tokens that are still valid, because the member
+may have created them.
+
+hb revokes no token if the machine has already left, or was removed
+automatically because of --forget-after. It then prints which token the machine
+used, and the command that revokes that token.
+
+The member's disk still holds keys, so wipe it. If someone may have read the
+disk, give the cluster's secrets new values (hb help keys). If the member was
+ever a voter, the disk also has the key of the cluster's certificate authority.
+hb recover --new-authority replaces that authority.
 
 Examples:
 

@@ -22,17 +22,19 @@ func KeysCommand() *cli.Command {
 		Usage: "list and rotate the keys that encrypt datagrams and secrets",
 		Description: keysHelp + `
 
-Members of a cluster with credentials encrypt the datagrams between them. They
-derive the keys from one shared key, which the leader creates and replaces as
-soon as a member is forgotten. The shared key is in the replicated log,
-encrypted for each member, and no command shows it.
+Members encrypt the UDP datagrams that they send each other, except in a cluster
+of --dev nodes. They derive the keys for this from one shared key, which the
+leader creates. The leader replaces (rotates) the shared key as soon as a member
+is forgotten. The shared key is in the replicated log, encrypted for each
+member, and no command shows it.
 
 Secrets (hb set --secret) are encrypted with the shared key, too. After a
-rotation tasks get them as before; you need not set them again. But a rotation
-does not protect the secrets that exist already from somebody who has an older
-key, like a machine that was forgotten, or whoever copied a member's data
-directory. If that happens, change the passwords themselves, and set the new
-ones after the rotation.
+rotation tasks get them as before; you need not set them again.
+
+A rotation does not protect existing secrets from somebody who has an older key.
+A forgotten machine has such a key, and so does anybody who has copied a
+member's data directory. In that case, change the passwords themselves, and set
+the new passwords after the rotation.
 
 hb keys is the same as hb keys list.
 
@@ -62,10 +64,10 @@ Examples:
 const keysHelp = `Lists the generations of the shared key, newest first:
 
     STATE     current; accepted (for another ten seconds); retired; or unread, if
-              this node cannot read the newest one yet
-    SINCE     when it entered the replicated log, as the entry INDEX
-    MEMBERS   how many members have the newest one
-    WHY       why it was created`
+              this node cannot read the newest key yet
+    SINCE     when the key entered the replicated log; INDEX is that log entry
+    MEMBERS   how many members have the newest key
+    WHY       why the key was created`
 
 func runKeys(c *call.Call) error {
 	return withKeys(c, func(ctx context.Context, cl *client.Client) (*api.Keys, error) { return cl.Keys(ctx) })

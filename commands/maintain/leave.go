@@ -22,19 +22,22 @@ func LeaveCommand() *cli.Command {
 		Name:  "leave",
 		Usage: "remove this node from its cluster for good",
 		Description: `Removes this node from its cluster. The node waits for its tasks to end, gives
-its vote and leadership to other members, tells them that it leaves, and stops.
-Its files stay in the data directory, in aside-N. If you end the command with ^C
-or --timeout before the others are told, the node stays a member.
+its vote and leadership to other members, tells the members that it leaves, and
+stops. Its files are moved to the directory aside-N in the data directory. If ^C
+or --timeout ends the command before the members have been told, the node stays
+a member.
 
-The output and files of its tasks leave with it, unless it is a worker or the
-tasks had --replicate. It waits while a client like hb run reads those of its
-last tasks; fetch all others first. It passes on the copies that it holds.
+Fetch the results that you need first. The output and files of the tasks that
+ran on this machine leave with it, unless the machine is a worker or the tasks
+had --replicate. The node does wait while a client such as hb run is still
+reading the results of its last tasks. If the node holds copies for other
+machines, it passes them on to other members.
 
 hb refuses to remove the last member that can vote. To give up the whole
 cluster, stop that node and move its data directory away.
 
-If systemd runs the node as hb.service and root runs hb leave, it also disables
-the unit, since the next boot would start a node without a cluster. hb join
+If systemd runs the node as hb.service and you are root, hb leave also disables
+that unit. Otherwise the next boot would start a node without a cluster. hb join
 TOKEN makes the machine a new member and enables the unit again.
 
 hb leave asks for confirmation on a terminal; elsewhere it needs --yes.

@@ -15,12 +15,12 @@ func ResumeCommand() *cli.Command {
 		Name:      "resume",
 		Usage:     "give a drained member new tasks again",
 		ArgsUsage: "[NODE]",
-		Description: `Ends what hb drain began: the member NODE, or without NODE this node, gets new
-tasks again. A member that is not drained does not change.
+		Description: `Undoes hb drain: the member NODE, or without NODE this node, gets new tasks
+again. If the member is not drained, nothing changes.
 
-With --cluster it ends the pause that hb snapshot restore --paused, or hb recover
-with --paused or --before, began: tasks start and schedules fire again. Drained
-members stay so.
+With --cluster, hb resume ends a pause of the whole cluster, so that tasks start
+and schedules run again. A cluster is paused after hb snapshot restore --paused,
+hb recover --paused and hb recover --before. Drained members stay drained.
 
 Examples:
 

@@ -20,15 +20,15 @@ func TagCommand() *cli.Command {
 		Name:      "tag",
 		Usage:     "show or change the tags of this node",
 		ArgsUsage: "[K=V|K-...]",
-		Description: `Sets the tags K=V on this node, removes the tags written as K-, and prints the
-tags that the node then has, one per line; without arguments it only prints
-them. As soon as the command returns, the cluster places new tasks by the new
-tags.
+		Description: `Changes the tags of this node, and prints the tags that the node then has, one
+per line. An argument K=V sets the tag K, and an argument K- removes it. Without
+arguments hb tag only prints the tags. As soon as the command returns, the
+cluster places new tasks by the new tags.
 
-Tags let tasks choose members (hb submit --where disk=big). Those that you set
-here survive restarts and override the tags from hb.toml and from hb node --tag;
-K- removes one of those, too. To end an override, set the tag to the value that
-it overrides.
+Tags let tasks choose members (hb submit --where disk=big). Changes that you
+make with hb tag survive restarts, and override the tags from hb.toml and from
+hb node --tag. K- also removes a tag that comes from there. To end an override,
+set the tag to the value that it has in hb.toml or in hb node --tag.
 
 Examples:
 

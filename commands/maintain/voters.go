@@ -26,36 +26,64 @@ func VotersCommand() *cli.Command {
 		Description: votersHelp + `
 
 An entry of the replicated log is committed once a majority of the voters has it
-on disk; the other members only copy the log. The leader keeps as many voters as
-hb voters set says, if there are enough members: 3 voters survive the loss of
-one, 5 the loss of two. A voter that has been down for ten seconds is replaced
-by a member that has been up for at least as long, in one step. The leader never
-goes below the set number on its own.
+on disk. The other members only copy the log. A cluster with 3 voters survives
+the loss of one voter, and a cluster with 5 survives the loss of two.
 
-One ranking decides who gets and who loses a vote. The first difference counts:
+The leader keeps the number of voters that hb voters set has chosen, if there
+are enough members. It never lowers that number on its own. When a voter has
+been down for ten seconds, the leader gives its vote to a member that has been
+up for at least ten seconds.
 
-    1. Members that joined with --forget-after hold no majority, unless they are
-       promoted or too few others exist. A dead voter keeps its vote for that.
-    2. Voters are up. One that has lost its log is replaced at once.
-    3. Promoted members vote, and demoted ones do not.
-    4. Permanent members come first, then those that are often down, then those
-       with --forget-after. Often means three outages without an hour of uptime
-       in between, or a downtime of about nine hours. An outage adds at most
-       eight hours to that, a shutdown twelve, up to 16; a day of uptime takes
-       one off. An orderly stop of less than five minutes is no outage.
-    5. No zone holds a majority, or else the one with the most permanent
-       members, up or down. Then the voters are spread evenly over the zones.
-    6. Less downtime, if the difference is about two hours or more.
+HOW THE LEADER CHOOSES THE VOTERS
 
-Equal members cause no move; of equal candidates the oldest gets a free vote. A
-move that can wait is made alone, ten seconds after the last, and only while the
-voters work. A single vote moves only on request, or away from a member with
---forget-after. The voters change only once a majority of the new ones has
-answered. If the leader's own vote moves, another voter becomes leader first.
+The leader follows these rules. If two rules conflict, the earlier one wins.
+
+    1. Temporary machines, which joined with --forget-after, must not hold a
+       majority of the votes. To prevent that, even a dead voter keeps its vote.
+       This rule does not apply to machines that you have promoted, or if the
+       cluster has too few permanent members.
+    2. Voters should be up. A voter that has lost its log is replaced at once.
+    3. Members that you have promoted vote. Members that you have demoted do
+       not vote.
+    4. The leader prefers permanent members that are usually up. Its second
+       choice is permanent members that are often down, and its last choice is
+       temporary machines.
+    5. No zone should hold a majority of the votes. If one zone must, it is the
+       zone with the most permanent members, whether they are up or down. Apart
+       from that, the leader spreads the voters evenly over the zones.
+    6. A member replaces a voter if its downtime is lower by about two hours or
+       more.
+
+If two members are equally good, no vote moves between them. If several equally
+good members could get a free vote, the member that joined first gets it. To
+overrule the leader's choice, use hb voters promote.
+
+DOWNTIME AND OUTAGES
+
+The cluster keeps a total of each member's recent downtime. Each outage adds its
+length to that total, but at most twelve hours for a shutdown and eight hours
+for any other outage. The total never exceeds 16 hours, and each day of uptime
+takes one hour off it. An orderly stop of less than five minutes does not count
+as an outage.
+
+A member counts as often down if its downtime is about nine hours or more. It
+also counts as often down after three outages without an hour of uptime between
+them.
+
+WHEN VOTES MOVE
+
+Some moves are not urgent, such as those that spread the voters over the zones.
+The leader makes such moves one at a time, at least ten seconds apart, and only
+while the voters work. A single voter keeps its vote unless you move the vote,
+or the voter is a temporary machine.
+
+A new set of voters takes over only after a majority of that set has answered
+the leader. If the leader itself is to lose its vote, another voter becomes
+leader first.
 
 hb events --kind vote-moved --since 0 lists the moves, with their reasons. hb
-check warns if members with --forget-after hold the majority, and hb status says
-if one zone does although it need not. hb voters promote overrules the leader.
+check warns if temporary machines hold a majority of the votes. hb status says
+if one zone holds a majority although members in other zones could vote.
 
 hb voters is the same as hb voters list.
 
@@ -70,17 +98,17 @@ Examples:
 
     hb voters list --json`, Action: call.PlainAction(0, runVoters)},
 			{Name: "set", Usage: "set the number of voters", ArgsUsage: "1|3|5|7", Flags: []cli.Flag{noWait}, Action: call.PlainAction(1, runVotersSet),
-				Description: `Sets how many members vote, and waits until they do. If there are fewer members,
-the largest possible odd number of them votes.
+				Description: `Sets how many members vote, and waits until they do. If the cluster has fewer
+members than that, the largest possible odd number of members votes.
 
 Examples:
 
     hb voters set 5 --no-wait`},
 			{Name: "promote", Usage: "make a member a voter", ArgsUsage: "NODE", Flags: []cli.Flag{noWait}, Action: call.PlainAction(1, setVote("promoted")),
-				Description: `Gives a member (a name or an ID) a vote once it has copied the log and has been
-up for ten seconds, and waits until then. In the same step, a voter that nobody
-promoted loses its vote. A promoted voter is replaced only while it is down, and
-votes again when it is back.
+				Description: `Gives a vote to the member NODE (a name or an ID), and waits until NODE votes.
+NODE must first have copied the log, and have been up for ten seconds. In the
+same step, a voter that nobody has promoted loses its vote. A promoted voter is
+replaced only while it is down, and votes again when it is back.
 
 Examples:
 
@@ -88,16 +116,20 @@ Examples:
 			{Name: "demote", Usage: "take a member's vote away", ArgsUsage: "NODE", Flags: []cli.Flag{
 				&cli.BoolFlag{Name: "force", Usage: "demote it even if no other member can take its place"}, noWait,
 			}, Action: call.PlainAction(1, setVote("demoted")),
-				Description: `Gives a member's vote to another member in one step, and waits until this is
-done. The leader will not make the member a voter again. If it leads, another
-member becomes leader first. hb refuses if no other member can take its place;
-with --force there is one voter less.
+				Description: `Gives the vote of NODE to another member in one step, and waits until this is
+done. The leader will not make NODE a voter again. If NODE is the leader,
+another member becomes leader first.
+
+hb refuses if no other member can take the vote. With --force NODE loses its
+vote anyway, and the number of voters falls to the largest odd number that the
+remaining members allow. Of three voters, for example, a single voter is left.
 
 Examples:
 
     hb voters demote --force --no-wait web3`},
 			{Name: "auto", Usage: "let the leader decide whether a member votes", ArgsUsage: "NODE", Flags: []cli.Flag{noWait}, Action: call.PlainAction(1, setVote("auto")),
-				Description: `Ends the effect of hb voters promote or demote on a member.
+				Description: `Ends the effect of hb voters promote or hb voters demote on the member NODE. The
+leader then decides again whether NODE votes.
 
 Examples:
 
@@ -111,12 +143,13 @@ const votersHelp = `Lists the members, voters first:
     ROLE       leader, voter, learner (copies the log, to vote soon) or member
     MATCH      the last log entry that the member has on disk, as the leader knows
     APPLIED    the last log entry that the member says it has applied
-    AGREED     up or down, as the majority sees it, and SINCE when
-    ZONE       its tag zone; the leader spreads the voters over the zones
+    AGREED     up or down, as the majority sees it; SINCE says since when
+    ZONE       its tag "zone"; the leader spreads the voters over the zones
     SETTING    promoted or demoted by an administrator, or auto: the leader decides
     WHY        why it has this role, or what the leader waits for
 
-Without a leader, what only a leader knows is "-".`
+While the cluster has no leader, the columns that only a leader can fill show
+"-".`
 
 func runVoters(c *call.Call) error {
 	return withVoters(c, func(ctx context.Context, cl *client.Client) (*api.Voters, error) { return cl.Voters(ctx) }, nil)

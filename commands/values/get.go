@@ -22,25 +22,29 @@ func GetCommand() *cli.Command {
 		Name:      "get",
 		Usage:     "print shared values",
 		ArgsUsage: "[KEY...]",
-		Description: `Prints the value of KEY exactly as it was set; on a terminal and with --watch it
-adds a line break if there is none. With several keys it prints a table; without
-a KEY, a table of all values. It exits 66 if a key is not set, and 77 if it is a
-secret, which only tasks can read.
+		Description: `Prints the value of KEY exactly as it was set. On a terminal, and with --watch,
+hb adds a line break if the value does not end with one. With several keys hb
+prints a table, and without a KEY a table of all values. It exits 66 if a key is
+not set. It exits 77 if the key is that of a secret, which only tasks can read.
 
-The value is the one that this node knows. It may be some milliseconds old; if
-the node is cut off it may be older, and stderr says how old. --agreed asks a
-majority.
+hb prints the value that this node knows, which may be some milliseconds old. If
+the node is cut off, the value may be older, and stderr says how old. With
+--agreed, hb asks a majority of the voters for the current value.
 
 A node that has no copy of the log yet, as after hb recover --rejoin, always
-asks a majority, and hb get exits 106 if there is none.
+asks a majority. hb get then exits 106 if no majority answers.
 
-With --watch it prints the value again when it is set; of values that are set in
-quick succession it may print only the newest. It never goes back to an older
-one: if the cluster does, after a restore, hb says so on stderr and waits for
-the next. --exec instead runs COMMAND in a shell, now and at each change, with
-the value on stdin and the key in HB_KEY. If COMMAND fails, it runs again until
-it succeeds or there is a newer value. Run this as a service to keep a setting
-where a program reads it:
+WATCHING A VALUE
+
+With --watch, hb prints the value again each time it is set. If several values
+are set in quick succession, hb may print only the newest. It never prints an
+older value after a newer one. If a restore takes the cluster back to an older
+value, hb says so on stderr and waits for the next change.
+
+With --exec, hb runs COMMAND in a shell instead of printing: once at the start,
+and again at each change. COMMAND gets the value on stdin and the key in HB_KEY.
+If COMMAND fails, hb runs it again until it succeeds or there is a newer value.
+For example, run this line as a service to keep a file up to date:
 
     hb get --watch app/motd --exec 'cat >/etc/motd'
 

@@ -26,28 +26,30 @@ func SetCommand() *cli.Command {
 		Name:      "set",
 		Usage:     "share a small value with all members",
 		ArgsUsage: "KEY VALUE|-|@FILE",
-		Description: `Sets KEY to VALUE for the whole cluster, like a setting or the version of a
-program to run. VALUE is used as it is, unless it is - (read from stdin) or
-@FILE (read from a file). A value has at most 64 KiB, all values together 16
-MiB. Every user who may use a node can read it. hb get prints it, hb unset
-deletes it.
+		Description: `Sets KEY to VALUE for the whole cluster. Use it for a setting, or for the
+version of a program to run. If VALUE is -, hb reads the value from stdin, and
+if it is @FILE, from that file. A value can have up to 64 KiB, and all values
+together up to 16 MiB. Every user who may use a node can read the value. hb get
+prints it, and hb unset deletes it.
 
     hb schedule add deploy --event set:app/version --all -- /usr/local/bin/deploy
     hb set app/version 1.4.2
 
 --secret is for passwords and keys. No command shows a secret, not even to
-administrators. Only tasks that list it under secrets in hb.toml(5) get it, in
-the file $CREDENTIALS_DIRECTORY/KEY. Pass it on stdin or in a file, because
-other users can see the arguments of a command:
+administrators. A named task gets the secret if the key "secrets" of its
+definition lists it (see hb.toml(5)). The task finds the secret in the file
+$CREDENTIALS_DIRECTORY/KEY. Pass the secret to hb set on stdin or in a file,
+because other users can see the arguments of a command:
 
     hb set --secret db-password @password
 
-An empty pipe, as from a command that has failed, replaces no secret: hb exits 65.
+hb does not replace a secret with empty input from a pipe, because the command
+before the pipe has probably failed. It exits 65 instead.
 
 On disk secrets are encrypted with a key that every member has (hb-keys(1)). A
-snapshot alone does not reveal them, but the data directory of a member does. If
-you restore a snapshot on a machine that never was a member, set the secrets
-again.
+snapshot alone does not reveal the secrets, but the data directory of a member
+does. If you restore a snapshot on a machine that never was a member, set the
+secrets again.
 
 To avoid overwriting what somebody else has just set, use --if-absent, or
 --if-index with the index that hb get --json shows. If the value has changed
@@ -55,14 +57,14 @@ since then, hb leaves it as it is and exits 1.`,
 		Flags: []cli.Flag{
 			ifIndexFlag(),
 			&cli.BoolFlag{Name: "if-absent", Usage: "set it only if KEY is not set"},
-			&cli.BoolFlag{Name: "secret", Usage: "keep it secret: only tasks that list it in hb.toml get it; VALUE must be - or @FILE"},
+			&cli.BoolFlag{Name: "secret", Usage: "store the value as a secret, which only named tasks can get; VALUE must be - or @FILE"},
 		},
 		Action: call.PlainAction(2, runSet),
 	}
 }
 
 func ifIndexFlag() cli.Flag {
-	return &cli.StringFlag{Name: "if-index", Usage: "only if the value still has the index `N`"}
+	return &cli.StringFlag{Name: "if-index", Usage: "change the value only if it still has the index `N`, which hb get --json shows"}
 }
 
 func runSet(c *call.Call) error {

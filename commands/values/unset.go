@@ -16,12 +16,14 @@ func UnsetCommand() *cli.Command {
 		Name:      "unset",
 		Usage:     "delete a shared value, or the state machine of a program",
 		ArgsUsage: "KEY",
-		Description: `Deletes a value that hb set has set. It exits 66 if the value is not set, and 1
-if --if-index names an older version of it.
+		Description: `Deletes a value that hb set has set. It exits 66 if the value is not set. With
+--if-index, it exits 1 if the value has changed since it had that index.
 
-With --state-machine it deletes all commands and the checkpoint of the state
-machine with that name, which hb status lists. Its running replicas return to
-their initial state. Only a backup brings it back. hb events says who deleted it.
+A program can keep a replicated state machine in the cluster (see
+hb-library(7)), and hb status lists these state machines. With --state-machine,
+hb unset deletes all commands and the checkpoint of the state machine that you
+name. The running replicas of that state machine return to their initial state.
+Only a backup brings the data back. hb events says who deleted it.
 
 Examples:
 

@@ -1,0 +1,99 @@
+package host
+
+const recoverHelp = `Makes this node the single voter of its cluster, so that the cluster has a
+leader again. The node must be stopped. Use this only if most voters can never
+come back. If they can come back, start them instead, and nothing is lost.
+
+hb recover first prints what it will do and what may be lost; with --dry-run it
+stops there. It then asks for confirmation on a terminal; elsewhere it needs
+--yes.
+
+    hb recover --dry-run
+
+CHOOSING THE LOG
+
+To lose as little as possible, start from the most recent log. Pass the data
+directories of other surviving members, or copies of them, as arguments. Members
+that never voted have a log, too. hb recover compares the logs by the term and
+index of their last entry, says which log is the most recent, and uses it. If
+you cannot copy the directories, run hb recover --dry-run on each machine and
+compare the numbers yourself.
+
+hb recover refuses to run if a node is running on one of the directories. It
+also refuses if you give it the directories of a majority of the voters, unless
+you add --force.
+
+If this node is already the single voter, as in a cluster of one or two
+machines, hb recover changes nothing. Such a voter needs a recovery in one case:
+when its disk was put back to an earlier copy. Then run hb recover --force
+before you start the node, so that fencing tokens keep rising and no task with
+--once runs twice.
+
+TASKS AND SCHEDULES
+
+A task that is still open in the recovered log may in fact have run. So open
+tasks with --once end as unknown, unless their start time is still to come.
+Schedules with --once skip the times that they have missed. hb recover lists
+these tasks and schedules, and the tasks that will run again.
+
+` + pausedHelp + `
+
+THE OTHER MEMBERS
+
+Set this machine's clock before you recover. Fencing tokens must be greater than
+any that the lost voters gave out. So hb raises the numbers of the log's entries
+by more than the milliseconds that have passed since its last entry.
+
+The cluster keeps its identity, but starts a new epoch, which is a new history
+of its log. It refuses members that still have a log of the old epoch, because
+their logs may differ from the recovered one. On each of these members, stop the
+node, run this command, and start the node again:
+
+    hb recover --rejoin --yes
+
+This moves the old log to aside-N in the data directory. The node then joins
+under its old ID. It contacts a seed (from [cluster] in its hb.toml, or from
+--seed), or a member that it finds on the local network.
+
+CERTIFICATES
+
+Only voters hold the key of the cluster's certificate authority. If this node
+was not a voter, hb recover creates a new authority, and all older certificates
+and tokens become invalid. In that case, do not use hb recover --rejoin. Run hb
+token create on this machine, and hb join with that token on each other
+surviving member. The members keep their IDs, tasks and tags.
+
+--new-authority replaces the authority on purpose. Use it if no member holds the
+key any more (hb check reports this), or if someone may have read a voter's
+disk. Stop all other members first. Members that were forgotten stay out of the
+cluster.
+
+AN ENTRY THAT HB CANNOT APPLY
+
+--before is for a cluster whose nodes have stopped because a bug keeps hb from
+applying a log entry. The nodes print the number of that entry when they stop.
+Try another version of hb first, which loses nothing. Otherwise stop all
+members, and run this command on one voter (it also works on a single voter):
+
+    hb recover --before 4711
+
+hb discards that entry and all later ones, and lists them. It keeps a copy of
+the old log. If the discarded entries removed machines or revoked tokens, those
+machines are members again and those tokens are valid again. hb prints the
+commands that remove them once more.
+
+The cluster starts paused, and events start no tasks either. Remove the cause of
+the entry, and then run hb resume --cluster. The other members rejoin as
+described above, and need hb 0.7 or later. Without --before, hb recover refuses
+a log that has such an entry. See hb-operations(7).
+
+NEW HARDWARE
+
+After a change of hardware, a node may mistake its machine for a clone, and
+refuse to work (see hb help node). hb recover --same-machine tells the node that
+this machine is the original. The command changes no log and asks for no
+confirmation. If the node is running, it then continues by itself. The old
+hardware must never run hb again.
+
+An ordinary recovery and hb snapshot restore also mark this machine as the
+original.`
