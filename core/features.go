@@ -108,21 +108,22 @@ const (
 
 // What came with level 10.
 const (
-	FeaturesCheckpoints  Features = 10 // tasks have a signal and an environment, and avoid members; offers and attempts have limits
-	FeaturesFullPause    Features = 10 // events start no tasks while the cluster is paused
-	FeaturesOwnIDs       Features = 10 // a task is refused if its elements or its hook would share an ID with another
-	FeaturesWorkerCopies Features = 10 // the row of a worker names its process, and the last copy of it
-	FeaturesMustRun      Features = 10 // a task for all members fails if it has run on none
-	FeaturesNoStranding  Features = 10 // elements end when their member is forgotten, or the step before them has failed
-	FeaturesParallelRuns Features = 10 // --overlap queue lets the elements of one run go side by side
-	FeaturesDeparture    Features = 10 // tasks with --on end when their machine departs, and its token is remembered
-	FeaturesEventBounds  Features = 10 // long events, and the tasks that one command starts, are limited
-	FeaturesEphemeral    Features = 10 // a worker can ask to be forgotten once it is down
-	FeaturesResultCopies Features = 10 // members keep copies of the results of workers, and of tasks with --replicate
-	FeaturesResume       Features = 10 // a machine that returns takes its attempts back, and tokens have --down-after
-	FeaturesUser         Features = 10 // administrators choose the user of a command
-	FeaturesDelays       Features = 10 // retries have a delay, and schedules a jitter
-	FeaturesIncidents    Features = 10 // a schedule fires once when a job begins to fail
-	FeaturesChanges      Features = 10 // a run records its circumstances
-	FeaturesPoolShares   Features = 10 // each pool has a share of the queue, the records, the offers and the workers
+	FeaturesCheckpoints     Features = 10 // tasks have a signal and an environment, and avoid members; offers and attempts have limits
+	FeaturesFullPause       Features = 10 // events start no tasks while the cluster is paused
+	FeaturesOwnIDs          Features = 10 // a task is refused if its elements or its hook would share an ID with another
+	FeaturesWorkerCopies    Features = 10 // the row of a worker names its process, and the last copy of it
+	FeaturesMustRun         Features = 10 // a task for all members fails if it has run on none
+	FeaturesNoStranding     Features = 10 // elements end when their member is forgotten, or the step before them has failed
+	FeaturesParallelRuns    Features = 10 // --overlap queue lets the elements of one run go side by side
+	FeaturesDeparture       Features = 10 // tasks with --on end when their machine departs, and its token is remembered
+	FeaturesEventBounds     Features = 10 // long events, and the tasks that one command starts, are limited
+	FeaturesEphemeral       Features = 10 // a worker can ask to be forgotten once it is down
+	FeaturesResultCopies    Features = 10 // members keep copies of the results of workers, and of tasks with --replicate
+	FeaturesResume          Features = 10 // a machine that returns takes its attempts back, and tokens have --down-after
+	FeaturesUser            Features = 10 // administrators choose the user of a command
+	FeaturesDelays          Features = 10 // retries have a delay, and schedules a jitter
+	FeaturesRetryKeepsPlace Features = 10 // under --all --parallel, no further machine begins while one waits for its retry
+	FeaturesIncidents       Features = 10 // a schedule fires once when a job begins to fail
+	FeaturesChanges         Features = 10 // a run records its circumstances
+	FeaturesPoolShares      Features = 10 // each pool has a share of the queue, the records, the offers and the workers
 )

@@ -139,13 +139,23 @@ func changedOptions(a, b *wire.Spec) []string {
 		{"command", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Argv: s.Argv} }},
 		{"name", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Name: s.Name} }},
 		{"arguments", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Args: s.Args} }},
-		{"variables", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Env: ownVariables(s)} }},
+		{"variables", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Env: ownVariables(s), Environment: s.Environment} }},
 		{"directory", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Cwd: s.Cwd} }},
 		{"input", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Stdin: s.Stdin, Input: s.Input, Items: s.Items} }},
 		{"files", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Files: s.Files} }},
 		{"user", func(s *wire.Spec) *wire.Spec { return &wire.Spec{User: s.User} }},
 		{"submitter", func(s *wire.Spec) *wire.Spec { return &wire.Spec{By: s.By} }},
 		{"time limit", func(s *wire.Spec) *wire.Spec { return &wire.Spec{TimeLimitNanos: s.TimeLimitNanos} }},
+		{"grace period", func(s *wire.Spec) *wire.Spec { return &wire.Spec{GraceNanos: s.GraceNanos, Signal: s.Signal} }},
+		{"retries", func(s *wire.Spec) *wire.Spec {
+			return &wire.Spec{Retries: s.Retries, RetryDelayNanos: s.RetryDelayNanos, Once: s.Once}
+		}},
+		{"keys", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Exclusive: s.Exclusive, AtMost: s.AtMost} }},
+		{"priority", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Priority: s.Priority, Urgent: s.Urgent} }},
+		{"elements", func(s *wire.Spec) *wire.Spec {
+			return &wire.Spec{Array: s.Array, Parallel: s.Parallel, MaxFailures: s.MaxFailures, SkipDown: s.SkipDown}
+		}},
+		{"replication", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Replicate: s.Replicate} }},
 		{"needs", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Need: s.Need} }},
 		{"placement", func(s *wire.Spec) *wire.Spec { return &wire.Spec{On: s.On, Where: s.Where, Pool: s.Pool, All: s.All} }},
 	}

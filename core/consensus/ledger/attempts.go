@@ -126,7 +126,7 @@ func (s *State) requeue(o *Outcome, c *wire.Requeue) {
 func (s *State) queueAgain(o *Outcome, e *entry, t *wire.Task, why string) {
 	t.Status, t.Reason = Queued, why
 	if m := s.members[core.NodeID(t.Target)]; m.GetEvict() && skips(s.features, m, t) {
-		skipElement(s, o, e, t)
+		skipElement(s, o, e, t, Drained)
 		o.Task = t
 		return
 	}

@@ -3,13 +3,16 @@ package ledger
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"hb/core"
 	"hb/core/wire"
 )
 
-// This file sets Task.NotBeforeNanos, for --jitter and --retry-delay. The dispatcher obeys it.
+// This file sets Task.NotBeforeNanos, for --jitter and --retry-delay. The dispatcher obeys it. An
+// element of --all outlasts a restart or a drain of its member during such a delay: only the
+// member's state at the end of the delay counts.
 
 // MaxDelay is the longest jitter, and the longest delay of a retry.
 const MaxDelay = 30 * 24 * time.Hour
@@ -59,4 +62,48 @@ func (s *State) delayRetry(o *Outcome) {
 	t = revise(t)
 	t.NotBeforeNanos = plus(s.wall, t.Spec.RetryDelayNanos)
 	s.replace(o, s.lookup(o.Command.GetFinish().Task), t)
+}
+
+// hasDelay reports whether a queued task is an element for one member, with a delay that may be over.
+func hasDelay(t *wire.Task) bool { return t.NotBeforeNanos != 0 && t.Target != 0 && !inTurns(t) }
+
+// inDelay reports whether t is such an element, and its delay is not over.
+func (s *State) inDelay(t *wire.Task) bool { return hasDelay(t) && t.NotBeforeNanos > s.wall }
+
+// absence returns why an element would give up its member now: Down, Drained, or "".
+func (s *State) absence(t *wire.Task) string {
+	m := s.members[core.NodeID(t.Target)]
+	switch {
+	case m.GetState() != Up:
+		return Down
+	case skips(s.features, m, t):
+		return Drained
+	}
+	return ""
+}
+
+// nextAbsence returns when the first delay ends of an element whose member is absent, or 0.
+func (s *State) nextAbsence() (nanos int64) {
+	for e := range s.tasks.delayed.each() {
+		if t := e.task; (nanos == 0 || t.NotBeforeNanos < nanos) && s.absence(t) != "" {
+			nanos = t.NotBeforeNanos
+		}
+	}
+	return nanos
+}
+
+// endAbsent ends the elements whose delay is over, and whose member is still absent.
+func (s *State) endAbsent(o *Outcome) {
+	for _, e := range slices.Clone(s.tasks.delayed.entries()) {
+		if e.status() != Queued || s.inDelay(e.task) { // an earlier end may have ended it
+			continue
+		}
+		switch why := s.absence(e.task); {
+		case why == "":
+		case e.task.Spec.SkipDown:
+			skipElement(s, o, e, revise(e.task), why)
+		default:
+			s.unreached(o, e, revise(e.task), why)
+		}
+	}
 }

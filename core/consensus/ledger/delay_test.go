@@ -4,7 +4,10 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"hb/core"
+	"hb/core/wire"
 )
 
 func TestARetryDelayFollowsOnlyFailures(t *testing.T) {
@@ -52,6 +55,46 @@ func TestJitterSpreadsRunsAndMachines(t *testing.T) {
 	for _, e := range b.Elements(core.TaskID(b.yes(fireByHand("update", 1)).Task.Id)) {
 		if e.NotBeforeNanos != 0 {
 			t.Error("a run by hand is delayed")
+		}
+	}
+}
+
+func TestAMemberMayBeAwayDuringTheJitterOfItsElement(t *testing.T) {
+	leave := map[string]*wire.Command{Down: down(Shutdown, 2, 1), Drained: drain(2, true, false)}
+	for _, tt := range []struct {
+		why            string
+		skips, returns bool
+		want           string
+	}{
+		{Down, false, true, Queued},
+		{Down, false, false, Failed},
+		{Down, true, false, Cancelled},
+		{Drained, true, true, Queued},
+		{Drained, true, false, Cancelled},
+		{Drained, false, false, Queued},
+	} {
+		b := bookAt(t, core.FeaturesNow)
+		sc := schedule("update", everywhere())
+		sc.JitterNanos, sc.Spec.SkipDown = int64(MaxDelay), tt.skips
+		run := core.TaskID(b.yes(fireAt(b.scheduled(sc), b.now+1)).Task.Id)
+		b.yes(leave[tt.why])
+		b.reload()
+		element := b.Elements(run)[1]
+		if due, ok := b.NextDue(); element.Status != Queued || ok != (tt.skips || tt.why == Down) || ok && due != element.NotBeforeNanos {
+			t.Fatalf("%+v: the element is %s until %d, and the ledger is due at %d", tt, element.Status, element.NotBeforeNanos, due)
+		}
+		if tt.returns {
+			row := proto.CloneOf(b.members[2].Row)
+			row.Instance++
+			b.do(up(row), drain(2, false, false))
+		}
+		b.now = element.NotBeforeNanos
+		b.yes(releaseDue())
+		if got := b.Elements(run)[1]; got.Status != tt.want {
+			t.Errorf("%+v: after its delay the element is %s: %s", tt, got.Status, got.Reason)
+		}
+		if _, ok := b.NextDue(); ok {
+			t.Errorf("%+v: something is still due", tt)
 		}
 	}
 }

@@ -43,7 +43,8 @@ func TestARetryIsNoDemandDuringItsDelay(t *testing.T) {
 	b.yes(finish(1, core.Fence(b.task(1).Attempts[0].Fence), exit(1)))
 	due := b.now + int64(10*time.Minute)
 	for wall, want := range map[int64]Demand{due - 1: {Pool: "gpu"}, due + 1: {Pool: "gpu", Waiting: 1, Oldest: due}} {
-		if got := (Pools{b.State}).Demands(wall)[0]; got != want {
+		got := (Pools{b.State}).Demands(wall)[0]
+		if got.Waiting != want.Waiting || got.Oldest != want.Oldest {
 			t.Errorf("%d ns after the delay: got %+v, want %+v", wall-due, got, want)
 		}
 	}

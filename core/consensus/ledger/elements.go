@@ -260,7 +260,7 @@ func (s *State) cancelElements(o *Outcome, e *entry, why string) {
 func (s *State) targetGone(o *Outcome, id core.NodeID, why string) {
 	var lost []*entry
 	for e := range s.tasks.queued.each() {
-		if e.task.Target == uint64(id) && (why == Left || !inTurns(e.task)) {
+		if e.task.Target == uint64(id) && (why == Left || !inTurns(e.task) && !s.inDelay(e.task)) {
 			lost = append(lost, e)
 		}
 	}

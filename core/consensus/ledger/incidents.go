@@ -26,40 +26,39 @@ const maxIncidents = 2048
 // WaitsForFailing reports whether a schedule has the event failing:NAME.
 func WaitsForFailing(sc *wire.Schedule) bool { return strings.HasPrefix(sc.GetEvent(), JobFailing+":") }
 
-// incident identifies the job of an event: its schedule, or else the name of its task.
-func (ev jobEvent) incident() uint64 {
-	job := "task\x00" + ev.task
-	if ev.schedule != "" {
-		job = "schedule\x00" + ev.schedule
+// incident identifies the job of an event by the name under which the schedule sc waits for it: that
+// of its task if sc lists only that one, and otherwise that of its schedule. So a run by hand and a
+// scheduled run of one name are the same job, as they are for succeeded:NAME.
+func (ev jobEvent) incident(sc *wire.Schedule) uint64 {
+	_, names, _ := strings.Cut(sc.Event, ":")
+	name := ev.schedule
+	if name == "" || !listHas(names, name) && ev.task != "" && listHas(names, ev.task) {
+		name = ev.task
 	}
-	sum := sha256.Sum256([]byte(job))
+	sum := sha256.Sum256([]byte(name))
 	return binary.BigEndian.Uint64(sum[:])
 }
 
 // isReported reports whether a schedule has already fired for the incident of an event.
 func isReported(sc *wire.Schedule, ev jobEvent) bool {
-	return ev.Kind == JobFailing && slices.Contains(sc.Incidents, ev.incident())
+	return ev.Kind == JobFailing && slices.Contains(sc.Incidents, ev.incident(sc))
 }
 
 // openIncident records that a schedule has fired for an event.
 func (s *State) openIncident(schedule string, ev jobEvent) {
 	old, _ := s.Schedule(schedule)
 	sc := proto.CloneOf(old)
-	sc.Incidents = append(sc.Incidents[max(0, len(sc.Incidents)+1-maxIncidents):], ev.incident())
+	sc.Incidents = append(sc.Incidents[max(0, len(sc.Incidents)+1-maxIncidents):], ev.incident(sc))
 	s.keepSchedule(sc)
 }
 
 // closeIncident ends the incident of a job that has succeeded or was removed.
 func (s *State) closeIncident(ev jobEvent) {
-	var incident uint64
 	for i, old := range s.schedules {
 		if len(old.Incidents) == 0 || separated(old.Spec, ev.spec) {
 			continue
 		}
-		if incident == 0 {
-			incident = ev.incident()
-		}
-		at := slices.Index(old.Incidents, incident)
+		at := slices.Index(old.Incidents, ev.incident(old))
 		if at >= 0 {
 			sc := proto.CloneOf(old)
 			sc.Incidents = slices.Delete(sc.Incidents, at, at+1)

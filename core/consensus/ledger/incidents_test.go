@@ -54,6 +54,26 @@ func TestFailingCoversTasksByName(t *testing.T) {
 	}
 }
 
+func TestRunsByHandAndByScheduleAreOneJobForFailing(t *testing.T) {
+	for _, name := range []string{"nightly", "backup"} {
+		b := chained(t)
+		b.onEvent("alert", "failing:backup")
+		b.scheduled(schedule(name, spec("backup")))
+		for i, tt := range []struct {
+			scheduled bool
+			code      int32
+			alerts    uint64
+		}{{false, 1, 1}, {true, 0, 1}, {false, 1, 2}, {true, 1, 2}, {false, 0, 2}, {true, 1, 3}} {
+			if tt.scheduled {
+				b.runByHand(name, byte(i+1), exit(tt.code))
+			} else {
+				b.runs(b.yes(submit(byte(i+1), spec("backup"))).Task, exit(tt.code))
+			}
+			b.wantCounts("alert", tt.alerts, 0)
+		}
+	}
+}
+
 func TestFailingNeedsItsFeatureLevel(t *testing.T) {
 	bookAt(t, core.FeaturesIncidents-1).no(core.CodeBusy, onEvent("alert", "failing:*", spec("page")))
 }

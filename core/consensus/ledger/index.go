@@ -25,6 +25,7 @@ type index struct {
 	all     line // by order
 	queued  line // by order
 	ended   line // by final; without elements
+	delayed line // by order: the queued elements for which hasDelay holds
 	granted map[core.Fence]*entry
 	holders map[string]*entry // by exclusive key: who has an open grant
 	on      map[core.NodeID]map[core.Fence]*entry
@@ -130,6 +131,7 @@ func newIndex() index {
 		all:      line{key: (*entry).submitted},
 		queued:   line{key: (*entry).submitted},
 		ended:    line{key: (*entry).endedAt},
+		delayed:  line{key: (*entry).submitted},
 		granted:  map[core.Fence]*entry{},
 		holders:  map[string]*entry{},
 		on:       map[core.NodeID]map[core.Fence]*entry{},
@@ -270,6 +272,9 @@ func (x *index) place(e *entry) {
 	case isParent(e.task):
 	case e.task.Status == Queued:
 		x.queued.insert(e)
+		if hasDelay(e.task) {
+			x.delayed.insert(e)
+		}
 	default:
 		a := OpenAttempt(e.task)
 		f, node := core.Fence(a.Fence), core.NodeID(a.Node)
@@ -303,6 +308,9 @@ func (x *index) unplace(e *entry) {
 	case isParent(e.task):
 	case e.task.Status == Queued:
 		x.queued.remove(e)
+		if hasDelay(e.task) {
+			x.delayed.remove(e)
+		}
 	default:
 		a := OpenAttempt(e.task)
 		f, node := core.Fence(a.Fence), core.NodeID(a.Node)

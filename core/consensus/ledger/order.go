@@ -232,6 +232,7 @@ func (s *State) endHeld(o *Outcome, e *entry, why string) *wire.Task {
 // release lets all tasks go that wait for nothing any more: each takes its place in the
 // queue, by its submit.
 func (s *State) release(o *Outcome) {
+	s.endAbsent(o)
 	for due := &s.tasks.order.due; due.len() > 0; {
 		e := due.entries()[0]
 		if e.task.Spec.AtNanos > s.wall {
@@ -262,12 +263,17 @@ func (s *State) release(o *Outcome) {
 }
 
 // NextDue is the Unix time, in nanoseconds, at which the next task may begin that waits
-// for nothing else; not ok: there is none.
+// for nothing else, or a delayed element gives up its member; not ok: there is none.
 func (s *State) NextDue() (nanos int64, ok bool) {
+	absence := s.nextAbsence()
 	if s.tasks.order.due.len() == 0 {
-		return 0, false
+		return absence, absence != 0
 	}
-	return s.tasks.order.due.entries()[0].task.Spec.AtNanos, true
+	nanos = s.tasks.order.due.entries()[0].task.Spec.AtNanos
+	if absence != 0 {
+		nanos = min(nanos, absence)
+	}
+	return nanos, true
 }
 
 // Held is how many tasks wait for others, or for their time.

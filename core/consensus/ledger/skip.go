@@ -17,20 +17,20 @@ func skips(level core.Features, m *wire.Agreed, t *wire.Task) bool {
 func skipDrained(s *State, o *Outcome, m *wire.Agreed) {
 	var waiting []*entry
 	for e := range s.tasks.queued.each() {
-		if skips(s.features, m, e.task) {
+		if skips(s.features, m, e.task) && !s.inDelay(e.task) {
 			waiting = append(waiting, e)
 		}
 	}
 	for _, e := range waiting {
 		if e.status() == Queued {
-			skipElement(s, o, e, revise(e.task))
+			skipElement(s, o, e, revise(e.task), Drained)
 		}
 	}
 }
 
 // skipElement cancels an element, and lists its member as left out. That is no failure, unless the
 // element has failed before, or a schedule's task would succeed without having run anywhere.
-func skipElement(s *State, o *Outcome, e *entry, t *wire.Task) {
+func skipElement(s *State, o *Outcome, e *entry, t *wire.Task, why string) {
 	parent, name := s.tasks.taskOf(t), s.nameOf(core.NodeID(t.Target))
 	p, left := revise(parent.task), parent.task.Elements
 	for _, m := range p.Missing {
@@ -39,13 +39,13 @@ func skipElement(s *State, o *Outcome, e *entry, t *wire.Task) {
 		}
 	}
 	if t.Failures > 0 || left == 1 && p.Schedule != "" {
-		s.unreached(o, e, t, Drained)
+		s.unreached(o, e, t, why)
 		return
 	}
-	s.seal(o, t, Cancelled, "left out: "+name+" is drained", nil)
+	s.seal(o, t, Cancelled, "left out: "+name+" is "+why, nil)
 	s.tasks.set(e, t)
 	o.Also = append(o.Also, t)
 	p.Done++
-	p.Missing = append(slices.Clone(p.Missing), &wire.Missing{Node: t.Target, Name: name, Why: Drained, SinceNanos: s.wall})
+	p.Missing = append(slices.Clone(p.Missing), &wire.Missing{Node: t.Target, Name: name, Why: why, SinceNanos: s.wall})
 	s.endParent(o, parent, p)
 }

@@ -139,8 +139,7 @@ func inSteps(spec *wire.Spec, members []core.NodeID) []core.NodeID {
 	return targets
 }
 
-// AwaitsTurn says what keeps an element of a task in turns from being granted now; empty:
-// nothing.
+// AwaitsTurn says why it is not yet the turn of an element of --all; empty: it is.
 func (s *State) AwaitsTurn(t *wire.Task) string {
 	why, _ := s.WhyNotItsTurn(t)
 	return why
@@ -148,6 +147,9 @@ func (s *State) AwaitsTurn(t *wire.Task) string {
 
 // WhyNotItsTurn returns the text of AwaitsTurn with its cause.
 func (s *State) WhyNotItsTurn(t *wire.Task) (string, core.Cause) {
+	if s.awaitsRetries(t) {
+		return "it has failed on another machine, and is tried there again first", core.CauseOther
+	}
 	if !inTurns(t) || IsFinal(t.Status) {
 		return "", ""
 	}

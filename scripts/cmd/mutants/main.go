@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -32,6 +33,9 @@ func main() {
 
 // run plants each bug whose name contains only, and counts those that survive or cannot be tried.
 func run(only string, seeds int) (missed int, err error) {
+	if !slices.ContainsFunc(planted(), func(b bug) bool { return strings.Contains(b.name, only) }) {
+		return 0, fmt.Errorf("the name of no bug contains %q", only)
+	}
 	dir, err := os.MkdirTemp("", "hb-mutants-")
 	if err != nil {
 		return 0, err
@@ -60,7 +64,7 @@ func run(only string, seeds int) (missed int, err error) {
 
 // copyModule copies the sources of the simulator and of hb, which some tests build, to dir.
 func copyModule(dir string) error {
-	for _, name := range []string{"commands", "core", "netutil", "scripts/cmd", "scripts/linear"} {
+	for _, name := range []string{"commands", "core", "man", "netutil", "scripts/cmd", "scripts/linear"} {
 		if err := os.CopyFS(filepath.Join(dir, name), os.DirFS(name)); err != nil {
 			return err
 		}
