@@ -3,7 +3,9 @@ package ledger
 import (
 	"cmp"
 	"fmt"
-	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"hb/core"
 	"hb/core/wire"
@@ -22,15 +24,33 @@ func NotAdmin(what string) *core.Fault {
 	return core.Faultf(core.CodeDenied, "%s is for administrators only, because of --user", what)
 }
 
-// userName matches what useradd(8) and directory servers allow, and user IDs.
-var userName = regexp.MustCompile(`^[\pL\pN_][\pL\pN_.@\\-]{0,127}\$?$`)
+// maxUserName is the most characters in the name of a user, without a final $.
+const maxUserName = 128
+
+// isUserName reports whether name is a user ID, or a name that useradd(8) or a directory server
+// allows.
+func isUserName(name string) bool {
+	name = strings.TrimSuffix(name, "$")
+	if name == "" || utf8.RuneCountInString(name) > maxUserName {
+		return false
+	}
+	for i, r := range name {
+		switch {
+		case unicode.IsLetter(r), unicode.IsNumber(r), r == '_':
+		case i > 0 && strings.ContainsRune(`.@\-`, r):
+		default:
+			return false
+		}
+	}
+	return true
+}
 
 // CheckUser returns an error if the user of a spec makes no sense.
 func CheckUser(spec *wire.Spec) error {
 	switch {
 	case spec.User == "":
 		return nil
-	case !userName.MatchString(spec.User):
+	case !isUserName(spec.User):
 		return fmt.Errorf("--user %.80q is not the name of a user", spec.User)
 	case spec.Place != nil:
 		return fmt.Errorf("a copy of files has an owner, not a user")
