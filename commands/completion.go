@@ -8,6 +8,7 @@ import (
 	"hb/commands/call"
 	"hb/commands/cluster"
 	"hb/commands/cmdline"
+	"hb/commands/guide"
 	"hb/commands/tasks"
 )
 
@@ -56,6 +57,7 @@ func runCompletion(c *call.Call) error {
 		sockets, _ := c.Sockets() // without a socket the node offers no candidates
 		return sockets
 	}}
+	from.Guides = guide.Names()
 	for _, line := range cmdline.Complete(withAllCommands(c.App), from, c.Rest) {
 		if _, err := fmt.Fprintln(c.Stdout, line); err != nil {
 			return err

@@ -22,6 +22,7 @@ func helpCommand() *cli.Command {
 		Name:      "help",
 		Usage:     "explain a command, or show a guide",
 		UsageText: "hb help [COMMAND...]\nhb help GUIDE [WORD...]",
+		ArgsUsage: "[COMMAND|GUIDE]",
 		Description: `Explains a command, like hb COMMAND --help; hb COMMAND -h prints a summary.
 Without arguments it lists all commands and guides.
 

@@ -25,6 +25,7 @@ const (
 type Sources struct {
 	Sockets                      func() []string // of the node, unless the line names one
 	MemberStatuses, TaskStatuses []string
+	Guides                       []string // the names that hb help takes
 }
 
 // completer completes the last word of a command line. It parses like Arrange, but ignores
@@ -214,6 +215,16 @@ func commandLines(commands []*cli.Command) (lines []string) {
 	return lines
 }
 
+// guides returns the guides that no command of the same name hides.
+func (k *completer) guides() (lines []string) {
+	for _, name := range k.Guides {
+		if k.app.Command(name) == nil {
+			lines = append(lines, name+"\tguide")
+		}
+	}
+	return lines
+}
+
 // ofFlag returns the values of f.
 func (k *completer) ofFlag(f cli.Flag) []string {
 	form, _ := Describe(f)
@@ -276,6 +287,8 @@ func (k *completer) of(what, command string) (lines []string) {
 		return []string{fileNames}
 	case "COMMAND":
 		return commandLines(k.app.Commands)
+	case "COMMAND|GUIDE":
+		return append(commandLines(k.app.Commands), k.guides()...)
 	case "SHELL":
 		return []string{"bash", "zsh", "fish"}
 	case "CONDITION":
@@ -284,7 +297,7 @@ func (k *completer) of(what, command string) (lines []string) {
 		lines = k.members(ctx)
 	case "ID":
 		lines = k.tasks(ctx, command)
-	case "ID|SCHEDULE":
+	case "ID|SCHEDULE", "ID|SCHEDULE|NAME":
 		lines = append(k.tasks(ctx, command), k.schedules(ctx)...)
 	case "TAG=VALUE":
 		lines = k.tags(ctx)
