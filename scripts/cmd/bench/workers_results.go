@@ -59,7 +59,9 @@ func (b *bench) workerResults(ctx context.Context) ([]row, error) {
 	}, nil
 }
 
-func medianTime(values []float64) float64 { return median(values, func(v float64) float64 { return v }) }
+func medianTime(values []float64) float64 {
+	return median(values, func(v float64) float64 { return v })
+}
 
 // measureResults adds one round to the figures of b.hb.
 func (b *bench) measureResults(ctx context.Context, name string, f *resultFigures) (err error) {
