@@ -98,6 +98,7 @@ func newSpecs() map[protoreflect.Name]*wire.Spec {
 		"user":              {User: "root"},
 		"closed":            {Closed: true},
 		"retry_delay_nanos": {RetryDelayNanos: 1},
+		"replicate":         {Replicate: true},
 	}
 }
 
