@@ -168,6 +168,11 @@ func (a *apiTour) tasks() {
 		a.calls(id, "GET /v1/tasks/{id}", "GET /v1/tasks/{id}/wait", "GET /v1/tasks/{id}/output", "GET /v1/tasks/{id}/ended",
 			"POST /v1/explain "+spec, "GET /v1/problems", "GET /v1/task-problems", "POST /v1/tasks/{id}/retry", "GET /v1/tasks", "POST /v1/tasks/{id}/delete", "GET /v1/tasks/{id}")
 	}
+	// Two runs of one job that differ, so that the answer has differences.
+	for _, script := range []string{"true", "false"} {
+		id := fmt.Sprint(a.call(`POST /v1/tasks {"name":"sh","args":["`+script+`"]}`, "")["task"])
+		a.calls(id, "GET /v1/tasks/{id}/wait", "GET /v1/tasks/{id}/changes")
+	}
 	waiting := fmt.Sprint(a.call(`POST /v1/tasks {"name":"sh","args":["true"],"at":"`+time.Now().Add(time.Hour).Format(time.RFC3339)+`"}`, "")["task"])
 	a.calls(waiting, "GET /v1/tasks/{id}", "POST /v1/tasks/{id}/cancel", "GET /v1/tasks/defined")
 
@@ -204,7 +209,7 @@ func (a *apiTour) data() {
 func (a *apiTour) views() {
 	a.calls("", "GET /v1/members", "GET /v1/status", "GET /v1/load", "GET /v1/leader", "GET /v1/leader?stale=true", "GET /v1/voters", "GET /v1/keys",
 		"GET /v1/events?since=0", "GET /v1/log", "GET /v1/log/positions", "GET /v1/tokens", "GET /v1/snapshot?stale=true", "GET /metrics",
-		"GET /v1/openapi.json", `POST /v1/probe {"targets":["n2"]}`, "POST /v1/probe/mesh")
+		"GET /v1/openapi.json", "GET /v1/caller", `POST /v1/probe {"targets":["n2"]}`, "POST /v1/probe/mesh")
 	a.calls("heap", "GET /debug/pprof/{name}")
 }
 
@@ -230,6 +235,7 @@ func TestTheAnswersOfEveryRouteMatchTheDescription(t *testing.T) {
 		"POST /v1/keys/rotate", `POST /v1/tags {"set":{"a":"b"}}`, `POST /v1/tags {"drop":["a"]}`, "POST /v1/drain", "POST /v1/resume", `POST /v1/voters {"target":3}`,
 		`POST /v1/voters/vote {"node":"n2","wish":"auto"}`, "POST /v1/turns/explain"+turns)
 	a.call("GET /v1/tasks/{id}/wait", fmt.Sprint(a.call("POST /v1/turns"+turns, "")["task"]))
+	a.call("POST /v1/config/reload", "")
 	a.calls("", "POST /v1/leader/transfer", "GET /v1/wait?for=leader")
 
 	// Members leave and fail, until no quorum is left.
