@@ -26,17 +26,17 @@ type attempt struct {
 	oomKillsBefore int
 	stdin          string // the proc.Descriptor of its input, if it has any
 	usage          meter
-	finished       bool // see supervise.Ended
 	// unkillable is closed reapPatience after the first SIGKILL. A process that is still there hangs
 	// in the kernel, and will run none of its own code again.
 	unkillable chan struct{}
 
-	mu      sync.Mutex
-	pid     int            // 0 before it is a process
-	sent    syscall.Signal // 0, the signal that began its grace, or from the first one on SIGKILL
-	reaped  bool
-	guard   *proc.Watchdog // nil: it has no lease
-	renewed core.Instant   // the end of its lease; 0: as in exec
+	mu       sync.Mutex
+	finished bool           // see supervise.Ended
+	pid      int            // 0 before it is a process
+	sent     syscall.Signal // 0, the signal that began its grace, or from the first one on SIGKILL
+	reaped   bool
+	guard    *proc.Watchdog // nil: it has no lease
+	renewed  core.Instant   // the end of its lease; 0: as in exec
 }
 
 // surroundings are what all attempts share.
@@ -58,11 +58,12 @@ type surroundings struct {
 }
 
 // signal sends a signal to everything of the attempt, while it has a number of
-// its own.
+// its own. Once the command has finished, only SIGKILL is sent: terminateOthers is then
+// ending the rest, and a logger may still be reading.
 func (a *attempt) signal(sig syscall.Signal) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.pid == 0 || a.reaped {
+	if a.pid == 0 || a.reaped || a.finished && sig != syscall.SIGKILL {
 		return
 	}
 	a.family.signal(a, sig)
@@ -80,12 +81,19 @@ func (a *attempt) signal(sig syscall.Signal) {
 func (a *attempt) signalCommand(sig syscall.Signal) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.pid == 0 || a.reaped || a.sent == syscall.SIGKILL {
+	if a.pid == 0 || a.reaped || a.finished || a.sent == syscall.SIGKILL {
 		return
 	}
 	a.sent = sig
 	_ = unix.Kill(a.pid, sig)
 	a.family.signal(a, syscall.SIGCONT) // a stopped process handles no signal
+}
+
+// markFinished records that the command's result stands, unless it was sent a signal.
+func (a *attempt) markFinished() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.finished = a.sent == 0
 }
 
 // signaled returns the most severe signal that the attempt was sent, or 0.

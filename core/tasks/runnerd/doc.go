@@ -54,7 +54,8 @@
 // It ends when all its processes have. After SIGTERM each has the whole grace time. If the
 // leader exits by itself, or after a signal that went to it alone, the others get SIGTERM after
 // 200 ms, filters such as a logger after proc.FilterTime, and SIGKILL when the grace time is
-// over. The result counts them.
+// over. The result counts them. If the leader has exited by itself, a time limit or a wish to
+// end the attempt only sets a time for SIGKILL, and does not change the result.
 // Until then the leader is not reaped, so that its group's number cannot become
 // another's, and a signal never hits a stranger. Nor does its cgroup become another's
 // while a signal may be on its way.

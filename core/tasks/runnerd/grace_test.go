@@ -80,6 +80,39 @@ func TestALeftoverThatLingersDoesNotSpoilTheResult(t *testing.T) {
 	}
 }
 
+func TestALoggerThatStillReadsDoesNotSpoilTheResult(t *testing.T) {
+	const script = `
+		mkfifo pipe
+		{ cat; sleep 1; echo reading >&2; until [ -e go ]; do sleep 0.05; done; sleep 0.3; echo end; } <pipe >log &
+		exec >pipe; echo line`
+	for name, c := range map[string]struct {
+		signal syscall.Signal
+		grace  time.Duration
+		log    string
+	}{
+		"it reads to the end":   {grace: time.Hour, log: "line end"},
+		"also with --signal":    {signal: syscall.SIGUSR1, grace: time.Hour, log: "line end"},
+		"the grace period ends": {grace: time.Millisecond, log: "line"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorkshop(t)
+			f, dir := w.startScript(script, func(e *wire.RunnerExec) { e.Signal = int32(c.signal) })
+			w.until(f, func(text string) bool { return strings.Contains(text, "reading") })
+			w.terminate(f, c.grace)
+			complete := c.log == "line end"
+			if complete {
+				if err := os.WriteFile(filepath.Join(dir, "go"), nil, 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			r := w.result()
+			if !r.Good() || contentOf(dir, "log") != c.log || (r.EndedChildren == 0) != complete {
+				t.Errorf("the log has %q: %v", contentOf(dir, "log"), r)
+			}
+		})
+	}
+}
+
 func TestALoggerBehindANamedPipeReadsItToItsEnd(t *testing.T) {
 	w := newWorkshop(t)
 	_, dir := w.startScript(`mkfifo pipe; while read l; do sleep 0.2; echo $l; done <pipe >log & exec >pipe; seq 4`, func(*wire.RunnerExec) {})

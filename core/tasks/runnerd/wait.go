@@ -44,6 +44,9 @@ func (a *attempt) endOthers(exited time.Time) (end ending) {
 		return end
 	}
 	left := a.family.living(a)
+	if len(left) > 0 {
+		a.markFinished()
+	}
 	for len(left) > 0 && time.Since(exited) < leaveTime && a.signaled() != syscall.SIGKILL {
 		proc.AwaitEnd(left[0], pollOthers)
 		left = a.family.living(a)
@@ -67,7 +70,6 @@ func (a *attempt) terminateOthers(pids []int) (left []int, signaled int) {
 	filters, others := proc.SplitFilters(pids, a.stdin)
 	proc.Terminate(others)
 	if len(filters) == 0 {
-		a.finished = a.signaled() == 0
 		return a.awaitOthers(nil, time.Now().Add(grace)), len(others)
 	}
 	if len(others) > 0 {
@@ -76,7 +78,6 @@ func (a *attempt) terminateOthers(pids []int) (left []int, signaled int) {
 		}
 	}
 	late := a.awaitOthers(nil, time.Now().Add(proc.FilterTime))
-	a.finished = a.signaled() == 0
 	proc.Terminate(late)
 	return a.awaitOthers(nil, time.Now().Add(grace)), len(others) + len(late)
 }
