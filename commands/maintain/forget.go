@@ -40,6 +40,9 @@ if no majority would be alive without that voter. It also refuses a member that
 is alive: run hb leave on that member instead. With --force, hb forget removes a
 member that is alive, and the member's node stops.
 
+Without --force, hb forget also refuses a member whose node is stopping, until
+the tasks on that member have ended or their grace period has passed.
+
 TASKS
 
 Tasks that were running on the member run again elsewhere, unless they have
@@ -70,7 +73,7 @@ Examples:
 
     hb forget --yes web3`,
 		Flags: []cli.Flag{
-			&cli.BoolFlag{Name: "force", Usage: "forget a member even if it is alive"},
+			&cli.BoolFlag{Name: "force", Usage: "forget a member even if it is alive or still stopping"},
 			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask for confirmation"},
 		},
 		Action: call.PlainAction(1, runForget),

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"hb/core"
@@ -57,8 +58,21 @@ func (n *Node) whyNotForget(q Forget) *core.Fault {
 		return n.status.NoQuorum() // nothing can be agreed
 	case !q.Force && m.State == ledger.Up:
 		return core.Faultf(core.CodeBusy, "the members have not yet agreed that %s is down", m.Row.Name).WithHint("try again in a moment")
+	case !q.Force && n.isStillStopping(m):
+		return core.Faultf(core.CodeNo, "%s is stopping, and its tasks may still be saving their work", m.Row.Name).
+			WithHint("try again in a minute; --force forgets it at once, and its tasks may then run twice at the same time")
 	}
 	return n.whyNotLose(q.Node, m)
+}
+
+// isStillStopping reports whether a member has announced its stop, and has attempts whose end the
+// leader awaits. An attempt that reboots the member stays open until the member is back.
+func (n *Node) isStillStopping(m *wire.Agreed) bool {
+	if m.State != ledger.Down || m.Reason != ledger.Shutdown {
+		return false
+	}
+	open := n.ledger.OpenOn(core.NodeID(m.Row.Id))
+	return slices.ContainsFunc(open, func(t *wire.Task) bool { return !ledger.Reboots(t) })
 }
 
 // screenForget is the leader's part. Each of two who ask at the same time, for
