@@ -15,6 +15,9 @@ const (
 	mostTried = 16
 	// elsewhereFor is how long a task that has failed waits for a member that has not had it.
 	elsewhereFor = 5 * time.Second
+	// waitPerFailure is how long a retry is kept from a member that is held back, for each failure
+	// of another task there. Half of it loses more lines than hb-benchmarks(7) allows.
+	waitPerFailure = time.Minute
 )
 
 // triedOf returns the members on which a task has failed or could not start, the latest first. For
@@ -89,7 +92,7 @@ func (m *Machine) isFailing(now core.Instant, h *host, job exclude.Job, spec *wi
 
 // takeTrial takes the last waiting line of a list out of its lane, for a member that is held back.
 // Bad lines are often adjacent, so that one says more about the member than the next one would.
-// A line that has failed before, or has keys, is no trial.
+// It passes over lines that have failed before or have keys. If all do, it takes the first.
 func (m *Machine) takeTrial(l *lane) waiting {
 	lines, last := l.tasks.items, 0
 	for i, w := range lines {
@@ -122,6 +125,13 @@ func (m *Machine) avoidedMembers(now core.Instant, p *placement) []uint64 {
 	return p.spec.Avoid
 }
 
+// retryWait returns how long a retry waits for other members before one that is held back may get
+// it, since it may be the task's last. The task's own failures say nothing against the member.
+func (p *placement) retryWait(f exclude.FailingMember) time.Duration {
+	others := max(0, f.Failures-p.attempts)
+	return min(time.Duration(others)*waitPerFailure, exclude.MaxWait)
+}
+
 // avoid decides which members a task is kept from now: those that flap or fail its job, and as many
 // of those that had it as leave another to run it soon.
 func (m *Machine) avoid(now core.Instant, p *placement) {
@@ -132,8 +142,8 @@ func (m *Machine) avoid(now core.Instant, p *placement) {
 	m.shunFlapping(now, p)
 	p.failing, p.avoided = m.failingMembers(now, p), m.avoidedMembers(now, p)
 	waited := now.Sub(p.since)
-	for i, f := range p.failing { // a retry may be the task's last, and is no trial
-		p.failing[i].Paused = f.Paused || f.Held && len(p.tried) > 0 && waited < exclude.MaxWait
+	for i, f := range p.failing {
+		p.failing[i].Paused = f.Paused || f.Held && len(p.tried) > 0 && waited < p.retryWait(f)
 	}
 	soon := func(h *host) bool {
 		if p.unstarted && waited < exclude.MaxWait {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
 
@@ -149,17 +150,61 @@ func TestATaskThatFailedWaitsForAnotherMemberOnlySoLong(t *testing.T) {
 	}
 }
 
-func TestARetryWaitsTenMinutesForAMemberThatRunsItsJob(t *testing.T) {
-	d := newDesk(t, 1, 1)
-	d.place(2, jobOn("web2"))
-	d.place(1, retried())
-	d.fail(1)
-	for range 590 {
-		d.after(time.Second)
-		d.settle()
+func TestARetryIsKeptFromAHeldMemberAMinuteForEachOtherFailure(t *testing.T) {
+	for others, want := range map[int]time.Duration{0: 0, 1: time.Minute, 3: 3 * time.Minute, 12: 10 * time.Minute} {
+		d := newDesk(t, 16, 1)
+		d.place(2, jobOn("web2"))
+		d.place(1, retried())
+		for n := range others {
+			d.place(10+n, job())
+		}
+		for n := range others {
+			d.fail(10 + n)
+		}
+		d.fail(1)
+		from := d.now
+		for d.on(1) == 0 && d.now.Sub(from) < time.Hour {
+			d.after(time.Second)
+			d.settle()
+		}
+		if after := d.now.Sub(from); d.on(1) != 1 || after < want || after > want+10*time.Second {
+			t.Errorf("%d other failures: it is on %d after %v, want %v", others, d.on(1), after, want)
+		}
 	}
-	if at, after := d.again(1); at != 1 || after < 9*time.Second || after > 15*time.Second {
-		t.Errorf("it is on %d after 9m50s and %v", at, after)
+}
+
+func TestATaskThatAloneHasFailedResumesWhileItsJobFillsTheOthers(t *testing.T) {
+	for name, change := range map[string]func(*wire.Spec){
+		"single tasks": func(*wire.Spec) {},
+		"an array":     func(s *wire.Spec) { s.Array = 3 },
+		"keys":         func(s *wire.Spec) { s.Array, s.AtMost = 3, []*wire.Amount{{Name: "licence", Amount: 3}} },
+	} {
+		d := newCurrentDesk(t, 1, 1, 1)
+		s := retried()
+		change(s)
+		d.place(1, s)
+		if s.Array == 0 {
+			d.place(2, s)
+			d.place(3, s)
+		}
+		for range 3 {
+			d.after(time.Hour)
+			d.settle()
+			open := d.state.OpenOn(3)
+			if len(open) != 1 {
+				t.Fatalf("%s: web3 has %v", name, open)
+			}
+			d.apply(&wire.Command{Body: &wire.Command_Finish{Finish: &wire.Finish{
+				Task: open[0].Id, Fence: ledger.OpenAttempt(open[0]).Fence, Result: &wire.Result{Exit: 1},
+			}}})
+			for range 15 {
+				d.settle()
+				d.after(time.Second)
+			}
+			if len(d.state.OpenOn(3)) != 1 {
+				t.Fatalf("%s: web3 is idle 15 s after the failure", name)
+			}
+		}
 	}
 }
 

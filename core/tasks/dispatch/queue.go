@@ -122,6 +122,7 @@ type traits struct {
 	kind      int           // see kindOf
 	series    exclude.Job   // see seriesOf
 	tried     []core.NodeID // see triedOf
+	attempts  int           // how many it has had
 	unstarted bool          // its last attempt could not start
 	deferred  core.Instant  // when it first let others go ahead for a faster member, or Never
 	// apart is set once the task has been kept from a free member. It then stands
@@ -251,7 +252,7 @@ func (m *Machine) enter(since core.Instant, t *wire.Task) (w waiting, fresh bool
 // waitingOf returns what a placement needs of a task, which need not be in the ledger.
 func (m *Machine) waitingOf(since core.Instant, t *wire.Task) waiting {
 	w := waiting{since: since, order: t.Order, spec: t.Spec, n: t.N, target: core.NodeID(t.Target), schedule: t.Schedule, origin: t.Origin}
-	w.traits = traits{key: estimate.KeyOf(t.Spec), series: m.seriesOf(t), tried: triedOf(t), deferred: core.Never}
+	w.traits = traits{key: estimate.KeyOf(t.Spec), series: m.seriesOf(t), tried: triedOf(t), attempts: len(t.Attempts), deferred: core.Never}
 	w.unstarted = len(t.Attempts) > 0 && t.Attempts[len(t.Attempts)-1].Result.GetUnstarted()
 	copy(w.parent[:], t.Parent)
 	return w
