@@ -182,7 +182,12 @@ func before(a, b waiting) bool {
 // if it had to wait for others, less what its priority and its --weight are worth.
 func (m *Machine) rank(t *wire.Task) int64 {
 	ahead := time.Duration(t.Spec.Priority) * PriorityWorth
-	return came(t) - int64(ahead) - int64(lengthWorth(t.Spec.GetWeight()))
+	since := came(t)
+	if t.Spec.Turns != nil {
+		// The steps of a turn share a lane. A delay must not put one behind the step that waits for it.
+		since = max(t.SubmittedNanos, t.ReleasedNanos)
+	}
+	return since - int64(ahead) - int64(lengthWorth(t.Spec.GetWeight()))
 }
 
 // came is when a task was submitted, or let go if it had to wait for others: Unix time in
