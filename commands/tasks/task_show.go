@@ -116,9 +116,9 @@ func resultsText(t *api.Task) string {
 	case r.NotCopied != "":
 		return "only on " + t.Attempts[len(t.Attempts)-1].Node + ": " + r.NotCopied
 	case r.Copies == 1:
-		return "on 1 member"
+		return "copied to 1 member"
 	case r.Copies > 1:
-		return fmt.Sprintf("on %d members", r.Copies)
+		return fmt.Sprintf("copied to %d members", r.Copies)
 	}
 	return ""
 }

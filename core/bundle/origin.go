@@ -43,6 +43,8 @@ type Results struct {
 	Sent *Manifest
 	// Skip puts a note into the bundle for each file that cannot be packed, instead of failing.
 	Skip bool
+	// Unreadable, if it is not nil, gets the error of each file that was skipped because it cannot be read.
+	Unreadable func(error)
 }
 
 // relative returns the target of the link at name. A target within r.Dir is made relative.

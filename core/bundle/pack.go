@@ -148,6 +148,9 @@ func (p *packer) refuse(err error) error {
 	if p.Results == nil || !p.Results.Skip {
 		return err
 	}
+	if fault, ok := errors.AsType[*core.Fault](err); ok && fault.Code == core.CodeIO && p.Results.Unreadable != nil {
+		p.Results.Unreadable(err)
+	}
 	why := strings.ToValidUTF8(err.Error(), "\uFFFD")
 	return p.header(&tar.Header{Typeflag: tar.TypeXGlobalHeader, PAXRecords: map[string]string{commentKey: skippedComment + why}})
 }

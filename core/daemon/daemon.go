@@ -143,7 +143,7 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	late.Wait()
 	d.results.Close()
 	if d.options.Stopped != nil {
-		d.options.Stopped(d.handover.OnlyHere())
+		d.options.Stopped(d.handover.OnlyHere() + d.handover.Stranded())
 	}
 	d.logger.box.Close()
 	logging.Wait()

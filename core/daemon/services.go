@@ -140,11 +140,14 @@ func (d *daemon) openTasks(id core.NodeID, journalDamaged bool) *core.Fault {
 		return service.DiskFault(err)
 	}
 	d.policy, d.Manager = d.newPolicy(o), d.newFiles(dir)
-	d.handover = handover.New(d.env(), handover.Options{DataDir: dir, Worker: d.credentials.IsWorker(), Store: d.copies, Files: d.Manager})
 	name := o.Config.Node.Name
-	if d.credentials.IsWorker() { // the cluster knows it by no other
-		name = d.credentials.Current().Identity.Name
+	results := handover.Options{DataDir: dir, Worker: d.credentials.IsWorker(), Store: d.copies, Files: d.Manager}
+	if d.credentials.IsWorker() {
+		identity := d.credentials.Current().Identity
+		name = identity.Name // the cluster knows it by no other
+		results.ID = identity.Node
 	}
+	d.handover = handover.New(d.env(), results)
 	d.tasks = executor.New(d.env(), executor.Options{
 		Runner: runnerd.Options{DataDir: dir, Linger: lingering(o), Build: o.Version, Untuned: !tuned()},
 		Policy: d.policy, Name: name, ID: id, JournalDamaged: journalDamaged, Noop: o.Nothing, Files: d.Manager, MakeRoom: d.results.MakeRoom,

@@ -124,7 +124,7 @@ type (
 	// SendResults hands the results of an attempt over to the members; see runner.SendResults.
 	SendResults runner.SendResults
 
-	// AbortResults gives that up.
+	// AbortResults gives that up. The results then count as being only on this machine.
 	AbortResults runner.AbortResults
 
 	// ReadCopy reads a spool from the copies that members hold. The answer is a RunnerAnswer, as

@@ -153,8 +153,8 @@ func (b *taskBook) attempts(id core.TaskID, before, t *wire.Task) error {
 			open++
 		}
 		old := was[a.N]
-		// resumeBook judges a task that goes from the queue back to its last attempt.
-		reopened := old.GetOutcome() != "" && a.Outcome == "" && (old.Outcome != ledger.Requeued || old.Result != nil || before.Status != ledger.Queued)
+		// Only a suspended attempt may open again; resumeBook judges when.
+		reopened := old.GetOutcome() != "" && a.Outcome == "" && (old.Outcome != ledger.Requeued || !old.Resumable || old.Result != nil || before.Status != ledger.Queued)
 		if old != nil && (old.Fence != a.Fence || old.Node != a.Node || reopened) {
 			return fmt.Errorf("task %s: attempt %d was (fence %d, %q) and is (fence %d, %q)",
 				id, a.N, old.Fence, old.Outcome, a.Fence, a.Outcome)

@@ -99,6 +99,20 @@ func TestAFailureFromBeforeARestartDoesNotCount(t *testing.T) {
 	}
 }
 
+func TestNorDoesItCountWhileItsResultsAreHandedOver(t *testing.T) {
+	p := startPool(t)
+	p.DelayHandOvers(time.Minute)
+	id := p.start(&wire.Spec{Argv: []string{Work, "10s", "err=b", "exit=3"}})
+	p.outage(func() {
+		p.Kill(theWorker)
+		p.Restart(theWorker)
+	})
+	p.awaitEnd(id)
+	if p.starts(id) != 2 {
+		t.Errorf("%d starts, want 2: %v", p.starts(id), p.Task(id))
+	}
+}
+
 func TestAttemptsOutlastALeaderThatIsLostDuringTheOutage(t *testing.T) {
 	p := startPool(t)
 	id := p.start(&wire.Spec{Argv: []string{Work, "60s"}})

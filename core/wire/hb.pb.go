@@ -3255,6 +3255,7 @@ type Running struct {
 	Stopping      bool                   `protobuf:"varint,1750,opt,name=stopping,proto3" json:"stopping,omitempty"`                             // the node takes no more grants
 	Ended         []uint64               `protobuf:"varint,1751,rep,packed,name=ended,proto3" json:"ended,omitempty"`                            // not among the fences: ended, and not acknowledged
 	Sending       []uint64               `protobuf:"varint,1600,rep,packed,name=sending,proto3" json:"sending,omitempty"`                        // of the fences: their processes have ended, and their results are being handed over
+	Failed        []uint64               `protobuf:"varint,1601,rep,packed,name=failed,proto3" json:"failed,omitempty"`                          // of sending: their results are failures
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3334,6 +3335,13 @@ func (x *Running) GetEnded() []uint64 {
 func (x *Running) GetSending() []uint64 {
 	if x != nil {
 		return x.Sending
+	}
+	return nil
+}
+
+func (x *Running) GetFailed() []uint64 {
+	if x != nil {
+		return x.Failed
 	}
 	return nil
 }
@@ -16032,7 +16040,7 @@ const file_hb_proto_rawDesc = "" +
 	"\tunstarted\x18\xa2\x02 \x01(\bR\tunstarted\x12\x1f\n" +
 	"\n" +
 	"repeatable\x18\xf5\x03 \x01(\bR\n" +
-	"repeatable\"\xc4\x01\n" +
+	"repeatable\"\xdd\x01\n" +
 	"\aRunning\x12\x16\n" +
 	"\x06fences\x18\x01 \x03(\x04R\x06fences\x12\x19\n" +
 	"\awaiting\x18\xa3\x02 \x03(\x04R\awaiting\x12\x15\n" +
@@ -16041,7 +16049,8 @@ const file_hb_proto_rawDesc = "" +
 	"begunNanos\x12\x1b\n" +
 	"\bstopping\x18\xd6\r \x01(\bR\bstopping\x12\x15\n" +
 	"\x05ended\x18\xd7\r \x03(\x04R\x05ended\x12\x19\n" +
-	"\asending\x18\xc0\f \x03(\x04R\asending\"/\n" +
+	"\asending\x18\xc0\f \x03(\x04R\asending\x12\x17\n" +
+	"\x06failed\x18\xc1\f \x03(\x04R\x06failed\"/\n" +
 	"\aRunsAsk\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05tasks\x18\x02 \x03(\fR\x05tasks\"i\n" +

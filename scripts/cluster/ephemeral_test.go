@@ -280,3 +280,26 @@ func TestAWorkerRunsInASlurmAllocation(t *testing.T) {
 	f.must(f.member, "task", "wait", "--timeout", "2m", id)
 	f.awaitNoTrace()
 }
+
+func TestAnEphemeralWorkerKeepsWhatItCannotHandOverOrReport(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t)
+	w := f.launch("worker", "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "hb", "node", "--ephemeral", "--seed", "10.77.0.1")
+	f.check(`id=$(hb submit --pool spot --fetch out -- sh -c 'mkdir out; touch out/a out/b; chmod 200 out/b'); hb task wait $id; hb task show $id`, "cannot read out/b")
+	f.check(`hb submit --pool spot --once -- sh -c 'touch "$0/began"; until test -e "$0/go"; do sleep 0.1; done; echo answer 42' `+f.dir, "")
+	f.eventually("the task runs", time.Minute, func() bool { return os.Remove(f.dir+"/began") == nil })
+	f.kill(f.member)
+	f.write("go", "")
+	sockets, _ := filepath.Glob(f.dir + "/tmp/*/hb.sock") // the pattern is valid
+	f.eventually("the task ends", time.Minute, func() bool {
+		var s api.Status
+		r := output(t, exec.Command(binary(t), "status", "--json", "--socket", sockets[0]))
+		return json.Unmarshal([]byte(r.out), &s) == nil && s.Tasks.Assigned == 0
+	})
+	f.signal(w, syscall.SIGTERM)
+	f.awaitExit(w)
+	if !strings.Contains(w.Log.String(), "the members lack the results of 2 attempts") {
+		t.Errorf("it does not name both results:\n%s", w.Log)
+	}
+	f.check("grep -rl 'answer 42' "+f.dir+"/tmp/*/spool", "spool")
+}

@@ -108,7 +108,7 @@ func TestReplicateLetsOutputBeReadWhileItsMemberIsDown(t *testing.T) {
 	if here, all := len(copiesOn(member)), c.countCopies(c.nodes); here != 0 || all != 2 {
 		t.Errorf("there are %d copies, %d of them beside the originals; want one of each task elsewhere", all, here)
 	}
-	if shown := c.must(leader, "task", "show", files); !strings.Contains(shown, "on 2 members") {
+	if shown := c.must(leader, "task", "show", files); !strings.Contains(shown, "copied to 2 members") {
 		t.Errorf("hb task show does not count the copies:\n%s", shown)
 	}
 	c.powerOff(l, member)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"hb/core"
 	"hb/core/wire"
 )
 
@@ -52,10 +53,19 @@ func (p Pools) Demands(wall int64) []Demand {
 			of(m.Row.Pool).Running += len(s.tasks.on[id])
 		}
 	}
+	counted := map[core.TaskID]int{} // the waiting elements of tasks with --parallel
 	p.eachWaiting(func(t *wire.Task, n int) {
 		d := of(t.Spec.Pool)
 		if t.NotBeforeNanos > wall { // --jitter or --retry-delay
 			return
+		}
+		if t.Spec.Parallel > 0 {
+			parent := s.tasks.taskOf(t)
+			n = min(n, MostAtOnce(t.Spec)-parent.out-counted[parent.id()])
+			if n <= 0 {
+				return
+			}
+			counted[parent.id()] += n
 		}
 		since := max(cmp.Or(t.ReleasedNanos, t.SubmittedNanos), t.NotBeforeNanos)
 		d.Waiting += n

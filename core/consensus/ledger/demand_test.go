@@ -34,6 +34,18 @@ func TestDemandCountsWhatEachPoolCouldRun(t *testing.T) {
 	}
 }
 
+func TestParallelLimitsTheDemandOfAList(t *testing.T) {
+	b := pooled(t)
+	b.State.bounds.window = 3
+	list := lined(40)
+	list.Pool, list.Parallel = "gpu", 5
+	b.yes(submit(1, list))
+	b.yes(assignTo(ElementID(tid(1), 1), 1, 2, 1))
+	if got := (Pools{b.State}).Demands(b.now)[0]; got.Waiting != 4 || got.Running != 1 {
+		t.Errorf("got %+v, want 4 that wait and 1 that runs", got)
+	}
+}
+
 func TestARetryIsNoDemandDuringItsDelay(t *testing.T) {
 	b := pooled(t)
 	spec := inPool("gpu")

@@ -101,7 +101,7 @@ func inherit(s *State, fresh, old *wire.Credential, c *wire.Admit) {
 		return
 	}
 	if c.Ephemeral && fresh.ForgetAfterNanos == 0 && s.features >= core.FeaturesEphemeral {
-		fresh.ForgetAfterNanos = int64(EphemeralForgetAfter)
+		fresh.ForgetAfterNanos = max(int64(EphemeralForgetAfter), fresh.Worker.GetDownAfterNanos())
 	}
 	if fresh.ForgetAfterNanos != 0 {
 		fresh.AdmittedNanos = s.wall

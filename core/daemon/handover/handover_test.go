@@ -212,6 +212,10 @@ func TestResultsThatFitNowhereStayOnTheWorkerAndAreCounted(t *testing.T) {
 	if now, later := f.worker.OnlyHere(), restarted.OnlyHere(); now != 1 || later != 1 {
 		t.Errorf("%d results are only on the worker, and %d after its restart; want 1", now, later)
 	}
+	rejoined := New(f.worker.env, Options{DataDir: f.worker.dataDir, ID: 99, Worker: true})
+	if own, stranded := rejoined.OnlyHere(), rejoined.Stranded(); own != 0 || stranded != 1 {
+		t.Errorf("under a new identity, %d results keep the worker and %d are stranded; want 0 and 1", own, stranded)
+	}
 	if err := runnerd.OutputOf(f.worker.dataDir).Drop(1); err != nil || f.worker.OnlyHere() != 0 {
 		t.Errorf("a result that was deleted still counts: %v", err)
 	}

@@ -24,6 +24,8 @@ type packList struct {
 	spool   []runnerd.SpoolFile
 	targets []fetch.Target
 	exclude []string
+	// unreadable is why the last archive lacks a file, or nil.
+	unreadable error
 }
 
 // listResults returns the output of an attempt, and the paths that a fetch with its task's plan
@@ -71,6 +73,7 @@ type packer struct {
 
 // pack writes the archive with what a list names.
 func (s *Service) pack(w io.Writer, list *packList) error {
+	list.unreadable = nil
 	buffered := bufio.NewWriterSize(w, bundle.BufferSize)
 	p := &packer{list, s.files, archive.NewWriter(buffered, list.exclude), map[[2]string]bool{}}
 	for _, file := range list.spool {
@@ -119,7 +122,7 @@ func (p *packer) addFiles(path, pattern string) (present bool, err error) {
 	}
 	p.archive.BeginFiles(path, pattern)
 	query := control.FileQuery{Path: path, Filter: bundle.Filter{Pattern: pattern, Exclude: p.exclude}, Skip: true}
-	err = p.files.WriteResults(p.archive, p.fence, query)
+	err = p.files.WriteResults(p.archive, p.fence, query, func(err error) { p.unreadable = err })
 	p.present[key] = err == nil
 	if errors.Is(err, taskfiles.ErrAbsent) {
 		return false, nil

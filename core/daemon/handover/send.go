@@ -60,10 +60,9 @@ func (s *Service) Send(g *wire.Grant) {
 		defer cancel()
 		sent := node.ResultsSent{Fence: fence}
 		copies, err := s.handOver(ctx, g)
+		sent.Copies = copies
 		if err != nil {
 			sent.Why = err.Error()
-		} else {
-			sent.Copies = copies
 		}
 		aborted := s.finish(fence, err != nil && s.env.Context.Err() == nil)
 		if !aborted && s.env.Context.Err() == nil { // otherwise the next run of the node sends them
@@ -103,7 +102,7 @@ func (s *Service) finish(fence core.Fence, failed bool) (aborted bool) {
 }
 
 func (s *Service) markUncopied(fence core.Fence) {
-	if err := runnerd.MarkUncopied(s.dataDir, fence); err != nil {
+	if err := runnerd.MarkUncopied(s.dataDir, s.id, fence); err != nil {
 		s.warnRarely("after a restart, this worker will not know that the members lack some of its results: " + err.Error())
 	}
 }
@@ -126,7 +125,7 @@ func (s *Service) OnlyHere() int {
 	var err error
 	if !loaded {
 		var earlier []core.Fence
-		earlier, err = runnerd.Uncopied(s.dataDir)
+		earlier, _, err = runnerd.Uncopied(s.dataDir, s.id)
 		fences = append(fences, earlier...)
 	}
 	kept := map[core.Fence]bool{}
@@ -139,6 +138,18 @@ func (s *Service) OnlyHere() int {
 	maps.DeleteFunc(state.uncopied, func(_ core.Fence, kept bool) bool { return !kept })
 	state.loaded = err == nil
 	return len(state.uncopied) + len(state.running)
+}
+
+// Stranded returns how many attempts have results here from before the cluster forgot this worker.
+// Nobody can fetch or delete those through the cluster, so they do not count in OnlyHere.
+func (s *Service) Stranded() (n int) {
+	_, former, _ := runnerd.Uncopied(s.dataDir, s.id) // OnlyHere reads the same directory
+	for _, fence := range former {
+		if runnerd.HasLeft(s.dataDir, fence) {
+			n++
+		}
+	}
+	return n
 }
 
 // A packError says that the results cannot be read on this machine.
@@ -155,7 +166,7 @@ type handOver struct {
 }
 
 // handOver sends the results of an attempt to one member after the other, until one has taken them.
-// It returns how many members have them then.
+// It returns how many members have them then. If they have only a part, it also returns an error.
 func (s *Service) handOver(ctx context.Context, g *wire.Grant) (copies uint32, err error) {
 	h := &handOver{Service: s, grant: g, refused: map[core.NodeID]error{}}
 	began := time.Now()
@@ -175,6 +186,9 @@ func (s *Service) handOver(ctx context.Context, g *wire.Grant) (copies uint32, e
 	}
 	for {
 		copies, final, err := h.tryMembers(ctx)
+		if err == nil && h.list.unreadable != nil {
+			return copies, fmt.Errorf("%w; the members have the other results", h.list.unreadable)
+		}
 		if err == nil {
 			return copies, nil
 		}

@@ -22,6 +22,7 @@ const (
 // Options configures a Service.
 type Options struct {
 	DataDir string
+	ID      core.NodeID
 	Worker  bool
 	Store   *Store
 	Files   *taskfiles.Manager
@@ -32,6 +33,7 @@ type Options struct {
 type Service struct {
 	env     service.Env
 	dataDir string
+	id      core.NodeID
 	worker  bool
 	store   *Store
 	files   *taskfiles.Manager
@@ -58,7 +60,7 @@ type limits struct {
 // New returns a Service. On a member, the caller serves its Routes and calls Run.
 func New(env service.Env, o Options) *Service {
 	return &Service{
-		env: env, dataDir: o.DataDir, worker: o.Worker, store: o.Store, files: o.Files,
+		env: env, dataDir: o.DataDir, id: o.ID, worker: o.Worker, store: o.Store, files: o.Files,
 		limits:    limits{stall: stallLimit, silence: 25 * time.Second, forward: 10 * time.Second, retry: time.Second},
 		sender:    newSender(),
 		repairDue: make(chan struct{}, 1),

@@ -167,12 +167,14 @@ func (b *resultBody) Close() error {
 }
 
 // WriteResults writes the bundle of the files that an attempt has left on this machine.
-func (m *Manager) WriteResults(w io.Writer, fence core.Fence, q control.FileQuery) error {
+// It calls unreadable for each file that it skips because it cannot read it.
+func (m *Manager) WriteResults(w io.Writer, fence core.Fence, q control.FileQuery, unreadable func(error)) error {
 	items, err := m.findResults(fence, q)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = items[0].In.Close() }() // it is only a handle
+	items[0].Results.Unreadable = unreadable
 	return bundle.Pack(w, items)
 }
 

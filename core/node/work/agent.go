@@ -73,7 +73,7 @@ func (a *Agent) perform(f runner.Effect) {
 func (a *Agent) sendRunning(held runner.Held) {
 	r := &wire.Running{Fences: fencesToWire(held.Fences), Waiting: fencesToWire(held.Waiting)}
 	r.Stopping, r.Ended = held.Stopping, fencesToWire(held.Ended)
-	r.Sending = fencesToWire(held.Sending)
+	r.Sending, r.Failed = fencesToWire(held.Sending), fencesToWire(held.Failed)
 	for _, b := range held.Begun {
 		since := b.Nanos
 		if since == 0 && b.At != core.Never {

@@ -84,7 +84,7 @@ func (p *Part) HandleRunning(from core.NodeID, instance core.Instance, r *wire.R
 	p.StepDispatcher(dispatch.Held{
 		Node: from, Instance: instance,
 		Fences: fencesFromWire(r.Fences), Waiting: fencesFromWire(r.Waiting), Begun: startTimes(r.Begun, r.BegunNanos),
-		Stopping: r.Stopping, Ended: fencesFromWire(r.Ended), Sending: fencesFromWire(r.Sending),
+		Stopping: r.Stopping, Ended: fencesFromWire(r.Ended), Sending: fencesFromWire(r.Sending), Failed: fencesFromWire(r.Failed),
 	})
 }
 

@@ -94,6 +94,11 @@ func (w *Worker) advanceEnd() {
 		return
 	}
 	e.stopped = true
+	if w.opts.Ephemeral { // it will not report these again, so their results must stay on its disk
+		for _, fence := range w.work.runner.Unconfirmed() {
+			w.put(node.AbortResults{Fence: fence})
+		}
+	}
 	if e.left && e.fault == nil {
 		w.put(node.SetAside{})
 		for _, client := range e.leaving {

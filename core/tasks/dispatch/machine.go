@@ -90,6 +90,8 @@ type (
 		// Sending are those of Fences whose processes have ended, and whose results are being
 		// handed over. Ended are other attempts, whose ends the runner is reporting.
 		Sending, Ended []core.Fence
+		// Failed are those of Sending that have not succeeded.
+		Failed []core.Fence
 		// Stopping says that the runner takes no more grants.
 		Stopping bool
 	}

@@ -119,7 +119,7 @@ func (m *Machine) resumeHeld(now core.Instant, h *host, ev Held) (others []core.
 	kept := map[core.Fence]bool{}
 	for _, f := range ev.Fences {
 		s := suspended[f]
-		if s != nil && m.resume(now, h, s) {
+		if s != nil && !m.failedByRestart(s, ev) && m.resume(now, h, s) {
 			kept[f] = true
 		} else {
 			others = append(others, f)
@@ -138,6 +138,14 @@ func (m *Machine) resumeHeld(now core.Instant, h *host, ev Held) (others []core.
 		}
 	}
 	return others
+}
+
+// failedByRestart reports whether a suspended attempt has failed on a node that has restarted since
+// the grant. Such a failure does not count, so the attempt must not continue for its hand-over.
+func (m *Machine) failedByRestart(s *suspension, ev Held) bool {
+	l := m.opt.Ledger()
+	t, _ := l.Task(s.task)
+	return core.Instance(l.Suspended(t).GetInstance()) != ev.Instance && slices.Contains(ev.Failed, s.fence)
 }
 
 // resume proposes that a suspended attempt continue. It reports false if the ledger rules that out.

@@ -212,6 +212,8 @@ type (
 		// Sending are those of Fences whose results are being handed over. Ended are the other
 		// attempts, whose ends are being reported.
 		Sending, Ended []core.Fence
+		// Failed are those of Sending that have not succeeded.
+		Failed []core.Fence
 		// Stopping says that the runner takes no more grants.
 		Stopping bool
 	}

@@ -53,3 +53,13 @@ func (m *Machine) LastGrant() core.Fence { return m.last }
 
 // Unsettled reports whether there are attempts, including those whose end the leader has not confirmed.
 func (m *Machine) Unsettled() bool { return len(m.live) > 0 }
+
+// Unconfirmed returns the attempts that have run to their end, if the leader has not confirmed that.
+func (m *Machine) Unconfirmed() (fences []core.Fence) {
+	for _, a := range m.live {
+		if r := a.result; a.phase == reporting && !r.GetCancelled() && !r.GetLost() && !r.GetUnstarted() {
+			fences = append(fences, a.fence)
+		}
+	}
+	return fences
+}

@@ -130,6 +130,9 @@ func (m *Machine) sayHeld(now core.Instant) {
 		case a.phase == sending:
 			held.Begun = append(held.Begun, Begun{a.fence, core.Never, a.result.StartedNanos})
 			held.Sending = append(held.Sending, a.fence)
+			if !a.result.Good() {
+				held.Failed = append(held.Failed, a.fence)
+			}
 		case a.phase == reporting:
 			held.Ended = append(held.Ended, a.fence)
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -60,28 +61,35 @@ func HasLeft(dataDir string, f core.Fence) bool {
 	return false
 }
 
-// uncopiedMark is behind the name of a spool in that of an empty file, which says that the members
-// lack the results of the attempt. It is deleted with them.
+// uncopiedMark is behind the name of a spool in that of a file, which says that the members lack the
+// results of the attempt. It holds the ID of the worker, and is deleted with the results.
 const uncopiedMark = ".uncopied"
 
-// MarkUncopied records that the results of an attempt were not handed over.
-func MarkUncopied(dataDir string, f core.Fence) error {
+// MarkUncopied records that a worker has not handed over the results of an attempt.
+func MarkUncopied(dataDir string, worker core.NodeID, f core.Fence) error {
 	file, err := createFile(spoolPath(spoolsDir(dataDir), f) + uncopiedMark)
 	if err != nil {
 		return err
 	}
-	return file.Close()
+	_, err = file.WriteString(worker.String())
+	return errors.Join(err, file.Close())
 }
 
-// Uncopied returns the attempts that MarkUncopied has recorded.
-func Uncopied(dataDir string) ([]core.Fence, error) {
-	var fences []core.Fence
-	err := EachEntry(spoolsDir(dataDir), func(info fs.FileInfo) {
+// Uncopied returns the attempts that MarkUncopied has recorded for a worker, and those of the
+// identities that its machine had before.
+func Uncopied(dataDir string, worker core.NodeID) (own, former []core.Fence, err error) {
+	err = EachEntry(spoolsDir(dataDir), func(info fs.FileInfo) {
 		name, marked := strings.CutSuffix(info.Name(), uncopiedMark)
 		number, err := strconv.ParseUint(name, 10, 64)
-		if marked && err == nil {
-			fences = append(fences, core.Fence(number))
+		if !marked || err != nil {
+			return
+		}
+		id, _ := os.ReadFile(filepath.Join(spoolsDir(dataDir), info.Name())) // in doubt it is the worker's own
+		if len(id) > 0 && string(id) != worker.String() {
+			former = append(former, core.Fence(number))
+		} else {
+			own = append(own, core.Fence(number))
 		}
 	})
-	return fences, err
+	return own, former, err
 }
