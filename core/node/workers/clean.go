@@ -80,12 +80,12 @@ func cleanResult(r *wire.Result, age time.Duration) *wire.Result {
 	return r
 }
 
-// cleanCopies makes r say either how many members have the attempt's results, or why none has, if the
+// cleanCopies makes r say how many members have the attempt's results, or why they lack some, if the
 // record alone does not hold them. A worker that claims copies which do not exist loses only its own results.
 func cleanCopies(r *wire.Result, spec *wire.Spec) {
 	switch {
 	case r.Copies > 0:
-		r.Copies, r.NotCopied = min(r.Copies, maxList), ""
+		r.Copies = min(r.Copies, maxList)
 	case r.NotCopied == "" && ledger.NeedsCopy(spec, r):
 		r.NotCopied = "the worker ran the task with an hb older than 0.7"
 	}
