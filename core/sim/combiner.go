@@ -87,6 +87,11 @@ func (c *combiner) request() node.Request {
 	if spec.Turns != nil && c.w.referee.ledger.Features() < core.FeaturesNoStranding {
 		spec.MaxFailures = 0 // the released levels leave a rolling run open after a failure that it tolerates
 	}
+	for _, need := range spec.Need {
+		if spec.On == ledger.OnLeader && need.Name == g.Need {
+			need.Amount = 1 // not every host has two, and the task would rightly wait for another leader
+		}
+	}
 	if spec.OwnersOnly && spec.Key != "" { // such a key is its owner's alone, but the referee has one name space
 		spec.Key += " of " + spec.By
 	}
