@@ -19,7 +19,9 @@ func (w *world) calm() {
 	w.Now = max(w.Now, w.state.Wall()) + int64(2*time.Hour)
 	entry := []*wire.Command{unpauseCommand(), raiseCommand(core.FeaturesNow)}
 	for _, sc := range w.state.Schedules() {
-		entry = append(entry, dropCommand(sc.Name))
+		drop := dropCommand(sc.Name)
+		drop.Admin = true // it may have --user
+		entry = append(entry, drop)
 	}
 	for _, l := range w.state.Locks() {
 		for _, x := range l.Sessions {

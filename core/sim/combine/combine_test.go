@@ -33,7 +33,7 @@ func TestAllOptionsCombine(t *testing.T) {
 		w := newWorld(seed, drawn)
 		if err := w.run(); err != nil {
 			findings++
-			t.Errorf("seed %d, entry %d: %v\nreplay: go test ./core/sim/combine -from %[1]d -commands 1 -trace", seed, w.state.Applied(), err)
+			t.Errorf("seed %d, entry %d: %v\nreplay: go test ./core/sim/combine -v -args -from %[1]d -commands 1 -trace", seed, w.state.Applied(), err)
 		}
 		total.add(w.tally)
 	}
