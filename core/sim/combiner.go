@@ -81,21 +81,28 @@ func (c *combiner) request() node.Request {
 		return tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_Fire{Fire: &wire.Fire{Name: g.ScheduleName(), Task: id[:]}}}}
 	case n <= 3:
 		set := &wire.SetSchedule{Schedule: g.Schedule(), Replace: true}
+		fitAnyLeader(set.Schedule.Spec, g.Need)
 		return tasks.ChangeSchedule{Command: &wire.Command{Admin: ledger.Closed(set.Schedule.Spec), Body: &wire.Command_SetSchedule{SetSchedule: set}}}
 	}
 	spec := g.Spec()
 	if spec.Turns != nil && c.w.referee.ledger.Features() < core.FeaturesNoStranding {
 		spec.MaxFailures = 0 // the released levels leave a rolling run open after a failure that it tolerates
 	}
-	for _, need := range spec.Need {
-		if spec.On == ledger.OnLeader && need.Name == g.Need {
-			need.Amount = 1 // not every host has two, and the task would rightly wait for another leader
-		}
-	}
+	fitAnyLeader(spec, g.Need)
 	if spec.OwnersOnly && spec.Key != "" { // such a key is its owner's alone, but the referee has one name space
 		spec.Key += " of " + spec.By
 	}
 	return tasks.Submit{Task: c.w.mintTask(), Spec: spec, Admin: spec.Admin}
+}
+
+// fitAnyLeader lets a task for the leader need only one piece of a resource. Not every host has two,
+// and the task would rightly wait for another leader.
+func fitAnyLeader(spec *wire.Spec, resource string) {
+	for _, need := range spec.GetNeed() {
+		if spec.On == ledger.OnLeader && need.Name == resource {
+			need.Amount = 1
+		}
+	}
 }
 
 // isCombined reports whether a schedule is the combiner's.
