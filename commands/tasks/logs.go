@@ -35,7 +35,8 @@ name stands for the last task with that name.
 
 For a task with --all or --array, hb prints the output of all elements, with the
 same labels as hb run. ID.N selects element N. For a task with --each, hb prints
-the output of the lines that have ended, in the order of the lines.
+the output of the lines that have ended, in the order of the lines. That is the
+output of each line's last attempt; with ID.N you get all its attempts.
 
 The member that ran the task keeps the output until the task expires. That is
 after two weeks, unless the task has --keep, or [output] in the member's

@@ -155,7 +155,7 @@ func socketKeys() []key {
 			"Who may see members, tasks, events and the log.",
 			func(c *Config) any { return &c.Socket.Read }},
 		{"socket", "output", list, `["*"]`, who, checkWho,
-			"Which readers may also read the output and the standard input of other users' tasks. Two users can always read them: the user who submitted the task, on any machine, and the user that the task runs as. A running task of the shared user hb has only the rights of its own submitter here. This key does not cover the files that were sent with a task or that the task leaves. Only those two users and administrators can read these files.",
+			"Which readers may also read the output and the standard input of other users' tasks. Two users can always read them: the user who submitted the task, on any machine, and the user that the task runs as. The exception is a task with --user, which only administrators can read. A running task of the shared user hb has only the rights of its own submitter here. This key does not cover the files that were sent with a task or that the task leaves. Only those two users and administrators can read these files.",
 			func(c *Config) any { return &c.Socket.Output }},
 		{"socket", "submit", list, `["*"]`, who, checkWho,
 			"Who may also submit, cancel and schedule tasks, set values and secrets, take locks, and write notes to the log. The user hb, as whom tasks run by default, gets this right only if you list it by name. Neither the asterisk nor a group gives it this right.",
