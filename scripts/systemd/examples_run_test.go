@@ -47,7 +47,7 @@ func TestExamplesRun(t *testing.T) {
 		echo "${HB_DASK-}" >"$1/dask"
 		cp testdata/steps.bash ../../man/hb-operations.7.md "$1"
 		go env GOROOT GOCACHE GOMODCACHE >"$1/go.env"
-		tar -C ../.. -cf "$1/source.tar" go.mod go.sum main.go commands core netutil`, "bash", files, *examplesDeb, shared)
+		tar -C ../.. -cf "$1/source.tar" go.mod go.sum main.go commands core man netutil`, "bash", files, *examplesDeb, shared)
 	if out, err := prepare.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
