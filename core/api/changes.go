@@ -6,7 +6,7 @@ import "time"
 // last successful run before it.
 type Changes struct {
 	Schema string `json:"schema"`
-	// LastSuccess is null if the task is no such run, or if no earlier success is recorded.
+	// LastSuccess is null if the task belongs to no schedule and is no named task, or if no earlier success is recorded.
 	LastSuccess *ScheduleRun `json:"last_success"`
 	// Compared is false if there is no record to compare with, because it has expired.
 	Compared    bool         `json:"compared"`

@@ -176,7 +176,7 @@ func ownVariables(spec *wire.Spec) []string {
 	})
 }
 
-// machineChanges returns what has changed on the machines of t, which is run or one of its elements.
+// machineChanges compares the machines of t with those of the last success, good. Either t is run, or an element of it.
 func (s server) machineChanges(ctx context.Context, good, run, t *wire.Task) ([]api.Difference, error) {
 	if run.Spec.GetAll() {
 		return s.elementChanges(ctx, good, t)

@@ -18,7 +18,7 @@ func boundedRelease(release string) string {
 	return oneLine(strings.ToValidUTF8(release[:min(len(release), maxReleaseBytes)], ""))
 }
 
-// scheduleCircumstances returns the circumstances with which a run of a schedule begins.
+// scheduleCircumstances returns when and by whom sc was last edited, for the record of a new run.
 func (s *State) scheduleCircumstances(sc *wire.Schedule) *wire.Circumstances {
 	if s.features < core.FeaturesChanges {
 		return nil

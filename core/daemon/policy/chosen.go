@@ -32,7 +32,7 @@ type chosenUsers struct {
 	byName map[string]*userLookUp
 }
 
-// A userLookUp has a result once done is closed.
+// A userLookUp is a query for a local account. Its other fields are valid once done is closed.
 type userLookUp struct {
 	done    chan struct{}
 	began   time.Time

@@ -41,7 +41,7 @@ func Memory() uint64 {
 	return cmp.Or(number("SLURM_MEM_PER_NODE"), number("SLURM_MEM_PER_CPU")*Processors()) << 20
 }
 
-// number returns the value of a variable, or 0 if that is no number.
+// number returns the value of the named environment variable, or 0 if it is not a number.
 func number(name string) uint64 {
 	n, err := strconv.ParseUint(os.Getenv(name), 10, 31)
 	if err != nil {
