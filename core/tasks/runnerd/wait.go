@@ -78,6 +78,9 @@ func (a *attempt) terminateOthers(pids []int) (left []int, signaled int) {
 		}
 	}
 	late := a.awaitOthers(nil, time.Now().Add(proc.FilterTime))
+	if len(late) == 0 && a.signaled() == syscall.SIGKILL { // it has ended the filters since the last look
+		return nil, len(others) + len(filters)
+	}
 	proc.Terminate(late)
 	return a.awaitOthers(nil, time.Now().Add(grace)), len(others) + len(late)
 }
