@@ -14,6 +14,23 @@ import (
 // FilterTime is how long filters may run after the command that started them has exited.
 const FilterTime = 10 * time.Second
 
+// StartTime is how long after a command's exit hb waits for its processes while AnyStarting is true.
+const StartTime = 2 * time.Second
+
+// AnyStarting reports whether one of the processes waits for a processor or a disk, and has hardly
+// run yet. On a busy machine that may be a filter which has not opened its input, so it is too
+// early for SplitFilters.
+func AnyStarting(pids []int) bool {
+	return slices.ContainsFunc(pids, func(pid int) bool {
+		s, ok := StatOf(pid)
+		return ok && s.starting()
+	})
+}
+
+func (s Stat) starting() bool {
+	return (s.State == 'R' || s.State == 'D') && s.UserTicks+s.SystemTicks == 0
+}
+
 // Descriptor returns what a process's file descriptor refers to, such as "pipe:[1234]", or "".
 func Descriptor(pid, fd int) string {
 	target, _ := os.Readlink("/proc/" + strconv.Itoa(pid) + "/fd/" + strconv.Itoa(fd))

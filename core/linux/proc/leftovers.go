@@ -37,6 +37,9 @@ func (w *watchdog) clearGroup() bool {
 	}
 	switch l.stage {
 	case leaving:
+		if time.Since(w.clearBy) < StartTime && AnyStarting(left) {
+			return false
+		}
 		_, others := SplitFilters(left, Descriptor(os.Getpid(), 0))
 		w.terminateLeft(others, endingOthers)
 	case endingOthers:

@@ -145,12 +145,26 @@ func TestTerminatingReachesEverythingOfATask(t *testing.T) {
 			f := w.start(shell("trap 'echo TERM; exit 5' TERM\n" + hidden[how] + "\necho ready; wait; while :; do sleep 0.05; done"))
 			var child int
 			fmt.Sscan(w.until(f, func(text string) bool { return strings.Contains(text, "ready") }), &child)
+			awaitProgram(t, child, "sleep")
 			w.terminate(f, time.Hour)
 			if r := w.result(); r.Exit != 5 || !r.Cancelled {
 				t.Fatalf("%v", r)
 			}
 			awaitGone(t, child)
 		})
+	}
+}
+
+// awaitProgram waits until a shell's child has executed a program. Until then it may still have
+// the shell's signal handlers, and a signal that they catch is lost.
+func awaitProgram(t *testing.T, pid int, name string) {
+	t.Helper()
+	deadline := time.Now().Add(patience)
+	for contentOf(fmt.Sprint("/proc/", pid), "comm") != name {
+		if time.Now().After(deadline) {
+			t.Fatalf("process %d has not executed %s", pid, name)
+		}
+		time.Sleep(time.Millisecond)
 	}
 }
 

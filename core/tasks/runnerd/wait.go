@@ -47,7 +47,7 @@ func (a *attempt) endOthers(exited time.Time) (end ending) {
 	if len(left) > 0 {
 		a.markFinished()
 	}
-	for len(left) > 0 && time.Since(exited) < leaveTime && a.signaled() != syscall.SIGKILL {
+	for len(left) > 0 && mayLeave(left, exited) && a.signaled() != syscall.SIGKILL {
 		proc.AwaitEnd(left[0], pollOthers)
 		left = a.family.living(a)
 	}
@@ -60,6 +60,12 @@ func (a *attempt) endOthers(exited time.Time) (end ending) {
 	}
 	end.empty = a.family.kill(a, left)
 	return end
+}
+
+// mayLeave reports whether the processes that a command has left still have time to end by themselves.
+func mayLeave(left []int, exited time.Time) bool {
+	waited := time.Since(exited)
+	return waited < leaveTime || waited < proc.StartTime && proc.AnyStarting(left)
 }
 
 // terminateOthers sends SIGTERM to the processes that the command has left, and gives them the
