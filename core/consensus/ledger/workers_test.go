@@ -159,3 +159,24 @@ func TestAnEphemeralWorkerLapsesWhateverItsToken(t *testing.T) {
 	b.yes(lapsed(7))
 	b.no(core.CodeNo, lapsed(2))
 }
+
+func TestAnEphemeralWorkerLapsesNoSoonerThanItsDownAfter(t *testing.T) {
+	for _, tt := range []struct{ downAfter, forgetAfter, want time.Duration }{
+		{time.Minute, 0, 10 * time.Minute},
+		{15 * time.Minute, 0, 15 * time.Minute},
+		{15 * time.Minute, 20 * time.Minute, 20 * time.Minute},
+	} {
+		b := pooled(t)
+		token := workerToken(4, &wire.WorkerRights{Pool: "office", DownAfterNanos: int64(tt.downAfter)})
+		token.GetCreateToken().ForgetAfterNanos = int64(tt.forgetAfter)
+		b.yes(token)
+		b.yes(admitting(4, 7, "e", func(a *wire.Admit) { a.Ephemeral = true }))
+		b.yes(coming(7, "e"))
+		b.yes(down(Crash, 7, 1))
+		b.restart()
+		b.later(tt.want - 5*time.Second)
+		b.no(core.CodeNo, lapsed(7))
+		b.later(5 * time.Second)
+		b.yes(lapsed(7))
+	}
+}
