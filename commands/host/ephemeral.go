@@ -41,11 +41,12 @@ can read the token.
 On SIGTERM, SIGINT, SIGHUP or SIGUSR1 the worker ends its tasks, leaves the
 cluster and deletes its directory. If some results exist only on this machine,
 it keeps the directory and prints its path. If the worker is killed, the cluster
-forgets it after the token's --forget-after, or after ten minutes if the token
-has none.
+forgets it after the token's --forget-after. If the token has none, that takes
+ten minutes or the token's --down-after, whichever is longer.
 
 The worker also stops in this way after ten minutes without a leader, and then
 exits 69. If tasks are still running, it waits an hour instead of ten minutes.
+It always waits at least a minute longer than the token's --down-after.
 
 With --idle-exit, any worker stops with exit code 0 once it has had no task for
 DURATION. A worker with --ephemeral then also leaves the cluster. A worker does

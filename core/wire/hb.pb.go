@@ -4784,22 +4784,23 @@ func (x *WorkerLoad) GetGranted() uint64 {
 
 // WorkerStatus answers a WorkerHello. A member that does not lead sets only leader.
 type WorkerStatus struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Leader        *Contact               `protobuf:"bytes,1,opt,name=leader,proto3" json:"leader,omitempty"`
-	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`         // in which the sender leads; 0: it does not
-	Revision      uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // of the profile that the leader has
-	Up            bool                   `protobuf:"varint,4,opt,name=up,proto3" json:"up,omitempty"`             // the log has this instance as up
-	Recorded      bool                   `protobuf:"varint,5,opt,name=recorded,proto3" json:"recorded,omitempty"` // the log has that profile
-	Drained       bool                   `protobuf:"varint,6,opt,name=drained,proto3" json:"drained,omitempty"`
-	Open          uint32                 `protobuf:"varint,7,opt,name=open,proto3" json:"open,omitempty"`        // the worker's open grants
-	Rejected      string                 `protobuf:"bytes,8,opt,name=rejected,proto3" json:"rejected,omitempty"` // why the log does not get the profile
-	Roster        uint64                 `protobuf:"fixed64,9,opt,name=roster,proto3" json:"roster,omitempty"`   // a digest of the following, which are sent only if the worker has another
-	Members       []*Contact             `protobuf:"bytes,10,rep,name=members,proto3" json:"members,omitempty"`
-	ClusterName   string                 `protobuf:"bytes,11,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
-	Pool          string                 `protobuf:"bytes,12,opt,name=pool,proto3" json:"pool,omitempty"`
-	Features      uint32                 `protobuf:"varint,13,opt,name=features,proto3" json:"features,omitempty"` // of the cluster
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Leader         *Contact               `protobuf:"bytes,1,opt,name=leader,proto3" json:"leader,omitempty"`
+	Term           uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"`         // in which the sender leads; 0: it does not
+	Revision       uint64                 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"` // of the profile that the leader has
+	Up             bool                   `protobuf:"varint,4,opt,name=up,proto3" json:"up,omitempty"`             // the log has this instance as up
+	Recorded       bool                   `protobuf:"varint,5,opt,name=recorded,proto3" json:"recorded,omitempty"` // the log has that profile
+	Drained        bool                   `protobuf:"varint,6,opt,name=drained,proto3" json:"drained,omitempty"`
+	Open           uint32                 `protobuf:"varint,7,opt,name=open,proto3" json:"open,omitempty"`        // the worker's open grants
+	Rejected       string                 `protobuf:"bytes,8,opt,name=rejected,proto3" json:"rejected,omitempty"` // why the log does not get the profile
+	Roster         uint64                 `protobuf:"fixed64,9,opt,name=roster,proto3" json:"roster,omitempty"`   // a digest of the following, which are sent only if the worker has another
+	Members        []*Contact             `protobuf:"bytes,10,rep,name=members,proto3" json:"members,omitempty"`
+	ClusterName    string                 `protobuf:"bytes,11,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
+	Pool           string                 `protobuf:"bytes,12,opt,name=pool,proto3" json:"pool,omitempty"`
+	Features       uint32                 `protobuf:"varint,13,opt,name=features,proto3" json:"features,omitempty"`                                      // of the cluster
+	DownAfterNanos int64                  `protobuf:"varint,310,opt,name=down_after_nanos,json=downAfterNanos,proto3" json:"down_after_nanos,omitempty"` // as in the worker's WorkerRights
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *WorkerStatus) Reset() {
@@ -4919,6 +4920,13 @@ func (x *WorkerStatus) GetPool() string {
 func (x *WorkerStatus) GetFeatures() uint32 {
 	if x != nil {
 		return x.Features
+	}
+	return 0
+}
+
+func (x *WorkerStatus) GetDownAfterNanos() int64 {
+	if x != nil {
+		return x.DownAfterNanos
 	}
 	return 0
 }
@@ -16179,7 +16187,7 @@ const file_hb_proto_rawDesc = "" +
 	"\arunning\x18\x06 \x01(\rR\arunning\x12\x1a\n" +
 	"\bstrength\x18\a \x01(\rR\bstrength\x12\x1a\n" +
 	"\bslowdown\x18\b \x01(\rR\bslowdown\x12\x18\n" +
-	"\agranted\x18\t \x01(\x04R\agranted\"\xeb\x02\n" +
+	"\agranted\x18\t \x01(\x04R\agranted\"\x96\x03\n" +
 	"\fWorkerStatus\x12#\n" +
 	"\x06leader\x18\x01 \x01(\v2\v.hb.ContactR\x06leader\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x1a\n" +
@@ -16194,7 +16202,8 @@ const file_hb_proto_rawDesc = "" +
 	" \x03(\v2\v.hb.ContactR\amembers\x12!\n" +
 	"\fcluster_name\x18\v \x01(\tR\vclusterName\x12\x12\n" +
 	"\x04pool\x18\f \x01(\tR\x04pool\x12\x1a\n" +
-	"\bfeatures\x18\r \x01(\rR\bfeatures\"\x86\x01\n" +
+	"\bfeatures\x18\r \x01(\rR\bfeatures\x12)\n" +
+	"\x10down_after_nanos\x18\xb6\x02 \x01(\x03R\x0edownAfterNanos\"\x86\x01\n" +
 	"\aContact\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +

@@ -22,6 +22,9 @@ const (
 	// how long while it runs tasks.
 	giveUpAfter     = 10 * time.Minute
 	giveUpBusyAfter = time.Hour
+	// downAfterMargin is how much longer than its token's --down-after it goes on in any case. The
+	// cluster's wait begins later than the worker's if the leader has changed.
+	downAfterMargin = time.Minute
 )
 
 // idleness is the state of Options.IdleExit.
@@ -77,6 +80,10 @@ func (w *Worker) resultsCounted(onlyHere int) {
 // advanceOrphan stops an ephemeral worker whose cluster seems to be gone.
 func (w *Worker) advanceOrphan() {
 	if !w.opts.Ephemeral || w.end.since != 0 || w.leaderless() < giveUpAfter {
+		return
+	}
+	downAfter := time.Duration(w.link.roster.GetDownAfterNanos())
+	if w.leaderless() < downAfter+downAfterMargin {
 		return
 	}
 	if w.work.runner.Running() == 0 || w.leaderless() >= giveUpBusyAfter {

@@ -18,6 +18,8 @@ type rig struct {
 	hello    *wire.WorkerHello // the last
 	goodbyes []string          // those that differ from the one before
 	stop     *node.Stop
+
+	downAfter time.Duration // of the worker's token
 }
 
 func newRig(idleExit time.Duration, ephemeral bool) *rig {
@@ -55,6 +57,7 @@ func (r *rig) answer(h *wire.WorkerHello) {
 	r.hello = h
 	e := listing(1, 1)
 	e.GetWorkerStatus().Recorded, e.GetWorkerStatus().Up = true, h.Goodbye == ""
+	e.GetWorkerStatus().DownAfterNanos = int64(r.downAfter)
 	if h.Goodbye == ledger.Left {
 		e.Body = &wire.Envelope_Refusal{Refusal: &wire.Refusal{Final: true}}
 	}
@@ -116,6 +119,32 @@ func TestOnlyAnEphemeralWorkerGivesUpWithoutALeader(t *testing.T) {
 		r.silent = true
 		if took := r.until(2*time.Hour, nil); took.Round(time.Minute) != want || ephemeral && r.stop.Fault.Code != core.CodeNoNode {
 			t.Errorf("ephemeral %t: after %v it has stopped with %v", ephemeral, took, r.stop)
+		}
+	}
+}
+
+func TestAnEphemeralWorkerWaitsAsLongAsItsClusterWaitsForIt(t *testing.T) {
+	for _, tt := range []struct {
+		downAfter time.Duration
+		busy      bool
+		want      time.Duration
+	}{
+		{0, true, time.Hour},
+		{5 * time.Minute, false, 10 * time.Minute},
+		{15 * time.Minute, false, 16 * time.Minute},
+		{15 * time.Minute, true, time.Hour},
+		{2 * time.Hour, true, 121 * time.Minute},
+	} {
+		r := newRig(0, true)
+		r.downAfter = tt.downAfter
+		r.until(time.Minute, nil)
+		if tt.busy {
+			r.tell(grant(nil))
+		}
+		r.silent = true
+		took := r.until(3*time.Hour, func() bool { return r.end.expelled != nil })
+		if took.Round(time.Minute) != tt.want {
+			t.Errorf("--down-after %v, busy %t: it gives up after %v, want %v", tt.downAfter, tt.busy, took, tt.want)
 		}
 	}
 }

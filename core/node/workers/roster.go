@@ -44,6 +44,7 @@ func (p *Part) addRoster(s *session, st *wire.WorkerStatus, mark, has uint64) {
 	st.Members = p.roster.members
 	st.ClusterName = p.view.Ledger().Name()
 	st.Pool = c.GetWorker().GetPool()
+	st.DownAfterNanos = c.GetWorker().GetDownAfterNanos()
 	st.Features = uint32(p.view.Ledger().Features())
 }
 

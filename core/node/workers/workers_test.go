@@ -286,3 +286,16 @@ func FuzzFrames(z *testing.F) {
 		}
 	})
 }
+
+func TestAWorkerLearnsTheDownAfterOfItsToken(t *testing.T) {
+	const id core.NodeID = 12
+	f := newFixture(t)
+	rights := &wire.WorkerRights{Pool: "office", DownAfterNanos: int64(2 * time.Hour)}
+	token := &wire.CreateToken{Id: []byte("other"), Hash: keyOf(0), TtlNanos: int64(time.Hour), Worker: rights}
+	admit := &wire.Admit{Token: token.Id, Hash: token.Hash, Node: uint64(id), Name: "desk", SignKey: keyOf(id), WrapKey: keyOf(id)}
+	f.Apply(&wire.Command{Body: &wire.Command_CreateToken{CreateToken: token}}, &wire.Command{Body: &wire.Command_Admit{Admit: admit}})
+	f.say(id, hello(1, &wire.WorkerProfile{}))
+	if got := time.Duration(f.sent[0].GetWorkerStatus().GetDownAfterNanos()); got != 2*time.Hour {
+		t.Errorf("the worker is told %v, want 2h: %v", got, f.sent)
+	}
+}
