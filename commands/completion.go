@@ -36,7 +36,7 @@ In ~/.config/fish/config.fish:
 Another program can get the same completions from hb completion words --
 WORDS..., where WORDS are the words that were typed after hb. hb completes the
 last word, and prints one candidate per line, followed by a tab and its meaning.
-The line :files means that names of files fit, too.`,
+If hb prints the line :files, file names are also valid at that place.`,
 		Action: call.Action(1, runCompletion),
 	}
 }

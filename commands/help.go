@@ -26,9 +26,9 @@ func helpCommand() *cli.Command {
 		Description: `Explains a command, like hb COMMAND --help; hb COMMAND -h prints a summary.
 Without arguments it lists all commands and guides.
 
-hb help GUIDE prints a guide of the manual. Where a message names hb-jobs(7),
-type hb help jobs. If you add WORDs, hb prints only those sections of the guide
-whose headings contain all of these words.
+hb help GUIDE prints a guide of the manual. For example, if a message refers you
+to hb-jobs(7), type hb help jobs. If you add WORDs, hb prints only those
+sections of the guide whose headings contain all of these words.
 
 Examples:
 

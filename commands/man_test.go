@@ -29,7 +29,7 @@ func exitStatus() string {
 		text += "**" + c[0] + "**\n:   " + c[1] + "\n\n"
 	}
 	return text + "Commands that wait for a task (**run**, **submit --wait**, **tasks wait**) exit with the task's exit code, or with 128 plus the signal that ended it. If the result is unknown, they never exit 0. " +
-		"After ^C they end by SIGINT, so that a bash script stops too; a shell shows this as 130. If nobody reads their output any more, the code is 141.\n"
+		"After ^C these commands end by the signal SIGINT, so that a bash script stops too. A shell shows that as exit code 130. They exit 141 if the program that reads their output has closed the pipe.\n"
 }
 
 const durationWords = "A *DURATION*, here and in hb.toml, is one or more numbers with units, like 500ms, 10s, 5m, 1h30m, 7d, 2w. A day has 24 hours.\n\n"
@@ -64,7 +64,9 @@ With --via a command uses the node of another machine, through ssh, with the rig
     hb --via alice@web1 members
     export HB_VIA=alice@web1
 
-With --via, commands that change one member (**drain**, **resume**, **tag**, **leave**) need the name of that member. So you cannot change the wrong machine because you forgot that HB_VIA is set:
+With --via, commands that change one member (**drain**, **resume**, **tag**,
+**leave**) need the name of that member. That protects you from changing the
+wrong machine if you have forgotten that HB_VIA is set:
 
     hb --via alice@web1 drain web1
 
@@ -119,7 +121,7 @@ func hbPage(app *cli.App) string {
 		"Each command talks to one node, which these pages call *this node*. It is the node of the machine where you type the command, unless --socket or --via names another node.\n\n" +
 		"Commands print results on stdout and messages on stderr. Warnings are always printed, but tips appear only if stderr is a terminal. Flags may stand before or after a command and its arguments, but not after --.\n\n" +
 		"Tables and messages are for people, and their wording may change. Scripts can rely on exit codes, on the keys of **--json** and **-o jsonl**, " +
-		"on the order of the fields of **-o plain**, and on the kinds of events and the names of metrics. Later versions only add to these.\n\n# COMMANDS\n")
+		"on the order of the fields of **-o plain**, and on the kinds of events and the names of metrics. Later versions may add keys, fields, events and metrics, but do not change the existing ones.\n\n# COMMANDS\n")
 	eachCategory(app.Commands, func(title string, commands []*cli.Command) {
 		fmt.Fprintf(&b, "## %s\n", title)
 		for _, c := range commands {
@@ -153,7 +155,7 @@ func commandPage(c *cli.Command) string {
 		description, examples, _ := strings.Cut(sub.Description, "\nExamples:\n")
 		fmt.Fprintf(&b, "# %s\n%s: %s.\n\n", strings.ToUpper(fullName(path)), fullName(path), marked(sub.Usage))
 		if strings.HasPrefix(c.Description, description) { // hb tasks list is hb tasks
-			description = "This is what hb " + c.Name + " does."
+			description = "Prints the same list as hb " + c.Name + " without a subcommand."
 		}
 		b.WriteString(prose(description) + "\n\n")
 		if flags := flagList(sub.Flags); flags != flagList(c.Flags) {

@@ -20,18 +20,26 @@ Each node has one list of problems. A problem has a code that never changes, a s
       why    its node was shut down; 2 of 3 voters work: if one more fails, the cluster stops
       to do  start its node, on c: systemctl start hb.service
 
-The remedy that is most likely to help comes first. If a remedy has a colon, the text after the first colon is a command that you can paste. The start time comes from the cluster's records. If the cluster has no record of the problem, hb shows when this node first saw it since the node was started.
+The remedy that is most likely to help comes first. If a remedy has a colon, the
+text after the first colon is a command that you can paste. The start time comes
+from the cluster's records. If the cluster has no record of the problem, hb
+shows when this node first noticed it; a restart of the node resets that time.
 
 A problem is **critical** if the cluster or a service has stopped. It is a **note** if it does no harm yet. All other problems are **warnings**.
 
-hb reports each cause once, and does not report its consequences as further problems. For example, if a firewall breaks a member's links and the member therefore gets no tasks, hb shows only the problem member-cut. The API lists the other problems under the key "consequences", and the figures of **hb check** count them, too. In output for people, more than three problems of one kind share a line.
+hb reports each cause once, and does not report its consequences as further
+problems. For example, if a firewall breaks a member's links and the member
+therefore gets no tasks, hb shows only the problem member-cut. The API lists the
+resulting problems under the key "consequences", and the figures of **hb check**
+count them, too. If there are more than three problems of one kind, hb status
+and similar commands print them as one line.
 
 # WHERE THE LIST APPEARS
 **hb status**, **hb members**, **hb top**, **hb web**
 :   show the current list. In the JSON of hb status and hb top, it is under the key "problems". The list does not change the exit code of these commands.
 
 **hb check**
-:   exits with the code for the worst severity in the list. Some problems belong to a figure of hb check, which is named below. For such a problem, the ranges of that figure decide the severity. **--warning** *CODE*= switches off the warning for a problem, and for all problems with the same figure. The consequences of that problem can then still cause a warning, through their own figures. **--warning** *CODE*=0 makes hb check warn of a problem that is only a note.
+:   exits with the code for the worst severity in the list. Some problems belong to a figure of hb check, which is named below. For such a problem, the ranges of that figure decide the severity. **--warning** *CODE*= switches off the warning for a problem, and for all problems with the same figure. Problems that result from the silenced problem can still cause a warning if they belong to another figure. **--warning** *CODE*=0 makes hb check warn of a problem that is only a note.
 
 **hb doctor**
 :   shows the list, and adds what it finds by examining the machine and its network. The ID of a finding is the code of the problem. hb doctor lists member-dead and member-unfit even if they are consequences of no-quorum or disk-full, because scripts may look for them.
@@ -45,7 +53,11 @@ the metrics
 the journal
 :   gets a line "problem *CODE*: ..." when a problem begins, and "resolved *CODE*: ..." when it ends. **systemctl status hb** shows the worst problem.
 
-For the metrics and the journal, a node looks for problems every 5 s. If there are many members, schedules or waiting tasks, it looks less often, but at least every 15 s. It writes a problem of the cluster to the journal once it has seen the problem twice in a row. In a cluster of more than 16 members, only the voters include individual tasks in these regular checks.
+For the metrics and the journal, a node looks for problems every 5 s. If there
+are many members, schedules or waiting tasks, it looks less often, but at least
+every 15 s. It writes a problem of the cluster to the journal once it has seen
+the problem twice in a row. In a cluster of more than 16 members, only the
+voters check for the problems of individual tasks at these intervals.
 
 If the node is older than hb 0.5, the commands work out the list themselves. The list then lacks the problems of configuration, disk speed and processor time.
 
@@ -59,12 +71,15 @@ func problemsPage() string {
 		problems.Cluster: "PROBLEMS OF THE CLUSTER\nEvery member shows these problems, as far as it knows of them.",
 		problems.Local:   "PROBLEMS OF ONE NODE\nOnly the affected node shows these problems, so monitor every member.",
 		problems.Job:     "PROBLEMS OF JOBS\nThese problems do not change the HEALTH in hb status, and hb doctor shows them as notes. hb checks tasks, schedules and locks only while the cluster has a leader.",
-		problems.Advice:  "ADVICE\nThese problems are notes, but hb doctor shows them as warnings. They do not appear in the journal, in hb top or in the summary line of hb check. hb members shows only one of them, member-suspect.",
+		problems.Advice:  "ADVICE\nThese problems are notes, but hb doctor shows them as warnings. They do not appear in the journal, in hb top or in the summary line of hb check. Of these problems, hb members shows only member-suspect.",
 	} {
 		fmt.Fprintf(&b, "# %s\n\n", heading)
 		for _, k := range problems.Kinds {
 			if k.Scope == problems.Scope(scope) {
 				severity := strings.TrimSuffix(string(k.Severity)+"; figure "+k.Figure, "; figure ")
+				if k.Code == "member-fails" { // a warning is the exception
+					severity = "note or " + severity
+				}
 				fmt.Fprintf(&b, "**%s** (%s)\n:   %s To do: %s.\n\n", k.Code, severity, marked(k.Meaning), marked(k.Remedy))
 			}
 		}

@@ -12,8 +12,9 @@ func relayCommand() *cli.Command {
 		Name:  "relay",
 		Usage: "connect stdin and stdout to this node (used by --via)",
 		Description: `hb --via HOST runs this command on HOST, through ssh. It forwards connections to
-the socket of the node there until stdin ends. You need it yourself only in
-authorized_keys(5), to limit a key to this use:
+the socket of that machine's node, until stdin ends. You never type it yourself,
+but you can name it in authorized_keys(5) so that an ssh key works only for hb
+--via:
 
     restrict,command="hb relay" ssh-ed25519 AAAA...
 

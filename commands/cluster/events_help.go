@@ -10,8 +10,9 @@ continues where it was, and does not repeat events from the replicated log.
 ` + call.TimeHelp + `
 
 --brief gives a short history of the cluster. It leaves out the events of tasks
-and values, and most events that are only this node's own view of a member. If
-the same thing happened to many members at once, they share one line:
+and values. It also leaves out most events that only this node has observed,
+such as member-suspect. If the same thing happened to many members at once, they
+share one line:
 
     hb events --since yesterday --brief
 
@@ -51,12 +52,12 @@ KINDS OF EVENTS
     gap               some events before this time are missing; the detail says
                       why
 
-hb prints a gap event even if you select other kinds with --kind. It leaves the
-gap out only if none of the missing events can be of a kind that you selected.
+If events of a kind that you have selected with --kind may be missing, hb prints
+a gap event, even though you did not select that kind.
 
-The flag --event of hb schedule add has its own names for the events of jobs.
---event failing:NAME corresponds to schedule-failed: both come only at the first
-failure after a success. --event failed:NAME comes at every failure.
+Schedules use different names for the events of jobs. The event schedule-failed
+is called failing:NAME in hb schedule add --event, and comes only at the first
+failure after a success. To run a schedule at every failure, use failed:NAME.
 
 The detail of agreed-down is the reason: crash (the member does not answer),
 unreachable (it lives, but the leader has no path to it, not even by a relay),
@@ -68,14 +69,16 @@ An admin event names the user and the change. It is recorded when somebody
 changes a member's vote or tags, asks for another leader, creates or revokes a
 token, rotates the key, or sets, pauses or removes a schedule. With --kind
 admin, hb also prints the members that a user has drained, resumed, forgotten or
-taken out of the cluster. The cluster remembers the last thousand of all these
-actions. So every node can print them, even those from before the node started:
+taken out of the cluster. The cluster remembers the last thousand of these
+actions, so every node can print them, even if they happened before the node
+started:
 
     hb events --kind admin --since 0
 
 The node also writes some events to its journal, where journalctl -u hb shows
 them. These are the events agreed-up, agreed-down, leader and admin, and each
-drain or resume by a user. Many events at the same moment share one line there.
+drain or resume by a user. If many events happen at the same moment, they share
+one line of the journal.
 
 RUNNING A COMMAND FOR EACH EVENT
 
@@ -85,10 +88,10 @@ HB_EVENT_SUBJECT. If CMD fails, hb runs it again after a second. The pause
 doubles with each further failure, up to a minute. Later events wait meanwhile.
 
 With --cursor-file, hb stores in FILE the position of the last event that it has
-handled. At its first start, it stores the position at which it begins. The next
-hb events with that FILE continues from there, and misses no event that the node
-still has. If hb is stopped after CMD has run but before FILE is written, CMD
-gets that event twice.
+handled. If FILE does not exist yet, hb first stores its starting position
+there. The next hb events with that FILE continues from there, and misses no
+event that the node still has. If hb is stopped after CMD has run but before
+FILE is written, CMD gets that event twice.
 
     hb events --kind agreed-down --detail crash --detail overdue \
         --cursor-file /var/lib/page/cursor --exec /usr/local/bin/page`

@@ -63,9 +63,10 @@ the table, and lists them with --status pending. In JSON they are under the key
 "pending".
 
 In the table, workers (hb help token create) follow the members, with the role
-worker and their POOL. Workers choose their own names and tags, so a script does
-not get them mixed in with the members. In JSON they are under the key
-"workers". The other formats for scripts list them only with --workers.
+worker and their POOL. The formats for scripts keep workers apart from members,
+because a worker chooses its own name and tags and could pose as a member. In
+JSON, workers are under the key "workers". The other formats for scripts list
+workers only with --workers.
 
 --agreed shows the state that the majority has agreed on: up, down or left. A
 majority of the voters confirms that the list is current. If no majority

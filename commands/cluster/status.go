@@ -37,7 +37,8 @@ Below that, hb prints the problems that this node knows, each with its code, its
 cause and what to do. hb-problems(7) lists all problems. The problems of jobs do
 not change HEALTH. The exit code is 0 whenever the node answers.
 
-With --json, the key "pools" has what an autoscaler needs (hb-workers(7)).
+With --json, the key "pools" gives the numbers of workers and waiting tasks in
+each pool, which an autoscaler can use (hb-workers(7)).
 
 Examples:
 

@@ -29,10 +29,12 @@ schedule-skipped events. hb events shows all events.
 
 Press q to quit, and ? for a list of all keys. Press / to show only the members
 whose row has certain words, such as dead, zone=a or web1. If there are more
-than 50 members, those with a problem come first until you sort the rows.
+than 50 members, the members with a problem are listed first, unless you have
+chosen a sort order.
 
-If the output is not a terminal, hb top prints one page, or more with --count or
---for. With TERM=dumb it prints page after page until you end it.
+If the output is not a terminal, hb top prints its screen once and exits;
+--count and --for make it print more. With TERM=dumb it prints one screen after
+another until you stop it.
 
 Examples:
 

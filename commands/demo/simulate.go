@@ -66,20 +66,21 @@ Times are in periods (--period). The columns:
               P99 is the time until 99 % know, ALL is the time until all know,
               and THEORY is the expected value of ALL
 
-By default the whole machine crashes, and is silent. With --refuse only the
-node's process crashes. Its machine then answers that no process listens, and
-closes the connections by which three other members watch the node. --exit sets
-how long the machine takes to do that. --processors and --handling simulate a
-cluster whose members all run on one machine, as in tests.
+By default the whole machine crashes, and is silent. With --refuse, only the
+node's process crashes, and its machine stays up. The machine then refuses
+packets for the node, and closes the node's connections. Three other members
+keep such a connection open in order to notice a crash at once. --exit sets how
+long the machine needs to clean up the crashed process. --processors and
+--handling simulate a cluster whose members all run on one machine, as in tests.
 
 --pure leaves out everything that hb adds to the published algorithms, so the
 results must match the theory. SWIM then runs in synchronous rounds with random
-targets, as its paper computes it. If mistakes are too rare to count, the
-simulator loses more packets than you asked for, and weights the results to make
-up for that. COUNT is then marked with an asterisk.
+targets, as in the analysis of the SWIM paper. If false suspicions are too rare
+to count, the simulator drops more packets than --loss says, and scales the
+results to correct for that. COUNT is then marked with an asterisk.
 
-With --config, the keys "kind", "spread" and "period" under [detector] in that
-file apply, unless a flag overrides them.
+With --config FILE, the simulation uses the keys "kind", "spread" and "period"
+under [detector] in FILE, unless a flag overrides them.
 
 Examples:
 

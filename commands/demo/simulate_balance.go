@@ -40,24 +40,28 @@ over the range of --speeds. Members report their load at the interval of
 
 With --estimates known, each task states its size, and --error sets how wrong
 that statement is. With --estimates learned, each task has one of ten names
-instead, and the scheduler learns a size for each name. Tasks with the same name
-differ in size by a fifth, and members misjudge their own speed by a fifth, too.
+instead, and the scheduler learns a size for each name. To make that realistic,
+tasks with the same name vary in size by about 20 %, and members misjudge their
+own speed by about as much.
 
 With --others, other programs use a share of each member, and that share changes
-now and then. --straggler makes one member slower after a third of the time.
-BOUND then assumes that the scheduler knows of this at once. The column SPARED
-says how many load reports the slow member sent before it got no more tasks.
+now and then. --straggler slows one member down when a third of the run is over.
+BOUND then assumes a scheduler that notices the slowdown at once. The column
+SPARED says how many load reports the slow member sent before it got no more
+tasks.
 
 Each task takes one core, unless --needs says otherwise. --has says what each
 member has besides cores. With these flags, BOUND depends on the scarcest
 resource.
 
-The policies first-fit and best-fit keep one queue for all members, and know at
-once what is free. first-fit gives a task to the first member with room for it.
-best-fit gives a member the task whose needs are closest to what the member has
-free. The other policies, except hb, assign each task when it arrives.
+The policies first-fit and best-fit keep one queue for all members, and always
+know each member's free resources. The policy first-fit gives a task to the
+first member that has room for it. The policy best-fit gives a member the task
+that best fills that member's free resources. The other policies, except hb,
+assign each task when it arrives.
 
-Where a flag's value can be a list, separate values by commas, or say all.
+Some flags take several values. Separate them with commas, or write "all" for
+every possible value.
 
 Examples:
 

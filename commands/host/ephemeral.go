@@ -28,11 +28,11 @@ import (
 
 const ephemeralHelp = `THROWAWAY WORKERS
 
---ephemeral runs a throwaway worker, and needs neither root nor hb join. The
-worker takes a token for workers from HB_JOIN_TOKEN, which may also be @FILE. It
-joins under a unique name, through the member that --seed names. It ignores the
-default hb.toml. It keeps its files in a private temporary directory, which it
-creates in DIR if you give --data DIR.
+--ephemeral runs a throwaway worker, and needs neither root nor hb join. Put a
+join token for workers into HB_JOIN_TOKEN, or set that variable to @FILE to read
+the token from a file. It joins under a unique name, through the member that
+--seed names. It ignores the default hb.toml. It keeps its files in a private
+temporary directory, which it creates in DIR if you give --data DIR.
 
 Such a worker runs any command that is submitted to its pool, as the user who
 started the worker. So everybody who may submit tasks can use that account, and
@@ -50,8 +50,8 @@ It always waits at least a minute longer than the token's --down-after.
 
 With --idle-exit, any worker stops with exit code 0 once it has had no task for
 DURATION. A worker with --ephemeral then also leaves the cluster. A worker does
-not count as idle while it has results that the members lack. hb-workers(7) has
-recipes for autoscalers, spot machines and Slurm.`
+not count as idle until it has handed all its results over to the members.
+hb-workers(7) has recipes for autoscalers, spot machines and Slurm.`
 
 // uniqueLength is how many random characters end the name of an ephemeral worker.
 const uniqueLength = 8

@@ -27,8 +27,8 @@ same machine, it prints the same token and exits 0. It refuses a data directory
 that belongs to another cluster (exit code 65).
 
 hb init also exits 65 on a machine that is a clone of another (see hb help
-node). With --new-machine it sets the original's keys and data aside, and
-creates a new cluster.
+node). To create a new cluster on a clone, add --new-machine. hb then moves the
+keys and data of the original machine out of the way.
 
 ` + setupHelp + `
 

@@ -26,29 +26,31 @@ credentials, so that the node uses them, too. A member uses no proxy.
 
 JOINING AGAIN
 
-You can safely repeat hb join. However often one machine joins with a token, it
-takes only one of the token's --uses.
+You can safely repeat hb join. A machine counts only once against a token's
+--uses, however often it joins.
 
 On a machine that already has credentials, hb join asks the cluster whether the
 machine is a member. If it is, hb join changes nothing and exits 0. If no member
 can be asked, hb join says so and exits 0.
 
-In two cases the machine joins again under its old ID, and sets its log aside:
-when the cluster was restored from a backup, and when all members that the
-machine knew have been replaced. If the node is running, it pauses meanwhile and
-then continues by itself.
+If the cluster was restored from a backup, or if all members that the machine
+knew have been replaced, the machine's copy of the log is of no more use. hb
+join then moves that copy out of the way, and the machine joins again under its
+old ID. If the node is running, it pauses meanwhile and then continues by
+itself.
 
 On a worker, a repeated hb join gives the worker the rights of the token. If the
 token is expired, used up or revoked, the worker keeps its present rights. hb
 join then warns and exits 0, so that a boot script can run it at every boot.
 
-If a member's certificate has expired while the machine was off, you need no hb
-join. The node renews the certificate when it starts.
+You need not run hb join if a member's certificate has expired while the machine
+was off. The node renews the certificate when it starts.
 
 A machine that hb forget has removed joins as a new member. If you ran hb init
-on a machine by mistake, stop its node and run hb join. That works if the
-mistaken cluster has no other member, no task and no schedule. In both cases hb
-keeps the old files in the data directory, under aside-N and similar names.
+on a machine by mistake, stop its node and run hb join. That works as long as
+the cluster that you created by mistake has no other member, no task and no
+schedule. In both cases hb keeps the old files in the data directory, under
+aside-N and similar names.
 
 CLONED MACHINES
 
@@ -57,16 +59,17 @@ With --new-machine the clone joins as a new member with new keys, and hb sets
 the original's keys and data aside. hb also removes the original's name and
 advertised address from hb.toml, unless somebody has edited that file.
 
-hb does not recognise every clone. On a clone that it has not recognised,
---new-machine works only if the clone has another name than the original. If the
-names are the same, the flag does nothing.
+hb does not recognise every clone. If it has not recognised a clone, give the
+clone a name that differs from the original's. Otherwise --new-machine has no
+effect.
 
 REPLACING A DEAD MEMBER
 
 With --replace, hb forgets a dead member that has this machine's name. The new
-member does not inherit the old member's tags, drain, promotion or demotion, and
-hb prints which of these are lost. With --timeout, hb waits until the cluster
-has noticed that the old machine is down.
+member starts without the old member's tags, and is not drained, promoted or
+demoted even if the old one was. hb prints the settings that are lost in this
+way. With --timeout, hb waits until the cluster has noticed that the old machine
+is down.
 
 EXIT CODES
 

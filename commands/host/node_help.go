@@ -17,9 +17,10 @@ answers beacons (the broadcasts by which nodes find each other). It ignores the
 default hb.toml and the default paths. Without --data it uses a temporary
 directory, and without --bind a free port.
 
-A --dev node creates its own cluster, unless you name a member of another with
---seed, or its data directory already belongs to a cluster. Once the node is
-ready, it prints the line that tells a shell how to reach it:
+A --dev node normally creates its own cluster. It joins an existing cluster
+instead if you name a member with --seed, or if its data directory already
+belongs to a cluster. Once the node is ready, it prints the line that tells a
+shell how to reach it:
 
     export HB_SOCKET=/tmp/hb-dev-1234567890/hb.sock
 
@@ -42,14 +43,14 @@ and the cluster runs them again, except those with --once.
 
 PROBLEMS
 
-The node does not exit for problems that pass by themselves, like a machine that
-has no address yet or a clock that is years behind. It waits, and gives the
-reason in its journal, in systemctl status and in hb status. When the machine's
-address changes, the node tells the other members.
+The node does not exit because of problems that usually go away by themselves,
+like a machine that has no address yet or a clock that is years behind. It
+waits, and gives the reason in its journal, in systemctl status and in hb
+status. When the machine's address changes, the node tells the other members.
 
 If a bug keeps the node from applying an entry of the log, it prints the entry
 and a stack trace, and exits 65. It never skips the entry. hb-operations(7)
-describes the way out.
+describes how to recover from that.
 
 CLONED MACHINES
 
@@ -63,15 +64,16 @@ If the machine is a clone, run hb join --new-machine TOKEN on it. If it is the
 old machine with new hardware, run hb recover --same-machine. In both cases the
 node then continues by itself.
 
-A fact that is missing or unreadable counts as unchanged. In a container the
-node ignores the hardware UUID. Under Docker, Podman or Kubernetes it ignores
-the machine ID, too. A --dev node does not check for clones.
+If the node cannot read one of these three values, it treats that value as
+unchanged. In a container the node ignores the hardware UUID. Under Docker,
+Podman or Kubernetes it ignores the machine ID, too. A --dev node does not check
+for clones.
 
 RELOADS AND SYSTEMD
 
 hb config reload and SIGHUP make the node read hb.toml again. hb.toml(5) says
-which keys need a restart instead. A --dev node without an hb.toml exits on
-SIGHUP.
+which keys need a restart instead. A --dev node that has no hb.toml to read
+exits on SIGHUP instead.
 
 Under systemd the node reports its readiness and status, and answers the
 watchdog. Tasks continue across systemctl reload hb and systemctl restart hb. If
@@ -81,9 +83,9 @@ hb-online.target.
 THE SOCKET
 
 The node creates its socket at the path of --socket. Without that flag it uses
-HB_SOCKET, unless another node answers there. Its next choice is the path in
-hb.toml, and its last choice is the default path. For a --dev node, the default
-is hb.sock in its data directory.
+the path in HB_SOCKET, unless another node is listening there. Otherwise it uses
+the path in hb.toml, or else the default path. For a --dev node, the default is
+hb.sock in its data directory.
 
 Examples:
 

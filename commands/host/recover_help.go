@@ -20,8 +20,8 @@ you cannot copy the directories, run hb recover --dry-run on each machine and
 compare the numbers yourself.
 
 hb recover refuses to run if a node is running on one of the directories. It
-also refuses if you give it the directories of a majority of the voters, unless
-you add --force.
+also refuses if you give it the directories of a majority of the voters, because
+you could start those voters instead. --force overrides that.
 
 If this node is already the single voter, as in a cluster of one or two
 machines, hb recover changes nothing. Such a voter needs a recovery in one case:
@@ -40,9 +40,9 @@ these tasks and schedules, and the tasks that will run again.
 
 THE OTHER MEMBERS
 
-Set this machine's clock before you recover. Fencing tokens must be greater than
-any that the lost voters gave out. So hb raises the numbers of the log's entries
-by more than the milliseconds that have passed since its last entry.
+Set this machine's clock before you recover. New fencing tokens must be greater
+than all tokens from before the recovery, and hb uses the current time to ensure
+that.
 
 The cluster keeps its identity, but starts a new epoch, which is a new history
 of its log. It refuses members that still have a log of the old epoch, because
@@ -82,10 +82,11 @@ the old log. If the discarded entries removed machines or revoked tokens, those
 machines are members again and those tokens are valid again. hb prints the
 commands that remove them once more.
 
-The cluster starts paused, and events start no tasks either. Remove the cause of
-the entry, and then run hb resume --cluster. The other members rejoin as
-described above, and need hb 0.7 or later. Without --before, hb recover refuses
-a log that has such an entry. See hb-operations(7).
+The cluster starts paused, so no task starts, and no schedule reacts to its time
+or event. Remove whatever caused the entry, such as a schedule, and then run hb
+resume --cluster. The other members rejoin as described above, and need hb 0.7
+or later. Without --before, hb recover refuses a log that has such an entry. See
+hb-operations(7).
 
 NEW HARDWARE
 
@@ -95,5 +96,5 @@ this machine is the original. The command changes no log and asks for no
 confirmation. If the node is running, it then continues by itself. The old
 hardware must never run hb again.
 
-An ordinary recovery and hb snapshot restore also mark this machine as the
-original.`
+You do not need --same-machine after an ordinary recovery or after hb snapshot
+restore, because both also mark this machine as the original.`

@@ -61,7 +61,7 @@ cluster has no majority of the voters, you can save a snapshot only with
 A snapshot is partial if this node cannot get some files, or some records of
 ended tasks. It is also partial if the files of open tasks exceed 256 MiB. A
 partial snapshot has everything else, and hb saves it with a warning. If FILE
-already holds a snapshot that may have what the new one lacks, hb keeps the old
+already holds a snapshot that may contain the missing data, hb keeps the old
 snapshot as FILE.before-N.
 
 Examples:
@@ -108,8 +108,8 @@ with the same identity.
 A task that is open in the snapshot may have run since. hb lists these tasks on
 stderr before it asks for confirmation. Open tasks with --once end as unknown,
 unless their start time is still to come; hb tasks retry runs such a task again.
-All other open tasks run again. Schedules make up for the times since the
-snapshot, except schedules with --once.
+All other open tasks run again. Schedules catch up on the runs that were due
+since the snapshot, unless they have --once.
 
 ` + pausedHelp + `
 
@@ -120,9 +120,9 @@ The cluster keeps its identity, but starts a new epoch, which is a new history
 of its log. It refuses each member that still has data of an older epoch. Run hb
 recover --rejoin on such a member to move that data aside.
 
-Set this machine's clock before you restore. Fencing tokens must keep rising,
-even if the same snapshot was restored before. So hb raises the numbers of the
-log's entries by more than the milliseconds that have passed since the snapshot.
+Set this machine's clock before you restore. New fencing tokens must be greater
+than all earlier ones, even if the same snapshot was restored before, and hb
+uses the current time to ensure that.
 
 If this machine lacks the key of the cluster's certificate authority, as a new
 machine does, hb creates a new authority. Every other machine must then run hb

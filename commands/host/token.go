@@ -50,10 +50,10 @@ TEMPORARY MACHINES
 and stops with the load. If a machine has joined with such a token and stays
 down for DURATION, the cluster removes it automatically. Unlike hb forget, this
 removal does not revoke the token, so the next machine can still use it. Choose
-more time than a machine needs for a restart.
+a DURATION that is longer than a reboot takes.
 
-The cluster never removes a voter automatically. It first gives the vote to
-another member, if there is one.
+The cluster does not remove a machine while it is a voter. It first gives the
+vote to another member, and keeps the machine if no member can take the vote.
 
 A temporary machine stores the token with its credentials. If the machine comes
 back after its removal and the token is still good, it joins again by itself, as
@@ -67,15 +67,15 @@ has no log, no vote and no open port. It only needs to reach the TCP port of one
 member (hb-workers(7)).
 
 A worker gets the tasks that are submitted with --pool POOL. If its token has
---any-task, it also gets tasks without --pool. That excludes hb copy, tasks with
---on or --all, and the commands of --on-failure. In any case a worker runs only
-what its own hb.toml allows.
+--any-task, it also gets tasks without --pool. Even then it does not get hb
+copy, tasks with --on or --all, or the commands of --on-failure. In any case a
+worker runs only what its own hb.toml allows.
 
 Few commands work on a worker. hb status, check, doctor, members, wait ready,
-tag, drain, resume and leave apply to that worker alone. hb get reads the values
-that --values allows. The worker refuses all other commands, even if a task runs
-them. To change a worker's rights, run hb join on the worker with another token
-of its pool.
+tag, drain, resume and leave apply to that worker alone. hb get can read the
+values that the token's --values allows. The worker refuses all other commands,
+even if a task runs them. To change a worker's rights, run hb join on the worker
+with another token of its pool.
 
 Examples:
 

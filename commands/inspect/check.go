@@ -35,9 +35,9 @@ func CheckCommand() *cli.Command {
 
 The result is CRITICAL if no node answers within five seconds, if the node is in
 no cluster or hears no other member, or if no majority confirms a leader.
---timeout changes the five seconds, but many monitoring systems end a plugin
-after ten. The result is UNKNOWN if hb check could not ask the node, because a
-flag is wrong or this user may not use the socket.
+--timeout sets another time, but note that many monitoring systems kill a plugin
+after ten seconds. The result is UNKNOWN if hb check could not ask the node,
+because a flag is wrong or this user may not use the socket.
 
 The line names the problems that hb status shows, and -v adds their codes,
 causes and remedies. hb-problems(7) lists the problems with their severities. A
@@ -51,11 +51,11 @@ can give each figure a range, and hb check reports a value outside that range:
 ` + figureList() + `
 ` + strings.Join(render.Fill([]string{check.DefaultsText()}, 80), "\n") + `
 
-Ranges are written as for other monitoring plugins. 10 allows 0 to 10, 10:
-allows 10 or more, ~:10 allows 10 or less, 10:20 allows 10 to 20, and @10:20
-allows everything but 10 to 20. An empty range removes a default. For example,
---warning dead= --critical dead=1 accepts one dead member, and is critical for
-more.
+Ranges are written as for other monitoring plugins. The range "10" allows 0 to
+10, and "10:20" allows 10 to 20. "10:" allows 10 or more, and "~:10" allows 10
+or less. "@10:20" allows everything except 10 to 20. An empty range removes a
+default. For example, --warning dead= --critical dead=1 accepts one dead member,
+and reports two or more as critical.
 
 --prometheus prints the same figures for node_exporter's textfile collector. The
 node's own metrics have more detail, but they cannot report that the node is

@@ -44,15 +44,16 @@ member as hb join would. With --token it also asks that member whether the token
 is valid.
 
 Run it as root to see more: firewalls, other machines with a member's IPv4
-address, and files and processes of other users. If another user runs the node,
-hb doctor checks that node, and says what it could not check for lack of
-permission.
+address, and files and processes of other users. If the node runs as a different
+user than you, hb doctor still checks it, and lists the checks that it had to
+skip for lack of permission.
 
-Each finding is ok, note, warn or bad. The exit code is 1 if any is warn or bad.
-Problems of jobs are notes here. With -o plain each line has an ID, the
-severity, the problem, why it matters and what to do. The IDs do not change
-between versions. For a problem that the node reports, the ID is the problem's
-code in hb-problems(7).
+hb doctor rates each finding as ok, note, warn or bad, and exits 1 if any
+finding is rated warn or bad. It rates the problems of jobs, such as a failed
+schedule, only as notes. With -o plain each line has an ID, the severity, the
+problem, why it matters and what to do. The IDs do not change between versions.
+For a problem that the node reports, the ID is the problem's code in
+hb-problems(7).
 
 Examples:
 

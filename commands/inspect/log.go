@@ -34,12 +34,14 @@ has, or at --from. It ends at the last entry that the node has applied. A
 terminal shows at most three lines of an entry.
 
 A node deletes old entries. If an entry that hb log should print is gone, hb log
-says so on stderr and continues. With --json, the next entry then has the key
-"missing_from". In JSON, the bytes of a note that is not UTF-8 are in base64.
+says so on stderr and continues. With --json, the first entry after such a gap
+has the key "missing_from". A note that is not valid UTF-8 is encoded in base64
+in the JSON.
 
 The log also holds requests that the cluster has refused. Their lines end with
 (refused). If a request is too old for the node to know its outcome, its line
-ends with (outcome unknown). With --json, see the key "outcome".
+ends with (outcome unknown). With --json, the key "outcome" has the same
+information.
 
 Examples:
 
@@ -63,13 +65,13 @@ Examples:
 		}, {
 			Name:  "status",
 			Usage: "show how far the log of each member is",
-			Description: `Asks each living member how far its log is. COMMITTED is the last entry that the
-member knows to be committed. APPLIED is the last entry that it has applied, and
-LAG is the difference between the two. LOG is the range of entries that it
-stores, and SNAPSHOT is the last entry in its newest snapshot.
+			Description: `Asks each living member how much of the log it has. COMMITTED is the last entry
+that the member knows to be committed. APPLIED is the last entry that it has
+applied, and LAG is the difference between the two. LOG is the range of entries
+that it stores, and SNAPSHOT is the last entry in its newest snapshot.
 
-If a member does not answer within a second, its row shows what its last
-heartbeats said. If there are more than 50 members, a terminal shows only the
+If a member does not answer within a second, its row shows the last values that
+it has reported. If there are more than 50 members, a terminal shows only the
 voters, the members that are not alive, and the members that are furthest
 behind.
 

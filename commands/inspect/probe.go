@@ -28,9 +28,9 @@ func ProbeCommand() *cli.Command {
 		ArgsUsage: "[TARGET...]",
 		Description: `Probes each TARGET, or every other member, over UDP, over TCP and through a few
 other members. A target is the name or ID of a member, a pattern for names like
-'web*', or HOST[:PORT] of any node; the default port is 7117. One probe sends 20
-UDP packets on the direct link, fewer if there are very many targets, and a few
-large ones.
+'web*', or HOST[:PORT] of any node; the default port is 7117. Each probe sends
+20 small UDP packets and a few large ones on the direct link. It sends fewer
+packets if there are very many targets.
 
     UDP, TCP    the round-trip time; for TCP it may include the time to connect
     LOSS        how many UDP round trips failed
@@ -42,9 +42,9 @@ large ones.
 
 OUT, BACK and LARGE need a member that runs hb 0.3 or later. With --count the
 table ends with a summary, also after Ctrl-C. The exit code is 0 if all targets
-answered over both UDP and TCP, else 1. On a terminal, a list of more than 50
-targets shows only those with a problem. With -o plain the columns are TARGET,
-UDP, TCP and VIA; the JSON has all figures.
+answered over both UDP and TCP, else 1. If there are more than 50 targets, a
+terminal shows only the targets that have a problem. With -o plain the columns
+are TARGET, UDP, TCP and VIA; the JSON has all figures.
 
 TESTING ALL LINKS
 
@@ -52,8 +52,8 @@ TESTING ALL LINKS
 same time. Each cell of the table is about the packets from the row's member to
 the column's member. It shows the round-trip time if both directions work. It
 shows "arrive" if only this direction works, "lost" if this direction does not
-work, and "unknown" if neither member could tell. A cell also shows a loss of 5%
-or more, and whether large packets are lost.
+work, and "unknown" if neither member could tell. A cell also says if 5% or more
+of the packets are lost, or if large packets are lost.
 
 Problems are listed below the table, and the exit code is 1 if there are any.
 Dead members are listed, but not tested. With --count, the table shows the sum
@@ -62,18 +62,19 @@ of all probes, followed by a summary of each direction.
 With more than 16 members, hb prints a line for each member instead of the
 table. A terminal then shows only the members that lose packets. If the cluster
 has more than 128 members and you name none, only a sample takes part. The
-sample has the members with a problem, the voters, and other members that change
-each time.
+sample consists of the members with a problem, the voters, and a different
+selection of the other members each time.
 
-The mesh tests only UDP. For TCP, it lists the broken links that hb status
-knows. To test all TCP links of a member, run hb probe on that member.
+The mesh tests only UDP. For TCP, it only repeats the broken links that hb
+status already reports. To test all TCP links of a member, run hb probe on that
+member.
 
 FINDING NODES
 
 --lan finds every node on the local network that answers a UDP broadcast or
-multicast, whatever its cluster, even nodes that are in none. Nodes on loopback
-and nodes with beacons turned off do not answer. The exit code is 1 if none
-answers.
+multicast, whichever cluster it belongs to, and even if it belongs to none.
+A node does not answer if it listens only on loopback, or if its hb.toml has
+beacons = false. The exit code is 1 if none answers.
 
 Examples:
 

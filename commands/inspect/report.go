@@ -46,7 +46,8 @@ and whatever looks like a password in the journal. It does contain the names and
 addresses of members, and the names of tasks and tags. Read it before you send
 it.
 
-Without a running node it contains what is available, and lists what is missing.
+If no node is running, the report contains the data that hb can get without a
+node, and lists what is missing.
 
 Examples:
 

@@ -145,11 +145,11 @@ the crontab of every machine, the command runs on only one of them:
 
     */5 * * * *  hb leader run -- /usr/local/bin/rotate
 
-If the node stops leading while CMD runs, hb ends CMD and all it started,
-with SIGTERM and, if they do not end in time, SIGKILL, and exits 125. On the new
-leader, hb leader run waits until CMD has ended here, for at most twelve
-seconds, before it starts CMD there. The lease, HB_FENCE and --service work as
-in hb help lock.
+If the node stops leading while CMD runs, hb ends CMD and all processes that CMD
+has started, and exits 125. They get SIGTERM, and SIGKILL if they do not end in
+time. The new leader does not start CMD until it has ended on the old leader,
+which takes at most twelve seconds. The lease, HB_FENCE and --service work as in
+hb help lock.
 
 With --wait, hb waits until this node is the leader, and then runs CMD. It also
 waits for the node to start. If the node stops leading, hb ends CMD and waits

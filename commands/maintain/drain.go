@@ -31,8 +31,8 @@ drained member out and says so.
 
 With --kill-after, hb ends the tasks that still run on the member after
 DURATION. They run again on another member, except that tasks with --once end as
-cancelled. Once hb has had to end tasks in this way, new tasks with --on NODE
-also wait until hb resume.
+cancelled. After hb has ended tasks in this way, the member accepts no tasks at
+all until you run hb resume, not even tasks with --on NODE.
 
 If somebody is fetching files from the member, hb drain waits for that, too, for
 up to ten minutes. ^C ends the waiting, but the member stays drained.

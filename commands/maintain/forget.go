@@ -46,12 +46,13 @@ the tasks on that member have ended or their grace period has passed.
 TASKS
 
 Tasks that were running on the member run again elsewhere, unless they have
---once. Tasks that wait for this member alone fail. These are the tasks with
---on NAME, and this member's part of a task with --all.
+--once. Tasks that wait for this member alone fail. That applies to tasks with
+--on NAME, and to this member's element of a task with --all.
 
 If a new machine will take over the name, run hb join --replace on the new
 machine instead of hb forget. The tasks with --on NAME then run on the new
-machine. That does not apply to tasks with --all or with a list of machines.
+machine. The new machine does not take over tasks with --all, or with a list of
+machines in --on.
 
 TOKENS AND KEYS
 
@@ -61,8 +62,8 @@ token create). hb also lists the tokens that are still valid, because the member
 may have created them.
 
 hb revokes no token if the machine has already left, or was removed
-automatically because of --forget-after. It then prints which token the machine
-used, and the command that revokes that token.
+automatically because of --forget-after. In these cases hb prints which token
+the machine used, and the command with which you can revoke it.
 
 The member's disk still holds keys, so wipe it. If someone may have read the
 disk, give the cluster's secrets new values (hb help keys). If the member was

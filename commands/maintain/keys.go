@@ -28,8 +28,8 @@ leader creates. The leader replaces (rotates) the shared key as soon as a member
 is forgotten. The shared key is in the replicated log, encrypted for each
 member, and no command shows it.
 
-Secrets (hb set --secret) are encrypted with the shared key, too. After a
-rotation tasks get them as before; you need not set them again.
+Secrets (hb set --secret) are encrypted with the shared key, too. Tasks can
+still read them after a rotation, so you need not set them again.
 
 A rotation does not protect existing secrets from somebody who has an older key.
 A forgotten machine has such a key, and so does anybody who has copied a

@@ -67,15 +67,15 @@ takes one hour off it. An orderly stop of less than five minutes does not count
 as an outage.
 
 A member counts as often down if its downtime is about nine hours or more. It
-also counts as often down after three outages without an hour of uptime between
-them.
+also counts as often down if it has had three outages in a row, with less than
+an hour of uptime between them.
 
 WHEN VOTES MOVE
 
 Some moves are not urgent, such as those that spread the voters over the zones.
 The leader makes such moves one at a time, at least ten seconds apart, and only
-while the voters work. A single voter keeps its vote unless you move the vote,
-or the voter is a temporary machine.
+while the voters are working normally. In a cluster with a single voter, the
+vote moves only if you move it, or if that voter is a temporary machine.
 
 A new set of voters takes over only after a majority of that set has answered
 the leader. If the leader itself is to lose its vote, another voter becomes
@@ -106,9 +106,10 @@ Examples:
     hb voters set 5 --no-wait`},
 			{Name: "promote", Usage: "make a member a voter", ArgsUsage: "NODE", Flags: []cli.Flag{noWait}, Action: call.PlainAction(1, setVote("promoted")),
 				Description: `Gives a vote to the member NODE (a name or an ID), and waits until NODE votes.
-NODE must first have copied the log, and have been up for ten seconds. In the
-same step, a voter that nobody has promoted loses its vote. A promoted voter is
-replaced only while it is down, and votes again when it is back.
+NODE must first have copied the log, and have been up for ten seconds. The
+number of voters stays the same, so a voter that nobody has promoted loses its
+vote. A promoted voter is replaced only while it is down, and votes again when
+it is back.
 
 Examples:
 
@@ -122,7 +123,8 @@ another member becomes leader first.
 
 hb refuses if no other member can take the vote. With --force NODE loses its
 vote anyway, and the number of voters falls to the largest odd number that the
-remaining members allow. Of three voters, for example, a single voter is left.
+remaining members allow. For example, if you demote one of three members, only a
+single voter is left.
 
 Examples:
 

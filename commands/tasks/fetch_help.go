@@ -5,9 +5,9 @@ tasks submitted with --send or --fetch have such a directory (hb help run). Its
 files are kept as long as the task's output. If you give the name of a schedule,
 hb copies the files of the schedule's last task.
 
-The machine that ran the task must be up, with one exception. If the task ran on
-a worker or had --replicate, the members have a copy of the files that the
-task's --fetch named.
+The machine that ran the task must usually be up. The exception is a task that
+ran on a worker or had --replicate: the members then have a copy of the files
+that the task's --fetch named.
 
 Only the user who submitted the task (from any machine), the user that the task
 runs as, and administrators may fetch its files. Other users get exit code 77.
@@ -18,13 +18,14 @@ PATH is a file or directory in the task's directory, or a pattern like '*.csv'.
 The PATH out/a arrives here as out/a, or with --to DIR as DIR/a. Without PATH,
 hb copies everything.
 
-There is an exception for a task that you submitted with hb submit --fetch and
-without --wait, and for a retry of such a task. Without PATH, hb then copies
-only what --fetch named, to the places that hb run would have used. To get
-everything from such a task, give "." as PATH.
+The default is different if you submitted the task with hb submit --fetch and
+did not wait for it, or if it is a retry of such a task. hb fetch then copies
+only the files that --fetch named, and puts them where hb run would have put
+them. To get everything from such a task, give "." as PATH.
 
-For a task of hb run --fetch, hb fetch without PATH copies everything. It also
-prints the command that would copy only what --fetch named.
+That exception does not apply to a task that you started with hb run. There hb
+fetch copies everything by default, and also prints the command that would copy
+only the files of --fetch.
 
 TASKS WITH SEVERAL ELEMENTS
 
@@ -45,36 +46,39 @@ WHEN A FILE EXISTS ALREADY
 
 hb replaces an existing file only once the new file is complete and on disk. The
 file keeps its permissions, ACL and extended attributes. If the new file is a
-program, its owner also gets the permission to execute it. A file that did not
-exist gets the permissions that it had in the task, less your umask. Other files
-in a directory stay.
+program, its owner also gets the permission to execute it. A new file gets the
+permissions that it had in the task's directory, restricted by your umask. If hb
+copies into an existing directory, it deletes no other files there.
 
 In two cases hb keeps your file, and says so. The first is that you sent the
 file with the task, and the task has not changed its copy. The second is that
 the task has not succeeded, and your file is newer than the task's file. If you
-asked for a kept file by its path, hb exits 1, unless it is a file that you
-sent. --force replaces such files, too, and keeps a backup.
+had named such a file as PATH, hb exits 1, unless it is a file that you sent
+with the task. With --force, hb replaces your file in both cases, and keeps a
+backup of it.
 
-In other doubtful cases hb replaces your file, keeps the old one as NAME.~1~,
-and says so. It does that, for example, if you have changed the file since you
-submitted the task, or may have moved its directory into place since then.
+If you may have changed your file since you submitted the task, hb replaces it,
+but keeps your version as NAME.~1~ and says so. hb makes such a backup whenever
+it is in doubt, for example if you may have moved the file's directory into
+place since then.
 
-Within one fetch, one result never replaces another.
+If two results of one fetch have the same destination, the second does not
+overwrite the first.
 
 SYMBOLIC LINKS
 
-hb follows symbolic links in the destination that you name. The directory of an
-element counts as a part of that destination. hb follows no link below the
-destination, not even when it copies a single file into an existing directory.
+hb follows symbolic links in the destination that you name. For a task with
+elements, the destination includes the subdirectory of each element. hb follows
+no link that lies inside the destination, even if it copies only a single file
+there.
 
 If the task has left a symbolic link, hb creates that link here only if it is
-safe. A link is safe if everything that it leads to lies within the paths that
-this fetch copies from that task, and is not excluded. hb skips other links and
-says so.
+safe. A link is safe if it points only to files that the same fetch copies from
+the same task. hb skips other links and says so.
 
-A skipped link usually does not change the exit code. But if the link is
-absolute, or has a .. that may lead out of the task's directory, it counts as a
-file that could not be fetched. Leave such a link out with --exclude.
+A skipped link usually does not change the exit code. But the fetch fails if a
+link is absolute, or contains a .. that may lead out of the task's directory. To
+avoid that failure, leave the link out with --exclude.
 
 Examples:
 

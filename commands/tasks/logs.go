@@ -16,7 +16,6 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/text/shellwords"
 )
 
 // LogsCommand returns the command hb logs.
@@ -30,25 +29,25 @@ stdout goes to stdout and its stderr to stderr, for all its attempts. With -f,
 hb keeps printing until the task ends. ^C ends hb logs, never the task.
 
 Instead of an ID you can give the name of a schedule. hb then prints the output
-of the schedule's last task, and says on stderr if that task failed. Any other
-name stands for the last task with that name.
+of the schedule's last task, and says on stderr if that task failed. If no
+schedule has that name, hb prints the output of the last task with that name.
 
 For a task with --all or --array, hb prints the output of all elements, with the
 same labels as hb run. ID.N selects element N. For a task with --each, hb prints
-the output of the lines that have ended, in the order of the lines. That is the
-output of each line's last attempt; with ID.N you get all its attempts.
+the output of the lines that have ended, in the order of the lines. It prints
+only the last attempt of each line. To see all attempts of line N, give ID.N.
 
 The member that ran the task keeps the output until the task expires. That is
 after two weeks, unless the task has --keep, or [output] in the member's
-hb.toml(5) sets another time. A worker keeps the output of a task with elements
-for at least the usual time, even if --keep is shorter.
+hb.toml(5) sets another time. On a worker, --keep cannot shorten this time for a
+task with elements.
 
 A member deletes output sooner if all output together takes more than a tenth of
 its disk. It also does so if less than 15 % of the disk and less than 12 GiB are
 free. It begins with the oldest output of the job that takes the most room;
-hb-design(7) has the rules. One attempt may use a quarter of the room for
-output. If it prints more, hb keeps the beginning and the end. If some output is
-missing, hb logs exits 125.
+hb-design(7) has the rules. A single attempt may fill at most a quarter of the
+disk space that is allowed for output. If it prints more, hb keeps the beginning
+and the end. If some output is missing, hb logs exits 125.
 
 If a task ran on a worker or has --replicate, its output is also copied to other
 members. You can then read the output while the task's machine is down or gone.
@@ -141,7 +140,7 @@ func lastRun(ctx context.Context, cl *client.Client, name string, unheard error)
 	switch {
 	case err != nil && fault.Cause == core.CauseNoSuchTask:
 		return nil, core.Faultf(core.CodeUnheard, "there is no task ID or schedule %q", name).
-			WithHint("%s shows the IDs of tasks with that name", shellwords.Join("hb", "tasks", "--name", name))
+			WithHint("hb tasks lists the tasks with their IDs, and hb schedule lists the schedules")
 	case err != nil:
 		return nil, unheard
 	case schedule.Task == nil:

@@ -29,11 +29,11 @@ Other users can see CMD, and by default also --env, --key and --script. Keep
 passwords in secrets; hb help set shows how.
 
 When CMD ends, the processes that it left running get SIGTERM, and SIGKILL after
-the grace period; hb says so. A logger that reads from a pipe first gets 10
-seconds to finish. To start a process that stays, like a server, define a named
-task with keep_children = true in hb.toml(5). Setuid programs such as sudo and
-sendmail get no privileges, unless the key "allow_setuid" in hb.toml allows
-that.
+the grace period; hb says so. A process that is still reading from a pipe, such
+as a logger, first gets 10 seconds to finish. To start a process that stays,
+like a server, define a named task with keep_children = true in hb.toml(5).
+Setuid programs such as sudo and sendmail get no privileges, unless the key
+"allow_setuid" in hb.toml allows that.
 
 YOUR DIRECTORY AND ENVIRONMENT
 
@@ -43,10 +43,11 @@ It gets your umask, and each of these variables that you have set:
 ` + taskopt.HereVariables + `
 
 --env NAME passes on another variable. If OMP_NUM_THREADS is not set, hb sets it
-to the number of processors in --need cpus, rounded up. If a member lacks the
-directory, up to three other members try. To write to your directory, tasks
-usually need run_as = "submitter" in hb.toml; see hb-batch(7). --here, --cwd,
---env and --all-env do not apply to the command of --on-failure.
+to the number of processors in --need cpus, rounded up. If your directory does
+not exist on the chosen member, hb tries up to three other members. To write to
+your directory, tasks usually need run_as = "submitter" in hb.toml; see
+hb-batch(7). --here, --cwd, --env and --all-env do not apply to the command of
+--on-failure.
 
 --all-env passes on your whole environment, as sbatch does, with exported shell
 functions such as module. Other users cannot list these variables. A task with
@@ -55,15 +56,16 @@ variable, --env wins. These variables are not passed on:
 
 ` + taskopt.LocalVariables + `
 
-If a task submits another task, neither --here nor --all-env passes on the
-OMP_NUM_THREADS that hb has set for the first task.
+If a task submits another task with --here or --all-env, the new task does not
+inherit an OMP_NUM_THREADS that hb itself has set.
 
 NAMED TASKS
 
 hb run NAME runs the command that is defined under [tasks.NAME] in hb.toml, on
 one of the members that define it. The definition also gives the user and the
 limits. If the definition has args = true, each ARG is added to the command.
---here, --env and --cwd are not allowed. hb tasks defined lists the names.
+You cannot use --here, --env or --cwd with a named task. hb tasks defined lists
+the names.
 
 WHEN A TASK STARTS
 
@@ -91,18 +93,18 @@ lets at most five tasks with the key db run at once in the whole cluster:
     hb run --at-most db=5 -- import
 
 HB_GPU (like 0,1), HB_MEM (in bytes) and HB_CPUS tell the task what it has
-reserved. CUDA_VISIBLE_DEVICES also names its GPUs. If a task has reserved no
-GPU, that variable hides the GPUs that other tasks hold when it starts. The GPUs
-are numbered as in CUDA. On a machine with different kinds of cards, nvidia-smi
-may number them differently.
+reserved. CUDA_VISIBLE_DEVICES also names its GPUs. For a task that has reserved
+no GPU, hb sets that variable so that the task cannot see the GPUs that are
+reserved for other tasks when it starts. The GPUs are numbered as in CUDA. On a
+machine with different kinds of cards, nvidia-smi may number them differently.
 
 hb refuses a task that needs more than any member has. --dry-run shows what is
 reserved on each member, and hb tasks show says why a task waits.
 
 ONE COMMAND FOR EACH LINE OF A FILE
 
---each runs CMD once for each line of a file. As many run
-at the same time as the cluster has room for, or as --parallel says:
+--each runs CMD once for each line of a file. hb runs as many lines at the same
+time as the cluster has room for, unless --parallel sets a limit:
 
     ls *.log | hb run --each - --send {} --fetch {}.gz -- gzip {}
 
@@ -137,7 +139,8 @@ that directory.
 
 hb refuses devices, pipes, sockets, and links that lead out of what you send.
 The files can have up to 64 GiB together. Each member gets them only once, from
-any member that has them. If you send them again, only the changed files travel.
+any member that has them. If you send the same files again, hb transfers only
+those that have changed.
 
 --exclude leaves files out of --send and --fetch. A pattern without a slash
 matches a name at any depth. A pattern with a slash matches a path in the task's
@@ -148,18 +151,19 @@ contents of directories called build, write '**/build/*'.
 FETCHING FILES
 
 --fetch PATH copies a file or directory that the task leaves in its directory to
-the same path here, whatever the exit code is. PATH may be a pattern, like
-'out/*.csv' or '**/*.csv'. Before the task starts, hb creates the directories
-that lead to PATH, such as out.
+the same path on your machine, even if the task has failed. PATH may be a
+pattern, like 'out/*.csv' or '**/*.csv'. Before the task starts, hb creates the
+directories that lead to PATH, such as out.
 
 --fetch PATH:TO copies to TO instead. If TO ends in a slash, it is a directory.
 If TO is -, hb prints the file.
 
 With --all, --array or --each, the files of each element go into a directory
 that is named after the element's member or number. For element 3, out/a.mp3
-arrives as 3/out/a.mp3, or as TO/3/a.mp3 if TO is a directory. With --each, hb
-adds no such directory if the value of --fetch contains {} or a similar
-placeholder. hb refuses to write two results to one place.
+arrives as 3/out/a.mp3, or as TO/3/a.mp3 if TO is a directory. If you use --each
+and the path of --fetch contains {} or a similar placeholder, each line has its
+own path already, so hb adds no such directory. hb refuses to write two results
+to one place.
 
 If the member that has the files is down, hb waits half a minute for it. You can
 copy the files later with hb fetch. With --replicate, other members get a copy
@@ -175,18 +179,18 @@ found.
 
 Exit code 125 means that hb itself has failed: it could not start CMD, it does
 not know the result, or the task succeeded but some of its output is missing. A
-message says which. (hb submit has a code for each reason why hb refuses a
-task.)
+message on stderr gives the reason. If a script needs to know why hb has refused
+a task, use hb submit, which has a separate exit code for each reason.
 
 --timeout limits only how long hb waits. When that time is over, hb exits 125
 and the task continues. To end the task after some time, use --time-limit.
 
 OUTPUT
 
-If CMD prints faster than you read, its member keeps the rest on disk. Beyond
-the limits in hb help logs, some of that output is lost. With --no-truncate, hb
-pauses CMD instead, until you have read its output. If the reader goes away, CMD
-continues after half a minute.
+If CMD prints faster than you read, its member keeps the rest on disk. If that
+output exceeds the limits that hb help logs describes, some of it is lost. With
+--no-truncate, hb pauses CMD instead, until you have read its output. If nobody
+is reading any more, CMD continues after half a minute.
 
 If an attempt fails or its member is lost, and another attempt starts, hb says
 so on stderr. With --last-attempt stdout has only the output of the last
@@ -202,9 +206,9 @@ arrived by then.
 SIGNALS
 
 The first ^C cancels the task, and hb waits until the task has ended. A second
-^C ends hb at once, without waiting. It does not undo a cancellation that has
-reached the cluster. In both cases hb ends by SIGINT (exit code 130), so that a
-bash script stops too.
+^C ends hb at once, without waiting. The task is still cancelled, provided that
+the request has already reached the cluster. In both cases hb ends by SIGINT
+(exit code 130), so that a bash script stops too.
 
 SIGTERM and SIGHUP end hb with exit code 125, but the task continues. The task
 also continues while ^Z stops hb. If nobody reads hb's output any more, as in hb

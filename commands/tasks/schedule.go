@@ -24,7 +24,7 @@ func ScheduleCommand() *cli.Command {
 		return &cli.Command{Name: word, Usage: usage, ArgsUsage: "SCHEDULE", Description: description, Action: call.PlainAction(1, withNamedSchedule(run))}
 	}
 	show := name("show", "show a schedule, its last runs, and when it is due next",
-		"Shows everything that the cluster knows about a schedule, confirmed by a\nmajority, and the schedule's last 20 runs. hb tasks --schedule lists older runs,\nand runs that ended while a member ran hb 0.2. hb exits 66 if there is no\nschedule of this name.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
+		"Shows everything that the cluster knows about a schedule, confirmed by a\nmajority, and the schedule's last 20 runs. Use hb tasks --schedule to list older\nruns, and any runs that ended while the cluster still had a member with hb 0.2.\nhb exits 66 if there is no schedule of this name.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
 	show.Flags = tomlFlag()
 	return &cli.Command{
 		Name:  "schedule",
@@ -73,23 +73,24 @@ Examples:
 	}
 }
 
-const patternHelp = `A SCHEDULE may be a pattern with *, ? or [...], in quotes. hb prints the name of
-each schedule that a pattern has changed, so that you can undo exactly that. If
-you give several names or patterns and one of them matches no schedule, hb
-changes nothing and exits 66. If hb cannot change one schedule, it says so and
-continues with the others.`
+const patternHelp = `A SCHEDULE may be a pattern with *, ? or [...], in quotes. hb prints the names
+of the matching schedules that it has changed, so that you can later undo the
+change for exactly these schedules. If you give several names or patterns and
+one of them matches no schedule, hb changes nothing and exits 66. If hb cannot
+change one schedule, it says so and continues with the others.`
 
 const scheduleHelp = `A schedule submits a task each time it is due. The leader submits the task, and
 the replicated log records that, so a change of leader neither repeats nor loses
 a task.
 
 While the cluster has no majority, no schedule runs. Afterwards, --catch-up and
---within decide whether a schedule makes up for the times that it has missed. A
-missed time that is too old to be made up for counts as a failure.
+--within decide whether a schedule makes up for the times that it has missed. If
+a missed run is too old to be started late, it counts as a failure of the
+schedule.
 
-After such an interruption, hb starts the tasks that are more than a minute late
-a few seconds apart, so that they do not all start at once. A schedule that is
-due every minute is never that late, so hb does not delay it.
+After such an interruption, many schedules may be late at once. hb starts the
+runs that are more than a minute late a few seconds apart, to avoid a burst of
+load. This does not affect a schedule that is due every minute.
 
 The columns of the list:
 

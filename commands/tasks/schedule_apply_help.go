@@ -7,9 +7,9 @@ each change:
     hb schedule apply schedules.toml
 
 hb makes all changes in one step, or none of them. If FILE has an error, hb
-exits 65. One step is not possible if the changes exceed 768 KiB, or if a member
-is older than hb 0.4. hb then warns and makes the changes one by one, the
-removals first.
+exits 65. hb cannot make the changes in one step if they exceed 768 KiB, or if a
+member runs a version older than 0.4. hb then warns and makes the changes one by
+one, the removals first.
 
 THE FILE
 
@@ -38,8 +38,8 @@ never runs it as code.
 Instead of the key "command", you can write task = "NAME" for a named task, or
 script = "FILE". Both take their arguments from args = ["ARG"]. stdin = "TEXT"
 sets the task's standard input. Paths of files are relative to the file of
-schedules. Like git, hb copies the contents of these files and whether they are
-executable, but no other permissions and no times.
+schedules. Like git, hb records only the contents of these files and their
+executable bit. It ignores their other permissions and their timestamps.
 
 REPLACING AND REMOVING SCHEDULES
 
@@ -53,8 +53,9 @@ owners_only = true in hb.toml, hb never removes the schedules of other users. hb
 refuses a file without any schedule.
 
 If a schedule has replaces = ["NAME"], hb removes the schedule NAME, provided
-that NAME exists and has no group. hb schedule import writes this key when an
-earlier import may have given the same line another name.
+that NAME exists and has no group. hb schedule import uses this key to remove a
+duplicate that an earlier import of the same crontab line may have created under
+another name.
 
 CHECKING AND EXPORTING
 

@@ -11,19 +11,22 @@ or @hourly, @daily, @weekly, @monthly, @yearly or @every DURATION:
     hb schedule add report '0 7 * * 1-5' --within 2h -- /usr/local/bin/report
 
 If the schedule exists already with the same definition, hb changes nothing and
-exits 0. It refuses another definition (exit code 65) unless you give --replace.
+exits 0. If it exists with a different definition, hb exits 65, unless you give
+--replace.
 
 TIMES
 
-The two day fields work as in a crontab. If both are restricted, it is enough
-that a day matches one of them. If either begins with *, a day must match both.
-So '0 5 */100,1-7 * tue' is the first Tuesday of the month.
+The day of the month and the weekday work together as in a crontab. If neither
+field begins with *, the schedule runs on days that match either field. If one
+of them begins with *, a day must match both fields. So '0 5 */100,1-7 * tue' is
+the first Tuesday of the month.
 
 If you edit an @every schedule but keep its interval, its next run stays at the
 same time.
 
 With --jitter, the task is submitted on time and then waits in the queue for a
-random time, which is different in each run. hb schedule run starts it at once.
+random time, which is different in each run. A run that you start with hb
+schedule run has no such delay.
 
 With --overlap queue, a run waits until the one before it has ended. If a run
 has elements (--each, --array or --all), its elements also run one at a time,
@@ -32,10 +35,11 @@ unless --parallel allows more.
 TIME ZONES
 
 Cron lines use UTC, unless --tz or a leading CRON_TZ=ZONE names another zone.
-When the clocks change for daylight saving time, a line with * as its minute or
-hour keeps its interval. Any other line runs once for each of its times. If the
-change skips that time, the task runs right after the change. If the time occurs
-twice, the task runs the first time.
+When the clocks change for daylight saving time, a cron line with * as its
+minute or hour simply continues at its usual interval. A line with a fixed time,
+such as 2:30, still runs exactly once. If the clocks skip that time, the task
+runs right after the change. If the time occurs twice, the task runs at the
+first occurrence.
 
 EVENTS
 
@@ -60,23 +64,25 @@ overdue:NAME comes once when the schedule NAME has not succeeded within its
 --overdue-after, even if it is paused. recovered:NAME comes at the schedule's
 first success after it was overdue or has failed.
 
-A list of names means any one of them: succeeded:a,b comes after a, and again
-after b. hb-jobs(7) shows how to run a job after both. The NAME * stands for all
-other schedules, and all tasks that an hb.toml defines. hb warns if no schedule
-or task is called NAME yet. With owners_only = true in hb.toml, a schedule gets
-these events only for jobs that have the same owner as the schedule. That holds
-even if the owner is an administrator.
+If you list several names, the event comes for each of them: succeeded:a,b
+starts one run when a succeeds, and another when b succeeds. hb-jobs(7) shows
+how to run a job after both. The NAME * stands for all other schedules, and all
+tasks that an hb.toml defines. hb warns if no schedule or task is called NAME
+yet. With owners_only = true in hb.toml, a schedule gets these events only for
+jobs that have the same owner as the schedule. That holds even if the owner is
+an administrator.
 
-agreed-down comes when a member is down. It does not come for a restart from
-which the member returns in time. You can select reasons, as in
-agreed-down:crash,overdue; hb help events lists the reasons. If a member returns
-and its link fails again within 10 minutes, the second event comes only if the
-member then stays away.
+agreed-down comes when a member is down. It does not come if a member is only
+restarted and is back within five minutes. You can select reasons, as in
+agreed-down:crash,overdue; hb help events lists the reasons. To avoid repeated
+alarms, hb holds the event back if a member loses its connection again within 10
+minutes of returning. The event then comes only if the member stays down.
 
-All these events come from the replicated log, so there are none without a
-majority. A schedule ignores the end of a task that it has caused itself, even
-through other schedules. So schedules cannot trigger each other for ever.
-hb events reports each event that is ignored for this reason.
+All these events come from the replicated log, so they do not occur while the
+cluster has no majority. A schedule ignores events from its own tasks, and from
+tasks that it has triggered through other schedules. So schedules cannot trigger
+each other for ever. hb events reports each event that is ignored for this
+reason.
 
 LISTS
 

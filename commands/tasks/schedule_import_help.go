@@ -8,10 +8,10 @@ gives the reason on stderr, keeps the line as a comment, and exits 1.
 WHAT STAYS AS UNDER CRON
 
 The jobs keep their times, in this machine's time zone unless CRON_TZ or --tz
-names another. They keep their variables, SHELL, input after %, and comments,
-and they start in the home directory. Debian's cron adds variables from
-/etc/environment and /etc/default/locale; hb copies these variables from this
-machine.
+names another. The import also keeps the crontab's variables, including SHELL,
+its comments, and the standard input that follows a % in a line. The jobs start
+in the home directory. Debian's cron adds variables from /etc/environment and
+/etc/default/locale; hb copies these variables from this machine.
 
 As under cron, runs may overlap, and no run is repeated. If a job is due while
 all members that may run it are down, hb skips that run.
@@ -25,8 +25,8 @@ WHAT DIFFERS FROM CRON
 hb prints on stderr which lines will behave differently than under cron. It also
 says if cron would ignore the file because of its name, such as purge.dpkg-old.
 
-Each job runs on one of the members that may run it, unless you give --on or
---all. A job waits for a free slot.
+A job may run on any suitable member, and not only on this machine, unless you
+give --on or --all. If no slot is free when a job is due, the job waits.
 
 If the crontab line itself starts a process with &, the run lasts until that
 process closes the job's output. Any other background process gets SIGPIPE if it
@@ -38,41 +38,44 @@ In /etc/crontab and in the files of /etc/cron.d, each line names a user. hb
 recognises such a system crontab by its path, or by the user names in it. If hb
 guesses wrong, give --system or --system=false.
 
-A job with a user becomes a named task, which the members must define. --tasks
-writes these definitions to a file, which you copy to /etc/hb/hb.d on the
-members. Without --tasks, hb prints the definitions as comments at the end of
-its output.
+If a line names a user, its job becomes a named task, which the members must
+define. --tasks writes these definitions to a file, which you copy to
+/etc/hb/hb.d on the members. Without --tasks, hb prints the definitions as
+comments at the end of its output.
 
-A job without a user becomes a plain command. It runs as the user hb, and only
-on members with allow_exec = true; see hb.toml(5).
+If a line names no user, its job becomes a plain command. It runs as the user
+hb, and only on members with allow_exec = true; see hb.toml(5).
 
 With --keep-users, a job with a user becomes a command that runs as that user,
 as with hb run --user. The members then need allow_exec = true, and no
 definitions. Only an administrator can apply such a file. To import one user's
 crontab in this way, add --user NAME.
 
-The variables and input of a named task stay in its definition. If there are
-any, hb makes the file of --tasks readable only by its owner. The variables and
-input of a plain command are part of its schedule, which other users can read;
-see the key "owners_only" in hb.toml(5).
+For a named task, hb writes the crontab's variables and the job's input into the
+task's definition. They may contain passwords, so hb then makes the file of
+--tasks readable only by its owner. The variables and input of a plain command
+are part of its schedule, which other users can read; see the key "owners_only"
+in hb.toml(5).
 
 NAMES, AND IMPORTING AGAIN
 
 A job is named after its program and a checksum of its line, like rsync-5f0c1e.
-With --keep-users, the name also has the job's user. Variables and other lines
-do not change the name, so equal lines of two crontabs become one job. You may
-change the names before you apply the file.
+With --keep-users, the name also has the job's user. The name does not depend on
+the rest of the crontab, so if two crontabs contain the same line, they produce
+one job. You may change the names before you apply the file.
 
 If you edit a line and import the crontab again, the job gets a new name. The
 old schedule stays in the cluster, and hb schedule apply points it out. To avoid
-that, use --group. Each group has its own names, and applying a later import
-with the same group removes the old schedules.
+that, use --group. When you apply a later import with the same group, hb removes
+the old schedules of that group. Jobs in different groups never get the same
+name.
 
 The jobs of a system crontab are named differently, unless you give --group or
 --keep-users. Their names consist of the name of the file, the NODE of --on if
 you give one, and a number. These jobs form a group automatically, so a later
-import of a file with the same name replaces them. To let unchanged lines keep
-their numbers, give --tasks the same file as in the last import.
+import of a file with the same name replaces them. When you import again, give
+--tasks the file that the last import wrote. hb reads it, so that unchanged
+lines keep their numbers.
 
 Examples:
 

@@ -17,15 +17,15 @@ were sent with the task are deleted a day later, unless another task has them
 too. The task's --key stays taken for its usual time. Only the submitter or an
 administrator may delete a task.
 
-If the task has printed a password, change that password. Until hb replaces the
-files of the replicated log and of the directory journal/ in the data directory,
-root can still find the task's command there, and the last 4 KiB of its stdout
-and stderr.
+If the task has printed a password, change that password. The deletion does not
+erase the task at once from the replicated log, or from the directory journal/
+in the data directory. Until hb rewrites these files, root can still find the
+task's command there, and the last 4 KiB of its stdout and stderr.
 
-A member that is down deletes its part of the task when it is back. If the
-member stays away so long that it must catch up from a snapshot, it keeps that
-part until the task would have expired. If a worker is down, hb says so, and
-this member repeats the deletion on that worker when the worker is back.
+A member that is down deletes its data of the task when it returns. If it was
+away so long that it must catch up from a snapshot, it misses the deletion, and
+keeps the data until the task would have expired. If a worker is down, hb says
+so, and this node sends the deletion to the worker when the worker returns.
 
 Examples:
 

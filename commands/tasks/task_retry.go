@@ -47,31 +47,35 @@ func retryBody(c *call.Call) (body api.RetryBody, err error) {
 }
 
 const retryHelp = `Submits an ended task once more, as a new task with the same content, and prints
-the new ID. The new task has no --key and waits for no other tasks. If the task
-has not ended, hb exits 1.
+the new ID. The new task does not inherit --key, --after or --after-ended from
+the old one. If the task has not ended, hb exits 1.
 
 The files that --send sent with a task are kept until the task expires, if there
 is room on disk. If these files are gone, hb tasks retry exits 66.
 
 The task's owner and administrators can replace some of its options with the
 flags below. All other options stay. --need changes only the amounts that it
-names. To remove a need, --time-limit or --parallel, set it to 0.
+names. To remove an amount of --need, or the limit of --time-limit or
+--parallel, give the value 0.
 
 For a task with elements (--each, --array or --all), --failed runs only the
-elements that did not succeed or never started. They keep their array numbers
-and lines. hb leaves out an element whose member was lost, if that element may
-still be running there. If there is nothing to run again, hb exits 1.
+elements that did not succeed or never started. Each element gets the same array
+number or input line as before. If an element's member was lost and the element
+may still be running there, hb does not run it again. If there is nothing to run
+again, hb exits 1.
 
 --only runs the elements that you list, even if they have succeeded. Use it when
-their files are lost; hb fetch then prints the whole command.
+the files of these elements are lost. In that case hb fetch prints the retry
+command for you.
 
 If you retry a task of a schedule, the new task counts as a run of that
-schedule. It does not count if you give --only without --failed.
+schedule. The exception is a retry with --only and without --failed, which does
+not count as a run.
 
 If most failures happened on certain members, hb tasks show names these members,
-and the retry avoids them. The elements of --failed wait up to ten minutes for
-one of the other members. A task without elements prefers another member to the
-one on which it failed.
+and the retry avoids them. With --failed, the elements wait up to ten minutes
+for a slot on one of the other members. If you retry a task without elements, hb
+prefers a different member than the one on which it failed.
 
-In the IDs of the new task's elements (ID.N), N counts from 1 again, whatever
-the N of the old elements was. hb tasks show ID says which element is which.`
+The elements of the new task are numbered from ID.1 again, so their IDs do not
+match the old numbers. hb tasks show ID says which element is which.`

@@ -35,9 +35,9 @@ prints it, and hb unset deletes it.
     hb schedule add deploy --event set:app/version --all -- /usr/local/bin/deploy
     hb set app/version 1.4.2
 
---secret is for passwords and keys. No command shows a secret, not even to
-administrators. A named task gets the secret if the key "secrets" of its
-definition lists it (see hb.toml(5)). The task finds the secret in the file
+Use --secret to store a password or a private key. No command shows a secret,
+not even to administrators. A named task gets the secret if the key "secrets" of
+its definition lists it (see hb.toml(5)). The task finds the secret in the file
 $CREDENTIALS_DIRECTORY/KEY. Pass the secret to hb set on stdin or in a file,
 because other users can see the arguments of a command:
 

@@ -17,7 +17,8 @@ func UnsetCommand() *cli.Command {
 		Usage:     "delete a shared value, or the state machine of a program",
 		ArgsUsage: "KEY",
 		Description: `Deletes a value that hb set has set. It exits 66 if the value is not set. With
---if-index, it exits 1 if the value has changed since it had that index.
+--if-index N, it deletes the value only if the value still has the index N,
+which hb get --json shows. Otherwise it exits 1.
 
 A program can keep a replicated state machine in the cluster (see
 hb-library(7)), and hb status lists these state machines. With --state-machine,

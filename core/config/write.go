@@ -109,10 +109,13 @@ hb.toml - configuration of an hb node
 
 $XDG_CONFIG_HOME/hb/hb.toml, $XDG_CONFIG_HOME/hb/hb.d/\*.toml
 
-# DESCRIPTION Each node has one such file, in TOML. A node that root runs reads
-/etc/hb/hb.toml; one that another user runs reads $XDG_CONFIG_HOME/hb/hb.toml
-(~/.config/hb/hb.toml if that variable is not set). **--config** and
-**HB_CONFIG** name another file. The file may be missing: every key has a
+# DESCRIPTION
+Each node reads its configuration from a file in TOML format. If root runs the
+node, the file is /etc/hb/hb.toml. For other users it is
+$XDG_CONFIG_HOME/hb/hb.toml, or ~/.config/hb/hb.toml if that variable is not
+set. **--config** and **HB_CONFIG** name another file.
+
+The file is optional, because every key has a
 default. If a setting is given more than once, a flag overrides the environment,
 the environment overrides the file, and the file overrides the default.
 
@@ -123,8 +126,9 @@ same keys as hb.toml. If a key is in several files, the last file wins; lists
 and tables are replaced, not merged. It is an error if two files define the same
 task.
 
-**hb init** and **hb join** write a commented file, as **hb config default**
-prints it. After a change:
+**hb init** and **hb join** write an hb.toml that explains each key in a
+comment. **hb config default** prints the same text. After you have changed the
+file, type:
 
     hb config reload
 

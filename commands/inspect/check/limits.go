@@ -87,7 +87,7 @@ func DefaultsText() string {
 			criticals = append(criticals, name+"="+*r)
 		}
 	}
-	return "Without flags the ranges for a warning are " + strings.Join(warns, ", ") + ", and those for critical " + strings.Join(criticals, ", ") + "."
+	return "The default ranges for --warning are " + strings.Join(warns, ", ") + ". The default ranges for --critical are " + strings.Join(criticals, ", ") + "."
 }
 
 // threshold is a range of the monitoring plugins' guidelines: from least to most, both

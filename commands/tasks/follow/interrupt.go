@@ -80,7 +80,7 @@ func cancelTask(c *console.Console, task *client.TaskHandle) {
 	id, answer := task.Current(), make(chan error, 1)
 	go func() { answer <- task.Cancel(ctx) }()
 	if !c.Quiet && id != "" {
-		fmt.Fprintf(c.Stderr, "hb: cancelling task %s; ^C again leaves it alone\n", id)
+		fmt.Fprintf(c.Stderr, "hb: cancelling task %s; press ^C again to exit without waiting for it to end\n", id)
 	}
 	if err := <-answer; err != nil {
 		console.Report(c.Stderr, err, c.Quiet)

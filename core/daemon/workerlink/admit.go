@@ -176,7 +176,8 @@ func (h *Hub) place(c *conn, name string) (crowded string) {
 	return crowded
 }
 
-// release frees the place of c, if it has one. The caller holds h.mu.
+// release stops counting c against its pool and against the limit on connections. It does nothing
+// if c was never counted, or is already released. The caller holds h.mu.
 func (h *Hub) release(c *conn) {
 	if c.pool == nil || c.released {
 		return

@@ -96,8 +96,9 @@ func NewHub(env service.Env, deliver Deliver) *Hub {
 	}
 }
 
-// Serve serves a worker's connection until it ends. It returns an error if it refuses it, unless
-// the node has logged that.
+// Serve serves one connection of a worker, and returns when the connection ends. If the connection
+// cannot be served, Serve returns the reason for the caller to log. It returns nil if the node has
+// refused the worker, because the node has then logged the refusal itself.
 func (h *Hub) Serve(ctx context.Context, g stream.Guest) error {
 	open, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -16,9 +16,11 @@ type Admit struct {
 	Confirm bool
 }
 
-// An Admission has the pool of a worker, or else the frame that tells the machine why it is none.
+// An Admission is the answer to [Admit]. Exactly one of its fields is set.
 type Admission struct {
-	Pool    string
+	// Pool is the pool of the worker, if the peer is a worker of this cluster.
+	Pool string
+	// Refusal is an encoded frame that tells the peer why it is not admitted.
 	Refusal []byte
 }
 

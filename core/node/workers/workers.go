@@ -100,7 +100,8 @@ func (p *Part) Changed(id core.NodeID) {
 	}
 }
 
-// release frees all that the part holds for a worker.
+// release forgets a worker's key, its session, its rate limits and the complaints that were logged
+// about it. It does not close the worker's connections.
 func (p *Part) release(id core.NodeID) {
 	delete(p.keys, id)
 	delete(p.sessions, id)
