@@ -58,9 +58,9 @@ The JSON has two more keys. "blame" says who suspects a member, and why.
 
 A machine that hb join has let in, but whose node has never reached the cluster,
 is pending. It is not a member yet, but its name is taken, and it can become a
-member at any time until hb forget removes it. hb names pending machines below
-the table, and lists them with --status pending. In JSON they are under the key
-"pending".
+member at any time until hb forget removes it. hb prints the names of pending
+machines below the table, and lists them with --status pending. In JSON they are
+under the key "pending".
 
 In the table, workers (hb help token create) follow the members, with the role
 worker and their POOL. The formats for scripts keep workers apart from members,

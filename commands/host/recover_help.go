@@ -44,10 +44,10 @@ Set this machine's clock before you recover. New fencing tokens must be greater
 than all tokens from before the recovery, and hb uses the current time to ensure
 that.
 
-The cluster keeps its identity, but starts a new epoch, which is a new history
-of its log. It refuses members that still have a log of the old epoch, because
-their logs may differ from the recovered one. On each of these members, stop the
-node, run this command, and start the node again:
+The recovered cluster keeps its identity, but its log starts a new epoch. The
+cluster refuses members that still have a log of the old epoch, because their
+logs may differ from the recovered one. On each of these members, stop the node,
+run this command, and start the node again:
 
     hb recover --rejoin --yes
 
@@ -93,8 +93,9 @@ NEW HARDWARE
 After a change of hardware, a node may mistake its machine for a clone, and
 refuse to work (see hb help node). hb recover --same-machine tells the node that
 this machine is the original. The command changes no log and asks for no
-confirmation. If the node is running, it then continues by itself. The old
-hardware must never run hb again.
+confirmation. If the node is running, it then continues by itself. Never start
+hb on the old hardware again, because both machines would have the same
+identity.
 
 You do not need --same-machine after an ordinary recovery or after hb snapshot
 restore, because both also mark this machine as the original.`

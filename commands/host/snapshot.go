@@ -38,9 +38,9 @@ func SnapshotCommand() *cli.Command {
 		Description: `A snapshot is one file, with a checksum, that holds the state of the cluster at
 one entry of the replicated log: members, tasks, schedules, locks, values and
 settings. The snapshot includes the --send files and the --each list of every
-schedule. For tasks that have not ended, it includes up to 256 MiB of such data,
-the smallest first. Nodes keep snapshots of their own; these commands are for
-backups outside the cluster.
+schedule. It also includes the files and lists of open tasks, up to 256 MiB in
+total. If there are more, it leaves out the largest. Nodes keep snapshots of
+their own; these commands are for backups outside the cluster.
 
 Examples:
 
@@ -116,8 +116,8 @@ since the snapshot, unless they have --once.
 If the data directory holds older data of the same cluster, hb moves that data
 to the subdirectory before-N. If it holds data of another cluster, hb exits 65.
 
-The cluster keeps its identity, but starts a new epoch, which is a new history
-of its log. It refuses each member that still has data of an older epoch. Run hb
+The restored cluster keeps its identity, but its log starts a new epoch. The
+cluster refuses each member that still has data of an older epoch. Run hb
 recover --rejoin on such a member to move that data aside.
 
 Set this machine's clock before you restore. New fencing tokens must be greater

@@ -11,9 +11,9 @@ You need not create a lock before you use it.
 WAITING
 
 With -n or -w, hb gives up if the lock is not free in time. It then prints
-nothing, and exits 1 or the CODE of -E. If the lock is free, hb always gets it,
-even with a very short -w. After a restore from a backup no lock is free for
-twelve seconds, and hb says so.
+nothing and exits 1. -E sets another exit code for this case. If the lock is
+free, hb always gets it, even with a very short -w. After a restore from a
+backup no lock is free for twelve seconds, and hb says so.
 
 If hb itself fails, it exits 125. It also exits 125 if the node or the cluster
 does not answer. With -n or -w 0, hb waits up to 35 seconds for an answer. With
@@ -48,13 +48,14 @@ held. The lock becomes free when that process exits or closes the file
 descriptor that it has inherited from hb, or when the node stops.
 
 hb cannot end a process that systemd or Docker has started for CMD. Nor does it
-end a task that CMD has submitted, as with hb run. Give such a task --exclusive
-instead.
+end a task that CMD has submitted to the cluster, for example with hb run. To
+keep such tasks from overlapping, submit them with --exclusive.
 
 A machine that was suspended may run CMD for a moment after the lease has ended.
-No lock prevents this, but a fencing token does: HB_FENCE is a number that is
-greater for each later holder. Let the resource that the lock protects store the
-greatest number it has seen and refuse smaller ones:
+No lock can prevent that, but a fencing token keeps such a CMD from doing
+damage. CMD gets the token in HB_FENCE. It is a number that is greater for each
+later holder. Let the resource that the lock protects store the greatest number
+it has seen and refuse smaller ones:
 
     hb lock ledger -- sh -c './put --fence "$HB_FENCE" balance'
 

@@ -140,8 +140,9 @@ func LeaderRunCommand() *cli.Command {
 		UsageText: "hb leader run [-E CODE] [--wait] [--service] -- CMD...",
 		ArgsUsage: "-- CMD...",
 		Description: `Runs CMD if this node is the leader, and exits with CMD's exit code. Otherwise
-it prints nothing and exits 1, or with the CODE of -E. If you put this line in
-the crontab of every machine, the command runs on only one of them:
+it prints nothing and exits 1; -E sets another exit code for this case. If you
+put this line in the crontab of every machine, the command runs on only one of
+them:
 
     */5 * * * *  hb leader run -- /usr/local/bin/rotate
 

@@ -20,10 +20,10 @@ func DrainCommand() *cli.Command {
 		Name:      "drain",
 		Usage:     "give a member no new tasks, and wait until its tasks have ended",
 		ArgsUsage: "[NODE]",
-		Description: `Stops giving new tasks to the member NODE, or without NODE to this node, and
-returns when no task runs there any more. If that member is the leader, another
-member becomes leader. The member stays drained until you run hb resume, even
-across a restart.
+		Description: `Stops giving new tasks to the member NODE, and waits until its running tasks
+have ended. Without NODE, it drains this node. If that member is the leader,
+another member becomes leader. The member stays drained until you run hb resume,
+even across a restart.
 
 A new task still runs on a drained member if it is meant for that member alone
 (--on NODE). A task with --all, or with a list like --on web1,web2, leaves the

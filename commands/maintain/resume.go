@@ -15,8 +15,8 @@ func ResumeCommand() *cli.Command {
 		Name:      "resume",
 		Usage:     "give a drained member new tasks again",
 		ArgsUsage: "[NODE]",
-		Description: `Undoes hb drain: the member NODE, or without NODE this node, gets new tasks
-again. If the member is not drained, nothing changes.
+		Description: `Undoes hb drain, so that the member NODE gets new tasks again. Without NODE, it
+resumes this node. If the member is not drained, nothing changes.
 
 With --cluster, hb resume ends a pause of the whole cluster, so that tasks start
 and schedules run again. A cluster is paused after hb snapshot restore --paused,

@@ -61,8 +61,8 @@ overrule the leader's choice, use hb voters promote.
 DOWNTIME AND OUTAGES
 
 The cluster keeps a total of each member's recent downtime. Each outage adds its
-length to that total, but at most twelve hours for a shutdown and eight hours
-for any other outage. The total never exceeds 16 hours, and each day of uptime
+length to that total. A single shutdown adds at most twelve hours, and any other
+outage at most eight. The total never exceeds 16 hours, and each day of uptime
 takes one hour off it. An orderly stop of less than five minutes does not count
 as an outage.
 
@@ -78,7 +78,7 @@ while the voters are working normally. In a cluster with a single voter, the
 vote moves only if you move it, or if that voter is a temporary machine.
 
 A new set of voters takes over only after a majority of that set has answered
-the leader. If the leader itself is to lose its vote, another voter becomes
+the leader. If the leader itself has to give up its vote, another voter becomes
 leader first.
 
 hb events --kind vote-moved --since 0 lists the moves, with their reasons. hb
@@ -123,8 +123,8 @@ another member becomes leader first.
 
 hb refuses if no other member can take the vote. With --force NODE loses its
 vote anyway, and the number of voters falls to the largest odd number that the
-remaining members allow. For example, if you demote one of three members, only a
-single voter is left.
+remaining members allow. For example, if you demote a voter in a cluster of
+three members, the cluster is left with a single voter.
 
 Examples:
 

@@ -85,9 +85,9 @@ MEMORY, PROCESSORS AND GPUS
 
 --need reserves memory, processors, and anything else that members declare in
 hb.toml. For example, the line has = {gpu = 2} under [node] declares two GPUs.
-The task waits until one member has everything free that the task needs. The
-task cannot use more memory and processors than it has reserved. --at-most db=5
-lets at most five tasks with the key db run at once in the whole cluster:
+The task waits until all these resources are free on one member. The task cannot
+use more memory and processors than it has reserved. --at-most db=5 lets at most
+five tasks with the key db run at once in the whole cluster:
 
     hb run --need gpu=1,mem=16G -- train
     hb run --at-most db=5 -- import
@@ -213,5 +213,5 @@ the request has already reached the cluster. In both cases hb ends by SIGINT
 SIGTERM and SIGHUP end hb with exit code 125, but the task continues. The task
 also continues while ^Z stops hb. If nobody reads hb's output any more, as in hb
 run -- yes | head -1, hb exits 141 and the task continues, too. hb tasks lists
-such tasks, and hb tasks cancel ends them. hb ignores SIGHUP and SIGINT if its
-caller ignores them, as nohup does.`
+such tasks, and hb tasks cancel ends them. If you start hb with SIGHUP or SIGINT
+ignored, as nohup does, hb keeps ignoring that signal.`

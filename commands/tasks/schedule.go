@@ -24,7 +24,7 @@ func ScheduleCommand() *cli.Command {
 		return &cli.Command{Name: word, Usage: usage, ArgsUsage: "SCHEDULE", Description: description, Action: call.PlainAction(1, withNamedSchedule(run))}
 	}
 	show := name("show", "show a schedule, its last runs, and when it is due next",
-		"Shows everything that the cluster knows about a schedule, confirmed by a\nmajority, and the schedule's last 20 runs. Use hb tasks --schedule to list older\nruns, and any runs that ended while the cluster still had a member with hb 0.2.\nhb exits 66 if there is no schedule of this name.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
+		"Shows a schedule and its last 20 runs. A majority of the voters confirms that\nthis information is current. Use hb tasks --schedule to list older runs, and any\nruns that ended while the cluster still had a member with hb 0.2. hb exits 66 if\nthere is no schedule of this name.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
 	show.Flags = tomlFlag()
 	return &cli.Command{
 		Name:  "schedule",

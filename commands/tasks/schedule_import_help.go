@@ -13,8 +13,9 @@ its comments, and the standard input that follows a % in a line. The jobs start
 in the home directory. Debian's cron adds variables from /etc/environment and
 /etc/default/locale; hb copies these variables from this machine.
 
-As under cron, runs may overlap, and no run is repeated. If a job is due while
-all members that may run it are down, hb skips that run.
+As under cron, a run may start while the previous one is still running, and hb
+never repeats a run. If a job is due while all members that may run it are down,
+hb skips that run.
 
 If MAILTO names somebody, the job passes its output to /usr/sbin/sendmail. A
 failure of sendmail does not make the job fail. hb logs shows the output in any

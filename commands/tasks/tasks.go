@@ -44,9 +44,9 @@ Examples:
 
     hb tasks list --status failed --since 1d`, Flags: listFlags(), Action: call.PlainAction(0, runTaskList)},
 			{Name: "show", Usage: "show a task: its command, members, attempts and result", ArgsUsage: "ID", Action: call.PlainAction(1, runTaskShow),
-				Description: `Shows everything that the cluster knows about a task, confirmed by a majority:
-its command, why it waits, which members ran it, and its result. It exits 66 if
-no member knows the ID.
+				Description: `Shows everything that the cluster knows about a task: its command, why it waits,
+which members ran it, and its result. A majority of the voters confirms that
+this information is current. It exits 66 if no member knows the ID.
 
 Examples:
 
@@ -70,7 +70,7 @@ running task and its child processes get SIGTERM. They get SIGKILL if they have
 not ended after five seconds, or after the task's --grace. If the task was
 submitted with --signal, its command alone gets that signal instead of the
 SIGTERM. Use hb tasks wait to wait until the task has ended. If a task has
-already ended in another way, hb tasks cancel exits 1.
+already ended without being cancelled, hb tasks cancel exits 1.
 
 --by cancels every open task of a user, and prints the IDs. That includes tasks
 that belong to this user although somebody else has retried or started them. The

@@ -79,7 +79,7 @@ func taskKeys(name string) []key {
 			"If true, whoever may start the task may send files with it. The task then runs in the directory of these files, so the files can replace any script, module or configuration that the task loads by a relative path. If false, only administrators may send files, and only if the task has args = true. By default this key is true only for a task that has args = true and has neither the key \"user\" nor the key \"secrets\".",
 			func(c *Config) any { return &at(c).AcceptFiles }},
 		{section, "who", list, `[]`, `names of users, and of groups as "@NAME", like ["alice", "@ops"]`, checkStarter,
-			"Who may start the task on this machine, besides administrators. This covers every way to start it: directly, by a schedule, by a retry and with --on-failure. hb looks up the user's name and groups on the machine where the command is typed, and at that time. If empty: everybody who may submit.",
+			"Who may start the task on this machine, besides administrators. This covers every way to start it: directly, by a schedule, by a retry and with --on-failure. hb looks up the user's name and groups on the machine where the command is typed, and at that time. If empty, every submitter may start the task.",
 			func(c *Config) any { return &at(c).Who }},
 		{section, "user", text, `""`, `the name or number of a user, like "backup"`, maybe(checkAccount),
 			"User that the task runs as. If empty: " + TaskUser + " if root runs the node, otherwise the user who runs the node.",
