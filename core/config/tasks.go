@@ -82,7 +82,7 @@ func taskKeys(name string) []key {
 			"Who may start the task on this machine, besides administrators. This covers every way to start it: directly, by a schedule, by a retry and with --on-failure. hb looks up the user's name and groups on the machine where the command is typed, and at that time. If empty, every submitter may start the task.",
 			func(c *Config) any { return &at(c).Who }},
 		{section, "user", text, `""`, `the name or number of a user, like "backup"`, maybe(checkAccount),
-			"User that the task runs as. If empty: " + TaskUser + " if root runs the node, otherwise the user who runs the node.",
+			"User that the task runs as. If empty, the task runs as the user " + TaskUser + ", provided that root runs the node. Otherwise it runs as the user who runs the node.",
 			func(c *Config) any { return &at(c).User }},
 		{section, "idempotent", flag, `true`, "true or false", nil,
 			"If true, the task runs again on another member when its member is lost. If false, it then ends as unknown, as with --once. If any member has run_once = true, the default of this key is false.",
