@@ -1,6 +1,7 @@
 package enroll
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -190,7 +191,7 @@ func noAnswer(err error) *core.Fault {
 	switch {
 	case errors.As(err, &proxied):
 		return core.Faultf(core.CodeNoNode, "there is no direct connection, and %v", proxied).
-			WithHint("the proxy must allow CONNECT to this host and port; many allow only port 443")
+			WithHint("%s", cmp.Or(proxied.Hint, "the proxy must allow CONNECT to this host and port; many allow only port 443"))
 	case errors.As(err, &dns):
 		return core.Faultf(core.CodeNoNode, "the name %s cannot be resolved: %s", dns.Name, dns.Err).
 			WithHint("getent ahosts %s shows what this machine finds; or use the member's IP address", shellwords.Quote(dns.Name))

@@ -113,6 +113,7 @@ func (p *Proxy) Serves(addr string) bool {
 type Error struct {
 	Proxy  string
 	Reason string
+	Hint   string // may be empty
 }
 
 // Error implements error.
@@ -125,23 +126,40 @@ func (p *Proxy) Connect(ctx context.Context, addr string) (net.Conn, error) {
 	defer cancel()
 	tcp, err := stream.Dial(ctx, p.url.Host)
 	if err != nil {
-		return nil, &Error{p.String(), "cannot be reached: " + err.Error()}
-	}
-	conn := tcp
-	if p.url.Scheme == "https" {
-		conn = tls.Client(tcp, &tls.Config{ServerName: p.url.Hostname()})
+		return nil, &Error{Proxy: p.String(), Reason: "cannot be reached: " + err.Error()}
 	}
 	stop := context.AfterFunc(ctx, func() { _ = tcp.Close() })
-	err = p.request(conn, addr)
+	conn, hint, err := p.secure(tcp)
+	if err == nil {
+		err = p.request(conn, addr)
+	}
 	if !stop() {
 		err = errors.New("does not answer")
 	}
 	if err != nil {
 		_ = tcp.Close()
-		return nil, &Error{p.String(), err.Error()}
+		return nil, &Error{Proxy: p.String(), Reason: err.Error(), Hint: hint}
 	}
 	stream.WatchPeer(tcp)
 	return conn, nil
+}
+
+// secure begins TLS with an https proxy. Its error continues a sentence about the proxy.
+func (p *Proxy) secure(tcp net.Conn) (_ net.Conn, hint string, err error) {
+	if p.url.Scheme != "https" {
+		return tcp, "", nil
+	}
+	conn := tls.Client(tcp, &tls.Config{ServerName: p.url.Hostname()})
+	err = conn.Handshake()
+	if err == nil {
+		return conn, "", nil
+	}
+	if invalid, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		hint = "the certificate must be for " + p.url.Hostname() + ", and from an authority that this machine trusts"
+		return nil, hint, fmt.Errorf("has a certificate that is not accepted: %.200q", invalid.Err.Error())
+	}
+	hint = "most proxies speak no TLS themselves, even in HTTPS_PROXY: try http://" + p.url.Host
+	return nil, hint, fmt.Errorf("completes no TLS handshake: %w", err)
 }
 
 // request asks for a tunnel. Its error continues a sentence about the proxy.
@@ -161,7 +179,7 @@ func (p *Proxy) request(conn net.Conn, addr string) error {
 	case resp.StatusCode == http.StatusProxyAuthRequired && p.HasUser():
 		return errors.New("refuses the user or password")
 	case resp.StatusCode == http.StatusProxyAuthRequired:
-		return errors.New("wants a password: set HTTPS_PROXY to http://USER:PASSWORD@HOST:PORT")
+		return fmt.Errorf("wants a password: set HTTPS_PROXY to %s://USER:PASSWORD@HOST:PORT", p.url.Scheme)
 	case resp.StatusCode/100 != 2:
 		return fmt.Errorf("does not connect to %s: %d %s", addr, resp.StatusCode, http.StatusText(resp.StatusCode))
 	}
