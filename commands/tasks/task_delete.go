@@ -26,6 +26,7 @@ A member that is down deletes its data of the task when it returns. If it was
 away so long that it must catch up from a snapshot, it misses the deletion, and
 keeps the data until the task would have expired. If a worker is down, hb says
 so, and this node sends the deletion to the worker when the worker returns.
+hb deletes nothing on a machine that has left the cluster.
 
 Examples:
 

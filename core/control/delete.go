@@ -72,7 +72,7 @@ func fencesByNode(ctx context.Context, s server, t *wire.Task) (map[core.NodeID]
 }
 
 // deleteOnWorkers tells the workers among the nodes to delete their attempts, since they do not
-// read the log. It returns the names of those that have not confirmed it.
+// read the log. It returns the names of those that have not confirmed it, and have not left.
 func deleteOnWorkers(ctx context.Context, s server, fences map[core.NodeID][]uint64) ([]string, error) {
 	d, ok := s.backend.(Deleter)
 	if !ok || len(fences) == 0 {
@@ -88,7 +88,7 @@ func deleteOnWorkers(ctx context.Context, s server, fences map[core.NodeID][]uin
 	var calls sync.WaitGroup
 	for i, m := range nodes.Members {
 		calls.Go(func() {
-			if m.Pool != "" && d.DeleteOnWorker(ctx, m.ID, fences[m.ID]) != nil {
+			if m.Pool != "" && m.Status != core.Left && d.DeleteOnWorker(ctx, m.ID, fences[m.ID]) != nil {
 				failed[i] = m.Name
 			}
 		})
