@@ -108,6 +108,9 @@ func (p *packer) item(item Item) error {
 		in = item.In
 	}
 	info, err := in.Stat(item.Path)
+	if errors.Is(err, fs.ErrPermission) {
+		return p.skipUnreadable(item.Path, err)
+	}
 	if err != nil {
 		return failed("read", item.Path, err)
 	}
@@ -145,11 +148,8 @@ func (anywhere) OpenFile(name string, flag int, perm fs.FileMode) (*os.File, err
 // refuse returns the fault of a file of which nothing has been written, or notes it in the bundle
 // if the item allows that.
 func (p *packer) refuse(err error) error {
-	if p.Results == nil || !p.Results.Skip {
+	if !p.takesNotes() {
 		return err
-	}
-	if fault, ok := errors.AsType[*core.Fault](err); ok && fault.Code == core.CodeIO && p.Results.Unreadable != nil {
-		p.Results.Unreadable(err)
 	}
 	why := strings.ToValidUTF8(err.Error(), "\uFFFD")
 	return p.header(&tar.Header{Typeflag: tar.TypeXGlobalHeader, PAXRecords: map[string]string{commentKey: skippedComment + why}})
@@ -176,9 +176,14 @@ func (p *packer) add(in source, at, shown, name string, info fs.FileInfo) error 
 	case fs.ModeSymlink:
 		target, err := in.Readlink(at)
 		if err != nil {
-			return p.refuse(vanished("read", shown, err))
+			return p.skipUnreadable(shown, err)
 		}
 		h.Typeflag, h.Linkname = tar.TypeSymlink, p.Results.relative(shown, target)
+		if p.leavesItem(name, h.Linkname) {
+			if err := p.placeLink(shown); err != nil {
+				return err
+			}
+		}
 		if LeadsOut(name, h.Linkname) {
 			why := "lies outside of the files to be sent"
 			if p.Results != nil {
@@ -192,7 +197,7 @@ func (p *packer) add(in source, at, shown, name string, info fs.FileInfo) error 
 	if name != p.Name {
 		fault.Hint = excludeHint
 	}
-	return p.refuse(fault)
+	return p.skip(shown, fault)
 }
 
 const excludeHint = "--exclude PATTERN leaves files out"
@@ -219,12 +224,12 @@ func (p *packer) directory(in source, at, shown string, h *tar.Header) error {
 	}
 	dir, err := in.OpenRoot(at)
 	if err != nil {
-		return p.refuse(vanished("read", shown, err))
+		return p.skipUnreadable(shown, err)
 	}
 	defer dir.Close()
 	names, err := sortedNames(dir)
 	if err != nil {
-		return p.refuse(failed("read", shown, err))
+		return p.skipUnreadable(shown, err)
 	}
 	for _, base := range names {
 		shown, name := filepath.Join(shown, base), path.Join(name, base)
@@ -237,6 +242,11 @@ func (p *packer) directory(in source, at, shown string, h *tar.Header) error {
 		case !takes && errors.Is(err, fs.ErrNotExist):
 			continue
 		case !takes && err == nil && !info.IsDir():
+			if below && info.Mode().Type() == fs.ModeSymlink {
+				if err := p.placeLink(shown); err != nil {
+					return err
+				}
+			}
 			if err := p.checkSlash(root, filtered, shown); err != nil {
 				return err
 			}
@@ -247,7 +257,7 @@ func (p *packer) directory(in source, at, shown string, h *tar.Header) error {
 			return twice(name)
 		}
 		if err != nil {
-			if err := p.refuse(vanished("read", shown, err)); err != nil {
+			if err := p.skipUnreadable(shown, err); err != nil {
 				return err
 			}
 			continue
@@ -273,7 +283,7 @@ func sortedNames(dir *os.Root) ([]string, error) {
 func (p *packer) file(in source, at, shown string, h *tar.Header, info fs.FileInfo) error {
 	stat := platform.Stat(info)
 	if p.User != 0 && int(stat.Uid) != p.User && info.Mode()&0o004 == 0 {
-		return p.refuse(core.Faultf(core.CodeDenied, "%s is a private file of another user than the task's", shown))
+		return p.skip(shown, core.Faultf(core.CodeDenied, "%s is a private file of another user than the task's", shown))
 	}
 	id := inode{uint64(stat.Dev), stat.Ino}
 	if first, again := p.linked[id]; again {
@@ -289,11 +299,11 @@ func (p *packer) file(in source, at, shown string, h *tar.Header, info fs.FileIn
 	// It may have become a pipe, on which a plain open would wait.
 	f, err := in.OpenFile(at, os.O_RDONLY|platform.LargeFile|syscall.O_NONBLOCK, 0)
 	if err != nil {
-		return p.refuse(vanished("read", shown, err))
+		return p.skipUnreadable(shown, err)
 	}
 	defer f.Close()
 	if stat.Blocks == 0 && platform.IsVirtual(f) {
-		return p.refuse(core.Faultf(core.CodeBadInput, "%s is a file of the kernel, whose size is not known", shown).WithHint("send a copy of it, or use --stdin"))
+		return p.skip(shown, core.Faultf(core.CodeBadInput, "%s is a file of the kernel, whose size is not known", shown).WithHint("send a copy of it, or use --stdin"))
 	}
 	if stat.Nlink > 1 {
 		p.linked[id] = h.Name

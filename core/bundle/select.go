@@ -2,6 +2,7 @@ package bundle
 
 import (
 	"archive/tar"
+	"cmp"
 	"errors"
 	"io"
 	"io/fs"
@@ -20,7 +21,8 @@ import (
 type Part struct {
 	Path   string // clean; "." is the whole directory
 	Filter Filter // with which it was packed
-	Open   func() (io.ReadCloser, error)
+	// Open is nil if the task has left nothing at Path.
+	Open func() (io.ReadCloser, error)
 }
 
 // Covers reports whether the part has all that lay at a path, apart from what its filter excludes
@@ -52,39 +54,75 @@ type Selection struct {
 	Path   string // clean
 	Filter Filter
 	Skip   bool // as in Results
-	// Warning, unless empty, is put into the bundle as a note.
+	// Warning, unless empty, is put into the bundle as a note if the parts may lack some of its files.
 	Warning string
 }
 
-// ErrNotSelected is the error of Select if the parts have nothing at the path. It has written nothing then.
-var ErrNotSelected = errors.New("no part has that path")
+// The errors of Select if the parts have nothing at the path. It has written nothing then.
+var (
+	ErrAbsent     = errors.New("the directory had nothing at that path")
+	ErrNotCovered = errors.New("no part covers that path")
+)
+
+// errFollowed says that a selector has followed a link, and must read the parts again.
+var errFollowed = errors.New("a link was followed")
+
+// maxLinks is how many links a path may lead through, as in an os.Root.
+const maxLinks = 8
 
 // Select writes the bundle that Pack would have written for a path, as far as the parts have its files.
-// It trusts none of their contents.
+// Like Pack, it follows the links in that path. It trusts none of the parts' contents.
 func Select(w io.Writer, parts []Part, s Selection) error {
-	x := &selector{Selection: s, packer: packer{w: w, buffer: make([]byte, BufferSize)}}
+	x := &selector{Selection: s, packer: packer{w: w, buffer: make([]byte, BufferSize)}, resolved: s.Path}
 	x.packer.Results = &Results{Skip: s.Skip}
-	for i, part := range parts {
-		if !part.Overlaps(s.Path) {
-			continue
-		}
-		x.part, x.earlier = part, parts[:i]
-		if err := x.addPart(); err != nil {
+	// Outer parts come first, so that each link in the path is met before anything is written.
+	x.parts = slices.SortedStableFunc(slices.Values(parts), func(a, b Part) int { return len(split(a.Path)) - len(split(b.Path)) })
+	for range maxLinks + 1 {
+		if err := x.addParts(); !errors.Is(err, errFollowed) {
 			return err
 		}
 	}
-	if !x.found {
-		return ErrNotSelected
-	}
-	return x.packer.write(make([]byte, End))
+	return ErrAbsent
 }
 
 type selector struct {
 	Selection
-	packer  packer
+	packer   packer
+	parts    []Part
+	resolved string // Path, after the links that were followed so far
+	found    bool   // something lies at the path
+
 	part    Part   // that is being read
-	earlier []Part // those before it
-	found   bool   // something lies at the path
+	earlier []Part // those before it that have added their files
+	passed  string // its link in resolved, if that was not followed
+	place   string // the path that the next note is about, if known
+}
+
+func (x *selector) addParts() error {
+	x.earlier = nil
+	for _, part := range x.parts {
+		if part.Open == nil || !part.Overlaps(x.resolved) {
+			continue
+		}
+		x.part, x.place, x.passed = part, "", ""
+		if err := x.addPart(); err != nil {
+			return err
+		}
+		if x.passed == "" { // a part has nothing behind its links
+			x.earlier = append(x.earlier, part)
+		}
+	}
+	switch {
+	case x.found:
+		return x.packer.write(make([]byte, End))
+	case anyCovers(x.parts, x.resolved):
+		return ErrAbsent
+	}
+	return ErrNotCovered
+}
+
+func anyCovers(parts []Part, name string) bool {
+	return slices.ContainsFunc(parts, func(p Part) bool { return p.Covers(name) })
 }
 
 func (x *selector) addPart() error {
@@ -93,12 +131,24 @@ func (x *selector) addPart() error {
 		return err
 	}
 	defer func() { _ = r.Close() }() // it was only read
-	if x.part.Path == x.Path {       // the directory itself has no entry if it is "."
+	if x.part.Path == x.resolved {   // the directory itself has no entry if it is "."
 		if err := x.markFound(); err != nil {
 			return err
 		}
 	}
-	return Walk(r, x.addEntry)
+	return walk(r, x.addEntry, x.addPlace)
+}
+
+// isComplete reports whether a part has all that is selected.
+func (x *selector) isComplete(p Part) bool {
+	for _, pattern := range p.Filter.Exclude {
+		// Behind a link, a pattern with a slash matches other files.
+		differs := x.resolved != x.Path && strings.Contains(strings.TrimRight(pattern, "/"), "/")
+		if differs || !slices.Contains(x.Filter.Exclude, pattern) {
+			return false
+		}
+	}
+	return p.Covers(x.resolved)
 }
 
 // markFound notes that something lies at the path, and writes the warning before the first entry.
@@ -107,7 +157,7 @@ func (x *selector) markFound() error {
 		return nil
 	}
 	x.found = true
-	if x.Warning == "" || !x.Skip {
+	if x.Warning == "" || !x.Skip || slices.ContainsFunc(x.parts, x.isComplete) {
 		return nil
 	}
 	return x.packer.header(&tar.Header{Typeflag: tar.TypeXGlobalHeader, PAXRecords: map[string]string{commentKey: warningComment + x.Warning}})
@@ -130,42 +180,84 @@ func (x *selector) pathOf(name string) (string, error) {
 	return path.Join(path.Dir(x.part.Path), name), nil
 }
 
-// nameOf returns the name in the new bundle of a path that is selected.
-func (x *selector) nameOf(at string) string {
-	if dir := path.Dir(x.Path); dir != "." {
-		return strings.TrimPrefix(at, dir+"/")
+// rebase returns the path that has the same place below the directory to as name has below from.
+func rebase(name, from, to string) string {
+	if from == "." {
+		return path.Join(to, name)
 	}
-	return at
+	return path.Join(to, strings.TrimPrefix(name, from))
 }
+
+// shown returns how the user knows a path that is selected.
+func (x *selector) shown(at string) string { return rebase(at, x.resolved, x.Path) }
+
+// nameOf returns the name in the new bundle of a path that is selected.
+func (x *selector) nameOf(at string) string { return rebase(at, x.resolved, path.Base(x.Path)) }
 
 // selects reports whether a path belongs in the new bundle.
 func (x *selector) selects(at string, isDir bool) bool {
-	if !isWithin(at, x.Path) {
+	if !isWithin(at, x.resolved) {
 		return false
 	}
-	takes, below := x.Filter.Takes(x.Path, at)
-	return takes || isDir && below || at == x.Path
+	takes, below := x.Filter.Takes(x.Path, x.shown(at))
+	return takes || isDir && below || at == x.resolved
+}
+
+func (x *selector) addPlace(p place) error {
+	x.place = p.path
+	if p.isLink && isWithin(x.resolved, p.path) {
+		return x.follow(p.path, p.target)
+	}
+	return nil
+}
+
+// follow replaces a link in the selected path with the path that it stands for, and returns
+// errFollowed. If the parts have no more to give that way, it lets the selection go on.
+func (x *selector) follow(link, target string) error {
+	if link == x.passed {
+		return nil
+	}
+	x.passed = link
+	packedThrough := func(p Part) bool { return isWithin(p.Path, link) && p.Covers(x.resolved) }
+	if target == "" || slices.ContainsFunc(x.parts, packedThrough) {
+		return nil
+	}
+	next := rebase(x.resolved, link, target)
+	if x.found || !slices.ContainsFunc(x.parts, func(p Part) bool { return p.Overlaps(next) }) {
+		return x.refuse("%s is a link to %s in the task's directory, which was not copied to the members", link, target)
+	}
+	x.resolved = next
+	return errFollowed
+}
+
+// addNote passes on a note about a file that the current part lacks, if the selection lacks it, too.
+func (x *selector) addNote(at, text string) error {
+	switch {
+	case at == x.passed, anyCovers(x.earlier, at):
+		return nil
+	case isWithin(x.resolved, at), x.selects(at, true):
+		return x.refuse("%s", text)
+	}
+	return nil
 }
 
 func (x *selector) addEntry(e *Entry) error {
+	noted := cmp.Or(x.place, x.part.Path)
+	x.place = ""
 	if e.Warning != "" {
 		return nil // it is about another filter
 	}
 	if e.Skipped != "" {
-		if isWithin(x.part.Path, x.Path) || strings.Contains(e.Skipped, x.Path) { // a note has the path only in its text
-			return x.refuse("%s", e.Skipped)
-		}
-		return nil
+		return x.addNote(noted, e.Skipped)
 	}
 	at, err := x.pathOf(e.Name)
 	if err != nil {
 		return err
 	}
-	if e.Link != "" && at != x.Path && isWithin(x.Path, at) {
-		return x.refuse("%s is a link to %s, which the copy on the members does not follow", at, e.Link)
+	if e.Link != "" && isWithin(x.resolved, at) {
+		return x.follow(at, path.Join(path.Dir(at), e.Link)) // Walk has checked that it stays in the directory
 	}
-	repeated := slices.ContainsFunc(x.earlier, func(p Part) bool { return p.Covers(at) })
-	if repeated || !x.selects(at, e.Mode.IsDir()) {
+	if anyCovers(x.earlier, at) || !x.selects(at, e.Mode.IsDir()) {
 		return nil
 	}
 	if err := x.markFound(); err != nil {
@@ -178,14 +270,17 @@ func (x *selector) addEntry(e *Entry) error {
 func (x *selector) copyEntry(e *Entry, at string) error {
 	h := &tar.Header{Typeflag: e.header.Typeflag, Name: x.nameOf(at), Mode: e.header.Mode, ModTime: e.Modified}
 	if comment, ok := e.header.PAXRecords[commentKey]; ok {
+		if x.resolved != x.Path {
+			comment = createdComment // no file was sent under that name
+		}
 		h.PAXRecords = map[string]string{commentKey: comment}
 	}
 	switch {
 	case e.Mode.IsDir():
 		h.Name += "/"
 	case e.Mode.Type() == fs.ModeSymlink:
-		if at == x.Path || LeadsOut(h.Name, e.Link) {
-			return x.refuse("%s is a link to %s, which may lead out of the fetched path", at, e.Link)
+		if at == x.resolved || LeadsOut(h.Name, e.Link) {
+			return x.refuse("%s is a link to %s, which may lead out of the fetched path", x.shown(at), e.Link)
 		}
 		h.Linkname = e.Link
 	case e.SameAs != "":

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -127,21 +128,20 @@ func TestSelectPutsPartsBelowTheirDirectories(t *testing.T) {
 	if names := slices.Sorted(maps.Keys(got)); !slices.Equal(names, want) || !bytes.Contains(b.Bytes(), []byte("some are missing")) {
 		t.Errorf("got %q, want %q and the warning", names, want)
 	}
-	for _, at := range []string{"top.txt", "out/sub/deep/none", "other/f.log"} {
+	for at, want := range map[string]error{"top.txt": ErrNotCovered, "out/sub/deep/none": ErrAbsent, "other/f.log": ErrNotCovered} {
 		b.Reset()
-		if err := Select(&b, parts, Selection{Path: at, Skip: true, Warning: "w"}); err != ErrNotSelected || b.Len() > 0 {
-			t.Errorf("%s: %v after %d bytes, want ErrNotSelected and none", at, err, b.Len())
+		if err := Select(&b, parts, Selection{Path: at, Skip: true, Warning: "w"}); err != want || b.Len() > 0 {
+			t.Errorf("%s: %v after %d bytes, want %q and none", at, err, b.Len(), want)
 		}
 	}
 }
 
 func TestSelectNamesWhatItCannotGive(t *testing.T) {
 	root := taskDirectory(t)
-	parts := []Part{partOf("out", Filter{}, packPath(t, root, "out", Filter{}))}
+	parts := []Part{partOf("out/sub", Filter{}, packPath(t, root, "out/sub", Filter{}))}
 	for at, want := range map[string]string{
 		"out/sub/same.txt": "another name of out/sub/c.txt",
-		"out/sub/near":     "is a link to c.txt",
-		"out/sub/near/x":   "does not follow",
+		"out/sub/far":      "is a link to out/a.txt in the task's directory, which was not copied",
 	} {
 		if err := Select(io.Discard, parts, Selection{Path: at}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", at, err, want)
@@ -149,7 +149,105 @@ func TestSelectNamesWhatItCannotGive(t *testing.T) {
 	}
 }
 
+// linkedDirectory returns a task's directory with links of every kind, and some paths through them.
+func linkedDirectory(t testing.TB) (root *os.Root, paths []string) {
+	t.Helper()
+	root = taskDirectory(t)
+	for link, target := range map[string]string{
+		"out/best":         "sub",
+		"out/model":        "sub/deep/d",
+		"out/chain":        "best/deep",
+		"out/self":         ".",
+		"out/top":          "..",
+		"out/beside":       "../other",
+		"out/winding":      "chain/../c.txt",
+		"out/sub/deep/up":  "../../../top.txt",
+		"out/sub/deep/c":   "../c.txt",
+		"out/loop":         "loop",
+		"out/dangling":     "none",
+		"out/absolute":     t.TempDir(),
+		"out/escaping":     "../..",
+		"out/sp ace\"\xff": "../other/e.txt",
+		"latest":           "out/sub/deep",
+	} {
+		if err := os.Symlink(target, filepath.Join(root.Name(), link)); err != nil {
+			t.Fatal(err)
+		}
+		paths = append(paths, link)
+	}
+	// This file is what latest/c would be if .. were taken from the name latest.
+	if err := root.WriteFile("c.txt", []byte("another file"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return root, append(paths, "out/best/c.txt", "out/best/near", "out/best/far", "out/best/none", "out/chain/d", "out/self/self/a.txt",
+		"out/top/top.txt", "out/beside/e.txt", "out/model/x", "out/loop/x", "out/absolute/x", "out/escaping/x", "latest/d", "latest/c", "latest/up")
+}
+
+func TestSelectFollowsLinksAsPackDoes(t *testing.T) {
+	root, paths := linkedDirectory(t)
+	for _, stored := range [][]string{{"."}, {"latest", "out/best", "out/chain/d", "c.txt", "out", "other", "top.txt"}} {
+		var parts []Part
+		for _, at := range stored {
+			parts = append(parts, partOf(at, Filter{}, packPath(t, root, at, Filter{})))
+		}
+		for _, at := range paths {
+			for _, f := range []Filter{{}, {Exclude: []string{"out/best/deep"}}, {Pattern: "out/best/*.txt"}} {
+				var b bytes.Buffer
+				err := Select(&b, parts, Selection{Path: at, Filter: f, Skip: true})
+				if _, absent := root.Stat(at); absent != nil {
+					if err != ErrAbsent {
+						t.Errorf("%s from %q: %v, want ErrAbsent", at, stored, err)
+					}
+					continue
+				}
+				if at == "out/top" {
+					continue // the parts have no entry for the directory itself
+				}
+				if err != nil {
+					t.Fatalf("%s from %q: %v", at, stored, err)
+				}
+				got, gotSkipped := contentsOf(t, b.Bytes())
+				want, wantSkipped := contentsOf(t, packPath(t, root, at, f))
+				if !maps.Equal(got, want) || gotSkipped != wantSkipped {
+					t.Errorf("%s with %v from %q:\ngot  %d notes, %v\nwant %d notes, %v", at, f, stored, gotSkipped, got, wantSkipped, want)
+				}
+			}
+		}
+	}
+}
+
+func TestSelectDoesNotCallAbsentWhatLiesBehindALinkAndWasNotCopied(t *testing.T) {
+	root, _ := linkedDirectory(t)
+	for at, f := range map[string]Filter{
+		"out/beside/e.txt": {},
+		"out/model":        {Exclude: []string{"deep"}},
+		"out/chain/d":      {Pattern: "out/*/d"},
+	} {
+		err := Select(io.Discard, []Part{partOf("out", f, packPath(t, root, "out", f))}, Selection{Path: at})
+		if err == nil || !strings.Contains(err.Error(), "which was not copied to the members") {
+			t.Errorf("%s with %v: %v", at, f, err)
+		}
+	}
+}
+
+func TestSelectPassesOnOnlyTheNotesThatConcernIt(t *testing.T) {
+	root := taskDirectory(t)
+	if err := syscall.Mkfifo(filepath.Join(root.Name(), "out/a.txt.pipe"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	parts := []Part{partOf("out", Filter{}, packPath(t, root, "out", Filter{}))}
+	for at, lacks := range map[string]bool{"out": true, "out/a.txt.pipe": true, "out/a.txt": false} {
+		if err := Select(io.Discard, parts, Selection{Path: at}); (err != nil) != lacks {
+			t.Errorf("%s: %v", at, err)
+		}
+	}
+}
+
 func FuzzSelect(f *testing.F) {
+	linked, paths := linkedDirectory(f)
+	for _, at := range paths {
+		f.Add(packPath(f, linked, "out", Filter{}), at)
+	}
 	f.Add(packPath(f, taskDirectory(f), "out", Filter{}), "out/sub")
 	f.Fuzz(func(t *testing.T, packed []byte, at string) {
 		at = path.Clean(at)

@@ -36,6 +36,11 @@ type Entry struct {
 // whole only once the next one is visited or Walk has returned nil: a sender that finds a file
 // changed after reading it breaks the stream off there.
 func Walk(r io.Reader, visit func(*Entry) error) error {
+	return walk(r, visit, nil)
+}
+
+// walk is like Walk, but also calls visitPlace for each place, unless that is nil.
+func walk(r io.Reader, visit func(*Entry) error, visitPlace func(place) error) error {
 	var buffer []byte
 	return eachHeader(r, func(h *tar.Header, contents io.Reader) error {
 		if h.Typeflag == tar.TypeXGlobalHeader {
@@ -44,6 +49,9 @@ func Walk(r io.Reader, visit func(*Entry) error) error {
 			}
 			if text, ok := strings.CutPrefix(h.PAXRecords[commentKey], warningComment); ok && text != "" {
 				return visit(&Entry{Warning: text})
+			}
+			if at, ok := parsePlace(h.PAXRecords[commentKey]); ok && visitPlace != nil {
+				return visitPlace(at)
 			}
 			return nil
 		}

@@ -129,19 +129,15 @@ func (s *source) openSection(section archive.Files) (io.ReadCloser, error) {
 // have it, it returns noOriginal, the reason why the attempt's own machine cannot be asked.
 func (s *source) selectFiles(path string, q control.FileQuery, noOriginal error) (io.ReadCloser, error) {
 	var parts []bundle.Part
-	covered := false
 	for _, section := range s.index.Files {
 		part := bundle.Part{Path: section.Path, Filter: bundle.Filter{Pattern: section.Pattern, Exclude: s.index.Exclude}}
-		part.Open = func() (io.ReadCloser, error) { return s.open(section.Extent), nil }
-		covered = covered || part.Covers(path)
 		if section.Size > 0 {
-			parts = append(parts, part)
+			part.Open = func() (io.ReadCloser, error) { return s.open(section.Extent), nil }
 		}
+		parts = append(parts, part)
 	}
 	selection := bundle.Selection{Path: path, Filter: q.Filter, Skip: q.Skip}
-	if !covered || !containsAll(q.Exclude, s.index.Exclude) {
-		selection.Warning = "only the files that --fetch named were copied to the members; others may be missing: " + noOriginal.Error()
-	}
+	selection.Warning = "only the files that --fetch named were copied to the members; others may be missing: " + noOriginal.Error()
 	r, w := io.Pipe()
 	s.env.Go(func() {
 		out := bufio.NewWriterSize(w, bundle.BufferSize)
@@ -150,16 +146,12 @@ func (s *source) selectFiles(path string, q control.FileQuery, noOriginal error)
 	in := bufio.NewReader(r)
 	_, err := in.Peek(1)
 	switch {
-	case errors.Is(err, bundle.ErrNotSelected) && covered:
+	case errors.Is(err, bundle.ErrAbsent):
 		return nil, taskfiles.ErrAbsent
-	case errors.Is(err, bundle.ErrNotSelected):
+	case errors.Is(err, bundle.ErrNotCovered):
 		return nil, withReason(noOriginal, "--fetch did not name them")
 	case err != nil:
 		return nil, err
 	}
 	return &readCloser{in, func() { _ = r.Close() }}, nil
-}
-
-func containsAll(list, words []string) bool {
-	return !slices.ContainsFunc(words, func(word string) bool { return !slices.Contains(list, word) })
 }
