@@ -50,7 +50,8 @@ It always waits at least a minute longer than the token's --down-after.
 
 With --idle-exit, any worker stops with exit code 0 once it has had no task for
 DURATION. A worker with --ephemeral then also leaves the cluster. A worker does
-not count as idle until it has handed all its results over to the members.
+not count as idle until it has handed all its results over to the members,
+except for files that it has no permission to read.
 hb-workers(7) has recipes for autoscalers, spot machines and Slurm.`
 
 // uniqueLength is how many random characters end the name of an ephemeral worker.

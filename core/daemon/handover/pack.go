@@ -122,7 +122,7 @@ func (p *packer) addFiles(path, pattern string) (present bool, err error) {
 	}
 	p.archive.BeginFiles(path, pattern)
 	query := control.FileQuery{Path: path, Filter: bundle.Filter{Pattern: pattern, Exclude: p.exclude}, Skip: true}
-	err = p.files.WriteResults(p.archive, p.fence, query, func(err error) { p.unreadable = err })
+	err = p.files.WriteResults(p.archive, p.fence, query, p.noteUnreadable)
 	p.present[key] = err == nil
 	if errors.Is(err, taskfiles.ErrAbsent) {
 		return false, nil

@@ -64,7 +64,7 @@ func (s *Service) Send(g *wire.Grant) {
 		if err != nil {
 			sent.Why = err.Error()
 		}
-		aborted := s.finish(fence, err != nil && s.env.Context.Err() == nil)
+		aborted := s.finish(fence, err != nil && s.env.Context.Err() == nil && !s.strand(fence, copies, err))
 		if !aborted && s.env.Context.Err() == nil { // otherwise the next run of the node sends them
 			s.env.Tell(sent)
 		}
@@ -140,8 +140,8 @@ func (s *Service) OnlyHere() int {
 	return len(state.uncopied) + len(state.running)
 }
 
-// Stranded returns how many attempts have results here from before the cluster forgot this worker.
-// Nobody can fetch or delete those through the cluster, so they do not count in OnlyHere.
+// Stranded returns how many attempts have results here that this worker may not read, or that are from
+// before the cluster forgot it. Nobody can fetch those, so they do not count in OnlyHere.
 func (s *Service) Stranded() (n int) {
 	_, former, _ := runnerd.Uncopied(s.dataDir, s.id) // OnlyHere reads the same directory
 	for _, fence := range former {

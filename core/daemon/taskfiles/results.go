@@ -197,7 +197,7 @@ func (m *Manager) findResults(fence core.Fence, q control.FileQuery) (_ []bundle
 			_ = root.Close()
 		}
 	}()
-	if _, err := root.Stat(path); err != nil {
+	if _, err := root.Stat(path); err != nil && !errors.Is(err, fs.ErrPermission) {
 		return nil, ErrAbsent
 	}
 	dir, err := root.Stat(".")
