@@ -18,6 +18,7 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/tasks/runnerd"
+	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 )
 
@@ -90,6 +91,7 @@ func printTask(c *call.Call, t *api.Task, problems []string) error {
 	if n := len(t.Attempts); n > 0 {
 		add("chosen as", render.Text(t.Attempts[n-1].Why))
 	}
+	add("results", elementResultsText(t))
 	if t.Result != nil {
 		add("error", render.Text(t.Result.Error))
 		add("results", resultsText(t))
@@ -121,6 +123,26 @@ func resultsText(t *api.Task) string {
 		return fmt.Sprintf("copied to %d members", r.Copies)
 	}
 	return ""
+}
+
+// elementResultsText says where the results of a task's elements are, or returns "".
+func elementResultsText(t *api.Task) string {
+	r := t.ElementResults
+	if r == nil {
+		return ""
+	}
+	total := max(uint32(len(t.Elements)), t.Array)
+	text := fmt.Sprintf("%d of %d handed over", r.HandedOver, total)
+	if r.Uncopied > 0 {
+		text += fmt.Sprintf("; %d only on %s", r.Uncopied, hostlist.Some(r.OnlyOn))
+	}
+	if r.Lost > 0 {
+		text += fmt.Sprintf("; %d only on machines that have left", r.Lost)
+	}
+	if others := total - r.HandedOver - r.Uncopied - r.Lost; others > 0 {
+		text += fmt.Sprintf("; %d without a result to hand over so far", others)
+	}
+	return text
 }
 
 func printAttempts(c *call.Call, t *api.Task) error {

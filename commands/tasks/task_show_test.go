@@ -57,3 +57,19 @@ func TestStepsAreShownInTheOrderOfTheirStarts(t *testing.T) {
 		t.Errorf("the order is %v, not %v", got, want)
 	}
 }
+
+func TestTheResultsOfAListAddUpToItsLength(t *testing.T) {
+	for want, r := range map[string]*api.ElementResults{
+		"":                     nil,
+		"10 of 10 handed over": {HandedOver: 10},
+		"4 of 10 handed over; 2 only on w1; 1 only on machines that have left; 3 without a result to hand over so far": {
+			HandedOver: 4, Uncopied: 2, OnlyOn: []string{"w1"}, Lost: 1,
+		},
+	} {
+		task := &api.Task{ElementResults: r}
+		task.Array = 10
+		if got := elementResultsText(task); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

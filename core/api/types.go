@@ -242,6 +242,8 @@ type Element struct {
 	// Ended is when the log recorded the end of a step that has started.
 	Ended       *time.Time `json:"ended,omitempty"`
 	OutOfMemory bool       `json:"out_of_memory,omitempty"` // as in Result
+	// Uncopied reports that its machine should have handed over its results, but the members lack some.
+	Uncopied bool `json:"uncopied,omitempty"`
 }
 
 // Missing is a member that a task for all members could not reach.
@@ -404,6 +406,8 @@ type Task struct {
 	Progress *Progress `json:"progress,omitempty"` // of a task with elements
 	// KeptOn names the workers that have not confirmed a deletion. Only its response has it.
 	KeptOn []string `json:"kept_on,omitempty"`
+	// ElementResults is absent unless an element has ended on a worker, or with Replicate.
+	ElementResults *ElementResults `json:"element_results,omitempty"`
 }
 
 // Output is the shape hb.output/1: a piece of a task's output. The last line of the stream

@@ -36,3 +36,12 @@ type Uncopied struct {
 
 // All returns the members, followed by the workers.
 func (m *Members) All() []Member { return slices.Concat(m.Members, m.Workers) }
+
+// ElementResults counts the elements of a task that have ended on workers, or with Replicate, by
+// where their results are.
+type ElementResults struct {
+	HandedOver uint32   `json:"handed_over"` // the members have got them
+	Uncopied   uint32   `json:"uncopied"`    // they are only on the machines in OnlyOn
+	OnlyOn     []string `json:"only_on"`
+	Lost       uint32   `json:"lost"` // they were only on machines that have left the cluster
+}

@@ -30,6 +30,7 @@ type Keeper interface {
 func (s server) addElements(ctx context.Context, t *wire.Task, out *Task) error {
 	out.Elements = make([]Element, 0, t.Elements)
 	tally := exclude.Tally{}
+	var results resultTally
 	for size := pageSize(ctx); ; {
 		v, err := one[tasks.ListView](ctx, s, tasks.ListElements{Task: core.TaskID(t.Id), After: len(out.Elements), Limit: size})
 		if err != nil {
@@ -43,10 +44,14 @@ func (s server) addElements(ctx context.Context, t *wire.Task, out *Task) error 
 			showLimitsInForce(out, element)
 		}
 		countAttempts(tally, v.Tasks...)
-		out.Elements = append(out.Elements, elementsOf(v, s.namesIn(ctx, v.Tasks...), s.running(ctx, v.Tasks...))...)
+		for i, e := range elementsOf(v, s.namesIn(ctx, v.Tasks...), s.running(ctx, v.Tasks...)) {
+			e.Uncopied = results.add(t.Spec, v.Tasks[i])
+			out.Elements = append(out.Elements, e)
+		}
 		if len(v.Tasks) < size || len(out.Elements) >= int(t.Elements) {
 			out.FailuresOn = s.failuresOn(ctx, t.Spec, tally)
-			return nil
+			out.ElementResults, err = s.elementResults(ctx, results)
+			return err
 		}
 	}
 }

@@ -303,3 +303,34 @@ func TestAnEphemeralWorkerKeepsWhatItCannotHandOverOrReport(t *testing.T) {
 	}
 	f.check("grep -rl 'answer 42' "+f.dir+"/tmp/*/spool", "spool")
 }
+
+func TestFilesThatAWorkerMayNotReadDoNotKeepItUp(t *testing.T) {
+	t.Parallel()
+	f := newFleet(t)
+	// Element 2 leaves a file that cannot be read, and element 3 a directory.
+	script := `mkdir -p out/run; echo $HB_ARRAY_INDEX >out/run/model; ln -s run out/best; touch out/b
+		case $HB_ARRAY_INDEX in 2) chmod 200 out/b;; 3) chmod 0 out;; esac`
+	list := strings.TrimSpace(f.must(f.member, "submit", "--pool", "spot", "--array", "1-3", "--fetch", "out/b", "--fetch", "out/", "--", "sh", "-c", script))
+	// This task keeps the worker busy until the test has seen it with the results.
+	f.must(f.member, "submit", "--pool", "spot", "--", "sh", "-c", `until test -e "$0/go"; do sleep 0.1; done`, f.dir)
+	w := f.launch("worker", "setpriv", "--reuid=65534", "--regid=65534", "--clear-groups",
+		"hb", "node", "--ephemeral", "--seed", "10.77.0.1", "--name", "w1", "--slots", "2", "--idle-exit", "20s")
+	f.must(f.member, "task", "wait", "--timeout", "2m", list)
+	f.check("hb task show "+list, "1 of 3 handed over; 2 only on w1\n")
+	f.check("hb task show "+list+".3", "cannot read out")
+	f.write("go", "")
+	f.awaitExit(w)
+	if !strings.Contains(w.Log.String(), "the members lack the results of 2 attempts") {
+		t.Errorf("it does not name the results:\n%s", w.Log)
+	}
+	f.check("find "+f.dir+"/tmp -name b -perm 200", "out/b")
+
+	f.eventually("the worker has left", 2*time.Minute, func() bool {
+		return strings.Contains(f.must(f.member, "task", "show", list), "1 of 3 handed over; 2 only on machines that have left\n")
+	})
+	f.check("hb fetch "+list+".2 out/best/model --to -", "2\n")
+	f.check("hb fetch "+list+".1 out/best --to got; cat $(find got -name model)", "1\n")
+	if r := f.hb(f.member, "task", "delete", list); r.code != 0 || r.err != "" {
+		t.Errorf("hb task delete: exit %d: %s", r.code, r.err)
+	}
+}
