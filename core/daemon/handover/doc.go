@@ -3,7 +3,7 @@
 // Members do so for tasks with --replicate.
 //
 //	send.go      the machine that ran the attempt uploads an archive; pack.go writes it
-//	receive.go   a member stores it, and forwards it to others
+//	receive.go   a member stores it, and forwards it to others; relay.go does both at once
 //	transfer.go  one such upload, as its sender sees it
 //	store.go     the copies on a member's disk; put.go adds one, within its pool's share
 //	locate.go    finding a copy, and reading any part of it
@@ -22,8 +22,8 @@
 // how many copies were made. They are on the member that received the upload, and on those that
 // taskfiles.Rank puts first for the fence, where readers look first.
 //
-// A member stores all of an archive before it forwards it. A worker that sends slowly thus holds only
-// its own connection, and none between members.
+// A member passes on one long archive of each pool while it arrives, and stores the others before it
+// forwards them. A worker that sends slowly thus holds nothing between members that others wait for.
 //
 // Goroutines: one for each hand-over and each read of output, and on members one that repairs. The
 // loop calls Send, Abort and ReadOutput.

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
@@ -193,6 +194,12 @@ func TestAMemberWithoutRoomIsPassedOver(t *testing.T) {
 
 func TestResultsThatFitNowhereStayOnTheWorkerAndAreCounted(t *testing.T) {
 	f := newFixture(t)
+	var serving sync.RWMutex
+	f.onRequest(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		serving.RLock()
+		defer serving.RUnlock()
+		next.ServeHTTP(w, r)
+	})
 	for _, m := range f.members {
 		m.free.Store(104 << 20) // 4 MiB above twice the reserve, of which a pool gets half
 	}
@@ -200,11 +207,13 @@ func TestResultsThatFitNowhereStayOnTheWorkerAndAreCounted(t *testing.T) {
 	if why := task.Result.NotCopied; task.Result.Copies != 0 || !strings.Contains(why, "the results of the pool spot may take 2 MiB there") {
 		t.Fatalf("got %v", task.Result)
 	}
+	serving.Lock() // a member to which the archive was relayed may still be discarding it
 	for _, m := range f.members {
 		if left, _ := os.ReadDir(filepath.Join(m.store.dir, "spot")); len(left) > 0 {
 			t.Errorf("m%d keeps %v", m.id, left)
 		}
 	}
+	serving.Unlock()
 	if task := f.handOver(f.leave(2, map[string][]byte{"a": randomBytes(1 << 20)}, "a")); task.Result.Copies != 2 {
 		t.Errorf("the refused upload still counts against the pool: %v", task.Result)
 	}

@@ -39,7 +39,8 @@ func (s *Service) serveUpload(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Service) takeUpload(ctx context.Context, a arrival, body io.Reader, progress *progressReport) (copies int, err error) {
-	if err := s.store.put(a, body); err != nil {
+	body, short, err := readShort(body)
+	if err != nil {
 		return 0, err
 	}
 	roster, err := s.currentRoster(ctx)
@@ -50,9 +51,22 @@ func (s *Service) takeUpload(ctx context.Context, a arrival, body io.Reader, pro
 	if a.pool == membersPool {
 		have++ // the original
 	}
+	others := withoutSender(ctx, taskfiles.Rank(uint64(a.fence), roster.Others))
+	wanted := max(0, roster.Copies-have)
+	var early relay
+	if !short && s.relaying.tryAcquire(a.pool) {
+		defer s.relaying.release(a.pool)
+		early = s.startRelay(ctx, a, others[:min(len(others), wanted)], progress)
+	}
+	err = s.store.put(a, io.TeeReader(body, early))
+	early.end(err)
+	if err != nil {
+		return 0, err
+	}
 	synced := make(chan error, 1)
 	s.env.Go(func() { synced <- s.store.sync(a.pool, a.fence) })
-	others := withoutSender(ctx, taskfiles.Rank(uint64(a.fence), roster.Others))
+	relayed, others := early.wait(others)
+	have += relayed
 	made, failed := s.forward(ctx, a, others, roster.Copies-have, progress)
 	if err := <-synced; err != nil {
 		return 0, err

@@ -41,6 +41,7 @@ type Service struct {
 
 	sender     sender
 	forwarding forwardSlots
+	relaying   relaySlots
 	repairDue  chan struct{}
 
 	mu       sync.Mutex

@@ -1,6 +1,7 @@
 package handover
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -44,8 +45,25 @@ func isFinal(err error) bool {
 	return refused && r.status != http.StatusServiceUnavailable
 }
 
+// shortArchive is the size below which an archive is sent from memory, together with its request.
+const shortArchive = 64 << 10
+
+// readShort returns a reader with the same bytes as r. If there are fewer than shortArchive, it has
+// read them all, and net/http can tell their number.
+func readShort(r io.Reader) (same io.Reader, short bool, err error) {
+	head, err := io.ReadAll(io.LimitReader(r, shortArchive))
+	if len(head) < shortArchive {
+		return bytes.NewReader(head), true, err
+	}
+	return io.MultiReader(bytes.NewReader(head), r), false, err
+}
+
 // upload carries out a transfer, and returns the text of the answer.
 func (s *Service) upload(ctx context.Context, t transfer) (string, error) {
+	body, _, err := readShort(t.body)
+	if err != nil {
+		return "", err
+	}
 	ctx, stop := s.files.WhileUp(ctx, t.to)
 	defer stop()
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -59,7 +77,7 @@ func (s *Service) upload(ctx context.Context, t transfer) (string, error) {
 			return nil
 		},
 	})
-	r, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+t.to.Addr.String()+t.path, t.body)
+	r, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+t.to.Addr.String()+t.path, body)
 	if err != nil {
 		return "", err
 	}
@@ -68,8 +86,8 @@ func (s *Service) upload(ctx context.Context, t transfer) (string, error) {
 		return "", causeOf(ctx, err)
 	}
 	defer func() { _ = answer.Body.Close() }() // it was only read
-	body, err := io.ReadAll(io.LimitReader(answer.Body, 500))
-	text := strings.TrimSpace(string(body))
+	said, err := io.ReadAll(io.LimitReader(answer.Body, 500))
+	text := strings.TrimSpace(string(said))
 	if answer.StatusCode != http.StatusOK {
 		return "", &refusal{answer.StatusCode, text}
 	}
