@@ -9,7 +9,7 @@ import (
 
 var (
 	mixes    = flag.Uint64("mixes", 1000, "how many workloads to generate")
-	firstMix = flag.Uint64("first-mix", 100_001, "the seed of the first; with -mixes 1, its attempts are logged")
+	firstMix = flag.Uint64("first-mix", 700_001, "the seed of the first; with -mixes 1, its attempts are logged")
 )
 
 // promisedWait is what hb-limits(7) gives as the wait for another member.
