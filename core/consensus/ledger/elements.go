@@ -126,7 +126,7 @@ func (s *State) elementEnded(o *Outcome, t *wire.Task) {
 		p.KeepNanos = max(p.KeepNanos, s.membersKeep(t))
 	}
 	if gaveUp(p) {
-		s.endQueued(o, e, p, fmt.Sprintf("%s: %d failed before", notStarted, p.Failed))
+		s.giveUpQueued(o, e, p)
 	}
 	if s.features >= core.FeaturesNoStranding {
 		s.skipLaterSteps(o, p, t)
@@ -169,6 +169,26 @@ func (s *State) endQueued(o *Outcome, parent *entry, p *wire.Task, why string) {
 	}
 }
 
+// giveUpQueued ends the elements that wait, because too many others have failed.
+func (s *State) giveUpQueued(o *Outcome, parent *entry, p *wire.Task) {
+	first := fmt.Sprintf("%s: %d failed before", notStarted, p.Failed)
+	again := fmt.Sprintf("not tried again: %d failed before", p.Failed)
+	for _, e := range s.tasks.queuedOf(parent) {
+		why := first
+		if s.countsAsRun(e.task) {
+			why = again
+		}
+		s.cancelQueued(o, e, p, why)
+	}
+}
+
+// countsAsRun reports whether a queued element has run before. Below core.FeaturesCheckpoints, the
+// log treats all queued elements as not started.
+func (s *State) countsAsRun(t *wire.Task) bool {
+	ran := func(a *wire.Attempt) bool { return a.Lost || a.Result != nil && !a.Result.Unstarted }
+	return s.features >= core.FeaturesCheckpoints && slices.ContainsFunc(t.Attempts, ran)
+}
+
 // cancelQueued ends an element that waits, and counts it in p, the next record of its task.
 func (s *State) cancelQueued(o *Outcome, e *entry, p *wire.Task, why string) {
 	t := revise(e.task)
@@ -176,7 +196,10 @@ func (s *State) cancelQueued(o *Outcome, e *entry, p *wire.Task, why string) {
 	s.tasks.set(e, t)
 	o.Also = append(o.Also, t)
 	p.Done++
-	if s.features >= core.FeaturesBatch {
+	switch {
+	case s.countsAsRun(t):
+		p.Failed++
+	case s.features >= core.FeaturesBatch:
 		p.Skipped++
 	}
 }

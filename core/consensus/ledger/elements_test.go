@@ -211,3 +211,39 @@ func TestEachElementOfALongArrayIsFoundAfterItsEnd(t *testing.T) {
 		}
 	}
 }
+
+func TestAnElementThatWaitsForItsRetryHasStarted(t *testing.T) {
+	// Element 1 has failed once, 2 was given back, and 3 has not been granted.
+	begin := func(level core.Features) *book {
+		b := bookAt(t, level)
+		s := array(4, 0)
+		s.Retries, s.MaxFailures = 1, 1
+		b.yes(submit(1, s))
+		b.run(1, 1, 1, exit(3))
+		second := ElementID(tid(1), 2)
+		back := unstarted(1, b.yes(assignTo(second, 1, 1, 1)).Fence)
+		back.GetRequeue().Task = second[:]
+		b.yes(back)
+		b.run(1, 4, 1, exit(3))
+		return b
+	}
+	for _, tt := range []struct {
+		level           core.Features
+		summary, reason string
+	}{
+		{core.FeaturesCheckpoints, "2 failed, and 2 never started", "not tried again: 1 failed before"},
+		{core.FeaturesCheckpoints - 1, "1 failed, and 3 never started", "not started: 1 failed before"},
+	} {
+		b := begin(tt.level)
+		b.run(1, 4, 1, exit(3))
+		p := b.wantStatus(1, Failed, "4 of 4 did not succeed: "+tt.summary+" because --max-failures is 1")
+		if got := b.kid(1, 1).Reason; got != tt.reason || p.Result.Exit != 3 {
+			t.Errorf("level %d: the element ends with %q, and its task with exit %d", tt.level, got, p.Result.Exit)
+		}
+	}
+	b := begin(core.FeaturesCheckpoints)
+	b.yes(cancel(1))
+	if p := b.task(1); p.Status != Cancelled || p.Skipped != 2 || p.Failed != 2 {
+		t.Errorf("it is %s, with %d elements that never ran and %d that failed", p.Status, p.Skipped, p.Failed)
+	}
+}
