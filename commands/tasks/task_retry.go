@@ -75,7 +75,8 @@ not count as a run.
 If most failures happened on certain members, hb tasks show names these members,
 and the retry avoids them. With --failed, the elements wait up to ten minutes
 for a slot on one of the other members. If you retry a task without elements, hb
-prefers a different member than the one on which it failed.
+prefers a different member than the one on which it failed. If all other
+members are down or drained, the retry does not wait for them, and hb says so.
 
 The elements of the new task are numbered from ID.1 again, so their IDs do not
 match the old numbers. hb tasks show ID says which element is which.`

@@ -56,3 +56,14 @@ func Outdated(spec *wire.Spec, row *wire.Row) string {
 	}
 	return ""
 }
+
+// HasAlternative reports whether a member that a task does not avoid is up, and may run it.
+func HasAlternative(s *State, spec *wire.Spec) bool {
+	for id, m := range (Workers{s}).serving(spec) {
+		avoided := slices.Contains(spec.Avoid, uint64(id))
+		if !avoided && m.State == Up && Objection(spec, m) == "" && Lacks(spec, m.Offer) == "" {
+			return true
+		}
+	}
+	return false
+}

@@ -103,14 +103,23 @@ func (p *Part) warnings(spec *wire.Spec) []string {
 		return nil
 	}
 	warnings := ledger.Shortened(p.view.Ledger(), spec)
+	if len(spec.Avoid) > 0 {
+		warnings = append(warnings, p.describeAvoided(spec))
+	}
+	return warnings
+}
+
+// describeAvoided says which members a retry avoids, and whether it can do so now.
+func (p *Part) describeAvoided(spec *wire.Spec) string {
 	var avoided []string
 	for _, id := range spec.Avoid {
 		avoided = append(avoided, p.view.Name(core.NodeID(id)))
 	}
-	if len(avoided) > 0 {
-		warnings = append(warnings, "the new task prefers other members to "+strings.Join(avoided, ", ")+", where the old one failed")
+	where := strings.Join(avoided, ", ") + ", where the old one failed"
+	if !ledger.HasAlternative(p.view.Ledger(), spec) {
+		return "the new task may run again on " + where + ": no other member can take it now"
 	}
-	return warnings
+	return "the new task prefers other members to " + where
 }
 
 // needsHistory reports whether a submit may have been refused only because the ledger cannot
