@@ -201,8 +201,9 @@ type Spec struct {
 	// Signal, like USR1, goes to the command alone when its grace begins, in place of SIGTERM to
 	// all its processes. Like Environment, it needs hb 0.7, and is not for defined tasks.
 	Signal string `json:"signal,omitempty"`
-	// Environment has variables that other users cannot see, each as K=V and a zero byte. Env
-	// takes precedence. Such a task runs on workers only with Pool.
+	// Environment has variables that other users cannot see, each as K=V and a zero byte, after
+	// the line "hb.environment/1". Upload it last: members delete it once it has been unused for
+	// two minutes. Env takes precedence. Such a task runs on workers only with Pool.
 	Environment *Blob `json:"environment,omitempty"`
 	// Replicate copies the output, and the files that Fetch names, to other members before the task
 	// ends. Workers always do that. It needs hb 0.7.
@@ -213,6 +214,10 @@ type Spec struct {
 	// RetryDelay is the time between a failure and the next attempt; 0: a few seconds.
 	RetryDelay float64 `json:"retry_delay_seconds,omitempty"`
 }
+
+// EnvironmentHeader begins the blob of Spec.Environment. It tells each machine with a copy to
+// delete that soon after the last record that names it.
+const EnvironmentHeader = "hb.environment/1\n"
 
 // The limits of Spec.Environment, in bytes and in variables.
 const (

@@ -15,7 +15,7 @@ func (j *Job) prepareEnvironment() error {
 	if j.Environment == nil {
 		return nil
 	}
-	size := 0
+	size := len(api.EnvironmentHeader)
 	for i, variable := range j.Environment {
 		if strings.IndexByte(variable, '=') < 1 || strings.IndexByte(variable, 0) >= 0 {
 			return core.Faultf(core.CodeBadInput, "variable %d of the environment is not K=V", i+1)
@@ -35,7 +35,7 @@ func (c *Client) uploadEnvironment(ctx context.Context, job *Job) (err error) {
 	if job.Environment == nil {
 		return nil
 	}
-	var data []byte
+	data := []byte(api.EnvironmentHeader)
 	for _, variable := range job.Environment {
 		data = append(append(data, variable...), 0)
 	}

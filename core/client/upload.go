@@ -18,14 +18,20 @@ import (
 
 // Upload sends the job's files, input and lines to the node, and refers to them in job.Spec,
 // which is then ready for SubmitSpec or a schedule.
-func (c *Client) Upload(ctx context.Context, job *Job) (err error) {
+// A job with an Environment must be submitted within two minutes.
+func (c *Client) Upload(ctx context.Context, job *Job) error {
 	if err := job.prepareUntil(ctx); err != nil {
 		return err
 	}
 	job.sent = time.Now()
-	if err := c.uploadEnvironment(ctx, job); err != nil {
+	if err := c.uploadData(ctx, job); err != nil {
 		return err
 	}
+	return c.uploadEnvironment(ctx, job) // last, because the others may take longer than it is kept
+}
+
+// uploadData sends the job's files, input and lines.
+func (c *Client) uploadData(ctx context.Context, job *Job) error {
 	common := job.Send
 	if job.script != nil {
 		path, err := writeScript(job.script)

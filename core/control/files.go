@@ -20,7 +20,7 @@ import (
 type Files interface {
 	// Keep keeps what r gives on this member's disk: so many bytes, or with -1 any number.
 	Keep(r io.Reader, size int64) (*wire.Blob, error)
-	// Share copies the files of a task to other members.
+	// Share copies the files of a task to other members. Ctx must end with the request.
 	Share(ctx context.Context, spec *wire.Spec) (Shared, error)
 	// Stored says what this member keeps.
 	Stored() Stored

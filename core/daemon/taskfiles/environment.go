@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -14,6 +15,29 @@ import (
 	"hb/core/files/blobs"
 	"hb/core/wire"
 )
+
+// environmentUnused is how long a machine keeps variables that no record names. It covers the time
+// from their upload to the commit of their task.
+const environmentUnused = 2 * time.Minute
+
+// clearEnvironments deletes the variables that no task needs. They may hold passwords, so they do
+// not stay for blobs.Unused. A submit waits for a node that restarts, and for a quorum, so only
+// the time since then counts.
+func (m *Manager) clearEnvironments(needed func(blobs.ID) bool) error {
+	usedAfter := time.Now().Add(-environmentUnused)
+	if m.interrupted.Load().After(usedAfter) {
+		return nil
+	}
+	return m.store.ClearPrefixed(api.EnvironmentHeader, needed, usedAfter)
+}
+
+// holdEnvironment keeps the variables of a task on this member until the request that submits it
+// has ended, however long its other files and its commit take.
+func (m *Manager) holdEnvironment(request context.Context, spec *wire.Spec) {
+	if id := spec.GetEnvironment().GetId(); len(id) == len(blobs.ID{}) {
+		context.AfterFunc(request, m.store.Hold(blobs.ID(id)))
+	}
+}
 
 // prepareEnvironment fetches the variables of --all-env, and keeps them for FillEnvironment.
 func (m *Manager) prepareEnvironment(ctx context.Context, a Attempt) error {
@@ -41,11 +65,15 @@ func (m *Manager) prepareEnvironment(ctx context.Context, a Attempt) error {
 	return nil
 }
 
-// parseEnvironment splits variables that each end with a zero byte. Its errors quote none of them,
+// parseEnvironment splits the blob of api.Spec.Environment. Its errors quote none of the variables,
 // because all users can read the error of a task.
 func parseEnvironment(data string) ([]string, error) {
 	if len(data) > api.MaxEnvironment || strings.Count(data, "\x00") > api.MaxVariables {
 		return nil, core.Faultf(core.CodeBadInput, "an environment may have at most %d variables, of %d bytes together", api.MaxVariables, api.MaxEnvironment)
+	}
+	data, ok := strings.CutPrefix(data, api.EnvironmentHeader)
+	if !ok {
+		return nil, core.Faultf(core.CodeBadInput, "an environment must begin with %q", api.EnvironmentHeader)
 	}
 	var variables []string
 	for data != "" {

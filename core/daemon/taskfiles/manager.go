@@ -67,6 +67,8 @@ type Manager struct {
 	uploads uploads
 	// environments has the variables of each prepared attempt that has not started, by core.Fence.
 	environments sync.Map
+	// interrupted is when the node started, or when a cleanup last failed to read the log.
+	interrupted atomic.Pointer[time.Time]
 
 	lastFetch atomic.Pointer[time.Time] // when this machine was last sending files of an attempt
 	deletions deletions
@@ -76,6 +78,7 @@ type Manager struct {
 func New(o Options) *Manager {
 	m := &Manager{o: o, store: o.Store, workers: workerClient(o.DialWorker)}
 	m.addr.Store(&o.Addr)
+	m.interrupted.Store(new(time.Now()))
 	m.Fetcher = blobs.NewFetcher(o.Store, func() netip.AddrPort { return *m.addr.Load() }, o.Dial)
 	m.lender = blobs.NewLender(m.Fetcher)
 	return m
@@ -162,6 +165,7 @@ func isTransient(err error) bool {
 func (m *Manager) clean() error {
 	open, err := ask[tasks.BlobsView](m.o.Context, m, tasks.GetBlobs{})
 	if err != nil {
+		m.interrupted.Store(new(time.Now()))
 		return err
 	}
 	ended, err := m.o.Ended()
@@ -171,9 +175,10 @@ func (m *Manager) clean() error {
 	in := func(set map[string]bool) func(blobs.ID) bool {
 		return func(id blobs.ID) bool { return set[string(id[:])] }
 	}
+	failed := m.clearEnvironments(func(id blobs.ID) bool { return in(open.Wanted)(id) || in(ended)(id) })
 	_, bytes, err := m.store.ClearKeeping(in(open.Wanted), in(ended), time.Now())
 	m.bytes.Store(bytes)
-	return err
+	return errors.Join(failed, err)
 }
 
 // makeRoom deletes unused blobs if the disk has no room for so many more bytes.

@@ -57,6 +57,7 @@ func (q quota) check(holders []Peer) error {
 
 // Share implements control.Files.
 func (m *Manager) Share(ctx context.Context, spec *wire.Spec) (least control.Shared, err error) {
+	m.holdEnvironment(ctx, spec)
 	// A member with a nearly full disk deletes an unused blob after blobs.AtLeast, so the first
 	// copies of a slow round may be gone by its end.
 	for range 3 {

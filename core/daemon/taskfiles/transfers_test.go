@@ -28,6 +28,9 @@ type sites struct {
 	all    []*site
 	wanted map[string]bool // by open tasks
 	voters int             // how many of the first machines vote
+
+	ended    map[string]bool // the blobs of ended tasks that have a record
+	noQuorum bool
 }
 
 // site is a machine.
@@ -63,7 +66,7 @@ func (s *site) start() {
 	plug := s.of.plugIn(s.at)
 	m := New(Options{
 		DataDir: s.dir, Store: blobs.OpenOn(s.disk.disk(), s.dir+"/blobs"), Addr: s.at, Dial: plug.dial, Ask: s.ask,
-		Ended: func() (map[string]bool, error) { return nil, nil }, Warn: func(string) {}, Spawn: s.group.Go, Context: ctx,
+		Ended: s.of.endedBlobs, Warn: func(string) {}, Spawn: s.group.Go, Context: ctx,
 		Lost: func(string) { s.lost.Add(1) },
 	})
 	s.of.mu.Lock()
@@ -112,6 +115,10 @@ func (s *site) ask(_ context.Context, q node.Request) <-chan node.Reply {
 		}
 		out <- node.Reply{Body: view, Last: true}
 	case tasks.GetBlobs:
+		if s.of.noQuorum {
+			out <- node.Reply{Body: core.Faultf(core.CodeNoQuorum, "no quorum"), Last: true}
+			break
+		}
 		wanted := map[string]bool{}
 		for id := range s.of.wanted {
 			wanted[id] = true
@@ -119,6 +126,12 @@ func (s *site) ask(_ context.Context, q node.Request) <-chan node.Reply {
 		out <- node.Reply{Body: tasks.BlobsView{Wanted: wanted}, Last: true}
 	}
 	return out
+}
+
+func (s *sites) endedBlobs() (map[string]bool, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ended, nil
 }
 
 // want says whether an open task brings a blob.

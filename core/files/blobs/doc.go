@@ -12,7 +12,7 @@
 //	reuse.go    pieces that are put together from blobs that are here
 //	upload.go   a blob that a client sends as a delta
 //	follow.go   reading a blob while it arrives
-//	clear.go    which blobs are dropped
+//	clear.go    which blobs are dropped; prefix.go drops some sooner
 //	crowd.go    who is sent to whom for a piece
 //	serve.go    what other members may ask
 //	slots.go    how many pieces are sent at a time

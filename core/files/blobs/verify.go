@@ -20,6 +20,8 @@ type copyState struct {
 	modified int64
 	// size reveals a write whose modification time a concurrent touch has replaced.
 	size int64
+	// lacksPrefix spares ClearPrefixed from reading the file again.
+	lacksPrefix bool
 }
 
 // state returns the state of a blob. The caller holds the lock.
