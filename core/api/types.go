@@ -398,6 +398,9 @@ type Task struct {
 	// Grace and TimeLimit are then the values in force: of the last attempt, or the shortest of any element.
 	AskedGrace     float64 `json:"asked_grace_seconds,omitempty"`
 	AskedTimeLimit float64 `json:"asked_time_limit_seconds,omitempty"`
+	// AskedNeed is what the submitter asked for, if the task's definition allows less memory or
+	// fewer processors. Need then has the limits in force.
+	AskedNeed []string `json:"asked_need,omitempty"`
 	// FailuresOn lists the members on which the failures of its elements gather.
 	FailuresOn []MemberFailures `json:"failures_on,omitempty"`
 	Replicate  bool             `json:"replicate,omitempty"`

@@ -10405,8 +10405,10 @@ type Definition struct {
 	AdminFiles  bool     `protobuf:"varint,621,opt,name=admin_files,json=adminFiles,proto3" json:"admin_files,omitempty"`    // it takes files only from administrators
 	Who         []string `protobuf:"bytes,622,rep,name=who,proto3" json:"who,omitempty"`                                     // the users and @groups that may start it, besides administrators; none: all
 	// Since feature level 10:
-	GraceNanos     int64 `protobuf:"varint,1750,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"`               // 0: the default
-	TimeLimitNanos int64 `protobuf:"varint,1751,opt,name=time_limit_nanos,json=timeLimitNanos,proto3" json:"time_limit_nanos,omitempty"` // 0: none
+	GraceNanos     int64  `protobuf:"varint,1750,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"`               // 0: the default
+	TimeLimitNanos int64  `protobuf:"varint,1751,opt,name=time_limit_nanos,json=timeLimitNanos,proto3" json:"time_limit_nanos,omitempty"` // 0: none
+	MemoryBytes    uint64 `protobuf:"varint,300,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`             // its limit; 0: none
+	CpuPercent     uint32 `protobuf:"varint,301,opt,name=cpu_percent,json=cpuPercent,proto3" json:"cpu_percent,omitempty"`                // its limit; 0: none
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -10521,6 +10523,20 @@ func (x *Definition) GetGraceNanos() int64 {
 func (x *Definition) GetTimeLimitNanos() int64 {
 	if x != nil {
 		return x.TimeLimitNanos
+	}
+	return 0
+}
+
+func (x *Definition) GetMemoryBytes() uint64 {
+	if x != nil {
+		return x.MemoryBytes
+	}
+	return 0
+}
+
+func (x *Definition) GetCpuPercent() uint32 {
+	if x != nil {
+		return x.CpuPercent
 	}
 	return 0
 }
@@ -13987,7 +14003,7 @@ type Task struct {
 	ReleasedNanos  int64                  `protobuf:"varint,155,opt,name=released_nanos,json=releasedNanos,proto3" json:"released_nanos,omitempty"` // when it ceased to be held; 0: it never was
 	By             string                 `protobuf:"bytes,156,opt,name=by,proto3" json:"by,omitempty"`                                             // who asked for it: USER@MEMBER; since feature level 5
 	KeepNanos      int64                  `protobuf:"varint,950,opt,name=keep_nanos,json=keepNanos,proto3" json:"keep_nanos,omitempty"`             // how long after its end it expires; 0: as its spec says, or the default; since feature level 6
-	Skipped        uint32                 `protobuf:"varint,1350,opt,name=skipped,proto3" json:"skipped,omitempty"`                                 // of a parent: how many of done were cancelled in the queue; since feature level 9
+	Skipped        uint32                 `protobuf:"varint,1350,opt,name=skipped,proto3" json:"skipped,omitempty"`                                 // of a parent: how many of done were cancelled in the queue; since feature level 9. From 10 on, only those that never ran
 	Origin         string                 `protobuf:"bytes,1501,opt,name=origin,proto3" json:"origin,omitempty"`                                    // the pool of the worker whose event led to it; since feature level 10
 	Withdrawn      uint32                 `protobuf:"varint,1750,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"`                             // of a parent: how many of failed were cancelled singly before they ran; since feature level 10
 	// Since feature level 10:
@@ -14437,9 +14453,10 @@ type Attempt struct {
 	Lost         bool                   `protobuf:"varint,1260,opt,name=lost,proto3" json:"lost,omitempty"`       // its member crashed or fell silent; since feature level 8
 	Pool         string                 `protobuf:"bytes,1500,opt,name=pool,proto3" json:"pool,omitempty"`        // of its worker; since feature level 10
 	// What its member allows, if that is less than the spec asks for. Since feature level 10.
-	GraceNanos     int64 `protobuf:"varint,1750,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"`
-	TimeLimitNanos int64 `protobuf:"varint,1751,opt,name=time_limit_nanos,json=timeLimitNanos,proto3" json:"time_limit_nanos,omitempty"`
-	Resumable      bool  `protobuf:"varint,1600,opt,name=resumable,proto3" json:"resumable,omitempty"` // it was requeued, but its machine may take it back; since feature level 10
+	GraceNanos     int64     `protobuf:"varint,1750,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"`
+	TimeLimitNanos int64     `protobuf:"varint,1751,opt,name=time_limit_nanos,json=timeLimitNanos,proto3" json:"time_limit_nanos,omitempty"`
+	Limits         []*Amount `protobuf:"bytes,300,rep,name=limits,proto3" json:"limits,omitempty"`         // of memory and processors
+	Resumable      bool      `protobuf:"varint,1600,opt,name=resumable,proto3" json:"resumable,omitempty"` // it was requeued, but its machine may take it back; since feature level 10
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -14570,6 +14587,13 @@ func (x *Attempt) GetTimeLimitNanos() int64 {
 		return x.TimeLimitNanos
 	}
 	return 0
+}
+
+func (x *Attempt) GetLimits() []*Amount {
+	if x != nil {
+		return x.Limits
+	}
+	return nil
 }
 
 func (x *Attempt) GetResumable() bool {
@@ -16679,7 +16703,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x06Unable\x12\x10\n" +
 	"\x03why\x18\x01 \x01(\tR\x03why\x12\x12\n" +
 	"\x04free\x18\x02 \x01(\bR\x04free\x12\x14\n" +
-	"\x05tasks\x18\x03 \x03(\tR\x05tasks\"\xe0\x02\n" +
+	"\x05tasks\x18\x03 \x03(\tR\x05tasks\"\xa6\x03\n" +
 	"\n" +
 	"Definition\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -16698,7 +16722,10 @@ const file_hb_proto_rawDesc = "" +
 	"\x03who\x18\xee\x04 \x03(\tR\x03who\x12 \n" +
 	"\vgrace_nanos\x18\xd6\r \x01(\x03R\n" +
 	"graceNanos\x12)\n" +
-	"\x10time_limit_nanos\x18\xd7\r \x01(\x03R\x0etimeLimitNanos\"\x88\x01\n" +
+	"\x10time_limit_nanos\x18\xd7\r \x01(\x03R\x0etimeLimitNanos\x12\"\n" +
+	"\fmemory_bytes\x18\xac\x02 \x01(\x04R\vmemoryBytes\x12 \n" +
+	"\vcpu_percent\x18\xad\x02 \x01(\rR\n" +
+	"cpuPercent\"\x88\x01\n" +
 	"\x06Submit\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x1c\n" +
@@ -17097,7 +17124,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
 	"\x03why\x18\x03 \x01(\tR\x03why\x12\x1f\n" +
 	"\vsince_nanos\x18\x04 \x01(\x03R\n" +
-	"sinceNanos\"\xa0\x03\n" +
+	"sinceNanos\"\xc5\x03\n" +
 	"\aAttempt\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x12\n" +
@@ -17114,7 +17141,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x04pool\x18\xdc\v \x01(\tR\x04pool\x12 \n" +
 	"\vgrace_nanos\x18\xd6\r \x01(\x03R\n" +
 	"graceNanos\x12)\n" +
-	"\x10time_limit_nanos\x18\xd7\r \x01(\x03R\x0etimeLimitNanos\x12\x1d\n" +
+	"\x10time_limit_nanos\x18\xd7\r \x01(\x03R\x0etimeLimitNanos\x12#\n" +
+	"\x06limits\x18\xac\x02 \x03(\v2\n" +
+	".hb.AmountR\x06limits\x12\x1d\n" +
 	"\tresumable\x18\xc0\f \x01(\bR\tresumable\"\x95\x03\n" +
 	"\bToRunner\x12(\n" +
 	"\x05hello\x18\x82\x01 \x01(\v2\x0f.hb.RunnerHelloH\x00R\x05hello\x12(\n" +
@@ -17614,25 +17643,26 @@ var file_hb_proto_depIdxs = []int32{
 	150, // 207: hb.Task.circumstances:type_name -> hb.Circumstances
 	133, // 208: hb.Attempt.result:type_name -> hb.Result
 	122, // 209: hb.Attempt.has:type_name -> hb.Share
-	155, // 210: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	156, // 211: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	157, // 212: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	160, // 213: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	161, // 214: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	162, // 215: hb.ToRunner.read:type_name -> hb.RunnerRead
-	155, // 216: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	137, // 217: hb.FromRunner.started:type_name -> hb.Started
-	42,  // 218: hb.FromRunner.ended:type_name -> hb.Done
-	163, // 219: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	164, // 220: hb.FromRunner.note:type_name -> hb.RunnerNote
-	137, // 221: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	158, // 222: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	159, // 223: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	224, // [224:224] is the sub-list for method output_type
-	224, // [224:224] is the sub-list for method input_type
-	224, // [224:224] is the sub-list for extension type_name
-	224, // [224:224] is the sub-list for extension extendee
-	0,   // [0:224] is the sub-list for field type_name
+	121, // 210: hb.Attempt.limits:type_name -> hb.Amount
+	155, // 211: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	156, // 212: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	157, // 213: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	160, // 214: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	161, // 215: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	162, // 216: hb.ToRunner.read:type_name -> hb.RunnerRead
+	155, // 217: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	137, // 218: hb.FromRunner.started:type_name -> hb.Started
+	42,  // 219: hb.FromRunner.ended:type_name -> hb.Done
+	163, // 220: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	164, // 221: hb.FromRunner.note:type_name -> hb.RunnerNote
+	137, // 222: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	158, // 223: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	159, // 224: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	225, // [225:225] is the sub-list for method output_type
+	225, // [225:225] is the sub-list for method input_type
+	225, // [225:225] is the sub-list for extension type_name
+	225, // [225:225] is the sub-list for extension extendee
+	0,   // [0:225] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }

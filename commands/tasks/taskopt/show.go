@@ -64,6 +64,9 @@ func TaskFacts(t *api.Task, formatTime func(*time.Time) string) (waitsFor, other
 		case "at":
 			waitsFor = append(waitsFor, [2]string{"at", formatTime(t.At)})
 		case "need":
+			if len(t.AskedNeed) > 0 {
+				fact[1] += " (its member lowered it from " + strings.Join(t.AskedNeed, " ") + ")"
+			}
 			others = append(others, [2]string{"needs", fact[1]})
 		case "grace":
 			others = append(others, withAsked(fact, t.AskedGrace))

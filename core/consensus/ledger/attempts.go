@@ -156,7 +156,7 @@ func closed(a *wire.Attempt, outcome string, r *wire.Result) *wire.Attempt {
 	return &wire.Attempt{
 		N: a.N, Fence: a.Fence, Node: a.Node, Instance: a.Instance, GrantedNanos: a.GrantedNanos,
 		Result: r, Outcome: outcome, Why: a.Why, Has: a.Has, Reserve: a.Reserve, Lost: a.Lost, Pool: a.Pool,
-		GraceNanos: a.GraceNanos, TimeLimitNanos: a.TimeLimitNanos,
+		GraceNanos: a.GraceNanos, TimeLimitNanos: a.TimeLimitNanos, Limits: a.Limits,
 	}
 }
 

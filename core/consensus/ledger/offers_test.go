@@ -202,3 +202,13 @@ func TestAFailureRunsACommandLineOnceAllMembersCan(t *testing.T) {
 		}
 	}
 }
+
+func TestLimitsOfDefinitionsWaitForTheirFeatureLevel(t *testing.T) {
+	offer := &wire.Offer{Tasks: []*wire.Definition{{Name: "small", MemoryBytes: 64 << 20}, {Name: "slow", CpuPercent: 25}}}
+	for level, want := range map[core.Features]bool{core.FeaturesCheckpoints - 1: false, core.FeaturesCheckpoints: true} {
+		tasks := bookAt(t, level).Offerable(offer).Tasks
+		if (tasks[0].MemoryBytes > 0) != want || (tasks[1].CpuPercent > 0) != want {
+			t.Errorf("at level %d, the log gets %v", level, tasks)
+		}
+	}
+}

@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/sys/unix"
+	"google.golang.org/protobuf/proto"
 
 	"hb/core"
 	"hb/core/config"
@@ -298,7 +299,24 @@ func (p *Policy) Offer() *wire.Offer {
 		}
 		o.Tasks = append(o.Tasks, def.Definition(name, def.digest()))
 	}
+	p.publishLimits(o)
 	return o
+}
+
+// publishLimits adds to an offer the limits on memory and CPU of as many tasks as it has room for.
+// They only inform submitters, and the cluster would refuse all of an offer that is too large.
+func (p *Policy) publishLimits(o *wire.Offer) {
+	const margin = 64 // for what the node adds, and the limits of one task
+	room := ledger.MaxOfferBytes - margin - proto.Size(o)
+	for _, d := range o.Tasks {
+		if room < 0 {
+			return
+		}
+		before := proto.Size(d)
+		def := p.byName[d.Name]
+		d.MemoryBytes, d.CpuPercent = uint64(def.MemoryBytes()), uint32(def.CPU)
+		room -= proto.Size(d) - before + 1 // its length may need another byte
+	}
 }
 
 // digest returns a hash by which members compare their definitions.

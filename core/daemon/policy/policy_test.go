@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"hb/core/config"
 	"hb/core/consensus/ledger"
 	"hb/core/daemon/resources"
@@ -202,5 +204,21 @@ func TestATaskThatNeedsMoreThanItsMemberHasCannotRunThere(t *testing.T) {
 	}
 	if len(o.Unable) != 1 || o.Unable[0].Why != "has 1 gpu, not 2" {
 		t.Errorf("it cannot run %v", o.Unable)
+	}
+}
+
+func TestLimitsDoNotMakeAnOfferTooLarge(t *testing.T) {
+	tasks := map[string]*config.Task{}
+	for i := range wire.MaxDefinitions {
+		tasks[fmt.Sprintf("task-%040d", i)] = &config.Task{Command: []string{"true"}, Idempotent: true, Memory: "64G", CPU: 400}
+	}
+	p := New(&Options{Dev: true, Config: config.Config{Tasks: tasks}}, func(bool, string) {})
+	offer := p.Offer()
+	offer.Node = 1
+	if size := proto.Size(offer); size > ledger.MaxOfferBytes || len(offer.Tasks) != len(tasks) {
+		t.Fatalf("the offer has %d tasks in %d bytes", len(offer.Tasks), size)
+	}
+	if first := offer.Tasks[0]; first.MemoryBytes != 64<<30 || first.CpuPercent != 400 {
+		t.Errorf("the first task is published as %v", first)
 	}
 }
