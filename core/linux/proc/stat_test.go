@@ -38,13 +38,14 @@ func TestOnlyAProcessThatHasNotRunYetIsStarting(t *testing.T) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		pid, deadline := cmd.Process.Pid, time.Now().Add(time.Minute)
+		pid := cmd.Process.Pid
+		poll, deadline := time.Tick(time.Millisecond), time.Now().Add(time.Minute)
 		for s, _ := StatOf(pid); !settled(s) || AnyStarting([]int{pid}); s, _ = StatOf(pid) {
 			if time.Now().After(deadline) {
 				t.Errorf("%q is still starting: %+v", script, s)
 				break
 			}
-			time.Sleep(time.Millisecond)
+			<-poll
 		}
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()

@@ -159,12 +159,12 @@ func TestTerminatingReachesEverythingOfATask(t *testing.T) {
 // the shell's signal handlers, and a signal that they catch is lost.
 func awaitProgram(t *testing.T, pid int, name string) {
 	t.Helper()
-	deadline := time.Now().Add(patience)
+	poll, deadline := time.Tick(time.Millisecond), time.Now().Add(patience)
 	for contentOf(fmt.Sprint("/proc/", pid), "comm") != name {
 		if time.Now().After(deadline) {
 			t.Fatalf("process %d has not executed %s", pid, name)
 		}
-		time.Sleep(time.Millisecond)
+		<-poll
 	}
 }
 
