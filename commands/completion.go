@@ -33,10 +33,11 @@ In ~/.config/fish/config.fish:
 
     hb completion fish | source
 
-Another program can get the same completions from hb completion words --
-WORDS..., where WORDS are the words that were typed after hb. hb completes the
-last word, and prints one candidate per line, followed by a tab and its meaning.
-If hb prints the line :files, file names are also valid at that place.`,
+To get the same completions in another program, run "hb completion words --
+WORDS...". WORDS is the command line so far, without the leading hb. hb
+completes the last word, and prints one candidate per line, followed by a tab
+and its meaning. An output line ":files" means that the last word can also be a
+file name.`,
 		Action: call.Action(1, runCompletion),
 	}
 }

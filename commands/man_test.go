@@ -29,7 +29,7 @@ func exitStatus() string {
 		text += "**" + c[0] + "**\n:   " + c[1] + "\n\n"
 	}
 	return text + "Commands that wait for a task (**run**, **submit --wait**, **tasks wait**) exit with the task's exit code, or with 128 plus the signal that ended it. If the result is unknown, they never exit 0. " +
-		"After ^C these commands end by the signal SIGINT, so that a bash script stops too. A shell shows that as exit code 130. They exit 141 if the program that reads their output has closed the pipe.\n"
+		"If you press ^C, these commands die of SIGINT, so a bash script that called them stops too. A shell shows that as exit code 130. The commands exit 141 if their output goes to a pipe that the reader has closed.\n"
 }
 
 const durationWords = "A *DURATION*, here and in hb.toml, is one or more numbers with units, like 500ms, 10s, 5m, 1h30m, 7d, 2w. A day has 24 hours.\n\n"
@@ -55,11 +55,11 @@ const fileWords = `# FILES
 $XDG_CONFIG_HOME/hb/hb.toml, $XDG_RUNTIME_DIR/hb/hb.sock, $XDG_STATE_HOME/hb
 :   configuration, socket and data of a node that another user runs
 
-Commands use the socket that --socket, HB_SOCKET or the configuration names. Without these, they try the socket of the user's own node first, and then /run/hb/hb.sock.
+Commands use the socket that is set by --socket, HB_SOCKET or the configuration. Without these, they try the socket of the user's own node first, and then /run/hb/hb.sock.
 `
 
 const viaWords = `# FROM ANOTHER MACHINE
-With --via a command uses the node of another machine, through ssh, with the rights of the user there:
+With --via, a command talks to the node of another machine through ssh. It has the rights of the user that you log in as:
 
     hb --via alice@web1 members
     export HB_VIA=alice@web1
@@ -70,13 +70,13 @@ wrong machine if you have forgotten that HB_VIA is set:
 
     hb --via alice@web1 drain web1
 
-Input, output and files also go through ssh. hb must be installed on that machine. The first command opens a connection, which later commands reuse for ten minutes. **hb-relay**(1) shows how to limit an ssh key to this use.
+Input, output and files also go through ssh. hb must be installed on the remote machine. The first command opens a connection, which later commands reuse for ten minutes. **hb-relay**(1) shows how to limit an ssh key to this use.
 `
 
 const apiWords = "# LOCAL API\nThe socket serves HTTP/1.1 with the JSON that --json prints; **hb-api**(7) lists the requests:\n\n" +
 	"    curl --unix-socket /run/hb/hb.sock http://hb/v1/members\n\n" +
-	"The section [socket] in **hb.toml**(5) sets who may use the API and these commands, and for what. Only the user who submitted a task, " +
-	"the user that it runs as, and administrators may read the files that were sent with the task and the files that it produced.\n"
+	"The section [socket] in **hb.toml**(5) sets what each user may do, through the API and through hb commands alike. A task's input and result files are private. Only the user who submitted the task, " +
+	"the user that it runs as, and administrators may read them.\n"
 
 // guides are the pages that are written by hand, as Markdown.
 var guides = []string{"hb-batch.7", "hb-benchmarks.7", "hb-concepts.7", "hb-design.7", "hb-guarantees.7", "hb-jobs.7", "hb-library.7", "hb-operations.7", "hb-security.7", "hb-tutorial.7", "hb-workers.7"}
@@ -114,14 +114,14 @@ func hbPage(app *cli.App) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "hb 1 \"\" \"hb\" \"User Commands\"\n==================================================\n\n")
 	fmt.Fprintf(&b, "# NAME\nhb - %s\n\n# SYNOPSIS\n**hb** [*FLAGS*] *COMMAND* [*ARGUMENTS*]\n\n# DESCRIPTION\n", app.Usage)
-	b.WriteString("hb turns Linux machines into one cluster. The members of the cluster find each other, detect failures and elect a leader. They run each task on the member that should finish it first, " +
-		"and run it again elsewhere if that member fails. All members hold the same replicated log of members, tasks, schedules, locks and values. " +
+	b.WriteString("hb turns Linux machines into one cluster. The members of the cluster find each other, detect failures and elect a leader. hb runs each task on the member that it expects to finish first. " +
+		"If that member fails, hb runs the task again elsewhere. All members hold the same replicated log of members, tasks, schedules, locks and values. " +
 		"You can add notes of your own to that log (**hb log append**). " +
 		"**hb demo** shows a cluster at work on one machine.\n\n" +
 		"Each command talks to one node, which these pages call *this node*. It is the node of the machine where you type the command, unless --socket or --via names another node.\n\n" +
 		"Commands print results on stdout and messages on stderr. Warnings are always printed, but tips appear only if stderr is a terminal. Flags may stand before or after a command and its arguments, but not after --.\n\n" +
-		"Tables and messages are for people, and their wording may change. Scripts can rely on exit codes, on the keys of **--json** and **-o jsonl**, " +
-		"on the order of the fields of **-o plain**, and on the kinds of events and the names of metrics. Later versions may add keys, fields, events and metrics, but do not change the existing ones.\n\n# COMMANDS\n")
+		"Tables and messages are for people, and their wording may change. Scripts can rely on these: exit codes, the keys in **--json** and **-o jsonl**, " +
+		"the order of the fields in **-o plain**, the kinds of events, and the names of metrics. Later versions may add keys, fields, events and metrics, but do not change the existing ones.\n\n# COMMANDS\n")
 	eachCategory(app.Commands, func(title string, commands []*cli.Command) {
 		fmt.Fprintf(&b, "## %s\n", title)
 		for _, c := range commands {

@@ -19,7 +19,7 @@ import (
 // StreamFlags returns the flags of the commands that stream or watch.
 func StreamFlags() []cli.Flag {
 	return []cli.Flag{
-		&cli.IntFlag{Name: "count", Usage: "end after `N` records"},
+		&cli.IntFlag{Name: "count", Usage: "exit after printing `N` entries or updates"},
 		&cli.DurationFlag{Name: "for", Usage: "end after `DURATION`"},
 		&cli.BoolFlag{Name: "no-reconnect", Usage: "end when the node stops, instead of waiting for its restart"},
 	}

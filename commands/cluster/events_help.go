@@ -5,20 +5,22 @@ import "hb/commands/call"
 const eventsHelp = `Prints events as they happen, one per line: time, kind, subject and detail. With
 --since or --until, hb prints past events in the order of their times, and then
 ends. Add -f to continue with new events. If the node restarts, hb events
-continues where it was, and does not repeat events from the replicated log.
+resumes where it left off. Events that come from the replicated log are not
+printed twice.
 
 ` + call.TimeHelp + `
 
 --brief gives a short history of the cluster. It leaves out the events of tasks
 and values. It also leaves out most events that only this node has observed,
-such as member-suspect. If the same thing happened to many members at once, they
-share one line:
+such as member-suspect. If the same thing happened to many members at once, hb
+prints one line for all of them:
 
     hb events --since yesterday --brief
 
-Each node keeps its last 5,000 to 10,000 events of tasks and values in memory.
-These include schedule-fired and schedule-skipped. The node stores all other
-events on disk for 30 days, up to 4 MiB, which is about 25,000 events.
+Events about tasks and values, including schedule-fired and schedule-skipped,
+are kept only in memory. Each node keeps the last 5,000 to 10,000 of them. The
+node stores all other events on disk for 30 days, up to 4 MiB, which is about
+25,000 events.
 
 KINDS OF EVENTS
 
@@ -52,26 +54,30 @@ KINDS OF EVENTS
     gap               some events before this time are missing; the detail says
                       why
 
-If events of a kind that you have selected with --kind may be missing, hb prints
-a gap event, even though you did not select that kind.
+--kind does not hide gaps. hb prints a gap event whenever some of the events
+that you have selected may be missing.
 
-Schedules use different names for the events of jobs. The event schedule-failed
-is called failing:NAME in hb schedule add --event, and comes only at the first
-failure after a success. To run a schedule at every failure, use failed:NAME.
+hb schedule add --event has its own names for some events. For example,
+schedule-failed is called failing:NAME there, and fires only at the first
+failure after a success. failed:NAME fires at every failure.
 
-The detail of agreed-down is the reason: crash (the member does not answer),
-unreachable (it lives, but the leader has no path to it, not even by a relay),
-unsteady (it was suspected repeatedly), shutdown (it was stopped), restart (it
-will be back in a moment, as in an upgrade), overdue (it was not back within
-five minutes), left or forgotten.
+The detail of an agreed-down event says why the member is down:
+
+    crash         it does not answer
+    unreachable   it is running, but the leader cannot reach it, even by a relay
+    unsteady      it was suspected repeatedly
+    shutdown      it was stopped
+    restart       it will be back in a moment, as in an upgrade
+    overdue       it did not come back from a restart within five minutes
+    left          it has left with hb leave
+    forgotten     it was removed from the cluster, as by hb forget
 
 An admin event names the user and the change. It is recorded when somebody
 changes a member's vote or tags, asks for another leader, creates or revokes a
-token, rotates the key, or sets, pauses or removes a schedule. With --kind
-admin, hb also prints the members that a user has drained, resumed, forgotten or
-taken out of the cluster. The cluster remembers the last thousand of these
-actions, so every node can print them, even if they happened before the node
-started:
+token, rotates the key, or sets, pauses or removes a schedule. --kind admin also
+shows when a user has drained, resumed or removed a member. The cluster
+remembers the last thousand of these actions, so every node can print them, even
+if they happened before the node started:
 
     hb events --kind admin --since 0
 
@@ -88,10 +94,10 @@ HB_EVENT_SUBJECT. If CMD fails, hb runs it again after a second. The pause
 doubles with each further failure, up to a minute. Later events wait meanwhile.
 
 With --cursor-file, hb stores in FILE the position of the last event that it has
-handled. If FILE does not exist yet, hb first stores its starting position
-there. The next hb events with that FILE continues from there, and misses no
-event that the node still has. If hb is stopped after CMD has run but before
-FILE is written, CMD gets that event twice.
+handled. If FILE does not exist yet, hb creates it at the start. When you run hb
+events again with the same FILE, it resumes at the stored position, and catches
+up on all events that the node still has. If hb is stopped after CMD has run but
+before FILE is written, CMD gets that event twice.
 
     hb events --kind agreed-down --detail crash --detail overdue \
         --cursor-file /var/lib/page/cursor --exec /usr/local/bin/page`

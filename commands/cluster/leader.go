@@ -22,9 +22,9 @@ func LeaderCommand() *cli.Command {
 		Name:  "leader",
 		Usage: "show which member leads, confirmed by a quorum",
 		Description: `Prints the leader: the member that orders all changes to the cluster and assigns
-its tasks. A majority of the voters confirms the answer while the command runs,
-so it is never out of date. Without a majority hb leader prints "unknown" after
-two seconds and exits 106.
+its tasks. hb asks a majority of the voters to confirm the answer, so the answer
+is never out of date. Without a majority hb leader prints "unknown" after two
+seconds and exits 106.
 
 With -q or --is-self, hb prints nothing. It exits 0 if this node is the leader,
 and 1 if it is not. If you want to run a command only on the leader, use hb

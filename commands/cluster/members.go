@@ -53,20 +53,21 @@ Below the table, hb prints on stderr the problems of the cluster and its
 members. If you select members, it prints only their problems. hb status also
 shows the problems of jobs.
 
-The JSON has two more keys. "blame" says who suspects a member, and why.
-"isolated" is true if this node hears no other member.
+The output of --json has two keys that the table lacks. "blame" says who
+suspects a member, and why. "isolated" is true if this node hears no other
+member.
 
-A machine that hb join has let in, but whose node has never reached the cluster,
-is pending. It is not a member yet, but its name is taken, and it can become a
+A machine is pending if it has run hb join, but its node has not contacted the
+cluster yet. It is not a member yet, but its name is taken, and it can become a
 member at any time until hb forget removes it. hb prints the names of pending
 machines below the table, and lists them with --status pending. In JSON they are
 under the key "pending".
 
 In the table, workers (hb help token create) follow the members, with the role
-worker and their POOL. The formats for scripts keep workers apart from members,
-because a worker chooses its own name and tags and could pose as a member. In
-JSON, workers are under the key "workers". The other formats for scripts list
-workers only with --workers.
+worker and their POOL. The output for scripts never mixes workers with members,
+because a worker chooses its own name and tags and could pose as a member.
+--json puts workers under the key "workers". -o plain and -o jsonl list workers
+only if you give --workers.
 
 --agreed shows the state that the majority has agreed on: up, down or left. A
 majority of the voters confirms that the list is current. If no majority

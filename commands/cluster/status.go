@@ -23,9 +23,9 @@ func StatusCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "status",
 		Usage: "show the state of this node and its cluster on one page",
-		Description: `Describes this node and what it knows of its cluster: the leader, how much of
-the replicated log it has applied, and how many voters the cluster can still
-lose. HEALTH is one of these words:
+		Description: `Describes this node and its view of the cluster. It shows the leader, how far
+this node has got in the replicated log, and how many more voters may fail.
+HEALTH is one of these words:
 
     healthy     none of the following applies
     degraded    a member is missing or suspect, cannot start tasks or does not

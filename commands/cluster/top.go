@@ -24,8 +24,8 @@ progress of running lists. Each member has a row with its stress (0 is idle,
 the number of log entries that it has yet to apply.
 
 Below the members are recent events and, if there is room, the newest tasks. hb
-top leaves out the events of tasks, and shows only the newest schedule-fired and
-schedule-skipped events. hb events shows all events.
+top hides events about tasks. Of the schedule-fired and schedule-skipped events,
+it shows only the newest. hb events shows all events.
 
 Press q to quit, and ? for a list of all keys. Press / to show only the members
 whose row has certain words, such as dead, zone=a or web1. If there are more

@@ -42,8 +42,9 @@ user may see with other hb commands.
 
 hb web serves the page on 127.0.0.1 until you press ^C, or until the page has
 been closed for an hour. If there is no browser (no xdg-open, or no display), hb
-web only prints the link. The link works once, in one browser. If somebody uses
-it again, hb web prints a new link.
+web only prints the link. The link can be used only once, and gives access to
+that one browser. If somebody tries the used link again, hb web prints a new
+link on your terminal.
 
 To open the page on a phone, or on another machine without hb, forward a port
 with ssh, as in the last example, and open the link there.

@@ -23,8 +23,8 @@ func SimulateCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "simulate",
 		Usage: "measure failure detection and scheduling in simulated clusters",
-		Description: `Runs the code of hb's nodes on a simulated network and clock. The same seed
-gives the same output, byte for byte.
+		Description: `Runs the code of hb's nodes on a simulated network and clock. The same random
+seed (--seed) gives the same output, byte for byte.
 
 Examples:
 
@@ -47,7 +47,8 @@ living member, how many packets this takes, and how fast the news spreads.
 --detector, --nodes and --loss accept several values, separated by commas or in
 repeated flags; each combination gets a row.
 
-Times are in periods (--period). The columns:
+Times are given in periods. A period is the interval between two probes or
+heartbeats of a member (--period). The columns:
 
     DETECTED  the average time from a crash until a member suspects the crashed
               member. The next columns are about the same time: its 99th
@@ -67,17 +68,19 @@ Times are in periods (--period). The columns:
               and THEORY is the expected value of ALL
 
 By default the whole machine crashes, and is silent. With --refuse, only the
-node's process crashes, and its machine stays up. The machine then refuses
-packets for the node, and closes the node's connections. Three other members
-keep such a connection open in order to notice a crash at once. --exit sets how
-long the machine needs to clean up the crashed process. --processors and
---handling simulate a cluster whose members all run on one machine, as in tests.
+node's process crashes, and its machine stays up. The kernel then rejects
+packets for the node, and closes the node's connections. Each node has
+connections to three other members for just this purpose, so these three notice
+the crash at once. --exit sets how long the kernel takes to close the
+connections of the crashed process. --processors and --handling simulate a
+cluster whose members all run on one machine, as in tests.
 
 --pure leaves out everything that hb adds to the published algorithms, so the
-results must match the theory. SWIM then runs in synchronous rounds with random
-targets, as in the analysis of the SWIM paper. If false suspicions are too rare
-to count, the simulator drops more packets than --loss says, and scales the
-results to correct for that. COUNT is then marked with an asterisk.
+results must match the theory. The detector swim then probes random members in
+synchronous rounds, as the analysis in the SWIM paper assumes. If false
+suspicions are too rare to count, the simulator drops more packets than --loss
+says, and scales the results to correct for that. COUNT is then marked with an
+asterisk.
 
 With --config FILE, the simulation uses the keys "kind", "spread" and "period"
 under [detector] in FILE, unless a flag overrides them.

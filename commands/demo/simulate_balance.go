@@ -24,8 +24,8 @@ speeds, and compares the result with simpler policies and with the optimum:
     MAKESPAN   the time until all tasks have ended
     BOUND      a time that no policy can beat. It is the total work divided by
                the total speed, or the time that the largest tasks take on the
-               fastest cores. If tasks arrive over time, the same is computed
-               from each arrival on, for the tasks that are still to come
+               fastest cores. If tasks arrive over time, hb computes this bound
+               at each arrival, for the tasks that arrive from then on
     OVER       MAKESPAN divided by BOUND, on average; WORST is the worst run
     LEARNING   only with learned estimates: MAKESPAN divided by the best average
                that a policy can reach if it learns the length of a task only
@@ -35,20 +35,20 @@ speeds, and compares the result with simpler policies and with the optimum:
 
 A task takes ten seconds on average on a core of speed 1. Each member has the
 number of cores that --slots gives. The speeds of the members are spread evenly
-over the range of --speeds. Members report their load at the interval of
---stale.
+over the range of --speeds. --stale sets how often the members report their
+load.
 
-With --estimates known, each task states its size, and --error sets how wrong
-that statement is. With --estimates learned, each task has one of ten names
-instead, and the scheduler learns a size for each name. To make that realistic,
-tasks with the same name vary in size by about 20 %, and members misjudge their
-own speed by about as much.
+With --estimates known, each task comes with an estimate of its size, and
+--error sets how inaccurate these estimates are. With --estimates learned, each
+task has one of ten names instead, and the scheduler learns a size for each
+name. To make that realistic, tasks with the same name vary in size by about a
+fifth, and members misjudge their own speed by about as much.
 
 With --others, other programs use a share of each member, and that share changes
 now and then. --straggler slows one member down when a third of the run is over.
 BOUND then assumes a scheduler that notices the slowdown at once. The column
-SPARED says how many load reports the slow member sent before it got no more
-tasks.
+SPARED shows how quickly the scheduler reacts: it counts the load reports that
+the slow member sent between its slowdown and its last new task.
 
 Each task takes one core, unless --needs says otherwise. --has says what each
 member has besides cores. With these flags, BOUND depends on the scarcest
@@ -57,8 +57,8 @@ resource.
 The policies first-fit and best-fit keep one queue for all members, and always
 know each member's free resources. The policy first-fit gives a task to the
 first member that has room for it. The policy best-fit gives a member the task
-that best fills that member's free resources. The other policies, except hb,
-assign each task when it arrives.
+that best fills that member's free resources. The policies random, round-robin,
+least-loaded and two-choices assign each task as soon as it arrives.
 
 Some flags take several values. Separate them with commas, or write "all" for
 every possible value.

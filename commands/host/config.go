@@ -41,10 +41,10 @@ Examples:
 
     hb config check hb.toml`},
 			{Name: "reload", Usage: "make this machine's node read its configuration again", Action: call.PlainAction(0, runConfigReload),
-				Description: `Makes the node on this machine read hb.toml and hb.d again, and waits until the
-new settings are in effect. It works with and without systemd, and only for
-administrators. Running tasks are not affected. It prints the keys that have
-changed, and those that need a restart of the node:
+				Description: `Makes the node on this machine reread hb.toml and the files in the directory
+hb.d, and waits until the new settings are in effect. It works with and without
+systemd, and only for administrators. Running tasks are not affected. It prints
+the keys that have changed, and those that need a restart of the node:
 
     applied: tasks.backup
     needs a restart: node.bind

@@ -30,29 +30,33 @@ const ephemeralHelp = `THROWAWAY WORKERS
 
 --ephemeral runs a throwaway worker, and needs neither root nor hb join. Put a
 join token for workers into HB_JOIN_TOKEN, or set that variable to @FILE to read
-the token from a file. It joins under a unique name, through the member that
---seed names. It ignores the default hb.toml. It keeps its files in a private
-temporary directory, which it creates in DIR if you give --data DIR.
+the token from a file. The worker gives itself a unique name, and joins through
+the member that you name with --seed. The worker ignores the default hb.toml. It
+keeps its files in a private temporary directory, which it creates in DIR if you
+give --data DIR.
 
 Such a worker runs any command that is submitted to its pool, as the user who
-started the worker. So everybody who may submit tasks can use that account, and
-can read the token.
+started the worker. So everybody who may submit tasks can act as that user, and
+can read the join token.
 
 On SIGTERM, SIGINT, SIGHUP or SIGUSR1 the worker ends its tasks, leaves the
 cluster and deletes its directory. If some results exist only on this machine,
-it keeps the directory and prints its path. If the worker is killed, the cluster
-forgets it after the token's --forget-after. If the token has none, that takes
-ten minutes or the token's --down-after, whichever is longer.
+it keeps the directory and prints its path.
 
-The worker also stops in this way after ten minutes without a leader, and then
-exits 69. If tasks are still running, it waits an hour instead of ten minutes.
-It always waits at least a minute longer than the token's --down-after.
+If the worker is killed, the cluster removes it after the --forget-after time of
+its join token. For a token without --forget-after, the cluster waits ten
+minutes, or the token's --down-after time if that is longer.
+
+If the worker cannot reach a leader for ten minutes, it ends its tasks, cleans
+up and exits 69. While tasks are running, it keeps trying for an hour instead. A
+long --down-after in the token extends both limits, to that time plus one
+minute.
 
 With --idle-exit, any worker stops with exit code 0 once it has had no task for
-DURATION. A worker with --ephemeral then also leaves the cluster. A worker does
-not count as idle until it has handed all its results over to the members,
-except for files that it has no permission to read.
-hb-workers(7) has recipes for autoscalers, spot machines and Slurm.`
+DURATION. A worker with --ephemeral then also leaves the cluster. A worker
+counts as idle only after it has copied all its results to the members. It does
+not wait for files that it has no permission to read. hb-workers(7) has recipes
+for autoscalers, spot machines and Slurm.`
 
 // uniqueLength is how many random characters end the name of an ephemeral worker.
 const uniqueLength = 8

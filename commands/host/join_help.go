@@ -1,14 +1,14 @@
 package host
 
 const joinHelp = `Makes this machine a member of a cluster. You need a join token, which hb init
-or hb token create prints on a member. hb join shows the token to a member, gets
-credentials in return, and writes the credentials and hb.toml. A token that was
-created with --worker makes this machine a worker instead (hb help token
-create).
+or hb token create prints on a member. hb join sends the token to a member, and
+gets credentials in return. It then saves the credentials, and writes hb.toml. A
+token that was created with --worker makes this machine a worker instead (hb
+help token create).
 
 To hide the token from other users of this machine, pass it on stdin (-), in a
-file (@FILE) or in HB_JOIN_TOKEN. hb join shows the token only to a member that
-proves that it belongs to the token's cluster.
+file (@FILE) or in HB_JOIN_TOKEN. Before hb join sends the token, the member
+must prove that it belongs to the cluster that issued the token.
 
 FINDING A MEMBER
 
@@ -22,7 +22,8 @@ until that time is over, so that you can set up all machines at the same time.
 
 A worker that cannot connect directly uses the HTTP proxy in HTTPS_PROXY, unless
 NO_PROXY names the member. hb join stores these two variables with the
-credentials, so that the node uses them, too. A member uses no proxy.
+credentials, so that the node uses them, too. Only workers use a proxy; members
+always connect directly.
 
 JOINING AGAIN
 
@@ -30,27 +31,29 @@ You can safely repeat hb join. A machine counts only once against a token's
 --uses, however often it joins.
 
 On a machine that already has credentials, hb join asks the cluster whether the
-machine is a member. If it is, hb join changes nothing and exits 0. If no member
-can be asked, hb join says so and exits 0.
+machine is a member. If it is, hb join changes nothing and exits 0. If it cannot
+reach any member to ask, it says so, and still exits 0.
 
-If the cluster was restored from a backup, or if all members that the machine
-knew have been replaced, the machine's copy of the log is of no more use. hb
-join then moves that copy out of the way, and the machine joins again under its
-old ID. If the node is running, it pauses meanwhile and then continues by
+The machine's copy of the log becomes useless when the cluster is restored from
+a backup, or when all members that the machine knew have been replaced. In these
+cases hb join moves the copy aside, and the machine joins again under its old
+ID. You need not stop the node: it pauses during the join, and then continues by
 itself.
 
-On a worker, a repeated hb join gives the worker the rights of the token. If the
-token is expired, used up or revoked, the worker keeps its present rights. hb
-join then warns and exits 0, so that a boot script can run it at every boot.
+If you run hb join again on a worker, the worker gets the rights that the new
+token grants, such as access to secrets. If the token is expired, used up or
+revoked, the worker keeps its present rights. hb join then warns and exits 0, so
+that a boot script can run it at every boot.
 
 You need not run hb join if a member's certificate has expired while the machine
-was off. The node renews the certificate when it starts.
+was off. When the node starts, it gets a new certificate by itself, without a
+token.
 
-A machine that hb forget has removed joins as a new member. If you ran hb init
-on a machine by mistake, stop its node and run hb join. That works as long as
-the cluster that you created by mistake has no other member, no task and no
-schedule. In both cases hb keeps the old files in the data directory, under
-aside-N and similar names.
+If a machine was removed with hb forget, hb join makes it a new member. If you
+ran hb init on a machine by mistake, stop its node and run hb join. That works
+as long as the accidental cluster has no other member, no task and no schedule.
+hb deletes nothing in either case: it moves the old files to subdirectories of
+the data directory, with names like aside-1.
 
 CLONED MACHINES
 
@@ -59,17 +62,17 @@ With --new-machine the clone joins as a new member with new keys, and hb sets
 the original's keys and data aside. hb also removes the original's name and
 advertised address from hb.toml, unless somebody has edited that file.
 
-hb does not recognise every clone. If it has not recognised a clone, give the
-clone a name that differs from the original's. Otherwise --new-machine has no
-effect.
+hb does not detect every clone. On a clone that it has not detected,
+--new-machine works only if the clone's name differs from the original's. So
+give the clone its own name, with --name.
 
 REPLACING A DEAD MEMBER
 
-With --replace, hb forgets a dead member that has this machine's name. The new
-member starts without the old member's tags, and is not drained, promoted or
-demoted even if the old one was. hb prints the settings that are lost in this
-way. With --timeout, hb waits until the cluster has noticed that the old machine
-is down.
+With --replace, this machine takes the place of a dead member with the same
+name, and hb removes the dead member as hb forget would. The new member inherits
+no settings: neither the old member's tags, nor the effect of hb drain, hb
+voters promote or hb voters demote. hb prints which settings are lost. With
+--timeout, hb waits until the cluster has noticed that the old machine is down.
 
 EXIT CODES
 

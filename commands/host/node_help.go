@@ -3,8 +3,8 @@ package host
 const nodeHelp = `Runs a node in the foreground until it gets SIGTERM or SIGINT. The node then
 stops in an orderly way. If it is the leader, it makes another member leader. It
 ends its tasks (SIGTERM, and SIGKILL after 30 s), writes its data to disk and
-exits. The machine stays a member of the cluster. Each task that was ended here
-runs again on another member, except that tasks with --once are cancelled.
+exits. The machine stays a member of the cluster. The interrupted tasks run
+again on other members. A task with --once is cancelled instead.
 
 A node reads hb.toml. It needs the credentials that hb init or hb join has
 written to its data directory. Without them it exits 78.
@@ -29,14 +29,16 @@ shell how to reach it:
 RESTARTS
 
 A separate process, the runner, runs the tasks. So the tasks continue if the
-node is killed. They also continue if you end the node with SIGUSR1 in order to
-start it again, as for an upgrade. When the node starts again, it finds the
-tasks, their output and their results.
+node is killed. To restart the node without ending its tasks, for example for an
+upgrade, stop it with SIGUSR1. When the node starts again, it finds the tasks,
+their output and their results.
 
-If no node starts again, the tasks run to their end. Under systemd you can end
-them with systemctl stop 'hb-tasks-*.scope'. There are two exceptions. The
-runner of a --dev node ends its tasks after a minute without a node. Any runner
-ends its tasks at once if the node's data directory is gone or was temporary.
+If you do not start the node again, the tasks still run to completion. Under
+systemd you can end them with systemctl stop 'hb-tasks-*.scope'.
+
+In two cases the runner ends the tasks by itself. The runner of a --dev node
+ends its tasks after a minute without a node. Any runner ends its tasks at once
+if the node's data directory is gone or was temporary.
 
 If the runner is killed, its tasks die with it. The node reports them as lost,
 and the cluster runs them again, except those with --once.
@@ -56,9 +58,9 @@ CLONED MACHINES
 
 The data directory records three facts about the machine: its machine ID, its
 hardware UUID and its host name. If one of them has changed, the node records
-the new value. If two have changed, the machine may be a clone that has the keys
-of a member. The node then starts, but contacts nobody and runs nothing. hb
-status, hb check and hb doctor say so.
+the new value. If two or more have changed, the machine may be a clone of a
+member, with that member's keys. The node then starts, but contacts nobody and
+runs nothing. hb status, hb check and hb doctor say so.
 
 If the machine is a clone, run hb join --new-machine TOKEN on it. If it is the
 old machine with new hardware, run hb recover --same-machine. In both cases the
@@ -71,14 +73,14 @@ for clones.
 
 RELOADS AND SYSTEMD
 
-hb config reload and SIGHUP make the node read hb.toml again. hb.toml(5) says
-which keys need a restart instead. A --dev node that has no hb.toml to read
-exits on SIGHUP instead.
+hb config reload and SIGHUP make the node read hb.toml again. Some keys take
+effect only after a restart; hb.toml(5) marks them. A --dev node without a
+configuration file exits on SIGHUP.
 
 Under systemd the node reports its readiness and status, and answers the
 watchdog. Tasks continue across systemctl reload hb and systemctl restart hb. If
-a unit of yours needs the cluster and not only the node, let it wait for
-hb-online.target.
+one of your units needs a working cluster, and not just a running node, order it
+after hb-online.target.
 
 THE SOCKET
 

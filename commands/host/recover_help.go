@@ -14,40 +14,44 @@ CHOOSING THE LOG
 
 To lose as little as possible, start from the most recent log. Pass the data
 directories of other surviving members, or copies of them, as arguments. Members
-that never voted have a log, too. hb recover compares the logs by the term and
-index of their last entry, says which log is the most recent, and uses it. If
-you cannot copy the directories, run hb recover --dry-run on each machine and
-compare the numbers yourself.
+that never voted have a log, too. hb recover compares the last entry of each
+log, by its term and its index. It says which log is the most recent, and uses
+that log. If you cannot copy the directories, run hb recover --dry-run on each
+machine, and compare the terms and indexes yourself.
 
-hb recover refuses to run if a node is running on one of the directories. It
-also refuses if you give it the directories of a majority of the voters, because
-you could start those voters instead. --force overrides that.
+hb recover refuses to run if a node is running on one of the directories.
+
+If the directories that you give belong to a majority of the voters, you need no
+recovery: start those voters instead, and nothing is lost. hb recover then
+refuses to run, unless you give --force.
 
 If this node is already the single voter, as in a cluster of one or two
-machines, hb recover changes nothing. Such a voter needs a recovery in one case:
-when its disk was put back to an earlier copy. Then run hb recover --force
-before you start the node, so that fencing tokens keep rising and no task with
---once runs twice.
+machines, hb recover changes nothing. A single voter needs a recovery only if
+its disk was rolled back, for example to a VM snapshot. In that case, run hb
+recover --force before you start the node. Otherwise hb could reuse old fencing
+tokens, or run a task with --once a second time.
 
 TASKS AND SCHEDULES
 
-A task that is still open in the recovered log may in fact have run. So open
-tasks with --once end as unknown, unless their start time is still to come.
-Schedules with --once skip the times that they have missed. hb recover lists
-these tasks and schedules, and the tasks that will run again.
+The recovered log may show a task as unfinished although the task has already
+run. hb therefore does not start an unfinished task that has --once, and gives
+it the status unknown. The exception is a task whose --at or --in time is still
+in the future. Schedules with --once skip the times that they have missed. hb
+recover lists these tasks and schedules, and the tasks that will run again.
 
 ` + pausedHelp + `
 
 THE OTHER MEMBERS
 
-Set this machine's clock before you recover. New fencing tokens must be greater
-than all tokens from before the recovery, and hb uses the current time to ensure
-that.
+Make sure that this machine's clock is correct before you recover. New fencing
+tokens must be greater than all tokens from before the recovery, and hb uses the
+current time to ensure that.
 
-The recovered cluster keeps its identity, but its log starts a new epoch. The
-cluster refuses members that still have a log of the old epoch, because their
-logs may differ from the recovered one. On each of these members, stop the node,
-run this command, and start the node again:
+The recovered cluster is still the same cluster, but its log starts a new epoch
+(a counter that rises with each recovery). The cluster refuses members that
+still have a log of the old epoch, because their logs may differ from the
+recovered one. On each of these members, stop the node, run this command, and
+start the node again:
 
     hb recover --rejoin --yes
 
@@ -63,17 +67,18 @@ and tokens become invalid. In that case, do not use hb recover --rejoin. Run hb
 token create on this machine, and hb join with that token on each other
 surviving member. The members keep their IDs, tasks and tags.
 
---new-authority replaces the authority on purpose. Use it if no member holds the
-key any more (hb check reports this), or if someone may have read a voter's
-disk. Stop all other members first. Members that were forgotten stay out of the
-cluster.
+--new-authority creates a new authority even if this node has the old key. Use
+it if no member holds the key any more (hb check reports this), or if someone
+may have read a voter's disk. Stop all other members first. Members that were
+forgotten stay out of the cluster.
 
 AN ENTRY THAT HB CANNOT APPLY
 
 --before is for a cluster whose nodes have stopped because a bug keeps hb from
 applying a log entry. The nodes print the number of that entry when they stop.
-Try another version of hb first, which loses nothing. Otherwise stop all
-members, and run this command on one voter (it also works on a single voter):
+First try another version of hb: if that version can apply the entry, you lose
+nothing. Otherwise stop all members, and run this command on one voter, even if
+it is the only one:
 
     hb recover --before 4711
 
@@ -84,9 +89,9 @@ commands that remove them once more.
 
 The cluster starts paused, so no task starts, and no schedule reacts to its time
 or event. Remove whatever caused the entry, such as a schedule, and then run hb
-resume --cluster. The other members rejoin as described above, and need hb 0.7
-or later. Without --before, hb recover refuses a log that has such an entry. See
-hb-operations(7).
+resume --cluster. On the other members, run hb recover --rejoin as described
+above. They need hb 0.7 or later. Without --before, hb recover refuses a log
+that has such an entry. See hb-operations(7).
 
 NEW HARDWARE
 
@@ -97,5 +102,5 @@ confirmation. If the node is running, it then continues by itself. Never start
 hb on the old hardware again, because both machines would have the same
 identity.
 
-You do not need --same-machine after an ordinary recovery or after hb snapshot
-restore, because both also mark this machine as the original.`
+An ordinary recovery and hb snapshot restore also mark this machine as the
+original, so you do not need --same-machine after them.`

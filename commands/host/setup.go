@@ -78,14 +78,14 @@ func addressFlags() []cli.Flag {
 const setupHelp = `FILES AND THE SERVICE
 
 hb writes the values of the flags to hb.toml. If that file exists already and
-contradicts a flag, hb exits 65. Additional seeds in the file do not count as a
-contradiction. The credentials go to the data directory, where only the owner of
-that directory can read them.
+conflicts with a flag, hb exits 65. It is no conflict if the file lists more
+seeds than you gave with --seed. The credentials go to the data directory, where
+only the owner of that directory can read them.
 
 If systemd has the unit hb.service, hb enables and starts it. Without that unit,
 or with --no-start, hb prints on stderr the command that starts the node.
 
-If root runs the node, tasks run as the user hb unless hb.toml names another
+If the node runs as root, tasks run as the user hb, unless hb.toml names another
 user. The packages create the user hb. If it does not exist, create it with
 useradd --system hb.`
 

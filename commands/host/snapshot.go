@@ -39,8 +39,8 @@ func SnapshotCommand() *cli.Command {
 one entry of the replicated log: members, tasks, schedules, locks, values and
 settings. The snapshot includes the --send files and the --each list of every
 schedule. It also includes the files and lists of open tasks, up to 256 MiB in
-total. If there are more, it leaves out the largest. Nodes keep snapshots of
-their own; these commands are for backups outside the cluster.
+total. Above that limit, the largest of them are left out. Nodes keep snapshots
+of their own; these commands are for backups outside the cluster.
 
 Examples:
 
@@ -60,9 +60,9 @@ cluster has no majority of the voters, you can save a snapshot only with
 
 A snapshot is partial if this node cannot get some files, or some records of
 ended tasks. It is also partial if the files of open tasks exceed 256 MiB. A
-partial snapshot has everything else, and hb saves it with a warning. If FILE
-already holds a snapshot that may contain the missing data, hb keeps the old
-snapshot as FILE.before-N.
+partial snapshot has everything else, and hb saves it with a warning. An older
+snapshot in FILE may have the data that the new one lacks. In that case hb keeps
+the older snapshot as FILE.before-N.
 
 Examples:
 
@@ -105,24 +105,26 @@ but still have the disk of any member, hb recover loses less.
 Restore a snapshot on one machine only. Two restored nodes would be two clusters
 with the same identity.
 
-A task that is open in the snapshot may have run since. hb lists these tasks on
-stderr before it asks for confirmation. Open tasks with --once end as unknown,
-unless their start time is still to come; hb tasks retry runs such a task again.
-All other open tasks run again. Schedules catch up on the runs that were due
-since the snapshot, unless they have --once.
+The snapshot may show a task as unfinished although the task has run since. hb
+lists the unfinished (open) tasks on stderr before it asks for confirmation. An
+open task with --once is not started, and gets the status unknown; you can run
+it with hb tasks retry. The exception is a task whose --at or --in time is still
+in the future. All other open tasks run again. Schedules catch up on the runs
+that were due since the snapshot, unless they have --once.
 
 ` + pausedHelp + `
 
 If the data directory holds older data of the same cluster, hb moves that data
 to the subdirectory before-N. If it holds data of another cluster, hb exits 65.
 
-The restored cluster keeps its identity, but its log starts a new epoch. The
-cluster refuses each member that still has data of an older epoch. Run hb
-recover --rejoin on such a member to move that data aside.
+The restored cluster is still the same cluster, but its log starts a new epoch
+(a counter that rises with each restore). The cluster refuses each member that
+still has data of an older epoch. Run hb recover --rejoin on such a member to
+move that data aside.
 
-Set this machine's clock before you restore. New fencing tokens must be greater
-than all earlier ones, even if the same snapshot was restored before, and hb
-uses the current time to ensure that.
+Make sure that this machine's clock is correct before you restore. New fencing
+tokens must be greater than all earlier ones, even if the same snapshot was
+restored before, and hb uses the current time to ensure that.
 
 If this machine lacks the key of the cluster's certificate authority, as a new
 machine does, hb creates a new authority. Every other machine must then run hb

@@ -52,8 +52,9 @@ down for DURATION, the cluster removes it automatically. Unlike hb forget, this
 removal does not revoke the token, so the next machine can still use it. Choose
 a DURATION that is longer than a reboot takes.
 
-The cluster does not remove a machine while it is a voter. It first gives the
-vote to another member, and keeps the machine if no member can take the vote.
+The cluster does not remove a machine while it is a voter. It first moves the
+vote to another member. If no member can take the vote, the machine stays in the
+cluster.
 
 A temporary machine stores the token with its credentials. If the machine comes
 back after its removal and the token is still good, it joins again by itself, as
@@ -67,15 +68,15 @@ has no log, no vote and no open port. It only needs to reach the TCP port of one
 member (hb-workers(7)).
 
 A worker gets the tasks that are submitted with --pool POOL. If its token has
---any-task, it also gets tasks without --pool. Even then it does not get hb
-copy, tasks with --on or --all, or the commands of --on-failure. In any case a
+--any-task, it also gets tasks without --pool. --any-task does not extend to hb
+copy, to tasks with --on or --all, or to --on-failure commands. In any case a
 worker runs only what its own hb.toml allows.
 
-Few commands work on a worker. hb status, check, doctor, members, wait ready,
-tag, drain, resume and leave apply to that worker alone. hb get can read the
-values that the token's --values allows. The worker refuses all other commands,
-even if a task runs them. To change a worker's rights, run hb join on the worker
-with another token of its pool.
+Few commands work on a worker. These commands work, but cover only the worker
+itself: hb status, check, doctor, members, wait ready, tag, drain, resume and
+leave. hb get can read the values that the token's --values allows. The worker
+refuses all other commands, even if a task runs them. To change a worker's
+rights, run hb join on the worker with another token of its pool.
 
 Examples:
 

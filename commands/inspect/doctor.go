@@ -30,8 +30,8 @@ func DoctorCommand() *cli.Command {
 		ArgsUsage: "[HOST[:PORT]]",
 		Description: `Checks everything that a node needs: configuration, data directory and disk,
 credentials, socket, interfaces, ports, addresses, this machine's firewall and
-the local network. It also checks the settings of NFS and logind that
-hb-batch(7) asks for. For each problem it says why it matters and what to do.
+the local network. It also checks whether NFS and logind are set up as
+hb-batch(7) recommends. For each problem it says why it matters and what to do.
 
 If a node is running, hb doctor adds the problems that hb status shows, and
 checks whether each member answers over UDP and TCP. If a link is broken, it
@@ -43,17 +43,16 @@ machine joins, or when hb join has failed. With HOST[:PORT] it contacts that
 member as hb join would. With --token it also asks that member whether the token
 is valid.
 
-Run it as root to see more: firewalls, other machines with a member's IPv4
-address, and files and processes of other users. If the node runs as a different
-user than you, hb doctor still checks it, and lists the checks that it had to
-skip for lack of permission.
+As root, hb doctor can check more: the firewall rules, whether another machine
+uses a member's IPv4 address, and the files and processes of other users. If the
+node runs as a different user than you, hb doctor still checks it, and lists the
+checks that it had to skip for lack of permission.
 
 hb doctor rates each finding as ok, note, warn or bad, and exits 1 if any
-finding is rated warn or bad. It rates the problems of jobs, such as a failed
-schedule, only as notes. With -o plain each line has an ID, the severity, the
-problem, why it matters and what to do. The IDs do not change between versions.
-For a problem that the node reports, the ID is the problem's code in
-hb-problems(7).
+finding is rated warn or bad. A problem with a job, such as a failed schedule,
+is only a note. With -o plain each line has an ID, the severity, the problem,
+why it matters and what to do. The IDs do not change between versions. For a
+problem that the node reports, the ID is the problem's code in hb-problems(7).
 
 Examples:
 

@@ -28,10 +28,10 @@ schedules, locks, values and notes, in the order on which the members agree. For
 the output of tasks, see hb logs. The node's own messages are in the system
 journal.
 
-Each line has the entry's index, its term (the number of the election period),
-its time and the change. hb log starts at the oldest entry that this node still
-has, or at --from. It ends at the last entry that the node has applied. A
-terminal shows at most three lines of an entry.
+Each line shows the entry's index, its term (a counter that rises with each
+election), its time and the change. hb log starts at the oldest entry that this
+node still has, or at --from. It ends at the last entry that the node has
+applied. A terminal shows at most three lines of an entry.
 
 A node deletes old entries. If an entry that hb log should print is gone, hb log
 says so on stderr and continues. With --json, the first entry after such a gap
@@ -39,9 +39,9 @@ has the key "missing_from". A note that is not valid UTF-8 is encoded in base64
 in the JSON.
 
 The log also holds requests that the cluster has refused. Their lines end with
-(refused). If a request is too old for the node to know its outcome, its line
-ends with (outcome unknown). With --json, the key "outcome" has the same
-information.
+(refused). For an old request, the node may no longer know whether it was
+accepted or refused. Its line then ends with (outcome unknown). With --json, the
+key "outcome" has the same information.
 
 Examples:
 
@@ -66,9 +66,9 @@ Examples:
 			Name:  "status",
 			Usage: "show how far the log of each member is",
 			Description: `Asks each living member how much of the log it has. COMMITTED is the last entry
-that the member knows to be committed. APPLIED is the last entry that it has
-applied, and LAG is the difference between the two. LOG is the range of entries
-that it stores, and SNAPSHOT is the last entry in its newest snapshot.
+that the member knows to be committed. APPLIED is the last entry that has taken
+effect on that member, and LAG is COMMITTED minus APPLIED. LOG is the range of
+entries that it stores, and SNAPSHOT is the last entry in its newest snapshot.
 
 If a member does not answer within a second, its row shows the last values that
 it has reported. If there are more than 50 members, a terminal shows only the

@@ -40,11 +40,12 @@ packets if there are very many targets.
                 hb needs 1280 bytes
     VIA         the round-trip time through other members
 
-OUT, BACK and LARGE need a member that runs hb 0.3 or later. With --count the
-table ends with a summary, also after Ctrl-C. The exit code is 0 if all targets
-answered over both UDP and TCP, else 1. If there are more than 50 targets, a
-terminal shows only the targets that have a problem. With -o plain the columns
-are TARGET, UDP, TCP and VIA; the JSON has all figures.
+hb can measure OUT, BACK and LARGE only if the target is a member with hb 0.3 or
+later. With --count the table ends with a summary, also after Ctrl-C. The exit
+code is 0 if all targets answered over both UDP and TCP, else 1. If there are
+more than 50 targets, a terminal shows only the targets that have a problem.
+With -o plain the columns are TARGET, UDP, TCP and VIA; the JSON has all
+figures.
 
 TESTING ALL LINKS
 
@@ -52,12 +53,12 @@ TESTING ALL LINKS
 same time. Each cell of the table is about the packets from the row's member to
 the column's member. It shows the round-trip time if both directions work. It
 shows "arrive" if only this direction works, "lost" if this direction does not
-work, and "unknown" if neither member could tell. A cell also says if 5% or more
-of the packets are lost, or if large packets are lost.
+work, and "unknown" if neither member could tell. A cell also shows packet loss
+of 5% or more, and the loss of large packets.
 
 Problems are listed below the table, and the exit code is 1 if there are any.
-Dead members are listed, but not tested. With --count, the table shows the sum
-of all probes, followed by a summary of each direction.
+Dead members are listed, but not tested. With --count, the table combines all
+rounds, and hb then prints a summary for each direction of each link.
 
 With more than 16 members, hb prints a line for each member instead of the
 table. A terminal then shows only the members that lose packets. If the cluster
@@ -65,8 +66,8 @@ has more than 128 members and you name none, only a sample takes part. The
 sample consists of the members with a problem, the voters, and a different
 selection of the other members each time.
 
-The mesh tests only UDP. For TCP, it only repeats the broken links that hb
-status already reports. To test all TCP links of a member, run hb probe on that
+The mesh tests only UDP. It lists a broken TCP link only if hb status already
+knows about that link. To test all TCP links of a member, run hb probe on that
 member.
 
 FINDING NODES

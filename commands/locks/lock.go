@@ -36,10 +36,10 @@ func LockCommand() *cli.Command {
 			serviceFlag(),
 			&cli.StringSliceFlag{Name: "address", Usage: "while this machine holds the lock, give it `ADDRESS/BITS@INTERFACE`; can be repeated"},
 			&cli.StringFlag{Name: "check", Usage: "release the lock when `COMMAND` fails twice in a row"},
-			&cli.StringFlag{Name: "ready", Usage: "take the lock over only if `COMMAND` succeeded here while the last holder had it"},
+			&cli.StringFlag{Name: "ready", Usage: "take the lock over only if `COMMAND` was succeeding on this machine when the previous holder stopped"},
 			&cli.StringFlag{Name: "move", Usage: "have the holder hand the lock over to the waiter on the member `NODE`"},
 			&cli.BoolFlag{Name: "force", Usage: "with --move: even if NODE is not ready, and may lack data"},
-			&cli.BoolFlag{Name: "forget", Usage: "for a lock with --ready that nobody holds or waits for: forget which members may take it over, so that any member can"},
+			&cli.BoolFlag{Name: "forget", Usage: "reset an unused lock that had --ready, so that any member can get it again"},
 			&cli.DurationFlag{Name: "check-interval", Usage: "pause for `DURATION` between two runs of a check (default: 1s)"},
 			&cli.DurationFlag{Name: "check-timeout", Usage: "kill a check after `DURATION`, and count it as failed (default: 5s)"},
 			&cli.StringFlag{Name: "prefer", Usage: "hand the lock over to the member `NODE` when NODE asks for it"},
@@ -49,7 +49,7 @@ func LockCommand() *cli.Command {
 }
 
 func serviceFlag() cli.Flag {
-	return &cli.BoolFlag{Name: "service", Usage: "for a systemd unit: pass reload signals to the main process alone, and report READY"}
+	return &cli.BoolFlag{Name: "service", Usage: "for a systemd unit: send reload signals only to the command's main process, and support Type=notify"}
 }
 
 func runLock(c *call.Call) error {
@@ -148,14 +148,14 @@ them:
 
 If the node stops leading while CMD runs, hb ends CMD and all processes that CMD
 has started, and exits 125. They get SIGTERM, and SIGKILL if they do not end in
-time. The new leader does not start CMD until it has ended on the old leader,
-which takes at most twelve seconds. The lease, HB_FENCE and --service work as in
-hb help lock.
+time. The new leader starts CMD only after CMD has ended on the old leader,
+which takes at most twelve seconds. hb leader run holds a lease, sets HB_FENCE
+and handles --service just as hb lock does; see hb help lock.
 
-With --wait, hb waits until this node is the leader, and then runs CMD. It also
-waits for the node to start. If the node stops leading, hb ends CMD and waits
-again. If CMD ends by itself, hb ends, too. So to run a service on the leader
-only, install this unit on every machine:
+With --wait, hb waits until this node is the leader, and then runs CMD. If the
+node is not running yet, hb waits for that, too. If the node stops leading, hb
+ends CMD and waits again. If CMD ends by itself, hb ends, too. So to run a
+service on the leader only, install this unit on every machine:
 
     [Unit]
     After=hb.service

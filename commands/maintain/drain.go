@@ -30,9 +30,9 @@ A new task still runs on a drained member if it is meant for that member alone
 drained member out and says so.
 
 With --kill-after, hb ends the tasks that still run on the member after
-DURATION. They run again on another member, except that tasks with --once end as
-cancelled. After hb has ended tasks in this way, the member accepts no tasks at
-all until you run hb resume, not even tasks with --on NODE.
+DURATION. These tasks run again on another member. A task with --once is
+cancelled instead. After hb has ended tasks in this way, the member accepts no
+tasks at all until you run hb resume, not even tasks with --on NODE.
 
 If somebody is fetching files from the member, hb drain waits for that, too, for
 up to ten minutes. ^C ends the waiting, but the member stays drained.

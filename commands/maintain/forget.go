@@ -28,26 +28,29 @@ its vote, its name is free for another machine, and its ID and certificate are
 no longer valid. If the machine does come back, its node learns that it was
 removed and stops. The machine can then join again as a new member.
 
-hb forget also removes a pending machine: one that hb join has let in, but whose
-node has not started (hb members --status pending).
+hb forget can also remove a pending machine. That is a machine that has run hb
+join, but has not started its node yet. hb members --status pending lists such
+machines.
 
 hb forget asks for confirmation on a terminal; elsewhere it needs --yes.
 
 WHEN HB REFUSES
 
-hb forget refuses a name that several members have. It refuses to remove a voter
-if no majority would be alive without that voter. It also refuses a member that
-is alive: run hb leave on that member instead. With --force, hb forget removes a
-member that is alive, and the member's node stops.
+If several members have the same name, hb forget refuses the name, and you must
+give the ID. It refuses to remove a voter if fewer than a majority of the
+remaining voters are alive. It also refuses a member that is alive: run hb leave
+on that member instead. With --force, hb forget removes a member that is alive,
+and the member's node stops.
 
-Without --force, hb forget also refuses a member whose node is stopping, until
-the tasks on that member have ended or their grace period has passed.
+While a member's node is shutting down, you can forget the member only with
+--force. This lasts until the member's tasks have ended, or their grace period
+has passed.
 
 TASKS
 
 Tasks that were running on the member run again elsewhere, unless they have
---once. Tasks that wait for this member alone fail. That applies to tasks with
---on NAME, and to this member's element of a task with --all.
+--once. A waiting task fails if only this member could have run it. Such tasks
+are those with --on NAME, and this member's element of a task with --all.
 
 If a new machine will take over the name, run hb join --replace on the new
 machine instead of hb forget. The tasks with --on NAME then run on the new
@@ -58,8 +61,8 @@ TOKENS AND KEYS
 
 hb revokes the join token that the member used, because the token may still be
 on the member's disk. Machines that have yet to join need another token (hb
-token create). hb also lists the tokens that are still valid, because the member
-may have created them.
+token create). hb also lists the tokens that are still valid. Check that list,
+because the removed member may have created some of them.
 
 hb revokes no token if the machine has already left, or was removed
 automatically because of --forget-after. In these cases hb prints which token
@@ -68,7 +71,7 @@ the machine used, and the command with which you can revoke it.
 The member's disk still holds keys, so wipe it. If someone may have read the
 disk, give the cluster's secrets new values (hb help keys). If the member was
 ever a voter, the disk also has the key of the cluster's certificate authority.
-hb recover --new-authority replaces that authority.
+To replace that key, run hb recover --new-authority.
 
 Examples:
 

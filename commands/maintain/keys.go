@@ -23,18 +23,18 @@ func KeysCommand() *cli.Command {
 		Description: keysHelp + `
 
 Members encrypt the UDP datagrams that they send each other, except in a cluster
-of --dev nodes. They derive the keys for this from one shared key, which the
-leader creates. The leader replaces (rotates) the shared key as soon as a member
-is forgotten. The shared key is in the replicated log, encrypted for each
-member, and no command shows it.
+of --dev nodes. The encryption is based on the shared key, which the leader
+creates. The leader replaces (rotates) the shared key as soon as a member is
+forgotten. The shared key is in the replicated log, encrypted for each member,
+and no command shows it.
 
 Secrets (hb set --secret) are encrypted with the shared key, too. Tasks can
 still read them after a rotation, so you need not set them again.
 
 A rotation does not protect existing secrets from somebody who has an older key.
 A forgotten machine has such a key, and so does anybody who has copied a
-member's data directory. In that case, change the passwords themselves, and set
-the new passwords after the rotation.
+member's data directory. To lock such a person out, rotate the key first. Then
+change the passwords themselves, and store the new ones with hb set --secret.
 
 hb keys is the same as hb keys list.
 
@@ -61,7 +61,9 @@ Examples:
 	}
 }
 
-const keysHelp = `Lists the generations of the shared key, newest first:
+const keysHelp = `All members share one encryption key, which is replaced from time to time. This
+command lists the current key and the earlier ones (the generations), newest
+first:
 
     STATE     current; accepted (for another ten seconds); retired; or unread, if
               this node cannot read the newest key yet

@@ -27,11 +27,12 @@ stops. Its files are moved to the directory aside-N in the data directory. If ^C
 or --timeout ends the command before the members have been told, the node stays
 a member.
 
-Fetch the results that you need first. The cluster loses the output and files of
-the tasks that ran on this machine, unless the machine is a worker or the tasks
-had --replicate. If a command such as hb run is still reading the results of the
-node's last tasks, the node waits for it. If the node stores copies of other
-machines' files, it passes these copies on to other members.
+Before you run hb leave, fetch any results that you still need. The cluster
+loses the output and files of the tasks that ran on this machine, unless the
+machine is a worker or the tasks had --replicate. If a command such as hb run is
+still reading the results of the node's last tasks, the node waits for it. If
+the node holds copies of results from other machines, it hands these copies to
+other members before it leaves.
 
 hb refuses to remove the last member that can vote. To give up the whole
 cluster, stop that node and move its data directory away.

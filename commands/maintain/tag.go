@@ -27,9 +27,8 @@ cluster places new tasks by the new tags.
 
 Tags let tasks choose members (hb submit --where disk=big). Changes that you
 make with hb tag survive restarts, and override the tags from hb.toml and from
-hb node --tag. K- can also remove a tag that was set in one of these two places.
-To return to the configured value, set the tag to the value that it has in
-hb.toml or in hb node --tag.
+hb node --tag. K- removes even a tag that hb.toml or hb node --tag has set. To
+end an override, use hb tag to set the tag back to its configured value.
 
 Examples:
 

@@ -29,30 +29,30 @@ An entry of the replicated log is committed once a majority of the voters has it
 on disk. The other members only copy the log. A cluster with 3 voters survives
 the loss of one voter, and a cluster with 5 survives the loss of two.
 
-The leader keeps the number of voters that hb voters set has chosen, if there
-are enough members. It never lowers that number on its own. When a voter has
-been down for ten seconds, the leader gives its vote to a member that has been
-up for at least ten seconds.
+You choose the number of voters with hb voters set. The leader maintains that
+number, as long as there are enough members. It never lowers that number on its
+own. When a voter has been down for ten seconds, the leader gives its vote to a
+member that has been up for at least ten seconds.
 
 HOW THE LEADER CHOOSES THE VOTERS
 
 The leader follows these rules. If two rules conflict, the earlier one wins.
 
     1. Temporary machines, which joined with --forget-after, must not hold a
-       majority of the votes. To prevent that, even a dead voter keeps its vote.
-       This rule does not apply to machines that you have promoted, or if the
-       cluster has too few permanent members.
+       majority of the votes. A dead voter keeps its vote if replacing it would
+       give them that majority. This rule does not apply to machines that you
+       have promoted, or if the cluster has too few permanent members.
     2. Voters should be up. A voter that has lost its log is replaced at once.
     3. Members that you have promoted vote. Members that you have demoted do
        not vote.
     4. The leader prefers permanent members that are usually up. Its second
        choice is permanent members that are often down, and its last choice is
        temporary machines.
-    5. No zone should hold a majority of the votes. If one zone must, it is the
-       zone with the most permanent members, whether they are up or down. Apart
-       from that, the leader spreads the voters evenly over the zones.
-    6. A member replaces a voter if its downtime is lower by about two hours or
-       more.
+    5. No zone should hold a majority of the votes. If that is unavoidable, the
+       majority goes to the zone with the most permanent members, up or down.
+       Apart from that, the leader spreads the voters evenly over the zones.
+    6. A voter loses its vote to a member with much less downtime (see below).
+       The difference must be about two hours or more.
 
 If two members are equally good, no vote moves between them. If several equally
 good members could get a free vote, the member that joined first gets it. To
@@ -61,10 +61,10 @@ overrule the leader's choice, use hb voters promote.
 DOWNTIME AND OUTAGES
 
 The cluster keeps a total of each member's recent downtime. Each outage adds its
-length to that total. A single shutdown adds at most twelve hours, and any other
-outage at most eight. The total never exceeds 16 hours, and each day of uptime
-takes one hour off it. An orderly stop of less than five minutes does not count
-as an outage.
+length to that total. One outage adds at most eight hours, or twelve if the
+member was shut down cleanly. The total never exceeds 16 hours, and each day of
+uptime takes one hour off it. An orderly stop of less than five minutes does not
+count as an outage.
 
 A member counts as often down if its downtime is about nine hours or more. It
 also counts as often down if it has had three outages in a row, with less than
@@ -74,12 +74,13 @@ WHEN VOTES MOVE
 
 Some moves are not urgent, such as those that spread the voters over the zones.
 The leader makes such moves one at a time, at least ten seconds apart, and only
-while the voters are working normally. In a cluster with a single voter, the
-vote moves only if you move it, or if that voter is a temporary machine.
+while the voters are working normally. If the cluster has a single voter, the
+leader moves that vote only at your request, or to take it off a temporary
+machine.
 
-A new set of voters takes over only after a majority of that set has answered
-the leader. If the leader itself has to give up its vote, another voter becomes
-leader first.
+Before the leader changes the voters, it checks that a majority of the new
+voters answers. If the leader itself has to give up its vote, another voter
+becomes leader first.
 
 hb events --kind vote-moved --since 0 lists the moves, with their reasons. hb
 check warns if temporary machines hold a majority of the votes. hb status says
@@ -98,8 +99,9 @@ Examples:
 
     hb voters list --json`, Action: call.PlainAction(0, runVoters)},
 			{Name: "set", Usage: "set the number of voters", ArgsUsage: "1|3|5|7", Flags: []cli.Flag{noWait}, Action: call.PlainAction(1, runVotersSet),
-				Description: `Sets how many members vote, and waits until they do. If the cluster has fewer
-members than that, the largest possible odd number of members votes.
+				Description: `Sets how many members vote, and waits until they do. If the cluster has too few
+members, hb uses the largest odd number that is possible. For example, four
+members have three voters.
 
 Examples:
 
@@ -107,9 +109,9 @@ Examples:
 			{Name: "promote", Usage: "make a member a voter", ArgsUsage: "NODE", Flags: []cli.Flag{noWait}, Action: call.PlainAction(1, setVote("promoted")),
 				Description: `Gives a vote to the member NODE (a name or an ID), and waits until NODE votes.
 NODE must first have copied the log, and have been up for ten seconds. The
-number of voters stays the same, so a voter that nobody has promoted loses its
-vote. A promoted voter is replaced only while it is down, and votes again when
-it is back.
+number of voters stays the same, so another voter loses its vote. hb picks a
+voter that was not promoted. A promoted voter is replaced only while it is down,
+and votes again when it is back.
 
 Examples:
 

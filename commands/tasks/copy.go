@@ -34,10 +34,10 @@ half a file. If the target is identical already, hb leaves it as it is, and
 prints "kept" instead of "wrote". hb does not replace links or mount points.
 
 A replaced file keeps its ACL and its extended attributes. It also keeps its
-owner, unless you give --owner. It gets the mode of your FILE, or that of
---mode, and hb says if this changes its mode.
+owner, unless you give --owner. Its permissions are copied from your FILE,
+unless you give --mode. hb tells you if the permissions have changed.
 
-Each member gets the data once, from any member that has it.
+Each member downloads the data only once, from any member that already has it.
 
 Users who may submit tasks can copy to the directories that a member's
 hb.toml(5) lists under [copy]. Administrators can copy anywhere on a member that
@@ -61,7 +61,7 @@ Examples:
 			&cli.StringFlag{Name: "on", Usage: "copy only to `NODE` (a name, an ID, or @leader)"},
 			&cli.StringFlag{Name: "pool", Usage: "copy to the workers of `POOL`, not to members"},
 			&cli.StringSliceFlag{Name: "where", Usage: "copy only to members with the tag `TAG=VALUE`, or without it (TAG!=VALUE); if repeated, all must be true"},
-			&cli.BoolFlag{Name: "skip-down", Usage: "leave out members that are down or drained without failing; at least one member must remain"},
+			&cli.BoolFlag{Name: "skip-down", Usage: "skip members that are down or drained, and do not count them as failures; at least one member must remain"},
 			&cli.UintFlag{Name: "parallel", Usage: "copy to at most `N` members at once"},
 			&cli.BoolFlag{Name: "fold", Usage: "print equal output once, as web[1-9] (9): ..."},
 			taskopt.Flag("priority"),

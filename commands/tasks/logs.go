@@ -32,22 +32,22 @@ Instead of an ID you can give the name of a schedule. hb then prints the output
 of the schedule's last task, and says on stderr if that task failed. If no
 schedule has that name, hb prints the output of the last task with that name.
 
-For a task with --all or --array, hb prints the output of all elements, with the
-same labels as hb run. ID.N selects element N. For a task with --each, hb prints
-the output of the lines that have ended, in the order of the lines. It prints
-only the last attempt of each line. To see all attempts of line N, give ID.N.
+For a task with --all or --array, hb prints the output of all elements, and
+labels each line with its element. ID.N selects element N. For a task with
+--each, hb prints the output of the lines that have ended, in their order. It
+prints only the last attempt of each line; ID.N shows all attempts of line N.
 
-The member that ran the task keeps the output until the task expires. That is
-after two weeks, unless the task has --keep, or [output] in the member's
-hb.toml(5) sets another time. On a worker, --keep cannot shorten this time for a
-task with elements.
+The member that ran the task keeps the output for two weeks after the task has
+ended. To change that time, submit the task with --keep, or set "keep" under
+[output] in the member's hb.toml(5). If a task with elements runs on a worker,
+--keep can only lengthen the time.
 
-A member deletes output sooner if all output together takes more than a tenth of
-its disk. It also does so if less than 15 % of the disk and less than 12 GiB are
-free. It begins with the oldest output of the job that takes the most room;
-hb-design(7) has the rules. A single attempt may fill at most a quarter of the
-disk space that is allowed for output. If it prints more, hb keeps the beginning
-and the end. If some output is missing, hb logs exits 125.
+A member deletes output early if all output together fills more than a tenth of
+its disk, or if the free space falls below both 15 % and 12 GiB. It first
+deletes the oldest output of the job that uses the most space; hb-design(7) has
+the rules. One attempt may use at most a quarter of the space that is allowed
+for output. If an attempt prints more, hb keeps the beginning and the end. If
+some output is missing, hb logs exits 125.
 
 If a task ran on a worker or has --replicate, its output is also copied to other
 members. You can then read the output while the task's machine is down or gone.

@@ -19,45 +19,48 @@ HOW THE COMMAND RUNS
 A member runs arbitrary commands only if its hb.toml has allow_exec = true, or
 its node runs with --dev. If there is no such member, hb refuses CMD.
 
-CMD runs without a shell, in the directory /. It runs as the user hb if root
-runs the node, and otherwise as the user who runs the node. It does not get the
-environment of your shell. It gets PATH, HOME, USER, LOGNAME, SHELL, LANG, the
-variables of --env, and HB_TASK_ID, HB_ATTEMPT, HB_FENCE (a fencing token),
-HB_NODE and HB_NODE_ID.
+CMD runs without a shell, in the directory /. If the node runs as root, CMD runs
+as the user hb. Otherwise CMD runs as the same user as the node. CMD does not
+get the environment of your shell. It gets PATH, HOME, USER, LOGNAME, SHELL,
+LANG, the variables of --env, and HB_TASK_ID, HB_ATTEMPT, HB_FENCE (a fencing
+token), HB_NODE and HB_NODE_ID.
 
-Other users can see CMD, and by default also --env, --key and --script. Keep
-passwords in secrets; hb help set shows how.
+Other users can see CMD. By default they can also see what you pass with --env,
+--key and --script. So store passwords as secrets instead; hb help set shows
+how.
 
 When CMD ends, the processes that it left running get SIGTERM, and SIGKILL after
 the grace period; hb says so. A process that is still reading from a pipe, such
-as a logger, first gets 10 seconds to finish. To start a process that stays,
-like a server, define a named task with keep_children = true in hb.toml(5).
-Setuid programs such as sudo and sendmail get no privileges, unless the key
-"allow_setuid" in hb.toml allows that.
+as a logger, gets 10 seconds to finish before the SIGTERM. To start a process
+that stays, like a server, define a named task with keep_children = true in
+hb.toml(5). Setuid programs such as sudo and sendmail get no privileges, unless
+the key "allow_setuid" in hb.toml allows that.
 
 YOUR DIRECTORY AND ENVIRONMENT
 
-With --here, CMD runs in your current directory, which the members must share.
-It gets your umask, and each of these variables that you have set:
+With --here, CMD runs in your current directory, which must be on a file system
+that the members share. CMD also gets your umask, and each of these variables
+that you have set:
 
 ` + taskopt.HereVariables + `
 
---env NAME passes on another variable. If OMP_NUM_THREADS is not set, hb sets it
-to the number of processors in --need cpus, rounded up. If your directory does
-not exist on the chosen member, hb tries up to three other members. To write to
-your directory, tasks usually need run_as = "submitter" in hb.toml; see
-hb-batch(7). --here, --cwd, --env and --all-env do not apply to the command of
---on-failure.
+To pass on any other variable, add --env NAME. If you have not set
+OMP_NUM_THREADS, hb sets it to the number of processors that you reserve with
+--need cpus=N, rounded up. If your directory does not exist on the chosen
+member, hb tries up to three other members. To write to your directory, tasks
+usually need run_as = "submitter" in hb.toml; see hb-batch(7). --here, --cwd,
+--env and --all-env do not apply to the command of --on-failure.
 
 --all-env passes on your whole environment, as sbatch does, with exported shell
-functions such as module. Other users cannot list these variables. A task with
---all-env runs on a worker only if you give --pool. If --env sets the same
-variable, --env wins. These variables are not passed on:
+functions such as module. Other users cannot see the variables that --all-env
+passes on. A task with --all-env runs on a worker only if you give --pool. A
+value that you set with --env overrides the value from your environment.
+--all-env leaves out these variables:
 
 ` + taskopt.LocalVariables + `
 
-If a task submits another task with --here or --all-env, the new task does not
-inherit an OMP_NUM_THREADS that hb itself has set.
+A task may itself submit tasks with --here or --all-env. If its OMP_NUM_THREADS
+was set by hb and not by you, that value is not passed on to the new tasks.
 
 NAMED TASKS
 
@@ -71,10 +74,10 @@ WHEN A TASK STARTS
 
 A task with --after starts once the tasks that it names have succeeded. If one
 of those tasks does not succeed, hb cancels the waiting task, and in turn all
-tasks that wait for it. If one of them has failed already when you submit, hb
-refuses the new task. --after-ended waits until tasks have ended, whatever their
-result. --at waits for a time of day, by the clock of the machine where you type
-it. --in waits for a duration:
+tasks that wait for it. If you name a task in --after that has already failed,
+hb refuses the new task. --after-ended waits until tasks have ended, whatever
+their result. --at delays the start until a time of day, in the local time of
+the machine where you type the command. --in waits for a duration:
 
     a=$(hb submit -- extract)
     b=$(hb submit --after $a -- load)    # no ID if extract has failed already
@@ -86,17 +89,21 @@ MEMORY, PROCESSORS AND GPUS
 --need reserves memory, processors, and anything else that members declare in
 hb.toml. For example, the line has = {gpu = 2} under [node] declares two GPUs.
 The task waits until all these resources are free on one member. The task cannot
-use more memory and processors than it has reserved. --at-most db=5 lets at most
-five tasks with the key db run at once in the whole cluster:
+use more memory and processors than it has reserved.
+
+--at-most limits how many tasks use a shared resource, such as a database. If
+you submit tasks with --at-most db=5, at most five of them run at once in the
+whole cluster. db is any name that you choose:
 
     hb run --need gpu=1,mem=16G -- train
     hb run --at-most db=5 -- import
 
 HB_GPU (like 0,1), HB_MEM (in bytes) and HB_CPUS tell the task what it has
-reserved. CUDA_VISIBLE_DEVICES also names its GPUs. For a task that has reserved
-no GPU, hb sets that variable so that the task cannot see the GPUs that are
-reserved for other tasks when it starts. The GPUs are numbered as in CUDA. On a
-machine with different kinds of cards, nvidia-smi may number them differently.
+reserved. CUDA_VISIBLE_DEVICES also names its GPUs. If a task has reserved no
+GPU, hb uses CUDA_VISIBLE_DEVICES to hide the GPUs that other tasks have
+reserved. GPUs that are reserved after the task has started stay visible to it.
+The GPUs are numbered as in CUDA. On a machine with different kinds of cards,
+nvidia-smi may number them differently.
 
 hb refuses a task that needs more than any member has. --dry-run shows what is
 reserved on each member, and hb tasks show says why a task waits.
@@ -121,26 +128,27 @@ If it has no lines, hb runs nothing, prints no ID and exits 0. hb replaces every
 {} in CMD, even one that is meant for find -exec. If a command needs a {} of its
 own, put that command into a --script.
 
-hb prints the output of a line in one piece when its command has ended, or with
---keep-order in the order of the file. --json prints a document for each line.
-If the command fails for one line, hb still runs it for the other lines, unless
---max-failures says otherwise. hb run exits with the highest exit code of all
-lines. hb tasks retry --failed ID runs the failed lines again, and hb fetch gets
-their files.
+hb prints each line's output in one piece, as soon as that line's command has
+ended. With --keep-order, the pieces appear in the order of the file. --json
+prints one JSON object for each line of the file. If the command fails for one
+line, hb still runs it for the other lines, unless --max-failures says
+otherwise. hb run exits with the highest exit code of all lines. hb tasks retry
+--failed ID runs the failed lines again, and hb fetch gets their files.
 
 SENDING FILES
 
 With --send or --fetch each attempt runs in a new directory that holds only what
-you send. --send copies files and directories with their permissions, times,
-holes and symbolic links. A file keeps its path, such as in/a.wav. A file from
-outside the current directory arrives under its base name. --send FILE:NAME
-gives FILE another name. If you send ., .. or DIR/., hb copies the contents of
-that directory.
+you send. --send copies files and directories. It preserves permissions,
+timestamps, symbolic links and sparse files. A file keeps its path, such as
+in/a.wav. A file from outside the current directory arrives under its base name.
+--send FILE:NAME gives FILE another name. If the path that you send is "." or
+"..", or ends in "/.", hb copies the directory's contents instead of the
+directory itself.
 
-hb refuses devices, pipes, sockets, and links that lead out of what you send.
-The files can have up to 64 GiB together. Each member gets them only once, from
-any member that has them. If you send the same files again, hb transfers only
-those that have changed.
+hb refuses to send devices, pipes and sockets, and symbolic links that point
+outside the files that you send. The files can have up to 64 GiB together. Each
+member downloads the files only once, from any member that already has them. If
+you send the same files again, hb transfers only those that have changed.
 
 --exclude leaves files out of --send and --fetch. A pattern without a slash
 matches a name at any depth. A pattern with a slash matches a path in the task's
@@ -153,22 +161,23 @@ FETCHING FILES
 --fetch PATH copies a file or directory that the task leaves in its directory to
 the same path on your machine, even if the task has failed. PATH may be a
 pattern, like 'out/*.csv' or '**/*.csv'. Before the task starts, hb creates the
-directories that lead to PATH, such as out.
+parent directories of PATH in the task's directory: for out/*.csv, it creates
+out.
 
 --fetch PATH:TO copies to TO instead. If TO ends in a slash, it is a directory.
 If TO is -, hb prints the file.
 
 With --all, --array or --each, the files of each element go into a directory
 that is named after the element's member or number. For element 3, out/a.mp3
-arrives as 3/out/a.mp3, or as TO/3/a.mp3 if TO is a directory. If you use --each
-and the path of --fetch contains {} or a similar placeholder, each line has its
-own path already, so hb adds no such directory. hb refuses to write two results
-to one place.
+arrives as 3/out/a.mp3, or as TO/3/a.mp3 if TO is a directory. With --each, hb
+leaves out the numbered directory if the --fetch path contains a placeholder
+such as {}, because each line then has its own path anyway. hb refuses to write
+two results to one place.
 
-If the member that has the files is down, hb waits half a minute for it. You can
-copy the files later with hb fetch. With --replicate, other members get a copy
-of the files that --fetch names. hb help fetch says when a fetch replaces a file
-of yours.
+If the member that has the files is down, hb waits half a minute for it, and
+then gives up. Once the member is back, you can copy the files with hb fetch.
+With --replicate, other members get a copy of the files that --fetch names. hb
+help fetch says when a fetch replaces a file of yours.
 
 EXIT CODES
 
@@ -187,10 +196,11 @@ and the task continues. To end the task after some time, use --time-limit.
 
 OUTPUT
 
-If CMD prints faster than you read, its member keeps the rest on disk. If that
-output exceeds the limits that hb help logs describes, some of it is lost. With
---no-truncate, hb pauses CMD instead, until you have read its output. If nobody
-is reading any more, CMD continues after half a minute.
+If CMD prints faster than hb run can pass the output on, the member that runs
+CMD buffers the output on disk. If that output exceeds the limits that hb help
+logs describes, some of it is lost. With --no-truncate, hb pauses CMD instead,
+until you have read its output. If the reader goes away, CMD resumes after half
+a minute.
 
 If an attempt fails or its member is lost, and another attempt starts, hb says
 so on stderr. With --last-attempt stdout has only the output of the last
@@ -198,17 +208,17 @@ attempt.
 
 With --json hb prints only the record of the task, once the task has ended. The
 record has the last 4 KiB of stdout and of stderr. Its key "tail_truncated" is
-true if there may be more. With --all or --array the record has the stdout and
-stderr of each element, up to 1 MiB each, and the key "truncated" is true if
-there was more. If --timeout runs out first, the record has the output that has
-arrived by then.
+true if the task may have printed more than that. With --all or --array the
+record has the stdout and stderr of each element, up to 1 MiB each, and the key
+"truncated" is true if there was more. If --timeout runs out first, the record
+has the output that has arrived by then.
 
 SIGNALS
 
 The first ^C cancels the task, and hb waits until the task has ended. A second
 ^C ends hb at once, without waiting. The task is still cancelled, provided that
-the request has already reached the cluster. In both cases hb ends by SIGINT
-(exit code 130), so that a bash script stops too.
+the request has already reached the cluster. In both cases hb dies of SIGINT
+(exit code 130), so a bash script that called hb stops too.
 
 SIGTERM and SIGHUP end hb with exit code 125, but the task continues. The task
 also continues while ^Z stops hb. If nobody reads hb's output any more, as in hb

@@ -24,7 +24,7 @@ func ScheduleCommand() *cli.Command {
 		return &cli.Command{Name: word, Usage: usage, ArgsUsage: "SCHEDULE", Description: description, Action: call.PlainAction(1, withNamedSchedule(run))}
 	}
 	show := name("show", "show a schedule, its last runs, and when it is due next",
-		"Shows a schedule and its last 20 runs. A majority of the voters confirms that\nthis information is current. Use hb tasks --schedule to list older runs, and any\nruns that ended while the cluster still had a member with hb 0.2. hb exits 66 if\nthere is no schedule of this name.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
+		"Shows a schedule and its last 20 runs. A majority of the voters confirms that\nthis information is current. hb exits 66 if there is no schedule of this name.\n\nTo list older runs, use hb tasks --schedule. Runs that ended while a member\nstill ran hb 0.2 appear only in that list.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
 	show.Flags = tomlFlag()
 	return &cli.Command{
 		Name:  "schedule",
@@ -73,24 +73,25 @@ Examples:
 	}
 }
 
-const patternHelp = `A SCHEDULE may be a pattern with *, ? or [...], in quotes. hb prints the names
-of the matching schedules that it has changed, so that you can later undo the
-change for exactly these schedules. If you give several names or patterns and
-one of them matches no schedule, hb changes nothing and exits 66. If hb cannot
-change one schedule, it says so and continues with the others.`
+const patternHelp = `A SCHEDULE may be a pattern with *, ? or [...], in quotes. hb prints the name of
+each schedule that it has actually changed. You can use that list to undo the
+change later. If you give several names or patterns and one of them matches no
+schedule, hb changes nothing and exits 66. If hb cannot change one schedule, it
+says so and continues with the others.`
 
 const scheduleHelp = `A schedule submits a task each time it is due. The leader submits the task, and
-the replicated log records that, so a change of leader neither repeats nor loses
-a task.
+records the submission in the replicated log. So no run is repeated or lost when
+the leader changes.
 
 While the cluster has no majority, no schedule runs. Afterwards, --catch-up and
 --within decide whether a schedule makes up for the times that it has missed. If
-a missed run is too old to be started late, it counts as a failure of the
-schedule.
+these flags do not allow a missed run to start late, the run counts as a failure
+of the schedule.
 
-After such an interruption, many schedules may be late at once. hb starts the
-runs that are more than a minute late a few seconds apart, to avoid a burst of
-load. This does not affect a schedule that is due every minute.
+After such an interruption, many schedules may be late at once. To avoid a burst
+of load, hb starts the late runs a few seconds apart. It does so only for runs
+that are more than a minute late, so a schedule that is due every minute is not
+delayed.
 
 The columns of the list:
 

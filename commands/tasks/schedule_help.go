@@ -18,8 +18,9 @@ TIMES
 
 The day of the month and the weekday work together as in a crontab. If neither
 field begins with *, the schedule runs on days that match either field. If one
-of them begins with *, a day must match both fields. So '0 5 */100,1-7 * tue' is
-the first Tuesday of the month.
+of them begins with *, a day must match both fields. So to run on the first
+Tuesday of each month, write '0 5 */100,1-7 * tue'. The */100 adds no day, and
+only makes the field begin with *.
 
 If you edit an @every schedule but keep its interval, its next run stays at the
 same time.
@@ -28,9 +29,9 @@ With --jitter, the task is submitted on time and then waits in the queue for a
 random time, which is different in each run. A run that you start with hb
 schedule run has no such delay.
 
-With --overlap queue, a run waits until the one before it has ended. If a run
-has elements (--each, --array or --all), its elements also run one at a time,
-unless --parallel allows more.
+With --overlap queue, a run waits until the one before it has ended. --overlap
+queue also makes the elements of a run (--each, --array or --all) go one at a
+time, unless --parallel allows more.
 
 TIME ZONES
 
@@ -43,55 +44,61 @@ first occurrence.
 
 EVENTS
 
-With --event the schedule submits a task at each event instead:
+With --event, a schedule has no cron line. It submits a task each time the event
+occurs:
 
     hb schedule add vanish --event agreed-down -- /usr/local/bin/page
     hb schedule add verify --event succeeded:backup -- /usr/local/bin/verify
     hb schedule add alarm --event failing:backup,report -- /usr/local/bin/page
     hb schedule add late --event 'overdue:*' -- /usr/local/bin/page
 
-The events succeeded:NAME and failed:NAME come at the end of each task that is
-called NAME, or that the schedule NAME has submitted. A task also counts as
-failed if it timed out, if its result is unknown, if a shutdown ended it, or if
-it could not start in time (see hb-jobs(7)). A task that a person has cancelled
-does not count as failed.
+The events succeeded:NAME and failed:NAME fire each time a task ends. NAME is
+the name of the task, or of the schedule that submitted it. A task also counts
+as failed if it timed out, if its result is unknown, if a shutdown ended it, or
+if it could not start in time (see hb-jobs(7)). A task that a person has
+cancelled does not count as failed.
 
-failing:NAME comes at the first failure of a job, and then not again until that
+failing:NAME fires at the first failure of a job, and then not again until that
 job has succeeded. Use it for alerts. hb-jobs(7) has recipes for mail, and for
 webhooks such as Slack.
 
-overdue:NAME comes once when the schedule NAME has not succeeded within its
---overdue-after, even if it is paused. recovered:NAME comes at the schedule's
-first success after it was overdue or has failed.
+overdue:NAME fires once when the schedule NAME has gone without a success for
+its --overdue-after time, even if the schedule is paused. recovered:NAME fires
+when a schedule that was overdue or failing succeeds again.
 
-If you list several names, the event comes for each of them: succeeded:a,b
+If you list several names, the event fires for each of them: succeeded:a,b
 starts one run when a succeeds, and another when b succeeds. hb-jobs(7) shows
-how to run a job after both. The NAME * stands for all other schedules, and all
-tasks that an hb.toml defines. hb warns if no schedule or task is called NAME
-yet. With owners_only = true in hb.toml, a schedule gets these events only for
-jobs that have the same owner as the schedule. That holds even if the owner is
-an administrator.
+how to run a job after both. As NAME, * matches every named task, and every
+schedule except the one that you are adding. hb warns if no schedule or task is
+called NAME yet.
 
-agreed-down comes when a member is down. It does not come if a member is only
+With owners_only = true in hb.toml, a schedule reacts only to the jobs of the
+user who owns it. Even an administrator's schedule does not react to the jobs of
+ordinary users.
+
+agreed-down fires when a member is down. It does not fire if a member is only
 restarted and is back within five minutes. You can select reasons, as in
-agreed-down:crash,overdue; hb help events lists the reasons. To avoid repeated
-alarms, hb holds the event back if a member loses its connection again within 10
-minutes of returning. The event then comes only if the member stays down.
+agreed-down:crash,overdue; hb help events lists the reasons. A flapping member
+does not raise repeated alarms. If it loses its connection again within 10
+minutes of coming back, hb delays the event, and fires it only if the member
+stays down.
 
 All these events come from the replicated log, so they do not occur while the
-cluster has no majority. A schedule ignores events from its own tasks, and from
-tasks that it has triggered through other schedules. So schedules cannot trigger
-each other for ever. hb events reports each event that is ignored for this
-reason.
+cluster has no majority.
+
+Schedules cannot trigger each other in an endless loop. A schedule ignores the
+events that its own tasks have caused, even indirectly: if a triggers b, that
+run of b does not trigger a again. hb events reports each event that is ignored
+for this reason.
 
 LISTS
 
 With --each every task runs once for each line of FILE, as in hb help run. hb
 reads FILE when you add the schedule, and the cluster keeps its lines. If the
 lines are different each time, let the scheduled command produce them and pass
-them to hb submit, as in the second example. The user that this command runs as
-then needs the right to submit. For the user hb, write submit = ["*", "hb"]
-under [socket] in hb.toml.
+them to hb submit, as in the second example. The scheduled command then needs
+the right to submit tasks. It normally runs as the user hb, so write submit =
+["*", "hb"] under [socket] in hb.toml.
 
     hb schedule add hosts @daily --each hosts.txt -- ping -c 1 {}
     hb schedule add music @hourly -- sh -c 'cd /srv/in && ls *.wav |
@@ -110,5 +117,5 @@ VARIABLES
 The task gets the name of the schedule in HB_SCHEDULE, and the time at which it
 was due in HB_SCHEDULED_TIME (in Unix seconds). With --event it gets
 HB_EVENT_KIND, HB_EVENT_SUBJECT and HB_EVENT_DETAIL instead of the time. If the
-event is about a task, HB_EVENT_SUBJECT is the ID of that task. If it is about a
-task or a schedule, HB_EVENT_NAME is the name of the job.`
+event is about a task, HB_EVENT_SUBJECT is the ID of that task. For events about
+a task or a schedule, HB_EVENT_NAME holds the name of that task or schedule.`

@@ -8,14 +8,15 @@ gives the reason on stderr, keeps the line as a comment, and exits 1.
 WHAT STAYS AS UNDER CRON
 
 The jobs keep their times, in this machine's time zone unless CRON_TZ or --tz
-names another. The import also keeps the crontab's variables, including SHELL,
-its comments, and the standard input that follows a % in a line. The jobs start
-in the home directory. Debian's cron adds variables from /etc/environment and
-/etc/default/locale; hb copies these variables from this machine.
+names another. The import also keeps the crontab's comments and variables
+(including SHELL). As in cron, the text after a % becomes the job's standard
+input. The jobs start in the home directory. Debian's cron adds variables from
+/etc/environment and /etc/default/locale; hb copies these variables from this
+machine.
 
-As under cron, a run may start while the previous one is still running, and hb
-never repeats a run. If a job is due while all members that may run it are down,
-hb skips that run.
+As under cron, a run may start while the previous one is still running. A run
+that fails or is interrupted is not retried. If a job is due while all members
+that may run it are down, hb skips that run.
 
 If MAILTO names somebody, the job passes its output to /usr/sbin/sendmail. A
 failure of sendmail does not make the job fail. hb logs shows the output in any
@@ -29,9 +30,10 @@ says if cron would ignore the file because of its name, such as purge.dpkg-old.
 A job may run on any suitable member, and not only on this machine, unless you
 give --on or --all. If no slot is free when a job is due, the job waits.
 
-If the crontab line itself starts a process with &, the run lasts until that
-process closes the job's output. Any other background process gets SIGPIPE if it
-writes to the job's output after the run has ended.
+If the crontab line itself starts a background process with &, the run lasts
+until that process closes its stdout and stderr. A background process that a
+script has started does not prolong the run. It gets SIGPIPE if it writes to the
+job's output after the run has ended.
 
 JOBS WITH A USER
 
@@ -47,36 +49,38 @@ comments at the end of its output.
 If a line names no user, its job becomes a plain command. It runs as the user
 hb, and only on members with allow_exec = true; see hb.toml(5).
 
-With --keep-users, a job with a user becomes a command that runs as that user,
-as with hb run --user. The members then need allow_exec = true, and no
-definitions. Only an administrator can apply such a file. To import one user's
-crontab in this way, add --user NAME.
+With --keep-users, hb creates no named tasks. Each job becomes a plain command
+that runs as the user in its crontab line, as with hb run --user. You then need
+not copy definitions to the members, but the members need allow_exec = true.
+Only an administrator can apply such a file. To import one user's crontab in
+this way, add --user NAME.
 
 For a named task, hb writes the crontab's variables and the job's input into the
-task's definition. They may contain passwords, so hb then makes the file of
---tasks readable only by its owner. The variables and input of a plain command
-are part of its schedule, which other users can read; see the key "owners_only"
-in hb.toml(5).
+task's definition. Variables and input may contain passwords, so if there are
+any, hb makes the --tasks file readable only by its owner. The variables and
+input of a plain command are part of its schedule, which other users can read;
+see the key "owners_only" in hb.toml(5).
 
 NAMES, AND IMPORTING AGAIN
 
 A job is named after its program and a checksum of its line, like rsync-5f0c1e.
 With --keep-users, the name also has the job's user. The name does not depend on
-the rest of the crontab, so if two crontabs contain the same line, they produce
-one job. You may change the names before you apply the file.
+the rest of the crontab. So if you import the same line from two crontabs, the
+cluster gets only one schedule for it. You may change the names before you apply
+the file.
 
 If you edit a line and import the crontab again, the job gets a new name. The
-old schedule stays in the cluster, and hb schedule apply points it out. To avoid
-that, use --group. When you apply a later import with the same group, hb removes
-the old schedules of that group. Jobs in different groups never get the same
-name.
+old schedule stays in the cluster, and hb schedule apply points it out. To have
+old schedules removed automatically, import with --group. When you apply a later
+import with the same group, hb removes the old schedules of that group. Jobs in
+different groups never get the same name.
 
-The jobs of a system crontab are named differently, unless you give --group or
---keep-users. Their names consist of the name of the file, the NODE of --on if
-you give one, and a number. These jobs form a group automatically, so a later
-import of a file with the same name replaces them. When you import again, give
---tasks the file that the last import wrote. hb reads it, so that unchanged
-lines keep their numbers.
+The jobs of a system crontab are numbered instead, unless you give --group or
+--keep-users. Each name consists of the crontab's file name and a number. If you
+give --on NODE, the name also contains NODE. These jobs form a group
+automatically, so a later import of a file with the same name replaces them.
+When you import again, use the same --tasks file. hb reads that file before
+overwriting it, so unchanged lines keep their numbers.
 
 Examples:
 

@@ -50,9 +50,9 @@ If hb refuses the task, the exit code says why:
 
 With --wait the exit codes are those of hb run.
 
-The cluster remembers a --key for one day after its task has succeeded, and for
-seven days after any other end. --keep sets another time. Within that time, a
-script can repeat the command without making a second task:
+The cluster remembers a --key for one day after the task has succeeded, or for
+seven days if the task has ended without success. --keep changes that period.
+Within that time, a script can repeat the command without making a second task:
 
     hb submit --key report-$(date +%F) --retries 3 -- df -h /`,
 		Flags:  taskopt.Flags(taskopt.Submit),

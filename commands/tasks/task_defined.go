@@ -20,9 +20,9 @@ run NAME runs such a task. If members define one name differently, each
 definition has its own line, with a checksum of the definition and the members
 that have it.
 
-On stderr hb lists the members that run any command (allow_exec). It also lists
-the tasks that a member defines but cannot run, with the reason. The usual
-reason is that the task's user does not exist on that member.
+On stderr hb lists the members that accept arbitrary commands (allow_exec). It
+also lists the tasks that a member defines but cannot run, with the reason. The
+usual reason is that the task's user does not exist on that member.
 
 Examples:
 

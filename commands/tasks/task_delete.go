@@ -14,19 +14,19 @@ func deleteCommand() *cli.Command {
 		Description: `Deletes a task that has ended, without waiting for it to expire. Every member
 deletes the task's record, its output and the files that it left. The files that
 were sent with the task are deleted a day later, unless another task has them
-too. The task's --key stays taken for its usual time. Only the submitter or an
-administrator may delete a task.
+too. Deleting a task does not free its --key: the key expires at the usual time.
+Only the submitter or an administrator may delete a task.
 
 If the task has printed a password, change that password. The deletion does not
 erase the task at once from the replicated log, or from the directory journal/
 in the data directory. Until hb rewrites these files, root can still find the
 task's command there, and the last 4 KiB of its stdout and stderr.
 
-A member that is down deletes its data of the task when it returns. If it was
-away so long that it must catch up from a snapshot, it misses the deletion, and
-keeps the data until the task would have expired. If a worker is down, hb says
-so, and this node sends the deletion to the worker when the worker returns.
-hb deletes nothing on a machine that has left the cluster.
+A member that is down deletes the task's data when it comes back. After a long
+absence, though, a member catches up from a snapshot instead of the log. It then
+misses the deletion, and keeps the data until the task's normal expiry. If a
+worker is down, hb says so, and this node sends the deletion to the worker when
+the worker returns. hb deletes nothing on a machine that has left the cluster.
 
 Examples:
 

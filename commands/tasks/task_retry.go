@@ -54,14 +54,14 @@ The files that --send sent with a task are kept until the task expires, if there
 is room on disk. If these files are gone, hb tasks retry exits 66.
 
 The task's owner and administrators can replace some of its options with the
-flags below. All other options stay. --need changes only the amounts that it
-names. To remove an amount of --need, or the limit of --time-limit or
---parallel, give the value 0.
+flags below. All other options stay. --need changes only the resources that you
+name: --need mem=32G keeps the task's gpu=1. The value 0 removes a reservation
+or a limit, as in --need gpu=0, --time-limit 0 or --parallel 0.
 
 For a task with elements (--each, --array or --all), --failed runs only the
 elements that did not succeed or never started. Each element gets the same array
-number or input line as before. If an element's member was lost and the element
-may still be running there, hb does not run it again. If there is nothing to run
+number or input line as before. hb skips an element that may still be running on
+a member that the cluster has lost contact with. If there is nothing to run
 again, hb exits 1.
 
 --only runs the elements that you list, even if they have succeeded. Use it when
@@ -69,14 +69,15 @@ the files of these elements are lost. In that case hb fetch prints the retry
 command for you.
 
 If you retry a task of a schedule, the new task counts as a run of that
-schedule. The exception is a retry with --only and without --failed, which does
-not count as a run.
+schedule. A retry with --only does not count as a run, unless you also give
+--failed.
 
-If most failures happened on certain members, hb tasks show names these members,
-and the retry avoids them. With --failed, the elements wait up to ten minutes
-for a slot on one of the other members. If you retry a task without elements, hb
-prefers a different member than the one on which it failed. If all other
-members are down or drained, the retry does not wait for them, and hb says so.
+If most of a task's failures happened on a few members, the retry avoids these
+members; hb tasks show names them. With --failed, the elements wait up to ten
+minutes for a slot on another member. If you retry a task without elements, hb
+prefers a different member than the one on which it failed. If all other members
+are down or drained, the retry does not wait for them, and hb says so.
 
-The elements of the new task are numbered from ID.1 again, so their IDs do not
-match the old numbers. hb tasks show ID says which element is which.`
+The new task numbers its elements from 1 again. For example, if you retry only
+element 7, its new ID is ID.1. hb tasks show ID shows how the new elements
+correspond to the old ones.`

@@ -29,8 +29,7 @@ func ListCommand() *cli.Command {
 hb tasks is the same as hb tasks list, and you can also type hb task. You can
 shorten an ID to its first characters, if no other ID begins with them. hb needs
 at least six characters. You will usually need about twelve, because an ID
-begins with the time of submission, so tasks of the same period have similar
-IDs.
+begins with a timestamp, and so recent IDs all start alike.
 
 Examples:
 
@@ -73,8 +72,9 @@ SIGTERM. Use hb tasks wait to wait until the task has ended. If a task has
 already ended without being cancelled, hb tasks cancel exits 1.
 
 --by cancels every open task of a user, and prints the IDs. That includes tasks
-that belong to this user although somebody else has retried or started them. The
-user's schedules keep submitting tasks; stop them with hb schedule pause.
+that somebody else has started for this user, for example by retrying one of the
+user's tasks. The user's schedules keep submitting tasks; stop them with hb
+schedule pause.
 
 Examples:
 

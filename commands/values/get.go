@@ -23,14 +23,15 @@ func GetCommand() *cli.Command {
 		Usage:     "print shared values",
 		ArgsUsage: "[KEY...]",
 		Description: `Prints the value of KEY exactly as it was set. On a terminal, and with --watch,
-hb adds a line break if the value does not end with one. With several keys hb
-prints a table, and without a KEY a table of all values. It exits 66 if a key is
-not set. It exits 77 if the key belongs to a secret, because only tasks can read
-secrets.
+hb adds a line break if the value does not end with one. If you give several
+keys, hb prints a table. If you give none, the table shows all values. It exits
+66 if a key is not set. It exits 77 if the key belongs to a secret, because only
+tasks can read secrets.
 
 hb prints the value that this node knows, which may be some milliseconds old. If
-the node is cut off, the value may be older, and stderr says how old. With
---agreed, hb asks a majority of the voters for the current value.
+the node is cut off from the cluster, the value may be older, and hb prints its
+age on stderr. With --agreed, hb asks a majority of the voters for the current
+value.
 
 If the node has no copy of the log yet, for example after hb recover --rejoin,
 hb get asks a majority even without --agreed. hb get then exits 106 if no

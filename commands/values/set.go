@@ -36,10 +36,10 @@ prints it, and hb unset deletes it.
     hb set app/version 1.4.2
 
 Use --secret to store a password or a private key. No command shows a secret,
-not even to administrators. A named task gets the secret if the key "secrets" of
-its definition lists it (see hb.toml(5)). The task finds the secret in the file
-$CREDENTIALS_DIRECTORY/KEY. Pass the secret to hb set on stdin or in a file,
-because other users can see the arguments of a command:
+not even to administrators. To give a secret to a named task, list its KEY under
+"secrets" in the task's definition (see hb.toml(5)). The task finds the secret
+in the file $CREDENTIALS_DIRECTORY/KEY. Pass the secret to hb set on stdin or in
+a file, because other users can see the arguments of a command:
 
     hb set --secret db-password @password
 
@@ -51,9 +51,10 @@ snapshot alone does not reveal the secrets, but the data directory of a member
 does. If you restore a snapshot on a machine that never was a member, set the
 secrets again.
 
-To avoid overwriting what somebody else has just set, use --if-absent, or
---if-index with the index that hb get --json shows. If the value has changed
-since then, hb leaves it as it is and exits 1.`,
+Two flags keep you from overwriting somebody else's change. --if-absent sets KEY
+only if it has no value yet. --if-index N sets KEY only if its index is still N;
+hb get --json shows the index, which changes each time the value is set. If the
+condition is not met, hb keeps the present value and exits 1.`,
 		Flags: []cli.Flag{
 			ifIndexFlag(),
 			&cli.BoolFlag{Name: "if-absent", Usage: "set it only if KEY is not set"},

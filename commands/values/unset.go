@@ -22,9 +22,10 @@ which hb get --json shows. Otherwise it exits 1.
 
 A program can keep a replicated state machine in the cluster (see
 hb-library(7)), and hb status lists these state machines. With --state-machine,
-hb unset deletes all commands and the checkpoint of the state machine that you
-name. The running replicas of that state machine return to their initial state.
-Only a backup brings the data back. hb events says who deleted it.
+hb unset deletes all data of the state machine KEY: its checkpoint, and the
+commands that the program has proposed. The running replicas of that state
+machine return to their initial state. Only a backup brings the data back. hb
+events says who deleted it.
 
 Examples:
 

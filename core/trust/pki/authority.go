@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// Lifetime is how long a certificate holds. A node that was off for longer
-	// needs a new token; one that runs renews it long before.
+	// Lifetime is how long a certificate holds. A running node renews it long before
+	// its end. One that was off until then needs no token either: see core/node/admission.
 	Lifetime = 90 * 24 * time.Hour
 	// RenewBefore is how long before its end a node renews its certificate.
 	RenewBefore = Lifetime / 3
