@@ -21,9 +21,9 @@ Each node has one list of problems. A problem has a code that never changes, a s
       to do  start its node, on c: systemctl start hb.service
 
 The remedy that is most likely to help comes first. If a remedy has a colon, the
-text after the first colon is a command that you can paste. The start time comes
-from the cluster's records. If the cluster has no record of the problem, hb
-shows when this node first noticed it; a restart of the node resets that time.
+text after the first colon is a command that you can paste. The time after
+"since" is when the problem began. If the cluster has not recorded that time, hb
+shows when this node first noticed the problem; a restart of the node resets it.
 
 A problem is **critical** if the cluster or a service has stopped. It is a **note** if it does no harm yet. All other problems are **warnings**.
 
@@ -39,10 +39,10 @@ and similar commands print them as one line.
 :   show the current list. In the JSON of hb status and hb top, it is under the key "problems". The list does not change the exit code of these commands.
 
 **hb check**
-:   exits with the code for the worst severity in the list. Some problems belong to a figure of hb check, which is named below. For such a problem, the ranges of that figure decide the severity. **--warning** *CODE*= switches off the warning for a problem, and for all problems with the same figure. Problems that result from the silenced problem can still cause a warning if they belong to another figure. **--warning** *CODE*=0 makes hb check warn of a problem that is only a note.
+:   exits with the code for the worst severity in the list. hb check counts some problems in a figure. For example, the figure "dead" counts member-dead; the entries below name each problem's figure. For these problems, the thresholds that you set for the figure decide the severity. To silence a problem, give **--warning** *CODE*= with nothing after the equals sign. This also silences all other problems with the same figure. It does not silence the problem's consequences if they count in another figure. To get a warning for a problem that is only a note, give **--warning** *CODE*=0.
 
 **hb doctor**
-:   shows the list, and adds what it finds by examining the machine and its network. The ID of a finding is the code of the problem. hb doctor lists member-dead and member-unfit even if they are consequences of no-quorum or disk-full, because scripts may look for them.
+:   shows the list, and adds what it finds by examining the machine and its network. It prints each problem as a finding, with the problem's code as the finding's ID. hb doctor lists member-dead and member-unfit even if they are consequences of no-quorum or disk-full, because scripts may look for them.
 
 **GET /v1/problems**
 :   returns the list; see **hb-api**(7).
@@ -55,11 +55,11 @@ the journal
 
 For the metrics and the journal, a node looks for problems every 5 s. If there
 are many members, schedules or waiting tasks, it looks less often, but at least
-every 15 s. It writes a problem of the cluster to the journal once it has seen
-the problem twice in a row. In a cluster of more than 16 members, only the
-voters check for the problems of individual tasks at these intervals.
+every 15 s. A problem that is listed under PROBLEMS OF THE CLUSTER goes into the
+journal only when two checks in a row have found it. In a cluster of more than
+16 members, only the voters include individual tasks in these periodic checks.
 
-If the node is older than hb 0.5, the commands work out the list themselves. The list then lacks the problems of configuration, disk speed and processor time.
+A node that is older than hb 0.5 keeps no list, so commands such as hb status compile one themselves. That list lacks problems with the configuration, the disk's speed and processor time.
 
 `
 
@@ -70,7 +70,7 @@ func problemsPage() string {
 	for scope, heading := range []string{
 		problems.Cluster: "PROBLEMS OF THE CLUSTER\nEvery member shows these problems, as far as it knows of them.",
 		problems.Local:   "PROBLEMS OF ONE NODE\nOnly the affected node shows these problems, so monitor every member.",
-		problems.Job:     "PROBLEMS OF JOBS\nThese problems do not change the HEALTH in hb status, and hb doctor shows them as notes. hb checks tasks, schedules and locks only while the cluster has a leader.",
+		problems.Job:     "PROBLEMS OF JOBS\nThese problems do not affect what hb status prints as HEALTH, and hb doctor shows them as notes. hb checks tasks, schedules and locks only while the cluster has a leader.",
 		problems.Advice:  "ADVICE\nThese problems are notes, but hb doctor shows them as warnings. They do not appear in the journal, in hb top or in the summary line of hb check. Of these problems, hb members shows only member-suspect.",
 	} {
 		fmt.Fprintf(&b, "# %s\n\n", heading)

@@ -20,7 +20,7 @@ func (a Amounts) List() []*wire.Amount {
 	return list
 }
 
-const someAmounts = `a number for each name, text for mem, like {gpu = 1, mem = "16G", cpus = 4}; {} for nothing`
+const someAmounts = `an amount for each resource (for mem, a size in quotes), like {gpu = 1, mem = "16G", cpus = 4}; {} for nothing`
 
 // amountsOf turns a table into NAME=AMOUNT.
 func amountsOf(values map[string]any) (words []string, problem string) {

@@ -132,9 +132,9 @@ file, type:
 
     hb config reload
 
-**hb config check** prints a line for each fault: file, line, column, key, what
-is wrong, and what is right. **hb config show** prints the configuration in
-force.
+**hb config check** prints a line for each error. The line names the file, the
+position and the key, and says what is wrong and what hb expects there.
+**hb config show** prints the configuration in force.
 
 A reload (SIGHUP) applies all changes, except changes to keys that are marked
 *Needs a restart*. The node names such keys in its journal. **systemctl restart
