@@ -34,8 +34,9 @@ error, it prints nothing and exits 0. The lines have this format:
     FILE:LINE:COL: key: what is wrong: what would be right
 
 hb also warns on stderr about settings that are valid but give more rights than
-they seem to, such as a file that everybody may write to. These warnings do not
-change the exit code.
+they seem to, such as a file that everybody may write to. It warns, too, if a
+file in hb.d replaces a [socket] list of hb.toml with a different one. These
+warnings do not change the exit code.
 
 Examples:
 
@@ -95,7 +96,7 @@ func runConfigCheck(c *call.Call) error {
 	if len(findings) > 0 {
 		return call.Exit(core.CodeConfig)
 	}
-	for _, risk := range conf.Risks(path) {
+	for _, risk := range append(conf.Risks(path), config.Overrides(path)...) {
 		fmt.Fprintf(c.Stderr, "hb: warning: %s: %s\nhint: %s\n", path, risk.What, risk.Remedy)
 	}
 	return nil
