@@ -18,7 +18,7 @@ var examplesDeb = flag.String("examples", "", "run the manual's examples with th
 
 // examplePrograms are the Debian packages that the examples use. They are installed on the
 // test's machines, not on this one.
-const examplePrograms = "bsd-mailx ca-certificates cron curl dpkg-dev exim4-daemon-light gcc jq libc6-dev make " +
+const examplePrograms = "apache2-utils bsd-mailx ca-certificates cron curl dpkg-dev exim4-daemon-light gcc jq libc6-dev make " +
 	"nginx-light openssh-server openssl postgresql-15 rsync snakemake ansible-core prometheus"
 
 // stepTimeout is how long a step may take. The longest compiles hb.
