@@ -100,6 +100,7 @@ type sightings struct {
 	last     string   // who has begun to answer last
 	since    time.Time
 	moves    int
+	rounds   int // how many questions there have been
 	twice    []string
 }
 
@@ -117,6 +118,20 @@ func (s *sightings) take(line string) {
 		}
 	}
 	s.answered = who
+	s.rounds++
+}
+
+// awaitHolder waits until one machine alone answers a question that is asked from now on. An older
+// answer may be from a machine that has given up the address since.
+func (s *sightings) awaitHolder(t *testing.T) {
+	s.mutex.Lock()
+	underWay := s.rounds + 1
+	s.mutex.Unlock()
+	untilTrue(t, "one machine has the address", func() bool {
+		s.mutex.Lock()
+		defer s.mutex.Unlock()
+		return s.rounds > underWay && len(s.answered) == 1
+	})
 }
 
 func (s *sightings) now() (last string, since time.Time, moves int) {
@@ -303,7 +318,7 @@ func loseMachines(t *testing.T, l *lan, all []contender) *sightings {
 		if i >= len(losses) {
 			loss = losses[luck.IntN(len(losses))]
 		}
-		untilTrue(t, "somebody has the address", func() bool { last, _, _ := seen.now(); return last != "" })
+		seen.awaitHolder(t)
 		last, _, moves := seen.now()
 		at := slices.Index(macs, last)
 		if at < 0 {
