@@ -29,20 +29,20 @@ A problem is **critical** if the cluster or a service has stopped. It is a **not
 
 hb reports each cause once, and does not report its consequences as further
 problems. For example, if a firewall breaks a member's links and the member
-therefore gets no tasks, hb shows only the problem member-cut. The API lists the
-resulting problems under the key "consequences", and the figures of **hb check**
-count them, too. If there are more than three problems of one kind, hb status
-and similar commands print them as one line.
+therefore gets no tasks, hb shows only the problem member-cut. The consequences
+still appear in the API, under the key "consequences", and they still count in
+the figures of **hb check**. If there are more than three problems of one kind,
+hb status and similar commands print them as one line.
 
 # WHERE THE LIST APPEARS
 **hb status**, **hb members**, **hb top**, **hb web**
 :   show the current list. In the JSON of hb status and hb top, it is under the key "problems". The list does not change the exit code of these commands.
 
 **hb check**
-:   exits with the code for the worst severity in the list. hb check counts some problems in a figure. For example, the figure "dead" counts member-dead; the entries below name each problem's figure. For these problems, the thresholds that you set for the figure decide the severity. To silence a problem, give **--warning** *CODE*= with nothing after the equals sign. This also silences all other problems with the same figure. It does not silence the problem's consequences if they count in another figure. To get a warning for a problem that is only a note, give **--warning** *CODE*=0.
+:   exits with the code for the worst severity in the list. Some problems count in a figure, which their entries below name; for example, member-dead counts in the figure "dead". For these problems, the ranges that you set for the figure decide the severity. To silence a problem, give **--warning** *CODE*= with nothing after the equals sign. This silences all problems with the same figure, but a consequence with a different figure can still cause a warning. To get a warning for a problem that is only a note, give **--warning** *CODE*=0.
 
 **hb doctor**
-:   shows the list, and adds what it finds by examining the machine and its network. It prints each problem as a finding, with the problem's code as the finding's ID. hb doctor lists member-dead and member-unfit even if they are consequences of no-quorum or disk-full, because scripts may look for them.
+:   shows the list, and adds what it finds by examining the machine and its network. It prints each problem as a finding, with the problem's code as the finding's ID. Unlike hb status, it also lists two consequences: member-dead along with no-quorum, and member-unfit along with disk-full.
 
 **GET /v1/problems**
 :   returns the list; see **hb-api**(7).
@@ -56,10 +56,10 @@ the journal
 For the metrics and the journal, a node looks for problems every 5 s. If there
 are many members, schedules or waiting tasks, it looks less often, but at least
 every 15 s. A problem that is listed under PROBLEMS OF THE CLUSTER goes into the
-journal only when two checks in a row have found it. In a cluster of more than
-16 members, only the voters include individual tasks in these periodic checks.
+journal only when two checks in a row have found it. With more than 16 members,
+only the voters check individual tasks.
 
-A node that is older than hb 0.5 keeps no list, so commands such as hb status compile one themselves. That list lacks problems with the configuration, the disk's speed and processor time.
+If the node is older than hb 0.5, the list omits problems with the configuration, slow disks and a lack of processor time.
 
 `
 
@@ -70,7 +70,7 @@ func problemsPage() string {
 	for scope, heading := range []string{
 		problems.Cluster: "PROBLEMS OF THE CLUSTER\nEvery member shows these problems, as far as it knows of them.",
 		problems.Local:   "PROBLEMS OF ONE NODE\nOnly the affected node shows these problems, so monitor every member.",
-		problems.Job:     "PROBLEMS OF JOBS\nThese problems do not affect what hb status prints as HEALTH, and hb doctor shows them as notes. hb checks tasks, schedules and locks only while the cluster has a leader.",
+		problems.Job:     "PROBLEMS OF JOBS\nThese problems do not affect the HEALTH in hb status, and hb doctor shows them as notes. Tasks, schedules and locks are checked only while the cluster has a leader.",
 		problems.Advice:  "ADVICE\nThese problems are notes, but hb doctor shows them as warnings. They do not appear in the journal, in hb top or in the summary line of hb check. Of these problems, hb members shows only member-suspect.",
 	} {
 		fmt.Fprintf(&b, "# %s\n\n", heading)

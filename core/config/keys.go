@@ -65,8 +65,8 @@ func sections() []section {
 		{"detector", "How members notice that another member has failed."},
 		{"log", "The replicated log: the cluster's record of its members, tasks, schedules, locks and shared values, on which a majority of the voters agrees."},
 		{"metrics", "Metrics for Prometheus. The local socket always serves them at /metrics. The packages install alerts and a dashboard in /usr/share/hb/monitoring."},
-		{"output", "How long hb keeps the results of tasks: their records, their --each lines, their output and their files. Together the results may take a tenth of the disk. They must also leave 15 % of the disk free, or 12 GiB if that is less. If the results take too much room, hb deletes results early, beginning with the job that takes the most room; hb-design(7) has the rules."},
-		{"copy", "Where hb copy may write on this machine. With allow_exec = true, administrators of any member may write anywhere on it."},
+		{"output", "How long hb keeps the results of tasks: their records, their --each lines, their output and their files. Together the results may take a tenth of the disk. They must also leave 15 % of the disk free; on a large disk, 12 GiB is enough. If the results take too much room, hb deletes results early, beginning with the job that takes the most room; hb-design(7) has the rules."},
+		{"copy", "Where hb copy may write on this machine. If allow_exec is true, administrators of any member may write anywhere on this machine."},
 		{tasksSection, "The named tasks of this machine. Each has a section of its own, [tasks.NAME]."},
 	}
 }
@@ -110,11 +110,11 @@ func nodeKeys() []key {
 			func(c *Config) any { return &c.Node.AllowSetuid }},
 		{"node", "max_grace", period, `"10m"`,
 			`from "5s" to "1d", like "10m"`, between(5*time.Second, 24*time.Hour),
-			"Upper limit for the grace period (--grace) of a command on this machine, which is the time between SIGTERM and SIGKILL. A cancelled task can keep its slot for that long. When the node stops, the grace period lasts at most 30 seconds. A task with --exclusive or --at-most that loses its lease is killed at once.",
+			"The longest grace period (--grace) that a command gets on this machine. The grace period is the time between SIGTERM and SIGKILL. A cancelled task can keep its slot for that long. When the node stops, the grace period lasts at most 30 seconds. A task with --exclusive or --at-most that loses its lease is killed at once.",
 			func(c *Config) any { return &c.Node.MaxGrace }},
 		{"node", "run_as", text, quote(RunAsShared),
 			`"shared" or "submitter"`, oneOf(RunAsShared, RunAsSubmitter),
-			"Which user a submitted command runs as, if allow_exec is true. With \"shared\", all commands run as the user " + TaskUser + ". The commands can then read each other's files and secrets. Named tasks without the key \"user\" run as the same user, so the commands can read their files and secrets, too. With \"submitter\", each command runs as the local user who has the submitter's name, and root must run the node. Commands of root and of accounts with an ID below 1000 still run as " + TaskUser + ". If the submitter has no account on this machine, the machine does not get the command.",
+			"Which user a submitted command runs as, if allow_exec is true. With \"shared\", all commands run as the user " + TaskUser + ". So do named tasks without the key \"user\", and all of these can read each other's files and secrets. With \"submitter\", each command runs as the local user who has the submitter's name. This needs a node that runs as root. Commands of root and of accounts with an ID below 1000 still run as " + TaskUser + ". If the submitter has no account on this machine, the machine does not get the command.",
 			func(c *Config) any { return &c.Node.RunAs }},
 		{"node", "run_once", flag, `false`,
 			"true or false", nil,
@@ -122,7 +122,7 @@ func nodeKeys() []key {
 			func(c *Config) any { return &c.Node.RunOnce }},
 		{"node", "reboot", list, `[]`,
 			`a program and its arguments, like ["systemctl", "reboot"]`, checkWord,
-			"Command that reboots this machine when an administrator of any member types hb run --all --drain --reboot. It runs as the user who runs the node. If empty, hb does not reboot this machine.",
+			"Command that reboots this machine during a rolling reboot (hb run --all --drain --reboot), which an administrator of any member can start. It runs as the user who runs the node. If empty, hb does not reboot this machine.",
 			func(c *Config) any { return &c.Node.Reboot }},
 	}
 }
@@ -155,16 +155,16 @@ func socketKeys() []key {
 			"Who may see members, tasks, events and the log.",
 			func(c *Config) any { return &c.Socket.Read }},
 		{"socket", "output", list, `["*"]`, who, checkWho,
-			"Which readers may also read the output and the standard input of other users' tasks. Whatever this list says, a task's submitter can read its output and input from any machine, and so can the user that the task runs as. The exception is a task with --user, which only administrators can read. A task that runs as the shared user hb gets no more rights than its submitter: if alice's task calls hb logs, the task can read only what alice may read. This key does not cover the files that were sent with a task or that the task leaves. Only the task's submitter, the user that it runs as, and administrators can read these files.",
+			"Which readers may also read the output and the standard input of other users' tasks. Two users can always read them: the task's submitter, and the user that the task runs as. But if the task has --user, only administrators can. Tasks that run as the user hb have only their submitter's rights here: a task of alice's can read only what alice may read. This key does not cover a task's files. They are open only to the same two users and to administrators.",
 			func(c *Config) any { return &c.Socket.Output }},
 		{"socket", "submit", list, `["*"]`, who, checkWho,
-			"Who may also submit, cancel and schedule tasks, set values and secrets, take locks, and write notes to the log. The user hb, as whom tasks run by default, gets this right only if you list it by name. For the user hb, \"*\" and groups do not count.",
+			"Who may also submit, cancel and schedule tasks, set values and secrets, take locks, and write notes to the log. Tasks run as the user hb by default. That user gets this right only if you list it by name, and not through \"*\" or a group.",
 			func(c *Config) any { return &c.Socket.Submit }},
 		{"socket", "admin", list, `[]`, who, checkWho,
 			"The administrators. They may also drain and remove members, move the leadership and votes, save snapshots, and create join tokens. With a token, an administrator can make any machine a member, and so can get every secret.",
 			func(c *Config) any { return &c.Socket.Admin }},
 		{"socket", "owners_only", flag, `false`, "true or false", nil,
-			"If false, everybody who may submit may change every task, schedule, value and secret. If true, only the owner or an administrator may change them, or see the --env and --script of a task or schedule. The owner is the user who submitted the task, or who last set the schedule, value or secret. owners_only also keeps the owners apart in two more ways. First, alice and bob can use the same --key, or the same group name in hb schedule apply, without a conflict. Second, only alice's own jobs can trigger a schedule of alice's through the events succeeded, failed, failing, overdue and recovered. In both respects, all administrators count as one owner. Give this key the same value on all members.",
+			"If false, everybody who may submit may change every task, schedule, value and secret. If true, only the owner or an administrator may change them, or see the --env and --script of a task or schedule. The owner is the user who submitted the task, or who last set the schedule, value or secret. If true, the key has two more effects. Different users can use the same --key, or the same group name in hb schedule apply, without a conflict. And a schedule that waits for events of jobs (succeeded, failed, failing, overdue, recovered) reacts only to its owner's jobs. For these two effects, all administrators count as one user. Give this key the same value on all members.",
 			func(c *Config) any { return &c.Socket.OwnersOnly }},
 	}
 }
@@ -193,7 +193,7 @@ func clusterKeys() []key {
 			func(c *Config) any { return &c.Discover.Port }},
 		{"discover", "multicast", text, quote(BeaconGroup),
 			`an IPv4 multicast address, like "239.192.71.18", or "" for none`, maybe(checkMulticast),
-			"Multicast group to which beacons go besides broadcast, the same on all members. If empty, beacons are sent only by broadcast.",
+			"Multicast group for beacons, the same on all members. Beacons are also sent by broadcast, even if this key is empty.",
 			func(c *Config) any { return &c.Discover.Multicast }},
 		{"detector", "kind", text, quote(kinds.Default),
 			`"swim", "central", "ring", "ring-bi", "all-to-all" or "gossip"`,
@@ -222,7 +222,7 @@ func clusterKeys() []key {
 			func(c *Config) any { return &c.Output.Keep }},
 		{"copy", "into", list, `[]`,
 			`absolute paths of directories, like ["/srv/www"]`, checkPath,
-			"Directories into which everybody who may submit tasks can write files with hb copy. That includes their subdirectories. The files are written by the user who runs the node, usually root, and get any owner that the submitter names. So do not list a directory from which root takes programs or configuration.",
+			"Directories into which everybody who may submit tasks can write files with hb copy. That includes their subdirectories. The files are written by the user who runs the node, usually root, and get any owner that the submitter names. So do not list a directory that holds programs or configuration files that root uses.",
 			func(c *Config) any { return &c.Copy.Into }},
 	}
 }

@@ -76,10 +76,10 @@ func taskKeys(name string) []key {
 			"If true, whoever submits the task may add arguments to the command.",
 			func(c *Config) any { return &at(c).Args }},
 		{section, "accept_files", flag, `false`, "true or false", nil,
-			"If true, whoever may start the task may send files with it. The sent files are put into the task's working directory. So they can replace any script, module or configuration that the task loads by a relative path. If false, ordinary users may send no files; administrators still may if the task has args = true. The default is false, with one exception: it is true for a task with args = true that sets neither \"user\" nor \"secrets\".",
+			"If true, whoever may start the task may send files with it. The sent files are put into the task's working directory. So they can replace any script, module or configuration that the task loads by a relative path. If false, only administrators may send files, and only if \"args\" is true. The default changes to true if \"args\" is true and the task sets neither \"user\" nor \"secrets\".",
 			func(c *Config) any { return &at(c).AcceptFiles }},
 		{section, "who", list, `[]`, `names of users, and of groups as "@NAME", like ["alice", "@ops"]`, checkStarter,
-			"Who may start the task on this machine, besides administrators. This covers every way to start it: directly, by a schedule, by a retry and with --on-failure. hb looks up the user's name and groups when the user types the hb command, on the machine where it is typed. If empty, every submitter may start the task.",
+			"Who may start the task on this machine, besides administrators. This covers every way to start it: directly, by a schedule, by a retry and with --on-failure. What counts are the user's name and groups on the machine where the user types the hb command, at that moment. If empty, every submitter may start the task.",
 			func(c *Config) any { return &at(c).Who }},
 		{section, "user", text, `""`, `the name or number of a user, like "backup"`, maybe(checkAccount),
 			"User that the task runs as. If empty, the task runs as the user " + TaskUser + ". A node that does not run as root uses its own user instead of " + TaskUser + ".",
@@ -117,8 +117,8 @@ func taskKeys(name string) []key {
 		{section, "env", list, `[]`, `variables like ["LEVEL=3"]`, checkVariable,
 			"Environment variables of the task. They are not sent to other members, and do not appear in the command lines that ps shows. If they are secret, put the task in a file of hb.d that only root can read.",
 			func(c *Config) any { return &at(c).Env }},
-		{section, "secrets", list, `[]`, `keys that hb set --secret has set, like ["db-password"]`, checkSecret,
-			"Secrets that the task gets. Each is a file of that name in the directory $CREDENTIALS_DIRECTORY, kept in memory, readable only by the task's user, and gone when the task ends.",
+		{section, "secrets", list, `[]`, `the keys of secrets (see hb set --secret), like ["db-password"]`, checkSecret,
+			"Secrets that the task gets. The task finds each secret in the file $CREDENTIALS_DIRECTORY/KEY, where KEY is the secret's key. The files are kept in memory, only the task's user can read them, and they are deleted when the task ends.",
 			func(c *Config) any { return &at(c).Secrets }},
 	}
 }

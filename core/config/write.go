@@ -120,10 +120,10 @@ default. If a setting is given more than once, a flag overrides the environment,
 the environment overrides the file, and the file overrides the default.
 
 After hb.toml, the node reads the files NAME.toml in the directory hb.d beside
-it, in the order of their names. There can be up to 1000 such files. They let a
-package or a configuration manager add a task with one file, and they take the
-same keys as hb.toml. If a key is in several files, the last file wins; lists
-and tables are replaced, not merged. It is an error if two files define the same
+it, in the order of their names. There can be up to 1000 such files. They take the
+same keys as hb.toml, so a package or a configuration manager can add a task by
+adding one file. If a key is in several files, the last file wins; lists and
+tables are replaced, not merged. It is an error if two files define the same
 task.
 
 **hb init** and **hb join** write an hb.toml that explains each key in a
