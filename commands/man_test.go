@@ -36,7 +36,7 @@ const durationWords = "A *DURATION*, here and in hb.toml, is one or more numbers
 
 const environmentWords = `# ENVIRONMENT
 **HB_SOCKET**, **HB_VIA**, **HB_CONFIG**, **HB_TIMEOUT**
-:   defaults for the flags --socket, --via, --config and --timeout. HB_TIMEOUT does not apply to commands that wait for something.
+:   defaults for the flags --socket, --via, --config and --timeout. HB_TIMEOUT does not apply to commands whose purpose is to wait, such as **wait**, **run** and **lock**.
 
 **NO_COLOR**
 :   if set and not empty: do not use colours.

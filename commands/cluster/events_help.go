@@ -49,17 +49,16 @@ KINDS OF EVENTS
     lock-lost         the lease of a lock's holder has expired
     lock-blocked      no waiter is ready to take a lock over
     admin             any other action of an administrator, with the user's name
-    health            the HEALTH that hb status shows on this node has changed,
-                      and has stayed so for at least two seconds
+    health            this node's HEALTH (see hb status) has changed; changes
+                      that last under two seconds are not reported
     gap               some events before this time are missing; the detail says
                       why
 
---kind does not hide gaps. hb prints a gap event whenever some of the events
-that you have selected may be missing.
+hb prints a gap event whenever selected events may be missing, even if --kind
+does not include gap.
 
-hb schedule add --event has its own names for some events. For example,
-schedule-failed is called failing:NAME there, and fires only at the first
-failure after a success. failed:NAME fires at every failure.
+Schedules use other names for some events (see hb help schedule add). For
+example, the event schedule-failed is called failing:NAME there.
 
 The detail of an agreed-down event says why the member is down:
 

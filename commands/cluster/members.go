@@ -28,10 +28,10 @@ func MembersCommand() *cli.Command {
 		Usage:     "list the members of the cluster",
 		ArgsUsage: "[NAME...]",
 		Description: `Lists the members as this node sees them. To list only some, give their names,
-their IDs or a quoted pattern like 'web*'. If there are more than 50 members, a
-terminal shows only the voters and the members that have a problem, are drained
-or are too busy for tasks. To see the others, give --all, --status or a NAME, or
-read the list through a pipe (hb members | less).
+their IDs or a quoted pattern like 'web*'. With more than 50 members, a terminal
+shows only the voters, and the members that are drained, too busy for tasks or
+in trouble. To see the others, give --all, --status or a NAME, or read the list
+through a pipe (hb members | less).
 
     STATUS    alive; suspect (it did not answer, but may still do so); dead; left
               (on purpose); or unreachable (this node hears nothing of it, and
@@ -43,8 +43,8 @@ read the list through a pipe (hb members | less).
     TASKS     running tasks/slots; "drained" if it gets no new tasks
     APPLIED   the last entry of the replicated log that it has applied
     HAS       what tasks can reserve there (hb run --need), as used/total
-    CONTACT   how long ago the last UDP packet came directly from it; this grows
-              with the size of the cluster. It is not in -o plain
+    CONTACT   how long ago the last UDP packet came directly from it; longer
+              times are normal in a large cluster; not in -o plain
 
 Members that left more than an hour ago appear only if you name them or give
 --status left.
@@ -59,15 +59,15 @@ member.
 
 A machine is pending if it has run hb join, but its node has not contacted the
 cluster yet. It is not a member yet, but its name is taken, and it can become a
-member at any time until hb forget removes it. hb prints the names of pending
-machines below the table, and lists them with --status pending. In JSON they are
-under the key "pending".
+member at any time, unless you remove it with hb forget. hb prints the names of
+pending machines below the table, and lists them with --status pending. In JSON
+they are under the key "pending".
 
-In the table, workers (hb help token create) follow the members, with the role
-worker and their POOL. The output for scripts never mixes workers with members,
-because a worker chooses its own name and tags and could pose as a member.
---json puts workers under the key "workers". -o plain and -o jsonl list workers
-only if you give --workers.
+The table lists workers after the members, with the role "worker" and their
+POOL. The output for scripts never mixes workers with members, because a worker
+chooses its own name and tags and could pose as a member. --json puts workers
+under the key "workers". -o plain and -o jsonl list workers only if you give
+--workers.
 
 --agreed shows the state that the majority has agreed on: up, down or left. A
 majority of the voters confirms that the list is current. If no majority

@@ -28,9 +28,9 @@ top hides events about tasks. Of the schedule-fired and schedule-skipped events,
 it shows only the newest. hb events shows all events.
 
 Press q to quit, and ? for a list of all keys. Press / to show only the members
-whose row has certain words, such as dead, zone=a or web1. If there are more
-than 50 members, the members with a problem are listed first, unless you have
-chosen a sort order.
+whose row has certain words, such as dead, zone=a or web1. With more than 50
+members, those with a problem are listed first, unless you have chosen a sort
+order.
 
 If the output is not a terminal, hb top prints its screen once and exits;
 --count and --for make it print more. With TERM=dumb it prints one screen after

@@ -33,8 +33,8 @@ func WaitCommand() *cli.Command {
                     NODE has left or was forgotten; the exit code is 66 if NODE
                     never was a member
 
-hb wait also waits for the node to start. When --timeout expires, hb wait exits
-124. If the node has not answered at all by then, it exits 69.
+If the node is not running yet, hb waits for it to start. When --timeout
+expires, hb exits 124. If the node has not answered at all by then, it exits 69.
 
 Examples:
 

@@ -60,8 +60,8 @@ By default, only the user who runs hb web can open the socket. To let the proxy
 open it, name the proxy's group with --group. The user who runs hb web must be
 in that group, too.
 
-Every visitor sees whatever the user who runs hb web may see. hb therefore
-refuses --listen if that user is an administrator.
+Every visitor sees the cluster with the rights of the user who runs hb web. hb
+therefore refuses --listen if that user is an administrator.
 
 Examples:
 

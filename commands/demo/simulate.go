@@ -48,39 +48,46 @@ living member, how many packets this takes, and how fast the news spreads.
 repeated flags; each combination gets a row.
 
 Times are given in periods. A period is the interval between two probes or
-heartbeats of a member (--period). The columns:
+heartbeats of a member (--period). The columns form four groups. In each group,
+THEORY is the value that theory predicts.
 
-    DETECTED  the average time from a crash until a member suspects the crashed
-              member. The next columns are about the same time: its 99th
-              percentile (P99), its maximum (MAX), the value that theory expects
-              (THEORY), and the longest possible without packet loss (BOUND)
-    DEAD      the time from a crash until the first member considers the crashed
-              member dead, and the time until the last member does
-    MISSED    the crashes that some member did not learn of in time
-    MISTAKES  how often a living member is suspected, per member and period,
-              with the 95 % confidence interval. THEORY is the expected rate,
-              and COUNT is the number of mistakes
-    SENT      the datagrams that a member sends per period. MOST is the number
-              for the busiest member, THEORY is the expected number, and BYTES
-              is the total size of a member's datagrams
-    SPREAD    the time from the first suspicion until half of the members know.
-              P99 is the time until 99 % know, ALL is the time until all know,
-              and THEORY is the expected value of ALL
+How soon is a crash noticed?
+
+    DETECTED  the average time until the first member suspects the crashed one
+    P99, MAX  the 99th percentile and the maximum of that time
+    THEORY    the prediction for DETECTED
+    BOUND     the longest that detection can take if no packet is lost
+    DEAD      two times: until the first member calls it dead, and until all do
+    MISSED    how many crashes were still unknown to some member at the end
+
+How often is a living member suspected?
+
+    MISTAKES  false suspicions per member and period; the brackets hold the
+              95 % confidence interval
+    COUNT     the total number of false suspicions
+
+How much does a member send per period?
+
+    SENT      the average number of datagrams
+    MOST      the number for the busiest member
+    BYTES     the average number of bytes
+
+How fast does the news spread after the first suspicion?
+
+    SPREAD    the time until half of the members know
+    P99, ALL  the time until 99 % know, and until all know
+    THEORY    the prediction for ALL
 
 By default the whole machine crashes, and is silent. With --refuse, only the
 node's process crashes, and its machine stays up. The kernel then rejects
-packets for the node, and closes the node's connections. Each node has
-connections to three other members for just this purpose, so these three notice
-the crash at once. --exit sets how long the kernel takes to close the
-connections of the crashed process. --processors and --handling simulate a
-cluster whose members all run on one machine, as in tests.
+packets for the node, and closes its connections. Three other members keep a
+connection to each node, so they notice such a crash at once.
 
 --pure leaves out everything that hb adds to the published algorithms, so the
 results must match the theory. The detector swim then probes random members in
 synchronous rounds, as the analysis in the SWIM paper assumes. If false
-suspicions are too rare to count, the simulator drops more packets than --loss
-says, and scales the results to correct for that. COUNT is then marked with an
-asterisk.
+suspicions are too rare to count, the simulator drops extra packets, and scales
+the results back to the rate of --loss. COUNT is then marked with an asterisk.
 
 With --config FILE, the simulation uses the keys "kind", "spread" and "period"
 under [detector] in FILE, unless a flag overrides them.

@@ -21,38 +21,40 @@ func simulateBalanceCommand() *cli.Command {
 		Description: `Lets the scheduler of hb's leader assign tasks to simulated members of different
 speeds, and compares the result with simpler policies and with the optimum:
 
-    MAKESPAN   the time until all tasks have ended
-    BOUND      a time that no policy can beat. It is the total work divided by
-               the total speed, or the time that the largest tasks take on the
-               fastest cores. If tasks arrive over time, hb computes this bound
-               at each arrival, for the tasks that arrive from then on
-    OVER       MAKESPAN divided by BOUND, on average; WORST is the worst run
-    LEARNING   only with learned estimates: MAKESPAN divided by the best average
-               that a policy can reach if it learns the length of a task only
-               when the task has ended
-    IMBALANCE  the work of the busiest member relative to its capacity, compared
-               with the same ratio for the whole cluster
+    MAKESPAN   the time until all tasks have ended, in seconds
+    BOUND      a lower limit for MAKESPAN, which no policy can beat
+    OVER       MAKESPAN divided by BOUND; 1 is perfect
+    WORST      OVER in the worst run
+    IMBALANCE  the busiest member's work divided by its fair share; 1 is even
+    SPARED     with --straggler: load reports until the slow member is avoided
+    LEARNING   with --estimates learned: like OVER, but with a fairer bound
 
-A task takes ten seconds on average on a core of speed 1. Each member has the
-number of cores that --slots gives. The speeds of the members are spread evenly
-over the range of --speeds. --stale sets how often the members report their
-load.
+Each row combines several runs (--runs). WORST and SPARED show the worst run,
+and the other columns show the average.
+
+BOUND is the total work divided by the total speed. But it is never less than
+the time that the largest tasks take on the fastest cores. The bound for
+LEARNING allows for the fact that a policy cannot know a task's size until the
+task has ended.
+
+A task takes ten seconds on average on a core of speed 1. The speeds of the
+members are spread evenly over the range of --speeds.
 
 With --estimates known, each task comes with an estimate of its size, and
 --error sets how inaccurate these estimates are. With --estimates learned, each
 task has one of ten names instead, and the scheduler learns a size for each
-name. To make that realistic, tasks with the same name vary in size by about a
-fifth, and members misjudge their own speed by about as much.
+name. Tasks with the same name differ in size by about 20 %, and members
+misjudge their own speed by about 20 %, too.
 
 With --others, other programs use a share of each member, and that share changes
 now and then. --straggler slows one member down when a third of the run is over.
-BOUND then assumes a scheduler that notices the slowdown at once. The column
-SPARED shows how quickly the scheduler reacts: it counts the load reports that
-the slow member sent between its slowdown and its last new task.
+BOUND then assumes a scheduler that notices the slowdown at once. SPARED counts
+the load reports that the slow member sent before it got its last task, starting
+at the slowdown.
 
-Each task takes one core, unless --needs says otherwise. --has says what each
-member has besides cores. With these flags, BOUND depends on the scarcest
-resource.
+Each task takes one core, unless you give --needs. To give the members other
+resources, such as memory, use --has. With these flags, BOUND depends on the
+scarcest resource.
 
 The policies first-fit and best-fit keep one queue for all members, and always
 know each member's free resources. The policy first-fit gives a task to the
@@ -60,8 +62,8 @@ first member that has room for it. The policy best-fit gives a member the task
 that best fills that member's free resources. The policies random, round-robin,
 least-loaded and two-choices assign each task as soon as it arrives.
 
-Some flags take several values. Separate them with commas, or write "all" for
-every possible value.
+--policy, --sizes, --estimates and --arrivals accept a list with commas, or
+"all". --members and --speeds accept a list, too. Each combination gets a row.
 
 Examples:
 
@@ -81,7 +83,7 @@ Examples:
 			&cli.IntFlag{Name: "tasks-per-slot", Value: 10, Usage: "run `N` tasks per core (default: 10)"},
 			&cli.StringSliceFlag{Name: "sizes", Usage: "how the sizes of tasks are distributed: `HOW` is " + strings.Join(balance.Sizes(), ", ") + " (default: lognormal)"},
 			&cli.StringSliceFlag{Name: "estimates", Usage: "what the scheduler knows about sizes: `WHAT` is known (tasks state them, default) or learned"},
-			&cli.Float64Flag{Name: "error", Usage: "the error of known estimates: `E` is the standard deviation of its logarithm"},
+			&cli.Float64Flag{Name: "error", Usage: "how wrong known estimates are: `E` is the standard deviation of log(estimate/size)"},
 			&cli.StringSliceFlag{Name: "needs", Usage: "what each task `NEEDS`: cpus=2, or cpus=1-4 for any amount in between"},
 			&cli.StringSliceFlag{Name: "has", Usage: "what each member `HAS` besides its cores, like mem=32G"},
 			&cli.DurationFlag{Name: "stale", Value: time.Second, Usage: "each member reports its load every `DURATION` (default: 1s)"},

@@ -35,7 +35,7 @@ error, it prints nothing and exits 0. The lines have this format:
 
 hb also warns on stderr about settings that are valid but give more rights than
 they seem to, such as a file that everybody may write to. It warns, too, if a
-file in hb.d replaces a [socket] list of hb.toml with a different one. These
+file in the directory hb.d overrides a list under [socket] in hb.toml. These
 warnings do not change the exit code.
 
 Examples:
@@ -53,7 +53,7 @@ the keys that have changed, and those that need a restart of the node:
 If the configuration has errors, the node keeps its old configuration. hb then
 prints the errors like hb config check, and exits 78.
 
-To reload all members, run hb config reload as a task; hb-jobs(7) shows how.
+To reload all members, run this command as a task; hb-jobs(7) shows how.
 
 Examples:
 

@@ -44,19 +44,19 @@ cluster and deletes its directory. If some results exist only on this machine,
 it keeps the directory and prints its path.
 
 If the worker is killed, the cluster removes it after the --forget-after time of
-its join token. For a token without --forget-after, the cluster waits ten
-minutes, or the token's --down-after time if that is longer.
+its join token. The default is ten minutes, or the token's --down-after time if
+that is longer.
 
 If the worker cannot reach a leader for ten minutes, it ends its tasks, cleans
-up and exits 69. While tasks are running, it keeps trying for an hour instead. A
-long --down-after in the token extends both limits, to that time plus one
+up and exits 69. While tasks are running, it keeps trying for an hour instead.
+But it always keeps trying for at least the token's --down-after time plus one
 minute.
 
-With --idle-exit, any worker stops with exit code 0 once it has had no task for
-DURATION. A worker with --ephemeral then also leaves the cluster. A worker
-counts as idle only after it has copied all its results to the members. It does
-not wait for files that it has no permission to read. hb-workers(7) has recipes
-for autoscalers, spot machines and Slurm.`
+With --idle-exit, a worker exits 0 once it has had no task for DURATION. An
+ordinary worker stays in the cluster, and an ephemeral one leaves. A worker
+counts as idle only after it has copied all its results to the members. But it
+skips files that it has no permission to read. hb-workers(7) has recipes for
+autoscalers, spot machines and Slurm.`
 
 // uniqueLength is how many random characters end the name of an ephemeral worker.
 const uniqueLength = 8

@@ -1,10 +1,10 @@
 package host
 
-const joinHelp = `Makes this machine a member of a cluster. You need a join token, which hb init
-or hb token create prints on a member. hb join sends the token to a member, and
-gets credentials in return. It then saves the credentials, and writes hb.toml. A
-token that was created with --worker makes this machine a worker instead (hb
-help token create).
+const joinHelp = `Makes this machine a member of a cluster. You need a join token from hb init or
+hb token create. hb join sends the token to a member, and gets credentials in
+return. It then saves the credentials, and writes hb.toml. A token that was
+created with --worker makes this machine a worker instead (hb help token
+create).
 
 To hide the token from other users of this machine, pass it on stdin (-), in a
 file (@FILE) or in HB_JOIN_TOKEN. Before hb join sends the token, the member
@@ -34,11 +34,10 @@ On a machine that already has credentials, hb join asks the cluster whether the
 machine is a member. If it is, hb join changes nothing and exits 0. If it cannot
 reach any member to ask, it says so, and still exits 0.
 
-The machine's copy of the log becomes useless when the cluster is restored from
-a backup, or when all members that the machine knew have been replaced. In these
-cases hb join moves the copy aside, and the machine joins again under its old
-ID. You need not stop the node: it pauses during the join, and then continues by
-itself.
+Run hb join again if the cluster was restored from a backup, or if all the
+members that this machine knew have been replaced. hb then moves the machine's
+outdated log aside, and the machine joins under its old ID. You need not stop
+the node: it pauses during the join, and then continues by itself.
 
 If you run hb join again on a worker, the worker gets the rights that the new
 token grants, such as access to secrets. If the token is expired, used up or
@@ -49,11 +48,11 @@ You need not run hb join if a member's certificate has expired while the machine
 was off. When the node starts, it gets a new certificate by itself, without a
 token.
 
-If a machine was removed with hb forget, hb join makes it a new member. If you
-ran hb init on a machine by mistake, stop its node and run hb join. That works
-as long as the accidental cluster has no other member, no task and no schedule.
-hb deletes nothing in either case: it moves the old files to subdirectories of
-the data directory, with names like aside-1.
+A machine that was forgotten joins as a new member. If you ran hb init on a
+machine by mistake, stop its node and run hb join. That works as long as the
+accidental cluster has no other member, no task and no schedule. hb deletes
+nothing in either case: it moves the old files to subdirectories of the data
+directory, with names like aside-1.
 
 CLONED MACHINES
 
@@ -62,17 +61,16 @@ With --new-machine the clone joins as a new member with new keys, and hb sets
 the original's keys and data aside. hb also removes the original's name and
 advertised address from hb.toml, unless somebody has edited that file.
 
-hb does not detect every clone. On a clone that it has not detected,
---new-machine works only if the clone's name differs from the original's. So
-give the clone its own name, with --name.
+hb does not detect every clone. To use --new-machine on an undetected clone,
+give the clone its own name with --name.
 
 REPLACING A DEAD MEMBER
 
 With --replace, this machine takes the place of a dead member with the same
-name, and hb removes the dead member as hb forget would. The new member inherits
-no settings: neither the old member's tags, nor the effect of hb drain, hb
-voters promote or hb voters demote. hb prints which settings are lost. With
---timeout, hb waits until the cluster has noticed that the old machine is down.
+name, and the dead member is forgotten (see hb help forget). The new member does
+not inherit its tags. Nor is it drained, promoted or demoted if the old one was.
+hb prints which settings are lost. With --timeout, hb waits until the cluster
+has noticed that the old machine is down.
 
 EXIT CODES
 

@@ -60,7 +60,7 @@ The data directory records three facts about the machine: its machine ID, its
 hardware UUID and its host name. If one of them has changed, the node records
 the new value. If two or more have changed, the machine may be a clone of a
 member, with that member's keys. The node then starts, but contacts nobody and
-runs nothing. hb status, hb check and hb doctor say so.
+runs nothing. You see the reason in hb status, hb check and hb doctor.
 
 If the machine is a clone, run hb join --new-machine TOKEN on it. If it is the
 old machine with new hardware, run hb recover --same-machine. In both cases the
@@ -73,9 +73,9 @@ for clones.
 
 RELOADS AND SYSTEMD
 
-hb config reload and SIGHUP make the node read hb.toml again. Some keys take
-effect only after a restart; hb.toml(5) marks them. A --dev node without a
-configuration file exits on SIGHUP.
+To make the node read hb.toml again, run hb config reload or send it SIGHUP.
+Some keys take effect only after a restart; hb.toml(5) marks them. A --dev node
+without a configuration file exits on SIGHUP.
 
 Under systemd the node reports its readiness and status, and answers the
 watchdog. Tasks continue across systemctl reload hb and systemctl restart hb. If

@@ -14,16 +14,16 @@ CHOOSING THE LOG
 
 To lose as little as possible, start from the most recent log. Pass the data
 directories of other surviving members, or copies of them, as arguments. Members
-that never voted have a log, too. hb recover compares the last entry of each
-log, by its term and its index. It says which log is the most recent, and uses
-that log. If you cannot copy the directories, run hb recover --dry-run on each
-machine, and compare the terms and indexes yourself.
+that never voted have a log, too. hb compares the term and the index of each
+log's last entry, and uses the most recent log. If you cannot copy the
+directories, run hb recover --dry-run on each machine, and compare the terms and
+indexes yourself.
 
 hb recover refuses to run if a node is running on one of the directories.
 
-If the directories that you give belong to a majority of the voters, you need no
-recovery: start those voters instead, and nothing is lost. hb recover then
-refuses to run, unless you give --force.
+If you have the directories of a majority of the voters, start those voters
+instead, and nothing is lost. In that case hb refuses a recovery, unless you
+give --force.
 
 If this node is already the single voter, as in a cluster of one or two
 machines, hb recover changes nothing. A single voter needs a recovery only if
@@ -37,15 +37,14 @@ The recovered log may show a task as unfinished although the task has already
 run. hb therefore does not start an unfinished task that has --once, and gives
 it the status unknown. The exception is a task whose --at or --in time is still
 in the future. Schedules with --once skip the times that they have missed. hb
-recover lists these tasks and schedules, and the tasks that will run again.
+lists these tasks and schedules, and the tasks that will run again.
 
 ` + pausedHelp + `
 
 THE OTHER MEMBERS
 
-Make sure that this machine's clock is correct before you recover. New fencing
-tokens must be greater than all tokens from before the recovery, and hb uses the
-current time to ensure that.
+Make sure that this machine's clock is correct before you recover. hb uses the
+current time to make new fencing tokens greater than all earlier ones.
 
 The recovered cluster is still the same cluster, but its log starts a new epoch
 (a counter that rises with each recovery). The cluster refuses members that
@@ -64,8 +63,8 @@ CERTIFICATES
 Only voters hold the key of the cluster's certificate authority. If this node
 was not a voter, hb recover creates a new authority, and all older certificates
 and tokens become invalid. In that case, do not use hb recover --rejoin. Run hb
-token create on this machine, and hb join with that token on each other
-surviving member. The members keep their IDs, tasks and tags.
+token create on this machine. Then run hb join with that token on all other
+surviving members. The members keep their IDs, tasks and tags.
 
 --new-authority creates a new authority even if this node has the old key. Use
 it if no member holds the key any more (hb check reports this), or if someone
@@ -96,11 +95,10 @@ that has such an entry. See hb-operations(7).
 NEW HARDWARE
 
 After a change of hardware, a node may mistake its machine for a clone, and
-refuse to work (see hb help node). hb recover --same-machine tells the node that
-this machine is the original. The command changes no log and asks for no
+refuse to work (see hb help node). To confirm that this machine is the original,
+run hb recover --same-machine. The command changes no log and asks for no
 confirmation. If the node is running, it then continues by itself. Never start
 hb on the old hardware again, because both machines would have the same
 identity.
 
-An ordinary recovery and hb snapshot restore also mark this machine as the
-original, so you do not need --same-machine after them.`
+You do not need --same-machine after a recovery, or after restoring a snapshot.`

@@ -78,9 +78,9 @@ func addressFlags() []cli.Flag {
 const setupHelp = `FILES AND THE SERVICE
 
 hb writes the values of the flags to hb.toml. If that file exists already and
-conflicts with a flag, hb exits 65. It is no conflict if the file lists more
-seeds than you gave with --seed. The credentials go to the data directory, where
-only the owner of that directory can read them.
+conflicts with a flag, hb exits 65. But the file may list more seeds than you
+gave with --seed. The credentials go to the data directory, where only the owner
+of that directory can read them.
 
 If systemd has the unit hb.service, hb enables and starts it. Without that unit,
 or with --no-start, hb prints on stderr the command that starts the node.

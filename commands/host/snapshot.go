@@ -60,9 +60,9 @@ cluster has no majority of the voters, you can save a snapshot only with
 
 A snapshot is partial if this node cannot get some files, or some records of
 ended tasks. It is also partial if the files of open tasks exceed 256 MiB. A
-partial snapshot has everything else, and hb saves it with a warning. An older
-snapshot in FILE may have the data that the new one lacks. In that case hb keeps
-the older snapshot as FILE.before-N.
+partial snapshot has everything else, and hb saves it with a warning. If FILE
+holds an older snapshot that may have the missing data, hb keeps it as
+FILE.before-N.
 
 Examples:
 
@@ -100,7 +100,7 @@ becomes leader at once, and other machines can join.
 Everything that happened after the snapshot is lost. Use a restore if the disks
 of all members are lost, or to go back to an older version of hb after an
 upgrade; hb-operations(7) has the steps for both. If you have lost the voters
-but still have the disk of any member, hb recover loses less.
+but still have the disk of any member, you lose less with hb recover.
 
 Restore a snapshot on one machine only. Two restored nodes would be two clusters
 with the same identity.
@@ -122,9 +122,8 @@ The restored cluster is still the same cluster, but its log starts a new epoch
 still has data of an older epoch. Run hb recover --rejoin on such a member to
 move that data aside.
 
-Make sure that this machine's clock is correct before you restore. New fencing
-tokens must be greater than all earlier ones, even if the same snapshot was
-restored before, and hb uses the current time to ensure that.
+Make sure that this machine's clock is correct before you restore. hb uses the
+current time to make new fencing tokens greater than all earlier ones.
 
 If this machine lacks the key of the cluster's certificate authority, as a new
 machine does, hb creates a new authority. Every other machine must then run hb

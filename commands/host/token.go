@@ -68,15 +68,15 @@ has no log, no vote and no open port. It only needs to reach the TCP port of one
 member (hb-workers(7)).
 
 A worker gets the tasks that are submitted with --pool POOL. If its token has
---any-task, it also gets tasks without --pool. --any-task does not extend to hb
-copy, to tasks with --on or --all, or to --on-failure commands. In any case a
-worker runs only what its own hb.toml allows.
+--any-task, it also gets tasks without --pool. But --any-task does not give it
+tasks with --on or --all, --on-failure commands, or the files of hb copy. In any
+case a worker runs only what its own hb.toml allows.
 
-Few commands work on a worker. These commands work, but cover only the worker
-itself: hb status, check, doctor, members, wait ready, tag, drain, resume and
-leave. hb get can read the values that the token's --values allows. The worker
-refuses all other commands, even if a task runs them. To change a worker's
-rights, run hb join on the worker with another token of its pool.
+On a worker you can use these hb commands, which cover only the worker itself:
+status, check, doctor, members, wait ready, tag, drain, resume and leave. With
+hb get, you can also read the values that the token allows (--values). The
+worker refuses all other commands, even if a task runs them. To change a
+worker's rights, run hb join on the worker with another token of its pool.
 
 Examples:
 
@@ -89,7 +89,7 @@ Examples:
 					&cli.UintFlag{Name: "uses", Usage: "at most `N` machines can join with it (default: any number)"},
 					&cli.StringFlag{Name: "worker", Usage: "machines join as workers of `POOL`, not as members"},
 					&cli.BoolFlag{Name: "any-task", Usage: "these workers also get tasks without --pool"},
-					&cli.DurationFlag{Name: "down-after", Usage: "run the tasks of such a worker elsewhere only once it is silent for `DURATION` (default: 10s)"},
+					&cli.DurationFlag{Name: "down-after", Usage: "wait `DURATION` for a silent worker before running its tasks elsewhere (default: 10s)"},
 					&cli.StringSliceFlag{Name: "secret", KeepSpace: true, Usage: "the tasks of these workers may get the secret `KEY`; may be repeated"},
 					&cli.StringSliceFlag{Name: "values", KeepSpace: true, Usage: "these workers may read the values whose keys begin with `PREFIX`; may be repeated"},
 				}},

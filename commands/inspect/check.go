@@ -33,18 +33,18 @@ func CheckCommand() *cli.Command {
 
     HB WARNING - dead: c; lab: 2 of 3 members alive, leader b | alive=2;;;0;3 dead=1;0;;0 ...
 
-The result is CRITICAL if no node answers within five seconds, if the node is in
-no cluster or hears no other member, or if no majority confirms a leader.
---timeout changes the five seconds, but note that many monitoring systems kill a
-plugin after ten seconds. The result is UNKNOWN if hb check could not ask the
-node, because a flag is wrong or this user may not use the socket.
+The result is CRITICAL if no node answers within five seconds (--timeout). It is
+also CRITICAL if the node is in no cluster, if it hears no other member, or if
+no majority confirms a leader. Many monitoring systems kill a plugin after ten
+seconds, so keep --timeout below that. The result is UNKNOWN if hb check could
+not ask the node, because a flag is wrong or this user may not use the socket.
 
-The line names the problems that hb status shows, and -v adds their codes,
-causes and remedies. hb-problems(7) lists the problems with their severities. A
-problem with the severity "note" does not change the exit code. To make a note
-count as a warning, give --warning CODE=0, where CODE is the problem's code. To
-switch the warning for a problem off, give --warning CODE= with nothing after
-the equals sign.
+The line names the same problems as hb status. -v adds their codes, causes and
+remedies. hb-problems(7) lists the problems with their severities. A problem
+with the severity "note" does not change the exit code. To make a note count as
+a warning, give --warning CODE=0, where CODE is the problem's code. To switch
+the warning for a problem off, give --warning CODE= with nothing after the
+equals sign.
 
 hb check also measures the following figures. With --warning and --critical you
 can give each figure a range, and hb check reports a value outside that range:
@@ -59,8 +59,8 @@ default. For example, --warning dead= --critical dead=1 accepts one dead member,
 and reports two or more as critical.
 
 --prometheus prints the same figures for node_exporter's textfile collector. The
-metrics that the node itself serves have more detail, but only hb check can
-report that the node is down.
+node's own metrics have more detail, but only hb check can report that the node
+is down.
 
 As in other plugins, -t 10 and --timeout 10 mean seconds, -v prints more, -V
 prints the version, and --help and -V exit 3.

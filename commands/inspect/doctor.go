@@ -33,20 +33,20 @@ credentials, socket, interfaces, ports, addresses, this machine's firewall and
 the local network. It also checks whether NFS and logind are set up as
 hb-batch(7) recommends. For each problem it says why it matters and what to do.
 
-If a node is running, hb doctor adds the problems that hb status shows, and
-checks whether each member answers over UDP and TCP. If a link is broken, it
-looks for the cause: packet loss, a small MTU, a link that works in only one
-direction, a duplicate address or a firewall.
+If a node is running, hb doctor adds the problems from hb status, and checks
+whether each member answers over UDP and TCP. If a link is broken, it looks for
+the cause: packet loss, a small MTU, a link that works in only one direction, a
+duplicate address or a firewall.
 
 hb doctor changes nothing and works without a node, so you can use it before a
-machine joins, or when hb join has failed. With HOST[:PORT] it contacts that
-member as hb join would. With --token it also asks that member whether the token
-is valid.
+machine joins, or when hb join has failed. With HOST[:PORT], it tests whether
+that member can be reached for a join. With --token it also asks that member
+whether the token is valid.
 
 As root, hb doctor can check more: the firewall rules, whether another machine
 uses a member's IPv4 address, and the files and processes of other users. If the
-node runs as a different user than you, hb doctor still checks it, and lists the
-checks that it had to skip for lack of permission.
+node belongs to another user, hb doctor lists the checks that it had to skip for
+lack of permission.
 
 hb doctor rates each finding as ok, note, warn or bad, and exits 1 if any
 finding is rated warn or bad. A problem with a job, such as a failed schedule,

@@ -29,14 +29,13 @@ the output of tasks, see hb logs. The node's own messages are in the system
 journal.
 
 Each line shows the entry's index, its term (a counter that rises with each
-election), its time and the change. hb log starts at the oldest entry that this
-node still has, or at --from. It ends at the last entry that the node has
+election), its time and the change. The output starts at the oldest entry that
+this node still has, or at --from. It ends at the last entry that the node has
 applied. A terminal shows at most three lines of an entry.
 
-A node deletes old entries. If an entry that hb log should print is gone, hb log
-says so on stderr and continues. With --json, the first entry after such a gap
-has the key "missing_from". A note that is not valid UTF-8 is encoded in base64
-in the JSON.
+A node deletes old entries. If an entry that you ask for is gone, hb says so on
+stderr and continues. With --json, the first entry after such a gap has the key
+"missing_from". A note that is not valid UTF-8 is encoded in base64 in the JSON.
 
 The log also holds requests that the cluster has refused. Their lines end with
 (refused). For an old request, the node may no longer know whether it was

@@ -26,11 +26,11 @@ func ProbeCommand() *cli.Command {
 		Name:      "probe",
 		Usage:     "test the network between nodes, like ping",
 		ArgsUsage: "[TARGET...]",
-		Description: `Probes each TARGET, or every other member, over UDP, over TCP and through a few
-other members. A target is the name or ID of a member, a pattern for names like
-'web*', or HOST[:PORT] of any node; the default port is 7117. Each probe sends
-20 small UDP packets and a few large ones on the direct link. It sends fewer
-packets if there are very many targets.
+		Description: `Probes each TARGET (default: all other members) over UDP, over TCP and through a
+few other members. A target is the name or ID of a member, a pattern for names
+like 'web*', or HOST[:PORT] of any node; the default port is 7117. Each probe
+sends 20 small UDP packets and a few large ones on the direct link. It sends
+fewer packets if there are very many targets.
 
     UDP, TCP    the round-trip time; for TCP it may include the time to connect
     LOSS        how many UDP round trips failed
@@ -66,8 +66,8 @@ has more than 128 members and you name none, only a sample takes part. The
 sample consists of the members with a problem, the voters, and a different
 selection of the other members each time.
 
-The mesh tests only UDP. It lists a broken TCP link only if hb status already
-knows about that link. To test all TCP links of a member, run hb probe on that
+The mesh tests only UDP. It lists a broken TCP link only if hb has already
+noticed the problem. To test all TCP links of a member, run hb probe on that
 member.
 
 FINDING NODES

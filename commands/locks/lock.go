@@ -149,8 +149,8 @@ them:
 If the node stops leading while CMD runs, hb ends CMD and all processes that CMD
 has started, and exits 125. They get SIGTERM, and SIGKILL if they do not end in
 time. The new leader starts CMD only after CMD has ended on the old leader,
-which takes at most twelve seconds. hb leader run holds a lease, sets HB_FENCE
-and handles --service just as hb lock does; see hb help lock.
+which takes at most twelve seconds. The lease, HB_FENCE and --service work as
+for a lock; see hb help lock.
 
 With --wait, hb waits until this node is the leader, and then runs CMD. If the
 node is not running yet, hb waits for that, too. If the node stops leading, hb

@@ -25,9 +25,9 @@ have ended. Without NODE, it drains this node. If that member is the leader,
 another member becomes leader. The member stays drained until you run hb resume,
 even across a restart.
 
-A new task still runs on a drained member if it is meant for that member alone
-(--on NODE). A task with --all, or with a list like --on web1,web2, leaves the
-drained member out and says so.
+A drained member still accepts a task that names it alone (--on NODE). But a
+task with --all, or with a list like --on web1,web2, leaves the drained member
+out and says so.
 
 With --kill-after, hb ends the tasks that still run on the member after
 DURATION. These tasks run again on another member. A task with --once is

@@ -28,29 +28,27 @@ its vote, its name is free for another machine, and its ID and certificate are
 no longer valid. If the machine does come back, its node learns that it was
 removed and stops. The machine can then join again as a new member.
 
-hb forget can also remove a pending machine. That is a machine that has run hb
-join, but has not started its node yet. hb members --status pending lists such
-machines.
+You can also forget a pending machine: one that has joined, but has not started
+its node yet. To list such machines, run hb members --status pending.
 
 hb forget asks for confirmation on a terminal; elsewhere it needs --yes.
 
 WHEN HB REFUSES
 
 If several members have the same name, hb forget refuses the name, and you must
-give the ID. It refuses to remove a voter if fewer than a majority of the
-remaining voters are alive. It also refuses a member that is alive: run hb leave
-on that member instead. With --force, hb forget removes a member that is alive,
-and the member's node stops.
+give the ID. It refuses to remove a voter unless a majority of the remaining
+voters is alive. It also refuses a member that is alive: run hb leave on that
+member instead. With --force, hb forget removes a member that is alive, and the
+member's node stops.
 
-While a member's node is shutting down, you can forget the member only with
---force. This lasts until the member's tasks have ended, or their grace period
-has passed.
+You also need --force while the member's node is shutting down and its tasks are
+still ending.
 
 TASKS
 
 Tasks that were running on the member run again elsewhere, unless they have
---once. A waiting task fails if only this member could have run it. Such tasks
-are those with --on NAME, and this member's element of a task with --all.
+--once. A waiting task fails if it is tied to this member with --on. So does
+this member's element of a task with --all.
 
 If a new machine will take over the name, run hb join --replace on the new
 machine instead of hb forget. The tasks with --on NAME then run on the new

@@ -24,8 +24,8 @@ func LeaveCommand() *cli.Command {
 		Description: `Removes this node from its cluster. The node waits for its tasks to end, gives
 its vote and leadership to other members, tells the members that it leaves, and
 stops. Its files are moved to the directory aside-N in the data directory. If ^C
-or --timeout ends the command before the members have been told, the node stays
-a member.
+or --timeout ends the command before the node has told the members, the node
+stays a member.
 
 Before you run hb leave, fetch any results that you still need. The cluster
 loses the output and files of the tasks that ran on this machine, unless the
@@ -38,8 +38,8 @@ hb refuses to remove the last member that can vote. To give up the whole
 cluster, stop that node and move its data directory away.
 
 If systemd runs the node as hb.service and you are root, hb leave also disables
-that unit. Otherwise the next boot would start a node without a cluster. hb join
-TOKEN makes the machine a new member and enables the unit again.
+that unit. Otherwise the next boot would start a node without a cluster. If the
+machine joins again later, hb enables the unit again.
 
 hb leave asks for confirmation on a terminal; elsewhere it needs --yes.
 

@@ -19,8 +19,8 @@ func ResumeCommand() *cli.Command {
 resumes this node. If the member is not drained, nothing changes.
 
 With --cluster, hb resume ends a pause of the whole cluster, so that tasks start
-and schedules run again. A cluster is paused after hb snapshot restore --paused,
-hb recover --paused and hb recover --before. Drained members stay drained.
+and schedules run again. A cluster is paused after a restore or recovery with
+--paused, and after a recovery with --before. Drained members stay drained.
 
 Examples:
 

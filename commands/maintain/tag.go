@@ -27,8 +27,8 @@ cluster places new tasks by the new tags.
 
 Tags let tasks choose members (hb submit --where disk=big). Changes that you
 make with hb tag survive restarts, and override the tags from hb.toml and from
-hb node --tag. K- removes even a tag that hb.toml or hb node --tag has set. To
-end an override, use hb tag to set the tag back to its configured value.
+hb node --tag. K- removes such a configured tag, too. To end an override, set
+the tag back to its configured value.
 
 Examples:
 

@@ -26,8 +26,8 @@ func VotersCommand() *cli.Command {
 		Description: votersHelp + `
 
 An entry of the replicated log is committed once a majority of the voters has it
-on disk. The other members only copy the log. A cluster with 3 voters survives
-the loss of one voter, and a cluster with 5 survives the loss of two.
+on disk. Members that do not vote just copy the log. A cluster with 3 voters
+survives the loss of one voter, and a cluster with 5 survives the loss of two.
 
 You choose the number of voters with hb voters set. The leader maintains that
 number, as long as there are enough members. It never lowers that number on its
@@ -66,9 +66,9 @@ member was shut down cleanly. The total never exceeds 16 hours, and each day of
 uptime takes one hour off it. An orderly stop of less than five minutes does not
 count as an outage.
 
-A member counts as often down if its downtime is about nine hours or more. It
-also counts as often down if it has had three outages in a row, with less than
-an hour of uptime between them.
+A member counts as often down if its downtime is about nine hours or more. So
+does a member that has had three outages, with less than an hour of uptime
+between them.
 
 WHEN VOTES MOVE
 
@@ -82,9 +82,9 @@ Before the leader changes the voters, it checks that a majority of the new
 voters answers. If the leader itself has to give up its vote, another voter
 becomes leader first.
 
-hb events --kind vote-moved --since 0 lists the moves, with their reasons. hb
-check warns if temporary machines hold a majority of the votes. hb status says
-if one zone holds a majority although members in other zones could vote.
+To list the moves and their reasons, run hb events --kind vote-moved --since 0.
+If temporary machines hold a majority of the votes, hb check warns. If one zone
+holds a majority that could be avoided, hb status says so.
 
 hb voters is the same as hb voters list.
 
@@ -110,8 +110,8 @@ Examples:
 				Description: `Gives a vote to the member NODE (a name or an ID), and waits until NODE votes.
 NODE must first have copied the log, and have been up for ten seconds. The
 number of voters stays the same, so another voter loses its vote. hb picks a
-voter that was not promoted. A promoted voter is replaced only while it is down,
-and votes again when it is back.
+voter that was not promoted. A promoted voter loses its vote only while it is
+down, and gets it back when it returns.
 
 Examples:
 
@@ -132,8 +132,8 @@ Examples:
 
     hb voters demote --force --no-wait web3`},
 			{Name: "auto", Usage: "let the leader decide whether a member votes", ArgsUsage: "NODE", Flags: []cli.Flag{noWait}, Action: call.PlainAction(1, setVote("auto")),
-				Description: `Ends the effect of hb voters promote or hb voters demote on the member NODE. The
-leader then decides again whether NODE votes.
+				Description: `Undoes the promotion or demotion of the member NODE. The leader then decides
+again whether NODE votes.
 
 Examples:
 

@@ -39,9 +39,9 @@ unless you give --mode. hb tells you if the permissions have changed.
 
 Each member downloads the data only once, from any member that already has it.
 
-Users who may submit tasks can copy to the directories that a member's
-hb.toml(5) lists under [copy]. Administrators can copy anywhere on a member that
-has allow_exec = true.
+A member lists directories under [copy] in its hb.toml(5). Users who may submit
+tasks can copy to these directories. Administrators can copy anywhere on a
+member that has allow_exec = true.
 
 hb copy exits 0 only if every member has the files. A member that is down does
 not get them later, and counts as a failure unless you give --skip-down.

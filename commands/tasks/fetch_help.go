@@ -19,30 +19,25 @@ For example, if PATH is out/a, hb writes the file to out/a in your current
 directory. With --to DIR, hb writes it to DIR/a. Without PATH, hb copies
 everything.
 
-There is one exception: a task that you submitted with hb submit --fetch,
-without --wait. For such a task, hb fetch by default copies only the files that
-you listed with --fetch, to the places where hb run would have put them. The
-same goes for retries of the task. To get everything from such a task, give "."
+The default differs for a task that you submitted with --fetch but did not wait
+for, and for its retries. hb then copies only the --fetch files, and puts them
+where hb run would have put them. To get everything from such a task, give "."
 as PATH.
-
-For a task that you started with hb run --fetch, hb fetch copies everything by
-default. It also prints a command that would copy only the files that you
-listed.
 
 TASKS WITH SEVERAL ELEMENTS
 
 Each element gets its own directory here, named after its member (like web1/) or
-its number (like 3/). To fetch from element N alone, give ID.N.
+its number (like 3/). A retried element keeps its original number there. To
+fetch from element N alone, give ID.N.
 
 For a task with --each, PATH may contain the same placeholders as --fetch. For
 example, if PATH is {.}.mp3 and a line is in/a.wav, hb writes that line's result
-to in/a.mp3, without a numbered directory. The numbered directory of a retried
-line has the line's original number.
+to in/a.mp3, without a numbered directory.
 
 If some results are missing, hb copies the rest, and prints at the end how many
 it has fetched. It names the elements that have not succeeded, because their
-files may be incomplete. If the files of some elements are lost, it prints the
-hb tasks retry command that runs these elements again.
+files may be incomplete. If the files of some elements are lost, it prints a
+command that runs these elements again.
 
 WHEN A FILE EXISTS ALREADY
 
@@ -57,14 +52,13 @@ task, and the task has not changed it. Second, the task has not succeeded, and
 your file is newer than the task's version. With --force, hb replaces your file
 in both cases, and keeps a backup.
 
-The second case makes hb exit 1 if you asked for specific files, with a PATH
-other than ".". A file that you sent with the task never causes this exit code.
+In the second case hb exits 1 if you gave a PATH other than ".", unless you had
+sent that file with the task.
 
 If your file has changed since you submitted the task, hb saves it as NAME.~1~
 (or the next free number) before replacing it, and says so. hb also makes a
 backup if the task has not succeeded, because the task's file may be incomplete.
-When in doubt, hb makes a backup, too: for example, if one of the file's parent
-directories may have been renamed since you submitted the task.
+When in doubt, hb makes a backup, too.
 
 If one fetch would write two different files to the same path, hb keeps the
 first, and reports an error for the second.
@@ -77,10 +71,9 @@ results/logs is a link, hb writes nothing through it, and reports an error. For
 a task with elements, each element's directory, such as results/3, may be a
 link, too.
 
-If the task has left a symbolic link, hb creates that link here only if it stays
-within the paths that you fetch from this task. Otherwise a later fetch could
-write through the link to some other place. hb skips all other links, and says
-so.
+hb copies a symbolic link from the task's directory only if its target is within
+the paths that you fetch. Otherwise a later fetch could write through the link
+to some other place. hb skips all other links, and says so.
 
 A skipped link usually does not change the exit code. But the fetch fails if a
 link points outside the task's directory. It can also fail if a link's target

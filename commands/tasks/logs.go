@@ -34,20 +34,20 @@ schedule has that name, hb prints the output of the last task with that name.
 
 For a task with --all or --array, hb prints the output of all elements, and
 labels each line with its element. ID.N selects element N. For a task with
---each, hb prints the output of the lines that have ended, in their order. It
-prints only the last attempt of each line; ID.N shows all attempts of line N.
+--each, hb prints the elements that have ended, in the order of the list. It
+prints only the last attempt of each; ID.N shows all attempts.
 
 The member that ran the task keeps the output for two weeks after the task has
 ended. To change that time, submit the task with --keep, or set "keep" under
-[output] in the member's hb.toml(5). If a task with elements runs on a worker,
---keep can only lengthen the time.
+[output] in the member's hb.toml(5). But for elements that run on a worker,
+--keep cannot shorten the time.
 
-A member deletes output early if all output together fills more than a tenth of
-its disk, or if the free space falls below both 15 % and 12 GiB. It first
-deletes the oldest output of the job that uses the most space; hb-design(7) has
-the rules. One attempt may use at most a quarter of the space that is allowed
-for output. If an attempt prints more, hb keeps the beginning and the end. If
-some output is missing, hb logs exits 125.
+A member deletes output early if output fills more than a tenth of its disk. It
+also does so if the free space is below both 15 % and 12 GiB. It first deletes
+the oldest output of the job that uses the most space; hb-design(7) has the
+rules. One attempt may use at most a quarter of the space that is allowed for
+output. If an attempt prints more, hb keeps the beginning and the end. If some
+output is missing, hb logs exits 125.
 
 If a task ran on a worker or has --replicate, its output is also copied to other
 members. You can then read the output while the task's machine is down or gone.

@@ -12,7 +12,6 @@ runs, and exits with its exit code:
 hb run does the same as hb submit --wait: it stores a task in the replicated
 log, waits for the task to end, and prints its output meanwhile. If the member
 that runs the task fails, another member runs it again, unless you give --once.
-hb tasks lists tasks.
 
 HOW THE COMMAND RUNS
 
@@ -26,8 +25,7 @@ LANG, the variables of --env, and HB_TASK_ID, HB_ATTEMPT, HB_FENCE (a fencing
 token), HB_NODE and HB_NODE_ID.
 
 Other users can see CMD. By default they can also see what you pass with --env,
---key and --script. So store passwords as secrets instead; hb help set shows
-how.
+--key and --script. So store passwords as secrets instead (see hb help set).
 
 When CMD ends, the processes that it left running get SIGTERM, and SIGKILL after
 the grace period; hb says so. A process that is still reading from a pipe, such
@@ -48,27 +46,24 @@ To pass on any other variable, add --env NAME. If you have not set
 OMP_NUM_THREADS, hb sets it to the number of processors that you reserve with
 --need cpus=N, rounded up. If your directory does not exist on the chosen
 member, hb tries up to three other members. To write to your directory, tasks
-usually need run_as = "submitter" in hb.toml; see hb-batch(7). --here, --cwd,
---env and --all-env do not apply to the command of --on-failure.
+usually need run_as = "submitter" in hb.toml; see hb-batch(7). The --on-failure
+command is not affected by --here, --cwd, --env or --all-env.
 
---all-env passes on your whole environment, as sbatch does, with exported shell
-functions such as module. Other users cannot see the variables that --all-env
-passes on. A task with --all-env runs on a worker only if you give --pool. A
-value that you set with --env overrides the value from your environment.
---all-env leaves out these variables:
+--all-env passes on your whole environment, as sbatch does. That includes
+exported shell functions, such as "module". Other users cannot see the variables
+that --all-env passes on. A task with --all-env runs on a worker only if you
+give --pool. A value that you set with --env overrides the value from your
+environment. --all-env leaves out these variables:
 
 ` + taskopt.LocalVariables + `
-
-A task may itself submit tasks with --here or --all-env. If its OMP_NUM_THREADS
-was set by hb and not by you, that value is not passed on to the new tasks.
 
 NAMED TASKS
 
 hb run NAME runs the command that is defined under [tasks.NAME] in hb.toml, on
 one of the members that define it. The definition also gives the user and the
-limits. If the definition has args = true, each ARG is added to the command.
-You cannot use --here, --env or --cwd with a named task. hb tasks defined lists
-the names.
+limits. If the definition has args = true, each ARG is added to the command. You
+cannot use --here, --env or --cwd with a named task. To list the names, run hb
+tasks defined.
 
 WHEN A TASK STARTS
 
@@ -99,19 +94,18 @@ whole cluster. db is any name that you choose:
     hb run --at-most db=5 -- import
 
 HB_GPU (like 0,1), HB_MEM (in bytes) and HB_CPUS tell the task what it has
-reserved. CUDA_VISIBLE_DEVICES also names its GPUs. If a task has reserved no
-GPU, hb uses CUDA_VISIBLE_DEVICES to hide the GPUs that other tasks have
-reserved. GPUs that are reserved after the task has started stay visible to it.
-The GPUs are numbered as in CUDA. On a machine with different kinds of cards,
-nvidia-smi may number them differently.
+reserved. CUDA_VISIBLE_DEVICES also names its GPUs. A task that has reserved no
+GPU sees the GPUs that were free when it started. The GPUs are numbered as in
+CUDA. On a machine with different kinds of cards, nvidia-smi may number them
+differently.
 
 hb refuses a task that needs more than any member has. --dry-run shows what is
-reserved on each member, and hb tasks show says why a task waits.
+reserved on each member. To see why a task waits, run hb tasks show ID.
 
 ONE COMMAND FOR EACH LINE OF A FILE
 
---each runs CMD once for each line of a file. hb runs as many lines at the same
-time as the cluster has room for, unless --parallel sets a limit:
+--each runs CMD once for each line of a file. hb runs as many of these commands
+at once as the cluster has room for, unless --parallel sets a limit:
 
     ls *.log | hb run --each - --send {} --fetch {}.gz -- gzip {}
 
@@ -132,8 +126,9 @@ hb prints each line's output in one piece, as soon as that line's command has
 ended. With --keep-order, the pieces appear in the order of the file. --json
 prints one JSON object for each line of the file. If the command fails for one
 line, hb still runs it for the other lines, unless --max-failures says
-otherwise. hb run exits with the highest exit code of all lines. hb tasks retry
---failed ID runs the failed lines again, and hb fetch gets their files.
+otherwise. hb run exits with the highest exit code of all lines. To repeat the
+failed lines, run hb tasks retry --failed ID, and then get their files with hb
+fetch.
 
 SENDING FILES
 
@@ -158,26 +153,25 @@ contents of directories called build, write '**/build/*'.
 
 FETCHING FILES
 
---fetch PATH copies a file or directory that the task leaves in its directory to
-the same path on your machine, even if the task has failed. PATH may be a
-pattern, like 'out/*.csv' or '**/*.csv'. Before the task starts, hb creates the
-parent directories of PATH in the task's directory: for out/*.csv, it creates
-out.
+--fetch PATH copies a file or directory from the task's directory to the same
+path on your machine. It does so when the task ends, even if the task has
+failed. PATH may be a pattern, like 'out/*.csv' or '**/*.csv'. Before the task
+starts, hb creates the parent directories of PATH in the task's directory: for
+out/*.csv, it creates out.
 
 --fetch PATH:TO copies to TO instead. If TO ends in a slash, it is a directory.
 If TO is -, hb prints the file.
 
 With --all, --array or --each, the files of each element go into a directory
 that is named after the element's member or number. For element 3, out/a.mp3
-arrives as 3/out/a.mp3, or as TO/3/a.mp3 if TO is a directory. With --each, hb
-leaves out the numbered directory if the --fetch path contains a placeholder
-such as {}, because each line then has its own path anyway. hb refuses to write
-two results to one place.
+arrives as 3/out/a.mp3, or as TO/3/a.mp3 if TO is a directory. But there is no
+numbered directory if the --fetch path contains a placeholder of --each, such as
+{}. hb refuses to write two results to one place.
 
 If the member that has the files is down, hb waits half a minute for it, and
 then gives up. Once the member is back, you can copy the files with hb fetch.
-With --replicate, other members get a copy of the files that --fetch names. hb
-help fetch says when a fetch replaces a file of yours.
+With --replicate, other members get a copy of the --fetch files. For what
+happens to existing files, see hb help fetch.
 
 EXIT CODES
 
@@ -197,10 +191,10 @@ and the task continues. To end the task after some time, use --time-limit.
 OUTPUT
 
 If CMD prints faster than hb run can pass the output on, the member that runs
-CMD buffers the output on disk. If that output exceeds the limits that hb help
-logs describes, some of it is lost. With --no-truncate, hb pauses CMD instead,
-until you have read its output. If the reader goes away, CMD resumes after half
-a minute.
+CMD buffers the output on disk. If the buffer is full, some output is lost. For
+the limits, see hb help logs. With --no-truncate, hb loses nothing, and instead
+pauses CMD until you have read its output. If hb run exits meanwhile, CMD
+resumes after half a minute.
 
 If an attempt fails or its member is lost, and another attempt starts, hb says
 so on stderr. With --last-attempt stdout has only the output of the last
@@ -208,10 +202,10 @@ attempt.
 
 With --json hb prints only the record of the task, once the task has ended. The
 record has the last 4 KiB of stdout and of stderr. Its key "tail_truncated" is
-true if the task may have printed more than that. With --all or --array the
-record has the stdout and stderr of each element, up to 1 MiB each, and the key
-"truncated" is true if there was more. If --timeout runs out first, the record
-has the output that has arrived by then.
+true if the task may have printed more than that. With --all or --array, the
+record has up to 1 MiB of each element's stdout and stderr. The key "truncated"
+is true if there was more. If --timeout runs out first, the record has the
+output that has arrived by then.
 
 SIGNALS
 
@@ -222,6 +216,6 @@ the request has already reached the cluster. In both cases hb dies of SIGINT
 
 SIGTERM and SIGHUP end hb with exit code 125, but the task continues. The task
 also continues while ^Z stops hb. If nobody reads hb's output any more, as in hb
-run -- yes | head -1, hb exits 141 and the task continues, too. hb tasks lists
-such tasks, and hb tasks cancel ends them. If you start hb with SIGHUP or SIGINT
-ignored, as nohup does, hb keeps ignoring that signal.`
+run -- yes | head -1, hb exits 141 and the task continues, too. To end such a
+task, find it with hb tasks and use hb tasks cancel. If you start hb with SIGHUP
+or SIGINT ignored, as nohup does, hb keeps ignoring that signal.`

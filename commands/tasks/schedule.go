@@ -24,7 +24,7 @@ func ScheduleCommand() *cli.Command {
 		return &cli.Command{Name: word, Usage: usage, ArgsUsage: "SCHEDULE", Description: description, Action: call.PlainAction(1, withNamedSchedule(run))}
 	}
 	show := name("show", "show a schedule, its last runs, and when it is due next",
-		"Shows a schedule and its last 20 runs. A majority of the voters confirms that\nthis information is current. hb exits 66 if there is no schedule of this name.\n\nTo list older runs, use hb tasks --schedule. Runs that ended while a member\nstill ran hb 0.2 appear only in that list.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
+		"Shows a schedule and its last 20 runs. A majority of the voters confirms that\nthis information is current. hb exits 66 if there is no schedule of this name.\n\nTo list older runs, use hb tasks --schedule.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
 	show.Flags = tomlFlag()
 	return &cli.Command{
 		Name:  "schedule",
@@ -84,14 +84,12 @@ records the submission in the replicated log. So no run is repeated or lost when
 the leader changes.
 
 While the cluster has no majority, no schedule runs. Afterwards, --catch-up and
---within decide whether a schedule makes up for the times that it has missed. If
-these flags do not allow a missed run to start late, the run counts as a failure
-of the schedule.
+--within decide whether a schedule makes up for the runs that it has missed. If
+it is too late to make up for a run, that counts as a failure of the schedule.
 
 After such an interruption, many schedules may be late at once. To avoid a burst
-of load, hb starts the late runs a few seconds apart. It does so only for runs
-that are more than a minute late, so a schedule that is due every minute is not
-delayed.
+of load, hb starts the late runs a few seconds apart. Runs that are less than a
+minute late start at once.
 
 The columns of the list:
 

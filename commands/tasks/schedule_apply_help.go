@@ -54,17 +54,16 @@ that the file no longer has. A schedule belongs to at most one group. With
 owners_only = true in hb.toml, hb never removes the schedules of other users. hb
 refuses a file without any schedule.
 
-The key replaces = ["NAME"] makes hb remove the old schedule NAME, unless that
-schedule belongs to a group. hb schedule import writes this key, because an
-earlier import may have given the same cron job another name. Without the key,
-that job would then run twice.
+If a schedule has the key replaces = ["NAME"], hb removes the old schedule NAME,
+unless NAME belongs to a group. You will find this key in imported crontabs. It
+keeps a job from running twice if an earlier import gave the job another name.
 
 CHECKING AND EXPORTING
 
 --dry-run prints what would change, changes nothing, and exits 1 if there are
 differences. It reports the same errors as applying the file would.
 
-hb schedule list --toml prints the current schedules as such a file. Some things
-cannot be exported: files that were sent with --send, the lines of --each, large
-standard input, and arguments that are not UTF-8. If a schedule has any of
-these, hb schedule list --toml exits 1, and you must complete the file by hand.`
+To export the current schedules in this format, run hb schedule list --toml.
+Some things cannot be exported: files that were sent with --send, the lines of
+--each, large standard input, and arguments that are not UTF-8. If a schedule
+has any of these, the export exits 1, and you must complete the file by hand.`

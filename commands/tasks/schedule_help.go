@@ -55,22 +55,21 @@ occurs:
 The events succeeded:NAME and failed:NAME fire each time a task ends. NAME is
 the name of the task, or of the schedule that submitted it. A task also counts
 as failed if it timed out, if its result is unknown, if a shutdown ended it, or
-if it could not start in time (see hb-jobs(7)). A task that a person has
+if it could not start in time (see hb-jobs(7)). But a task that a person has
 cancelled does not count as failed.
 
 failing:NAME fires at the first failure of a job, and then not again until that
 job has succeeded. Use it for alerts. hb-jobs(7) has recipes for mail, and for
 webhooks such as Slack.
 
-overdue:NAME fires once when the schedule NAME has gone without a success for
-its --overdue-after time, even if the schedule is paused. recovered:NAME fires
-when a schedule that was overdue or failing succeeds again.
+overdue:NAME fires once when the schedule NAME has not succeeded within its
+--overdue-after time. It fires even if the schedule is paused. recovered:NAME
+fires when a schedule that was overdue or failing succeeds again.
 
-If you list several names, the event fires for each of them: succeeded:a,b
-starts one run when a succeeds, and another when b succeeds. hb-jobs(7) shows
-how to run a job after both. As NAME, * matches every named task, and every
-schedule except the one that you are adding. hb warns if no schedule or task is
-called NAME yet.
+If you list several names, each one fires the event: succeeded:a,b starts one
+run when a succeeds, and another when b succeeds. hb-jobs(7) shows how to run a
+job after both. As NAME, * matches every named task, and every schedule except
+the one that you are adding. hb warns if no schedule or task is called NAME yet.
 
 With owners_only = true in hb.toml, a schedule reacts only to the jobs of the
 user who owns it. Even an administrator's schedule does not react to the jobs of
@@ -78,22 +77,21 @@ ordinary users.
 
 agreed-down fires when a member is down. It does not fire if a member is only
 restarted and is back within five minutes. You can select reasons, as in
-agreed-down:crash,overdue; hb help events lists the reasons. A flapping member
-does not raise repeated alarms. If it loses its connection again within 10
-minutes of coming back, hb delays the event, and fires it only if the member
-stays down.
+agreed-down:crash,overdue (see hb help events). A flapping member does not raise
+repeated alarms. If it loses its connection again within 10 minutes of coming
+back, hb delays the event, and fires it only if the member stays down.
 
 All these events come from the replicated log, so they do not occur while the
 cluster has no majority.
 
 Schedules cannot trigger each other in an endless loop. A schedule ignores the
 events that its own tasks have caused, even indirectly: if a triggers b, that
-run of b does not trigger a again. hb events reports each event that is ignored
-for this reason.
+run of b does not trigger a again. Each event that is ignored for this reason is
+reported in hb events.
 
 LISTS
 
-With --each every task runs once for each line of FILE, as in hb help run. hb
+With --each FILE, every run of the schedule is a list (see hb help run). hb
 reads FILE when you add the schedule, and the cluster keeps its lines. If the
 lines are different each time, let the scheduled command produce them and pass
 them to hb submit, as in the second example. The scheduled command then needs

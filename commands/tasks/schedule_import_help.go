@@ -24,16 +24,10 @@ case.
 
 WHAT DIFFERS FROM CRON
 
-hb prints on stderr which lines will behave differently than under cron. It also
-says if cron would ignore the file because of its name, such as purge.dpkg-old.
+hb prints on stderr which lines will behave differently than under cron.
 
 A job may run on any suitable member, and not only on this machine, unless you
 give --on or --all. If no slot is free when a job is due, the job waits.
-
-If the crontab line itself starts a background process with &, the run lasts
-until that process closes its stdout and stderr. A background process that a
-script has started does not prolong the run. It gets SIGPIPE if it writes to the
-job's output after the run has ended.
 
 JOBS WITH A USER
 
@@ -46,8 +40,9 @@ define. --tasks writes these definitions to a file, which you copy to
 /etc/hb/hb.d on the members. Without --tasks, hb prints the definitions as
 comments at the end of its output.
 
-If a line names no user, its job becomes a plain command. It runs as the user
-hb, and only on members with allow_exec = true; see hb.toml(5).
+The lines of a user's crontab name no user. With --user NAME, they become named
+tasks of that user. Without --user, each becomes a plain command, which runs as
+the user hb, and only on members with allow_exec = true.
 
 With --keep-users, hb creates no named tasks. Each job becomes a plain command
 that runs as the user in its crontab line, as with hb run --user. You then need
@@ -55,11 +50,20 @@ not copy definitions to the members, but the members need allow_exec = true.
 Only an administrator can apply such a file. To import one user's crontab in
 this way, add --user NAME.
 
-For a named task, hb writes the crontab's variables and the job's input into the
-task's definition. Variables and input may contain passwords, so if there are
-any, hb makes the --tasks file readable only by its owner. The variables and
-input of a plain command are part of its schedule, which other users can read;
-see the key "owners_only" in hb.toml(5).
+A job's variables and input may contain passwords. For a named task they go into
+the --tasks file, which hb then makes readable only by its owner. For a plain
+command without a user, they are part of the schedule, and other users can read
+them; see the key "owners_only" in hb.toml(5).
+
+BACKGROUND PROCESSES
+
+A named task leaves its background processes running, as cron does. Redirect
+their output, as with >/dev/null 2>&1. Otherwise they may prolong the run, or
+get SIGPIPE when they write after its end.
+
+With a plain command, no process outlives the run. If the crontab line itself
+starts a background process, as with &, the run lasts until that process has
+ended. But if a script starts the process, hb ends it at the end of the run.
 
 NAMES, AND IMPORTING AGAIN
 
@@ -75,12 +79,11 @@ old schedules removed automatically, import with --group. When you apply a later
 import with the same group, hb removes the old schedules of that group. Jobs in
 different groups never get the same name.
 
-The jobs of a system crontab are numbered instead, unless you give --group or
---keep-users. Each name consists of the crontab's file name and a number. If you
-give --on NODE, the name also contains NODE. These jobs form a group
-automatically, so a later import of a file with the same name replaces them.
-When you import again, use the same --tasks file. hb reads that file before
-overwriting it, so unchanged lines keep their numbers.
+The jobs of a system crontab are an exception, unless you give --group or
+--keep-users. Their names consist of the crontab's file name, the NODE of --on
+if you give one, and a number. They form a group automatically, so a later
+import of a file with the same name replaces them. Use the same --tasks file for
+each import, so that unchanged lines keep their numbers.
 
 Examples:
 

@@ -29,19 +29,19 @@ func SubmitCommand() *cli.Command {
     hb tasks wait $id
     hb logs $id
 
-hb run does these three steps in one command. hb submit returns once a majority
-of the voters has the task on disk. The task runs on the member that should
-finish it first. If that member fails, another member runs the task again,
-unless you give --once.
+To do all three steps in one command, use hb run. The ID is printed once a
+majority of the voters has the task on disk. The task runs on the member that
+should finish it first. If that member fails, another member runs the task
+again, unless you give --once.
 
---fold, --keep-order, --last-attempt and --no-truncate work only with --wait. If
-you give --fetch without --wait, the task remembers the paths, and hb fetch ID
-copies those files later. hb help run explains named tasks, the order of tasks,
-resources, --each and files.
+You need --wait for --drain, --fold, --keep-order, --last-attempt and
+--no-truncate. If you give --fetch without --wait, the task remembers the paths,
+and hb fetch ID copies those files later. For named tasks, dependencies,
+resources, --each and files, see hb help run.
 
 If hb refuses the task, the exit code says why:
 
-    1    a task that --after names has failed already
+    1    a task that you name in --after has already failed
     65   the --key belongs to a task with other content
     66   a task, name or member is unknown
     75   the cluster has no room for more tasks now; or you gave --no-queue, and

@@ -15,10 +15,9 @@ import (
 func definedCommand() *cli.Command {
 	return &cli.Command{
 		Name: "defined", Usage: "list the tasks that can be run by name, and where", Action: call.PlainAction(0, runTaskDefined),
-		Description: `Lists the named tasks, which members define in hb.toml under [tasks.NAME]. hb
-run NAME runs such a task. If members define one name differently, each
-definition has its own line, with a checksum of the definition and the members
-that have it.
+		Description: `Lists the named tasks, which members define in hb.toml under [tasks.NAME]. To
+run one, type hb run NAME. If members define a name differently, each definition
+gets its own line, which shows its checksum and its members.
 
 On stderr hb lists the members that accept arbitrary commands (allow_exec). It
 also lists the tasks that a member defines but cannot run, with the reason. The

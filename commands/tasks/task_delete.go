@@ -22,11 +22,10 @@ erase the task at once from the replicated log, or from the directory journal/
 in the data directory. Until hb rewrites these files, root can still find the
 task's command there, and the last 4 KiB of its stdout and stderr.
 
-A member that is down deletes the task's data when it comes back. After a long
-absence, though, a member catches up from a snapshot instead of the log. It then
-misses the deletion, and keeps the data until the task's normal expiry. If a
-worker is down, hb says so, and this node sends the deletion to the worker when
-the worker returns. hb deletes nothing on a machine that has left the cluster.
+A member that is down deletes the task's data when it comes back. But after a
+long absence it may miss the deletion, and then keeps the data until the task
+would have expired. If a worker is down, this node sends it the deletion when it
+returns. hb deletes nothing on a machine that has left the cluster.
 
 Examples:
 

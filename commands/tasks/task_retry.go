@@ -50,8 +50,8 @@ const retryHelp = `Submits an ended task once more, as a new task with the same 
 the new ID. The new task does not inherit --key, --after or --after-ended from
 the old one. If the task has not ended, hb exits 1.
 
-The files that --send sent with a task are kept until the task expires, if there
-is room on disk. If these files are gone, hb tasks retry exits 66.
+hb keeps a task's --send files until the task expires, if there is room on disk.
+If these files are gone, hb tasks retry exits 66.
 
 The task's owner and administrators can replace some of its options with the
 flags below. All other options stay. --need changes only the resources that you
@@ -59,25 +59,23 @@ name: --need mem=32G keeps the task's gpu=1. The value 0 removes a reservation
 or a limit, as in --need gpu=0, --time-limit 0 or --parallel 0.
 
 For a task with elements (--each, --array or --all), --failed runs only the
-elements that did not succeed or never started. Each element gets the same array
-number or input line as before. hb skips an element that may still be running on
-a member that the cluster has lost contact with. If there is nothing to run
-again, hb exits 1.
+elements that did not succeed or never started. hb skips an element that may
+still be running on a member that the cluster has lost contact with. If there is
+nothing to run again, hb exits 1.
 
 --only runs the elements that you list, even if they have succeeded. Use it when
-the files of these elements are lost. In that case hb fetch prints the retry
-command for you.
+their files are lost.
+
+The elements of a retry get new IDs, counted from 1. If you retry only element
+7, it becomes NEWID.1. But it keeps its line of --each, and it is still number 7
+in HB_ARRAY_INDEX, in {#} and in the name of its fetched directory. To see the
+line or array number of each element, run hb tasks show NEWID, and look at the
+column ITEM.
 
 If you retry a task of a schedule, the new task counts as a run of that
-schedule. A retry with --only does not count as a run, unless you also give
---failed.
+schedule. The exception is a retry with --only but without --failed.
 
-If most of a task's failures happened on a few members, the retry avoids these
-members; hb tasks show names them. With --failed, the elements wait up to ten
-minutes for a slot on another member. If you retry a task without elements, hb
-prefers a different member than the one on which it failed. If all other members
-are down or drained, the retry does not wait for them, and hb says so.
-
-The new task numbers its elements from 1 again. For example, if you retry only
-element 7, its new ID is ID.1. hb tasks show ID shows how the new elements
-correspond to the old ones.`
+--failed also avoids the members that may be at fault. A single task prefers a
+member other than the one on which it failed. If most of the failed elements ran
+on a few members, the new elements wait up to ten minutes for a slot elsewhere.
+But they do not wait if all other members are down or drained.`

@@ -56,8 +56,8 @@ Examples:
 exits 125 if hb does not know the result, or if --timeout ends first. While the
 cluster has no leader, it waits for one. ^C ends the waiting, never the task. If
 you give several tasks, hb waits for all of them, and exits with the code of the
-first task that did not succeed. On a terminal it shows the progress of a task
-with elements.
+first task that did not succeed. On a terminal, a task with elements shows its
+progress.
 
 Examples:
 
@@ -67,14 +67,16 @@ Examples:
 				Description: `Cancels tasks, and returns once the cancellation is in the replicated log. A
 running task and its child processes get SIGTERM. They get SIGKILL if they have
 not ended after five seconds, or after the task's --grace. If the task was
-submitted with --signal, its command alone gets that signal instead of the
-SIGTERM. Use hb tasks wait to wait until the task has ended. If a task has
-already ended without being cancelled, hb tasks cancel exits 1.
+submitted with --signal, only its main process gets that signal, instead of
+SIGTERM. To wait for the end of the task, use hb tasks wait. If a task has
+already ended in some other way, hb exits 1.
 
---by cancels every open task of a user, and prints the IDs. That includes tasks
-that somebody else has started for this user, for example by retrying one of the
-user's tasks. The user's schedules keep submitting tasks; stop them with hb
-schedule pause.
+--by USER cancels all open tasks that USER has submitted or owns, and prints
+their IDs. A retry keeps the owner of the original task. So if bob retries a
+task of alice, both --by alice and --by bob cancel the retry.
+
+The runs of the user's schedules are cancelled, too, but the schedules keep
+submitting new ones. To stop that, use hb schedule pause.
 
 Examples:
 
@@ -102,8 +104,8 @@ const listHelp = `Lists the tasks that this node knows, oldest first. STATUS is 
     held         waits for other tasks (--after), or for the time that the column
                  NODE shows
     assigned     the leader has assigned it to a member
-    running      the member has started it and told the leader, which takes up to
-                 a second, and longer without a leader
+    running      the member has started it; the status can lag by a second, or by
+                 more while there is no leader
     cancelling, succeeded, failed, timed-out, cancelled
     unknown      its member failed, and hb may not run it again (--once)
 

@@ -34,15 +34,15 @@ age on stderr. With --agreed, hb asks a majority of the voters for the current
 value.
 
 If the node has no copy of the log yet, for example after hb recover --rejoin,
-hb get asks a majority even without --agreed. hb get then exits 106 if no
+hb get asks a majority even without --agreed. The exit code is 106 if no
 majority answers.
 
 WATCHING A VALUE
 
 With --watch, hb prints the value again each time it is set. If several values
 are set in quick succession, hb may print only the newest. It never prints an
-older value after a newer one. If a restore takes the cluster back to an older
-value, hb says so on stderr and waits for the next change.
+older value after a newer one. If the cluster is restored from a backup that has
+an older value, hb says so on stderr and waits for the next change.
 
 With --exec, hb runs COMMAND in a shell instead of printing: once at the start,
 and again at each change. COMMAND gets the value on stdin and the key in HB_KEY.

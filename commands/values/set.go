@@ -29,8 +29,8 @@ func SetCommand() *cli.Command {
 		Description: `Sets KEY to VALUE for the whole cluster. Use it for a setting, or for the
 version of a program to run. If VALUE is -, hb reads the value from stdin, and
 if it is @FILE, from that file. A value can have up to 64 KiB, and all values
-together up to 16 MiB. Every user who may use a node can read the value. hb get
-prints it, and hb unset deletes it.
+together up to 16 MiB. Every user who may use a node can read the value. Print
+it with hb get, and delete it with hb unset.
 
     hb schedule add deploy --event set:app/version --all -- /usr/local/bin/deploy
     hb set app/version 1.4.2
@@ -52,9 +52,9 @@ does. If you restore a snapshot on a machine that never was a member, set the
 secrets again.
 
 Two flags keep you from overwriting somebody else's change. --if-absent sets KEY
-only if it has no value yet. --if-index N sets KEY only if its index is still N;
-hb get --json shows the index, which changes each time the value is set. If the
-condition is not met, hb keeps the present value and exits 1.`,
+only if it has no value yet. --if-index N sets KEY only if its index is still N.
+The index changes each time the value is set, and you can read it with hb get
+--json. If the condition is not met, hb keeps the present value and exits 1.`,
 		Flags: []cli.Flag{
 			ifIndexFlag(),
 			&cli.BoolFlag{Name: "if-absent", Usage: "set it only if KEY is not set"},

@@ -16,16 +16,16 @@ func UnsetCommand() *cli.Command {
 		Name:      "unset",
 		Usage:     "delete a shared value, or the state machine of a program",
 		ArgsUsage: "KEY",
-		Description: `Deletes a value that hb set has set. It exits 66 if the value is not set. With
---if-index N, it deletes the value only if the value still has the index N,
+		Description: `Deletes a shared value (see hb help set). It exits 66 if the value is not set.
+With --if-index N, it deletes the value only if the value still has the index N,
 which hb get --json shows. Otherwise it exits 1.
 
 A program can keep a replicated state machine in the cluster (see
 hb-library(7)), and hb status lists these state machines. With --state-machine,
 hb unset deletes all data of the state machine KEY: its checkpoint, and the
 commands that the program has proposed. The running replicas of that state
-machine return to their initial state. Only a backup brings the data back. hb
-events says who deleted it.
+machine return to their initial state. Only a backup brings the data back. An
+event records who deleted it.
 
 Examples:
 
