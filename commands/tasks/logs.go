@@ -16,6 +16,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/text/shellwords"
 )
 
 // LogsCommand returns the command hb logs.
@@ -140,7 +141,7 @@ func lastRun(ctx context.Context, cl *client.Client, name string, unheard error)
 	switch {
 	case err != nil && fault.Cause == core.CauseNoSuchTask:
 		return nil, core.Faultf(core.CodeUnheard, "there is no task ID or schedule %q", name).
-			WithHint("hb tasks lists the tasks with their IDs, and hb schedule lists the schedules")
+			WithHint("%s shows the IDs if tasks have that name; hb tasks and hb schedule list the names in use", shellwords.Join("hb", "tasks", "--name", name))
 	case err != nil:
 		return nil, unheard
 	case schedule.Task == nil:
