@@ -66,10 +66,7 @@ func (s *Store) sync(pool string, f core.Fence) error {
 	if err != nil {
 		return err
 	}
-	// The name may reach the disk first: a copy that a power cut leaves incomplete fails its checksums.
-	named := make(chan error, 1)
-	go func() { named <- replace.SyncName(path) }()
-	if err := errors.Join(file.Sync(), file.Close(), <-named); err != nil {
+	if err := errors.Join(file.Sync(), file.Close(), replace.SyncName(path)); err != nil {
 		return err
 	}
 	return s.syncPool(pool)
@@ -109,9 +106,6 @@ func (w *partWriter) Write(b []byte) (int, error) {
 	n, err := w.file.Write(b)
 	if size/writebackEvery > w.size/writebackEvery {
 		platform.StartWriteback(w.file)
-		if size > cachedTail {
-			platform.DropCache(w.file, size-cachedTail)
-		}
 	}
 	w.size += int64(n)
 	return n, err

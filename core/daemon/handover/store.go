@@ -29,9 +29,6 @@ const (
 	// writebackEvery is after how many bytes a long file is sent on its way to the disk, so that the
 	// final sync is short.
 	writebackEvery = 8 << 20
-	// cachedTail is how much of a long file stays in the page cache while it is written. More would
-	// push out the data of this member's own tasks.
-	cachedTail = 64 << 20
 )
 
 // A Store holds the copies on a member's disk, in results/POOL/FENCE below its data directory. It is

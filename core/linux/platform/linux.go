@@ -74,11 +74,6 @@ func StartWriteback(f *os.File) {
 	_ = unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE) // the sync reports errors
 }
 
-// DropCache removes the first n bytes of a file from the page cache, as far as they are on the disk.
-func DropCache(f *os.File, n int64) {
-	_ = unix.Fadvise(int(f.Fd()), 0, n, unix.FADV_DONTNEED) // it is only advice
-}
-
 // TryLock takes an exclusive flock without waiting.
 func TryLock(f *os.File) error { return unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB) }
 

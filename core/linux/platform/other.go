@@ -48,9 +48,6 @@ func SetFileTime(*os.File, time.Time) error { return Check() }
 // StartWriteback does nothing.
 func StartWriteback(*os.File) {}
 
-// DropCache does nothing.
-func DropCache(*os.File, int64) {}
-
 // TryLock fails.
 func TryLock(*os.File) error { return Check() }
 
