@@ -37,8 +37,10 @@ If you do not start the node again, the tasks still run to completion. Under
 systemd you can end them with systemctl stop 'hb-tasks-*.scope'.
 
 In two cases the runner ends the tasks by itself. The runner of a --dev node
-ends its tasks after a minute without a node. Any runner ends its tasks at once
-if the node's data directory is gone or was temporary.
+ends its tasks after a minute without a node. And when a node exits, its runner
+ends the tasks at once if the data directory has been deleted. It also does so if
+the node had a temporary data directory, as with --ephemeral, or with --dev but
+without --data.
 
 If the runner is killed, its tasks die with it. The node reports them as lost,
 and the cluster runs them again, except those with --once.

@@ -72,8 +72,8 @@ a task with elements, each element's directory, such as results/3, may be a
 link, too.
 
 hb copies a symbolic link from the task's directory only if its target is within
-the paths that you fetch. Otherwise a later fetch could write through the link
-to some other place. hb skips all other links, and says so.
+the paths that you fetch. It skips and reports a link that points outside them,
+because a later fetch could write through that link.
 
 A skipped link usually does not change the exit code. But the fetch fails if a
 link points outside the task's directory. It can also fail if a link's target

@@ -77,5 +77,6 @@ schedule. The exception is a retry with --only but without --failed.
 
 --failed also avoids the members that may be at fault. A single task prefers a
 member other than the one on which it failed. If most of the failed elements ran
-on a few members, the new elements wait up to ten minutes for a slot elsewhere.
+on a few members, the retried elements avoid those members. They wait up to ten
+minutes for a slot on another member, and then take any slot.
 But they do not wait if all other members are down or drained.`

@@ -158,7 +158,7 @@ func socketKeys() []key {
 			"Which readers may also read the output and the standard input of other users' tasks. Two users can always read them: the task's submitter, and the user that the task runs as. But if the task has --user, only administrators can. Tasks that run as the user hb have only their submitter's rights here: a task of alice's can read only what alice may read. This key does not cover a task's files. They are open only to the same two users and to administrators.",
 			func(c *Config) any { return &c.Socket.Output }},
 		{"socket", "submit", list, `["*"]`, who, checkWho,
-			"Who may also submit, cancel and schedule tasks, set values and secrets, take locks, and write notes to the log. Tasks run as the user hb by default. That user gets this right only if you list it by name, and not through \"*\" or a group.",
+			"Who may also submit, cancel and schedule tasks, set values and secrets, take locks, and write notes to the log. Tasks run as the user hb by default. To let tasks do these things, list their user by name. It is not enough to list \"*\" or a group.",
 			func(c *Config) any { return &c.Socket.Submit }},
 		{"socket", "admin", list, `[]`, who, checkWho,
 			"The administrators. They may also drain and remove members, move the leadership and votes, save snapshots, and create join tokens. With a token, an administrator can make any machine a member, and so can get every secret.",
