@@ -74,6 +74,7 @@ const maxLinks = 8
 // Like Pack, it follows the links in that path. It trusts none of the parts' contents.
 func Select(w io.Writer, parts []Part, s Selection) error {
 	x := &selector{Selection: s, packer: packer{w: w, buffer: make([]byte, BufferSize)}, resolved: s.Path}
+	x.renamed = map[string]string{}
 	x.packer.Results = &Results{Skip: s.Skip}
 	// Outer parts come first, so that each link in the path is met before anything is written.
 	x.parts = slices.SortedStableFunc(slices.Values(parts), func(a, b Part) int { return len(split(a.Path)) - len(split(b.Path)) })
@@ -91,6 +92,8 @@ type selector struct {
 	parts    []Part
 	resolved string // Path, after the links that were followed so far
 	found    bool   // something lies at the path
+	// renamed has the name under which a hard-linked file was written, by its first path, if that is not selected.
+	renamed map[string]string
 
 	part    Part   // that is being read
 	earlier []Part // those before it that have added their files
@@ -288,14 +291,48 @@ func (x *selector) copyEntry(e *Entry, at string) error {
 		if err != nil {
 			return err
 		}
-		if !x.selects(first, false) {
-			return x.refuse("%s is another name of %s, under which the members keep it", at, first)
+		h.Linkname = x.renamed[first]
+		if x.selects(first, false) {
+			h.Linkname = x.nameOf(first)
 		}
-		h.Linkname = x.nameOf(first)
+		if h.Linkname == "" {
+			return x.copyRenamed(h, e.SameAs, first)
+		}
 	default:
 		return x.copyFile(e, h)
 	}
 	return x.packer.header(h)
+}
+
+// maxRenamed is how many files copyRenamed writes for one selection. Each reads a part again.
+const maxRenamed = 100
+
+// errCopied ends the search of copyRenamed.
+var errCopied = errors.New("the file was copied")
+
+// copyRenamed writes a file under its second name, that of h. The current part has its contents in
+// the entry with the given name, whose path first is not selected.
+func (x *selector) copyRenamed(h *tar.Header, name, first string) error {
+	if len(x.renamed) >= maxRenamed {
+		return x.refuse("%s is another name of %s, under which the members keep it; fetch both", h.Name, first)
+	}
+	x.renamed[first] = h.Name
+	r, err := x.part.Open()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = r.Close() }() // it was only read
+	err = Walk(r, func(e *Entry) error {
+		if e.Name != name || !e.Mode.IsRegular() || e.SameAs != "" {
+			return nil
+		}
+		h.Typeflag = tar.TypeReg
+		return cmp.Or(x.copyFile(e, h), errCopied)
+	})
+	if errors.Is(err, errCopied) {
+		return nil
+	}
+	return cmp.Or(err, error(core.Faultf(core.CodeBadInput, "%s is another name of %s, which is no file in the copy", h.Name, first)))
 }
 
 // copyFile writes a regular file. The contents of a sparse one stay as they are, with their list of holes.

@@ -136,12 +136,30 @@ func TestSelectPutsPartsBelowTheirDirectories(t *testing.T) {
 	}
 }
 
+func TestSelectGivesAHardLinkedFileUnderEachOfItsNames(t *testing.T) {
+	root := taskDirectory(t)
+	if err := errors.Join(root.Link("out/sub/c.txt", "out/sub/third.txt"), root.Link("out/sub/sparse", "out/sub/thin")); err != nil {
+		t.Fatal(err)
+	}
+	parts := []Part{partOf("out", Filter{}, packPath(t, root, "out", Filter{}))}
+	for at, f := range map[string]Filter{"out/sub/same.txt": {}, "out/sub/thin": {}, "out": {Exclude: []string{"c.txt", "sparse"}}} {
+		var b bytes.Buffer
+		if err := Select(&b, parts, Selection{Path: at, Filter: f, Skip: true}); err != nil {
+			t.Fatalf("%s: %v", at, err)
+		}
+		got, _ := contentsOf(t, b.Bytes())
+		want, _ := contentsOf(t, packPath(t, root, at, f))
+		if !maps.Equal(got, want) {
+			t.Errorf("%s with %v:\ngot  %v\nwant %v", at, f, got, want)
+		}
+	}
+}
+
 func TestSelectNamesWhatItCannotGive(t *testing.T) {
 	root := taskDirectory(t)
 	parts := []Part{partOf("out/sub", Filter{}, packPath(t, root, "out/sub", Filter{}))}
 	for at, want := range map[string]string{
-		"out/sub/same.txt": "another name of out/sub/c.txt",
-		"out/sub/far":      "is a link to out/a.txt in the task's directory, which was not copied",
+		"out/sub/far": "is a link to out/a.txt in the task's directory, which was not copied",
 	} {
 		if err := Select(io.Discard, parts, Selection{Path: at}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", at, err, want)
