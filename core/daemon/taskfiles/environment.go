@@ -31,6 +31,15 @@ func (m *Manager) clearEnvironments(needed func(blobs.ID) bool) error {
 	return m.store.ClearPrefixed(api.EnvironmentHeader, needed, usedAfter)
 }
 
+// dropEnvironments deletes all variables on a worker that stops, because it may never start again.
+// If it does, it gets those that it needs from the members.
+func (m *Manager) dropEnvironments() {
+	err := m.store.ClearPrefixed(api.EnvironmentHeader, func(blobs.ID) bool { return false }, time.Now())
+	if err != nil {
+		m.o.Warn("the variables of --all-env stay on this worker's disk: " + err.Error())
+	}
+}
+
 // holdEnvironment keeps the variables of a task on this member until the request that submits it
 // has ended, however long its other files and its commit take.
 func (m *Manager) holdEnvironment(request context.Context, spec *wire.Spec) {

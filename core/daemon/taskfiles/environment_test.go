@@ -8,6 +8,7 @@ import (
 
 	"hb/core/api"
 	"hb/core/files/blobs"
+	"hb/core/node"
 	"hb/core/wire"
 )
 
@@ -138,4 +139,33 @@ func TestVariablesWaitForTheirSubmit(t *testing.T) {
 		pass(promisedRemoval)
 		s.wantCopies("after a submit that was refused", env, 0)
 	})
+}
+
+func TestAWorkerThatStopsDeletesItsVariables(t *testing.T) {
+	ctx, stop := context.WithCancel(t.Context())
+	store := blobs.Open(t.TempDir())
+	m := New(Options{
+		Store: store, Worker: true, Context: ctx, Warn: func(text string) { t.Error(text) },
+		Ask: func(context.Context, node.Request) <-chan node.Reply {
+			none := make(chan node.Reply)
+			close(none)
+			return none
+		},
+	})
+	stays := map[string]bool{api.EnvironmentHeader + "TOKEN=x\x00": false, "other input": true}
+	ids := map[string]blobs.ID{}
+	for contents := range stays {
+		id, _, err := store.Put(strings.NewReader(contents), -1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ids[contents] = id
+	}
+	stop()
+	m.Run()
+	for contents, want := range stays {
+		if _, here := store.Size(ids[contents]); here != want {
+			t.Errorf("%q is on the disk: %t, want %t", contents, here, want)
+		}
+	}
 }

@@ -113,7 +113,9 @@ func ask[T any](ctx context.Context, m *Manager, q node.Request) (answer T, err 
 func (m *Manager) Run() {
 	defer m.Fetcher.Close()
 	defer m.workers.CloseIdleConnections()
-	if !m.o.Worker {
+	if m.o.Worker {
+		defer m.dropEnvironments()
+	} else {
 		m.o.Spawn(m.repeatDeletions)
 	}
 	ctx, confirmed := m.o.Context, map[blobs.ID][]Peer{}
