@@ -307,9 +307,10 @@ func TestAnEphemeralWorkerKeepsWhatItCannotHandOverOrReport(t *testing.T) {
 func TestFilesThatAWorkerMayNotReadDoNotKeepItUp(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t)
-	// Element 2 leaves a file that cannot be read, and element 3 a directory.
+	// Element 2 leaves a file that cannot be read, and element 3 a directory. Element 1 closes
+	// only the directory that hb has made for it.
 	script := `mkdir -p out/run; echo $HB_ARRAY_INDEX >out/run/model; ln -s run out/best; touch out/b
-		case $HB_ARRAY_INDEX in 2) chmod 200 out/b;; 3) chmod 0 out;; esac`
+		case $HB_ARRAY_INDEX in 1) chmod 0 .;; 2) chmod 200 out/b;; 3) chmod 0 out;; esac`
 	list := strings.TrimSpace(f.must(f.member, "submit", "--pool", "spot", "--array", "1-3", "--fetch", "out/b", "--fetch", "out/", "--", "sh", "-c", script))
 	// This task keeps the worker busy until the test has seen it with the results.
 	f.must(f.member, "submit", "--pool", "spot", "--", "sh", "-c", `until test -e "$0/go"; do sleep 0.1; done`, f.dir)

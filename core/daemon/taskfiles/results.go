@@ -185,7 +185,7 @@ func (m *Manager) findResults(fence core.Fence, q control.FileQuery) (_ []bundle
 	if !filepath.IsLocal(path) {
 		return nil, notBelow(path)
 	}
-	root, err := os.OpenRoot(runnerd.WorkDir(m.o.DataDir, fence))
+	root, err := openWorkDir(runnerd.WorkDir(m.o.DataDir, fence))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, ErrGone
 	}
@@ -214,6 +214,17 @@ func (m *Manager) findResults(fence core.Fence, q control.FileQuery) (_ []bundle
 		}
 	}
 	return items, nil
+}
+
+// openWorkDir opens the directory of an attempt. A task that runs as the node's user may have closed
+// it to that user, as chmod -R 644 . does, so the permission is restored first.
+func openWorkDir(dir string) (*os.Root, error) {
+	const readable = 0o500
+	info, err := os.Lstat(dir)
+	if err == nil && os.Geteuid() != 0 && info.IsDir() && info.Mode()&readable != readable {
+		_ = os.Chmod(dir, info.Mode()|readable) // or else opening it fails
+	}
+	return os.OpenRoot(dir)
 }
 
 // packResults packs the files that an attempt has left on this member, in the background.
