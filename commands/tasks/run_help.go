@@ -94,7 +94,8 @@ whole cluster. db is any name that you choose:
     hb run --at-most db=5 -- import
 
 HB_GPU (like 0,1), HB_MEM (in bytes) and HB_CPUS tell the task what it has
-reserved. CUDA_VISIBLE_DEVICES also names its GPUs. A task that has reserved no
+reserved. If a named task has lower limits, HB_MEM and HB_CPUS hold those.
+CUDA_VISIBLE_DEVICES also names its GPUs. A task that has reserved no
 GPU sees the GPUs that were free when it started. The GPUs are numbered as in
 CUDA. On a machine with different kinds of cards, nvidia-smi may number them
 differently.

@@ -65,7 +65,7 @@ func (e *Executor) buildExec(start node.StartAttempt) *wire.RunnerExec {
 		e.refuse(fence, err)
 		return nil
 	}
-	env := policy.Environment(grant, spec.GetEnv(), as.Env, e.name, e.id)
+	env := policy.Environment(policy.WithinLimits(grant, exec.Limits), spec.GetEnv(), as.Env, e.name, e.id)
 	for _, kv := range start.Env {
 		key, _, _ := strings.Cut(kv, "=")
 		env = policy.SetVariable(env, key, kv)

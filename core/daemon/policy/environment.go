@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"hb/core"
 	"hb/core/linux/allocation"
 	"hb/core/tasks/runnerd"
@@ -58,6 +60,22 @@ func Environment(g *wire.Grant, own, user []string, name string, id core.NodeID)
 		env = SetVariable(env, key, kv)
 	}
 	return env
+}
+
+// WithinLimits returns a grant whose memory and processors do not exceed the limits of its task's
+// definition, which may be nil. It does not change g.
+func WithinLimits(g *wire.Grant, limits *wire.RunnerLimits) *wire.Grant {
+	if limits == nil || len(g.Has) == 0 {
+		return g
+	}
+	most := map[string]uint64{wire.Memory: uint64(limits.MemoryBytes), wire.Processors: 10 * uint64(limits.CpuPercent)}
+	lowered := proto.CloneOf(g)
+	for _, has := range lowered.Has {
+		if limit := most[has.Name]; limit > 0 {
+			has.Amount = min(has.Amount, limit)
+		}
+	}
+	return lowered
 }
 
 // shareVariables returns an attempt's shares as variables, such as HB_GPU=0,2, HB_MEM in bytes and
