@@ -133,6 +133,7 @@ func (c *cluster) release(member *node, h heldTask) {
 // outlastLease returns when a lease that was not renewed since the call has ended.
 func (c *cluster) outlastLease(member, worker *node) {
 	c.t.Helper()
+	c.leader(member) // a submit waits only five seconds for an election
 	c.must(member, "run", "--pool", "spot", "--on", worker.Name, "--timeout", "90s", "env", "--", "sleep", "12")
 }
 
