@@ -15,8 +15,8 @@ import (
 
 const placeComment = "hb place " // and the fields of a place, in a global header
 
-// A place is a path in a task's directory. It precedes the note about a file that was skipped, and
-// a link that cannot be followed within its bundle.
+// A place records a path in a task's directory. The packer writes one before each note about a
+// skipped file, and one for each link that cannot be followed within the bundle.
 type place struct {
 	path   string
 	isLink bool

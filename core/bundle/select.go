@@ -304,7 +304,7 @@ func (x *selector) copyEntry(e *Entry, at string) error {
 	return x.packer.header(h)
 }
 
-// maxRenamed is how many files copyRenamed writes for one selection. Each reads a part again.
+// maxRenamed limits the calls of copyRenamed for one selection, because each call reads the part again.
 const maxRenamed = 100
 
 // errCopied ends the search of copyRenamed.

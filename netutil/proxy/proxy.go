@@ -144,7 +144,8 @@ func (p *Proxy) Connect(ctx context.Context, addr string) (net.Conn, error) {
 	return conn, nil
 }
 
-// secure begins TLS with an https proxy. Its error continues a sentence about the proxy.
+// secure performs the TLS handshake if the proxy is an https one. The caller puts the name of the
+// proxy in front of the error's text.
 func (p *Proxy) secure(tcp net.Conn) (_ net.Conn, hint string, err error) {
 	if p.url.Scheme != "https" {
 		return tcp, "", nil

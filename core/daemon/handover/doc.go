@@ -22,8 +22,9 @@
 // how many copies were made. They are on the member that received the upload, and on those that
 // taskfiles.Rank puts first for the fence, where readers look first.
 //
-// A member passes on one long archive of each pool while it arrives, and stores the others before it
-// forwards them. A worker that sends slowly thus holds nothing between members that others wait for.
+// A member relays a long archive to the other members while it is still arriving, but only one archive
+// of each pool at a time. It stores any other archive completely before it forwards it. No upload waits
+// for a relay, so a worker that sends slowly delays no other worker.
 //
 // Goroutines: one for each hand-over and each read of output, and on members one that repairs. The
 // loop calls Send, Abort and ReadOutput.

@@ -27,14 +27,13 @@ func (m *Machine) rank(t *wire.Task) int64 {
 	return since - int64(ahead) - int64(lengthWorth(t.Spec.GetWeight()))
 }
 
-// came is when a task was submitted, or let go if it had to wait for others: Unix time in
-// nanoseconds.
+// came returns when a task became ready to run, in Unix nanoseconds. That is the latest of its
+// submission, the end of the tasks that it waited for, and its earliest start time.
 func came(t *wire.Task) int64 { return max(t.SubmittedNanos, t.ReleasedNanos, t.NotBeforeNanos) }
 
-// lengthWorth is how much earlier a task of this demand has its turn, for a long
-// one that begins last ends last. It grows with the demand, and never beyond
-// LengthMost: so everything that waits is overtaken only by what comes within a
-// bounded time, and nothing starves.
+// lengthWorth returns how far a task moves forward in the queue because of its expected length.
+// Long tasks go first, since one that starts last delays the end of its job. The result is at most
+// LengthMost, so a task is overtaken only by those that arrive within that time, and none starves.
 func lengthWorth(demand float64) time.Duration {
 	return time.Duration(float64(LengthMost) * demand / (demand + LengthHalf.Seconds()))
 }
