@@ -165,6 +165,30 @@ func TestASecondRunOfATaskThatRunsOnceIsSeen(t *testing.T) {
 	objects(t, b.execute(second), "is to run once, ran on n1 with fence 10")
 }
 
+func TestOnlyACheckMayRunAgainAfterAGrantThatSaidOnce(t *testing.T) {
+	const command, check = 1, 2 // the steps of the first member
+	for name, c := range map[string]struct {
+		step        uint32
+		once, alive bool
+		exit        int32
+		want        bool
+	}{
+		"a check that failed":              {step: check, once: true, exit: 1, want: true},
+		"a check that was lost":            {step: check, want: true},
+		"a check that was lost, with once": {step: check, once: true},
+		"a check that still runs":          {step: check, alive: true, exit: 1},
+		"a command that failed":            {step: command, once: true, exit: 1},
+	} {
+		task := &wire.Task{N: c.step, Spec: &wire.Spec{All: true, Once: c.once, Turns: &wire.Turns{Check: []string{"true"}}}}
+		earlier := execution(10, 0)
+		earlier.alive = c.alive
+		earlier.program.exit = c.exit
+		if got := mayRepeat(task, earlier); got != c.want {
+			t.Errorf("%s: mayRepeat = %t, want %t", name, got, c.want)
+		}
+	}
+}
+
 func TestAnExecutionWithoutAGrantIsSeen(t *testing.T) {
 	fence := core.NewFence(10, 3)
 	right := grant{task: core.TaskID{7}, attempt: 1, node: 5}

@@ -184,8 +184,8 @@ func (r *referee) task(id core.TaskID) *wire.Task {
 
 // executed is a process that began.
 func (r *referee) executed(k *child) {
-	if earlier := r.runs.once[k.Task]; earlier != nil && !earlier.alive && earlier.program.exit != 0 && r.isCheck(k.Task) {
-		delete(r.runs.once, k.Task) // a check that has failed is repeated
+	if earlier := r.runs.once[k.Task]; earlier != nil && mayRepeat(r.task(k.Task), earlier) {
+		delete(r.runs.once, k.Task)
 	}
 	r.check("a grant is executed at most once", r.runs.execute(k))
 	r.check("fences rise from epoch to epoch", r.fences.execute(k))
@@ -196,10 +196,14 @@ func (r *referee) executed(k *child) {
 	r.settle()
 }
 
-// isCheck reports whether a task is the check of a rolling run.
-func (r *referee) isCheck(id core.TaskID) bool {
-	t := r.task(id)
-	return t != nil && ledger.StepName(t) == "check"
+// mayRepeat reports whether a task may run again after an execution whose grant said "once".
+// Only the check of a rolling run may: after it has failed, or after its result was lost,
+// unless the whole run has --once.
+func mayRepeat(t *wire.Task, earlier *child) bool {
+	if t == nil || ledger.StepName(t) != "check" || earlier.alive {
+		return false
+	}
+	return earlier.program.exit != 0 || !t.Spec.Once
 }
 
 // frame looks at a frame on its way out: whose it is, and whether it is a
