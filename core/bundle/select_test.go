@@ -155,6 +155,23 @@ func TestSelectGivesAHardLinkedFileUnderEachOfItsNames(t *testing.T) {
 	}
 }
 
+func TestSelectLimitsTheFilesThatItGivesUnderASecondName(t *testing.T) {
+	for count, refused := range map[int]bool{100: false, 101: true} {
+		root := taskDirectory(t)
+		for i := range count {
+			name := fmt.Sprintf("out/%03d", i)
+			if err := errors.Join(root.WriteFile(name+".first", []byte(name), 0o644), root.Link(name+".first", name+".second")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		parts := []Part{partOf("out", Filter{}, packPath(t, root, "out", Filter{}))}
+		err := Select(io.Discard, parts, Selection{Path: "out", Filter: Filter{Exclude: []string{"*.first"}}})
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "fetch both") {
+			t.Errorf("%d files: %v, want refused = %t", count, err, refused)
+		}
+	}
+}
+
 func TestSelectNamesWhatItCannotGive(t *testing.T) {
 	root := taskDirectory(t)
 	parts := []Part{partOf("out/sub", Filter{}, packPath(t, root, "out/sub", Filter{}))}
