@@ -202,7 +202,16 @@ func (j *judge) absence(m *api.Member) {
 			ledger.Unsteady:    "it often answered too late, so either its node stalls or its network loses packets",
 			ledger.Unreachable: "the leader could not connect to it",
 		}[down.Reason]
-		j.about(m, "member-down", "%s runs, but gets no tasks", m.Name).because("%s", cmp.Or(cause, "it was down, and the leader has not taken it back yet")).
+		summary := "%s runs, but gets no tasks"
+		switch {
+		case cause != "":
+		case m.Status == "suspect": // the leader has noticed a crash sooner than this node
+			summary = "%s does not answer, and gets no tasks"
+			cause = "the majority has marked it as down"
+		default:
+			cause = "it was down, and the leader has not taken it back yet"
+		}
+		j.about(m, "member-down", summary, m.Name).because("%s", cause).
 			fix("find the cause, on %s: hb doctor", m.Name).Since = down.Since
 	}
 	// A node that has just started suspects the members that it has yet to meet.

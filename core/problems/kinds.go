@@ -45,7 +45,7 @@ var Kinds = []Kind{
 	{"member-unreachable", api.Warning, Cluster, "unreachable", "This node hears nothing of a member, and no other member confirms that it is dead.", "see which members reach each other: hb probe --mesh"},
 	{"member-cut", api.Warning, Cluster, "links", "A member runs, but its links to others drop UDP, TCP or both. The usual cause is its firewall.", "run hb doctor there, which prints the rules for its firewall"},
 	{"link-broken", api.Warning, Cluster, "links", "The direct link between two living members does not work. hb relays around it if it can.", "run hb doctor on both ends"},
-	{"member-down", api.Warning, Cluster, "impaired", "A member answers, but gets no tasks. Either it often answers late, or the leader has no path to it, or it has only just returned.", "run hb doctor there"},
+	{"member-down", api.Warning, Cluster, "impaired", "A member gets no tasks, although it does not count as dead here. Either it often answers late, or the leader has no path to it, or it has only just failed or returned.", "run hb doctor there"},
 	{"member-flapping", api.Warning, Cluster, "impaired", "The cluster has lost contact with a member several times, although the member's node kept running.", "run hb doctor there"},
 	{"member-impaired", api.Warning, Cluster, "impaired", "A member does not start its tasks, or does not keep up with the log.", "run hb doctor there"},
 	{"member-unfit", api.Warning, Cluster, "unfit", "A member cannot start tasks, for example because its disk is full. hb status on that member names the cause.", "remove that cause; the node takes tasks again within ten seconds"},

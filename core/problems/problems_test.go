@@ -99,6 +99,8 @@ var incidents = []struct {
 	{"config", "is gone", func(f *Facts) { f.Machine = Machine{ConfigPath: "hb.toml", ConfigFault: "hb.toml"} }},
 	{"link-broken", "on c: hb doctor", func(f *Facts) { f.breakLinks(false, "bc") }},
 	{"member-down", "stalls", func(f *Facts) { f.down(2, "suspect", "unsteady"); f.breakLinks(false, "ac", "bc") }},
+	{"member-down", "c runs, but", func(f *Facts) { f.down(2, "alive", "crash") }},
+	{"member-down", "c does not answer", func(f *Facts) { f.down(2, "suspect", "crash") }},
 	{"member-impaired", "c lags", func(f *Facts) { f.Status.Impaired = []api.Impaired{{ID: "c", Reason: "lags"}} }},
 	{"member-leaving", "", func(f *Facts) { f.Members[2].Tasks.Slots, f.Members[2].Agreed = new(0), new("left") }},
 	{"member-unfit", "on c: hb status", func(f *Facts) { f.Members[2].Tasks.Slots, f.Status.Impaired = new(0), []api.Impaired{{ID: "c"}} }},
