@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"hb/commands/apptest"
 )
@@ -100,18 +101,32 @@ func TestEveryCommandOfTheTutorialPrintsWhatThePageShows(t *testing.T) {
 		t.Fatalf("found only %d commands", len(lessons))
 	}
 	input, terminal := startTutorialShell(t)
+	again := time.NewTicker(200 * time.Millisecond)
+	defer again.Stop()
 	for _, l := range lessons {
-		if _, err := fmt.Fprintln(input, l.command); err != nil {
-			t.Fatal(err)
+		printed, ok := l.try(t, input, terminal)
+		// hb members shows one node's view, which may trail what the majority has agreed on.
+		for end := time.Now().Add(time.Minute); !ok && l.command == "hb members" && time.Now().Before(end); {
+			<-again.C
+			printed, ok = l.try(t, input, terminal)
 		}
-		awaited := []string{". Next?\r\n"}
-		if l.command == "hb web &" { // it prints after the shell has gone on
-			awaited = append(awaited, "http://")
-		}
-		printed := terminal.Until(awaited...)
-		before, after, ok := strings.Cut(printed, "succeeded. Next?\r\n")
-		if !ok || !slices.Equal(steadyPart(before+after), steadyPart(l.output)) {
+		if !ok {
 			t.Fatalf("$ %s\n%s\nThe page shows:\n%s", l.command, printed, l.output)
 		}
 	}
+}
+
+// try types the command, and reports whether it succeeded with the output that the page shows.
+func (l lesson) try(t *testing.T, input io.Writer, terminal *apptest.Terminal) (printed string, ok bool) {
+	t.Helper()
+	if _, err := fmt.Fprintln(input, l.command); err != nil {
+		t.Fatal(err)
+	}
+	awaited := []string{". Next?\r\n"}
+	if l.command == "hb web &" { // it prints after the shell has gone on
+		awaited = append(awaited, "http://")
+	}
+	printed = terminal.Until(awaited...)
+	before, after, ok := strings.Cut(printed, "succeeded. Next?\r\n")
+	return printed, ok && slices.Equal(steadyPart(before+after), steadyPart(l.output))
 }
