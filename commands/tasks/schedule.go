@@ -24,7 +24,7 @@ func ScheduleCommand() *cli.Command {
 		return &cli.Command{Name: word, Usage: usage, ArgsUsage: "SCHEDULE", Description: description, Action: call.PlainAction(1, withNamedSchedule(run))}
 	}
 	show := name("show", "show a schedule, its last runs, and when it is due next",
-		"Shows a schedule and its last 20 runs. A majority of the voters confirms that\nthis information is current. hb exits 66 if there is no schedule of this name.\n\nTo list older runs, use hb tasks --schedule.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
+		"Shows a schedule and its last 20 runs. hb asks a majority of the voters, so the\nanswer is always up to date. hb exits 66 if there is no such schedule.\n\nTo list older runs, use hb tasks --schedule.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
 	show.Flags = tomlFlag()
 	return &cli.Command{
 		Name:  "schedule",
@@ -48,7 +48,7 @@ Examples:
     hb schedule list`, Flags: tomlFlag(), Action: call.PlainAction(0, withSchedules(runScheduleList))},
 			show,
 			name("run", "submit the task of a schedule now",
-				"Submits the task of a schedule now, even if the schedule is paused, and prints the\ntask's ID. If the last task still runs and the schedule has --overlap skip, it exits 1.\n\nExamples:\n\n    hb schedule run disks", runScheduleRun),
+				"Submits the task of a schedule now, even if the schedule is paused, and prints\nthe task's ID. A schedule with --overlap skip submits nothing while its last\ntask is still running. In that case hb exits 1.\n\nExamples:\n\n    hb schedule run disks", runScheduleRun),
 			{Name: "pause", Usage: "stop submitting tasks until resumed", ArgsUsage: "SCHEDULE...", Action: pauseSchedules("pause"),
 				Description: `Makes schedules submit no more tasks. Tasks that they have submitted continue.
 
@@ -75,17 +75,16 @@ Examples:
 
 const patternHelp = `A SCHEDULE may be a pattern with *, ? or [...], in quotes. hb prints the name of
 each schedule that it has actually changed. You can use that list to undo the
-change later. If you give several names or patterns and one of them matches no
-schedule, hb changes nothing and exits 66. If hb cannot change one schedule, it
-says so and continues with the others.`
+change later. Each name or pattern must match a schedule; otherwise hb changes
+nothing and exits 66. If a schedule exists but cannot be changed, hb says so and
+continues with the others.`
 
-const scheduleHelp = `A schedule submits a task each time it is due. The leader submits the task, and
-records the submission in the replicated log. So no run is repeated or lost when
-the leader changes.
+const scheduleHelp = `A schedule submits a task each time it is due. The cluster records each
+submission in its log, so no run is repeated or lost when the leader changes.
 
 While the cluster has no majority, no schedule runs. Afterwards, --catch-up and
 --within decide whether a schedule makes up for the runs that it has missed. If
-it is too late to make up for a run, that counts as a failure of the schedule.
+they do not allow a late start, the missed run counts as a failure.
 
 After such an interruption, many schedules may be late at once. To avoid a burst
 of load, hb starts the late runs a few seconds apart. Runs that are less than a

@@ -6,10 +6,9 @@ are new, replaces the schedules that have changed, and prints each change:
     hb schedule apply --dry-run schedules.toml
     hb schedule apply schedules.toml
 
-hb makes all changes in one step, or none of them. If FILE has an error, hb
-exits 65. hb cannot make the changes in one step if they exceed 768 KiB, or if a
-member runs a version older than 0.4. hb then warns and makes the changes one by
-one, the removals first.
+If FILE has an error, hb changes nothing and exits 65. Normally hb makes all
+changes in one atomic step. If they exceed 768 KiB, or if a member runs an hb
+older than 0.4, hb warns and makes them one by one.
 
 THE FILE
 
@@ -31,32 +30,31 @@ are UTC. The key "command" is either a list of words, or one line for /bin/sh:
     cron = "@hourly"
     command = "df -h / | logger -t disks"
 
-In a schedule with the key "each", you can safely use {} even in a shell
-command. The shell gets the text that replaces {} as data, and never runs it as
-code.
+With the key "each", {} stands for the current line of the list. This is safe
+even in a shell command, because the shell never runs that line as code.
 
 Instead of the key "command", you can write task = "NAME" for a named task, or
-script = "FILE". Both take their arguments from args = ["ARG"]. stdin = "TEXT"
-sets the task's standard input.
+script = "FILE". To pass arguments to either, add args = ["ARG"]. To supply
+standard input, add stdin = "TEXT".
 
 The paths of scripts and other files to send are relative to the directory of
-FILE. Like git, hb records only the contents and the executable bit of each file
-that it sends. It ignores their other permissions and their timestamps.
+FILE. Like git, hb keeps each file's contents and executable bit, but not its
+other permissions or its timestamps.
 
 REPLACING AND REMOVING SCHEDULES
 
 If you replace a schedule, you become its owner. hb warns if it belonged to
 another user. A paused schedule stays paused.
 
-If you delete a schedule from the file, it stays in the cluster, unless the file
-has the key "group". With that key, hb removes every schedule of the same group
-that the file no longer has. A schedule belongs to at most one group. With
-owners_only = true in hb.toml, hb never removes the schedules of other users. hb
-refuses a file without any schedule.
+By default, a schedule stays in the cluster when you delete it from the file. To
+change that, give the file the key "group". Its schedules then belong to that
+group, and hb removes them once they are no longer in the file. A schedule
+belongs to at most one group. With owners_only = true in hb.toml, hb never
+removes the schedules of other users. hb refuses a file without any schedule.
 
-If a schedule has the key replaces = ["NAME"], hb removes the old schedule NAME,
-unless NAME belongs to a group. You will find this key in imported crontabs. It
-keeps a job from running twice if an earlier import gave the job another name.
+A schedule from an imported crontab may have the key replaces = ["NAME"]. NAME
+is what an earlier import may have called the same job. hb removes the schedule
+NAME, so that the job does not run twice. But if NAME is in a group, it stays.
 
 CHECKING AND EXPORTING
 

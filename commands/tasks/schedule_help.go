@@ -1,6 +1,6 @@
 package tasks
 
-const scheduleAddHelp = `Adds the schedule SCHEDULE, and on a terminal says when it is due next. CRON is
+const scheduleAddHelp = `Adds the schedule SCHEDULE. On a terminal, hb says when it is due next. CRON is
 a cron line with five fields (minute, hour, day of the month, month, weekday),
 or @hourly, @daily, @weekly, @monthly, @yearly or @every DURATION:
 
@@ -18,29 +18,30 @@ TIMES
 
 The day of the month and the weekday work together as in a crontab. If neither
 field begins with *, the schedule runs on days that match either field. If one
-of them begins with *, a day must match both fields. So to run on the first
-Tuesday of each month, write '0 5 */100,1-7 * tue'. The */100 adds no day, and
-only makes the field begin with *.
+of them begins with *, a day must match both fields.
+
+For example, '0 5 1-7 * tue' runs on days 1 to 7, and also on every Tuesday. For
+only the first Tuesday of the month, write '0 5 */100,1-7 * tue'. The */100 is
+just a trick to make the field begin with *.
 
 If you edit an @every schedule but keep its interval, its next run stays at the
 same time.
 
 With --jitter, the task is submitted on time and then waits in the queue for a
-random time, which is different in each run. A run that you start with hb
-schedule run has no such delay.
+random time, which is different in each run. There is no delay if you start the
+schedule by hand.
 
-With --overlap queue, a run waits until the one before it has ended. --overlap
-queue also makes the elements of a run (--each, --array or --all) go one at a
-time, unless --parallel allows more.
+With --overlap queue, a run waits until the one before it has ended. If a run
+has several elements (--each, --array or --all), they also run one at a time.
+Use --parallel to allow more.
 
 TIME ZONES
 
-Cron lines use UTC, unless --tz or a leading CRON_TZ=ZONE names another zone.
-When the clocks change for daylight saving time, a cron line with * as its
-minute or hour simply continues at its usual interval. A line with a fixed time,
-such as 2:30, still runs exactly once. If the clocks skip that time, the task
-runs right after the change. If the time occurs twice, the task runs at the
-first occurrence.
+Cron lines use UTC, unless --tz or a leading CRON_TZ=ZONE names another zone. A
+job with a fixed time, such as 2:30, runs exactly once on the day that daylight
+saving time begins or ends. If the clocks skip 2:30, the job runs right after
+the change. If 2:30 occurs twice, the job runs the first time. A job with * as
+its minute or hour keeps its usual interval.
 
 EVENTS
 
@@ -52,11 +53,10 @@ occurs:
     hb schedule add alarm --event failing:backup,report -- /usr/local/bin/page
     hb schedule add late --event 'overdue:*' -- /usr/local/bin/page
 
-The events succeeded:NAME and failed:NAME fire each time a task ends. NAME is
-the name of the task, or of the schedule that submitted it. A task also counts
-as failed if it timed out, if its result is unknown, if a shutdown ended it, or
-if it could not start in time (see hb-jobs(7)). But a task that a person has
-cancelled does not count as failed.
+When a task ends, it fires succeeded:NAME or failed:NAME. NAME is the name of
+the task, or of the schedule that submitted it. A timeout or an unknown result
+counts as a failure, but cancelling a task by hand does not. hb-jobs(7) lists
+the other cases, such as a missed run.
 
 failing:NAME fires at the first failure of a job, and then not again until that
 job has succeeded. Use it for alerts. hb-jobs(7) has recipes for mail, and for
@@ -67,36 +67,33 @@ overdue:NAME fires once when the schedule NAME has not succeeded within its
 fires when a schedule that was overdue or failing succeeds again.
 
 If you list several names, each one fires the event: succeeded:a,b starts one
-run when a succeeds, and another when b succeeds. hb-jobs(7) shows how to run a
-job after both. As NAME, * matches every named task, and every schedule except
-the one that you are adding. hb warns if no schedule or task is called NAME yet.
+run when a succeeds, and another when b succeeds. hb-jobs(7) shows how to wait
+for both. The name * stands for all named tasks and all other schedules. hb
+warns if no schedule or task is called NAME yet.
 
-With owners_only = true in hb.toml, a schedule reacts only to the jobs of the
-user who owns it. Even an administrator's schedule does not react to the jobs of
-ordinary users.
+With owners_only = true in hb.toml, your schedules react only to your own jobs,
+even if you are an administrator.
 
-agreed-down fires when a member is down. It does not fire if a member is only
-restarted and is back within five minutes. You can select reasons, as in
-agreed-down:crash,overdue (see hb help events). A flapping member does not raise
-repeated alarms. If it loses its connection again within 10 minutes of coming
-back, hb delays the event, and fires it only if the member stays down.
+agreed-down fires when a member is down. It does not fire for a restart that
+takes less than five minutes. To react only to certain causes, list them, as in
+agreed-down:crash,unreachable; hb help events explains each cause. A member may
+come back and then go down again within 10 minutes. To spare you repeated
+alarms, hb then fires the event only if the member stays down.
 
-All these events come from the replicated log, so they do not occur while the
-cluster has no majority.
+No event fires while the cluster has no majority.
 
-Schedules cannot trigger each other in an endless loop. A schedule ignores the
-events that its own tasks have caused, even indirectly: if a triggers b, that
-run of b does not trigger a again. Each event that is ignored for this reason is
-reported in hb events.
+Schedules cannot trigger each other in an endless loop. If schedule A triggers
+schedule B, that run of B cannot trigger A again. The same holds for longer
+chains. hb events shows each run that was skipped for this reason.
 
 LISTS
 
 With --each FILE, every run of the schedule is a list (see hb help run). hb
-reads FILE when you add the schedule, and the cluster keeps its lines. If the
-lines are different each time, let the scheduled command produce them and pass
-them to hb submit, as in the second example. The scheduled command then needs
-the right to submit tasks. It normally runs as the user hb, so write submit =
-["*", "hb"] under [socket] in hb.toml.
+reads FILE when you add the schedule, and the cluster keeps its lines. If each
+run needs different lines, schedule a command that pipes them to hb submit, as
+in the second example. That command runs as the user hb, who may not submit
+tasks by default. To allow it, write submit = ["*", "hb"] under [socket] in
+hb.toml.
 
     hb schedule add hosts @daily --each hosts.txt -- ping -c 1 {}
     hb schedule add music @hourly -- sh -c 'cd /srv/in && ls *.wav |
@@ -104,8 +101,8 @@ the right to submit tasks. It normally runs as the user hb, so write submit =
 
 FILES
 
-With --send each task runs in a new directory. hb fetch SCHEDULE copies
-what the last task has left there:
+With --send, each run gets a new working directory. To download the files that
+the last run has left there, use hb fetch:
 
     hb schedule add sales @daily --send sales.sh -- sh sales.sh
     hb fetch sales sales.csv
@@ -115,5 +112,5 @@ VARIABLES
 The task gets the name of the schedule in HB_SCHEDULE, and the time at which it
 was due in HB_SCHEDULED_TIME (in Unix seconds). With --event it gets
 HB_EVENT_KIND, HB_EVENT_SUBJECT and HB_EVENT_DETAIL instead of the time. If the
-event is about a task, HB_EVENT_SUBJECT is the ID of that task. For events about
-a task or a schedule, HB_EVENT_NAME holds the name of that task or schedule.`
+event is about a task or a schedule, HB_EVENT_NAME holds its name. For a task,
+HB_EVENT_SUBJECT holds the ID.`
