@@ -22,27 +22,27 @@ Each node has one list of problems. A problem has a code that never changes, a s
 
 The remedy that is most likely to help comes first. If a remedy has a colon, the
 text after the first colon is a command that you can paste. The time after
-"since" is when the problem began. If the cluster has not recorded that time, hb
-shows when this node first noticed the problem; a restart of the node resets it.
+"since" is when the problem began. For some problems it is only the time when
+this node first noticed them, so it changes when the node restarts.
 
 A problem is **critical** if the cluster or a service has stopped. It is a **note** if it does no harm yet. All other problems are **warnings**.
 
 hb reports each cause once, and does not report its consequences as further
 problems. For example, if a firewall breaks a member's links and the member
-therefore gets no tasks, hb shows only the problem member-cut. The consequences
-still appear in the API, under the key "consequences", and they still count in
-the figures of **hb check**. If there are more than three problems of one kind,
-hb status and similar commands print them as one line.
+therefore gets no tasks, hb shows only the problem member-cut. The API lists the
+consequences separately, under the key "consequences", and **hb check** still
+counts them. If more than three problems have the same code, hb prints them as
+one line.
 
 # WHERE THE LIST APPEARS
 **hb status**, **hb members**, **hb top**, **hb web**
-:   show the current list. In the JSON of hb status and hb top, it is under the key "problems". The list does not change the exit code of these commands.
+:   show the current list. In JSON output, **hb status** and **hb top** have the list under the key "problems". The list does not change the exit code of these commands.
 
 **hb check**
-:   exits with the code for the worst severity in the list. Some problems count in a figure, which their entries below name; for example, member-dead counts in the figure "dead". For these problems, the ranges that you set for the figure decide the severity. To silence a problem, give **--warning** *CODE*= with nothing after the equals sign. This silences all problems with the same figure, but a consequence with a different figure can still cause a warning. To get a warning for a problem that is only a note, give **--warning** *CODE*=0.
+:   sets its exit code by the worst problem. To silence a warning, give **--warning** *CODE*= with nothing after the equals sign. To turn a note into a warning, give **--warning** *CODE*=0. Some entries below name a figure. For example, member-dead has the figure "dead", the number of dead members. For such a problem, the range that you allow for the figure decides the severity. Problems that share a figure are silenced together. Silencing a problem does not silence a consequence that has another figure.
 
 **hb doctor**
-:   shows the list, and adds what it finds by examining the machine and its network. It prints each problem as a finding, with the problem's code as the finding's ID. Unlike hb status, it also lists two consequences: member-dead along with no-quorum, and member-unfit along with disk-full.
+:   shows the list, and adds what it finds by examining the machine and its network. In its output, a problem's code is called the ID. It shows member-dead and member-unfit even when they are only consequences of no-quorum and disk-full.
 
 **GET /v1/problems**
 :   returns the list; see **hb-api**(7).
@@ -53,13 +53,12 @@ the metrics
 the journal
 :   gets a line "problem *CODE*: ..." when a problem begins, and "resolved *CODE*: ..." when it ends. **systemctl status hb** shows the worst problem.
 
-For the metrics and the journal, a node looks for problems every 5 s. If there
-are many members, schedules or waiting tasks, it looks less often, but at least
-every 15 s. A problem that is listed under PROBLEMS OF THE CLUSTER goes into the
-journal only when two checks in a row have found it. With more than 16 members,
-only the voters check individual tasks.
+A node updates these metrics and its journal every 5 to 15 s, depending on the
+cluster's size and load. A problem of the whole cluster must last for two updates to reach
+the journal, so a short election does not appear there. In a cluster of more
+than 16 members, only the voters log and count problems of individual tasks.
 
-If the node is older than hb 0.5, the list omits problems with the configuration, slow disks and a lack of processor time.
+A node older than hb 0.5 does not report a faulty configuration, a slow disk or a lack of processor time.
 
 `
 
@@ -70,8 +69,8 @@ func problemsPage() string {
 	for scope, heading := range []string{
 		problems.Cluster: "PROBLEMS OF THE CLUSTER\nEvery member shows these problems, as far as it knows of them.",
 		problems.Local:   "PROBLEMS OF ONE NODE\nOnly the affected node shows these problems, so monitor every member.",
-		problems.Job:     "PROBLEMS OF JOBS\nThese problems do not affect the HEALTH in hb status, and hb doctor shows them as notes. Tasks, schedules and locks are checked only while the cluster has a leader.",
-		problems.Advice:  "ADVICE\nThese problems are notes, but hb doctor shows them as warnings. They do not appear in the journal, in hb top or in the summary line of hb check. Of these problems, hb members shows only member-suspect.",
+		problems.Job:     "PROBLEMS OF JOBS\nThese problems do not change the HEALTH that **hb status** prints. **hb doctor** shows them as notes. Tasks, schedules and locks are checked only while the cluster has a leader.",
+		problems.Advice:  "ADVICE\n**hb status** shows these problems as notes, and **hb doctor** as warnings. The journal, **hb top** and the summary line of **hb check** leave them out. **hb members** shows only one of them, member-suspect.",
 	} {
 		fmt.Fprintf(&b, "# %s\n\n", heading)
 		for _, k := range problems.Kinds {

@@ -111,16 +111,16 @@ $XDG_CONFIG_HOME/hb/hb.toml, $XDG_CONFIG_HOME/hb/hb.d/\*.toml
 
 # DESCRIPTION
 Each node reads its configuration from a file in TOML format. If root runs the
-node, the file is /etc/hb/hb.toml. For other users it is
-$XDG_CONFIG_HOME/hb/hb.toml, or ~/.config/hb/hb.toml if that variable is not
-set. **--config** and **HB_CONFIG** name another file.
+node, the file is /etc/hb/hb.toml. For other users it is hb/hb.toml in
+$XDG_CONFIG_HOME, which defaults to ~/.config. To use another file, give
+**--config** or set **HB_CONFIG**.
 
 The file is optional, because every key has a
 default. If a setting is given more than once, a flag overrides the environment,
 the environment overrides the file, and the file overrides the default.
 
-After hb.toml, the node reads the files NAME.toml in the directory hb.d beside
-it, in the order of their names. There can be up to 1000 such files. They take the
+Beside hb.toml there may be a directory hb.d. The node reads the .toml files there
+after hb.toml, sorted by name. There can be up to 1000 such files. They take the
 same keys as hb.toml, so a package or a configuration manager can add a task by
 adding one file. If a key is in several files, the last file wins; lists and
 tables are replaced, not merged. It is an error if two files define the same
@@ -137,10 +137,10 @@ position and the key, and says what is wrong and what hb expects there.
 **hb config show** prints the configuration in force.
 
 A reload (SIGHUP) applies all changes, except changes to keys that are marked
-*Needs a restart*. The node names such keys in its journal. **systemctl restart
-hb** applies them, and tasks keep running meanwhile. If the file has an error, a
-reload changes nothing and says what is wrong. A node that starts with such a
-file exits with status 78.
+*Needs a restart*. If you have changed such a key, the node says so in its
+journal. Then type **systemctl restart hb**; tasks keep running meanwhile. If the file has an error, a
+reload changes nothing and says what is wrong. The node refuses to start with
+such a file, and exits with status 78.
 
 A duration is a number and a unit, or several of them, in quotes: "500ms",
 "10s", "1h30m", "7d", "2w". A day has 24 hours.
