@@ -17,11 +17,13 @@ func completionCommand() *cli.Command {
 		Name:      "completion",
 		Usage:     "complete commands, flags and names in bash, zsh or fish",
 		ArgsUsage: "SHELL",
-		Description: `Prints a script that makes bash, zsh or fish complete hb's commands and flags,
-and the names of the cluster's members, tags, tasks, schedules, locks and keys.
-The shell asks this node for these names each time that you press Tab, and waits
-at most a second. The packages of hb install the script. Without a package, add
-one line to the configuration of your shell. In ~/.bashrc:
+		Description: `Prints a script for tab completion in bash, zsh or fish. The script completes
+hb's commands and flags. It also completes the names of members, tags, tasks,
+schedules, locks and keys. It asks this node for these names each time you press
+Tab, and waits at most a second.
+
+hb's packages install the script for you. Without a package, add one line to the
+configuration of your shell. In ~/.bashrc:
 
     source <(hb completion bash)
 
@@ -34,10 +36,10 @@ In ~/.config/fish/config.fish:
     hb completion fish | source
 
 To get the same completions in another program, run "hb completion words --
-WORDS...". WORDS is the command line so far, without the leading hb. hb
-completes the last word, and prints one candidate per line, followed by a tab
-and its meaning. An output line ":files" means that the last word can also be a
-file name.`,
+WORDS...". WORDS is the command line so far, without the leading hb. hb prints
+the possible completions of the last word, one per line. Each is followed by a
+tab and a description. The special line ":files" means that a file name is
+possible, too.`,
 		Action: call.Action(1, runCompletion),
 	}
 }

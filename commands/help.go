@@ -23,12 +23,12 @@ func helpCommand() *cli.Command {
 		Usage:     "explain a command, or show a guide",
 		UsageText: "hb help [COMMAND...]\nhb help GUIDE [WORD...]",
 		ArgsUsage: "[COMMAND|GUIDE]",
-		Description: `Explains a command, like hb COMMAND --help; hb COMMAND -h prints a summary.
-Without arguments it lists all commands and guides.
+		Description: `Explains a command, just as hb COMMAND --help does. For a summary, type
+hb COMMAND -h. Without arguments, hb help lists all commands and guides.
 
 hb help GUIDE prints a guide of the manual. For example, if a message refers you
-to hb-jobs(7), type hb help jobs. If you add WORDs, hb prints only those
-sections of the guide whose headings contain all of these words.
+to hb-jobs(7), type hb help jobs. To see only part of a guide, add one or more
+WORDs. hb then prints the sections that have all these words in their heading.
 
 Examples:
 

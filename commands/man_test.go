@@ -28,11 +28,11 @@ func exitStatus() string {
 	for _, c := range append([][2]string{{"0", "yes, or success"}}, codeTable()...) {
 		text += "**" + c[0] + "**\n:   " + c[1] + "\n\n"
 	}
-	return text + "Commands that wait for a task (**run**, **submit --wait**, **tasks wait**) exit with the task's exit code, or with 128 plus the signal that ended it. If the result is unknown, they never exit 0. " +
-		"If you press ^C, these commands die of SIGINT, so a bash script that called them stops too. A shell shows that as exit code 130. The commands exit 141 if their output goes to a pipe that the reader has closed.\n"
+	return text + "Commands that wait for a task (**run**, **submit --wait**, **tasks wait**) pass on the task's exit code. If a signal killed the task, the code is 128 plus the signal's number. If the result is unknown, the code is never 0.\n\n" +
+		"If you press ^C, these commands die of SIGINT, so a bash script that called them stops too. A shell shows that as exit code 130. If they write to a closed pipe, as with **head**, they exit 141.\n"
 }
 
-const durationWords = "A *DURATION*, here and in hb.toml, is one or more numbers with units, like 500ms, 10s, 5m, 1h30m, 7d, 2w. A day has 24 hours.\n\n"
+const durationWords = "Write a *DURATION* like 500ms, 10s, 5m, 1h30m, 7d or 2w, both in flags and in hb.toml. A day always counts as 24 hours.\n\n"
 
 const environmentWords = `# ENVIRONMENT
 **HB_SOCKET**, **HB_VIA**, **HB_CONFIG**, **HB_TIMEOUT**
@@ -42,10 +42,10 @@ const environmentWords = `# ENVIRONMENT
 :   if set and not empty: do not use colours.
 
 **HB_LOCK_CODE**
-:   if this is 1, a node locks its program code in memory, so that it still answers when memory runs out. hb.service sets it.
+:   set to 1 by hb.service. The node then locks its program code in RAM, so that it stays responsive when the machine runs out of memory.
 
 **HB_TASK_ID**, **HB_ATTEMPT**, **HB_FENCE**, **HB_NODE**, **HB_NODE_ID**
-:   set by hb for each task. HB_FENCE is a fencing token: a number that is greater for each later attempt.
+:   set by hb for each task. HB_FENCE is a fencing token, a number that rises with each new attempt.
 `
 
 const fileWords = `# FILES
@@ -55,7 +55,7 @@ const fileWords = `# FILES
 $XDG_CONFIG_HOME/hb/hb.toml, $XDG_RUNTIME_DIR/hb/hb.sock, $XDG_STATE_HOME/hb
 :   configuration, socket and data of a node that another user runs
 
-Commands use the socket that is set by --socket, HB_SOCKET or the configuration. Without these, they try the socket of the user's own node first, and then /run/hb/hb.sock.
+You can name a socket with --socket, with HB_SOCKET, or in hb.toml. Otherwise a command first looks for a node that you run yourself, and then tries /run/hb/hb.sock.
 `
 
 const viaWords = `# FROM ANOTHER MACHINE
@@ -64,8 +64,8 @@ With --via, a command talks to the node of another machine through ssh. It has t
     hb --via alice@web1 members
     export HB_VIA=alice@web1
 
-With --via, commands that change one member (**drain**, **resume**, **tag**,
-**leave**) need the name of that member. That protects you from changing the
+With --via, you must name the member when you use **hb drain**, **hb resume**,
+**hb tag** or **hb leave**. That protects you from changing the
 wrong machine if you have forgotten that HB_VIA is set:
 
     hb --via alice@web1 drain web1
@@ -73,10 +73,10 @@ wrong machine if you have forgotten that HB_VIA is set:
 Input, output and files also go through ssh. hb must be installed on the remote machine. The first command opens a connection, which later commands reuse for ten minutes. **hb-relay**(1) shows how to limit an ssh key to this use.
 `
 
-const apiWords = "# LOCAL API\nThe socket serves HTTP/1.1 with the JSON that --json prints; **hb-api**(7) lists the requests:\n\n" +
+const apiWords = "# LOCAL API\nThe node's socket speaks HTTP/1.1, and answers with the same JSON that --json prints. **hb-api**(7) lists the requests:\n\n" +
 	"    curl --unix-socket /run/hb/hb.sock http://hb/v1/members\n\n" +
-	"The section [socket] in **hb.toml**(5) sets what each user may do, through the API and through hb commands alike. A task's input and result files are private. Only the user who submitted the task, " +
-	"the user that it runs as, and administrators may read them.\n"
+	"The section [socket] in **hb.toml**(5) says what each user may do. The same rights apply to the API and to hb's commands. The files that a task receives or produces are private. " +
+	"You may read them only if you submitted the task, if it ran as your user, or if you are an administrator.\n"
 
 // guides are the pages that are written by hand, as Markdown.
 var guides = []string{"hb-batch.7", "hb-benchmarks.7", "hb-concepts.7", "hb-design.7", "hb-guarantees.7", "hb-jobs.7", "hb-library.7", "hb-operations.7", "hb-security.7", "hb-tutorial.7", "hb-workers.7"}
@@ -114,13 +114,13 @@ func hbPage(app *cli.App) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "hb 1 \"\" \"hb\" \"User Commands\"\n==================================================\n\n")
 	fmt.Fprintf(&b, "# NAME\nhb - %s\n\n# SYNOPSIS\n**hb** [*FLAGS*] *COMMAND* [*ARGUMENTS*]\n\n# DESCRIPTION\n", app.Usage)
-	b.WriteString("hb turns Linux machines into one cluster. The members of the cluster find each other, detect failures and elect a leader. hb runs each task on the member that it expects to finish first. " +
+	b.WriteString("hb turns Linux machines into one cluster. The members of the cluster find each other, detect failures and elect a leader. hb runs each task on the member that is likely to finish it first. " +
 		"If that member fails, hb runs the task again elsewhere. All members hold the same replicated log of members, tasks, schedules, locks and values. " +
 		"You can add notes of your own to that log (**hb log append**). " +
 		"**hb demo** shows a cluster at work on one machine.\n\n" +
-		"Each command talks to one node, which these pages call *this node*. It is the node of the machine where you type the command, unless --socket or --via names another node.\n\n" +
-		"Commands print results on stdout and messages on stderr. Warnings are always printed, but tips appear only if stderr is a terminal. Flags may stand before or after a command and its arguments, but not after --.\n\n" +
-		"Tables and messages are for people, and their wording may change. Scripts can rely on these: exit codes, the keys in **--json** and **-o jsonl**, " +
+		"Each command talks to one node, which these pages call *this node*. Normally that is the node on the machine where you type the command. To use another node, give --socket or --via.\n\n" +
+		"Commands print results on stdout and messages on stderr. Warnings are always printed, but tips appear only if stderr is a terminal. You can put flags anywhere on the command line, but hb reads none after a double dash (--).\n\n" +
+		"Tables and messages are for people, and their wording may change. Scripts can rely on exit codes, the keys in **--json** and **-o jsonl**, " +
 		"the order of the fields in **-o plain**, the kinds of events, and the names of metrics. Later versions may add keys, fields, events and metrics, but do not change the existing ones.\n\n# COMMANDS\n")
 	eachCategory(app.Commands, func(title string, commands []*cli.Command) {
 		fmt.Fprintf(&b, "## %s\n", title)

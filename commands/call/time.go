@@ -17,9 +17,9 @@ import (
 
 // TimeHelp describes the values of --since and --until.
 const TimeHelp = `--since and --until take a time as journalctl does. Examples are 03:00 (today),
-yesterday, 'yesterday 22:00', 2026-03-01, '2026-03-01 22:00:30 UTC', and
-@SECONDS since 1970. 10m, -2h and '1 month ago' are times before now, and +1h is
-a time after now.`
+yesterday, 'yesterday 22:00', 2026-03-01, and '2026-03-01 22:00:30 UTC'. For
+Unix time, write @SECONDS. You can also count back from now (10m, -2h,
+'1 month ago'), or forward (+1h).`
 
 // A TimeSpan is the time that --since and --until select. A zero time is no limit.
 type TimeSpan struct{ Since, Until time.Time }

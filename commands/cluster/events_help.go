@@ -3,24 +3,22 @@ package cluster
 import "hb/commands/call"
 
 const eventsHelp = `Prints events as they happen, one per line: time, kind, subject and detail. With
---since or --until, hb prints past events in the order of their times, and then
-ends. Add -f to continue with new events. If the node restarts, hb events
-resumes where it left off. Events that come from the replicated log are not
-printed twice.
+--since or --until, hb prints past events, oldest first, and then exits. Add -f
+to continue with new events. If the node restarts, hb resumes where it left off.
+It does not repeat any event that is recorded in the cluster's log.
 
 ` + call.TimeHelp + `
 
 --brief gives a short history of the cluster. It leaves out the events of tasks
-and values. It also leaves out most events that only this node has observed,
-such as member-suspect. If the same thing happened to many members at once, hb
-prints one line for all of them:
+and values. It also leaves out most of this node's own observations, such as
+member-suspect. If the same thing happened to many members at once, hb prints
+one line for all of them:
 
     hb events --since yesterday --brief
 
-Events about tasks and values, including schedule-fired and schedule-skipped,
-are kept only in memory. Each node keeps the last 5,000 to 10,000 of them. The
-node stores all other events on disk for 30 days, up to 4 MiB, which is about
-25,000 events.
+A node keeps the last 5,000 to 10,000 events about tasks and values, in memory
+only. This group includes schedule-fired and schedule-skipped. All other events
+stay on disk for 30 days, up to a limit of 4 MiB (about 25,000 events).
 
 KINDS OF EVENTS
 
@@ -31,8 +29,8 @@ KINDS OF EVENTS
     link-down, link-up
                       the direct link between two members broke, or works again
     member-impaired, member-working
-                      a member that is up gets no tasks, or gets some again
-    drained, resumed  a member gets no new tasks from now on, or gets some again
+                      a member is up but cannot take tasks, or can again
+    drained, resumed  a member was drained, or takes new tasks again
     leader, voters    the leader, or the voters, have changed
     vote-moved, address-moved
                       hb has moved a vote, or changed a node's address; the
@@ -47,18 +45,18 @@ KINDS OF EVENTS
     lock-acquired, lock-released
                       a service has got its lock, or has given it up, and why
     lock-lost         the lease of a lock's holder has expired
-    lock-blocked      no waiter is ready to take a lock over
+    lock-blocked      no standby is ready to take over a lock
     admin             any other action of an administrator, with the user's name
     health            this node's HEALTH (see hb status) has changed; changes
                       that last under two seconds are not reported
     gap               some events before this time are missing; the detail says
                       why
 
-hb prints a gap event whenever selected events may be missing, even if --kind
-does not include gap.
+If some of the events that you asked for may be missing, hb prints an event of
+the kind "gap". --kind does not filter it out.
 
-Schedules use other names for some events (see hb help schedule add). For
-example, the event schedule-failed is called failing:NAME there.
+To start a schedule on an event, you may need a different name for that event:
+schedule-failed becomes failing:NAME, for example. See hb help schedule add.
 
 The detail of an agreed-down event says why the member is down:
 
@@ -71,19 +69,22 @@ The detail of an agreed-down event says why the member is down:
     left          it has left with hb leave
     forgotten     it was removed from the cluster, as by hb forget
 
-An admin event names the user and the change. It is recorded when somebody
-changes a member's vote or tags, asks for another leader, creates or revokes a
-token, rotates the key, or sets, pauses or removes a schedule. --kind admin also
-shows when a user has drained, resumed or removed a member. The cluster
-remembers the last thousand of these actions, so every node can print them, even
-if they happened before the node started:
+An admin event says which user changed what. These actions cause one:
+
+    changing a member's vote or tags
+    asking for another leader
+    creating or revoking a token, or rotating the key
+    setting, pausing or removing a schedule
+
+--kind admin also shows who has drained, resumed or removed a member. The
+cluster remembers the last thousand of all these actions. So any node can print
+them, even those from before it started:
 
     hb events --kind admin --since 0
 
-The node also writes some events to its journal, where journalctl -u hb shows
-them. These are the events agreed-up, agreed-down, leader and admin, and each
-drain or resume by a user. If many events happen at the same moment, they share
-one line of the journal.
+The node also writes some events to its journal (journalctl -u hb): agreed-up,
+agreed-down, leader and admin. The journal also shows when a user drains or
+resumes a member.
 
 RUNNING A COMMAND FOR EACH EVENT
 
@@ -92,11 +93,10 @@ event on stdin as JSON, its kind in HB_EVENT_KIND, and its subject in
 HB_EVENT_SUBJECT. If CMD fails, hb runs it again after a second. The pause
 doubles with each further failure, up to a minute. Later events wait meanwhile.
 
-With --cursor-file, hb stores in FILE the position of the last event that it has
-handled. If FILE does not exist yet, hb creates it at the start. When you run hb
-events again with the same FILE, it resumes at the stored position, and catches
-up on all events that the node still has. If hb is stopped after CMD has run but
-before FILE is written, CMD gets that event twice.
+--cursor-file FILE lets you restart this command without missing events. hb
+creates FILE if needed, and notes there which event it handled last. After a
+restart, hb catches up on all later events that the node still has. CMD can get
+an event twice if hb is stopped just before it updates FILE.
 
     hb events --kind agreed-down --detail crash --detail overdue \
         --cursor-file /var/lib/page/cursor --exec /usr/local/bin/page`

@@ -17,23 +17,24 @@ func TopCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "top",
 		Usage: "watch members, tasks and events on the terminal",
-		Description: `Shows the cluster as this node sees it, and keeps the screen up to date. At the
-top are the leader, the log, the numbers of waiting and running tasks, and the
-progress of running lists. Each member has a row with its stress (0 is idle,
-1000 is saturated), its round-trip time, its running tasks and its slots, and
-the number of log entries that it has yet to apply.
+		Description: `Shows the cluster as this node sees it, and keeps the screen up to date. The
+first lines show the leader, the state of the log, how many tasks are waiting
+and running, and the progress of lists.
 
-Below the members are recent events and, if there is room, the newest tasks. hb
-top hides events about tasks. Of the schedule-fired and schedule-skipped events,
-it shows only the newest. hb events shows all events.
+Each member has a row. It shows the member's stress (0 is idle, 1000 is
+saturated), round-trip time, running tasks and slots. LAG is the number of log
+entries that the member has not applied yet.
 
-Press q to quit, and ? for a list of all keys. Press / to show only the members
-whose row has certain words, such as dead, zone=a or web1. With more than 50
-members, those with a problem are listed first, unless you have chosen a sort
-order.
+Below the members are recent events and, if there is room, the newest tasks.
+Events about tasks are left out, and so are older schedule-fired and
+schedule-skipped events. To see all events, use hb events.
 
-If the output is not a terminal, hb top prints its screen once and exits;
---count and --for make it print more. With TERM=dumb it prints one screen after
+Press q to quit, and ? for a list of all keys. To filter the members, press /
+and type some words, such as dead, zone=a or web1. With more than 50 members,
+those with a problem are listed first, unless you have chosen a sort order.
+
+If the output is not a terminal, hb prints one screen and exits. To get more
+screens, give --count or --for. With TERM=dumb, hb prints one screen after
 another until you stop it.
 
 Examples:

@@ -33,28 +33,29 @@ func WebCommand() *cli.Command {
 		Name:  "web",
 		Usage: "show the cluster on a page in your browser",
 		Description: `Opens a page in your browser that shows the cluster. The page says what is wrong
-and what to do about it. It has a timeline of up to 24 hours, and shows events,
-schedules with their last runs, locks, tasks and their output, running lists and
-pools. It also shows each member's load over the last hour, and which members
-reach each other. Each schedule, list, task and member has a page with its own
-URL. You cannot change anything on these pages, and they show only what your
-user may see with other hb commands.
+and what to do about it. It has a timeline of up to 24 hours. It also shows
+events, schedules, locks, pools, running lists, and tasks with their output. For
+each member you see its load over the last hour, and which other members it can
+reach.
 
-hb web serves the page on 127.0.0.1 until you press ^C, or until the page has
-been closed for an hour. If there is no browser (no xdg-open, or no display), hb
-web only prints the link. The link can be used only once, and gives access to
-that one browser. If somebody tries the used link again, hb web prints a new
-link on your terminal.
+Each schedule, list, task and member has a page with its own URL. All pages are
+read-only. They show only what you could also see with other hb commands.
 
-To open the page on a phone, or on another machine without hb, forward a port
-with ssh, as in the last example, and open the link there.
+hb web serves the page on 127.0.0.1 until you press ^C. It also exits when no
+browser has had the page open for an hour. If hb cannot start a browser (no
+xdg-open, or no display), it just prints the link. The link works only once, so
+only the first browser that opens it gets access. If somebody opens it a second
+time, hb prints a new link on your terminal.
+
+You can also view the page on a phone, or on a machine without hb. Forward a
+port from there with ssh, as in the last example, and then open the link.
 
 A DASHBOARD FOR A TEAM
 
-With --listen unix:PATH, hb web serves the page on a Unix socket until you stop
-it, and visitors need no special link. The page has no login of its own, so put
-a reverse proxy with TLS and a login in front of the socket. hb-operations(7)
-has a systemd unit and a configuration for nginx.
+With --listen unix:PATH, hb serves the page on a Unix socket, and runs until you
+stop it. Visitors need no one-time link. The page has no login of its own, so
+put a reverse proxy with TLS and a login in front of the socket.
+hb-operations(7) has a systemd unit and a configuration for nginx.
 
 By default, only the user who runs hb web can open the socket. To let the proxy
 open it, name the proxy's group with --group. The user who runs hb web must be

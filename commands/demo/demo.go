@@ -27,12 +27,13 @@ func Command() *cli.Command {
 	return &cli.Command{
 		Name:  "demo",
 		Usage: "try a cluster of three nodes on this machine",
-		Description: `Starts three nodes on loopback and explains each step: it lists the members and
-the leader, runs tasks, kills the leader with SIGKILL while tasks run, and shows
-the new leader and that every task has finished. At the end, or after ^C, it
-stops the nodes and removes their temporary directory.
+		Description: `Starts three nodes on this machine, and explains each step as it goes. The demo
+lists the members and the leader, and starts some tasks. While they run, it
+kills the leader with SIGKILL. It then shows that there is a new leader, and
+that every task has finished. At the end, or after ^C, it stops the nodes and
+removes their temporary directory.
 
-It exits 0 only if every step did what the demo says.
+The exit code is 0 only if every step has worked as described.
 
 Examples:
 

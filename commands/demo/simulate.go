@@ -41,15 +41,14 @@ func simulateDetectorsCommand() *cli.Command {
 		Name:  "detectors",
 		Usage: "measure failure detectors and compare them with theory",
 		Description: `Crashes members of a simulated cluster, and compares what happens with theory.
-It measures how soon the other members notice a crash, how often they suspect a
-living member, how many packets this takes, and how fast the news spreads.
+It measures how soon a crash is noticed, and how fast the news spreads. It also
+counts false suspicions and packets.
 
 --detector, --nodes and --loss accept several values, separated by commas or in
 repeated flags; each combination gets a row.
 
-Times are given in periods. A period is the interval between two probes or
-heartbeats of a member (--period). The columns form four groups. In each group,
-THEORY is the value that theory predicts.
+Each member sends a probe or heartbeat once per period (--period), and all times
+are given in periods. The columns answer four questions.
 
 How soon is a crash noticed?
 
@@ -83,14 +82,16 @@ node's process crashes, and its machine stays up. The kernel then rejects
 packets for the node, and closes its connections. Three other members keep a
 connection to each node, so they notice such a crash at once.
 
---pure leaves out everything that hb adds to the published algorithms, so the
-results must match the theory. The detector swim then probes random members in
-synchronous rounds, as the analysis in the SWIM paper assumes. If false
-suspicions are too rare to count, the simulator drops extra packets, and scales
-the results back to the rate of --loss. COUNT is then marked with an asterisk.
+--pure runs the published algorithms without hb's improvements, so the results
+should match the theory. For example, the detector "swim" then probes random
+members in synchronous rounds, as the SWIM paper assumes.
 
-With --config FILE, the simulation uses the keys "kind", "spread" and "period"
-under [detector] in FILE, unless a flag overrides them.
+With --pure, false suspicions can be too rare to count. The simulator then drops
+more packets than --loss asks for, and calculates the result for your loss rate
+from that. An asterisk in the column COUNT marks such an estimate.
+
+With --config FILE, hb reads "kind", "spread" and "period" from the section
+[detector] of FILE. Flags override these settings.
 
 Examples:
 

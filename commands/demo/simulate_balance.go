@@ -18,52 +18,55 @@ func simulateBalanceCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "balance",
 		Usage: "measure how well tasks are balanced, compared with the optimum",
-		Description: `Lets the scheduler of hb's leader assign tasks to simulated members of different
-speeds, and compares the result with simpler policies and with the optimum:
+		Description: `Runs hb's scheduler on simulated members of different speeds. It compares the
+result with simpler policies and with the optimum:
 
     MAKESPAN   the time until all tasks have ended, in seconds
     BOUND      a lower limit for MAKESPAN, which no policy can beat
     OVER       MAKESPAN divided by BOUND; 1 is perfect
     WORST      OVER in the worst run
     IMBALANCE  the busiest member's work divided by its fair share; 1 is even
-    SPARED     with --straggler: load reports until the slow member is avoided
+    SPARED     with --straggler: how soon the policy avoids the slow member
     LEARNING   with --estimates learned: like OVER, but with a fairer bound
 
 Each row combines several runs (--runs). WORST and SPARED show the worst run,
 and the other columns show the average.
 
-BOUND is the total work divided by the total speed. But it is never less than
-the time that the largest tasks take on the fastest cores. The bound for
-LEARNING allows for the fact that a policy cannot know a task's size until the
-task has ended.
+BOUND is the total work divided by the total speed of all members. If the
+largest tasks need longer than that even on the fastest cores, BOUND is their
+running time. LEARNING uses a higher bound, which assumes that no policy knows a
+task's size in advance.
 
 A task takes ten seconds on average on a core of speed 1. The speeds of the
 members are spread evenly over the range of --speeds.
 
-With --estimates known, each task comes with an estimate of its size, and
---error sets how inaccurate these estimates are. With --estimates learned, each
-task has one of ten names instead, and the scheduler learns a size for each
-name. Tasks with the same name differ in size by about 20 %, and members
-misjudge their own speed by about 20 %, too.
+With "--estimates known", each task comes with an estimate of its size. --error
+sets how inaccurate these estimates are. With "--estimates learned", there are
+ten kinds of tasks, and the scheduler must learn the size of each kind. Tasks of
+one kind differ in size by about 20 %. Members also misjudge their own speed by
+about 20 %.
 
-With --others, other programs use a share of each member, and that share changes
-now and then. --straggler slows one member down when a third of the run is over.
-BOUND then assumes a scheduler that notices the slowdown at once. SPARED counts
-the load reports that the slow member sent before it got its last task, starting
-at the slowdown.
+--others simulates other programs, which use a changing share of each member.
+
+--straggler makes one member slow after a third of the run. BOUND then assumes a
+perfect scheduler, which notices the slowdown at once. SPARED shows how long the
+policy kept giving tasks to the slow member. It is measured in load reports,
+which members send once a second by default.
 
 Each task takes one core, unless you give --needs. To give the members other
-resources, such as memory, use --has. With these flags, BOUND depends on the
-scarcest resource.
+resources, such as memory, use --has. BOUND is then calculated for the scarcest
+resource.
 
 The policies first-fit and best-fit keep one queue for all members, and always
 know each member's free resources. The policy first-fit gives a task to the
-first member that has room for it. The policy best-fit gives a member the task
-that best fills that member's free resources. The policies random, round-robin,
-least-loaded and two-choices assign each task as soon as it arrives.
+first member that has room for it. The policy best-fit starts from a member, and
+picks the task that best fills its free resources. The other simple policies
+(random, round-robin, least-loaded and two-choices) assign each task as soon as
+it arrives.
 
---policy, --sizes, --estimates and --arrivals accept a list with commas, or
-"all". --members and --speeds accept a list, too. Each combination gets a row.
+To compare several cases, give a list with commas to --policy, --sizes,
+--estimates, --arrivals, --members or --speeds. The first four also accept
+"all". Each combination gets a row.
 
 Examples:
 

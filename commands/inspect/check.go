@@ -34,36 +34,43 @@ func CheckCommand() *cli.Command {
     HB WARNING - dead: c; lab: 2 of 3 members alive, leader b | alive=2;;;0;3 dead=1;0;;0 ...
 
 The result is CRITICAL if no node answers within five seconds (--timeout). It is
-also CRITICAL if the node is in no cluster, if it hears no other member, or if
-no majority confirms a leader. Many monitoring systems kill a plugin after ten
-seconds, so keep --timeout below that. The result is UNKNOWN if hb check could
-not ask the node, because a flag is wrong or this user may not use the socket.
+also CRITICAL if the node belongs to no cluster, is cut off from all other
+members, or has no leader that a majority confirms. Many monitoring systems kill
+a plugin after ten seconds, so keep --timeout below that. The result is UNKNOWN
+if a flag is wrong, or if your user has no access to the node's socket.
 
 The line names the same problems as hb status. -v adds their codes, causes and
 remedies. hb-problems(7) lists the problems with their severities. A problem
-with the severity "note" does not change the exit code. To make a note count as
-a warning, give --warning CODE=0, where CODE is the problem's code. To switch
-the warning for a problem off, give --warning CODE= with nothing after the
-equals sign.
+with the severity "note" does not change the exit code.
 
-hb check also measures the following figures. With --warning and --critical you
-can give each figure a range, and hb check reports a value outside that range:
+To make a note count as a warning, give --warning CODE=0, where CODE is the
+problem's code. To stop hb from warning about a problem, give --warning CODE=
+with nothing after the equals sign.
+
+hb check also measures the following figures. --warning and --critical set the
+range that is allowed for a figure. hb reports any value outside that range:
 
 ` + figureList() + `
 ` + strings.Join(render.Fill([]string{check.DefaultsText()}, 80), "\n") + `
 
-Ranges are written as for other monitoring plugins. The range "10" allows 0 to
-10, and "10:20" allows 10 to 20. "10:" allows 10 or more, and "~:10" allows 10
-or less. "@10:20" allows everything except 10 to 20. An empty range removes a
-default. For example, --warning dead= --critical dead=1 accepts one dead member,
-and reports two or more as critical.
+Ranges are written as for other monitoring plugins, and say what is allowed:
+
+    10       0 to 10
+    10:20    10 to 20
+    10:      10 or more
+    ~:10     10 or less
+    @10:20   everything except 10 to 20
+
+To remove a default range, put nothing after the equals sign. For example,
+"--warning dead= --critical dead=1" does not warn about one dead member, but
+reports two or more as critical.
 
 --prometheus prints the same figures for node_exporter's textfile collector. The
 node's own metrics have more detail, but only hb check can report that the node
 is down.
 
-As in other plugins, -t 10 and --timeout 10 mean seconds, -v prints more, -V
-prints the version, and --help and -V exit 3.
+hb check follows the conventions of monitoring plugins. A timeout without a unit
+is in seconds, and -V prints the version. Both --help and -V exit with code 3.
 
 Examples:
 

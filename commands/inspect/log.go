@@ -23,19 +23,19 @@ func LogCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "log",
 		Usage: "print the replicated log",
-		Description: `Prints the entries of the replicated log: all changes to members, tasks,
-schedules, locks, values and notes, in the order on which the members agree. For
-the output of tasks, see hb logs. The node's own messages are in the system
-journal.
+		Description: `Prints the entries of the replicated log. The log records every change to
+members, tasks, schedules, locks and values, and the notes that users add. All
+members have the entries in the same order. For the output of tasks, see
+hb logs. The node's own messages are in the system journal.
 
 Each line shows the entry's index, its term (a counter that rises with each
 election), its time and the change. The output starts at the oldest entry that
 this node still has, or at --from. It ends at the last entry that the node has
-applied. A terminal shows at most three lines of an entry.
+applied. On a terminal, hb shortens each entry to three lines.
 
 A node deletes old entries. If an entry that you ask for is gone, hb says so on
 stderr and continues. With --json, the first entry after such a gap has the key
-"missing_from". A note that is not valid UTF-8 is encoded in base64 in the JSON.
+"missing_from". If a note is not valid UTF-8, --json prints it in base64.
 
 The log also holds requests that the cluster has refused. Their lines end with
 (refused). For an old request, the node may no longer know whether it was
@@ -64,15 +64,18 @@ Examples:
 		}, {
 			Name:  "status",
 			Usage: "show how far the log of each member is",
-			Description: `Asks each living member how much of the log it has. COMMITTED is the last entry
-that the member knows to be committed. APPLIED is the last entry that has taken
-effect on that member, and LAG is COMMITTED minus APPLIED. LOG is the range of
-entries that it stores, and SNAPSHOT is the last entry in its newest snapshot.
+			Description: `Asks each living member how much of the log it has. The columns are:
+
+    COMMITTED  the last entry that the member knows to be committed
+    APPLIED    the last entry that has taken effect on the member
+    LAG        COMMITTED minus APPLIED
+    LOG        the range of entries that the member stores
+    SNAPSHOT   the last entry in its newest snapshot
 
 If a member does not answer within a second, its row shows the last values that
-it has reported. If there are more than 50 members, a terminal shows only the
-voters, the members that are not alive, and the members that are furthest
-behind.
+it has reported. In a cluster of more than 50 members, hb shortens the table on
+a terminal. It then shows only the voters, and the members that are not alive or
+are furthest behind.
 
 Examples:
 

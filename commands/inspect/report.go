@@ -34,20 +34,23 @@ func ReportCommand() *cli.Command {
 		Name:      "report",
 		Usage:     "collect data about a problem in one file, without secrets",
 		ArgsUsage: "[FILE|-]",
-		Description: `Writes a tar.gz file for whoever helps you with a problem: status, members,
-voters, log positions, events, metrics, configuration, hb's entries in the
-system journal, versions, and facts from /proc. It prints the list of contents.
-The default FILE is hb-report-HOST-TIME.tar.gz in the current directory; -
-writes to stdout, and the list to stderr.
+		Description: `Writes a tar.gz file that you can give to whoever helps you with a problem. The
+file has the cluster's status, members, voters, log positions, events and
+metrics. It also has this machine's configuration, versions, facts from /proc,
+and hb's messages from the system journal.
 
-The report leaves out or redacts: the arguments, environment, input, output and
-keys of tasks; the text of notes and log entries; join tokens and private keys;
-and whatever looks like a password in the journal. It does contain the names and
-addresses of members, and the names of tasks and tags. Read it before you send
-it.
+hb prints a list of the contents. The default FILE is hb-report-HOST-TIME.tar.gz
+in the current directory. If FILE is "-", the report goes to stdout, and the
+list to stderr.
 
-If no node is running, the report contains the data that hb can get without a
-node, and lists what is missing.
+The report omits the arguments, environment, input, output and keys of tasks. It
+also omits join tokens, private keys, and the text of notes and log entries. In
+the journal, hb masks whatever looks like a password. The report does contain
+the names and addresses of members, and the names of tasks and tags. Read it
+before you send it.
+
+If no node is running, hb collects what it can, and the report lists what is
+missing.
 
 Examples:
 

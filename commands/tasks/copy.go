@@ -26,25 +26,26 @@ func CopyCommand() *cli.Command {
 		UsageText: "hb copy [FLAGS] --to PATH FILE...",
 		ArgsUsage: "FILE",
 		Description: `Copies files to every member that is up, or only to the members that you select
-with --on or --where. The PATH of --to is the target: a file, or a directory
-that exists.
+with --on or --where. Name the target with --to. It can be a file, or a
+directory that exists.
 
-hb writes each file next to its target and then renames it, so no program sees
-half a file. If the target is identical already, hb leaves it as it is, and
+hb writes each file under a temporary name and then renames it, so no program
+sees half a file. If the target is identical already, hb leaves it as it is, and
 prints "kept" instead of "wrote". hb does not replace links or mount points.
 
 A replaced file keeps its ACL and its extended attributes. It also keeps its
-owner, unless you give --owner. Its permissions are copied from your FILE,
-unless you give --mode. hb tells you if the permissions have changed.
+owner, unless you give --owner. But it gets the permissions of your FILE, or
+those that you give with --mode. hb tells you if the permissions have changed.
 
 Each member downloads the data only once, from any member that already has it.
 
-A member lists directories under [copy] in its hb.toml(5). Users who may submit
-tasks can copy to these directories. Administrators can copy anywhere on a
-member that has allow_exec = true.
+Users who may submit tasks can copy only into certain directories. Each member
+lists these under [copy] in its hb.toml(5). Administrators can copy to any path,
+if the member has allow_exec = true.
 
-hb copy exits 0 only if every member has the files. A member that is down does
-not get them later, and counts as a failure unless you give --skip-down.
+hb copy exits 0 only if every member has the files. hb does not deliver them
+later to a member that is down. Such a member counts as a failure, unless you
+give --skip-down.
 
 Examples:
 
@@ -63,7 +64,7 @@ Examples:
 			&cli.StringSliceFlag{Name: "where", Usage: "copy only to members with the tag `TAG=VALUE`, or without it (TAG!=VALUE); if repeated, all must be true"},
 			&cli.BoolFlag{Name: "skip-down", Usage: "skip members that are down or drained, and do not count them as failures; at least one member must remain"},
 			&cli.UintFlag{Name: "parallel", Usage: "copy to at most `N` members at once"},
-			&cli.BoolFlag{Name: "fold", Usage: "print equal output once, as web[1-9] (9): ..."},
+			&cli.BoolFlag{Name: "fold", Usage: "print identical output only once, as web[1-9] (9): ..."},
 			taskopt.Flag("priority"),
 			taskopt.Flag("urgent"),
 		}),

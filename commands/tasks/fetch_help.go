@@ -1,85 +1,84 @@
 package tasks
 
-const fetchHelp = `Copies files that the last attempt of a task has left in its directory. Only
-tasks submitted with --send or --fetch have such a directory (hb help run). Its
-files are kept as long as the task's output. If you give the name of a schedule,
-hb copies the files of the schedule's last task.
+const fetchHelp = `Copies files from a task's directory to this machine. A task has such a
+directory only if it was submitted with --send or --fetch (see hb help run). You
+get the files of the last attempt. hb keeps them as long as it keeps the task's
+output. If you give the name of a schedule, you get the files of its last run.
 
-The machine that ran the task must usually be up. If the task ran on a worker or
-had --replicate, the members have a copy of the files that you listed with
---fetch. You can fetch these files even while that machine is down.
+Normally the machine that ran the task must be up. But if the task ran on a
+worker or had --replicate, members have a copy of its --fetch files. You can
+fetch these files even while that machine is down.
 
-Only the user who submitted the task (from any machine), the user that the task
-runs as, and administrators may fetch its files. Other users get exit code 77.
+You may fetch a task's files if you submitted the task (on any machine), if it
+ran as your user, or if you are an administrator. Other users get exit code 77.
 
 WHAT IS COPIED
 
 PATH is a file or directory in the task's directory, or a pattern like '*.csv'.
 For example, if PATH is out/a, hb writes the file to out/a in your current
-directory. With --to DIR, hb writes it to DIR/a. Without PATH, hb copies
-everything.
+directory. With --to DIR, hb writes it to DIR/a.
 
-The default differs for a task that you submitted with --fetch but did not wait
-for, and for its retries. hb then copies only the --fetch files, and puts them
-where hb run would have put them. To get everything from such a task, give "."
-as PATH.
+Without PATH, hb normally copies all files. The exception is a task from
+"hb submit --fetch" without --wait, or a retry of such a task. For these, hb
+copies only the --fetch files, to the same places as hb run would. To get all
+files, give "." as PATH.
 
 TASKS WITH SEVERAL ELEMENTS
 
-Each element gets its own directory here, named after its member (like web1/) or
-its number (like 3/). A retried element keeps its original number there. To
-fetch from element N alone, give ID.N.
+hb puts the files of each element into a separate directory, named after the
+member (like web1/) or the element's number (like 3/). After a retry, the
+directory still has the element's original number. To fetch from element N
+alone, give ID.N.
 
-For a task with --each, PATH may contain the same placeholders as --fetch. For
-example, if PATH is {.}.mp3 and a line is in/a.wav, hb writes that line's result
-to in/a.mp3, without a numbered directory.
+For a task with --each, PATH may contain placeholders (see hb help run). For
+example, with the PATH {.}.mp3, the result of the line in/a.wav arrives as
+in/a.mp3. There is no numbered directory then.
 
-If some results are missing, hb copies the rest, and prints at the end how many
-it has fetched. It names the elements that have not succeeded, because their
-files may be incomplete. If the files of some elements are lost, it prints a
-command that runs these elements again.
+If some results are missing, hb copies the rest, and says how many it has
+fetched. It names the elements that have not succeeded, because their files may
+be incomplete. If the files of some elements are lost, it prints a command that
+runs these elements again.
 
 WHEN A FILE EXISTS ALREADY
 
 hb replaces an existing file only once the new file is complete and on disk. The
-replaced file keeps its permissions, ACL and extended attributes. If the task's
-file is executable, hb also sets u+x. A file that did not exist here gets the
-permissions that it had in the task's directory, restricted by your umask. If hb
-copies into an existing directory, it deletes no other files there.
+file keeps its old permissions, ACL and extended attributes. But if the task's
+version is executable, hb adds u+x. A new file gets the permissions of the
+task's version, restricted by your umask. hb never deletes other files from a
+directory that it copies into.
 
-In two cases hb keeps your file, and says so. First, you sent the file with the
-task, and the task has not changed it. Second, the task has not succeeded, and
-your file is newer than the task's version. With --force, hb replaces your file
-in both cases, and keeps a backup.
+hb keeps your file, and tells you, in these two cases:
 
-In the second case hb exits 1 if you gave a PATH other than ".", unless you had
-sent that file with the task.
+    1. You sent the file with the task, and the task did not change it.
+    2. The task did not succeed, and your file is newer than its version.
 
-If your file has changed since you submitted the task, hb saves it as NAME.~1~
-(or the next free number) before replacing it, and says so. hb also makes a
-backup if the task has not succeeded, because the task's file may be incomplete.
-When in doubt, hb makes a backup, too.
+If you gave a PATH, the second case can make hb exit 1, so that a script does
+not mistake your file for the task's result. --force replaces your file in both
+cases, and makes a backup.
+
+Even without --force, hb makes a backup if you have changed your file since you
+submitted the task. It also makes one if the task did not succeed, because the
+task's version may be incomplete. The backup is called NAME.~1~ (or has the next
+free number), and hb tells you about it.
 
 If one fetch would write two different files to the same path, hb keeps the
 first, and reports an error for the second.
 
 SYMBOLIC LINKS
 
-hb follows symbolic links in the destination path that you type, but not below
-it. For example, with --to results, results itself may be a link. But if
-results/logs is a link, hb writes nothing through it, and reports an error. For
-a task with elements, each element's directory, such as results/3, may be a
-link, too.
+The destination that you type may be a symbolic link, but hb follows no links
+inside it. For example, with --to results, "results" itself may be a link. But
+if results/logs is a link, hb writes nothing through it, and reports an error.
+As an exception, an element's directory, such as results/3, may be a link.
 
-hb copies a symbolic link from the task's directory only if its target is within
-the paths that you fetch. It skips and reports a link that points outside them,
-because a later fetch could write through that link.
+If the task has left a symbolic link, hb copies it only if you also fetch what
+it points to. hb skips any other link and tells you, because a later fetch could
+write through that link.
 
-A skipped link usually does not change the exit code. But the fetch fails if a
-link points outside the task's directory. It can also fail if a link's target
-contains "..", as in a/../b, because hb cannot always tell where that leads. hb
-still copies the other files. To avoid the failure, leave the link out with
---exclude.
+Skipping a link is normally not an error. But it is an error if the link points
+outside the task's directory. A link to a path like a/../b can count as outside,
+too, because hb cannot always tell where it leads. hb still copies the other
+files. To avoid the error, leave the link out with --exclude.
 
 Examples:
 

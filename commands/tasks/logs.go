@@ -25,30 +25,29 @@ func LogsCommand() *cli.Command {
 		Name:      "logs",
 		Usage:     "print the output of a task",
 		ArgsUsage: "ID|SCHEDULE|NAME",
-		Description: `Prints what a task has written so far, whichever member runs it. The task's
-stdout goes to stdout and its stderr to stderr, for all its attempts. With -f,
-hb keeps printing until the task ends. ^C ends hb logs, never the task.
+		Description: `Prints what a task has written so far, on any member and in all attempts. The
+task's stdout goes to stdout, and its stderr to stderr. With -f, hb keeps
+printing until the task ends. ^C stops the printing, never the task.
 
 Instead of an ID you can give the name of a schedule. hb then prints the output
-of the schedule's last task, and says on stderr if that task failed. If no
-schedule has that name, hb prints the output of the last task with that name.
+of its last run, and says on stderr if that run failed. You can also give the
+name of a task, to see the last task with that name.
 
-For a task with --all or --array, hb prints the output of all elements, and
-labels each line with its element. ID.N selects element N. For a task with
---each, hb prints the elements that have ended, in the order of the list. It
-prints only the last attempt of each; ID.N shows all attempts.
+If the task has --all or --array, hb prints the output of all elements, and
+labels each line with its element. For a list (--each), hb prints the elements
+that have ended, in order, and leaves out their earlier attempts. To see all
+attempts of element N, give ID.N.
 
 The member that ran the task keeps the output for two weeks after the task has
 ended. To change that time, submit the task with --keep, or set "keep" under
-[output] in the member's hb.toml(5). But for elements that run on a worker,
---keep cannot shorten the time.
+[output] in the member's hb.toml(5).
 
-A member deletes output early if output fills more than a tenth of its disk. It
-also does so if the free space is below both 15 % and 12 GiB. It first deletes
-the oldest output of the job that uses the most space; hb-design(7) has the
-rules. One attempt may use at most a quarter of the space that is allowed for
-output. If an attempt prints more, hb keeps the beginning and the end. If some
-output is missing, hb logs exits 125.
+Output may fill a tenth of a member's disk. Beyond that, or if the disk is
+nearly full, the member deletes old output early. It begins with the job that
+uses the most space; hb-design(7) has the rules.
+
+One attempt may use a quarter of the allowed space. If it prints more, hb keeps
+only the beginning and the end. If any output is missing, hb exits 125.
 
 If a task ran on a worker or has --replicate, its output is also copied to other
 members. You can then read the output while the task's machine is down or gone.

@@ -29,20 +29,21 @@ func SubmitCommand() *cli.Command {
     hb tasks wait $id
     hb logs $id
 
-To do all three steps in one command, use hb run. The ID is printed once a
-majority of the voters has the task on disk. The task runs on the member that
-should finish it first. If that member fails, another member runs the task
-again, unless you give --once.
+To do all three steps in one command, use hb run.
 
-You need --wait for --drain, --fold, --keep-order, --last-attempt and
---no-truncate. If you give --fetch without --wait, the task remembers the paths,
-and hb fetch ID copies those files later. For named tasks, dependencies,
-resources, --each and files, see hb help run.
+hb prints the ID once a majority of the voters has the task on disk. The task
+runs on the member that is likely to finish it first. If that member fails,
+another member runs the task again, unless you give --once.
+
+The flags --drain, --fold, --keep-order, --last-attempt and --no-truncate work
+only together with --wait. Without --wait, --fetch only notes the paths; copy
+the files later with "hb fetch ID". For named tasks, dependencies, resources,
+--each and files, see hb help run.
 
 If hb refuses the task, the exit code says why:
 
-    1    a task that you name in --after has already failed
-    65   the --key belongs to a task with other content
+    1    the task that you named with --after has already failed
+    65   the --key already belongs to a different task
     66   a task, name or member is unknown
     75   the cluster has no room for more tasks now; or you gave --no-queue, and
          all members that may run the task are down
@@ -50,9 +51,10 @@ If hb refuses the task, the exit code says why:
 
 With --wait the exit codes are those of hb run.
 
-The cluster remembers a --key for one day after the task has succeeded, or for
-seven days if the task has ended without success. --keep changes that period.
-Within that time, a script can repeat the command without making a second task:
+With --key, a script can repeat a submission without creating a second task. The
+cluster remembers the key for one day after the task has succeeded. If the task
+did not succeed, that period is seven days. --keep sets another period. This
+line creates only one task a day, however often you run it:
 
     hb submit --key report-$(date +%F) --retries 3 -- df -h /`,
 		Flags:  taskopt.Flags(taskopt.Submit),

@@ -16,12 +16,14 @@ func definedCommand() *cli.Command {
 	return &cli.Command{
 		Name: "defined", Usage: "list the tasks that can be run by name, and where", Action: call.PlainAction(0, runTaskDefined),
 		Description: `Lists the named tasks, which members define in hb.toml under [tasks.NAME]. To
-run one, type hb run NAME. If members define a name differently, each definition
-gets its own line, which shows its checksum and its members.
+run one, type hb run NAME. If members have different definitions for the same
+name, hb prints one line for each definition, with its checksum and the members
+that have it.
 
-On stderr hb lists the members that accept arbitrary commands (allow_exec). It
-also lists the tasks that a member defines but cannot run, with the reason. The
-usual reason is that the task's user does not exist on that member.
+On stderr hb lists the members that accept arbitrary commands (allow_exec). If a
+member cannot run one of its own named tasks, hb says so there too, and gives
+the reason. The usual reason is that the task's user does not exist on that
+member.
 
 Examples:
 

@@ -12,20 +12,20 @@ func deleteCommand() *cli.Command {
 	return &cli.Command{
 		Name: "delete", Usage: "delete an ended task with its output and files", ArgsUsage: "ID", Action: call.PlainAction(1, runTaskDelete),
 		Description: `Deletes a task that has ended, without waiting for it to expire. Every member
-deletes the task's record, its output and the files that it left. The files that
-were sent with the task are deleted a day later, unless another task has them
-too. Deleting a task does not free its --key: the key expires at the usual time.
-Only the submitter or an administrator may delete a task.
+deletes the task's record, output and result files. Files that you sent with
+--send are deleted a day later, unless another task uses them too. The cluster
+still remembers the task's --key for the usual time. Only the submitter or an
+administrator may delete a task.
 
-If the task has printed a password, change that password. The deletion does not
-erase the task at once from the replicated log, or from the directory journal/
-in the data directory. Until hb rewrites these files, root can still find the
-task's command there, and the last 4 KiB of its stdout and stderr.
+If the task has printed a password, change that password. Deleting the task is
+not enough, because traces stay on disk until hb rewrites its replicated log and
+its directory journal/. These traces are the command, and the last 4 KiB of
+stdout and stderr. Root can read them in the data directory.
 
-A member that is down deletes the task's data when it comes back. But after a
-long absence it may miss the deletion, and then keeps the data until the task
-would have expired. If a worker is down, this node sends it the deletion when it
-returns. hb deletes nothing on a machine that has left the cluster.
+A member or worker that is down deletes the task's data when it comes back. But
+a member that was away for long may miss the deletion. It then keeps the data
+until the task would have expired. hb deletes nothing on a machine that has left
+the cluster.
 
 Examples:
 

@@ -27,9 +27,9 @@ func ListCommand() *cli.Command {
 		Description: listHelp + `
 
 hb tasks is the same as hb tasks list, and you can also type hb task. You can
-shorten an ID to its first characters, if no other ID begins with them. hb needs
-at least six characters. You will usually need about twelve, because an ID
-begins with a timestamp, and so recent IDs all start alike.
+shorten an ID to its first characters, if no other ID begins with them. Six
+characters are the minimum, but you will usually need about twelve. That is
+because IDs begin with a timestamp, so recent IDs all start alike.
 
 Examples:
 
@@ -44,39 +44,41 @@ Examples:
     hb tasks list --status failed --since 1d`, Flags: listFlags(), Action: call.PlainAction(0, runTaskList)},
 			{Name: "show", Usage: "show a task: its command, members, attempts and result", ArgsUsage: "ID", Action: call.PlainAction(1, runTaskShow),
 				Description: `Shows everything that the cluster knows about a task: its command, why it waits,
-which members ran it, and its result. A majority of the voters confirms that
-this information is current. It exits 66 if no member knows the ID.
+which members ran it, and its result. hb checks with a majority of the voters
+that this information is current. If no member knows the ID, hb exits 66.
 
 Examples:
 
     hb tasks show $id`},
 			LogsCommand(),
 			{Name: "wait", Usage: "wait for tasks, and exit with their exit code", ArgsUsage: "ID...", Action: call.PlainAction(-1, runTaskWait),
-				Description: `Waits until the task has ended, and exits with the same code as hb run would. It
-exits 125 if hb does not know the result, or if --timeout ends first. While the
-cluster has no leader, it waits for one. ^C ends the waiting, never the task. If
-you give several tasks, hb waits for all of them, and exits with the code of the
-first task that did not succeed. On a terminal, a task with elements shows its
-progress.
+				Description: `Waits until the task has ended, and exits with the same code as hb run would.
+The code is 125 if the result is unknown, or if --timeout expires first. If the
+cluster has no leader, hb keeps waiting. ^C ends the waiting, never the task.
+
+If you give several tasks, hb waits for all of them. It then exits with the code
+of the first task that did not succeed. On a terminal, hb shows how many of a
+task's elements have ended.
 
 Examples:
 
     hb tasks wait $id`},
 			{Name: "cancel", Usage: "cancel tasks", ArgsUsage: "ID... | --by USER", Action: call.PlainAction(-1, runTaskCancel),
-				Flags: []cli.Flag{&cli.StringFlag{Name: "by", Usage: "cancel all open tasks that `USER` has submitted or owns; with USER@MEMBER, those that USER submitted on that member"}},
+				Flags: []cli.Flag{&cli.StringFlag{Name: "by", Usage: "cancel all open tasks of `USER`; with USER@MEMBER, only those that USER submitted on that member"}},
 				Description: `Cancels tasks, and returns once the cancellation is in the replicated log. A
-running task and its child processes get SIGTERM. They get SIGKILL if they have
-not ended after five seconds, or after the task's --grace. If the task was
-submitted with --signal, only its main process gets that signal, instead of
-SIGTERM. To wait for the end of the task, use hb tasks wait. If a task has
-already ended in some other way, hb exits 1.
+running task and its child processes get SIGTERM. SIGKILL follows after the
+grace period, which is five seconds unless the task has --grace. If the task was
+submitted with --signal, hb sends that signal instead of SIGTERM, and only to
+the main process.
 
---by USER cancels all open tasks that USER has submitted or owns, and prints
-their IDs. A retry keeps the owner of the original task. So if bob retries a
-task of alice, both --by alice and --by bob cancel the retry.
+To wait for the end of the task, use hb tasks wait. If the task had already
+ended without being cancelled, hb exits 1.
 
-The runs of the user's schedules are cancelled, too, but the schedules keep
-submitting new ones. To stop that, use hb schedule pause.
+--by USER cancels all open tasks of USER, and prints their IDs. If bob has
+retried a task of alice, the retry counts as a task of both users.
+
+--by also cancels the current runs of the user's schedules, but the schedules
+keep submitting new runs. To stop that, use hb schedule pause.
 
 Examples:
 
@@ -101,20 +103,20 @@ Examples:
 const listHelp = `Lists the tasks that this node knows, oldest first. STATUS is one of:
 
     queued       waits for a member with a free slot
-    held         waits for other tasks (--after), or for the time that the column
-                 NODE shows
+    held         waits for other tasks (--after), or for its start time, which is
+                 shown in the column NODE
     assigned     the leader has assigned it to a member
-    running      the member has started it; the status can lag by a second, or by
-                 more while there is no leader
+    running      the member has started it; this can take a second to show, or
+                 longer while there is no leader
     cancelling, succeeded, failed, timed-out, cancelled
-    unknown      its member failed, and hb may not run it again (--once)
+    unknown      its member failed, and the task must not run twice (--once)
 
 A task with several elements (--all, --array, --each) counts as running until
-all elements have ended. If the list has such a task, a last column, DONE, says
-how many of its elements have run. In JSON that is the key "progress".
+all elements have ended. For such tasks, the table gets an extra column, DONE,
+with the number of elements that have run. In JSON, this is the key "progress".
 
-If a schedule has submitted some of the tasks, the column SCHEDULE names that
-schedule. -o plain has neither DONE nor SCHEDULE.
+If a task is a run of a schedule, the column SCHEDULE names that schedule. The
+format -o plain leaves out DONE and SCHEDULE.
 
 ` + call.TimeHelp
 
@@ -123,8 +125,8 @@ func listFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.StringSliceFlag{Name: "status", Usage: "only tasks of this `STATUS`; may be repeated, or a list", Category: which},
 		&cli.StringFlag{Name: "name", Usage: "only tasks called `NAME`", Category: which},
-		&cli.StringFlag{Name: "node", Usage: "only tasks that run on `NODE` or last ran there, or that have such an element", Category: which},
-		&cli.StringFlag{Name: "by", Usage: "only tasks that `USER` has submitted or owns; with USER@MEMBER, those that USER submitted on that member; also prints the submitter", Category: which},
+		&cli.StringFlag{Name: "node", Usage: "only tasks that run on `NODE` or last ran there; one element there is enough", Category: which},
+		&cli.StringFlag{Name: "by", Usage: "only tasks of `USER`; with USER@MEMBER, only those that USER submitted on that member; also prints the submitter", Category: which},
 		&cli.StringFlag{Name: "schedule", Usage: "only tasks that the schedule `NAME` submitted", Category: which},
 		&cli.StringFlag{Name: "pool", Usage: "only tasks that were submitted with --pool `POOL`", Category: which},
 		&cli.StringFlag{Name: "since", Usage: "only tasks submitted at `TIME` or later", Category: when},

@@ -22,32 +22,34 @@ func GetCommand() *cli.Command {
 		Name:      "get",
 		Usage:     "print shared values",
 		ArgsUsage: "[KEY...]",
-		Description: `Prints the value of KEY exactly as it was set. On a terminal, and with --watch,
-hb adds a line break if the value does not end with one. If you give several
-keys, hb prints a table. If you give none, the table shows all values. It exits
-66 if a key is not set. It exits 77 if the key belongs to a secret, because only
-tasks can read secrets.
+		Description: `Prints the value of KEY exactly as it was set. On a terminal or with --watch, hb
+adds a final line break if the value has none. If you give several keys, hb
+prints a table. Without a key, hb lists all values.
+
+If a key is not set, hb exits 66. If the key names a secret, hb exits 77,
+because only tasks can read secrets.
 
 hb prints the value that this node knows, which may be some milliseconds old. If
-the node is cut off from the cluster, the value may be older, and hb prints its
-age on stderr. With --agreed, hb asks a majority of the voters for the current
+the node is cut off from the cluster, the value may be much older, and hb warns
+you on stderr. With --agreed, hb asks a majority of the voters for the current
 value.
 
-If the node has no copy of the log yet, for example after hb recover --rejoin,
-hb get asks a majority even without --agreed. The exit code is 106 if no
-majority answers.
+hb also asks a majority if this node has no copy of the log yet. If no majority
+answers, hb exits 106.
 
 WATCHING A VALUE
 
-With --watch, hb prints the value again each time it is set. If several values
-are set in quick succession, hb may print only the newest. It never prints an
-older value after a newer one. If the cluster is restored from a backup that has
-an older value, hb says so on stderr and waits for the next change.
+With --watch, hb prints the value again each time it is set. If the value
+changes several times in quick succession, hb may print only the newest. It
+never prints an older value after a newer one. That is true even if a restore
+from a backup brings an older value back: hb then warns on stderr, and waits for
+the next change.
 
-With --exec, hb runs COMMAND in a shell instead of printing: once at the start,
-and again at each change. COMMAND gets the value on stdin and the key in HB_KEY.
-If COMMAND fails, hb runs it again until it succeeds or there is a newer value.
-For example, run this line as a service to keep a file up to date:
+With --exec COMMAND, hb does not print the value. Instead it runs COMMAND in a
+shell, once at the start and again at each change. COMMAND gets the value on
+stdin and the key in HB_KEY. If COMMAND fails, hb runs it again until it
+succeeds or there is a newer value. For example, run this line as a service to
+keep a file up to date:
 
     hb get --watch app/motd --exec 'cat >/etc/motd'
 

@@ -27,10 +27,10 @@ func SetCommand() *cli.Command {
 		Usage:     "share a small value with all members",
 		ArgsUsage: "KEY VALUE|-|@FILE",
 		Description: `Sets KEY to VALUE for the whole cluster. Use it for a setting, or for the
-version of a program to run. If VALUE is -, hb reads the value from stdin, and
-if it is @FILE, from that file. A value can have up to 64 KiB, and all values
-together up to 16 MiB. Every user who may use a node can read the value. Print
-it with hb get, and delete it with hb unset.
+version of a program to run. To read the value from a file, give @FILE. To read
+it from stdin, give "-". A value can have up to 64 KiB, and all values together
+up to 16 MiB. Any user with access to a node can read the value. Print the value
+with hb get, and delete it with hb unset.
 
     hb schedule add deploy --event set:app/version --all -- /usr/local/bin/deploy
     hb set app/version 1.4.2
@@ -38,23 +38,23 @@ it with hb get, and delete it with hb unset.
 Use --secret to store a password or a private key. No command shows a secret,
 not even to administrators. To give a secret to a named task, list its KEY under
 "secrets" in the task's definition (see hb.toml(5)). The task finds the secret
-in the file $CREDENTIALS_DIRECTORY/KEY. Pass the secret to hb set on stdin or in
-a file, because other users can see the arguments of a command:
+in the file $CREDENTIALS_DIRECTORY/KEY. Other users can see the arguments of a
+command, so the secret must come from stdin or from a file:
 
     hb set --secret db-password @password
 
-hb does not replace a secret with empty input from a pipe, because the command
-before the pipe has probably failed. It exits 65 instead.
+If you pipe a secret into hb and the input is empty, the command before the pipe
+has probably failed. So hb keeps the old secret, and exits 65.
 
-On disk secrets are encrypted with a key that every member has (hb-keys(1)). A
-snapshot alone does not reveal the secrets, but the data directory of a member
-does. If you restore a snapshot on a machine that never was a member, set the
-secrets again.
+hb stores secrets encrypted, with a key that is in each member's data directory
+(see hb-keys(1)). So whoever has that directory can read the secrets. A snapshot
+does not contain the key. If you restore a snapshot on a machine that never was
+a member, you must set the secrets again.
 
 Two flags keep you from overwriting somebody else's change. --if-absent sets KEY
 only if it has no value yet. --if-index N sets KEY only if its index is still N.
-The index changes each time the value is set, and you can read it with hb get
---json. If the condition is not met, hb keeps the present value and exits 1.`,
+The index is a number that changes whenever the value is set; "hb get --json"
+shows it. If the condition is not met, hb keeps the present value and exits 1.`,
 		Flags: []cli.Flag{
 			ifIndexFlag(),
 			&cli.BoolFlag{Name: "if-absent", Usage: "set it only if KEY is not set"},

@@ -16,16 +16,15 @@ func UnsetCommand() *cli.Command {
 		Name:      "unset",
 		Usage:     "delete a shared value, or the state machine of a program",
 		ArgsUsage: "KEY",
-		Description: `Deletes a shared value (see hb help set). It exits 66 if the value is not set.
-With --if-index N, it deletes the value only if the value still has the index N,
-which hb get --json shows. Otherwise it exits 1.
+		Description: `Deletes a shared value (see hb help set). If the value is not set, hb exits 66.
+With --if-index N, hb first checks that the value's index is still N (see hb get
+--json). If it is not, hb keeps the value and exits 1.
 
-A program can keep a replicated state machine in the cluster (see
-hb-library(7)), and hb status lists these state machines. With --state-machine,
-hb unset deletes all data of the state machine KEY: its checkpoint, and the
-commands that the program has proposed. The running replicas of that state
-machine return to their initial state. Only a backup brings the data back. An
-event records who deleted it.
+A program can keep a state machine in the cluster; see hb-library(7).
+"hb status" lists the state machines. With --state-machine, KEY is the name of a
+state machine, and hb deletes its checkpoint and all its commands. The running
+replicas of that state machine return to their initial state. Only a backup
+brings the data back. An event records who deleted it.
 
 Examples:
 
