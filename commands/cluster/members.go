@@ -28,10 +28,10 @@ func MembersCommand() *cli.Command {
 		Usage:     "list the members of the cluster",
 		ArgsUsage: "[NAME...]",
 		Description: `Lists the members as this node sees them. To list only some, give their names,
-their IDs or a quoted pattern like 'web*'. With more than 50 members, a terminal
-shows only the voters, and the members that are drained, too busy for tasks or
-in trouble. To see the others, give --all, --status or a NAME, or read the list
-through a pipe (hb members | less).
+their IDs or a quoted pattern like 'web*'. If there are more than 50 members, hb
+shortens the list on a terminal. It shows the voters, and any member that is
+drained, overloaded or in trouble. To see the others, give --all, --status or a
+NAME, or read the list through a pipe (hb members | less).
 
     STATUS    alive; suspect (it did not answer, but may still do so); dead; left
               (on purpose); or unreachable (this node hears nothing of it, and
@@ -50,29 +50,29 @@ Members that left more than an hour ago appear only if you name them or give
 --status left.
 
 Below the table, hb prints on stderr the problems of the cluster and its
-members. If you select members, it prints only their problems. hb status also
-shows the problems of jobs.
+members. If you list only some members, the problems of the others are left out.
+For the problems of jobs, see hb status.
 
 The output of --json has two keys that the table lacks. "blame" says who
 suspects a member, and why. "isolated" is true if this node hears no other
 member.
 
 A machine is pending if it has run hb join, but its node has not contacted the
-cluster yet. It is not a member yet, but its name is taken, and it can become a
-member at any time, unless you remove it with hb forget. hb prints the names of
+cluster yet. Its name is reserved, and it becomes a member as soon as its node
+makes contact. To prevent that, remove it with hb forget. hb prints the names of
 pending machines below the table, and lists them with --status pending. In JSON
 they are under the key "pending".
 
 The table lists workers after the members, with the role "worker" and their
-POOL. The output for scripts never mixes workers with members, because a worker
-chooses its own name and tags and could pose as a member. --json puts workers
-under the key "workers". -o plain and -o jsonl list workers only if you give
---workers.
+POOL. A worker chooses its own name and tags, so a script could mistake it for a
+member. The formats for scripts therefore keep the two apart. --json puts
+workers under the key "workers". -o plain and -o jsonl list workers only if you
+give --workers.
 
---agreed shows the state that the majority has agreed on: up, down or left. A
-majority of the voters confirms that the list is current. If no majority
-answers, hb exits 106. If you add --stale, hb does not ask the voters. It prints
-what this node knows, and says on stderr how old that may be.
+--agreed shows the state that the majority has agreed on: up, down or left. hb
+asks the voters to confirm that the list is current, and exits 106 if no
+majority answers. With --stale, hb skips that check and prints this node's copy
+of the list. A note on stderr says how old the copy may be.
 
 hb members exits 1 if no member matches, and 66 if there never was a member
 called NAME.

@@ -23,9 +23,9 @@ func StatusCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "status",
 		Usage: "show the state of this node and its cluster on one page",
-		Description: `Describes this node and its view of the cluster. It shows the leader, how far
-this node has got in the replicated log, and how many more voters may fail.
-HEALTH is one of these words:
+		Description: `Describes this node and its view of the cluster. It shows the leader, this
+node's position in the log, and how many more voters the cluster can afford to
+lose. HEALTH is one of these words:
 
     healthy     none of the following applies
     degraded    a member is missing or suspect, cannot start tasks or does not
@@ -37,8 +37,8 @@ Below that, hb prints the problems that this node knows, each with its code, its
 cause and what to do. hb-problems(7) lists all problems. The problems of jobs do
 not change HEALTH. The exit code is 0 whenever the node answers.
 
-With --json, the key "pools" gives the numbers of workers and waiting tasks in
-each pool, which an autoscaler can use (hb-workers(7)).
+With --json, the key "pools" says how many workers and waiting tasks each pool
+has. An autoscaler can use these numbers; see hb-workers(7).
 
 Examples:
 

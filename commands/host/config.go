@@ -33,27 +33,28 @@ error, it prints nothing and exits 0. The lines have this format:
 
     FILE:LINE:COL: key: what is wrong: what would be right
 
-hb also warns on stderr about settings that are valid but give more rights than
-they seem to, such as a file that everybody may write to. It warns, too, if a
-file in the directory hb.d overrides a list under [socket] in hb.toml. These
-warnings do not change the exit code.
+hb also warns on stderr about risks, such as a configuration file that every
+user may write to. Another warning appears if a list under [socket] in hb.toml
+has no effect, because a file in the directory hb.d replaces it. These warnings
+do not change the exit code.
 
 Examples:
 
     hb config check hb.toml`},
 			{Name: "reload", Usage: "make this machine's node read its configuration again", Action: call.PlainAction(0, runConfigReload),
 				Description: `Makes the node on this machine reread hb.toml and the files in the directory
-hb.d, and waits until the new settings are in effect. It works with and without
-systemd, and only for administrators. Running tasks are not affected. It prints
-the keys that have changed, and those that need a restart of the node:
+hb.d, and waits until the new settings are in effect. You must be an
+administrator. The command does not need systemd. Running tasks are not
+affected. hb prints which changes it has applied, and which need a restart of
+the node:
 
     applied: tasks.backup
     needs a restart: node.bind
 
 If the configuration has errors, the node keeps its old configuration. hb then
-prints the errors like hb config check, and exits 78.
+prints the errors and exits 78.
 
-To reload all members, run this command as a task; hb-jobs(7) shows how.
+hb-jobs(7) shows how to reload all members at once.
 
 Examples:
 

@@ -32,31 +32,29 @@ const ephemeralHelp = `THROWAWAY WORKERS
 join token for workers into HB_JOIN_TOKEN, or set that variable to @FILE to read
 the token from a file. The worker gives itself a unique name, and joins through
 the member that you name with --seed. The worker ignores the default hb.toml. It
-keeps its files in a private temporary directory, which it creates in DIR if you
-give --data DIR.
+keeps its files in a private temporary directory. With --data DIR, it creates
+that directory under DIR.
 
 Such a worker runs any command that is submitted to its pool, as the user who
 started the worker. So everybody who may submit tasks can act as that user, and
 can read the join token.
 
 On SIGTERM, SIGINT, SIGHUP or SIGUSR1 the worker ends its tasks, leaves the
-cluster and deletes its directory. If some results exist only on this machine,
-it keeps the directory and prints its path.
+cluster and deletes its directory. But if it has not copied all results to the
+members yet, it keeps the directory and prints its path.
 
-If the worker is killed, the cluster removes it after the --forget-after time of
-its join token. The default is ten minutes, or the token's --down-after time if
-that is longer.
+A worker that is killed cannot leave, so the cluster removes it later, normally
+after ten minutes. To change that time, create the join token with
+--forget-after.
 
-If the worker cannot reach a leader for ten minutes, it ends its tasks, cleans
-up and exits 69. While tasks are running, it keeps trying for an hour instead.
-But it always keeps trying for at least the token's --down-after time plus one
-minute.
+A worker that cannot reach a leader keeps trying for ten minutes, or for an hour
+if it is running tasks. Then it ends its tasks, cleans up and exits 69. A token
+with a long --down-after extends these times; see hb-workers(7).
 
-With --idle-exit, a worker exits 0 once it has had no task for DURATION. An
-ordinary worker stays in the cluster, and an ephemeral one leaves. A worker
-counts as idle only after it has copied all its results to the members. But it
-skips files that it has no permission to read. hb-workers(7) has recipes for
-autoscalers, spot machines and Slurm.`
+With --idle-exit, a worker exits 0 once it has had no task for DURATION. But it
+first waits until the members have copies of its results. An ephemeral worker
+also leaves the cluster, whereas an ordinary worker only stops. hb-workers(7)
+has recipes for autoscalers, spot machines and Slurm.`
 
 // uniqueLength is how many random characters end the name of an ephemeral worker.
 const uniqueLength = 8

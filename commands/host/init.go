@@ -17,14 +17,14 @@ func InitCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "init",
 		Usage: "create a cluster, with this machine as its first member",
-		Description: `Creates a cluster. hb creates the cluster's certificate authority, and a key, a
-certificate and hb.toml for this machine. On stdout it prints only a join token,
-with which other machines can join for one day (hb join). hb token create makes
-more tokens. Anyone who has a token can join, so protect it like a password.
+		Description: `Creates a cluster with its own certificate authority, and writes this machine's
+credentials and hb.toml. On stdout it prints only a join token, valid for one
+day. Give it to hb join on the other machines. Anyone who has a token can join,
+so protect it like a password. To get more tokens, run hb token create.
 
 Run hb init on one machine only; all others join. If you run it again on the
-same machine, it prints the same token and exits 0. It refuses a data directory
-that belongs to another cluster (exit code 65).
+same machine, it prints the same token and exits 0. If the data directory
+belongs to another cluster, it exits 65.
 
 hb init also exits 65 on a machine that is a clone of another (see hb help
 node). To create a new cluster on a clone, add --new-machine. hb then moves the

@@ -2,13 +2,13 @@ package host
 
 const joinHelp = `Makes this machine a member of a cluster. You need a join token from hb init or
 hb token create. hb join sends the token to a member, and gets credentials in
-return. It then saves the credentials, and writes hb.toml. A token that was
-created with --worker makes this machine a worker instead (hb help token
-create).
+return. It then saves the credentials, and writes hb.toml. If the token was
+created with --worker, this machine becomes a worker instead of a member (see hb
+help token create).
 
 To hide the token from other users of this machine, pass it on stdin (-), in a
-file (@FILE) or in HB_JOIN_TOKEN. Before hb join sends the token, the member
-must prove that it belongs to the cluster that issued the token.
+file (@FILE) or in HB_JOIN_TOKEN. An impostor cannot collect the token, because
+hb first checks that the member belongs to the right cluster.
 
 FINDING A MEMBER
 
@@ -16,61 +16,66 @@ HOST:PORT is the member to ask; the default port is 7117. If you name no member,
 hb join asks the seeds under [cluster] in hb.toml, or finds a member by
 broadcast and multicast.
 
-If no member answers, hb join fails at once. With --timeout it keeps trying
-until that time is over, so that you can set up all machines at the same time.
---timeout 0 tries for ever.
+If no member answers, hb join fails at once. With --timeout it keeps trying for
+that long. This lets you set up all machines in parallel. --timeout 0 tries for
+ever.
 
-A worker that cannot connect directly uses the HTTP proxy in HTTPS_PROXY, unless
-NO_PROXY names the member. hb join stores these two variables with the
-credentials, so that the node uses them, too. Only workers use a proxy; members
-always connect directly.
+Workers can connect through an HTTP proxy, but members cannot. If a direct
+connection fails, a worker tries the proxy in HTTPS_PROXY, and respects
+NO_PROXY. hb join saves both variables, so the node uses them, too.
 
 JOINING AGAIN
 
-You can safely repeat hb join. A machine counts only once against a token's
---uses, however often it joins.
+You can safely repeat hb join. If the token has a limit (--uses), the same
+machine counts only once.
 
-On a machine that already has credentials, hb join asks the cluster whether the
-machine is a member. If it is, hb join changes nothing and exits 0. If it cannot
-reach any member to ask, it says so, and still exits 0.
+If the machine is already a member, hb join changes nothing and exits 0. If the
+machine has credentials but no member answers, hb warns that it could not
+confirm the membership, and also exits 0.
 
-Run hb join again if the cluster was restored from a backup, or if all the
-members that this machine knew have been replaced. hb then moves the machine's
-outdated log aside, and the machine joins under its old ID. You need not stop
-the node: it pauses during the join, and then continues by itself.
+A machine must join again after the cluster has been restored from a backup. The
+same goes if all the members that it knew were replaced while it was away. hb
+then moves the machine's outdated log aside, and the machine joins under its old
+ID. You need not stop the node: it pauses during the join, and then continues by
+itself.
 
-If you run hb join again on a worker, the worker gets the rights that the new
-token grants, such as access to secrets. If the token is expired, used up or
-revoked, the worker keeps its present rights. hb join then warns and exits 0, so
-that a boot script can run it at every boot.
+To change a worker's rights, such as its access to secrets, run hb join there
+with a new token. If the token is expired, used up or revoked, the worker keeps
+its present rights. hb join then warns and exits 0, so that a boot script can
+run it at every boot.
 
-You need not run hb join if a member's certificate has expired while the machine
-was off. When the node starts, it gets a new certificate by itself, without a
-token.
+A member's certificate may expire while the machine is off. That needs no new
+join: the node renews the certificate by itself when it starts.
 
-A machine that was forgotten joins as a new member. If you ran hb init on a
-machine by mistake, stop its node and run hb join. That works as long as the
-accidental cluster has no other member, no task and no schedule. hb deletes
-nothing in either case: it moves the old files to subdirectories of the data
-directory, with names like aside-1.
+If a forgotten machine joins again, it becomes a new member.
+
+If you ran hb init on a machine by mistake, stop its node and run hb join. That
+works as long as the accidental cluster has no other member, no task and no
+schedule.
+
+A new join never deletes the machine's old files. It moves them to a
+subdirectory of the data directory, such as aside-1.
 
 CLONED MACHINES
 
 On a machine that is a clone of another (see hb help node), hb join exits 65.
-With --new-machine the clone joins as a new member with new keys, and hb sets
-the original's keys and data aside. hb also removes the original's name and
-advertised address from hb.toml, unless somebody has edited that file.
+Add --new-machine to make the clone a new member with its own keys. hb then
+moves the copied keys and data aside. It also removes the original's name and
+address from hb.toml. If that file was edited by hand, you must remove them
+yourself.
 
-hb does not detect every clone. To use --new-machine on an undetected clone,
-give the clone its own name with --name.
+hb does not detect every clone. If it has missed one, give both --new-machine
+and a new --name.
 
 REPLACING A DEAD MEMBER
 
 With --replace, this machine takes the place of a dead member with the same
-name, and the dead member is forgotten (see hb help forget). The new member does
-not inherit its tags. Nor is it drained, promoted or demoted if the old one was.
-hb prints which settings are lost. With --timeout, hb waits until the cluster
-has noticed that the old machine is down.
+name, and the dead member is forgotten (see hb help forget). The new member
+inherits none of the old member's settings: its tags, and whether it was
+drained, promoted or demoted. hb prints the commands that restore them.
+
+If the old machine has only just failed, the cluster may still count it as up.
+Add --timeout to wait until it counts as down.
 
 EXIT CODES
 

@@ -77,17 +77,17 @@ func addressFlags() []cli.Flag {
 
 const setupHelp = `FILES AND THE SERVICE
 
-hb writes the values of the flags to hb.toml. If that file exists already and
-conflicts with a flag, hb exits 65. But the file may list more seeds than you
-gave with --seed. The credentials go to the data directory, where only the owner
-of that directory can read them.
+hb writes the values of the flags to hb.toml. If that file already exists and
+contradicts a flag, hb exits 65. The credentials go into the data directory, and
+only the directory's owner can read them.
 
-If systemd has the unit hb.service, hb enables and starts it. Without that unit,
-or with --no-start, hb prints on stderr the command that starts the node.
+If systemd has the unit hb.service, hb enables and starts it. If there is no
+such unit, or if you give --no-start, hb tells you on stderr how to start the
+node.
 
 If the node runs as root, tasks run as the user hb, unless hb.toml names another
-user. The packages create the user hb. If it does not exist, create it with
-useradd --system hb.`
+user. The hb packages create the user hb. If you have installed hb without a
+package, run useradd --system hb.`
 
 // newSetup reads hb.toml, if there is one, and the flags.
 func newSetup(c *call.Call) (*setup, error) {

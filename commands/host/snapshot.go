@@ -35,12 +35,11 @@ func SnapshotCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "snapshot",
 		Usage: "save, inspect and restore snapshots of the cluster's state",
-		Description: `A snapshot is one file, with a checksum, that holds the state of the cluster at
-one entry of the replicated log: members, tasks, schedules, locks, values and
-settings. The snapshot includes the --send files and the --each list of every
-schedule. It also includes the files and lists of open tasks, up to 256 MiB in
-total. Above that limit, the largest of them are left out. Nodes keep snapshots
-of their own; these commands are for backups outside the cluster.
+		Description: `These commands make and restore backups of the cluster. A snapshot is one file
+with a checksum. It holds the cluster's state at one moment: members, tasks,
+schedules, locks, values and settings. It includes the input of every schedule,
+that is, the --send files and the --each list. It also includes up to 256 MiB of
+such input for open tasks, the smallest first.
 
 Examples:
 
@@ -51,28 +50,28 @@ Examples:
 		Subcommands: []*cli.Command{
 			{Name: "save", Usage: "save a snapshot of the running cluster", ArgsUsage: "FILE|-", Action: call.PlainAction(1, runSnapshotSave),
 				Flags: []cli.Flag{&cli.BoolFlag{Name: "stale", Usage: "save what this node knows, without asking a majority"}},
-				Description: `Saves to FILE (-: stdout) everything that was committed when the command
-started, and prints what the snapshot holds. An existing FILE is replaced only
-once the new snapshot is complete. If FILE is a symbolic link, hb follows it. If
-FILE is a pipe or a device, hb writes to it as it does to stdout. While the
-cluster has no majority of the voters, you can save a snapshot only with
---stale.
+				Description: `Saves a snapshot to FILE, and prints a summary. If FILE is -, the snapshot goes
+to stdout. FILE may also be a symbolic link, a pipe or a device. hb replaces an
+existing file only when the new snapshot is complete.
 
-A snapshot is partial if this node cannot get some files, or some records of
-ended tasks. It is also partial if the files of open tasks exceed 256 MiB. A
-partial snapshot has everything else, and hb saves it with a warning. If FILE
-holds an older snapshot that may have the missing data, hb keeps it as
-FILE.before-N.
+The snapshot has every change that was committed before the command started. To
+be sure of that, hb asks a majority of the voters. If most voters are down, use
+--stale to save what this node knows.
+
+A snapshot may be partial. This happens if the input of open tasks exceeds 256
+MiB, or if this node cannot fetch some input files or old task records from
+other members. hb then saves the rest, and warns. If the previous snapshot in
+FILE may have the missing data, hb keeps it under a name like FILE.before-1.
 
 Examples:
 
     hb snapshot save cluster.snapshot`},
 			{Name: "inspect", Usage: "check a snapshot and show what it holds", ArgsUsage: "FILE", Action: call.PlainAction(1, withSnapshot(runSnapshotInspect)),
-				Description: `Checks the file of a snapshot and shows its cluster, its last log entry and what
-it holds. If the snapshot is partial, hb says what it lacks: records of ended
-tasks, or the files of schedules or open tasks. A partial snapshot can still be
-restored. hb exits 65 if the file is truncated or damaged, and 78 if a newer hb
-wrote it.
+				Description: `Checks a snapshot file for damage. It prints the name of the cluster, the last
+log entry and a summary of the contents. If the snapshot is partial, hb says
+what it lacks: records of ended tasks, or the files of schedules or open tasks.
+A partial snapshot can still be restored. hb exits 65 if the file is truncated
+or damaged, and 78 if a newer hb wrote it.
 
 Examples:
 
@@ -92,43 +91,45 @@ Examples:
 	}
 }
 
-const restoreHelp = `Starts a cluster again from a snapshot. hb gives this machine a data directory
-with the state in the snapshot, and makes the machine the cluster's single
-voter. The node on this machine must be stopped. When you start the node, it
-becomes leader at once, and other machines can join.
+const restoreHelp = `Starts a cluster again from a snapshot. hb writes the snapshot's state into this
+machine's data directory, and makes this machine the single voter. The node on
+this machine must be stopped. When you start the node, it becomes leader at
+once, and other machines can join.
 
-Everything that happened after the snapshot is lost. Use a restore if the disks
-of all members are lost, or to go back to an older version of hb after an
-upgrade; hb-operations(7) has the steps for both. If you have lost the voters
-but still have the disk of any member, you lose less with hb recover.
+Everything that happened after the snapshot is lost. A restore is for two cases:
+you have lost the disks of all members, or you want to undo an upgrade of hb.
+hb-operations(7) has the steps for both. If the disk of any member has survived,
+hb recover loses less than a restore.
 
 Restore a snapshot on one machine only. Two restored nodes would be two clusters
 with the same identity.
 
-The snapshot may show a task as unfinished although the task has run since. hb
-lists the unfinished (open) tasks on stderr before it asks for confirmation. An
-open task with --once is not started, and gets the status unknown; you can run
-it with hb tasks retry. The exception is a task whose --at or --in time is still
-in the future. All other open tasks run again. Schedules catch up on the runs
-that were due since the snapshot, unless they have --once.
+A task that was open at the time of the snapshot may have run since. hb lists
+these tasks on stderr before it asks for confirmation. Ordinary tasks simply run
+again. A task with --once must not run twice, so hb gives it the status unknown
+instead; use hb tasks retry to run it anyway. A task whose start time (--at or
+--in) is still in the future runs as planned, even with --once.
+
+Schedules catch up on the runs that have fallen due since the snapshot.
+Schedules with --once skip those runs.
 
 ` + pausedHelp + `
 
 If the data directory holds older data of the same cluster, hb moves that data
-to the subdirectory before-N. If it holds data of another cluster, hb exits 65.
+to a subdirectory such as before-1. If it holds data of another cluster, hb
+exits 65.
 
-The restored cluster is still the same cluster, but its log starts a new epoch
-(a counter that rises with each restore). The cluster refuses each member that
-still has data of an older epoch. Run hb recover --rejoin on such a member to
-move that data aside.
+The restored cluster starts a new epoch, and refuses members that still have
+their old log. On each of these members, run hb recover --rejoin to move that
+log aside.
 
 Make sure that this machine's clock is correct before you restore. hb uses the
 current time to make new fencing tokens greater than all earlier ones.
 
-If this machine lacks the key of the cluster's certificate authority, as a new
-machine does, hb creates a new authority. Every other machine must then run hb
-join, even if it was a member before. Create the token for that on this machine,
-with hb token create.`
+A new machine does not have the key of the cluster's certificate authority. If
+you restore on a machine without that key, hb creates a new authority. Every
+other machine must then run hb join, even if it was a member before. Create the
+token for that on this machine, with hb token create.`
 
 // saveTimeout is how long saving a snapshot may take, unless --timeout is given.
 const saveTimeout = 12 * time.Hour

@@ -48,17 +48,17 @@ TEMPORARY MACHINES
 
 --forget-after is for machines that come and go, like those that a cloud starts
 and stops with the load. If a machine has joined with such a token and stays
-down for DURATION, the cluster removes it automatically. Unlike hb forget, this
-removal does not revoke the token, so the next machine can still use it. Choose
-a DURATION that is longer than a reboot takes.
+down for DURATION, the cluster removes it automatically. The token stays valid
+for other machines, whereas hb forget would revoke it. Choose a DURATION that is
+longer than a reboot takes.
 
 The cluster does not remove a machine while it is a voter. It first moves the
 vote to another member. If no member can take the vote, the machine stays in the
 cluster.
 
-A temporary machine stores the token with its credentials. If the machine comes
-back after its removal and the token is still good, it joins again by itself, as
-a new machine.
+A temporary machine keeps its token. If it comes back after it was removed, it
+uses the token to join again by itself, as a new machine. This works for as long
+as the token is valid.
 
 WORKERS
 
@@ -68,15 +68,19 @@ has no log, no vote and no open port. It only needs to reach the TCP port of one
 member (hb-workers(7)).
 
 A worker gets the tasks that are submitted with --pool POOL. If its token has
---any-task, it also gets tasks without --pool. But --any-task does not give it
-tasks with --on or --all, --on-failure commands, or the files of hb copy. In any
-case a worker runs only what its own hb.toml allows.
+--any-task, it also gets tasks without --pool. There are exceptions, because a
+worker is trusted less than a member. --any-task does not cover tasks with --on,
+--all, --user or --all-env. Nor does it cover hooks, tasks that an event has
+triggered, or hb copy. In any case a worker runs only what its own hb.toml
+allows.
 
-On a worker you can use these hb commands, which cover only the worker itself:
-status, check, doctor, members, wait ready, tag, drain, resume and leave. With
-hb get, you can also read the values that the token allows (--values). The
-worker refuses all other commands, even if a task runs them. To change a
-worker's rights, run hb join on the worker with another token of its pool.
+Only a few hb commands work on a worker, and they apply only to the worker
+itself: status, check, doctor, members, wait ready, tag, drain, resume and
+leave. If the token has --values, hb get can also read those values. The same
+limits apply to hb commands inside a task.
+
+To change a worker's rights, create a new token for the same pool, and run hb
+join with it on the worker.
 
 Examples:
 
@@ -103,9 +107,9 @@ Examples:
 its ID, or give the token itself. Machines that have already joined stay in the
 cluster; hb forget removes them.
 
-A machine that has run hb join with the token, but has not started its node yet,
-can still become a member. hb lists such machines on stderr. To keep one out,
-run hb forget for it.
+A machine may have joined with the token, but not have started its node yet.
+Revoking the token does not keep such a machine out. hb lists these machines on
+stderr, so that you can remove them with hb forget.
 
 Examples:
 

@@ -43,16 +43,18 @@ machine joins, or when hb join has failed. With HOST[:PORT], it tests whether
 that member can be reached for a join. With --token it also asks that member
 whether the token is valid.
 
-As root, hb doctor can check more: the firewall rules, whether another machine
-uses a member's IPv4 address, and the files and processes of other users. If the
-node belongs to another user, hb doctor lists the checks that it had to skip for
-lack of permission.
+Some checks need root: reading the firewall rules, looking for duplicate IPv4
+addresses, and examining the files and processes of other users. If you are
+neither root nor the node's user, hb doctor lists the checks that it had to
+skip.
 
 hb doctor rates each finding as ok, note, warn or bad, and exits 1 if any
 finding is rated warn or bad. A problem with a job, such as a failed schedule,
-is only a note. With -o plain each line has an ID, the severity, the problem,
-why it matters and what to do. The IDs do not change between versions. For a
-problem that the node reports, the ID is the problem's code in hb-problems(7).
+is only a note.
+
+With -o plain, each finding is one line with five fields: ID, severity, problem,
+consequence and remedy. The IDs do not change between versions. Findings that
+come from hb status have the IDs that hb-problems(7) lists.
 
 Examples:
 

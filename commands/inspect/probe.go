@@ -26,11 +26,11 @@ func ProbeCommand() *cli.Command {
 		Name:      "probe",
 		Usage:     "test the network between nodes, like ping",
 		ArgsUsage: "[TARGET...]",
-		Description: `Probes each TARGET (default: all other members) over UDP, over TCP and through a
-few other members. A target is the name or ID of a member, a pattern for names
-like 'web*', or HOST[:PORT] of any node; the default port is 7117. Each probe
-sends 20 small UDP packets and a few large ones on the direct link. It sends
-fewer packets if there are very many targets.
+		Description: `Tests the connection to each TARGET in three ways: over UDP, over TCP, and
+indirectly through a few other members. By default it tests all other members. A
+target is a member's name or ID, or a pattern like 'web*'. It can also be the
+HOST[:PORT] of any node; the default port is 7117. The UDP test normally sends
+20 small packets and a few large ones.
 
     UDP, TCP    the round-trip time; for TCP it may include the time to connect
     LOSS        how many UDP round trips failed
@@ -41,41 +41,40 @@ fewer packets if there are very many targets.
     VIA         the round-trip time through other members
 
 hb can measure OUT, BACK and LARGE only if the target is a member with hb 0.3 or
-later. With --count the table ends with a summary, also after Ctrl-C. The exit
-code is 0 if all targets answered over both UDP and TCP, else 1. If there are
-more than 50 targets, a terminal shows only the targets that have a problem.
-With -o plain the columns are TARGET, UDP, TCP and VIA; the JSON has all
-figures.
+later. With --count, hb prints a summary at the end, even if you press Ctrl-C.
+The exit code is 0 if all targets answered over both UDP and TCP, else 1. If
+there are more than 50 targets, a terminal shows only the targets that have a
+problem. With -o plain the columns are TARGET, UDP, TCP and VIA; the JSON has
+all figures.
 
 TESTING ALL LINKS
 
 --mesh makes all members, or the members that you name, probe each other at the
-same time. Each cell of the table is about the packets from the row's member to
-the column's member. It shows the round-trip time if both directions work. It
-shows "arrive" if only this direction works, "lost" if this direction does not
-work, and "unknown" if neither member could tell. A cell also shows packet loss
-of 5% or more, and the loss of large packets.
+same time. In the resulting table, each row is a sender and each column a
+receiver. If both directions work, the cell shows the round-trip time. Otherwise
+it says what happened to the sender's packets: "arrive", "lost", or "unknown" if
+neither member could tell. The cell also reports the loss of large packets, and
+any packet loss of 5% or more.
 
 Problems are listed below the table, and the exit code is 1 if there are any.
-Dead members are listed, but not tested. With --count, the table combines all
-rounds, and hb then prints a summary for each direction of each link.
+Dead members are listed, but not tested. With --count, the table covers all
+rounds together. It is followed by a summary for each direction of each link.
 
 With more than 16 members, hb prints a line for each member instead of the
-table. A terminal then shows only the members that lose packets. If the cluster
-has more than 128 members and you name none, only a sample takes part. The
-sample consists of the members with a problem, the voters, and a different
-selection of the other members each time.
+table. A terminal then shows only the members that lose packets. In a cluster of
+more than 128 members, hb tests only a sample, unless you name the members. It
+picks the voters and the members with problems, and adds others at random.
 
-The mesh tests only UDP. It lists a broken TCP link only if hb has already
-noticed the problem. To test all TCP links of a member, run hb probe on that
-member.
+The mesh tests only UDP. It also lists the broken TCP links that the nodes
+already know of, but does not look for more. To test all TCP links of a member,
+run hb probe on that member.
 
 FINDING NODES
 
---lan finds every node on the local network that answers a UDP broadcast or
-multicast, whichever cluster it belongs to, and even if it belongs to none.
-A node does not answer if it listens only on loopback, or if its hb.toml has
-beacons = false. The exit code is 1 if none answers.
+--lan searches the local network for nodes, by UDP broadcast and multicast. It
+also finds nodes of other clusters, and nodes that have no cluster. A node does
+not answer if it listens only on loopback, or if its hb.toml has beacons =
+false. The exit code is 1 if none answers.
 
 Examples:
 

@@ -25,14 +25,14 @@ have ended. Without NODE, it drains this node. If that member is the leader,
 another member becomes leader. The member stays drained until you run hb resume,
 even across a restart.
 
-A drained member still accepts a task that names it alone (--on NODE). But a
-task with --all, or with a list like --on web1,web2, leaves the drained member
-out and says so.
+You can still send a task to a drained member with --on NODE. But tasks for
+several machines (--all, or --on web1,web2) skip the drained member, and hb
+tells you so.
 
-With --kill-after, hb ends the tasks that still run on the member after
-DURATION. These tasks run again on another member. A task with --once is
-cancelled instead. After hb has ended tasks in this way, the member accepts no
-tasks at all until you run hb resume, not even tasks with --on NODE.
+With --kill-after, hb waits only for DURATION, and then ends the remaining
+tasks. These tasks run again on another member. A task with --once is cancelled
+instead. Once hb has had to end tasks, the member refuses even tasks with --on
+NODE, until you run hb resume.
 
 If somebody is fetching files from the member, hb drain waits for that, too, for
 up to ten minutes. ^C ends the waiting, but the member stays drained.

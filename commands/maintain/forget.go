@@ -23,10 +23,10 @@ func ForgetCommand() *cli.Command {
 		Name:      "forget",
 		Usage:     "remove a dead member from the cluster for good",
 		ArgsUsage: "NODE",
-		Description: `Removes a member (a name or an ID) that will never come back. The member loses
-its vote, its name is free for another machine, and its ID and certificate are
-no longer valid. If the machine does come back, its node learns that it was
-removed and stops. The machine can then join again as a new member.
+		Description: `Removes a member that will never come back. NODE is its name or its ID. The
+member loses its vote, and its ID and certificate become invalid. Another
+machine can then use the name. If the machine does come back, its node learns
+that it was removed and stops. The machine can then join again as a new member.
 
 You can also forget a pending machine: one that has joined, but has not started
 its node yet. To list such machines, run hb members --status pending.
@@ -36,24 +36,22 @@ hb forget asks for confirmation on a terminal; elsewhere it needs --yes.
 WHEN HB REFUSES
 
 If several members have the same name, hb forget refuses the name, and you must
-give the ID. It refuses to remove a voter unless a majority of the remaining
-voters is alive. It also refuses a member that is alive: run hb leave on that
-member instead. With --force, hb forget removes a member that is alive, and the
-member's node stops.
+give the ID. hb removes a voter only if most of the remaining voters are alive.
 
-You also need --force while the member's node is shutting down and its tasks are
-still ending.
+hb also refuses to remove a member that is alive. Type hb leave on that member
+instead. With --force, hb removes the member anyway, and its node stops. You
+also need --force for a member that is shutting down and still ending its tasks.
 
 TASKS
 
 Tasks that were running on the member run again elsewhere, unless they have
---once. A waiting task fails if it is tied to this member with --on. So does
-this member's element of a task with --all.
+--once. Tasks that wait for this particular member (--on) fail. In a task with
+--all, the element for this member fails.
 
-If a new machine will take over the name, run hb join --replace on the new
-machine instead of hb forget. The tasks with --on NAME then run on the new
-machine. The new machine does not take over tasks with --all, or with a list of
-machines in --on.
+If a new machine will take over the name, do not use hb forget. Instead, run hb
+join --replace on the new machine. Tasks that wait with --on NAME then run on
+the new machine. That does not apply to tasks for several machines (--all, or
+--on web1,web2).
 
 TOKENS AND KEYS
 
@@ -62,9 +60,8 @@ on the member's disk. Machines that have yet to join need another token (hb
 token create). hb also lists the tokens that are still valid. Check that list,
 because the removed member may have created some of them.
 
-hb revokes no token if the machine has already left, or was removed
-automatically because of --forget-after. In these cases hb prints which token
-the machine used, and the command with which you can revoke it.
+The machine may have left already, or --forget-after may have removed it. In
+that case hb does not revoke the token, but prints a command with which you can.
 
 The member's disk still holds keys, so wipe it. If someone may have read the
 disk, give the cluster's secrets new values (hb help keys). If the member was

@@ -22,18 +22,17 @@ func KeysCommand() *cli.Command {
 		Usage: "list and rotate the keys that encrypt datagrams and secrets",
 		Description: keysHelp + `
 
-Members encrypt the UDP datagrams that they send each other, except in a cluster
-of --dev nodes. The encryption is based on the shared key, which the leader
-creates. The leader replaces (rotates) the shared key as soon as a member is
-forgotten. The shared key is in the replicated log, encrypted for each member,
-and no command shows it.
+Members use the shared key to encrypt the UDP datagrams that they send each
+other. Nodes with --dev do not encrypt. The leader creates the key, and replaces
+(rotates) it whenever a member is forgotten. The log holds a separately
+encrypted copy of the key for each member. No command shows the key.
 
 Secrets (hb set --secret) are encrypted with the shared key, too. Tasks can
 still read them after a rotation, so you need not set them again.
 
-A rotation does not protect existing secrets from somebody who has an older key.
-A forgotten machine has such a key, and so does anybody who has copied a
-member's data directory. To lock such a person out, rotate the key first. Then
+A rotation does not protect the existing secrets, because an old key can still
+decrypt them. A forgotten machine has an old key, and so does anybody who has
+copied a member's data directory. To lock them out, rotate the key first. Then
 change the passwords themselves, and store the new ones with hb set --secret.
 
 hb keys is the same as hb keys list.
@@ -50,9 +49,9 @@ Examples:
     hb keys list --json`, Action: call.PlainAction(0, runKeys)},
 			{Name: "rotate", Usage: "replace the shared key", Action: call.PlainAction(0, runKeysRotate),
 				Description: `Creates a new shared key, encrypts it for each member, and lists all
-generations. No datagram and no secret is lost: members accept datagrams with
-the previous key for another ten seconds, and can still decrypt earlier secrets.
-A member that is off or cut off gets the new key when it returns.
+generations. A rotation interrupts nothing. Members accept datagrams with the
+previous key for another ten seconds, and can still decrypt the existing
+secrets. A member that is down or unreachable gets the new key when it returns.
 
 Examples:
 

@@ -21,25 +21,25 @@ func LeaveCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "leave",
 		Usage: "remove this node from its cluster for good",
-		Description: `Removes this node from its cluster. The node waits for its tasks to end, gives
-its vote and leadership to other members, tells the members that it leaves, and
-stops. Its files are moved to the directory aside-N in the data directory. If ^C
-or --timeout ends the command before the node has told the members, the node
-stays a member.
+		Description: `Removes this node from its cluster. The node first waits for its tasks to end.
+If it is a voter or the leader, it hands that role to another member. Then it
+announces that it is leaving, and stops. hb moves the node's files to a
+subdirectory of the data directory, such as aside-1. If you press ^C before the
+announcement, or if --timeout expires, the node stays a member.
 
-Before you run hb leave, fetch any results that you still need. The cluster
-loses the output and files of the tasks that ran on this machine, unless the
-machine is a worker or the tasks had --replicate. If a command such as hb run is
-still reading the results of the node's last tasks, the node waits for it. If
-the node holds copies of results from other machines, it hands these copies to
-other members before it leaves.
+Before you run hb leave, fetch any results that you still need. When a member
+leaves, the output and files of its tasks go with it. They survive only if other
+members have copies. hb makes such copies for tasks with --replicate, and for
+all tasks on workers. If the leaving node holds copies for other machines, it
+passes them on to other members. It also waits for any hb run or similar command
+that is still reading results.
 
-hb refuses to remove the last member that can vote. To give up the whole
-cluster, stop that node and move its data directory away.
+The last voter cannot leave unless another member can take its vote. To dissolve
+the whole cluster, stop that node and move its data directory away.
 
 If systemd runs the node as hb.service and you are root, hb leave also disables
-that unit. Otherwise the next boot would start a node without a cluster. If the
-machine joins again later, hb enables the unit again.
+that unit. This keeps the next boot from starting a node that has no cluster. If
+the machine joins again later, hb enables the unit again.
 
 hb leave asks for confirmation on a terminal; elsewhere it needs --yes.
 

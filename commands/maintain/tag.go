@@ -20,15 +20,14 @@ func TagCommand() *cli.Command {
 		Name:      "tag",
 		Usage:     "show or change the tags of this node",
 		ArgsUsage: "[K=V|K-...]",
-		Description: `Changes the tags of this node, and prints the tags that the node then has, one
-per line. An argument K=V sets the tag K, and an argument K- removes it. Without
-arguments hb tag only prints the tags. As soon as the command returns, the
-cluster places new tasks by the new tags.
+		Description: `Changes the tags of this node, and then prints all its tags, one per line. An
+argument K=V sets the tag K, and an argument K- removes it. Without arguments hb
+tag only prints the tags. The change is in effect when the command returns.
 
 Tags let tasks choose members (hb submit --where disk=big). Changes that you
 make with hb tag survive restarts, and override the tags from hb.toml and from
-hb node --tag. K- removes such a configured tag, too. To end an override, set
-the tag back to its configured value.
+hb node --tag. K- can even remove a tag that hb.toml sets. To make a tag follow
+hb.toml again, set it to the value that it has there.
 
 Examples:
 

@@ -30,18 +30,19 @@ on disk. Members that do not vote just copy the log. A cluster with 3 voters
 survives the loss of one voter, and a cluster with 5 survives the loss of two.
 
 You choose the number of voters with hb voters set. The leader maintains that
-number, as long as there are enough members. It never lowers that number on its
-own. When a voter has been down for ten seconds, the leader gives its vote to a
-member that has been up for at least ten seconds.
+number, as long as there are enough members. When a voter has been down for ten
+seconds, the leader gives its vote to another member. That member must have been
+up for at least ten seconds. If there is no such member, the voter keeps its
+vote.
 
 HOW THE LEADER CHOOSES THE VOTERS
 
 The leader follows these rules. If two rules conflict, the earlier one wins.
 
-    1. Temporary machines, which joined with --forget-after, must not hold a
-       majority of the votes. A dead voter keeps its vote if replacing it would
-       give them that majority. This rule does not apply to machines that you
-       have promoted, or if the cluster has too few permanent members.
+    1. Temporary machines (--forget-after) must not hold a majority of the
+       votes, because they may never come back. If necessary, a dead voter keeps
+       its vote to prevent that. Machines that you have promoted are exempt. So
+       is a cluster with too few permanent members.
     2. Voters should be up. A voter that has lost its log is replaced at once.
     3. Members that you have promoted vote. Members that you have demoted do
        not vote.
@@ -51,40 +52,41 @@ The leader follows these rules. If two rules conflict, the earlier one wins.
     5. No zone should hold a majority of the votes. If that is unavoidable, the
        majority goes to the zone with the most permanent members, up or down.
        Apart from that, the leader spreads the voters evenly over the zones.
-    6. A voter loses its vote to a member with much less downtime (see below).
-       The difference must be about two hours or more.
+    6. A voter loses its vote to a member whose recent downtime is shorter by
+       about two hours or more (see below).
 
-If two members are equally good, no vote moves between them. If several equally
-good members could get a free vote, the member that joined first gets it. To
+The leader never moves a vote between two members that rank equally. When it has
+to choose among equal candidates, it takes the one that joined first. To
 overrule the leader's choice, use hb voters promote.
 
 DOWNTIME AND OUTAGES
 
-The cluster keeps a total of each member's recent downtime. Each outage adds its
-length to that total. One outage adds at most eight hours, or twelve if the
-member was shut down cleanly. The total never exceeds 16 hours, and each day of
-uptime takes one hour off it. An orderly stop of less than five minutes does not
-count as an outage.
+The cluster keeps a total of each member's recent downtime. Each outage adds to
+that total, and each day of uptime takes one hour off it. The total never
+exceeds 16 hours. An orderly restart of less than five minutes does not count as
+an outage.
 
-A member counts as often down if its downtime is about nine hours or more. So
-does a member that has had three outages, with less than an hour of uptime
-between them.
+A member counts as often down once its total reaches about nine hours. One night
+with the machine shut down can be enough for that. A crash adds at most eight
+hours, so it takes more than one crash. A member also counts as often down after
+three outages that are less than an hour apart.
 
 WHEN VOTES MOVE
 
 Some moves are not urgent, such as those that spread the voters over the zones.
-The leader makes such moves one at a time, at least ten seconds apart, and only
-while the voters are working normally. If the cluster has a single voter, the
-leader moves that vote only at your request, or to take it off a temporary
-machine.
+The leader postpones such moves until all voters are working normally. It then
+moves at most one vote every ten seconds.
 
-Before the leader changes the voters, it checks that a majority of the new
-voters answers. If the leader itself has to give up its vote, another voter
-becomes leader first.
+A single voter normally keeps its vote until you ask for a move. But if it is a
+temporary machine, the leader moves the vote by itself.
+
+Before any change, the leader checks that it can reach a majority of the future
+voters. If the leader itself has to give up its vote, another voter becomes
+leader first.
 
 To list the moves and their reasons, run hb events --kind vote-moved --since 0.
 If temporary machines hold a majority of the votes, hb check warns. If one zone
-holds a majority that could be avoided, hb status says so.
+holds a majority although the votes could be spread better, hb status says so.
 
 hb voters is the same as hb voters list.
 
@@ -99,9 +101,9 @@ Examples:
 
     hb voters list --json`, Action: call.PlainAction(0, runVoters)},
 			{Name: "set", Usage: "set the number of voters", ArgsUsage: "1|3|5|7", Flags: []cli.Flag{noWait}, Action: call.PlainAction(1, runVotersSet),
-				Description: `Sets how many members vote, and waits until they do. If the cluster has too few
-members, hb uses the largest odd number that is possible. For example, four
-members have three voters.
+				Description: `Sets the number of voters, and waits until the cluster has that many. If the
+cluster has too few members, hb uses the largest odd number that is possible.
+For example, four members have three voters.
 
 Examples:
 
@@ -110,8 +112,8 @@ Examples:
 				Description: `Gives a vote to the member NODE (a name or an ID), and waits until NODE votes.
 NODE must first have copied the log, and have been up for ten seconds. The
 number of voters stays the same, so another voter loses its vote. hb picks a
-voter that was not promoted. A promoted voter loses its vote only while it is
-down, and gets it back when it returns.
+voter that was not promoted. If a promoted voter goes down, another member takes
+its vote until it returns.
 
 Examples:
 
@@ -123,10 +125,10 @@ Examples:
 done. The leader will not make NODE a voter again. If NODE is the leader,
 another member becomes leader first.
 
-hb refuses if no other member can take the vote. With --force NODE loses its
-vote anyway, and the number of voters falls to the largest odd number that the
-remaining members allow. For example, if you demote a voter in a cluster of
-three members, the cluster is left with a single voter.
+hb refuses if no other member can take the vote. With --force, NODE loses its
+vote anyway. The number of voters must be odd, so it normally falls by two. For
+example, if you demote a voter in a cluster of three members, the cluster is
+left with a single voter.
 
 Examples:
 
@@ -152,8 +154,7 @@ const votersHelp = `Lists the members, voters first:
     SETTING    promoted or demoted by an administrator, or auto: the leader decides
     WHY        why it has this role, or what the leader waits for
 
-While the cluster has no leader, the columns that only a leader can fill show
-"-".`
+While the cluster has no leader, some columns show "-".`
 
 func runVoters(c *call.Call) error {
 	return withVoters(c, func(ctx context.Context, cl *client.Client) (*api.Voters, error) { return cl.Voters(ctx) }, nil)
