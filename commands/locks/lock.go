@@ -147,15 +147,14 @@ them:
     */5 * * * *  hb leader run -- /usr/local/bin/rotate
 
 If the node stops leading while CMD runs, hb ends CMD and all processes that CMD
-has started, and exits 125. They get SIGTERM, and SIGKILL if they do not end in
-time. The new leader starts CMD only after CMD has ended on the old leader,
-which takes at most twelve seconds. The lease, HB_FENCE and --service work as
-for a lock; see hb help lock.
+has started, and exits 125. These processes get SIGTERM first, and then SIGKILL.
+That takes at most twelve seconds, and the new leader does not start CMD until
+it is done. For the lease, HB_FENCE and --service, see hb help lock.
 
 With --wait, hb waits until this node is the leader, and then runs CMD. If the
 node is not running yet, hb waits for that, too. If the node stops leading, hb
-ends CMD and waits again. If CMD ends by itself, hb ends, too. So to run a
-service on the leader only, install this unit on every machine:
+ends CMD and waits again. If CMD ends by itself, hb ends, too. To run a
+service only on the leader, install this unit on every machine:
 
     [Unit]
     After=hb.service
