@@ -143,6 +143,26 @@ func (w *World) rollingWaits() (sum time.Duration) {
 	return sum
 }
 
+// priorityWait returns how long the queued tasks may hold up a client's task of a lower priority.
+// After a clock has jumped ahead, --catch-up all can leave thousands in the queue.
+func (w *World) priorityWait() time.Duration {
+	if w.referee.ledger == nil {
+		return 0
+	}
+	queued := w.referee.ledger.QueuedTasks()
+	var levels int32
+	for _, id := range w.crowd.tasks {
+		t := w.referee.task(id)
+		if t == nil || ledger.IsFinal(t.Status) {
+			continue
+		}
+		for _, other := range queued {
+			levels = max(levels, other.Spec.Priority-t.Spec.Priority)
+		}
+	}
+	return time.Duration(levels) * dispatch.PriorityWorth
+}
+
 // idle says whether nothing is under way any more.
 func (w *World) idle() bool {
 	if len(w.crowd.doing) > 0 || len(w.referee.promises.open) > 0 {
@@ -160,6 +180,9 @@ func (w *World) idle() bool {
 // and agreement.
 func (w *World) finish() {
 	w.Until(w.idle, patience+w.rollingWaits()+w.queuedRunWaits())
+	if wait := w.priorityWait(); wait > 0 {
+		w.Until(w.idle, wait+patience)
+	}
 	w.eachEnded()
 	w.noLockIsLeft()
 	for _, client := range sortedKeys(w.crowd.doing) {
