@@ -83,8 +83,8 @@ them, even those from before it started:
     hb events --kind admin --since 0
 
 The node also writes some events to its journal (journalctl -u hb): agreed-up,
-agreed-down, leader and admin. The journal also shows when a user drains or
-resumes a member.
+agreed-down, leader, lock-acquired, lock-released, lock-lost and admin. The
+journal also shows when a user drains or resumes a member.
 
 RUNNING A COMMAND FOR EACH EVENT
 

@@ -33,7 +33,7 @@ If the machine is already a member, hb join changes nothing and exits 0. If the
 machine has credentials but no member answers, hb warns that it could not
 confirm the membership, and also exits 0.
 
-A machine must join again after the cluster has been restored from a backup. The
+A member must join again after the cluster has been restored from a backup. The
 same goes if all the members that it knew were replaced while it was away. hb
 then moves the machine's outdated log aside, and the machine joins under its old
 ID. You need not stop the node: it pauses during the join, and then continues by

@@ -181,10 +181,10 @@ Write the check so that it keeps succeeding while the holder's CMD shuts down.
 Otherwise, if the shutdown takes more than five seconds, the standby is no
 longer ready when the lock becomes free.
 
-If the previous holder and all ready members are gone, nobody gets the lock, and
-hb check reports a critical problem. Bring one of these members back. If you can
-accept losing data, you can instead give the lock to another member with --move
-NODE --force.
+If neither the previous holder nor a ready member is waiting, nobody gets the
+lock, and hb check reports a critical problem. Bring one of these members back.
+If you can accept losing data, you can instead give the lock to another member
+with --move NODE --force.
 
 To make hb forget which members were ready, run hb lock NAME --forget. The lock
 then goes to whoever asks first, as if it had never been held. hb refuses

@@ -24,8 +24,8 @@ func LeaveCommand() *cli.Command {
 		Description: `Removes this node from its cluster. The node first waits for its tasks to end.
 If it is a voter or the leader, it hands that role to another member. Then it
 announces that it is leaving, and stops. hb moves the node's files to a
-subdirectory of the data directory, such as aside-1. If you press ^C before the
-announcement, or if --timeout expires, the node stays a member.
+subdirectory of the data directory, such as aside-1. If ^C or --timeout ends the
+command before the announcement, the node stays a member.
 
 Before you run hb leave, fetch any results that you still need. When a member
 leaves, the output and files of its tasks go with it. They survive only if other

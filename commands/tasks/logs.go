@@ -30,8 +30,8 @@ task's stdout goes to stdout, and its stderr to stderr. With -f, hb keeps
 printing until the task ends. ^C stops the printing, never the task.
 
 Instead of an ID you can give the name of a schedule. hb then prints the output
-of its last run, and says on stderr if that run failed. You can also give the
-name of a task, to see the last task with that name.
+of its last run, and says on stderr if that run failed. If no schedule has that
+name, hb prints the output of the last task with that name.
 
 If the task has --all or --array, hb prints the output of all elements, and
 labels each line with its element. For a list (--each), hb prints the elements
@@ -40,7 +40,8 @@ attempts of element N, give ID.N.
 
 The member that ran the task keeps the output for two weeks after the task has
 ended. To change that time, submit the task with --keep, or set "keep" under
-[output] in the member's hb.toml(5).
+[output] in the member's hb.toml(5). If elements run on a worker, --keep cannot
+shorten the time for which the worker keeps their output.
 
 Output may fill a tenth of a member's disk. Beyond that, or if the disk is
 nearly full, the member deletes old output early. It begins with the job that

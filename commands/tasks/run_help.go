@@ -222,7 +222,8 @@ exits while CMD is paused, CMD resumes after half a minute.
 
 If a task runs more than once, hb prints the output of every attempt, and
 announces each new attempt on stderr. To keep the earlier attempts out of
-stdout, give --last-attempt.
+stdout, give --last-attempt. With --each, hb always prints only the last attempt
+of each command.
 
 With --json, hb waits for the task to end, and then prints only its record. The
 record has the last 4 KiB of stdout and of stderr. If these excerpts may be
@@ -238,7 +239,8 @@ The first ^C cancels the task, and hb waits until the task has ended. A second
 cluster by then, the task may keep running. After one ^C or two, hb dies of
 SIGINT (exit code 130), so a bash script that called hb stops too.
 
-Other signals do not cancel the task. After SIGTERM or SIGHUP, hb exits 125. If
-hb writes to a closed pipe, as in "hb run -- yes | head -1", it exits 141. ^Z
-suspends hb alone. To end a task that is still running, look up its ID with
-"hb tasks", and then use "hb tasks cancel".`
+Other signals do not cancel the task. After SIGTERM or SIGHUP, hb exits 125.
+Under nohup, hb ignores SIGHUP. If hb writes to a closed pipe, as in
+"hb run -- yes | head -1", it exits 141. ^Z suspends hb alone. To end a task
+that is still running, look up its ID with "hb tasks", and then use
+"hb tasks cancel".`

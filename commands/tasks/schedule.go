@@ -73,11 +73,11 @@ Examples:
 	}
 }
 
-const patternHelp = `A SCHEDULE may be a pattern with *, ? or [...], in quotes. hb prints the name of
-each schedule that it has actually changed. You can use that list to undo the
-change later. Each name or pattern must match a schedule; otherwise hb changes
-nothing and exits 66. If a schedule exists but cannot be changed, hb says so and
-continues with the others.`
+const patternHelp = `A SCHEDULE may be a pattern with *, ? or [...], in quotes. For a pattern, hb
+prints the name of each schedule that it has actually changed. You can use that
+list to undo the change later. Each name or pattern must match a schedule;
+otherwise hb changes nothing and exits 66. If a schedule exists but cannot be
+changed, hb says so and continues with the others.`
 
 const scheduleHelp = `A schedule submits a task each time it is due. The cluster records each
 submission in its log, so no run is repeated or lost when the leader changes.

@@ -76,9 +76,11 @@ even if you are an administrator.
 
 agreed-down fires when a member is down. It does not fire for a restart that
 takes less than five minutes. To react only to certain causes, list them, as in
-agreed-down:crash,unreachable; hb help events explains each cause. A member may
-come back and then go down again within 10 minutes. To spare you repeated
-alarms, hb then fires the event only if the member stays down.
+agreed-down:crash,unreachable; hb help events explains each cause.
+
+A member on a bad network may come back, and then lose its connection again
+within 10 minutes. To spare you repeated alarms, hb then fires the event only if
+the member stays down.
 
 No event fires while the cluster has no majority.
 
@@ -91,9 +93,9 @@ LISTS
 With --each FILE, every run of the schedule is a list (see hb help run). hb
 reads FILE when you add the schedule, and the cluster keeps its lines. If each
 run needs different lines, schedule a command that pipes them to hb submit, as
-in the second example. That command runs as the user hb, who may not submit
-tasks by default. To allow it, write submit = ["*", "hb"] under [socket] in
-hb.toml.
+in the second example. That command normally runs as the user hb, who may not
+submit tasks by default. To allow it, write submit = ["*", "hb"] under [socket]
+in hb.toml.
 
     hb schedule add hosts @daily --each hosts.txt -- ping -c 1 {}
     hb schedule add music @hourly -- sh -c 'cd /srv/in && ls *.wav |

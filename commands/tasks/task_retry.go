@@ -60,9 +60,9 @@ mem=32G keeps the task's gpu=1. The value 0 removes a reservation or a limit, as
 in --need gpu=0, --time-limit 0 or --parallel 0.
 
 For a task with elements (--each, --array or --all), --failed runs only the
-elements that did not succeed or never started. hb skips an element whose member
-does not answer, because the element may still be running there. If there is
-nothing to run again, hb exits 1.
+elements that did not succeed or never started. If the result of an element is
+unknown because its member was lost, the element may still be running there. hb
+skips such an element. If there is nothing to run again, hb exits 1.
 
 --only runs the elements that you list, even if they have succeeded. Use it when
 their files are lost.
@@ -77,7 +77,8 @@ If you retry a run of a schedule, the retry counts as a run of that schedule,
 too. It does not count if you give --only without --failed.
 
 With --failed, hb also avoids members that may have caused the failures. For a
-single task, hb avoids the member where it failed. For a task with elements, hb
-checks whether most failures happened on a few members. If so, the elements wait
-up to ten minutes for a slot elsewhere, and after that they run on any member.
-They do not wait if all other members are down or drained.`
+single task, hb prefers a member other than the one where the task failed. For a
+task with elements, hb checks whether most failures happened on a few members.
+If so, the elements wait up to ten minutes for a slot elsewhere, and after that
+they run on any member. They do not wait if all other members are down or
+drained.`

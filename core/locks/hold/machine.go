@@ -12,7 +12,8 @@ const (
 	// retryAfter is the pause before the lock is asked for again.
 	retryAfter = time.Second
 	// AnswerLimit is how long a holder that does not wait for a taken lock waits for the
-	// node's answer, unless its lease or Options.Timeout asks for more.
+	// node's answer, unless its lease or Options.Timeout asks for more. It then releases its
+	// session, which takes lease.AnswerWithin if the node hangs. The help of hb lock gives the sum.
 	AnswerLimit = 30 * time.Second
 	// Overtime is the grace period after Options.WaitLimit. It bounds the wait for the node's
 	// first answer, and for an address that is in use.
