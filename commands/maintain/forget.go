@@ -60,8 +60,8 @@ on the member's disk. Machines that have yet to join need another token (hb
 token create). hb also lists the tokens that are still valid. Check that list,
 because the removed member may have created some of them.
 
-The machine may have left already, or --forget-after may have removed it. In
-that case hb does not revoke the token, but prints a command with which you can.
+If the machine has already left, or --forget-after has removed it, hb does not
+revoke its token. Instead, hb prints the command that revokes it.
 
 The member's disk still holds keys, so wipe it. If someone may have read the
 disk, give the cluster's secrets new values (hb help keys). If the member was

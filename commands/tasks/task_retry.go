@@ -70,8 +70,9 @@ their files are lost.
 The elements of a retry get new IDs, counted from 1. For example, if you retry
 only element 7, its new ID is NEWID.1. Everywhere else it is still number 7: in
 HB_ARRAY_INDEX, in {#}, and in the name of the directory that hb fetch creates.
-With --each, it also gets the same line as before. "hb tasks show NEWID" has
-each element's line or array number in the column ITEM.
+With --each, the retried element gets the same input line as before. In
+"hb tasks show NEWID", the column ITEM shows that line. For an array, it shows
+the element's original number.
 
 If you retry a run of a schedule, the retry counts as a run of that schedule,
 too. It does not count if you give --only without --failed.
