@@ -22,8 +22,8 @@ Each node has one list of problems. A problem has a code that never changes, a s
 
 The remedy that is most likely to help comes first. If a remedy has a colon, the
 text after the first colon is a command that you can paste. The time after
-"since" is when the problem began. For some problems it is only the time when
-this node first noticed them, so it changes when the node restarts.
+"since" is when the problem began. For some problems, hb knows only when this
+node first noticed them. Their "since" therefore changes when the node restarts.
 
 A problem is **critical** if the cluster or a service has stopped. It is a **note** if it does no harm yet. All other problems are **warnings**.
 
@@ -39,10 +39,10 @@ one line.
 :   show the current list. In JSON output, **hb status** and **hb top** have the list under the key "problems". The list does not change the exit code of these commands.
 
 **hb check**
-:   sets its exit code by the worst problem. To silence a warning, give **--warning** *CODE*= with nothing after the equals sign. To turn a note into a warning, give **--warning** *CODE*=0. Some entries below name a figure. For example, member-dead has the figure "dead", the number of dead members. For such a problem, the range that you allow for the figure decides the severity. Problems that share a figure are silenced together. Silencing a problem does not silence a consequence that has another figure.
+:   sets its exit code by the worst problem. To silence a warning, give **--warning** *CODE*= with nothing after the equals sign. To turn a note into a warning, give **--warning** *CODE*=0. Some entries below name a figure. For example, member-dead has the figure "dead", the number of dead members. For such a problem, the severity depends on whether the figure is within the range that you allow. With **--warning** dead=1, one dead member is accepted, and two cause a warning. Problems that share a figure are silenced together. If you silence a problem, its consequences can still cause a warning, unless they share its figure. For example, if you silence schedule-failed, you still get a warning when the failing schedule becomes overdue.
 
 **hb doctor**
-:   shows the list, and adds what it finds by examining the machine and its network. In its output, a problem's code is called the ID. It shows member-dead and member-unfit even when they are only consequences of no-quorum and disk-full.
+:   shows the list, and adds what it finds by examining the machine and its network. It shows member-dead even as a consequence of no-quorum, and member-unfit even as a consequence of disk-full. In its output, a problem's code is called the ID.
 
 **GET /v1/problems**
 :   returns the list; see **hb-api**(7).
@@ -54,9 +54,10 @@ the journal
 :   gets a line "problem *CODE*: ..." when a problem begins, and "resolved *CODE*: ..." when it ends. **systemctl status hb** shows the worst problem.
 
 A node updates these metrics and its journal every 5 to 15 s, depending on the
-cluster's size and load. A problem of the whole cluster must last for two updates to reach
-the journal, so a short election does not appear there. In a cluster of more
-than 16 members, only the voters log and count problems of individual tasks.
+cluster's size and load. The node writes a problem of the whole cluster to the
+journal only if it finds the problem in two updates in a row. A short election
+therefore does not appear there. In a cluster of more than 16 members, problems
+of individual tasks appear only in the journals and metrics of the voters.
 
 A node older than hb 0.5 does not report a faulty configuration, a slow disk or a lack of processor time.
 
@@ -70,7 +71,7 @@ func problemsPage() string {
 		problems.Cluster: "PROBLEMS OF THE CLUSTER\nEvery member shows these problems, as far as it knows of them.",
 		problems.Local:   "PROBLEMS OF ONE NODE\nOnly the affected node shows these problems, so monitor every member.",
 		problems.Job:     "PROBLEMS OF JOBS\nThese problems do not change the HEALTH that **hb status** prints. **hb doctor** shows them as notes. Tasks, schedules and locks are checked only while the cluster has a leader.",
-		problems.Advice:  "ADVICE\n**hb status** shows these problems as notes, and **hb doctor** as warnings. The journal, **hb top** and the summary line of **hb check** leave them out. **hb members** shows only one of them, member-suspect.",
+		problems.Advice:  "ADVICE\n**hb status** shows these problems as notes, but **hb doctor** shows them as warnings. The journal, **hb top** and the summary line of **hb check** leave them out. **hb members** shows only one of them, member-suspect.",
 	} {
 		fmt.Fprintf(&b, "# %s\n\n", heading)
 		for _, k := range problems.Kinds {
