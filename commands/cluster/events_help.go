@@ -5,7 +5,8 @@ import "hb/commands/call"
 const eventsHelp = `Prints events as they happen, one per line: time, kind, subject and detail. With
 --since or --until, hb prints past events, oldest first, and then exits. Add -f
 to continue with new events. If the node restarts, hb resumes where it left off.
-It does not repeat any event that is recorded in the cluster's log.
+A restarted node reads the cluster's log again, but hb does not print the events
+in that log a second time.
 
 ` + call.TimeHelp + `
 
@@ -17,8 +18,9 @@ one line for all of them:
     hb events --since yesterday --brief
 
 A node keeps the last 5,000 to 10,000 events about tasks and values, in memory
-only. This group includes schedule-fired and schedule-skipped. All other events
-stay on disk for 30 days, up to a limit of 4 MiB (about 25,000 events).
+only. The kinds schedule-fired and schedule-skipped count as events about tasks.
+All other events stay on disk for 30 days, up to a limit of 4 MiB (about 25,000
+events).
 
 KINDS OF EVENTS
 
@@ -55,8 +57,9 @@ KINDS OF EVENTS
 If some of the events that you asked for may be missing, hb prints an event of
 the kind "gap". --kind does not filter it out.
 
-To start a schedule on an event, you may need a different name for that event:
-schedule-failed becomes failing:NAME, for example. See hb help schedule add.
+An event can also start a schedule, but hb schedule add --event has its own
+names for some kinds. For example, write failing:NAME instead of
+schedule-failed. See hb help schedule add.
 
 The detail of an agreed-down event says why the member is down:
 
@@ -77,8 +80,8 @@ An admin event says which user changed what. These actions cause one:
     setting, pausing or removing a schedule
 
 --kind admin also shows who has drained, resumed or removed a member. The
-cluster remembers the last thousand of all these actions. So any node can print
-them, even those from before it started:
+cluster remembers the last thousand actions that --kind admin shows. So any node
+can print them, even if they happened before that node started:
 
     hb events --kind admin --since 0
 
@@ -93,7 +96,7 @@ event on stdin as JSON, its kind in HB_EVENT_KIND, and its subject in
 HB_EVENT_SUBJECT. If CMD fails, hb runs it again after a second. The pause
 doubles with each further failure, up to a minute. Later events wait meanwhile.
 
---cursor-file FILE lets you restart this command without missing events. hb
+--cursor-file FILE lets you restart hb events without missing anything. hb
 creates FILE if needed, and notes there which event it handled last. After a
 restart, hb catches up on all later events that the node still has. CMD can get
 an event twice if hb is stopped just before it updates FILE.

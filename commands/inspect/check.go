@@ -66,8 +66,8 @@ To remove a default range, put nothing after the equals sign. For example,
 reports two or more as critical.
 
 --prometheus prints the same figures for node_exporter's textfile collector. The
-node's own metrics have more detail, but only hb check can report that the node
-is down.
+metrics that the node itself serves (see [metrics] in hb.toml) have more detail,
+but only hb check can report that the node is down.
 
 hb check follows the conventions of monitoring plugins. A timeout without a unit
 is in seconds, and -V prints the version. Both --help and -V exit with code 3.

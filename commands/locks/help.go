@@ -16,7 +16,8 @@ free, you get it, no matter how short the -w time is.
 
 If hb itself fails, it exits 125. It also exits 125 if the node or the cluster
 does not answer. Even with -n or -w 0, hb waits up to 35 seconds for that
-answer. With -w DURATION, it waits up to DURATION plus five seconds.
+answer. If -w gives a DURATION above 0, hb waits for the answer up to DURATION
+plus five seconds.
 
 If you wait for more than a second, hb says so and names the member that holds
 the lock. Without a terminal, this message comes after ten seconds.
@@ -69,12 +70,13 @@ TERMINALS AND SIGNALS
 
 On a terminal CMD behaves as under flock(1). It gets ^C and ^Z, and you can pipe
 its output into a pager. If you suspend CMD with ^Z, you keep the lock, because
-the node goes on renewing the lease. But with --via, the lease runs out.
+the node goes on renewing the lease. But with --via, the node does not renew the
+lease for you, so ^Z lets the lease run out.
 
 hb forwards SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGABRT,
 SIGALRM, SIGPWR and SIGWINCH to CMD and its process group. Under nohup, CMD
-ignores SIGHUP. It likewise ignores SIGINT or SIGQUIT if hb was started with
-that signal ignored.
+ignores SIGHUP. If hb was started with SIGINT or SIGQUIT ignored, CMD ignores
+that signal, too.
 
 CMD may leave background processes behind when it exits. hb ends those that are
 still in CMD's process group, and says so. A daemon has left that group, so it
@@ -103,10 +105,10 @@ A SHARED ADDRESS (VIRTUAL IP)
 With --address, the machine that holds the lock adds ADDRESS to its interface.
 It announces the address by ARP, or by neighbour advertisements for IPv6. If you
 give --address several times, all the addresses move together. Normally, choose
-an address in the interface's own subnet. For any other address, write /32 or
-/128, and make your network route it to that interface. On every machine that
-may take the address, run a command like this one as root, in a unit with
-Restart=always:
+an address in the interface's own subnet. For an address outside that subnet,
+write ADDRESS/32 (ADDRESS/128 for IPv6), and make your network route the address
+to the interface. On every machine that may take the address, run a command like
+this one as root, in a unit with Restart=always:
 
     hb lock web --address 10.0.0.9/24@eth0 --check "curl -fs localhost/health"
 
@@ -140,7 +142,8 @@ gives up after two failed checks, and exits 125.
 hb splits the check at spaces, and runs it without a shell. But if the check has
 a shell operator as a separate word, hb runs it with sh -c. These operators
 count: | || & && ; < > >> 2> 2>> 2>&1 >&2 and a leading "!". A $VARIABLE or a
-quote is not enough: hb passes it on unchanged, and warns.
+quote does not make hb use a shell: hb passes it to the program unchanged, and
+warns.
 
 Do not use ps and grep to test whether CMD is running. They always find a match,
 because hb's own command line contains CMD.
@@ -163,13 +166,13 @@ itself, hb stops waiting for the lock and exits 125.
 
 A STANDBY THAT MUST BE READY
 
-Use --ready to keep a replica that has fallen behind from taking over. The flag
+Use --ready so that a replica cannot take over if it has fallen behind. The flag
 names a check that runs every second while this machine waits for the lock.
 Write the check so that it succeeds when the replica has caught up. While the
 check succeeds, this machine counts as ready.
 
 When the holder stops, the lock goes to a member that was ready at that moment.
-Apart from those members, only the previous holder may get the lock. This rule
+The only other member that may get the lock is the previous holder. This rule
 still holds after the whole cluster has been switched off and on again. A lock
 that has never been held goes to whoever asks first.
 
@@ -177,9 +180,10 @@ A member stays ready for five seconds after its check has begun to fail. So a
 failover can lose the last five seconds of writes, or a little more if the check
 is slow.
 
-Write the check so that it keeps succeeding while the holder's CMD shuts down.
-Otherwise, if the shutdown takes more than five seconds, the standby is no
-longer ready when the lock becomes free.
+Write the check so that it keeps succeeding while the holder's CMD shuts down,
+although that CMD may no longer answer queries. If the check fails during a
+shutdown for more than five seconds, the standby is no longer ready when the
+lock becomes free.
 
 If neither the previous holder nor a ready member is waiting, nobody gets the
 lock, and hb check reports a critical problem. Bring one of these members back.
@@ -197,10 +201,10 @@ machine, because only the current holder acts on it. Every two seconds the
 holder checks whether NODE is waiting for the lock. If so, the holder ends CMD
 and releases the lock. With --ready, NODE must also be ready.
 
-If the service fails on NODE, the lock may return to the old holder. When that
-happens within two minutes, the holder waits 30 seconds and tries NODE once
-more. If NODE fails again, the holder prints a warning and keeps the lock. You
-can still move the lock with --move.
+If the service fails on NODE, the lock may return to the old holder. If the lock
+returns within two minutes of going to NODE, the holder waits 30 seconds and
+tries NODE once more. If NODE fails again, the holder prints a warning and keeps
+the lock. You can still move the lock with --move.
 
 --move NODE moves the lock by hand. NODE must already be waiting for the lock.
 The holder ends CMD, and your command returns once NODE has the lock. The move

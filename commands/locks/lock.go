@@ -148,8 +148,9 @@ them:
 
 If the node stops leading while CMD runs, hb ends CMD and all processes that CMD
 has started, and exits 125. These processes get SIGTERM first, and then SIGKILL.
-That takes at most twelve seconds, and the new leader does not start CMD until
-it is done. For the lease, HB_FENCE and --service, see hb help lock.
+They are all gone within twelve seconds. The new leader does not start CMD until
+they are gone, because the old leader still holds a lock. For that lock's lease,
+and for HB_FENCE and --service, see hb help lock.
 
 With --wait, hb waits until this node is the leader, and then runs CMD. If the
 node is not running yet, hb waits for that, too. If the node stops leading, hb

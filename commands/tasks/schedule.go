@@ -84,7 +84,7 @@ submission in its log, so no run is repeated or lost when the leader changes.
 
 While the cluster has no majority, no schedule runs. Afterwards, --catch-up and
 --within decide whether a schedule makes up for the runs that it has missed. If
-they do not allow a late start, the missed run counts as a failure.
+these flags do not allow a late start, the missed run counts as a failure.
 
 After such an interruption, many schedules may be late at once. To avoid a burst
 of load, hb starts the late runs a few seconds apart. Runs that are less than a

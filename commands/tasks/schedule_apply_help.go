@@ -31,15 +31,15 @@ are UTC. The key "command" is either a list of words, or one line for /bin/sh:
     command = "df -h / | logger -t disks"
 
 With the key "each", {} stands for the current line of the list. This is safe
-even in a shell command, because the shell never runs that line as code.
+even in a shell command, because the shell never runs the list's lines as code.
 
 Instead of the key "command", you can write task = "NAME" for a named task, or
 script = "FILE". To pass arguments to either, add args = ["ARG"]. To supply
 standard input, add stdin = "TEXT".
 
 The paths of scripts and other files to send are relative to the directory of
-FILE. Like git, hb keeps each file's contents and executable bit, but not its
-other permissions or its timestamps.
+the TOML file. Like git, hb keeps each file's contents and executable bit, but
+not its other permissions or its timestamps.
 
 REPLACING AND REMOVING SCHEDULES
 
@@ -50,11 +50,14 @@ By default, a schedule stays in the cluster when you delete it from the file. To
 change that, give the file the key "group". Its schedules then belong to that
 group, and hb removes them once they are no longer in the file. A schedule
 belongs to at most one group. With owners_only = true in hb.toml, hb never
-removes the schedules of other users. hb refuses a file without any schedule.
+removes the schedules of other users. hb refuses a file without any schedule, so
+you cannot empty a whole group by accident.
 
-A schedule from an imported crontab may have the key replaces = ["NAME"]. NAME
-is what an earlier import may have called the same job. hb removes the schedule
-NAME, so that the job does not run twice. But if NAME is in a group, it stays.
+A schedule from an imported crontab may have the key replaces = ["NAME"]. This
+key lists the names that an earlier import, such as one without --group, may
+have given to the same job. If the schedule NAME exists, hb removes it, so that
+the job does not run twice. But the key never removes a schedule that is in a
+group.
 
 CHECKING AND EXPORTING
 

@@ -78,9 +78,9 @@ agreed-down fires when a member is down. It does not fire for a restart that
 takes less than five minutes. To react only to certain causes, list them, as in
 agreed-down:crash,unreachable; hb help events explains each cause.
 
-A member on a bad network may come back, and then lose its connection again
-within 10 minutes. To spare you repeated alarms, hb then fires the event only if
-the member stays down.
+hb spares you repeated alarms about a member on a bad network. If the member
+comes back but loses its connection again within 10 minutes, agreed-down does
+not fire a second time, unless the member then stays down.
 
 No event fires while the cluster has no majority.
 

@@ -52,7 +52,8 @@ apply the resulting file. For a personal crontab, also give --user NAME.
 A job's variables and input may contain passwords. If the job becomes a named
 task, they go into the --tasks file, and only the file's owner can read them.
 But if the job has no user, they go into the schedule, where other users can
-read them. See the key "owners_only" in hb.toml(5).
+read them. To hide the variables from other users, set owners_only = true (see
+hb.toml(5)).
 
 BACKGROUND PROCESSES
 
@@ -77,12 +78,13 @@ file. To have old schedules removed automatically, use the same --group each
 time you import that crontab. Give each crontab its own group. Identical lines
 in two crontabs then become two schedules.
 
-The jobs of a system crontab are named after the file instead. For example, the
-jobs of /etc/cron.d/db are called db, db-2, and so on. With --on, the names also
-include the machine. These jobs form a group automatically, so importing the
-file again replaces them. Use the same --tasks file each time, so that unchanged
-lines keep their numbers. With --group or --keep-users, the jobs get names with
-checksums, as above.
+The jobs of a system crontab are named after the file, not after their programs.
+For example, the jobs of /etc/cron.d/db are called db, db-2, and so on. With
+--on, the names also include the machine. The jobs of one system crontab form a
+group automatically, so importing that crontab again replaces them. Use the same
+--tasks file each time, because hb reads the earlier names from it. An unchanged
+line then keeps its name, such as db-2, even if you add or remove other lines.
+With --group or --keep-users, the jobs get names with checksums, as above.
 
 Examples:
 

@@ -34,8 +34,8 @@ the node is cut off from the cluster, the value may be much older, and hb warns
 you on stderr. With --agreed, hb asks a majority of the voters for the current
 value.
 
-hb also asks a majority if this node has no copy of the log yet. If no majority
-answers, hb exits 106.
+If this node has no copy of the log yet, it knows no current values, so hb asks
+a majority even without --agreed. If no majority answers, hb exits 106.
 
 WATCHING A VALUE
 

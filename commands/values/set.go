@@ -46,10 +46,10 @@ command, so the secret must come from stdin or from a file:
 If you pipe a secret into hb and the input is empty, the command before the pipe
 has probably failed. So hb keeps the old secret, and exits 65.
 
-hb stores secrets encrypted, with a key that is in each member's data directory
-(see hb-keys(1)). So whoever has that directory can read the secrets. A snapshot
-does not contain the key. If you restore a snapshot on a machine that never was
-a member, you must set the secrets again.
+hb stores secrets encrypted. The encryption key is in each member's data
+directory (see hb-keys(1)). So whoever has that directory can read the secrets.
+A snapshot does not contain the encryption key. If you restore a snapshot on a
+machine that never was a member, you must set the secrets again.
 
 Two flags keep you from overwriting somebody else's change. --if-absent sets KEY
 only if it has no value yet. --if-index N sets KEY only if its index is still N.

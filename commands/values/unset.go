@@ -24,7 +24,7 @@ A program can keep a state machine in the cluster; see hb-library(7).
 "hb status" lists the state machines. With --state-machine, KEY is the name of a
 state machine, and hb deletes its checkpoint and all its commands. The running
 replicas of that state machine return to their initial state. Only a backup
-brings the data back. An event records who deleted it.
+brings the data back. An event records who deleted the state machine.
 
 Examples:
 
