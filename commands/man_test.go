@@ -29,7 +29,7 @@ func exitStatus() string {
 		text += "**" + c[0] + "**\n:   " + c[1] + "\n\n"
 	}
 	return text + "Commands that wait for a task (**run**, **submit --wait**, **tasks wait**) pass on the task's exit code. If a signal killed the task, the code is 128 plus the signal's number. If the result is unknown, the code is never 0.\n\n" +
-		"If you press ^C, these commands die of SIGINT, so a bash script that called them stops too. A shell shows that as exit code 130. If they write to a closed pipe, as with **head**, they exit 141.\n"
+		"If you press ^C, these commands die of SIGINT, so a bash script that called them stops too. A shell shows that as exit code 130. If one of these commands writes to a closed pipe, as when you pipe its output into **head**, it exits 141.\n"
 }
 
 const durationWords = "Write a *DURATION* like 500ms, 10s, 5m, 1h30m, 7d or 2w, both in flags and in hb.toml. A day always counts as 24 hours.\n\n"
@@ -59,7 +59,7 @@ You can name a socket with --socket, with HB_SOCKET, or in hb.toml. Otherwise a 
 `
 
 const viaWords = `# FROM ANOTHER MACHINE
-With --via, a command talks to the node of another machine through ssh. It has the rights of the user that you log in as:
+With --via, a command talks to the node of another machine through ssh. The command has the rights of the user that you log in as:
 
     hb --via alice@web1 members
     export HB_VIA=alice@web1
@@ -70,7 +70,7 @@ wrong machine if you have forgotten that HB_VIA is set:
 
     hb --via alice@web1 drain web1
 
-Input, output and files also go through ssh. hb must be installed on the remote machine. The first command opens a connection, which later commands reuse for ten minutes. **hb-relay**(1) shows how to limit an ssh key to this use.
+Input, output and files also go through ssh. hb must be installed on the remote machine. The first command opens a connection, which later commands reuse for ten minutes. **hb-relay**(1) shows how to restrict an ssh key so that it works only for --via.
 `
 
 const apiWords = "# LOCAL API\nThe node's socket speaks HTTP/1.1, and answers with the same JSON that --json prints. **hb-api**(7) lists the requests:\n\n" +

@@ -42,7 +42,7 @@ func simulateDetectorsCommand() *cli.Command {
 		Usage: "measure failure detectors and compare them with theory",
 		Description: `Crashes members of a simulated cluster, and compares what happens with theory.
 It measures how soon a crash is noticed, and how fast the news spreads. It also
-counts false suspicions and packets.
+counts packets and false suspicions.
 
 --detector, --nodes and --loss accept several values, separated by commas or in
 repeated flags; each combination gets a row.
@@ -87,8 +87,9 @@ should match the theory. For example, the detector "swim" then probes random
 members in synchronous rounds, as the SWIM paper assumes.
 
 With --pure, false suspicions can be too rare to count. The simulator then drops
-more packets than --loss asks for, and calculates the result for your loss rate
-from that. An asterisk in the column COUNT marks such an estimate.
+more packets than --loss asks for. From the false suspicions at this higher loss
+rate, it estimates how many your loss rate would cause. An asterisk in the
+column COUNT marks such an estimate.
 
 With --config FILE, hb reads "kind", "spread" and "period" from the section
 [detector] of FILE. Flags override these settings.

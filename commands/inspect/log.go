@@ -63,7 +63,7 @@ Examples:
 			Action: call.PlainAction(1, runAppend),
 		}, {
 			Name:  "status",
-			Usage: "show how far the log of each member is",
+			Usage: "show how much of the log each member has",
 			Description: `Asks each living member how much of the log it has. The columns are:
 
     COMMITTED  the last entry that the member knows to be committed
@@ -74,8 +74,8 @@ Examples:
 
 If a member does not answer within a second, its row shows the last values that
 it has reported. In a cluster of more than 50 members, hb shortens the table on
-a terminal. It then shows only the voters, and the members that are not alive or
-are furthest behind.
+a terminal. The short table has only the voters, the members that are not alive,
+and the members with the greatest LAG.
 
 Examples:
 

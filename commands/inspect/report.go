@@ -36,8 +36,8 @@ func ReportCommand() *cli.Command {
 		ArgsUsage: "[FILE|-]",
 		Description: `Writes a tar.gz file that you can give to whoever helps you with a problem. The
 file has the cluster's status, members, voters, log positions, events and
-metrics. It also has this machine's configuration, versions, facts from /proc,
-and hb's messages from the system journal.
+metrics. It also has this machine's configuration, hb's version, facts from
+/proc, and hb's messages from the system journal.
 
 hb prints a list of the contents. The default FILE is hb-report-HOST-TIME.tar.gz
 in the current directory. If FILE is "-", the report goes to stdout, and the
@@ -45,9 +45,9 @@ list to stderr.
 
 The report omits the arguments, environment, input, output and keys of tasks. It
 also omits join tokens, private keys, and the text of notes and log entries. In
-the journal, hb masks whatever looks like a password. The report does contain
-the names and addresses of members, and the names of tasks and tags. Read it
-before you send it.
+the copied journal messages, hb masks whatever looks like a password. The report
+does contain the names and addresses of members, and the names of tasks and
+tags. Read it before you send it.
 
 If no node is running, hb collects what it can, and the report lists what is
 missing.

@@ -18,10 +18,10 @@ PATH is a file or directory in the task's directory, or a pattern like '*.csv'.
 For example, if PATH is out/a, hb writes the file to out/a in your current
 directory. With --to DIR, hb writes it to DIR/a.
 
-Without PATH, hb normally copies all files. The exception is a task from
-"hb submit --fetch" without --wait, or a retry of such a task. For these, hb
-copies only the --fetch files, to the same places as hb run would. To get all
-files, give "." as PATH.
+Without PATH, hb normally copies all files. But if you submitted the task with
+"hb submit --fetch" and without --wait, hb copies only the --fetch files. It
+puts them where hb run would. A retry of such a task also gives you only the
+--fetch files. To get all files, give "." as PATH.
 
 TASKS WITH SEVERAL ELEMENTS
 
@@ -43,23 +43,25 @@ WHEN A FILE EXISTS ALREADY
 
 hb replaces an existing file only once the new file is complete and on disk. The
 file keeps its old permissions, ACL and extended attributes. But if the task's
-version is executable, hb adds u+x. A new file gets the permissions of the
-task's version, restricted by your umask. hb never deletes other files from a
-directory that it copies into.
+version is executable, hb adds u+x. A file that you did not have before gets the
+permissions of the task's version, restricted by your umask. hb never deletes
+other files from a directory that it copies into.
 
 hb keeps your file, and tells you, in these two cases:
 
     1. You sent the file with the task, and the task did not change it.
     2. The task did not succeed, and your file is newer than its version.
 
-If you gave a PATH, the second case can make hb exit 1, so that a script does
-not mistake your file for the task's result. --force replaces your file in both
-cases, and makes a backup.
+--force replaces your file in both cases, and makes a backup.
+
+If you gave a PATH other than ".", the second case is an error (exit code 1), so
+that a script does not mistake your file for the task's result. It is no error
+if you sent that file with the task.
 
 Even without --force, hb makes a backup if you have changed your file since you
 submitted the task. It also makes one if the task did not succeed, because the
-task's version may be incomplete. The backup is called NAME.~1~ (or has the next
-free number), and hb tells you about it.
+task's version may be incomplete. The backup is called NAME.~1~, or NAME.~2~ if
+that name is taken, and so on. hb tells you about each backup.
 
 If one fetch would write two different files to the same path, hb keeps the
 first, and reports an error for the second.
@@ -72,13 +74,13 @@ if results/logs is a link, hb writes nothing through it, and reports an error.
 As an exception, an element's directory, such as results/3, may be a link.
 
 If the task has left a symbolic link, hb copies it only if you also fetch what
-it points to. hb skips any other link and tells you, because a later fetch could
-write through that link.
+it points to. Otherwise hb skips the link and tells you, because a later fetch
+could write through that link.
 
 Skipping a link is normally not an error. But it is an error if the link points
 outside the task's directory. A link to a path like a/../b can count as outside,
-too, because hb cannot always tell where it leads. hb still copies the other
-files. To avoid the error, leave the link out with --exclude.
+too, because "a" may itself be a link to somewhere else. Despite the error, hb
+copies the other files. To avoid the error, leave the link out with --exclude.
 
 Examples:
 

@@ -25,7 +25,7 @@ func LogsCommand() *cli.Command {
 		Name:      "logs",
 		Usage:     "print the output of a task",
 		ArgsUsage: "ID|SCHEDULE|NAME",
-		Description: `Prints what a task has written so far, on any member and in all attempts. The
+		Description: `Prints what a task has written so far, in all attempts, wherever they ran. The
 task's stdout goes to stdout, and its stderr to stderr. With -f, hb keeps
 printing until the task ends. ^C stops the printing, never the task.
 
@@ -40,15 +40,15 @@ attempts of element N, give ID.N.
 
 The member that ran the task keeps the output for two weeks after the task has
 ended. To change that time, submit the task with --keep, or set "keep" under
-[output] in the member's hb.toml(5). If elements run on a worker, --keep cannot
-shorten the time for which the worker keeps their output.
+[output] in the member's hb.toml(5). On a worker, --keep cannot shorten that
+time for elements, as the worker does not learn when the whole task ends.
 
-Output may fill a tenth of a member's disk. Beyond that, or if the disk is
+Output may fill 10 % of a member's disk. Beyond that, or if the disk is
 nearly full, the member deletes old output early. It begins with the job that
 uses the most space; hb-design(7) has the rules.
 
-One attempt may use a quarter of the allowed space. If it prints more, hb keeps
-only the beginning and the end. If any output is missing, hb exits 125.
+One attempt may fill 2.5 % of the disk. If it prints more, hb keeps only the
+beginning and the end. If any output is missing, hb exits 125.
 
 If a task ran on a worker or has --replicate, its output is also copied to other
 members. You can then read the output while the task's machine is down or gone.

@@ -28,9 +28,10 @@ Other users can see CMD. By default they can also see what you pass with --env,
 (see hb help set).
 
 If CMD leaves processes behind, hb stops them and tells you. They get SIGTERM,
-and then SIGKILL after the grace period. A process that is still reading from a
-pipe, such as a logger, first gets 10 seconds to finish. To start a server that
-outlives its task, define a named task with keep_children = true in hb.toml(5).
+and then SIGKILL after the grace period. If a process is still reading from a
+pipe, as a logger does, hb gives it 10 seconds to finish before SIGTERM. To
+start a server that outlives its task, define a named task with
+keep_children = true in hb.toml(5).
 
 Setuid programs such as sudo and sendmail gain no privileges in a task. To
 change that, see "allow_setuid" in hb.toml(5).
@@ -44,7 +45,8 @@ that you have set:
 ` + taskopt.HereVariables + `
 
 To pass on any other variable, add --env NAME. If you combine --here with --need
-cpus=N, OMP_NUM_THREADS defaults to N, rounded up.
+cpus=N, OMP_NUM_THREADS defaults to N. A fraction is rounded up, so cpus=1.5
+gives 2.
 
 If your directory does not exist on the chosen member, hb tries up to three
 other members. By default tasks run as the user hb, who usually cannot write to
@@ -103,9 +105,9 @@ reserved. For a named task, HB_MEM and HB_CPUS never exceed the limits in its
 definition.
 
 CUDA_VISIBLE_DEVICES lists the task's GPUs, too. If the task has reserved none,
-this variable lists the GPUs that were free when the task started. hb uses
-CUDA's numbers for GPUs. If a machine has different kinds of cards, nvidia-smi
-may show other numbers.
+this variable lists the GPUs that were free when the task started. hb numbers
+the GPUs in the same order as CUDA does. If a machine has different kinds of
+cards, nvidia-smi may number them in another order.
 
 hb refuses a task that needs more than any member has. --dry-run shows what is
 reserved on each member. "hb tasks show ID" says why a task is waiting.
@@ -215,10 +217,10 @@ and the task continues. To end the task after some time, use --time-limit.
 
 OUTPUT
 
-If CMD prints faster than you read, its member buffers the output on disk. When
-that buffer is full, some output is lost (hb help logs has the limits). To lose
-nothing, give --no-truncate: hb then pauses CMD until you have caught up. If hb
-exits while CMD is paused, CMD resumes after half a minute.
+If CMD prints faster than you read, the member that runs CMD buffers the output
+on disk. When that buffer is full, some output is lost (hb help logs has the
+limits). To lose nothing, give --no-truncate: hb then pauses CMD until you have
+caught up. If hb exits while CMD is paused, CMD resumes after half a minute.
 
 If a task runs more than once, hb prints the output of every attempt, and
 announces each new attempt on stderr. To keep the earlier attempts out of
@@ -228,9 +230,9 @@ of each command.
 With --json, hb waits for the task to end, and then prints only its record. The
 record has the last 4 KiB of stdout and of stderr. If these excerpts may be
 incomplete, the key "tail_truncated" is true. With --all or --array, you get up
-to 1 MiB of stdout and stderr for each element. If an element printed more, its
-key "truncated" is true. If --timeout expires, hb prints the record with the
-output so far.
+to 1 MiB of stdout and 1 MiB of stderr for each element. If an element printed
+more, its key "truncated" is true. If --timeout expires, hb prints the record
+with the output so far.
 
 SIGNALS
 
@@ -241,6 +243,6 @@ SIGINT (exit code 130), so a bash script that called hb stops too.
 
 Other signals do not cancel the task. After SIGTERM or SIGHUP, hb exits 125.
 Under nohup, hb ignores SIGHUP. If hb writes to a closed pipe, as in
-"hb run -- yes | head -1", it exits 141. ^Z suspends hb alone. To end a task
-that is still running, look up its ID with "hb tasks", and then use
+"hb run -- yes | head -1", it exits 141. ^Z suspends hb, but not the task. To
+end a task that is still running, look up its ID with "hb tasks", and then use
 "hb tasks cancel".`

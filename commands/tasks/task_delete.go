@@ -14,13 +14,14 @@ func deleteCommand() *cli.Command {
 		Description: `Deletes a task that has ended, without waiting for it to expire. Every member
 deletes the task's record, output and result files. Files that you sent with
 --send are deleted a day later, unless another task uses them too. The cluster
-still remembers the task's --key for the usual time. Only the submitter or an
-administrator may delete a task.
+still remembers the task's --key until that key expires (see hb help submit).
+Only the submitter or an administrator may delete a task.
 
 If the task has printed a password, change that password. Deleting the task is
 not enough, because traces stay on disk until hb rewrites its replicated log and
-its directory journal/. These traces are the command, and the last 4 KiB of
-stdout and stderr. Root can read them in the data directory.
+its notes on attempts (the directory journal/). These traces are the command,
+and the last 4 KiB of stdout and stderr. Root can read them in the data
+directory.
 
 A member or worker that is down deletes the task's data when it comes back. But
 a member that was away for long may miss the deletion. It then keeps the data

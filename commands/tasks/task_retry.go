@@ -71,11 +71,12 @@ The elements of a retry get new IDs, counted from 1. For example, if you retry
 only element 7, its new ID is NEWID.1. Everywhere else it is still number 7: in
 HB_ARRAY_INDEX, in {#}, and in the name of the directory that hb fetch creates.
 With --each, the retried element gets the same input line as before. In
-"hb tasks show NEWID", the column ITEM shows that line. For an array, it shows
+"hb tasks show NEWID", the column ITEM shows that line. For an array, ITEM shows
 the element's original number.
 
 If you retry a run of a schedule, the retry counts as a run of that schedule,
-too. It does not count if you give --only without --failed.
+too. The exception is a retry with --only but without --failed, because a few
+chosen elements do not show whether the whole run has succeeded.
 
 With --failed, hb also avoids members that may have caused the failures. For a
 single task, hb prefers a member other than the one where the task failed. For a

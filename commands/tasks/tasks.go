@@ -56,9 +56,9 @@ Examples:
 The code is 125 if the result is unknown, or if --timeout expires first. If the
 cluster has no leader, hb keeps waiting. ^C ends the waiting, never the task.
 
-If you give several tasks, hb waits for all of them. It then exits with the code
-of the first task that did not succeed. On a terminal, hb shows how many of a
-task's elements have ended.
+If you give several tasks, hb waits for all of them. If some did not succeed, hb
+exits with the code of the one that comes first on your command line. On a
+terminal, hb shows how many of a task's elements have ended.
 
 Examples:
 
@@ -72,10 +72,10 @@ submitted with --signal, hb sends that signal instead of SIGTERM, and only to
 the main process.
 
 To wait for the end of the task, use hb tasks wait. If the task had already
-ended without being cancelled, hb exits 1.
+ended without being cancelled, hb tasks cancel exits 1.
 
 --by USER cancels all open tasks of USER, and prints their IDs. If bob has
-retried a task of alice, the retry counts as a task of both users.
+retried a task of alice, both --by bob and --by alice cancel the retry.
 
 --by also cancels the current runs of the user's schedules, but the schedules
 keep submitting new runs. To stop that, use hb schedule pause.
