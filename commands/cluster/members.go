@@ -59,9 +59,9 @@ member.
 
 A machine is pending if it has run hb join, but its node has not contacted the
 cluster yet. Its name is reserved, and it becomes a member as soon as its node
-makes contact. To prevent that, remove it with hb forget. hb prints the names of
-pending machines below the table, and lists them with --status pending. In JSON
-they are under the key "pending".
+makes contact. To keep a pending machine out, remove it with hb forget. hb
+prints the names of pending machines below the table, and lists them with
+--status pending. In JSON they are under the key "pending".
 
 The table lists workers after the members, with the role "worker" and their
 POOL. A worker chooses its own name and tags, so a script could mistake it for a

@@ -48,8 +48,9 @@ after ten minutes. To change that time, create the join token with
 --forget-after.
 
 A worker that cannot reach a leader keeps trying for ten minutes, or for an hour
-if it is running tasks. Then it ends its tasks, cleans up and exits 69. A token
-with a long --down-after extends these times; see hb-workers(7).
+if it is running tasks. Then it ends its tasks, cleans up and exits 69. If its
+token has --down-after, the worker keeps trying for at least that time plus a
+minute; see hb-workers(7).
 
 With --idle-exit, a worker exits 0 once it has had no task for DURATION. But it
 first waits until the members have copies of its results. An ephemeral worker

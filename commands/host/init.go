@@ -23,8 +23,8 @@ day. Give it to hb join on the other machines. Anyone who has a token can join,
 so protect it like a password. To get more tokens, run hb token create.
 
 Run hb init on one machine only; all others join. If you run it again on the
-same machine, it prints the same token and exits 0. If the data directory
-belongs to another cluster, it exits 65.
+same machine, it prints the same token and exits 0. If this machine's data
+directory belongs to a cluster that was created elsewhere, hb init exits 65.
 
 hb init also exits 65 on a machine that is a clone of another (see hb help
 node). To create a new cluster on a clone, add --new-machine. hb then moves the

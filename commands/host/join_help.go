@@ -7,8 +7,9 @@ created with --worker, this machine becomes a worker instead of a member (see hb
 help token create).
 
 To hide the token from other users of this machine, pass it on stdin (-), in a
-file (@FILE) or in HB_JOIN_TOKEN. An impostor cannot collect the token, because
-hb first checks that the member belongs to the right cluster.
+file (@FILE) or in HB_JOIN_TOKEN. A machine that only poses as a member cannot
+steal the token: before hb sends it, hb checks that the receiver belongs to the
+token's cluster.
 
 FINDING A MEMBER
 
@@ -17,8 +18,8 @@ hb join asks the seeds under [cluster] in hb.toml, or finds a member by
 broadcast and multicast.
 
 If no member answers, hb join fails at once. With --timeout it keeps trying for
-that long. This lets you set up all machines in parallel. --timeout 0 tries for
-ever.
+that long. So you can set up all machines in parallel, without waiting for the
+first member to start. --timeout 0 tries for ever.
 
 Workers can connect through an HTTP proxy, but members cannot. If a direct
 connection fails, a worker tries the proxy in HTTPS_PROXY, and respects
@@ -33,19 +34,19 @@ If the machine is already a member, hb join changes nothing and exits 0. If the
 machine has credentials but no member answers, hb warns that it could not
 confirm the membership, and also exits 0.
 
-A member must join again after the cluster has been restored from a backup. The
-same goes if all the members that it knew were replaced while it was away. hb
-then moves the machine's outdated log aside, and the machine joins under its old
-ID. You need not stop the node: it pauses during the join, and then continues by
-itself.
+A member must join again in two cases: if the cluster has been restored from a
+backup, or if all the members that it knew were replaced while it was away. hb
+join then moves the machine's outdated log aside, and the machine joins under
+its old ID. You need not stop the node: it pauses during the join, and then
+continues by itself.
 
 To change a worker's rights, such as its access to secrets, run hb join there
 with a new token. If the token is expired, used up or revoked, the worker keeps
-its present rights. hb join then warns and exits 0, so that a boot script can
-run it at every boot.
+its present rights. hb join then warns and exits 0, so that a script can safely
+run hb join at every boot.
 
-A member's certificate may expire while the machine is off. That needs no new
-join: the node renews the certificate by itself when it starts.
+If a member's certificate expires while the machine is off, you need not join
+again: the node renews the certificate by itself when it starts.
 
 If a forgotten machine joins again, it becomes a new member.
 
@@ -61,8 +62,8 @@ CLONED MACHINES
 On a machine that is a clone of another (see hb help node), hb join exits 65.
 Add --new-machine to make the clone a new member with its own keys. hb then
 moves the copied keys and data aside. It also removes the original's name and
-address from hb.toml. If that file was edited by hand, you must remove them
-yourself.
+address from hb.toml. If that file was edited by hand, you must remove the name
+and address yourself.
 
 hb does not detect every clone. If it has missed one, give both --new-machine
 and a new --name.

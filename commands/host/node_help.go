@@ -1,10 +1,11 @@
 package host
 
-const nodeHelp = `Runs a node in the foreground until it gets SIGTERM or SIGINT. If the node is
-the leader, it then hands that role to another member. It sends its tasks
-SIGTERM, and SIGKILL 30 s later if necessary. Finally it writes its data to disk
-and exits. The machine stays a member of the cluster. The interrupted tasks run
-again on other members. A task with --once is cancelled instead.
+const nodeHelp = `Runs a node in the foreground until it gets SIGTERM or SIGINT. On either signal
+the node shuts down. If it is the leader, it hands that role to another member.
+The node sends its tasks SIGTERM, and SIGKILL 30 s later if necessary. Finally
+it writes its data to disk and exits. The machine stays a member of the cluster.
+The interrupted tasks run again on other members. A task with --once is
+cancelled instead.
 
 A node reads hb.toml. It needs the credentials that hb init or hb join has
 written to its data directory. Without them it exits 78.
@@ -17,10 +18,10 @@ broadcasts to find other nodes. It ignores the default hb.toml and the default
 paths. By default it keeps its data in a temporary directory, and listens on a
 free port.
 
-A --dev node normally creates its own cluster. With --seed, it joins the cluster
-of that member instead. If you restart it with the same --data, it returns to
-its old cluster. Once the node is ready, it prints the line that tells a shell
-how to reach it:
+A --dev node normally creates its own cluster. If you name a member with --seed,
+the node joins that member's cluster instead. If you restart it with the same
+--data, it returns to its old cluster. Once the node is ready, it prints the
+line that tells a shell how to reach it:
 
     export HB_SOCKET=/tmp/hb-dev-1234567890/hb.sock
 
@@ -33,10 +34,10 @@ the runner. To restart the node without ending its tasks, for example for an
 upgrade, stop it with SIGUSR1. When the node starts again, it finds the tasks,
 their output and their results.
 
-If you do not start the node again, the tasks still run to completion. Under
-systemd you can end them with systemctl stop 'hb-tasks-*.scope'.
+If you do not start the node again, the tasks normally still run to completion.
+Under systemd you can end them with systemctl stop 'hb-tasks-*.scope'.
 
-In two cases the tasks do not run to completion. If the data directory is
+In two cases the tasks end early without their node. If the data directory is
 temporary or has been deleted, the tasks end as soon as the node exits. If the
 node has both --dev and --data, the tasks end a minute after it exits, unless
 you start it again.
@@ -48,12 +49,14 @@ PROBLEMS
 
 Some problems usually go away by themselves: the machine may have no IP address
 yet, or its clock may be years behind. In such cases the node waits instead of
-exiting. Its journal, systemctl status and hb status all show the reason. When
-the machine's address changes, the node tells the other members.
+exiting. Its journal, systemctl status and hb status all show the reason.
 
-A bug in hb may keep the node from applying an entry of the log. The node then
-prints the entry and a stack trace, and exits 65. It never skips the entry.
-hb-operations(7) describes how to recover from that.
+If the machine's IP address changes, the node tells the other members the new
+address by itself.
+
+If a bug in hb keeps the node from applying an entry of the log, the node prints
+the entry and a stack trace, and exits 65. It never skips the entry.
+hb-operations(7) describes how to get the cluster running again.
 
 CLONED MACHINES
 

@@ -20,17 +20,17 @@ If you cannot copy the directories, run hb recover --dry-run on each machine,
 and recover on the one that shows the highest TERM. If the terms are equal, take
 the highest ENTRY.
 
-None of the directories may be in use by a running node.
+Before hb recover reads a data directory, stop any node that is using it.
 
 If the directories of most voters have survived, you need no recovery: start
 those voters, and nothing is lost. hb therefore refuses to recover from them,
 unless you give --force.
 
-A cluster of one or two machines has a single voter anyway. On that voter, hb
+A cluster of one or two machines already has a single voter, so on that voter hb
 recover normally changes nothing. A single voter needs a recovery only if its
 disk was rolled back, for example to a VM snapshot. In that case, run hb recover
---force before you start the node. Otherwise hb could reuse old fencing tokens,
-or run a task with --once a second time.
+--force before you start the node. Without that recovery, hb could reuse old
+fencing tokens, or run a task with --once a second time.
 
 TASKS AND SCHEDULES
 
@@ -44,8 +44,9 @@ skip their missed runs. hb lists the tasks and schedules that are affected.
 
 THE OTHER MEMBERS
 
-Make sure that this machine's clock is correct before you recover. hb uses the
-current time to make new fencing tokens greater than all earlier ones.
+Make sure that this machine's clock is correct before you recover. New fencing
+tokens must be greater than all earlier ones, even those that the recovered log
+lacks, so hb derives them from the current time.
 
 The other members' logs may differ from the recovered log. The cluster therefore
 starts a new epoch, and refuses members whose log is from the old one. On each
@@ -66,15 +67,17 @@ token create on this machine. Then run hb join with that token on all other
 surviving members. The members keep their IDs, tasks and tags.
 
 --new-authority forces a new authority. Use it if someone may have read a
-voter's disk, or if hb check reports that no member has the key any more. Stop
-all other members first. Members that were forgotten stay out of the cluster.
+voter's disk, or if hb check reports that no member has the authority's key any
+more. Stop all other members first. Members that were forgotten stay out of the
+cluster.
 
 AN ENTRY THAT HB CANNOT APPLY
 
-A bug in hb may keep the nodes from applying an entry of the log. The nodes then
-stop, and print the number of that entry. First try another version of hb: if
-that version can apply the entry, you lose nothing. Otherwise stop all members,
-and give that number to --before on one voter (or on the single voter):
+If a bug in hb keeps the nodes from applying an entry of the log, they stop, and
+print the number of that entry. First try another version of hb: if that version
+can apply the entry, you lose nothing. Otherwise stop all members. Then, on one
+voter, give the entry's number to --before. This also works in a cluster with a
+single voter:
 
     hb recover --before 4711
 
@@ -86,7 +89,8 @@ again.
 Afterwards the cluster is paused, so that no task or schedule can trigger the
 bug again. Remove whatever caused the entry, such as a schedule, and then run hb
 resume --cluster. On the other members, run hb recover --rejoin as described
-above. They need hb 0.7 or later. See also hb-operations(7).
+above. To rejoin after --before, a member needs hb 0.7 or later. See also
+hb-operations(7).
 
 NEW HARDWARE
 
@@ -98,4 +102,4 @@ hb on the old hardware again, because both machines would have the same
 identity.
 
 If you have recovered the cluster or restored a snapshot on the new hardware,
-you can skip this step.`
+you need not run hb recover --same-machine.`

@@ -38,8 +38,9 @@ func SnapshotCommand() *cli.Command {
 		Description: `These commands make and restore backups of the cluster. A snapshot is one file
 with a checksum. It holds the cluster's state at one moment: members, tasks,
 schedules, locks, values and settings. It includes the input of every schedule,
-that is, the --send files and the --each list. It also includes up to 256 MiB of
-such input for open tasks, the smallest first.
+that is, the --send files and the --each list. It also includes the input of
+open tasks, up to 256 MiB in all. If there is more, hb saves the smallest files
+first.
 
 Examples:
 
@@ -58,10 +59,10 @@ The snapshot has every change that was committed before the command started. To
 be sure of that, hb asks a majority of the voters. If most voters are down, use
 --stale to save what this node knows.
 
-A snapshot may be partial. This happens if the input of open tasks exceeds 256
-MiB, or if this node cannot fetch some input files or old task records from
-other members. hb then saves the rest, and warns. If the previous snapshot in
-FILE may have the missing data, hb keeps it under a name like FILE.before-1.
+A snapshot is partial if the input of open tasks exceeds 256 MiB, or if this
+node cannot fetch some input files or old task records from other members. hb
+then saves the rest, and warns. If FILE holds an older snapshot that may have
+the missing data, hb keeps the older snapshot under a name like FILE.before-1.
 
 Examples:
 
@@ -123,8 +124,9 @@ The restored cluster starts a new epoch, and refuses members that still have
 their old log. On each of these members, run hb recover --rejoin to move that
 log aside.
 
-Make sure that this machine's clock is correct before you restore. hb uses the
-current time to make new fencing tokens greater than all earlier ones.
+Make sure that this machine's clock is correct before you restore. New fencing
+tokens must be greater than all earlier ones, even those given out after the
+snapshot, so hb derives them from the current time.
 
 A new machine does not have the key of the cluster's certificate authority. If
 you restore on a machine without that key, hb creates a new authority. Every

@@ -48,9 +48,9 @@ TEMPORARY MACHINES
 
 --forget-after is for machines that come and go, like those that a cloud starts
 and stops with the load. If a machine has joined with such a token and stays
-down for DURATION, the cluster removes it automatically. The token stays valid
-for other machines, whereas hb forget would revoke it. Choose a DURATION that is
-longer than a reboot takes.
+down for DURATION, the cluster removes it automatically. Unlike hb forget, this
+automatic removal does not revoke the token, so other machines can still join
+with it. Choose a DURATION that is longer than a reboot takes.
 
 The cluster does not remove a machine while it is a voter. It first moves the
 vote to another member. If no member can take the vote, the machine stays in the
@@ -71,13 +71,13 @@ A worker gets the tasks that are submitted with --pool POOL. If its token has
 --any-task, it also gets tasks without --pool. There are exceptions, because a
 worker is trusted less than a member. --any-task does not cover tasks with --on,
 --all, --user or --all-env. Nor does it cover hooks, tasks that an event has
-triggered, or hb copy. In any case a worker runs only what its own hb.toml
-allows.
+triggered, or hb copy. Whatever its token says, a worker runs only what its own
+hb.toml allows.
 
 Only a few hb commands work on a worker, and they apply only to the worker
 itself: status, check, doctor, members, wait ready, tag, drain, resume and
-leave. If the token has --values, hb get can also read those values. The same
-limits apply to hb commands inside a task.
+leave. If the token has --values PREFIX, hb get also works, for the keys that
+begin with PREFIX. The same limits apply to hb commands inside a task.
 
 To change a worker's rights, create a new token for the same pool, and run hb
 join with it on the worker.
@@ -107,8 +107,8 @@ Examples:
 its ID, or give the token itself. Machines that have already joined stay in the
 cluster; hb forget removes them.
 
-A machine may have joined with the token, but not have started its node yet.
-Revoking the token does not keep such a machine out. hb lists these machines on
+If a machine has joined with the token but has not started its node yet,
+revoking the token does not keep that machine out. hb lists such machines on
 stderr, so that you can remove them with hb forget.
 
 Examples:

@@ -44,8 +44,9 @@ that member can be reached for a join. With --token it also asks that member
 whether the token is valid.
 
 Some checks need root: reading the firewall rules, looking for duplicate IPv4
-addresses, and examining the files and processes of other users. If you are
-neither root nor the node's user, hb doctor lists the checks that it had to
+addresses, and examining the files and processes of other users. To check the
+node's configuration and data, it is enough to be the user that the node runs
+as. If you are neither that user nor root, hb doctor says which checks it had to
 skip.
 
 hb doctor rates each finding as ok, note, warn or bad, and exits 1 if any

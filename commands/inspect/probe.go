@@ -52,13 +52,14 @@ TESTING ALL LINKS
 --mesh makes all members, or the members that you name, probe each other at the
 same time. In the resulting table, each row is a sender and each column a
 receiver. If both directions work, the cell shows the round-trip time. Otherwise
-it says what happened to the sender's packets: "arrive", "lost", or "unknown" if
-neither member could tell. The cell also reports the loss of large packets, and
-any packet loss of 5% or more.
+it says what happened to the sender's packets: "lost", "arrive" (only the way
+back is broken), or "unknown" (neither member could tell). The cell also reports
+the loss of large packets, and any packet loss of 5% or more.
 
 Problems are listed below the table, and the exit code is 1 if there are any.
 Dead members are listed, but not tested. With --count, the table covers all
-rounds together. It is followed by a summary for each direction of each link.
+rounds together. After the table, hb then prints a summary for each direction of
+each link.
 
 With more than 16 members, hb prints a line for each member instead of the
 table. A terminal then shows only the members that lose packets. In a cluster of

@@ -21,9 +21,9 @@ func DrainCommand() *cli.Command {
 		Usage:     "give a member no new tasks, and wait until its tasks have ended",
 		ArgsUsage: "[NODE]",
 		Description: `Stops giving new tasks to the member NODE, and waits until its running tasks
-have ended. Without NODE, it drains this node. If that member is the leader,
-another member becomes leader. The member stays drained until you run hb resume,
-even across a restart.
+have ended. Without NODE, it drains this node. If you drain the leader, another
+member becomes leader. A member stays drained until you run hb resume, even
+across a restart.
 
 You can still send a task to a drained member with --on NODE. But tasks for
 several machines (--all, or --on web1,web2) skip the drained member, and hb
@@ -31,8 +31,8 @@ tells you so.
 
 With --kill-after, hb waits only for DURATION, and then ends the remaining
 tasks. These tasks run again on another member. A task with --once is cancelled
-instead. Once hb has had to end tasks, the member refuses even tasks with --on
-NODE, until you run hb resume.
+instead. If hb did end any tasks, the drain becomes stricter: until you run hb
+resume, the member does not even take tasks with --on NODE.
 
 If somebody is fetching files from the member, hb drain waits for that, too, for
 up to ten minutes. ^C ends the waiting, but the member stays drained.

@@ -39,8 +39,9 @@ If several members have the same name, hb forget refuses the name, and you must
 give the ID. hb removes a voter only if most of the remaining voters are alive.
 
 hb also refuses to remove a member that is alive. Type hb leave on that member
-instead. With --force, hb removes the member anyway, and its node stops. You
-also need --force for a member that is shutting down and still ending its tasks.
+instead. With --force, hb forget removes even a living member, whose node then
+stops. You also need --force for a member that is shutting down and still ending
+its tasks.
 
 TASKS
 
@@ -49,9 +50,9 @@ Tasks that were running on the member run again elsewhere, unless they have
 --all, the element for this member fails.
 
 If a new machine will take over the name, do not use hb forget. Instead, run hb
-join --replace on the new machine. Tasks that wait with --on NAME then run on
-the new machine. That does not apply to tasks for several machines (--all, or
---on web1,web2).
+join --replace on the new machine. Tasks that are waiting for the old member
+(--on NAME) then run on the new machine. But in a task for several machines
+(--all, or --on web1,web2), the element for the old member still fails.
 
 TOKENS AND KEYS
 
@@ -60,8 +61,9 @@ on the member's disk. Machines that have yet to join need another token (hb
 token create). hb also lists the tokens that are still valid. Check that list,
 because the removed member may have created some of them.
 
-If the machine has already left, or --forget-after has removed it, hb does not
-revoke its token. Instead, hb prints the command that revokes it.
+If you run hb forget for a machine that is already out of the cluster (after hb
+leave, or through --forget-after), hb does not revoke the machine's token.
+Instead, hb prints the command that revokes it.
 
 The member's disk still holds keys, so wipe it. If someone may have read the
 disk, give the cluster's secrets new values (hb help keys). If the member was

@@ -32,8 +32,9 @@ still read them after a rotation, so you need not set them again.
 
 A rotation does not protect the existing secrets, because an old key can still
 decrypt them. A forgotten machine has an old key, and so does anybody who has
-copied a member's data directory. To lock them out, rotate the key first. Then
-change the passwords themselves, and store the new ones with hb set --secret.
+copied a member's data directory. To lock out whoever has an old key, rotate the
+key first. Then replace each secret: for example, change the database's
+password, and store the new one with hb set --secret.
 
 hb keys is the same as hb keys list.
 

@@ -29,13 +29,13 @@ command before the announcement, the node stays a member.
 
 Before you run hb leave, fetch any results that you still need. When a member
 leaves, the output and files of its tasks go with it. They survive only if other
-members have copies. hb makes such copies for tasks with --replicate, and for
-all tasks on workers. If the leaving node holds copies for other machines, it
-passes them on to other members. It also waits for any hb run or similar command
-that is still reading results.
+members have copies. hb makes such copies for tasks with --replicate. If the
+leaving node is a worker, hb copies the results of all its tasks. If the leaving
+node holds copies for other machines, it passes them on to other members. It
+also waits for any hb run or similar command that is still reading results.
 
 The last voter cannot leave unless another member can take its vote. To dissolve
-the whole cluster, stop that node and move its data directory away.
+the whole cluster, stop the last voter's node and move its data directory away.
 
 If systemd runs the node as hb.service and you are root, hb leave also disables
 that unit. This keeps the next boot from starting a node that has no cluster. If

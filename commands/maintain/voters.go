@@ -31,9 +31,9 @@ survives the loss of one voter, and a cluster with 5 survives the loss of two.
 
 You choose the number of voters with hb voters set. The leader maintains that
 number, as long as there are enough members. When a voter has been down for ten
-seconds, the leader gives its vote to another member. That member must have been
-up for at least ten seconds. If there is no such member, the voter keeps its
-vote.
+seconds, the leader moves that voter's vote to another member. That member must
+have been up for at least ten seconds. If there is no such member, the voter
+keeps its vote.
 
 HOW THE LEADER CHOOSES THE VOTERS
 
@@ -41,8 +41,9 @@ The leader follows these rules. If two rules conflict, the earlier one wins.
 
     1. Temporary machines (--forget-after) must not hold a majority of the
        votes, because they may never come back. If necessary, a dead voter keeps
-       its vote to prevent that. Machines that you have promoted are exempt. So
-       is a cluster with too few permanent members.
+       its vote to prevent that. For this rule, a machine that you have promoted
+       counts as permanent. The rule does not apply if the cluster has too few
+       permanent members.
     2. Voters should be up. A voter that has lost its log is replaced at once.
     3. Members that you have promoted vote. Members that you have demoted do
        not vote.
@@ -68,8 +69,8 @@ an outage.
 
 A member counts as often down once its total reaches about nine hours. One night
 with the machine shut down can be enough for that. A crash adds at most eight
-hours, so it takes more than one crash. A member also counts as often down after
-three outages that are less than an hour apart.
+hours, so one crash alone is not enough. A member also counts as often down
+after three outages that are less than an hour apart.
 
 WHEN VOTES MOVE
 
@@ -77,8 +78,9 @@ Some moves are not urgent, such as those that spread the voters over the zones.
 The leader postpones such moves until all voters are working normally. It then
 moves at most one vote every ten seconds.
 
-A single voter normally keeps its vote until you ask for a move. But if it is a
-temporary machine, the leader moves the vote by itself.
+If the cluster has only one voter, that voter normally keeps its vote until you
+choose another voter, for example with hb voters promote. But if the only voter
+is a temporary machine, the leader moves the vote by itself.
 
 Before any change, the leader checks that it can reach a majority of the future
 voters. If the leader itself has to give up its vote, another voter becomes
@@ -112,8 +114,8 @@ Examples:
 				Description: `Gives a vote to the member NODE (a name or an ID), and waits until NODE votes.
 NODE must first have copied the log, and have been up for ten seconds. The
 number of voters stays the same, so another voter loses its vote. hb picks a
-voter that was not promoted. If a promoted voter goes down, another member takes
-its vote until it returns.
+voter that was not promoted. If a promoted voter goes down, another member votes
+in its place until the promoted one is back.
 
 Examples:
 
@@ -126,9 +128,9 @@ done. The leader will not make NODE a voter again. If NODE is the leader,
 another member becomes leader first.
 
 hb refuses if no other member can take the vote. With --force, NODE loses its
-vote anyway. The number of voters must be odd, so it normally falls by two. For
-example, if you demote a voter in a cluster of three members, the cluster is
-left with a single voter.
+vote anyway. The number of voters must be odd, so normally a second voter loses
+its vote, too. For example, if you demote a voter in a cluster of three members,
+the cluster is left with a single voter.
 
 Examples:
 
