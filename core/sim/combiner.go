@@ -107,20 +107,3 @@ func fitAnyLeader(spec *wire.Spec, resource string) {
 
 // isCombined reports whether a schedule is the combiner's.
 func isCombined(schedule string) bool { return slices.Contains(combine.ScheduleNames(), schedule) }
-
-// queuedRunTime is how long a run of the combiner may take, with the pauses between its retries.
-const queuedRunTime = 10 * time.Second
-
-// queuedRunWaits returns how long the open runs of the combiner's schedules need, of those that
-// wait for the run before them. After a clock has jumped ahead, --catch-up all leaves dozens.
-func (w *World) queuedRunWaits() (sum time.Duration) {
-	if w.referee.ledger == nil {
-		return 0
-	}
-	for _, t := range w.referee.ledger.OpenTasks() {
-		if _, waits := w.referee.ledger.EarlierRun(core.TaskID(t.Id)); waits && isCombined(t.Schedule) {
-			sum += queuedRunTime
-		}
-	}
-	return sum
-}

@@ -32,6 +32,7 @@ type crowd struct {
 	calm     bool // no member is drained any more
 	doing    map[int]string
 	tasks    []core.TaskID // submitted and acknowledged
+	lastOpen int           // the index of a task that was open when idle last looked
 	notes    int
 	values   valuers
 	counted  struct{ asked, answered, lost, refused int }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -143,46 +144,45 @@ func (w *World) rollingWaits() (sum time.Duration) {
 	return sum
 }
 
-// priorityWait returns how long the queued tasks may hold up a client's task of a lower priority.
-// After a clock has jumped ahead, --catch-up all can leave thousands in the queue.
-func (w *World) priorityWait() time.Duration {
-	if w.referee.ledger == nil {
-		return 0
-	}
-	queued := w.referee.ledger.QueuedTasks()
-	var levels int32
-	for _, id := range w.crowd.tasks {
-		t := w.referee.task(id)
-		if t == nil || ledger.IsFinal(t.Status) {
-			continue
-		}
-		for _, other := range queued {
-			levels = max(levels, other.Spec.Priority-t.Spec.Priority)
-		}
-	}
-	return time.Duration(levels) * dispatch.PriorityWorth
-}
-
 // idle says whether nothing is under way any more.
 func (w *World) idle() bool {
 	if len(w.crowd.doing) > 0 || len(w.referee.promises.open) > 0 {
 		return false
 	}
-	for _, id := range w.crowd.tasks {
-		if !ledger.IsFinal(w.referee.task(id).GetStatus()) {
+	// This is asked after every step, so the search begins at the task that was open last time.
+	for range w.crowd.tasks {
+		w.crowd.lastOpen %= len(w.crowd.tasks)
+		if !ledger.IsFinal(w.referee.task(w.crowd.tasks[w.crowd.lastOpen]).GetStatus()) {
 			return false
 		}
+		w.crowd.lastOpen++
 	}
 	return true
+}
+
+// awaitIdle runs the world until it is idle, or until the number of open tasks no longer falls.
+// A fixed time would not do: after a clock has jumped ahead, --catch-up all can leave thousands of
+// runs, which take turns on one member or one key and hold up the tasks of a lower priority.
+func (w *World) awaitIdle() {
+	for fewest := math.MaxInt; ; {
+		open := 0
+		if w.referee.ledger != nil {
+			open = w.referee.ledger.Open()
+		}
+		if open >= fewest || w.Err() != nil {
+			return
+		}
+		fewest = open
+		if w.advance(w.idle, patience+w.rollingWaits()) {
+			return
+		}
+	}
 }
 
 // finish checks what must hold once everything is healed and quiet: liveness
 // and agreement.
 func (w *World) finish() {
-	w.Until(w.idle, patience+w.rollingWaits()+w.queuedRunWaits())
-	if wait := w.priorityWait(); wait > 0 {
-		w.Until(w.idle, wait+patience)
-	}
+	w.awaitIdle()
 	w.eachEnded()
 	w.noLockIsLeft()
 	for _, client := range sortedKeys(w.crowd.doing) {
