@@ -197,6 +197,8 @@ func (n *Node) startWork() {
 // deposed ends it: whoever waits here is told to ask the next leader.
 func (n *Node) deposed() {
 	n.leading = false
+	delete(n.peers, n.self.ID) // only a leader keeps its own load up to date there
+	n.fitness.MembersChanged()
 	clear(n.voters.losing)
 	n.fitness.Deposed()
 	n.paths.Deposed()

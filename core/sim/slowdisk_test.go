@@ -192,3 +192,20 @@ func TestACandidateIsNotElectedBeforeItsTermIsOnDisk(t *testing.T) {
 		t.Errorf("the candidate is in term %d, want %d", got, term+1)
 	}
 }
+
+// A leader that is paused during a write first takes its disk for stalled, and then learns that
+// it has been deposed.
+func TestALeaderThatWasPausedDuringAWriteIsHealthyAfterwards(t *testing.T) {
+	t.Parallel()
+	w := startVoters(t, 392, 3)
+	leader := w.Leader()
+	w.StallDisk(leader, 6*time.Second)
+	w.Ask(leader, values.Set{Command: &wire.SetValue{Key: "x", Value: []byte("y")}})
+	pass(t, w, 10*time.Millisecond)
+	w.Pause(leader, 5*time.Second)
+	pass(t, w, 10*time.Second)
+	if w.Leader() == leader {
+		t.Fatal("the voter that was paused still leads")
+	}
+	reach(t, w, time.Minute, node.Condition{Kind: "healthy"})
+}
