@@ -91,6 +91,7 @@ func TestDatabasePairsKeepTheirCommits(t *testing.T) {
 		t.Skip("SKIPPED: the database pairs take long, so they are NOT tested in this run; scripts/soak databases does")
 	}
 	p := newPairs(t)
+	defer p.logJournals() // a cleanup would run after the machines have been switched off
 	for _, m := range p.machines[:2] { // a reload reaches primary and standby, and restarts neither
 		const server = "head -1 /var/lib/postgresql/15/main/postmaster.pid"
 		before := m.sh(server)
@@ -225,9 +226,10 @@ func newPairs(t *testing.T) *pairs {
 			}
 		}
 	}
+	defer p.logJournals()
 	ctx, cancel := context.WithCancel(context.Background())
 	var clients sync.WaitGroup
-	t.Cleanup(func() { cancel(); clients.Wait(); p.logJournals() })
+	t.Cleanup(func() { cancel(); clients.Wait() })
 	for _, db := range p.all {
 		start := "\nsystemctl enable --now " + db.name + " && systemctl add-wants hb-test.target " + db.name
 		p.machines[0].sh(db.prepare + start)
