@@ -34,7 +34,7 @@ If the machine is already a member, hb join changes nothing and exits 0. If the
 machine has credentials but no member answers, hb warns that it could not
 confirm the membership, and also exits 0.
 
-A member must join again in two cases: if the cluster has been restored from a
+A member can join again in two cases: if the cluster has been restored from a
 backup, or if all the members that it knew were replaced while it was away. hb
 join then moves the machine's outdated log aside, and the machine joins under
 its old ID. You need not stop the node: it pauses during the join, and then

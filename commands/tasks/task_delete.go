@@ -13,7 +13,7 @@ func deleteCommand() *cli.Command {
 		Name: "delete", Usage: "delete an ended task with its output and files", ArgsUsage: "ID", Action: call.PlainAction(1, runTaskDelete),
 		Description: `Deletes a task that has ended, without waiting for it to expire. Every member
 deletes the task's record, output and result files. Files that you sent with
---send are deleted a day later, unless another task uses them too. The cluster
+--send are deleted within a day, unless another task uses them too. The cluster
 still remembers the task's --key until that key expires (see hb help submit).
 Only the submitter or an administrator may delete a task.
 
