@@ -188,9 +188,12 @@ func (h *holder) setDeadline(f hold.Deadline) {
 
 // suspend stops this process, unless the command has been continued already.
 func (h *holder) suspend() {
-	if w := h.processes.running[hold.Command]; w == nil || !w.Suspend() || syscall.Kill(os.Getpid(), syscall.SIGSTOP) != nil {
+	w := h.processes.running[hold.Command]
+	if w == nil || !w.Suspend() {
 		h.answer(hold.Resumed{})
+		return
 	}
+	w.StopOwner()
 }
 
 // signaled passes a signal on to the command. Without one, it ends the holder.

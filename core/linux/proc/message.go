@@ -24,8 +24,9 @@ const (
 	opKill
 	opSuspend
 	opContinue
-	opSession // the argument is the session of a guarded tree
-	opDismiss // a guarded tree is gone
+	opSession   // the argument is the session of a guarded tree
+	opDismiss   // a guarded tree is gone
+	opStopOwner // the argument is the owner's process ID
 
 	// From the watchdog.
 	opStarted // the argument is the command's process ID

@@ -223,6 +223,17 @@ func TestASuspendedTreeIsFrozenAtItsDeadline(t *testing.T) {
 	w.Wait(func(Report) {})
 }
 
+func TestAnOwnerIsNotLeftStoppedBesideARunningCommand(t *testing.T) {
+	w, _ := startScattered(t, Command{}, "", "wait")
+	continued := make(chan os.Signal, 1)
+	signal.Notify(continued, syscall.SIGCONT)
+	defer signal.Stop(continued)
+	w.StopOwner() // as if fg had come just after Suspend
+	await(t, "this process is continued", func() bool { return len(continued) > 0 })
+	w.Kill()
+	w.Wait(func(Report) {})
+}
+
 func TestACommandThatCannotStartGivesItsErrno(t *testing.T) {
 	for want, c := range map[syscall.Errno]Command{
 		syscall.ENOENT: {Path: "/no/such"},

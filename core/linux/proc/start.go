@@ -228,6 +228,13 @@ func (w *Watchdog) Suspend() bool {
 	return ok && s.State == 'T'
 }
 
+// StopOwner has the watchdog stop this process, so that it follows a stopped command. If the
+// command is no longer stopped by then, this process gets SIGCONT right afterwards.
+//
+// A process cannot do that by itself: a shell's fg may come between its look at the command and
+// its SIGSTOP, and then nothing would continue it.
+func (w *Watchdog) StopOwner() { w.urge(opStopOwner, int64(os.Getpid())) }
+
 // Continue undoes Suspend, and lets the tree run.
 func (w *Watchdog) Continue() { w.urge(opContinue, 0) }
 

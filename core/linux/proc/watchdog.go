@@ -249,6 +249,8 @@ func (w *watchdog) obey(m message) {
 		w.interrupted = true
 	case opSuspend:
 		w.suspended = true
+	case opStopOwner:
+		w.stopOwner(int(m.arg))
 	case opContinue:
 		w.suspended = false
 		w.Tree.Cgroup.write("cgroup.freeze", "0")
@@ -257,6 +259,17 @@ func (w *watchdog) obey(m message) {
 		}
 		w.frozen = nil
 		w.signalGroup(unix.SIGCONT)
+	}
+}
+
+// stopOwner looks at the command only after it has stopped the owner, so that no fg is missed.
+func (w *watchdog) stopOwner(pid int) {
+	if os.Getppid() != pid { // the owner has died
+		return
+	}
+	send(pid, unix.SIGSTOP)
+	if s, ok := StatOf(w.pid); w.exited || !ok || s.State != 'T' {
+		send(pid, unix.SIGCONT)
 	}
 }
 
