@@ -30,8 +30,9 @@ hb logs. The node's own messages are in the system journal.
 
 Each line shows the entry's index, its term (a counter that rises with each
 election), its time and the change. The output starts at the oldest entry that
-this node still has, or at --from. It ends at the last entry that the node has
-applied. On a terminal, hb shortens each entry to three lines.
+this node still has, or at --from. The output ends with the newest entry that
+has taken effect on this node. On a terminal, hb shortens each entry to three
+lines.
 
 A node deletes old entries. If an entry that you ask for is gone, hb says so on
 stderr and continues. With --json, the first entry after such a gap has the key

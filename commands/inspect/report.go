@@ -44,10 +44,10 @@ in the current directory. If FILE is "-", the report goes to stdout, and the
 list to stderr.
 
 The report omits the arguments, environment, input, output and keys of tasks. It
-also omits join tokens, private keys, and the text of notes and log entries. In
-the copied journal messages, hb masks whatever looks like a password. The report
-does contain the names and addresses of members, and the names of tasks and
-tags. Read it before you send it.
+also omits join tokens, private keys, and the contents of the cluster's
+replicated log. In the copied journal messages, hb masks whatever looks like a
+password. The report does contain the names and addresses of members, and the
+names of tasks and tags. Read it before you send it.
 
 If no node is running, hb collects what it can, and the report lists what is
 missing.

@@ -247,7 +247,7 @@ var wrong = []row{
 		f.Node.Status.Health, f.Node.Status.Plight, f.Node.Status.ToDo = "no-quorum", new("of the 3 voters 2 are needed"), new("start b")
 	}, false},
 	{"stress", Warn, "stress 950", "hb drain", func(f *Facts) { f.Node.Members.Members[0].Stress = new(950) }, false},
-	{"member-name", Warn, "the member at 10.0.0.3:7117 has the name of another: b", "set name under [node]", func(f *Facts) {
+	{"member-name", Warn, "the member at 10.0.0.3:7117 has the name of another: b", "node.name in hb.toml", func(f *Facts) {
 		all := f.Node.Members.Members
 		all[1].Agreed, all[2].Agreed, all[2].Name = new("up"), new("down"), "b"
 	}, false},
