@@ -55,8 +55,9 @@ Examples:
 			Name:      "append",
 			Usage:     "write a note to the replicated log",
 			ArgsUsage: "TEXT|-",
-			Description: `Writes TEXT (-: stdin), at most 64 KiB, as a note to the replicated log, and
-prints its index once a majority of the voters has it on disk.
+			Description: `Adds TEXT to the replicated log as a note. If TEXT is -, hb reads the note from
+stdin. A note can have up to 64 KiB. Once a majority of the voters has the note
+on disk, hb prints the note's index.
 
 Examples:
 

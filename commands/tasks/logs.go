@@ -40,8 +40,8 @@ attempts of element N, give ID.N.
 
 The member that ran the task keeps the output for two weeks after the task has
 ended. To change that time, submit the task with --keep, or set "keep" under
-[output] in the member's hb.toml(5). On a worker, --keep cannot shorten that
-time for elements, as the worker does not learn when the whole task ends.
+[output] in the member's hb.toml(5). But a worker keeps the output of a list or
+an array for at least its own "keep", even if --keep is shorter.
 
 Output may fill 10 % of a member's disk. Beyond that, or if the disk is
 nearly full, the member deletes old output early. It begins with the job that

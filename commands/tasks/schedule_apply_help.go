@@ -1,7 +1,7 @@
 package tasks
 
-const scheduleApplyHelp = `Makes the cluster's schedules match FILE (-: stdin). hb adds the schedules that
-are new, replaces the schedules that have changed, and prints each change:
+const scheduleApplyHelp = `Makes the cluster's schedules match FILE, or stdin if FILE is -. hb adds the new
+schedules, replaces the changed ones, and prints each change:
 
     hb schedule apply --dry-run schedules.toml
     hb schedule apply schedules.toml

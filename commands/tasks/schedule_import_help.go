@@ -1,9 +1,10 @@
 package tasks
 
-const scheduleImportHelp = `Converts CRONTAB (-: stdin; at most 1 MiB) to a file for hb schedule apply, and
-prints that file. Each cron job becomes a schedule. The command needs no node
-and changes nothing. If hb cannot convert a line, such as one with @reboot, it
-gives the reason on stderr, keeps the line as a comment, and exits 1.
+const scheduleImportHelp = `Converts CRONTAB to a file for hb schedule apply, and prints that file. Each
+cron job becomes a schedule. CRONTAB can have up to 1 MiB. If you give - in its
+place, hb reads the crontab from stdin. The command needs no node and changes
+nothing. If hb cannot convert a line, such as one with @reboot, it gives the
+reason on stderr, keeps the line as a comment, and exits 1.
 
 WHAT STAYS AS UNDER CRON
 

@@ -131,7 +131,7 @@ func (o *Options) table() []group {
 			{name: "user", field: &o.User, in: common, shown: places{265, 225, 65},
 				usage: "for administrators: run the command as the user `NAME`, like root; other users then cannot read its output, or run it again"},
 			{name: "script", field: &o.Script, in: common,
-				usage: "run the local script `FILE` (-: stdin), with the words after -- as its arguments"},
+				usage: "run the local script `FILE` (- for stdin), with the words after -- as its arguments"},
 			{name: "stdin", field: &o.Stdin, in: common,
 				usage: "give it hb's standard input"},
 			{name: "send", field: &o.Send, in: common, keepSpace: true,
@@ -145,7 +145,7 @@ func (o *Options) table() []group {
 		}},
 		{"Many members, elements or lines", []option{
 			{name: "each", field: &o.Each, in: common, shown: places{80, 40, 170}, label: "lines", stored: storedLines,
-				usage: "run it once for each line of `FILE` (-: stdin), with the line in place of {}"},
+				usage: "run it once for each line of `FILE` (- for stdin), with the line in place of {}"},
 			{name: "all", field: &o.All, in: common, shown: places{70, 30, 160},
 				usage: "run on each member that is up now; implies --once"},
 			{name: "array", field: &o.Array, in: common, shown: places{90, 50, 180}, stored: storedArray,
