@@ -56,8 +56,7 @@ you cannot empty a whole group by accident.
 A schedule from an imported crontab may have the key replaces = ["NAME"]. This
 key lists the names that an earlier import, such as one without --group, may
 have given to the same job. If the schedule NAME exists, hb removes it, so that
-the job does not run twice. But the key never removes a schedule that is in a
-group.
+the job does not run twice. But if NAME belongs to a group, hb keeps it.
 
 CHECKING AND EXPORTING
 
