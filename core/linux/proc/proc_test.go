@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -221,6 +222,40 @@ func TestASuspendedTreeIsFrozenAtItsDeadline(t *testing.T) {
 	await(t, "all continue", func() bool { return stopped() == 0 && len(living(pids)) == len(pids) })
 	w.Kill()
 	w.Wait(func(Report) {})
+}
+
+// stoppedWithUSR1 matches the status of a stopped process for which SIGUSR1 (0x200) is pending.
+var stoppedWithUSR1 = regexp.MustCompile(`(?s)State:\tT.*ShdPnd:\t[0-9a-f]*[2367abef][0-9a-f]{2}\n`)
+
+func TestContinueUndoesOnlyTheStopThatWasSuspended(t *testing.T) {
+	for name, between := range map[string][]syscall.Signal{"the same stop": nil, "a later stop": {syscall.SIGCONT, syscall.SIGSTOP}} {
+		w, _ := startScattered(t, Command{}, "", "wait")
+		signalAndAwait := func(sig syscall.Signal) {
+			w.Signal(sig)
+			await(t, "the command follows the signal", func() bool {
+				s, _ := StatOf(w.command)
+				return (s.State == 'T') == (sig == syscall.SIGSTOP)
+			})
+		}
+		signalAndAwait(syscall.SIGSTOP)
+		w.Suspend()
+		for _, sig := range between {
+			signalAndAwait(sig)
+		}
+		w.Continue()
+		w.Signal(syscall.SIGUSR1) // it ends a command that runs, and stays pending in one that is stopped
+		stopped := false
+		await(t, "the signal arrives", func() bool {
+			status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", w.command))
+			stopped = stoppedWithUSR1.Match(status)
+			return stopped || err != nil
+		})
+		if want := between != nil; stopped != want {
+			t.Errorf("%s: stopped = %t, want %t", name, stopped, want)
+		}
+		w.Kill()
+		w.Wait(func(Report) {})
+	}
 }
 
 func TestAnOwnerIsNotLeftStoppedBesideARunningCommand(t *testing.T) {

@@ -48,6 +48,7 @@ type watchdog struct {
 
 	child
 	suspended bool
+	sameStop  bool  // the command has not run since opSuspend
 	frozen    []int // the processes that were stopped at the deadline
 }
 
@@ -248,7 +249,9 @@ func (w *watchdog) obey(m message) {
 	case opInterrupt:
 		w.interrupted = true
 	case opSuspend:
+		w.reap()
 		w.suspended = true
+		w.sameStop = true
 	case opStopOwner:
 		w.stopOwner(int(m.arg))
 	case opContinue:
@@ -258,7 +261,11 @@ func (w *watchdog) obey(m message) {
 			send(pid, unix.SIGCONT)
 		}
 		w.frozen = nil
-		w.signalGroup(unix.SIGCONT)
+		// If fg has continued the command already, another SIGCONT could undo the next ^Z.
+		w.reap()
+		if w.sameStop {
+			w.signalGroup(unix.SIGCONT)
+		}
 	}
 }
 
@@ -304,16 +311,21 @@ func (w *watchdog) inGroup(pid int) bool {
 func (w *watchdog) reap() (childless bool) {
 	for {
 		var status syscall.WaitStatus
-		pid, err := syscall.Wait4(-1, &status, syscall.WNOHANG|syscall.WUNTRACED, nil)
+		pid, err := syscall.Wait4(-1, &status, syscall.WNOHANG|syscall.WUNTRACED|syscall.WCONTINUED, nil)
 		switch {
 		case errors.Is(err, syscall.EINTR):
 		case err != nil || pid == 0:
 			return err != nil
 		case pid != w.pid:
+		case status.Continued():
+			w.sameStop = false
 		case !status.Stopped():
 			w.exited, w.status = true, status
-		case status.StopSignal() != unix.SIGSTOP:
-			w.owner.tell(opStopped, 0)
+		default:
+			w.sameStop = false
+			if status.StopSignal() != unix.SIGSTOP {
+				w.owner.tell(opStopped, 0)
+			}
 		}
 	}
 }
