@@ -92,8 +92,12 @@ func (m *machine) shows(want symptom, deadline time.Time) error {
 	if err != nil {
 		return err
 	}
-	for _, line := range []string{"hb status", "hb check -v", "hb members", "hb top", readWeb} {
+	for _, line := range []string{"hb status", "hb check -v", "hb top", readWeb} {
 		views[line] = want.says
+	}
+	// hb members leaves out the problems of jobs.
+	if !slices.Contains([]string{"task-unplaced", "key-wait", "schedule-overdue", "schedule-failed"}, want.code) {
+		views["hb members"] = want.says
 	}
 	views[askNode+"/metrics | grep '^hb_problems.* [1-9]'"] = `code="` + want.code + `"`
 	views[readJournal+" | grep 'problem "+want.code+":'"] = want.says
