@@ -155,7 +155,7 @@ func (p *Part) resubmit(client uint64, q Submit, refusal *core.Fault) {
 // addHistory looks up the ID of c and its dependencies. If a task has that ID, addHistory
 // calls then with its record. Otherwise it sets c.AbsentAt if the ID is certainly unused,
 // lists the fulfilled dependencies in c.Met, and calls then with nil. It answers the client
-// instead if a dependency has failed, or its record may still come from another member.
+// instead if a dependency has failed, or if a record may still come from another member.
 func (p *Part) addHistory(client uint64, c *wire.Submit, then func(earlier *wire.Task)) {
 	ids := []core.TaskID{core.TaskID(c.Task)}
 	for _, id := range slices.Concat(c.Spec.After, c.Spec.AfterEnded) {
@@ -171,6 +171,11 @@ func (p *Part) addHistory(client uint64, c *wire.Submit, then func(earlier *wire
 	p.recall(client, ids, func(ev Recalled) {
 		if earlier := cmp.Or(recent[0], ev.Tasks[0]); earlier != nil {
 			then(earlier)
+			return
+		}
+		isSubmit := ids[0] != core.TaskID{} // an explanation has no ID
+		if isSubmit && ev.Fetching && p.view.Ledger().Archived(ids[0]) {
+			p.clients.Reply(client, stillFetching(ids[0]))
 			return
 		}
 		if ev.Never {

@@ -44,7 +44,7 @@ func TestAnOldIDIsAcceptedOnlyIfTheHistoryKnowsThatItIsUnused(t *testing.T) {
 	f := newFixture(t)
 	f.archive(taskID(2), 0)
 	f.history.fetching = true
-	f.wantFault(f.ask(tasks.Submit{Task: taskID(1), Spec: spec()}), core.Code(ledger.TooOld(taskID(1)).Code))
+	f.wantFault(f.ask(tasks.Submit{Task: taskID(1), Spec: spec()}), core.CodeBusy)
 	f.history.fetching = false
 	if got := f.submit(taskID(1), spec()); got.Index != f.Ledger.Applied() || f.Ledger.Waiting() != 1 {
 		t.Errorf("answer %+v with %d queued tasks, want a new one", got, f.Ledger.Waiting())
