@@ -157,7 +157,7 @@ func (l *lasting) pass(d time.Duration) { _ = l.w.For(d) }
 // runs that must not take the hub away. Those have to end after the repair.
 func (l *lasting) awaitTasks() {
 	w := l.w
-	if w.Until(w.idle, patience+w.rollingWaits()+runTrips*w.network.longestTrip()) == nil {
+	if w.awaitIdle(patience + runTrips*w.network.longestTrip()) {
 		return
 	}
 	var excused []core.TaskID

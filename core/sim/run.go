@@ -160,21 +160,22 @@ func (w *World) idle() bool {
 	return true
 }
 
-// awaitIdle runs the world until it is idle, or until the number of open tasks no longer falls.
+// awaitIdle runs the world until it is idle, and reports whether it got there. It gives up when
+// the number of open tasks has not fallen within limit, plus the waits of rolling runs.
 // A fixed time would not do: after a clock has jumped ahead, --catch-up all can leave thousands of
 // runs, which take turns on one member or one key and hold up the tasks of a lower priority.
-func (w *World) awaitIdle() {
+func (w *World) awaitIdle(limit time.Duration) bool {
 	for fewest := math.MaxInt; ; {
 		open := 0
 		if w.referee.ledger != nil {
 			open = w.referee.ledger.Open()
 		}
-		if open >= fewest || w.Err() != nil {
-			return
+		if open >= fewest {
+			return false
 		}
 		fewest = open
-		if w.advance(w.idle, patience+w.rollingWaits()) {
-			return
+		if w.advance(w.idle, limit+w.rollingWaits()) {
+			return w.Err() == nil
 		}
 	}
 }
@@ -182,7 +183,7 @@ func (w *World) awaitIdle() {
 // finish checks what must hold once everything is healed and quiet: liveness
 // and agreement.
 func (w *World) finish() {
-	w.awaitIdle()
+	w.awaitIdle(patience)
 	w.eachEnded()
 	w.noLockIsLeft()
 	for _, client := range sortedKeys(w.crowd.doing) {
