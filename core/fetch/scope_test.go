@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -139,6 +140,9 @@ func TestNoSequenceOfFetchesWritesOutsideItsTargets(t *testing.T) {
 			write(t, ".", map[string]string{"mine": "mine", "a/mine": "mine", "b": "mine", "big/mine": "mine", "big/a": "mine", "out/b/mine": "old"})
 			if seed%2 == 0 {
 				write(t, ".", map[string]string{"out/data": "-> ../big"})
+			}
+			if seed%4 == 0 { // then only the link itself shows that it leads out
+				must(t, errors.Join(os.Remove("big/mine"), os.Remove("big/a")))
 			}
 			want := snapshot(t, inTargets)
 			var history []string

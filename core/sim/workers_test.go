@@ -89,6 +89,23 @@ func TestWorkersKeepTasksAndLeases(t *testing.T) {
 	}
 }
 
+func TestAWorkerHasTimeToFindANewLeader(t *testing.T) {
+	p := startPool(t)
+	p.pass(2 * time.Second)
+	for member := range poolMembers {
+		p.Cut(3, member)
+	}
+	p.Kill(p.Leader())
+	p.pass(20 * time.Second)
+	if p.state(3) != ledger.Up {
+		t.Errorf("20 s after the leader has failed, the worker is %s", p.state(3))
+	}
+	p.pass(20 * time.Second)
+	if p.state(3) != ledger.Down {
+		t.Errorf("40 s after the leader has failed, the silent worker is %s", p.state(3))
+	}
+}
+
 func TestWorkersThatVanishCostNoQuorumAndNoTask(t *testing.T) {
 	p := startPool(t)
 	id := p.mintTask()

@@ -81,7 +81,7 @@ var workerBugs = []bug{
 		"core/node/workers/session.go",
 		"findLeader = 30 * time.Second",
 		"findLeader = 0 * time.Second",
-	}}}, "TestWorkersKeepTasksAndLeases"},
+	}}}, "TestAWorkerHasTimeToFindANewLeader"},
 	{mutant{"worker: each heartbeat lists the members", []change{{
 		"core/node/workers/roster.go",
 		"if st.Roster == has {",
