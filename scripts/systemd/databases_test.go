@@ -91,7 +91,7 @@ func TestDatabasePairsKeepTheirCommits(t *testing.T) {
 		t.Skip("SKIPPED: the database pairs take long, so they are NOT tested in this run; scripts/soak databases does")
 	}
 	p := newPairs(t)
-	defer p.logJournals() // a cleanup would run after the machines have been switched off
+	defer p.logJournals()              // a cleanup would run after the machines have been switched off
 	for _, m := range p.machines[:2] { // a reload reaches primary and standby, and restarts neither
 		const server = "head -1 /var/lib/postgresql/15/main/postmaster.pid"
 		before := m.sh(server)
