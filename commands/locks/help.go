@@ -181,9 +181,9 @@ failover can lose the last five seconds of writes, or a little more if the check
 is slow.
 
 Write the check so that it keeps succeeding while the holder's CMD shuts down,
-although that CMD may no longer answer queries. If the check fails during a
-shutdown for more than five seconds, the standby is no longer ready when the
-lock becomes free.
+although that CMD may no longer answer queries. Otherwise, after five seconds
+of failed checks, the standby no longer counts as ready, and so does not get the
+lock.
 
 If neither the previous holder nor a ready member is waiting, nobody gets the
 lock, and hb check reports a critical problem. Bring one of these members back.

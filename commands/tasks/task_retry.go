@@ -74,9 +74,10 @@ With --each, the retried element gets the same input line as before. In
 "hb tasks show NEWID", the column ITEM shows that line. For an array, ITEM shows
 the element's original number.
 
-If you retry a run of a schedule, the retry counts as a run of that schedule,
-too. The exception is a retry with --only but without --failed, because a few
-chosen elements do not show whether the whole run has succeeded.
+If you retry a run of a schedule, the retry's result counts as a result of that
+schedule. A retry with --only does not count, because a few chosen elements do
+not show whether the whole run has succeeded. It does count if you also give
+--failed.
 
 With --failed, hb also avoids members that may have caused the failures. For a
 single task, hb prefers a member other than the one where the task failed. For a
