@@ -196,9 +196,9 @@ func (r *referee) executed(k *child) {
 	r.settle()
 }
 
-// mayRepeat reports whether a task may run again after an execution whose grant said "once".
-// Only the check of a rolling run may: after it has failed, or after its result was lost,
-// unless the whole run has --once.
+// mayRepeat reports whether t may run again although the grant of its earlier execution had Once
+// set. That is true only for the check step of a rolling run. A check that has failed is always
+// repeated. A check whose result was lost is repeated unless the rolling run has --once.
 func mayRepeat(t *wire.Task, earlier *child) bool {
 	if t == nil || ledger.StepName(t) != "check" || earlier.alive {
 		return false

@@ -160,10 +160,12 @@ func (w *World) idle() bool {
 	return true
 }
 
-// awaitIdle runs the world until it is idle, and reports whether it got there. It gives up when
-// the number of open tasks has not fallen within limit, plus the waits of rolling runs.
-// A fixed time would not do: after a clock has jumped ahead, --catch-up all can leave thousands of
-// runs, which take turns on one member or one key and hold up the tasks of a lower priority.
+// awaitIdle runs the world until it is idle, and reports whether it became idle. It waits in
+// rounds, each of limit plus rollingWaits, and gives up after a round in which the number of open
+// tasks has not fallen.
+//
+// A fixed deadline would be too short for a backlog. After a clock has jumped ahead, --catch-up all
+// can queue thousands of runs that all need the same member or the same key.
 func (w *World) awaitIdle(limit time.Duration) bool {
 	for fewest := math.MaxInt; ; {
 		open := 0

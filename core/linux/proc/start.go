@@ -228,11 +228,11 @@ func (w *Watchdog) Suspend() bool {
 	return ok && s.State == 'T'
 }
 
-// StopOwner has the watchdog stop this process, so that it follows a stopped command. If the
-// command is no longer stopped by then, this process gets SIGCONT right afterwards.
+// StopOwner asks the watchdog to stop this process, as a shell expects when the command has been
+// stopped. If the command is running again by then, the watchdog continues this process at once.
 //
-// A process cannot do that by itself: a shell's fg may come between its look at the command and
-// its SIGSTOP, and then nothing would continue it.
+// This process cannot safely stop itself. The shell's SIGCONT could arrive after the process has
+// checked the command's state, but before its own SIGSTOP, and the process would stay stopped.
 func (w *Watchdog) StopOwner() { w.urge(opStopOwner, int64(os.Getpid())) }
 
 // Continue undoes Suspend, and lets the tree run.

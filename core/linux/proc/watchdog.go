@@ -269,7 +269,8 @@ func (w *watchdog) obey(m message) {
 	}
 }
 
-// stopOwner looks at the command only after it has stopped the owner, so that no fg is missed.
+// stopOwner stops the owner, and continues it at once if the command is not stopped. It checks the
+// command's state second, so that it cannot miss a SIGCONT from the shell.
 func (w *watchdog) stopOwner(pid int) {
 	if os.Getppid() != pid { // the owner has died
 		return

@@ -14,7 +14,8 @@
 // successor. Of the voters, never more are away than the others can do without: a member that
 // votes waits until enough of them are up, whatever the task says, unless it is the only
 // voter, which no time would suit better. A voter that has restarted counts only once it is
-// stable (stable.go). A member also waits while the voters need it as a relay to form a majority.
+// stable (stable.go). A member does not get its turn while the voters need it as a relay to form
+// a majority.
 //
 // One task gives turns to the members at a time, and one to the workers of each pool.
 // A member that an earlier task has told to reboot counts as
