@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/machinekit/agenda"
+	"hb/core/machinekit/overload"
 	"hb/core/membership"
 	"hb/core/membership/detect"
 	"hb/core/membership/detect/swim"
@@ -31,6 +32,8 @@ type lab struct {
 	detector detect.Factory
 	spread   spread.Mode
 	wire     bool
+	// overload is the gauge of all machines, or nil.
+	overload *overload.Gauge
 
 	loss  float64
 	delay time.Duration
@@ -124,7 +127,7 @@ func address(n int) netip.AddrPort {
 func (l *lab) start(s *station, instance core.Instance, cluster wire.Tag) {
 	s.m = membership.New(membership.Options{
 		Self:    member.Row{ID: s.id, Name: fmt.Sprintf("n%d", s.id), Addr: s.addr, Instance: instance, Version: "t"},
-		Cluster: cluster, NewDetector: l.detector, Period: time.Second, Spread: l.spread, CanCast: l.wire,
+		Cluster: cluster, NewDetector: l.detector, Period: time.Second, Spread: l.spread, CanCast: l.wire, Overload: l.overload,
 		Rand: rand.New(rand.NewPCG(l.rand.Uint64(), uint64(s.id))),
 	})
 	s.up, s.paused, s.left, s.tick, s.pending = true, false, false, core.Never, nil

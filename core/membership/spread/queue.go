@@ -154,6 +154,10 @@ func Remind(p *wire.Packet, t *member.Table, to core.NodeID) {
 // Fill adds as much news to the packet as fits. News of the receiver is counted
 // as sent but left out, since it knows itself best; what accuses it is added if
 // it has not been reminded of it.
+//
+// A suspicion that goes to the suspect is counted only if it has never been sent, or
+// if there is nobody else to tell. The pings of a probe would otherwise use it up
+// before any other member has heard it.
 func (q *Queue) Fill(p *wire.Packet, t *member.Table, to core.NodeID) {
 	room := wire.PlainPacket - p.Size() - 1
 	reminded := len(p.News) > 0
@@ -179,7 +183,11 @@ func (q *Queue) Fill(p *wire.Packet, t *member.Table, to core.NodeID) {
 			})
 		}
 		for _, it := range taken {
-			q.sentOnce(it, limit)
+			if it.row.ID == to && it.row.Status == core.Suspect && it.sent > 0 && t.Living() > 2 {
+				q.place(it)
+			} else {
+				q.sentOnce(it, limit)
+			}
 		}
 		clear(taken)
 		q.taken = taken

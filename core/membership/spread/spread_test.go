@@ -140,6 +140,20 @@ func TestAMemberIsNotToldOfItself(t *testing.T) {
 	}
 }
 
+func TestPacketsToTheSuspectDoNotUseUpItsAccusation(t *testing.T) {
+	for size, want := range map[int]string{2: "", 3: "2s"} {
+		q, members := spread.NewQueue(1), table(size)
+		members.Merge(2, member.Evidence{Row: accusation(2, 1)})
+		q.Push(accusation(2, 1))
+		for range 100 {
+			fill(q, members, 2)
+		}
+		if got := fill(q, members, 3); got != want {
+			t.Errorf("among %d members the queue still has %q, want %q", size, got, want)
+		}
+	}
+}
+
 func TestPacketsStayWithinTheirBound(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		q, members := spread.NewQueue(1), table(5)

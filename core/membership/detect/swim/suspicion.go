@@ -150,7 +150,7 @@ func (s *swim) judge(now core.Instant) {
 			s.accuse(row, core.Dead, wire.ReasonRefused)
 		case now < s.verdict(c):
 		case !s.corroborated(now, c):
-			s.seekCorroboration(now, c)
+			s.seekCorroboration(now, row, c)
 		default:
 			s.accuse(row, core.Dead, row.Why)
 		}

@@ -238,10 +238,15 @@ func (s *swim) accused(now core.Instant, e member.Evidence) {
 
 // accuse claims that a member has failed, and why.
 func (s *swim) accuse(row member.Row, status core.Status, why wire.Reason) {
-	s.out = append(s.out, detect.Claim{Evidence: member.Evidence{Bare: true, Row: member.Row{
+	s.out = append(s.out, detect.Claim{Evidence: s.accusation(row, status, why)})
+}
+
+// accusation returns this node's evidence against a member.
+func (s *swim) accusation(row member.Row, status core.Status, why wire.Reason) member.Evidence {
+	return member.Evidence{Bare: true, Row: member.Row{
 		ID: row.ID, Instance: row.Instance, Incarnation: row.Incarnation,
 		Status: status, Accuser: s.self, Why: why,
-	}}})
+	}}
 }
 
 func (s *swim) send(to core.NodeID, addr netip.AddrPort, p wire.Packet) {

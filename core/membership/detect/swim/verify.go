@@ -136,14 +136,20 @@ func (s *swim) corroborated(now core.Instant, c *suspicion) bool {
 }
 
 // seekCorroboration leaves the suspect what it is, unreachable by those who say
-// so, and looks for itself if it has not.
-func (s *swim) seekCorroboration(now core.Instant, c *suspicion) {
+// so, and looks for itself if it has not. If it has, it repeats its accusation:
+// two members whose accusations were both lost would otherwise wait for each other.
+func (s *swim) seekCorroboration(now core.Instant, row member.Row, c *suspicion) {
 	c.again = now.Add(s.periods(seekPeriods))
 	if !c.unreachable {
 		c.unreachable = true
 		s.out = append(s.out, detect.Unreachable{ID: c.row.ID})
 	}
-	if row, known := s.table.Get(c.row.ID); known && s.probeOf(c.row.ID) == nil && !slices.Contains(c.accusers, s.self) {
+	switch {
+	case slices.Contains(c.refusers, s.self):
+		s.out = append(s.out, detect.Repeat{Evidence: s.accusation(row, core.Suspect, wire.ReasonRefused)})
+	case slices.Contains(c.accusers, s.self):
+		s.out = append(s.out, detect.Repeat{Evidence: s.accusation(row, core.Suspect, wire.ReasonSilent)})
+	case s.probeOf(row.ID) == nil:
 		s.probe(now, row)
 	}
 }
