@@ -22,27 +22,29 @@ Each node has one list of problems. A problem has a code that never changes, a s
 
 The remedy that is most likely to help comes first. If a remedy has a colon, the
 text after the first colon is a command that you can paste. The time after
-"since" is when the problem began. For some problems, hb knows only when this
-node first noticed them. Their "since" therefore changes when the node restarts.
+"since" is when the problem began. If hb does not know that, it shows when this
+node first noticed the problem. In that case, the time changes when the node
+restarts.
 
 A problem is **critical** if the cluster or a service has stopped. It is a **note** if it does no harm yet. All other problems are **warnings**.
 
 hb reports each cause once, and does not report its consequences as further
 problems. For example, if a firewall breaks a member's links and the member
-therefore gets no tasks, hb shows only the problem member-cut. The API lists the
-consequences separately, under the key "consequences", and **hb check** still
-counts them. If more than three problems have the same code, hb prints them as
-one line.
+therefore gets no tasks, hb shows only the problem member-cut. The consequences
+still affect the exit code of **hb check**, and the API lists them under the key
+"consequences".
+
+If more than three problems have the same code, hb prints them as one line.
 
 # WHERE THE LIST APPEARS
 **hb status**, **hb members**, **hb top**, **hb web**
 :   show the current list. In JSON output, **hb status** and **hb top** have the list under the key "problems". The list does not change the exit code of these commands.
 
 **hb check**
-:   sets its exit code by the worst problem. To silence a warning, give **--warning** *CODE*= with nothing after the equals sign. To turn a note into a warning, give **--warning** *CODE*=0. Some entries below name a figure. For example, member-dead has the figure "dead", the number of dead members. For such a problem, the severity depends on whether the figure is within the range that you allow. With **--warning** dead=1, one dead member is accepted, and two cause a warning. Problems that share a figure are silenced together. If you silence a problem, its consequences can still cause a warning, unless they share its figure. For example, if you silence schedule-failed, you still get a warning when the failing schedule becomes overdue.
+:   sets its exit code by the worst problem. To silence a warning, give **--warning** *CODE*= with nothing after the equals sign. To turn a note into a warning, give **--warning** *CODE*=0. Some problems below have a *figure*, a number that **hb check** measures. For example, member-dead has the figure "dead", the number of dead members. You can set the range in which a figure causes no warning. With **--warning** dead=1, one dead member is accepted, and two cause a warning. Silencing a problem also silences all problems with the same figure. Other problems still cause warnings, even if they are consequences of the silenced one. For example, if you silence schedule-failed, you still get a warning when the failing schedule becomes overdue.
 
 **hb doctor**
-:   shows the list, and adds what it finds by examining the machine and its network. It shows member-dead even as a consequence of no-quorum, and member-unfit even as a consequence of disk-full. In its output, a problem's code is called the ID.
+:   shows the list, and adds what it finds by examining the machine and its network. Unlike **hb status**, it also shows two consequences: member-dead next to no-quorum, and member-unfit next to disk-full. In its output, a problem's code is called the ID.
 
 **GET /v1/problems**
 :   returns the list; see **hb-api**(7).
@@ -54,10 +56,10 @@ the journal
 :   gets a line "problem *CODE*: ..." when a problem begins, and "resolved *CODE*: ..." when it ends. **systemctl status hb** shows the worst problem.
 
 A node updates these metrics and its journal every 5 to 15 s, depending on the
-cluster's size and load. The node writes a problem of the whole cluster to the
-journal only if it finds the problem in two updates in a row. A short election
-therefore does not appear there. In a cluster of more than 16 members, problems
-of individual tasks appear only in the journals and metrics of the voters.
+cluster's size and load. A problem of the whole cluster must last for two
+updates before the node writes it to the journal. This keeps short elections out
+of the journal. If the cluster has more than 16 members, only the voters report
+problems of individual tasks in their journals and metrics.
 
 A node older than hb 0.5 does not report a faulty configuration, a slow disk or a lack of processor time.
 

@@ -122,9 +122,9 @@ the environment overrides the file, and the file overrides the default.
 Beside hb.toml there may be a directory hb.d. The node reads the .toml files there
 after hb.toml, sorted by name. There can be up to 1000 such files. They take the
 same keys as hb.toml, so a package or a configuration manager can add a task by
-adding one file. If a key is in several files, the last file wins; lists and
-tables are replaced, not merged. It is an error if two files define the same
-task.
+adding one file. If a key is in several files, the last file wins. That is also
+true of lists and tables: hb does not merge them. It is an error if two files
+define the same task.
 
 **hb init** and **hb join** write an hb.toml that explains each key in a
 comment. **hb config default** prints the same text. After you have changed the
@@ -138,12 +138,13 @@ position and the key, and says what is wrong and what hb expects there.
 
 A reload (SIGHUP) applies all changes, except changes to keys that are marked
 *Needs a restart*. If you have changed such a key, the node says so in its
-journal. Then type **systemctl restart hb**; tasks keep running meanwhile. If the file has an error, a
-reload changes nothing and says what is wrong. The node refuses to start with
-such a file, and exits with status 78.
+journal. Then type **systemctl restart hb**; tasks keep running meanwhile.
 
-A duration is a number and a unit, or several of them, in quotes: "500ms",
-"10s", "1h30m", "7d", "2w". A day has 24 hours.
+If the file has an error, a reload changes nothing and says what is wrong. If
+you try to start the node with that file, the node exits with status 78.
+
+Write a duration in quotes, as a number with a unit: "500ms", "10s", "7d", "2w".
+You can combine units, as in "1h30m". A day has 24 hours.
 
 # KEYS
 Each key is shown with its default.
