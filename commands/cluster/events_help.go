@@ -5,8 +5,6 @@ import "hb/commands/call"
 const eventsHelp = `Prints events as they happen, one per line: time, kind, subject and detail. With
 --since or --until, hb prints past events, oldest first, and then exits. Add -f
 to continue with new events. If the node restarts, hb resumes where it left off.
-A restarted node reads the cluster's log again, but hb does not print the events
-in that log a second time.
 
 ` + call.TimeHelp + `
 
@@ -17,10 +15,9 @@ one line for all of them:
 
     hb events --since yesterday --brief
 
-A node keeps the last 5,000 to 10,000 events about tasks and values, in memory
-only. The kinds schedule-fired and schedule-skipped count as events about tasks.
-All other events stay on disk for 30 days, up to a limit of 4 MiB (about 25,000
-events).
+Events about tasks and values, including schedule-fired and schedule-skipped,
+stay only in memory. A node keeps the last 5,000 to 10,000 of them. All other
+events stay on disk for 30 days, up to a limit of 4 MiB (about 25,000 events).
 
 KINDS OF EVENTS
 
@@ -54,8 +51,8 @@ KINDS OF EVENTS
     gap               some events before this time are missing; the detail says
                       why
 
-If some of the events that you asked for may be missing, hb prints an event of
-the kind "gap". --kind does not filter it out.
+An event of the kind "gap" warns you that some events may be missing from the
+output. hb prints it even if you select other kinds with --kind.
 
 An event can also start a schedule, but hb schedule add --event has its own
 names for some kinds. For example, write failing:NAME instead of
@@ -79,9 +76,9 @@ An admin event says which user changed what. These actions cause one:
     creating or revoking a token, or rotating the key
     setting, pausing or removing a schedule
 
---kind admin also shows who has drained, resumed or removed a member. The
-cluster remembers the last thousand actions that --kind admin shows. So any node
-can print them, even if they happened before that node started:
+With --kind admin, hb prints these actions, and also who has drained, resumed or
+removed a member. The whole cluster remembers the last thousand actions. So a
+node can print even those from before it started:
 
     hb events --kind admin --since 0
 
@@ -98,8 +95,9 @@ doubles with each further failure, up to a minute. Later events wait meanwhile.
 
 --cursor-file FILE lets you restart hb events without missing anything. hb
 creates FILE if needed, and notes there which event it handled last. After a
-restart, hb catches up on all later events that the node still has. CMD can get
-an event twice if hb is stopped just before it updates FILE.
+restart, hb catches up on all later events that the node still has. If hb is
+stopped after it has run CMD but before it has updated FILE, CMD gets that event
+a second time.
 
     hb events --kind agreed-down --detail crash --detail overdue \
         --cursor-file /var/lib/page/cursor --exec /usr/local/bin/page`

@@ -47,8 +47,9 @@ To make a note count as a warning, give --warning CODE=0, where CODE is the
 problem's code. To stop hb from warning about a problem, give --warning CODE=
 with nothing after the equals sign.
 
-hb check also measures the following figures. --warning and --critical set the
-range that is allowed for a figure. hb reports any value outside that range:
+hb check also measures the following figures. With --warning and --critical you
+set the allowed range of a figure. If the figure is outside that range, the
+result is WARNING or CRITICAL:
 
 ` + figureList() + `
 ` + strings.Join(render.Fill([]string{check.DefaultsText()}, 80), "\n") + `
@@ -62,12 +63,12 @@ Ranges are written as for other monitoring plugins, and say what is allowed:
     @10:20   everything except 10 to 20
 
 To remove a default range, put nothing after the equals sign. For example,
-"--warning dead= --critical dead=1" does not warn about one dead member, but
-reports two or more as critical.
+"--warning dead=" turns off the warning about dead members. If you add
+"--critical dead=1", two or more dead members are critical.
 
 --prometheus prints the same figures for node_exporter's textfile collector. The
-metrics that the node itself serves (see [metrics] in hb.toml) have more detail,
-but only hb check can report that the node is down.
+node can also serve more detailed metrics itself (see [metrics] in hb.toml). But
+only hb check can report that the node is down.
 
 hb check follows the conventions of monitoring plugins. A timeout without a unit
 is in seconds, and -V prints the version. Both --help and -V exit with code 3.

@@ -11,13 +11,13 @@ need not create a lock before you use it.
 WAITING
 
 With -n or -w, hb gives up if the lock is not free in time. It then prints
-nothing and exits 1. -E sets another exit code for this case. If the lock is
-free, you get it, no matter how short the -w time is.
+nothing and exits 1. -E sets another exit code for this case. Even a very short
+-w time is enough to get a lock that is free.
 
 If hb itself fails, it exits 125. It also exits 125 if the node or the cluster
-does not answer. Even with -n or -w 0, hb waits up to 35 seconds for that
-answer. If -w gives a DURATION above 0, hb waits for the answer up to DURATION
-plus five seconds.
+does not answer. With -n or -w 0, hb still waits up to 35 seconds for an answer.
+With any other -w time, hb allows five extra seconds for the answer: with -w 10,
+it waits up to 15 seconds.
 
 If you wait for more than a second, hb says so and names the member that holds
 the lock. Without a terminal, this message comes after ten seconds.
@@ -31,7 +31,8 @@ IF THIS MACHINE FAILS
 The lock has a lease of ten seconds, which the node renews while CMD runs. If
 the machine is cut off or the node dies, hb ends CMD and exits 125. CMD gets
 SIGTERM two seconds before the lease ends, and SIGKILL half a second before it
-ends. With a shorter --lease, these times shrink in proportion.
+ends. A shorter --lease shortens both times in proportion: --lease 5s halves
+them.
 
 With --via, your own machine renews the lease over the ssh connection. If that
 connection breaks, you lose the lock when the lease runs out.
@@ -43,24 +44,25 @@ a signal kills CMD, or if hb gets SIGHUP, SIGINT, SIGQUIT or SIGTERM.
 A helper process, hb-watchdog, steps in if hb itself fails. If hb is killed, the
 watchdog kills CMD and its processes at once. If hb hangs or gets SIGSTOP, the
 watchdog kills them half a second before the lease ends. The hung hb is then
-killed, too, so that the lock becomes free. Pressing ^Z does not count as a
-hang; see TERMINALS AND SIGNALS.
+killed, too, so that the lock becomes free. For what happens when you press ^Z,
+see TERMINALS AND SIGNALS.
 
 If both hb and hb-watchdog are killed, the kernel kills CMD. But processes that
 CMD has started may survive. They have inherited hb's connection to the node,
 and the lock stays taken as long as that connection is open. To free the lock,
-kill these processes. With --via, the lock expires even if they keep running.
+kill these processes. With --via, they cannot keep the lock: it expires even
+while they run.
 
 hb cannot end a process that systemd or Docker has started for CMD. Nor does it
 end a task that CMD has submitted to the cluster, for example with hb run. To
 keep such tasks from overlapping, submit them with --exclusive.
 
-If the whole machine is suspended and wakes up after the lease has ended, CMD
-may keep running for a moment without the lock. No lock can prevent that, but a
-fencing token can prevent the damage. The token is a number that grows with each
-new holder, and CMD gets it in HB_FENCE. Send the token with each write to the
-protected resource, such as a database. The resource should remember the
-greatest token that it has seen, and refuse smaller ones:
+The lease can end while the whole machine is suspended. When the machine wakes
+up, CMD may then run for a moment without the lock. No lock can prevent that,
+but a fencing token keeps CMD from doing damage. The token is a number that
+grows with each new holder, and CMD gets it in HB_FENCE. Send the token with
+each write to the protected resource, such as a database. The resource should
+remember the greatest token that it has seen, and refuse smaller ones:
 
     hb lock ledger -- sh -c './put --fence "$HB_FENCE" balance'
 
@@ -70,35 +72,35 @@ TERMINALS AND SIGNALS
 
 On a terminal CMD behaves as under flock(1). It gets ^C and ^Z, and you can pipe
 its output into a pager. If you suspend CMD with ^Z, you keep the lock, because
-the node goes on renewing the lease. But with --via, the node does not renew the
-lease for you, so ^Z lets the lease run out.
+the node goes on renewing the lease. But with --via, nothing renews the lease
+after ^Z, so you lose the lock when the lease runs out.
 
 hb forwards SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGABRT,
 SIGALRM, SIGPWR and SIGWINCH to CMD and its process group. Under nohup, CMD
-ignores SIGHUP. If hb was started with SIGINT or SIGQUIT ignored, CMD ignores
-that signal, too.
+ignores SIGHUP. Likewise, if the program that starts hb tells it to ignore
+SIGINT or SIGQUIT, CMD ignores that signal.
 
 CMD may leave background processes behind when it exits. hb ends those that are
-still in CMD's process group, and says so. A daemon has left that group, so it
-keeps running. If CMD has piped its output to a process such as a logger, that
-process gets ten seconds to finish.
+still in CMD's process group, and says so. Daemons keep running, because they
+leave that group. A process that reads CMD's output from a pipe, such as a
+logger, gets ten seconds to finish.
 
 A SERVICE
 
-Any of the flags --service, --address, --check, --ready and --prefer makes CMD a
-service. If a service loses its lock, hb queues for the lock again. hb exits
-only when CMD exits by itself, or when a signal tells hb to stop. Each change of
-the holder appears in hb events, with the reason.
+hb treats CMD as a service if you give --service, --address, --check, --ready or
+--prefer. When a service loses its lock, hb does not exit, but queues for the
+lock again. hb does exit when CMD exits by itself, or when a signal tells hb to
+stop. Each change of the holder appears in hb events, with the reason.
 
 Use --service in a systemd unit. hb then forwards the reload signals (SIGHUP,
 SIGUSR1, SIGUSR2 and SIGWINCH) only to CMD's main process, not to its children.
 If CMD is a wrapper script, it must use exec or forward these signals. While hb
-is waiting for the lock, it passes them to the --standby command, or ignores
-them if there is none.
+is waiting for the lock, reload signals go to the --standby command. Without a
+standby command, hb ignores them.
 
-With Type=notify, the unit counts as started as soon as hb holds the lock or has
-queued for it. systemctl status shows whether it holds the lock. CMD gets no
-NOTIFY_SOCKET.
+With Type=notify, hb tells systemd that the unit has started as soon as hb holds
+the lock or has queued for it. systemctl status shows whether hb holds the lock.
+CMD gets no NOTIFY_SOCKET.
 
 A SHARED ADDRESS (VIRTUAL IP)
 
@@ -136,14 +138,13 @@ If you give a CMD, the check runs only while CMD runs. While CMD starts up, hb
 tolerates failed checks for up to a minute.
 
 With --address you need no CMD. Without a CMD, the check runs all the time, and
-hb asks for the lock only while the check succeeds. If you also give -n, hb
-gives up after two failed checks, and exits 125.
+hb asks for the lock only while the check succeeds. With -n and no CMD, hb gives
+up after two failed checks, and exits 125.
 
-hb splits the check at spaces, and runs it without a shell. But if the check has
-a shell operator as a separate word, hb runs it with sh -c. These operators
-count: | || & && ; < > >> 2> 2>> 2>&1 >&2 and a leading "!". A $VARIABLE or a
-quote does not make hb use a shell: hb passes it to the program unchanged, and
-warns.
+Normally hb splits the check into words at spaces, and runs it without a shell.
+It uses sh -c only if one of the words is a shell operator: | || & && ; < > >>
+2> 2>> 2>&1 >&2 and a leading "!". Without a shell, variables and quotes reach
+the program exactly as you wrote them, and hb warns about that.
 
 Do not use ps and grep to test whether CMD is running. They always find a match,
 because hb's own command line contains CMD.
@@ -157,9 +158,9 @@ standby command.
 
 When this machine gets the lock, hb ends the standby command, and then starts
 the main command (CMD). The standby command gets SIGTERM, and SIGKILL after 30
-seconds (--standby-timeout). If it is a wrapper script, it should start the real
-program with exec. Otherwise hb kills that program two seconds after the script
-has exited.
+seconds (--standby-timeout). If the standby command is a wrapper script, start
+the real program with exec. Without exec, the program has only two seconds to
+shut down once the script has exited.
 
 hb also ends the standby command when -w expires. If the standby command ends by
 itself, hb stops waiting for the lock and exits 125.
@@ -172,23 +173,22 @@ Write the check so that it succeeds when the replica has caught up. While the
 check succeeds, this machine counts as ready.
 
 When the holder stops, the lock goes to a member that was ready at that moment.
-The only other member that may get the lock is the previous holder. This rule
-still holds after the whole cluster has been switched off and on again. A lock
-that has never been held goes to whoever asks first.
+If no ready member is waiting, only the previous holder can get the lock back.
+hb remembers which members were ready, even if the whole cluster is switched off
+and on again. A lock that has never been held goes to whoever asks first.
 
 A member stays ready for five seconds after its check has begun to fail. So a
 failover can lose the last five seconds of writes, or a little more if the check
 is slow.
 
-Write the check so that it keeps succeeding while the holder's CMD shuts down,
-although that CMD may no longer answer queries. Otherwise, after five seconds
-of failed checks, the standby no longer counts as ready, and so does not get the
-lock.
+While the holder's CMD shuts down, it may stop answering queries. Write the
+check so that it still succeeds during the shutdown. After five seconds of
+failed checks, the standby would no longer be ready, and would not get the lock.
 
-If neither the previous holder nor a ready member is waiting, nobody gets the
-lock, and hb check reports a critical problem. Bring one of these members back.
-If you can accept losing data, you can instead give the lock to another member
-with --move NODE --force.
+Suppose that the previous holder is gone, and no ready member is waiting. Then
+nobody gets the lock, and hb check reports a critical problem. Bring back the
+previous holder or a ready member. If you can accept losing data, you can
+instead give the lock to another member with --move NODE --force.
 
 To make hb forget which members were ready, run hb lock NAME --forget. The lock
 then goes to whoever asks first, as if it had never been held. hb refuses
@@ -201,15 +201,15 @@ machine, because only the current holder acts on it. Every two seconds the
 holder checks whether NODE is waiting for the lock. If so, the holder ends CMD
 and releases the lock. With --ready, NODE must also be ready.
 
-If the service fails on NODE, the lock may return to the old holder. If the lock
-returns within two minutes of going to NODE, the holder waits 30 seconds and
-tries NODE once more. If NODE fails again, the holder prints a warning and keeps
-the lock. You can still move the lock with --move.
+The service may fail on NODE, so that the old holder gets the lock back. If that
+happens within two minutes, the old holder waits 30 seconds, and then hands the
+lock to NODE once more. After a second quick failure, the old holder prints a
+warning and keeps the lock. You can still move the lock with --move.
 
 --move NODE moves the lock by hand. NODE must already be waiting for the lock.
-The holder ends CMD, and your command returns once NODE has the lock. The move
-overrides --prefer for as long as NODE holds the lock. If the old holder runs a
-service, it queues for the lock again. Otherwise it exits 125.
+The holder ends CMD, and your command returns once NODE has the lock. NODE then
+keeps the lock, even if --prefer names another member. On the old holder, hb
+queues for the lock again if CMD is a service, and otherwise exits 125.
 
 TWO MACHINES
 

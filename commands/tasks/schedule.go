@@ -73,18 +73,19 @@ Examples:
 	}
 }
 
-const patternHelp = `A SCHEDULE may be a pattern with *, ? or [...], in quotes. For a pattern, hb
-prints the name of each schedule that it has actually changed. You can use that
-list to undo the change later. Each name or pattern must match a schedule;
-otherwise hb changes nothing and exits 66. If a schedule exists but cannot be
-changed, hb says so and continues with the others.`
+const patternHelp = `A SCHEDULE may be a pattern with *, ? or [...], in quotes. hb then prints the
+names of the schedules that it has changed, so that you can later undo the
+change for just those. Each name or pattern must match a schedule; otherwise hb
+changes nothing and exits 66. If a schedule exists but cannot be changed, hb
+says so and continues with the others.`
 
 const scheduleHelp = `A schedule submits a task each time it is due. The cluster records each
 submission in its log, so no run is repeated or lost when the leader changes.
 
-While the cluster has no majority, no schedule runs. Afterwards, --catch-up and
---within decide whether a schedule makes up for the runs that it has missed. If
-these flags do not allow a late start, the missed run counts as a failure.
+While the cluster has no majority, no schedule runs. When the majority is back,
+hb can start the missed runs late. The schedule's --catch-up and --within decide
+whether it does. If they forbid a late start, hb reports the missed run as a
+failure.
 
 After such an interruption, many schedules may be late at once. To avoid a burst
 of load, hb starts the late runs a few seconds apart. Runs that are less than a

@@ -7,8 +7,9 @@ schedules, replaces the changed ones, and prints each change:
     hb schedule apply schedules.toml
 
 If FILE has an error, hb changes nothing and exits 65. Normally hb makes all
-changes in one atomic step. If they exceed 768 KiB, or if a member runs an hb
-older than 0.4, hb warns and makes them one by one.
+changes in one atomic step. That is impossible if the changes exceed 768 KiB, or
+if a member runs an hb older than 0.4. In these cases hb warns, and makes the
+changes one by one.
 
 THE FILE
 
@@ -30,8 +31,8 @@ are UTC. The key "command" is either a list of words, or one line for /bin/sh:
     cron = "@hourly"
     command = "df -h / | logger -t disks"
 
-With the key "each", {} stands for the current line of the list. This is safe
-even in a shell command, because the shell never runs the list's lines as code.
+With the key "each", {} stands for the current line of the list. You can safely
+use {} even in a shell command: the shell never runs the line as code.
 
 Instead of the key "command", you can write task = "NAME" for a named task, or
 script = "FILE". To pass arguments to either, add args = ["ARG"]. To supply
@@ -47,16 +48,20 @@ If you replace a schedule, you become its owner. hb warns if it belonged to
 another user. A paused schedule stays paused.
 
 By default, a schedule stays in the cluster when you delete it from the file. To
-change that, give the file the key "group". Its schedules then belong to that
-group, and hb removes them once they are no longer in the file. A schedule
-belongs to at most one group. With owners_only = true in hb.toml, hb never
-removes the schedules of other users. hb refuses a file without any schedule, so
-you cannot empty a whole group by accident.
+change that, set the key "group", as in the example above. All schedules in the
+file then belong to that group. When you apply the file, hb removes any schedule
+of the group that is no longer in the file. A schedule belongs to at most one
+group.
 
-A schedule from an imported crontab may have the key replaces = ["NAME"]. This
-key lists the names that an earlier import, such as one without --group, may
-have given to the same job. If the schedule NAME exists, hb removes it, so that
-the job does not run twice. But if NAME belongs to a group, hb keeps it.
+With owners_only = true in hb.toml, hb never removes the schedules of other
+users. hb refuses a file without any schedule, so you cannot empty a whole group
+by accident.
+
+If you import a crontab again, an unchanged job may get a new name, for example
+because you have added --group. The import therefore lists the job's possible
+old names in the key replaces = ["NAME"]. When you apply the file, hb removes
+the old schedule NAME, so that the job does not run twice. But hb keeps the old
+schedule if it belongs to another group.
 
 CHECKING AND EXPORTING
 

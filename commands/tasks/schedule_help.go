@@ -24,16 +24,16 @@ For example, '0 5 1-7 * tue' runs on days 1 to 7, and also on every Tuesday. For
 only the first Tuesday of the month, write '0 5 */100,1-7 * tue'. The */100 is
 just a trick to make the field begin with *.
 
-If you edit an @every schedule but keep its interval, its next run stays at the
-same time.
+Editing an @every schedule does not move its next run, as long as you keep the
+interval.
 
 With --jitter, the task is submitted on time and then waits in the queue for a
-random time, which is different in each run. There is no delay if you start the
-schedule by hand.
+random time, which is different in each run. A run that you start with hb
+schedule run does not wait.
 
-With --overlap queue, a run waits until the one before it has ended. If a run
-has several elements (--each, --array or --all), they also run one at a time.
-Use --parallel to allow more.
+With --overlap queue, a run waits until the one before it has ended. The
+elements within a run (from --each, --array or --all) also run one at a time. To
+run several elements at once, add --parallel.
 
 TIME ZONES
 
@@ -41,7 +41,8 @@ Cron lines use UTC, unless --tz or a leading CRON_TZ=ZONE names another zone. A
 job with a fixed time, such as 2:30, runs exactly once on the day that daylight
 saving time begins or ends. If the clocks skip 2:30, the job runs right after
 the change. If 2:30 occurs twice, the job runs the first time. A job with * as
-its minute or hour keeps its usual interval.
+its minute or hour ignores the change: an hourly job still runs every 60
+minutes.
 
 EVENTS
 
@@ -54,9 +55,9 @@ occurs:
     hb schedule add late --event 'overdue:*' -- /usr/local/bin/page
 
 When a task ends, it fires succeeded:NAME or failed:NAME. NAME is the name of
-the task, or of the schedule that submitted it. A timeout or an unknown result
-counts as a failure, but cancelling a task by hand does not. hb-jobs(7) lists
-the other cases, such as a missed run.
+the task, or of the schedule that submitted it. A task also fires failed:NAME if
+it times out or its result is unknown, but not if you cancel it. hb-jobs(7)
+lists the other kinds of failure, such as a missed run.
 
 failing:NAME fires at the first failure of a job, and then not again until that
 job has succeeded. Use it for alerts. hb-jobs(7) has recipes for mail, and for
@@ -66,10 +67,10 @@ overdue:NAME fires once when the schedule NAME has not succeeded within its
 --overdue-after time. It fires even if the schedule is paused. recovered:NAME
 fires when a schedule that was overdue or failing succeeds again.
 
-If you list several names, each one fires the event: succeeded:a,b starts one
-run when a succeeds, and another when b succeeds. hb-jobs(7) shows how to wait
-for both. The name * stands for all named tasks and all other schedules. hb
-warns if no schedule or task is called NAME yet.
+You can list several names. For example, succeeded:a,b starts one run when job a
+succeeds, and another run when job b succeeds. hb-jobs(7) shows how to wait for
+both. The name * matches every named task, and every schedule except this one.
+If you give a name that no schedule or task has yet, hb warns you.
 
 With owners_only = true in hb.toml, your schedules react only to your own jobs,
 even if you are an administrator.
@@ -78,9 +79,9 @@ agreed-down fires when a member is down. It does not fire for a restart that
 takes less than five minutes. To react only to certain causes, list them, as in
 agreed-down:crash,unreachable; hb help events explains each cause.
 
-hb spares you repeated alarms about a member on a bad network. If the member
-comes back but loses its connection again within 10 minutes, agreed-down does
-not fire a second time, unless the member then stays down.
+On a bad network, a member may come back and then lose its connection again
+within 10 minutes. To avoid repeated alarms, agreed-down fires for this new
+outage only if the member stays down.
 
 No event fires while the cluster has no majority.
 
@@ -93,9 +94,9 @@ LISTS
 With --each FILE, every run of the schedule is a list (see hb help run). hb
 reads FILE when you add the schedule, and the cluster keeps its lines. If each
 run needs different lines, schedule a command that pipes them to hb submit, as
-in the second example. That command normally runs as the user hb, who may not
-submit tasks by default. To allow it, write submit = ["*", "hb"] under [socket]
-in hb.toml.
+in the second example. The scheduled command normally runs as the user hb. By
+default, that user has no right to submit tasks. To grant the right, write
+submit = ["*", "hb"] under [socket] in hb.toml.
 
     hb schedule add hosts @daily --each hosts.txt -- ping -c 1 {}
     hb schedule add music @hourly -- sh -c 'cd /srv/in && ls *.wav |
@@ -112,7 +113,9 @@ the last run has left there, use hb fetch:
 VARIABLES
 
 The task gets the name of the schedule in HB_SCHEDULE, and the time at which it
-was due in HB_SCHEDULED_TIME (in Unix seconds). With --event it gets
-HB_EVENT_KIND, HB_EVENT_SUBJECT and HB_EVENT_DETAIL instead of the time. If the
-event is about a task or a schedule, HB_EVENT_NAME holds its name. For a task,
-HB_EVENT_SUBJECT holds the ID.`
+was due in HB_SCHEDULED_TIME (in Unix seconds).
+
+With --event, the task gets HB_EVENT_KIND, HB_EVENT_SUBJECT and HB_EVENT_DETAIL
+instead of the time. For an event about a job, such as failed:backup,
+HB_EVENT_NAME holds the job's name. If the end of a task caused the event,
+HB_EVENT_SUBJECT holds that task's ID.`

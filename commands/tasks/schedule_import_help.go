@@ -36,10 +36,10 @@ In /etc/crontab and in the files of /etc/cron.d, each line names a user. hb
 recognises such a system crontab by its path, or by the user names in it. If hb
 guesses wrong, give --system or --system=false.
 
-If a line names a user, its job becomes a named task, which the members must
-define. With --tasks FILE, hb writes these definitions to FILE. Copy that file
-to /etc/hb/hb.d on the members. Without --tasks, hb prints the definitions as
-comments at the end of its output.
+If a line names a user, its job becomes a named task. The members need a
+definition of each named task. With --tasks FILE, hb writes these definitions to
+FILE. Copy that file to /etc/hb/hb.d on the members. Without --tasks, hb prints
+the definitions as comments at the end of its output.
 
 A personal crontab has no user field. With --user NAME, its jobs become named
 tasks that run as NAME. Without --user, they become plain commands that run as
@@ -48,23 +48,26 @@ the user hb. Plain commands run only on members with allow_exec = true.
 With --keep-users, hb creates no named tasks. Each job becomes a plain command,
 and runs as the user that its line names. You then need not copy definitions to
 the members, but the members need allow_exec = true. Only an administrator can
-apply the resulting file. For a personal crontab, also give --user NAME.
+apply the resulting file. To use --keep-users with a personal crontab, name the
+user with --user.
 
-A job's variables and input may contain passwords. If the job becomes a named
-task, they go into the --tasks file, and only the file's owner can read them.
-But if the job has no user, they go into the schedule, where other users can
-read them. To hide the variables from other users, set owners_only = true (see
+A job's variables and input may contain passwords. For a named task, hb writes
+the variables and input to the --tasks file, which only its owner can read. For
+a job without a user, hb stores them in the schedule, where other users can read
+them. To hide the variables from other users, set owners_only = true (see
 hb.toml(5)).
 
 BACKGROUND PROCESSES
 
 If a job becomes a named task, its background processes outlive it, as under
-cron. Redirect their output, for example with >/dev/null 2>&1. Otherwise they
-may keep the run from ending, or get SIGPIPE after it has ended.
+cron. Redirect their output, for example with >/dev/null 2>&1. Otherwise the run
+may not end until they exit, or they may get SIGPIPE when they write after the
+run has ended.
 
-If a job becomes a plain command, no process outlives the run. hb waits for a
-background process that the crontab line itself starts, for example with &. But
-if the line calls a script, hb kills whatever that script leaves running.
+If a job becomes a plain command, no process outlives the run. If the crontab
+line itself starts a background process, for example with &, the run lasts until
+that process exits. But if the line calls a script, hb kills whatever that
+script leaves running.
 
 NAMES, AND IMPORTING AGAIN
 
@@ -76,16 +79,18 @@ You may change the names before you apply the file.
 If you edit a line and import the crontab again, the job gets a new name. The
 old schedule stays in the cluster, and hb warns about it when you apply the
 file. To have old schedules removed automatically, use the same --group each
-time you import that crontab. Give each crontab its own group. Identical lines
-in two crontabs then become two schedules.
+time you import that crontab. Give each crontab its own group. With separate
+groups, a line that is in two crontabs becomes two schedules.
 
 The jobs of a system crontab are named after the file, not after their programs.
 For example, the jobs of /etc/cron.d/db are called db, db-2, and so on. With
---on, the names also include the machine. The jobs of one system crontab form a
-group automatically, so importing that crontab again replaces them. Use the same
---tasks file each time, because hb reads the earlier names from it. An unchanged
-line then keeps its name, such as db-2, even if you add or remove other lines.
-With --group or --keep-users, the jobs get names with checksums, as above.
+--on NODE, the names also include NODE. But with --group or --keep-users, the
+jobs get names with checksums, as above.
+
+The jobs of one system crontab form a group automatically, so a new import of
+that crontab replaces the old schedules. Use the same --tasks file each time,
+because hb looks up the jobs' earlier names in that file. An unchanged line then
+keeps its name, such as db-2, even if you add or remove other lines.
 
 Examples:
 

@@ -34,16 +34,17 @@ the node is cut off from the cluster, the value may be much older, and hb warns
 you on stderr. With --agreed, hb asks a majority of the voters for the current
 value.
 
-If this node has no copy of the log yet, it knows no current values, so hb asks
-a majority even without --agreed. If no majority answers, hb exits 106.
+A node that has not yet received the cluster's log knows no current values. In
+that case hb asks a majority, even without --agreed. If no majority answers, hb
+exits 106.
 
 WATCHING A VALUE
 
 With --watch, hb prints the value again each time it is set. If the value
 changes several times in quick succession, hb may print only the newest. It
-never prints an older value after a newer one. That is true even if a restore
-from a backup brings an older value back: hb then warns on stderr, and waits for
-the next change.
+never prints an older value after a newer one. So if a restore from a backup
+brings an older value back, hb only warns on stderr, and waits for the next
+change.
 
 With --exec COMMAND, hb does not print the value. Instead it runs COMMAND in a
 shell, once at the start and again at each change. COMMAND gets the value on

@@ -38,13 +38,15 @@ with hb get, and delete it with hb unset.
 Use --secret to store a password or a private key. No command shows a secret,
 not even to administrators. To give a secret to a named task, list its KEY under
 "secrets" in the task's definition (see hb.toml(5)). The task finds the secret
-in the file $CREDENTIALS_DIRECTORY/KEY. Other users can see the arguments of a
-command, so the secret must come from stdin or from a file:
+in the file $CREDENTIALS_DIRECTORY/KEY.
+
+You must pass the secret to hb set on stdin or in a file, because other users
+can see the arguments of a command:
 
     hb set --secret db-password @password
 
-If you pipe a secret into hb and the input is empty, the command before the pipe
-has probably failed. So hb keeps the old secret, and exits 65.
+If you pipe a new secret into hb and nothing arrives, hb keeps the old secret
+and exits 65. An empty pipe usually means that the command before it has failed.
 
 hb stores secrets encrypted. The encryption key is in each member's data
 directory (see hb-keys(1)). So whoever has that directory can read the secrets.

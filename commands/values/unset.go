@@ -20,10 +20,10 @@ func UnsetCommand() *cli.Command {
 With --if-index N, hb first checks that the value's index is still N (see hb get
 --json). If it is not, hb keeps the value and exits 1.
 
-A program can keep a state machine in the cluster; see hb-library(7).
-"hb status" lists the state machines. With --state-machine, KEY is the name of a
-state machine, and hb deletes its checkpoint and all its commands. The running
-replicas of that state machine return to their initial state. Only a backup
+A program can keep a state machine in the cluster; see hb-library(7). The
+command hb status lists the state machines. To delete one, give --state-machine,
+and its name as KEY. hb deletes all its data: the checkpoint and the commands.
+Each running copy of the program returns to its initial state. Only a backup
 brings the data back. An event records who deleted the state machine.
 
 Examples:
