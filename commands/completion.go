@@ -19,8 +19,8 @@ func completionCommand() *cli.Command {
 		ArgsUsage: "SHELL",
 		Description: `Prints a script for tab completion in bash, zsh or fish. The script completes
 hb's commands and flags. It also completes the names of members, tags, tasks,
-schedules, locks and keys. It asks this node for these names each time you press
-Tab, and waits at most a second.
+schedules, locks and keys. Each time you press Tab, the script gets the names
+from this node, and waits at most a second for them.
 
 hb's packages install the script for you. Without a package, add one line to the
 configuration of your shell. In ~/.bashrc:

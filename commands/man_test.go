@@ -29,7 +29,7 @@ func exitStatus() string {
 		text += "**" + c[0] + "**\n:   " + c[1] + "\n\n"
 	}
 	return text + "Commands that wait for a task (**run**, **submit --wait**, **tasks wait**) pass on the task's exit code. If a signal killed the task, the code is 128 plus the signal's number. If the result is unknown, the code is never 0.\n\n" +
-		"If you press ^C, these commands die of SIGINT, so a bash script that called them stops too. A shell shows that as exit code 130. If one of these commands writes to a closed pipe, as when you pipe its output into **head**, it exits 141.\n"
+		"If you press ^C, these commands end with the signal SIGINT, which a shell shows as exit code 130. A bash script that called them therefore stops too. If one of these commands writes to a closed pipe, as when you pipe its output into **head**, it exits 141.\n"
 }
 
 const durationWords = "Write a *DURATION* like 500ms, 10s, 5m, 1h30m, 7d or 2w, both in flags and in hb.toml. A day always counts as 24 hours.\n\n"
@@ -55,7 +55,7 @@ const fileWords = `# FILES
 $XDG_CONFIG_HOME/hb/hb.toml, $XDG_RUNTIME_DIR/hb/hb.sock, $XDG_STATE_HOME/hb
 :   configuration, socket and data of a node that another user runs
 
-You can name a socket with --socket, with HB_SOCKET, or in hb.toml. Otherwise a command first looks for a node that you run yourself, and then tries /run/hb/hb.sock.
+You can name a socket with --socket, with HB_SOCKET, or in hb.toml. If you name none, a command first looks for a node that you run yourself, and then tries /run/hb/hb.sock.
 `
 
 const viaWords = `# FROM ANOTHER MACHINE
@@ -64,13 +64,13 @@ With --via, a command talks to the node of another machine through ssh. The comm
     hb --via alice@web1 members
     export HB_VIA=alice@web1
 
-With --via, you must name the member when you use **hb drain**, **hb resume**,
-**hb tag** or **hb leave**. That protects you from changing the
-wrong machine if you have forgotten that HB_VIA is set:
+If you forget that HB_VIA is set, you could change the wrong machine. So with
+--via, you must name the member when you use **hb drain**, **hb resume**,
+**hb tag** or **hb leave**:
 
     hb --via alice@web1 drain web1
 
-Input, output and files also go through ssh. hb must be installed on the remote machine. The first command opens a connection, which later commands reuse for ten minutes. **hb-relay**(1) shows how to restrict an ssh key so that it works only for --via.
+Input, output and files also go through ssh. hb must be installed on the remote machine. Your first command with --via opens an ssh connection, which later commands reuse for ten minutes. **hb-relay**(1) shows how to restrict an ssh key so that it works only for --via.
 `
 
 const apiWords = "# LOCAL API\nThe node's socket speaks HTTP/1.1, and answers with the same JSON that --json prints. **hb-api**(7) lists the requests:\n\n" +
@@ -119,7 +119,7 @@ func hbPage(app *cli.App) string {
 		"You can add notes of your own to that log (**hb log append**). " +
 		"**hb demo** shows a cluster at work on one machine.\n\n" +
 		"Each command talks to one node, which these pages call *this node*. Normally that is the node on the machine where you type the command. To use another node, give --socket or --via.\n\n" +
-		"Commands print results on stdout and messages on stderr. Warnings are always printed, but tips appear only if stderr is a terminal. You can put flags anywhere on the command line, but hb reads none after a double dash (--).\n\n" +
+		"Commands print results on stdout and messages on stderr. Warnings are always printed, but tips appear only if stderr is a terminal. You can put flags anywhere on the command line, but hb stops looking for flags at a double dash (--).\n\n" +
 		"Tables and messages are for people, and their wording may change. Scripts can rely on exit codes, the keys in **--json** and **-o jsonl**, " +
 		"the order of the fields in **-o plain**, the kinds of events, and the names of metrics. Later versions may add keys, fields, events and metrics, but do not change the existing ones.\n\n# COMMANDS\n")
 	eachCategory(app.Commands, func(title string, commands []*cli.Command) {

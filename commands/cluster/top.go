@@ -26,13 +26,13 @@ saturated), round-trip time, running tasks and slots. LAG is the number of log
 entries that the member has not applied yet.
 
 Below the members are recent events and, if there is room, the newest tasks.
-Events about tasks are left out. So that frequent schedules do not fill the
-screen, hb shows only the newest schedule-fired event and the newest
-schedule-skipped event. To see all events, use hb events.
+Events about tasks are left out. A frequent schedule could fill the screen, so
+hb shows only the newest schedule-fired event and the newest schedule-skipped
+event. To see all events, use hb events.
 
 Press q to quit, and ? for a list of all keys. To filter the members, press /
-and type some words, such as dead, zone=a or web1. With more than 50 members,
-those with a problem are listed first, unless you have chosen a sort order.
+and type some words, such as dead, zone=a or web1. In a cluster of more than 50
+members, the default order puts members with a problem first.
 
 If the output is not a terminal, hb prints one screen and exits. To get more
 screens, give --count or --for. With TERM=dumb, hb prints one screen after

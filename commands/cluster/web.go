@@ -44,11 +44,13 @@ read-only. They show only what you could also see with other hb commands.
 hb web serves the page on 127.0.0.1 until you press ^C. It also exits when no
 browser has had the page open for an hour. If hb cannot start a browser (no
 xdg-open, or no display), it just prints a link to the page. The link works only
-once, so only the first browser that opens it gets access. If somebody opens it
-a second time, hb prints a new link on your terminal.
+once, so only the first browser that opens it gets access. If the link is opened
+again, the first browser loses access too, and hb prints a new link on your
+terminal.
 
-You can also view the page on a phone, or on a machine without hb. Forward a
-port from there with ssh, as in the last example, and then open the link.
+You can also view the page on a phone, or on a machine without hb. On that
+device, use ssh to forward a port, as in the last example. Then open the link
+there.
 
 A DASHBOARD FOR A TEAM
 

@@ -47,8 +47,8 @@ counts packets and false suspicions.
 --detector, --nodes and --loss accept several values, separated by commas or in
 repeated flags; each combination gets a row.
 
-Each member sends a probe or heartbeat once per period (--period), and all times
-are given in periods. The columns answer four questions.
+The table gives all times in periods. A period (--period) is the time between
+two probes or heartbeats of a member. The columns answer four questions.
 
 How soon is a crash noticed?
 
@@ -79,16 +79,16 @@ How fast does the news spread after the first suspicion?
 
 By default the whole machine crashes, and is silent. With --refuse, only the
 node's process crashes, and its machine stays up. The kernel then rejects
-packets for the node, and closes its connections. Three other members keep a
-connection to each node, so they notice such a crash at once.
+packets for the node, and closes its connections. Each node has open connections
+to three other members, so these three notice the crash at once.
 
 --pure runs the published algorithms without hb's improvements, so the results
 should match the theory. For example, the detector "swim" then probes random
 members in synchronous rounds, as the SWIM paper assumes.
 
 With --pure, false suspicions can be too rare to count. The simulator then drops
-more packets than --loss asks for. From the false suspicions at this higher loss
-rate, it estimates how many your loss rate would cause. An asterisk in the
+more packets than --loss asks for. It counts the false suspicions, and uses that
+count to estimate how many there would be at your --loss. An asterisk in the
 column COUNT marks such an estimate.
 
 With --config FILE, hb reads "kind", "spread" and "period" from the section

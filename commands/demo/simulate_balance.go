@@ -32,10 +32,11 @@ result with simpler policies and with the optimum:
 Each row combines several runs (--runs). WORST and SPARED show the worst run,
 and the other columns show the average.
 
-BOUND is the total work divided by the total speed of all members. But a few
-large tasks may need more time, even on the fastest cores. If so, BOUND is the
-time that these tasks need. The column LEARNING divides MAKESPAN by a higher
-bound, which allows for the fact that no policy knows a task's size in advance.
+BOUND is the total work divided by the total speed of all members. If the
+largest tasks take longer than that even on the fastest cores, BOUND is their
+time instead. With "--estimates learned", no policy knows a task's size in
+advance, so BOUND is too strict. The column LEARNING therefore divides MAKESPAN
+by a higher bound.
 
 A task takes ten seconds on average on a core of speed 1. The speeds of the
 members are spread evenly over the range of --speeds.
@@ -50,24 +51,23 @@ about 20 %.
 
 --straggler makes one member slow after a third of the run. BOUND then assumes a
 perfect scheduler, which notices the slowdown at once. SPARED shows how long the
-policy kept giving tasks to the slow member. The figure is the number of load
-reports that this member sent during that time. By default a member sends one
-report a second.
+policy kept giving tasks to the slow member. The unit is the time between two
+load reports (--stale), which is one second by default.
 
 Each task takes one core, unless you give --needs. To give the members other
-resources, such as memory, use --has. BOUND is then calculated for the scarcest
-resource.
+resources, such as memory, use --has. BOUND then depends on the resource that
+limits the tasks most.
 
 The policies first-fit and best-fit keep one queue for all members, and always
 know each member's free resources. The policy first-fit gives a task to the
-first member that has room for it. The policy best-fit goes through the members,
-and gives each one the tasks that best fill that member's free resources. The
-other simple policies (random, round-robin, least-loaded and two-choices) assign
-each task as soon as it arrives.
+first member that has room for it. The policy best-fit looks at each member's
+free resources, and picks the waiting tasks that fill them best. The other
+simple policies (random, round-robin, least-loaded and two-choices) assign each
+task as soon as it arrives.
 
 To compare several cases, give a list with commas to --policy, --sizes,
---estimates, --arrivals, --members or --speeds. Except for --members and
---speeds, these flags also accept "all". Each combination gets a row.
+--estimates, --arrivals, --members or --speeds. Each combination gets a row. You
+can also give "all" to --policy, --sizes, --estimates and --arrivals.
 
 Examples:
 

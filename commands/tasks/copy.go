@@ -31,21 +31,23 @@ directory that exists.
 
 hb writes each file under a temporary name and then renames it, so no program
 sees half a file. If the target is identical already, hb leaves it as it is, and
-prints "kept" instead of "wrote". hb does not replace links or mount points.
+prints "kept" instead of "wrote". If the target is a symbolic link or a mount
+point, hb refuses to replace it.
 
 A replaced file keeps its ACL and its extended attributes. It also keeps its
-owner, unless you give --owner. But it gets the permissions of your FILE, or
-those that you give with --mode. hb tells you if the permissions have changed.
+owner, unless you give --owner. But its permissions become those of your local
+FILE, or those that you give with --mode. hb tells you if the permissions have
+changed.
 
 Each member downloads the data only once, from any member that already has it.
 
-Users who may submit tasks can copy only into certain directories. Each member
-lists these under [copy] in its hb.toml(5). Administrators can copy to any path,
-if the member has allow_exec = true.
+A member can list directories under [copy] in its hb.toml(5). Users who may
+submit tasks can copy only into these directories. Administrators can copy to
+any path, if the member has allow_exec = true.
 
-hb copy exits 0 only if every member has the files. hb does not deliver them
-later to a member that is down. Such a member counts as a failure, unless you
-give --skip-down.
+hb copy exits 0 only if every member has the files. If a member is down, the
+command fails, unless you give --skip-down. That member does not get the files
+when it comes back.
 
 Examples:
 

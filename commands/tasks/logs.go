@@ -30,25 +30,25 @@ task's stdout goes to stdout, and its stderr to stderr. With -f, hb keeps
 printing until the task ends. ^C stops the printing, never the task.
 
 Instead of an ID you can give the name of a schedule. hb then prints the output
-of its last run, and says on stderr if that run failed. If no schedule has that
+of the last run, and warns on stderr if that run failed. If no schedule has that
 name, hb prints the output of the last task with that name.
 
 If the task has --all or --array, hb prints the output of all elements, and
-labels each line with its element. For a list (--each), hb prints the elements
-that have ended, in order, and leaves out their earlier attempts. To see all
-attempts of element N, give ID.N.
+labels each line with its element. For a list (--each), hb prints only the last
+attempt of each element that has ended, in the list's order. To see all attempts
+of element N, give ID.N.
 
 The member that ran the task keeps the output for two weeks after the task has
 ended. To change that time, submit the task with --keep, or set "keep" under
-[output] in the member's hb.toml(5). But a worker keeps the output of a list or
-an array for at least its own "keep", even if --keep is shorter.
+[output] in the member's hb.toml(5). For a list or an array that runs on a
+worker, --keep can lengthen the time, but not shorten it.
 
-Output may fill 10 % of a member's disk. Beyond that, or if the disk is
-nearly full, the member deletes old output early. It begins with the job that
-uses the most space; hb-design(7) has the rules.
+A member deletes old output early if output fills over 10 % of its disk, or if
+the disk is nearly full. The member begins with the job that uses the most
+space; hb-design(7) has the rules.
 
-One attempt may fill 2.5 % of the disk. If it prints more, hb keeps only the
-beginning and the end. If any output is missing, hb exits 125.
+If the output of one attempt exceeds 2.5 % of the disk, hb keeps only the
+beginning and the end. If any output is missing, hb logs exits 125.
 
 If a task ran on a worker or has --replicate, its output is also copied to other
 members. You can then read the output while the task's machine is down or gone.

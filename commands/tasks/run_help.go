@@ -24,14 +24,14 @@ LANG, and whatever you set with --env. hb also sets HB_TASK_ID, HB_ATTEMPT,
 HB_FENCE (a fencing token), HB_NODE and HB_NODE_ID.
 
 Other users can see CMD. By default they can also see what you pass with --env,
---key and --script. Do not put a password in any of these. Store it as a secret
-(see hb help set).
+--key and --script. Do not put a password in any of these. Store the password as
+a secret (see hb help set).
 
 If CMD leaves processes behind, hb stops them and tells you. They get SIGTERM,
-and then SIGKILL after the grace period. If a process is still reading from a
-pipe, as a logger does, hb gives it 10 seconds to finish before SIGTERM. To
-start a server that outlives its task, define a named task with
-keep_children = true in hb.toml(5).
+and then SIGKILL after the grace period. One of them may be a logger that has
+not yet read all its input. So if a process reads from a pipe, hb gives it 10
+seconds to finish before SIGTERM. To start a server that outlives its task,
+define a named task with keep_children = true in hb.toml(5).
 
 Setuid programs such as sudo and sendmail gain no privileges in a task. To
 change that, see "allow_setuid" in hb.toml(5).
@@ -44,9 +44,9 @@ that you have set:
 
 ` + taskopt.HereVariables + `
 
-To pass on any other variable, add --env NAME. If you combine --here with --need
-cpus=N, OMP_NUM_THREADS defaults to N. A fraction is rounded up, so cpus=1.5
-gives 2.
+To pass on any other variable, add --env NAME. If you give --here and
+--need cpus=4, hb sets OMP_NUM_THREADS to 4, unless you have set it yourself. A
+fraction is rounded up, so cpus=1.5 gives 2.
 
 If your directory does not exist on the chosen member, hb tries up to three
 other members. By default tasks run as the user hb, who usually cannot write to
@@ -73,10 +73,11 @@ task. "hb tasks defined" lists the names.
 
 WHEN A TASK STARTS
 
-With --after ID, your task starts once the task ID has succeeded. If ID does not
-succeed, hb cancels your task, and also any task that is waiting for yours. If
-ID has already failed when you submit your task, hb refuses the submission. With
---after-ended ID, your task starts when ID has ended, whatever its result.
+With --after ID, your task starts once another task has succeeded. If the other
+task does not succeed, hb cancels yours, and also any task that is waiting for
+yours. If the other task has already failed, hb refuses your submission. With
+--after-ended ID, your task starts when the other task has ended, whatever the
+result.
 
 --at starts the task at a time of day, in the time zone of the machine where you
 type the command. --in starts it after a delay:
@@ -90,8 +91,8 @@ MEMORY, PROCESSORS AND GPUS
 
 --need reserves memory, processors or other resources for a task. A member
 declares its other resources in hb.toml: "has = {gpu = 2}" under [node] means
-two GPUs. The task waits until one member has room for all that it needs. It
-cannot use more memory or processors than it has reserved.
+two GPUs. The task waits until one member has room for all that it needs. The
+task cannot use more memory or processors than it has reserved.
 
 --at-most limits how many tasks use a shared resource, such as a database. If
 you submit tasks with --at-most db=5, at most five of them run at once in the
@@ -101,13 +102,13 @@ whole cluster. You can choose any name in place of db:
     hb run --at-most db=5 -- import
 
 HB_GPU (like 0,1), HB_MEM (in bytes) and HB_CPUS tell the task what it has
-reserved. For a named task, HB_MEM and HB_CPUS never exceed the limits in its
-definition.
+reserved. If you reserve more than a named task's definition allows, HB_MEM and
+HB_CPUS show the definition's limits instead.
 
-CUDA_VISIBLE_DEVICES lists the task's GPUs, too. If the task has reserved none,
-this variable lists the GPUs that were free when the task started. hb numbers
-the GPUs in the same order as CUDA does. If a machine has different kinds of
-cards, nvidia-smi may number them in another order.
+CUDA_VISIBLE_DEVICES lists the task's GPUs, too. A task that has reserved no GPU
+can still use those that were free when it started. The variable hides the
+others. hb numbers the GPUs as CUDA does. On a machine with different kinds of
+cards, nvidia-smi may show other numbers.
 
 hb refuses a task that needs more than any member has. --dry-run shows what is
 reserved on each member. "hb tasks show ID" says why a task is waiting.
@@ -133,8 +134,8 @@ also in the variable HB_ARRAY_ITEM.
 
 No shell interprets the line. If you need a shell, pass the line to it as an
 argument: write sh -c 'COMMAND' sh {} and use "$1" in COMMAND. hb replaces every
-{} in CMD, even one that is meant for find -exec. To avoid that, put the command
-into a file and run it with --script.
+{} in CMD, even one that is meant for find -exec. To keep a literal {}, put the
+command into a file and run it with --script.
 
 Empty lines are skipped, and get no number. A file can have up to 100,000 lines.
 If the file is empty, hb runs nothing, prints no ID and exits 0.
@@ -167,29 +168,31 @@ you send the same files again, hb transfers only those that have changed.
 
 --exclude leaves files out of --send and --fetch. A pattern without a slash,
 like '*.o', matches names at any depth. A pattern with a slash, like 'src/*.o',
-is matched against the path in the task's directory. The wildcards are those of
-rsync: *, ?, [a-z], [!a-z] and [[:digit:]]. Unlike in rsync, the pattern build/
-also matches a file called build. To match only the contents of directories
-called build, write '**/build/*'.
+matches paths relative to the task's directory. The wildcards are those of
+rsync: *, ?, [a-z], [!a-z] and [[:digit:]]. But unlike in rsync, a final slash
+does not limit a pattern to directories: build/ also matches a file called
+build. To match only the contents of directories called build, write
+'**/build/*'.
 
 FETCHING FILES
 
 --fetch PATH copies a file or directory from the task's directory to the same
 path on your machine. It does so when the task ends, even if the task has
-failed. PATH may be a pattern, like 'out/*.csv' or '**/*.csv'. If PATH is out/a
-or 'out/*.csv', hb creates the directory out/ before the task starts, so that
-CMD can write to it.
+failed. PATH may be a pattern, like 'out/*.csv' or '**/*.csv'. CMD need not
+create the directory that PATH is in. For example, with --fetch out/a or
+'out/*.csv', hb creates out/ before the task starts.
 
 To choose the destination, write --fetch PATH:TO. If TO ends in a slash, it is a
 directory. If TO is "-", hb prints the file on stdout.
 
 With --all, --array or --each, each element gets its own directory on your
-machine. That directory is named after the member (with --all), or else after
-the element's number. So the file out/a.mp3 of element 3 arrives as 3/out/a.mp3.
-With --fetch out/a.mp3:songs/ it arrives as songs/3/a.mp3.
+machine. With --all, that directory is named after the member. Otherwise its
+name is the element's number. So the file out/a.mp3 of element 3 arrives as
+3/out/a.mp3. With --fetch out/a.mp3:songs/ it arrives as songs/3/a.mp3.
 
 If PATH contains a placeholder, as in --fetch {}.gz, hb makes no numbered
-directories. If two results would get the same path, hb reports an error.
+directories. Each element's file then needs a path of its own, or hb reports an
+error.
 
 If the member that has the files is down, hb waits half a minute for it, and
 then gives up. Once the member is back, you can copy the files with hb fetch. To
@@ -209,8 +212,9 @@ hb run exits with the exit code of CMD, except in these cases:
     128+N   the signal N killed CMD
     143     the task was cancelled
 
-With exit code 125, hb prints the reason on stderr. In scripts, hb submit tells
-you more: it has a separate exit code for each reason to refuse a task.
+With exit code 125, hb prints the reason on stderr. If a script must know why hb
+has refused a task, use hb submit, which has a separate exit code for each
+reason.
 
 --timeout limits only how long hb waits. When that time is over, hb exits 125
 and the task continues. To end the task after some time, use --time-limit.
@@ -220,7 +224,7 @@ OUTPUT
 If CMD prints faster than you read, the member that runs CMD buffers the output
 on disk. When that buffer is full, some output is lost (hb help logs has the
 limits). To lose nothing, give --no-truncate: hb then pauses CMD until you have
-caught up. If hb exits while CMD is paused, CMD resumes after half a minute.
+caught up. If hb run exits while CMD is paused, CMD resumes after half a minute.
 
 If a task runs more than once, hb prints the output of every attempt, and
 announces each new attempt on stderr. To keep the earlier attempts out of
@@ -228,18 +232,18 @@ stdout, give --last-attempt. With --each, hb always prints only the last attempt
 of each command.
 
 With --json, hb waits for the task to end, and then prints only its record. The
-record has the last 4 KiB of stdout and of stderr. If these excerpts may be
-incomplete, the key "tail_truncated" is true. With --all or --array, you get up
-to 1 MiB of stdout and 1 MiB of stderr for each element. If an element printed
-more, its key "truncated" is true. If --timeout expires, hb prints the record
-with the output so far.
+record has the last 4 KiB of stdout and of stderr. The key "tail_truncated" is
+true if that may not be the whole output. With --all or --array, you get up to
+1 MiB of stdout and 1 MiB of stderr for each element. If an element printed
+more, its key "truncated" is true. If --timeout expires before the task ends, hb
+prints the record with the output so far.
 
 SIGNALS
 
 The first ^C cancels the task, and hb waits until the task has ended. A second
-^C ends hb at once, without waiting. If the cancellation has not reached the
-cluster by then, the task may keep running. After one ^C or two, hb dies of
-SIGINT (exit code 130), so a bash script that called hb stops too.
+^C ends hb at once, without waiting. If you press it before the cancellation has
+reached the cluster, the task may keep running. After any ^C, hb ends with the
+signal SIGINT (exit code 130). A bash script that called hb therefore stops too.
 
 Other signals do not cancel the task. After SIGTERM or SIGHUP, hb exits 125.
 Under nohup, hb ignores SIGHUP. If hb writes to a closed pipe, as in

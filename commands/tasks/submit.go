@@ -36,9 +36,9 @@ runs on the member that is likely to finish it first. If that member fails,
 another member runs the task again, unless you give --once.
 
 The flags --drain, --fold, --keep-order, --last-attempt and --no-truncate work
-only together with --wait. Without --wait, --fetch only notes the paths; copy
-the files later with "hb fetch ID". For named tasks, dependencies, resources,
---each and files, see hb help run.
+only together with --wait. If you give --fetch without --wait, hb copies nothing
+yet. Get the files later with "hb fetch ID". For named tasks, dependencies,
+resources, --each and files, see hb help run.
 
 If hb refuses the task, the exit code says why:
 
@@ -53,8 +53,9 @@ With --wait the exit codes are those of hb run.
 
 With --key, a script can repeat a submission without creating a second task. The
 cluster remembers the key for one day after the task has succeeded. If the task
-did not succeed, that period is seven days. --keep sets another period. This
-line creates only one task a day, however often you run it:
+did not succeed, the cluster remembers the key for seven days. To choose another
+time, give --keep. The following line creates only one task a day, however often
+you run it:
 
     hb submit --key report-$(date +%F) --retries 3 -- df -h /`,
 		Flags:  taskopt.Flags(taskopt.Submit),

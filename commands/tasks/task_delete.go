@@ -17,16 +17,15 @@ deletes the task's record, output and result files. Files that you sent with
 still remembers the task's --key until that key expires (see hb help submit).
 Only the submitter or an administrator may delete a task.
 
-If the task has printed a password, change that password. Deleting the task is
-not enough, because traces stay on disk until hb rewrites its replicated log and
-its notes on attempts (the directory journal/). These traces are the command,
-and the last 4 KiB of stdout and stderr. Root can read them in the data
-directory.
+If the task has printed a password, change that password. After the deletion,
+root can still find the command and the last 4 KiB of stdout and stderr in the
+data directory. They stay there until hb rewrites its replicated log and the
+files in journal/.
 
 A member or worker that is down deletes the task's data when it comes back. But
-a member that was away for long may miss the deletion. It then keeps the data
-until the task would have expired. hb deletes nothing on a machine that has left
-the cluster.
+after a long outage, a member may never learn of the deletion. That member keeps
+the data until the task would have expired. hb deletes nothing on a machine that
+has left the cluster.
 
 Examples:
 

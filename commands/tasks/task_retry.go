@@ -47,41 +47,41 @@ func retryBody(c *call.Call) (body api.RetryBody, err error) {
 }
 
 const retryHelp = `Submits a copy of a task that has ended, and prints the new ID. The new task
-does not inherit --key, --after or --after-ended from the old one. If the task
-has not ended, hb exits 1.
+does not inherit --key, --after, --after-ended or the start time from the old
+one. If the task has not ended, hb exits 1.
 
 The retry needs the files that you sent with --send. hb keeps them until the old
-task expires, unless the disk runs short of space. If they are gone, hb
+task expires, unless the disk runs short of space. If the files are gone, hb
 exits 66.
 
 If you own the old task or are an administrator, you can override some of its
-options with flags. --need changes only the resources that you name: --need
-mem=32G keeps the task's gpu=1. The value 0 removes a reservation or a limit, as
-in --need gpu=0, --time-limit 0 or --parallel 0.
+options with flags. --need changes only the resources that you name. For
+example, if the task had gpu=1, it still has that GPU after --need mem=32G. The
+value 0 removes a reservation or a limit, as in --need gpu=0, --time-limit 0 or
+--parallel 0.
 
 For a task with elements (--each, --array or --all), --failed runs only the
-elements that did not succeed or never started. If the result of an element is
-unknown because its member was lost, the element may still be running there. hb
-skips such an element. If there is nothing to run again, hb exits 1.
+elements that did not succeed or never started. hb skips an element whose result
+is unknown, because that element may still be running on a member that hb cannot
+reach. If there is nothing to run again, hb exits 1.
 
 --only runs the elements that you list, even if they have succeeded. Use it when
 their files are lost.
 
 The elements of a retry get new IDs, counted from 1. For example, if you retry
-only element 7, its new ID is NEWID.1. Everywhere else it is still number 7: in
-HB_ARRAY_INDEX, in {#}, and in the name of the directory that hb fetch creates.
-With --each, the retried element gets the same input line as before. In
-"hb tasks show NEWID", the column ITEM shows that line. For an array, ITEM shows
-the element's original number.
+only element 7, its new ID is NEWID.1. But HB_ARRAY_INDEX and {#} are still 7,
+and hb fetch still puts the element's files into 7/. With --each, the retried
+element gets the same input line as before. In "hb tasks show NEWID", the column
+ITEM shows that line. For an array, ITEM shows the element's original number.
 
-If you retry a run of a schedule, the retry's result counts as a result of that
-schedule. A retry with --only does not count, because a few chosen elements do
-not show whether the whole run has succeeded. It does count if you also give
---failed.
+If you retry a run of a schedule, the schedule records the retry's success or
+failure as its own. The exception is a retry with --only but without --failed.
+The schedule ignores that retry, because a few chosen elements do not show
+whether the whole run has succeeded.
 
 With --failed, hb also avoids members that may have caused the failures. For a
 single task, hb prefers a member other than the one where the task failed. For a
 task with elements, hb checks whether most failures happened on a few members.
-If so, the elements wait up to ten minutes for a slot elsewhere, and after that
-they run on any member. They do not wait if all other members are down or
-drained.`
+If so, the elements wait up to ten minutes for a slot on another member. After
+that, any member may run them. If all the other members are down or drained, the
+elements do not wait.`

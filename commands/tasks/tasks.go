@@ -27,9 +27,9 @@ func ListCommand() *cli.Command {
 		Description: listHelp + `
 
 hb tasks is the same as hb tasks list, and you can also type hb task. You can
-shorten an ID to its first characters, if no other ID begins with them. Six
-characters are the minimum, but you will usually need about twelve. That is
-because IDs begin with a timestamp, so recent IDs all start alike.
+shorten an ID, as long as the short form matches only one task. Six characters
+are the minimum, but you will usually need about twelve. That is because IDs
+begin with a timestamp, so recent IDs all start alike.
 
 Examples:
 
@@ -56,9 +56,9 @@ Examples:
 The code is 125 if the result is unknown, or if --timeout expires first. If the
 cluster has no leader, hb keeps waiting. ^C ends the waiting, never the task.
 
-If you give several tasks, hb waits for all of them. If some did not succeed, hb
-exits with the code of the one that comes first on your command line. On a
-terminal, hb shows how many of a task's elements have ended.
+If you give several tasks, hb waits for all of them. hb then goes through the
+IDs from left to right, and exits with the code of the first task that did not
+succeed. On a terminal, hb shows how many of a task's elements have ended.
 
 Examples:
 
@@ -78,7 +78,7 @@ ended without being cancelled, hb tasks cancel exits 1.
 retried a task of alice, both --by bob and --by alice cancel the retry.
 
 --by also cancels the current runs of the user's schedules, but the schedules
-keep submitting new runs. To stop that, use hb schedule pause.
+keep submitting new runs. To stop a schedule, use hb schedule pause.
 
 Examples:
 
@@ -112,8 +112,8 @@ const listHelp = `Lists the tasks that this node knows, oldest first. STATUS is 
     unknown      its member failed, and the task must not run twice (--once)
 
 A task with several elements (--all, --array, --each) counts as running until
-all elements have ended. For such tasks, the table gets an extra column, DONE,
-with the number of elements that have run. In JSON, this is the key "progress".
+all elements have ended. An extra column, DONE, shows how many elements have
+run. In JSON, look for the key "progress".
 
 If a task is a run of a schedule, the column SCHEDULE names that schedule. The
 format -o plain leaves out DONE and SCHEDULE.
