@@ -13,8 +13,8 @@ func relayCommand() *cli.Command {
 		Usage: "connect stdin and stdout to this node (used by --via)",
 		Description: `hb --via HOST runs this command on HOST, through ssh. It connects the ssh
 session to the socket of the node on HOST, and exits when stdin ends. You never
-type it yourself. But you can restrict an ssh key to hb --via, with this line in
-authorized_keys(5):
+type it yourself. But you can name it in authorized_keys(5), so that an ssh key
+works only for hb --via:
 
     restrict,command="hb relay" ssh-ed25519 AAAA...
 

@@ -27,9 +27,9 @@ is never out of date. Without a majority hb leader prints "unknown" after two
 seconds and exits 106.
 
 With -q or --is-self, hb prints nothing. It exits 0 if this node is the leader,
-and 1 if it is not. If you want to run a command only on the leader, hb leader
-run is safer than this test, because hb leader run stops your command when the
-leader changes.
+and 1 if it is not. To run a command only on the leader, use hb leader run
+instead of this test. It is safer, because it stops your command when the leader
+changes.
 
 With --stale, this node answers without asking the voters, so the command also
 works without a majority. It prints the leader that this node last knew, and

@@ -64,18 +64,18 @@ prints the names of pending machines below the table, and lists them with
 --status pending. In JSON they are under the key "pending".
 
 The table lists workers after the members, with the role "worker" and their
-POOL. A worker chooses its own name and tags, so a script could mistake it for a
-member. The formats for scripts therefore keep the two apart. --json puts
-workers under the key "workers". -o plain and -o jsonl list workers only if you
-give --workers.
+POOL. The formats for scripts keep workers apart from members, because a worker
+chooses its own name and tags, and could pose as a member. With --json, workers
+are under the key "workers". The formats -o plain and -o jsonl list workers only
+if you give --workers.
 
 --agreed shows the state that the majority has agreed on: up, down or left. hb
 asks the voters to confirm that the list is current, and exits 106 if no
 majority answers. With --stale, hb skips that check and prints this node's copy
 of the list. A note on stderr says how old the copy may be.
 
-hb members exits 1 if no member matches, and 66 if there never was a member
-called NAME.
+hb members exits 1 if no member matches. If you give a NAME that no member has
+ever had, it exits 66.
 
 Examples:
 

@@ -34,9 +34,9 @@ error, it prints nothing and exits 0. The lines have this format:
     FILE:LINE:COL: key: what is wrong: what would be right
 
 hb also warns on stderr about risks, such as a configuration file that every
-user may write to. hb also warns if hb.toml and a file in hb.d both set the same
-list of users, such as the key "admin" under [socket]. The list in hb.toml then
-has no effect. These warnings do not change the exit code.
+user may write to. hb also warns if a file in hb.d overrides a list of users in
+hb.toml, such as "admin" under [socket]. The two lists are not merged, so the
+one in hb.toml has no effect. These warnings do not change the exit code.
 
 Examples:
 

@@ -32,8 +32,8 @@ const ephemeralHelp = `THROWAWAY WORKERS
 join token for workers into HB_JOIN_TOKEN, or set that variable to @FILE to read
 the token from a file. The worker gives itself a unique name, and joins through
 the member that you name with --seed. The worker ignores the default hb.toml. It
-keeps its files in a private temporary directory. With --data DIR, it creates
-that directory under DIR.
+keeps its files in a private temporary directory. With --data DIR, the temporary
+directory is a subdirectory of DIR.
 
 Such a worker runs any command that is submitted to its pool, as the user who
 started the worker. So everybody who may submit tasks can act as that user, and
@@ -48,14 +48,14 @@ after ten minutes. To change that time, create the join token with
 --forget-after.
 
 A worker that cannot reach a leader keeps trying for ten minutes, or for an hour
-if it is running tasks. Then it ends its tasks, cleans up and exits 69. If its
-token has --down-after, the worker keeps trying for at least that time plus a
-minute; see hb-workers(7).
+if it is running tasks. Then it ends its tasks, cleans up and exits 69. A token
+with --down-after can lengthen the wait: with --down-after 2h, the worker keeps
+trying for two hours and one minute. See hb-workers(7).
 
 With --idle-exit, a worker exits 0 once it has had no task for DURATION. But it
-first waits until the members have copies of its results. An ephemeral worker
-also leaves the cluster, whereas an ordinary worker only stops. hb-workers(7)
-has recipes for autoscalers, spot machines and Slurm.`
+first waits until the members have copies of its results. A worker with
+--ephemeral then leaves the cluster. Any other worker stops, but stays in the
+cluster. hb-workers(7) has recipes for autoscalers, spot machines and Slurm.`
 
 // uniqueLength is how many random characters end the name of an ephemeral worker.
 const uniqueLength = 8

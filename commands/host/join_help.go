@@ -7,9 +7,8 @@ created with --worker, this machine becomes a worker instead of a member (see hb
 help token create).
 
 To hide the token from other users of this machine, pass it on stdin (-), in a
-file (@FILE) or in HB_JOIN_TOKEN. A machine that only poses as a member cannot
-steal the token: before hb sends it, hb checks that the receiver belongs to the
-token's cluster.
+file (@FILE) or in HB_JOIN_TOKEN. Before hb sends the token, it checks that the
+receiver belongs to the token's cluster. So an impostor cannot steal the token.
 
 FINDING A MEMBER
 
@@ -17,33 +16,34 @@ HOST:PORT is the member to ask; the default port is 7117. If you name no member,
 hb join asks the seeds under [cluster] in hb.toml, or finds a member by
 broadcast and multicast.
 
-If no member answers, hb join fails at once. With --timeout it keeps trying for
-that long. So you can set up all machines in parallel, without waiting for the
-first member to start. --timeout 0 tries for ever.
+If no member answers, hb join fails at once. With --timeout DURATION it keeps
+trying for DURATION, and with --timeout 0 for ever. This lets you set up all
+machines in parallel, without waiting for the first member to start.
 
 Workers can connect through an HTTP proxy, but members cannot. If a direct
 connection fails, a worker tries the proxy in HTTPS_PROXY, and respects
-NO_PROXY. hb join saves both variables, so the node uses them, too.
+NO_PROXY. hb join saves the values of both variables, so you need not set them
+for the node.
 
 JOINING AGAIN
 
-You can safely repeat hb join. If the token has a limit (--uses), the same
-machine counts only once.
+You can safely repeat hb join. Even if the token has a limit (--uses), a machine
+that repeats hb join takes only one of the uses.
 
-If the machine is already a member, hb join changes nothing and exits 0. If the
-machine has credentials but no member answers, hb warns that it could not
-confirm the membership, and also exits 0.
+If the machine is already a member, hb join changes nothing and exits 0. It also
+exits 0 if the machine has joined before but no member answers now. In that case
+hb warns that it could not confirm the membership.
 
-A member can join again in two cases: if the cluster has been restored from a
-backup, or if all the members that it knew were replaced while it was away. hb
-join then moves the machine's outdated log aside, and the machine joins under
-its old ID. You need not stop the node: it pauses during the join, and then
-continues by itself.
+Sometimes a member must join again because its log is outdated. That happens
+when the cluster is restored from a backup. It also happens if all the members
+that the machine knew were replaced while it was away. hb join then moves the
+log aside, and the machine joins under its old ID. You need not stop the node:
+it pauses during the join, and then continues by itself.
 
 To change a worker's rights, such as its access to secrets, run hb join there
 with a new token. If the token is expired, used up or revoked, the worker keeps
-its present rights. hb join then warns and exits 0, so that a script can safely
-run hb join at every boot.
+its present rights. hb join then warns, but exits 0. So a boot script that runs
+hb join keeps working after its token has expired.
 
 If a member's certificate expires while the machine is off, you need not join
 again: the node renews the certificate by itself when it starts.
@@ -65,15 +65,16 @@ moves the copied keys and data aside. It also removes the original's name and
 address from hb.toml. If that file was edited by hand, you must remove the name
 and address yourself.
 
-hb does not detect every clone. If it has missed one, give both --new-machine
-and a new --name.
+hb does not detect every clone. On a clone that hb has not detected, give both
+--new-machine and a new --name.
 
 REPLACING A DEAD MEMBER
 
 With --replace, this machine takes the place of a dead member with the same
-name, and the dead member is forgotten (see hb help forget). The new member
-inherits none of the old member's settings: its tags, and whether it was
-drained, promoted or demoted. hb prints the commands that restore them.
+name, and the dead member is forgotten (see hb help forget). The new member does
+not inherit the old member's tags. Nor does it inherit the effect of hb drain,
+hb voters promote or hb voters demote. hb prints the commands that restore these
+settings.
 
 If the old machine has only just failed, the cluster may still count it as up.
 Add --timeout to wait until it counts as down.

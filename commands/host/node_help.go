@@ -2,10 +2,10 @@ package host
 
 const nodeHelp = `Runs a node in the foreground until it gets SIGTERM or SIGINT. On either signal
 the node shuts down. If it is the leader, it hands that role to another member.
-The node sends its tasks SIGTERM, and SIGKILL 30 s later if necessary. Finally
-it writes its data to disk and exits. The machine stays a member of the cluster.
-The interrupted tasks run again on other members. A task with --once is
-cancelled instead.
+The node sends SIGTERM to its tasks, and SIGKILL to those that are still running
+30 s later. Finally it writes its data to disk and exits. The machine stays a
+member of the cluster. The interrupted tasks run again on other members. A task
+with --once is cancelled instead.
 
 A node reads hb.toml. It needs the credentials that hb init or hb join has
 written to its data directory. Without them it exits 78.
@@ -19,9 +19,9 @@ paths. By default it keeps its data in a temporary directory, and listens on a
 free port.
 
 A --dev node normally creates its own cluster. If you name a member with --seed,
-the node joins that member's cluster instead. If you restart it with the same
---data, it returns to its old cluster. Once the node is ready, it prints the
-line that tells a shell how to reach it:
+the node joins that member's cluster instead. If you restart the node with the
+same --data, it returns to its old cluster. Once the node is ready, it prints
+the line that tells a shell how to reach it:
 
     export HB_SOCKET=/tmp/hb-dev-1234567890/hb.sock
 
@@ -37,19 +37,20 @@ their output and their results.
 If you do not start the node again, the tasks normally still run to completion.
 Under systemd you can end them with systemctl stop 'hb-tasks-*.scope'.
 
-In two cases the tasks end early without their node. If the data directory is
-temporary or has been deleted, the tasks end as soon as the node exits. If the
-node has both --dev and --data, the tasks end a minute after it exits, unless
-you start it again.
+In two cases the tasks do not run to completion. If the data directory is
+temporary or has been deleted, they end as soon as the node exits. If the node
+runs with both --dev and --data, they end once the node has been gone for a
+minute.
 
 If the runner is killed, its tasks die with it. The node reports them as lost.
 The cluster then runs them again, unless they have --once.
 
 PROBLEMS
 
-Some problems usually go away by themselves: the machine may have no IP address
-yet, or its clock may be years behind. In such cases the node waits instead of
-exiting. Its journal, systemctl status and hb status all show the reason.
+When the node starts, the machine may have no IP address yet, or its clock may
+be years behind. Such problems usually go away by themselves, so the node waits
+instead of exiting. Its journal, systemctl status and hb status all show the
+reason.
 
 If the machine's IP address changes, the node tells the other members the new
 address by itself.
@@ -80,9 +81,9 @@ Some keys take effect only after a restart; hb.toml(5) marks them. A --dev node
 without a configuration file exits on SIGHUP.
 
 The node supports systemd's Type=notify and its watchdog. Tasks continue across
-systemctl reload hb and systemctl restart hb. A running node does not mean that
-the cluster works yet. If one of your units needs the cluster, name
-hb-online.target in that unit's Wants= and After=.
+systemctl reload hb and systemctl restart hb. systemd reports hb.service as
+started even if the cluster has no leader yet. So if one of your units needs a
+working cluster, name hb-online.target in that unit's Wants= and After=.
 
 THE SOCKET
 
@@ -90,8 +91,8 @@ The node takes the path of its socket from --socket, HB_SOCKET or hb.toml, in
 that order. hb(1) lists the default paths. A --dev node defaults to hb.sock in
 its data directory.
 
-If another node is already listening on HB_SOCKET, the new node ignores that
-variable. This lets you start a second node from the same shell.
+You can start a second node from a shell in which HB_SOCKET points to a running
+node. The second node then ignores that variable.
 
 Examples:
 

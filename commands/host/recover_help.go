@@ -22,31 +22,32 @@ the highest ENTRY.
 
 Before hb recover reads a data directory, stop any node that is using it.
 
-If the directories of most voters have survived, you need no recovery: start
-those voters, and nothing is lost. hb therefore refuses to recover from them,
-unless you give --force.
+hb refuses to recover if it has the data directories of most voters, counting
+this node's own. You need no recovery then: start those voters, and nothing is
+lost. To recover anyway, give --force.
 
-A cluster of one or two machines already has a single voter, so on that voter hb
-recover normally changes nothing. A single voter needs a recovery only if its
-disk was rolled back, for example to a VM snapshot. In that case, run hb recover
---force before you start the node. Without that recovery, hb could reuse old
-fencing tokens, or run a task with --once a second time.
+A cluster of one or two machines has only one voter. If you run hb recover on
+that voter, it normally changes nothing. You need a recovery there only if the
+voter's disk was rolled back, for example to a VM snapshot. In that case, run hb
+recover --force before you start the node. Without that recovery, hb could reuse
+old fencing tokens, or run a task with --once a second time.
 
 TASKS AND SCHEDULES
 
 The recovered log may lack the latest entries, so a task that looks unfinished
 may in fact have run. Ordinary tasks simply run again. A task with --once must
-not run twice, so hb gives it the status unknown instead. But if its start time
-(--at or --in) is still in the future, it runs as planned. Schedules with --once
-skip their missed runs. hb lists the tasks and schedules that are affected.
+not run twice, so hb gives it the status unknown instead. A task whose start
+time (--at or --in) is still in the future runs as planned, even with --once.
+Schedules with --once skip their missed runs. hb lists the tasks and schedules
+that are affected.
 
 ` + pausedHelp + `
 
 THE OTHER MEMBERS
 
 Make sure that this machine's clock is correct before you recover. New fencing
-tokens must be greater than all earlier ones, even those that the recovered log
-lacks, so hb derives them from the current time.
+tokens must be greater than all earlier ones, but the recovered log may lack the
+latest tokens. So hb derives the new tokens from the current time.
 
 The other members' logs may differ from the recovered log. The cluster therefore
 starts a new epoch, and refuses members whose log is from the old one. On each
@@ -82,9 +83,9 @@ single voter:
     hb recover --before 4711
 
 hb discards that entry and all later ones, and lists them. It keeps a copy of
-the old log. Discarding entries can bring back machines that you had removed,
-and tokens that you had revoked. If so, hb prints the commands that remove them
-again.
+the old log. If a discarded entry had removed a machine or revoked a token, that
+machine or token comes back. hb prints the commands that remove or revoke it
+once more.
 
 Afterwards the cluster is paused, so that no task or schedule can trigger the
 bug again. Remove whatever caused the entry, such as a schedule, and then run hb
@@ -101,5 +102,5 @@ confirmation. If the node is running, it then continues by itself. Never start
 hb on the old hardware again, because both machines would have the same
 identity.
 
-If you have recovered the cluster or restored a snapshot on the new hardware,
-you need not run hb recover --same-machine.`
+A recovery or a restore on the new hardware also confirms that this machine is
+the original. After either, you need not run hb recover --same-machine.`

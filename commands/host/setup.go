@@ -77,9 +77,9 @@ func addressFlags() []cli.Flag {
 
 const setupHelp = `FILES AND THE SERVICE
 
-hb writes the values of the flags to hb.toml. If that file already exists and
-contradicts a flag, hb exits 65. The credentials go into the data directory, and
-only the directory's owner can read them.
+hb writes the values of the flags to hb.toml. If that file already exists, the
+flags must match its settings; otherwise hb exits 65. The credentials go into
+the data directory, and only the directory's owner can read them.
 
 If systemd has the unit hb.service, hb enables and starts it. If there is no
 such unit, or if you give --no-start, hb tells you on stderr how to start the

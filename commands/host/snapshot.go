@@ -37,10 +37,10 @@ func SnapshotCommand() *cli.Command {
 		Usage: "save, inspect and restore snapshots of the cluster's state",
 		Description: `These commands make and restore backups of the cluster. A snapshot is one file
 with a checksum. It holds the cluster's state at one moment: members, tasks,
-schedules, locks, values and settings. It includes the input of every schedule,
-that is, the --send files and the --each list. It also includes the input of
-open tasks, up to 256 MiB in all. If there is more, hb saves the smallest files
-first.
+schedules, locks, values and settings. It also holds input files, that is, the
+files given with --send and --each. A snapshot has the input files of every
+schedule, and up to 256 MiB of the input files of open tasks. If the tasks have
+more, hb saves the smallest files first.
 
 Examples:
 
@@ -59,10 +59,11 @@ The snapshot has every change that was committed before the command started. To
 be sure of that, hb asks a majority of the voters. If most voters are down, use
 --stale to save what this node knows.
 
-A snapshot is partial if the input of open tasks exceeds 256 MiB, or if this
-node cannot fetch some input files or old task records from other members. hb
-then saves the rest, and warns. If FILE holds an older snapshot that may have
-the missing data, hb keeps the older snapshot under a name like FILE.before-1.
+A snapshot is partial if the input of open tasks exceeds 256 MiB. It is also
+partial if this node cannot fetch some input files or old task records from
+other members. hb then saves the rest, and warns. FILE may already hold an older
+snapshot. If that snapshot could have the missing data, hb keeps it under a name
+like FILE.before-1.
 
 Examples:
 
@@ -125,13 +126,13 @@ their old log. On each of these members, run hb recover --rejoin to move that
 log aside.
 
 Make sure that this machine's clock is correct before you restore. New fencing
-tokens must be greater than all earlier ones, even those given out after the
-snapshot, so hb derives them from the current time.
+tokens must be greater than all earlier ones, but the snapshot may lack the
+latest tokens. So hb derives the new tokens from the current time.
 
-A new machine does not have the key of the cluster's certificate authority. If
-you restore on a machine without that key, hb creates a new authority. Every
-other machine must then run hb join, even if it was a member before. Create the
-token for that on this machine, with hb token create.`
+The machine on which you restore may lack the key of the cluster's certificate
+authority, for example because the machine is new. In that case hb creates a new
+authority. Every other machine must then run hb join, even if it was a member
+before. Create the token for that on this machine, with hb token create.`
 
 // saveTimeout is how long saving a snapshot may take, unless --timeout is given.
 const saveTimeout = 12 * time.Hour

@@ -56,9 +56,9 @@ The cluster does not remove a machine while it is a voter. It first moves the
 vote to another member. If no member can take the vote, the machine stays in the
 cluster.
 
-A temporary machine keeps its token. If it comes back after it was removed, it
-uses the token to join again by itself, as a new machine. This works for as long
-as the token is valid.
+A temporary machine saves its token on disk. If the machine comes back after it
+was removed, it uses the token to join again by itself, as a new machine. This
+works for as long as the token is valid.
 
 WORKERS
 
@@ -68,16 +68,16 @@ has no log, no vote and no open port. It only needs to reach the TCP port of one
 member (hb-workers(7)).
 
 A worker gets the tasks that are submitted with --pool POOL. If its token has
---any-task, it also gets tasks without --pool. There are exceptions, because a
-worker is trusted less than a member. --any-task does not cover tasks with --on,
---all, --user or --all-env. Nor does it cover hooks, tasks that an event has
-triggered, or hb copy. Whatever its token says, a worker runs only what its own
-hb.toml allows.
+--any-task, it also gets tasks without --pool. But a worker is trusted less than
+a member, so --any-task does not give it tasks with --on, --all, --user or
+--all-env. Nor does --any-task give it hooks, tasks that an event has triggered,
+or hb copy. Whatever its token says, a worker runs only what its own hb.toml
+allows.
 
 Only a few hb commands work on a worker, and they apply only to the worker
 itself: status, check, doctor, members, wait ready, tag, drain, resume and
 leave. If the token has --values PREFIX, hb get also works, for the keys that
-begin with PREFIX. The same limits apply to hb commands inside a task.
+begin with PREFIX. The worker's tasks are limited to the same hb commands.
 
 To change a worker's rights, create a new token for the same pool, and run hb
 join with it on the worker.

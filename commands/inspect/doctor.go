@@ -39,15 +39,14 @@ the cause: packet loss, a small MTU, a link that works in only one direction, a
 duplicate address or a firewall.
 
 hb doctor changes nothing and works without a node, so you can use it before a
-machine joins, or when hb join has failed. With HOST[:PORT], it tests whether
-that member can be reached for a join. With --token it also asks that member
-whether the token is valid.
+machine joins, or when hb join has failed. If you name a member as HOST[:PORT],
+hb doctor tests whether hb join could reach that member. With --token it also
+asks that member whether the token is valid.
 
 Some checks need root: reading the firewall rules, looking for duplicate IPv4
-addresses, and examining the files and processes of other users. To check the
-node's configuration and data, it is enough to be the user that the node runs
-as. If you are neither that user nor root, hb doctor says which checks it had to
-skip.
+addresses, and examining the files and processes of other users. The checks of
+the node's configuration and data need either root or the node's own user. If
+you are any other user, hb doctor says which checks it had to skip.
 
 hb doctor rates each finding as ok, note, warn or bad, and exits 1 if any
 finding is rated warn or bad. A problem with a job, such as a failed schedule,

@@ -30,13 +30,14 @@ hb logs. The node's own messages are in the system journal.
 
 Each line shows the entry's index, its term (a counter that rises with each
 election), its time and the change. The output starts at the oldest entry that
-this node still has, or at --from. The output ends with the newest entry that
-has taken effect on this node. On a terminal, hb shortens each entry to three
-lines.
+this node still has, or at the index that you give with --from. It ends with the
+newest entry that has taken effect on this node. On a terminal, hb shortens each
+entry to three lines.
 
 A node deletes old entries. If an entry that you ask for is gone, hb says so on
-stderr and continues. With --json, the first entry after such a gap has the key
-"missing_from". If a note is not valid UTF-8, --json prints it in base64.
+stderr and continues. With --json, the next entry then has the key
+"missing_from", which is the index of the first missing entry. If a note is not
+valid UTF-8, --json prints it in base64.
 
 The log also holds requests that the cluster has refused. Their lines end with
 (refused). For an old request, the node may no longer know whether it was

@@ -52,23 +52,24 @@ TESTING ALL LINKS
 --mesh makes all members, or the members that you name, probe each other at the
 same time. In the resulting table, each row is a sender and each column a
 receiver. If both directions work, the cell shows the round-trip time. Otherwise
-it says what happened to the sender's packets: "lost", "arrive" (only the way
-back is broken), or "unknown" (neither member could tell). The cell also reports
-the loss of large packets, and any packet loss of 5% or more.
+it shows one of three words. "lost" means that the sender's packets do not
+arrive. "arrive" means that they do, but that the way back is broken. "unknown"
+means that neither member could tell. The cell also reports the loss of large
+packets, and any packet loss of 5% or more.
 
 Problems are listed below the table, and the exit code is 1 if there are any.
 Dead members are listed, but not tested. With --count, the table covers all
-rounds together. After the table, hb then prints a summary for each direction of
-each link.
+rounds together. It is followed by a summary for each direction of each link.
 
 With more than 16 members, hb prints a line for each member instead of the
-table. A terminal then shows only the members that lose packets. In a cluster of
-more than 128 members, hb tests only a sample, unless you name the members. It
-picks the voters and the members with problems, and adds others at random.
+table. On a terminal, hb prints these lines only for the members that lose
+packets. In a cluster of more than 128 members, hb tests only a sample, unless
+you name the members. It picks the voters and the members with problems, and
+adds others at random.
 
-The mesh tests only UDP. It also lists the broken TCP links that the nodes
-already know of, but does not look for more. To test all TCP links of a member,
-run hb probe on that member.
+The mesh tests only UDP. It lists a broken TCP link only if the nodes have
+already noticed the fault. To test all TCP links of a member, run hb probe on
+that member.
 
 FINDING NODES
 

@@ -43,7 +43,7 @@ hb prints a list of the contents. The default FILE is hb-report-HOST-TIME.tar.gz
 in the current directory. If FILE is "-", the report goes to stdout, and the
 list to stderr.
 
-The report omits the arguments, environment, input, output and keys of tasks. It
+The report omits each task's arguments, environment, input, output and --key. It
 also omits join tokens, private keys, and the contents of the cluster's
 replicated log. In the copied journal messages, hb masks whatever looks like a
 password. The report does contain the names and addresses of members, and the

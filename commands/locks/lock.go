@@ -148,13 +148,13 @@ them:
 
 If the node stops leading while CMD runs, hb ends CMD and all processes that CMD
 has started, and exits 125. These processes get SIGTERM first, and then SIGKILL.
-They are all gone within twelve seconds. The new leader does not start CMD until
-they are gone, because the old leader still holds a lock. For that lock's lease,
-and for HB_FENCE and --service, see hb help lock.
+They are all gone within twelve seconds. hb leader run holds a lock until they
+are gone, so CMD cannot start on the new leader before then. hb help lock
+explains leases, HB_FENCE and --service.
 
 With --wait, hb waits until this node is the leader, and then runs CMD. If the
 node is not running yet, hb waits for that, too. If the node stops leading, hb
-ends CMD and waits again. If CMD ends by itself, hb ends, too. To run a
+ends CMD and waits again. If CMD exits by itself, hb exits, too. To run a
 service only on the leader, install this unit on every machine:
 
     [Unit]

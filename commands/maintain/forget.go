@@ -35,8 +35,8 @@ hb forget asks for confirmation on a terminal; elsewhere it needs --yes.
 
 WHEN HB REFUSES
 
-If several members have the same name, hb forget refuses the name, and you must
-give the ID. hb removes a voter only if most of the remaining voters are alive.
+If several members have the same name, give the ID instead of the name. hb
+refuses to remove a voter if too few other voters are alive to form a majority.
 
 hb also refuses to remove a member that is alive. Type hb leave on that member
 instead. With --force, hb forget removes even a living member, whose node then
@@ -46,13 +46,14 @@ its tasks.
 TASKS
 
 Tasks that were running on the member run again elsewhere, unless they have
---once. Tasks that wait for this particular member (--on) fail. In a task with
---all, the element for this member fails.
+--once. If a waiting task names this member with --on, the task fails. In a task
+with --all, this member's part of the task fails.
 
 If a new machine will take over the name, do not use hb forget. Instead, run hb
 join --replace on the new machine. Tasks that are waiting for the old member
-(--on NAME) then run on the new machine. But in a task for several machines
-(--all, or --on web1,web2), the element for the old member still fails.
+(--on NAME) then run on the new machine. That does not work for a task on
+several machines (--all, or --on web1,web2): the old member's part of the task
+still fails.
 
 TOKENS AND KEYS
 
@@ -61,14 +62,15 @@ on the member's disk. Machines that have yet to join need another token (hb
 token create). hb also lists the tokens that are still valid. Check that list,
 because the removed member may have created some of them.
 
-If you run hb forget for a machine that is already out of the cluster (after hb
-leave, or through --forget-after), hb does not revoke the machine's token.
-Instead, hb prints the command that revokes it.
+A machine may already be out of the cluster, through hb leave or --forget-after.
+In that case hb forget does not revoke the machine's token, but prints the
+command that does.
 
-The member's disk still holds keys, so wipe it. If someone may have read the
-disk, give the cluster's secrets new values (hb help keys). If the member was
-ever a voter, the disk also has the key of the cluster's certificate authority.
-To replace that key, run hb recover --new-authority.
+Wipe the member's disk, because it has a key that decrypts the cluster's
+secrets. If someone may have read the disk, replace those secrets (hb help
+keys). If the member was ever a voter, the disk also has the key of the
+cluster's certificate authority. To replace that key, run hb recover
+--new-authority.
 
 Examples:
 

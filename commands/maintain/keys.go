@@ -24,17 +24,17 @@ func KeysCommand() *cli.Command {
 
 Members use the shared key to encrypt the UDP datagrams that they send each
 other. Nodes with --dev do not encrypt. The leader creates the key, and replaces
-(rotates) it whenever a member is forgotten. The log holds a separately
-encrypted copy of the key for each member. No command shows the key.
+(rotates) it whenever a member is forgotten. The key reaches the members through
+the log, encrypted separately for each member. No command shows the key.
 
 Secrets (hb set --secret) are encrypted with the shared key, too. Tasks can
 still read them after a rotation, so you need not set them again.
 
-A rotation does not protect the existing secrets, because an old key can still
-decrypt them. A forgotten machine has an old key, and so does anybody who has
-copied a member's data directory. To lock out whoever has an old key, rotate the
-key first. Then replace each secret: for example, change the database's
-password, and store the new one with hb set --secret.
+Even after a rotation, an old key can still decrypt the existing secrets. A
+forgotten machine has an old key, and so does anybody who has copied a member's
+data directory. To lock out whoever has an old key, rotate the key first. Then
+replace each secret: for example, change the database's password, and store the
+new one with hb set --secret.
 
 hb keys is the same as hb keys list.
 
@@ -50,9 +50,9 @@ Examples:
     hb keys list --json`, Action: call.PlainAction(0, runKeys)},
 			{Name: "rotate", Usage: "replace the shared key", Action: call.PlainAction(0, runKeysRotate),
 				Description: `Creates a new shared key, encrypts it for each member, and lists all
-generations. A rotation interrupts nothing. Members accept datagrams with the
-previous key for another ten seconds, and can still decrypt the existing
-secrets. A member that is down or unreachable gets the new key when it returns.
+generations. A rotation interrupts nothing. For ten more seconds, members accept
+datagrams that use the previous key. The existing secrets stay readable. A
+member that is down or unreachable gets the new key when it returns.
 
 Examples:
 
@@ -61,9 +61,9 @@ Examples:
 	}
 }
 
-const keysHelp = `All members share one encryption key, which is replaced from time to time. This
-command lists the current key and the earlier ones (the generations), newest
-first:
+const keysHelp = `All members share one encryption key, which is replaced from time to time. Each
+version of the key is called a generation. This command lists the generations,
+newest first:
 
     STATE     current; accepted (for another ten seconds); retired; or unread, if
               this node cannot read the newest key yet

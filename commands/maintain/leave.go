@@ -24,17 +24,19 @@ func LeaveCommand() *cli.Command {
 		Description: `Removes this node from its cluster. The node first waits for its tasks to end.
 If it is a voter or the leader, it hands that role to another member. Then it
 announces that it is leaving, and stops. hb moves the node's files to a
-subdirectory of the data directory, such as aside-1. If ^C or --timeout ends the
-command before the announcement, the node stays a member.
+subdirectory of the data directory, such as aside-1. If ^C or --timeout ends hb
+leave before the node has announced that it is leaving, the node stays a member.
 
 Before you run hb leave, fetch any results that you still need. When a member
 leaves, the output and files of its tasks go with it. They survive only if other
-members have copies. hb makes such copies for tasks with --replicate. If the
-leaving node is a worker, hb copies the results of all its tasks. If the leaving
-node holds copies for other machines, it passes them on to other members. It
-also waits for any hb run or similar command that is still reading results.
+members have copies. hb makes such copies for tasks with --replicate, and for
+all tasks that run on workers.
 
-The last voter cannot leave unless another member can take its vote. To dissolve
+A member may itself store copies of other machines' results. Before it leaves,
+it passes these copies on to other members. If a command such as hb run is still
+reading results from the node, the node waits for that command.
+
+The last voter can leave only if another member can take its vote. To dissolve
 the whole cluster, stop the last voter's node and move its data directory away.
 
 If systemd runs the node as hb.service and you are root, hb leave also disables

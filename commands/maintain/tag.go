@@ -26,9 +26,9 @@ tag only prints the tags. The change is in effect when the command returns.
 
 Tags let tasks choose members (hb submit --where disk=big). Changes that you
 make with hb tag survive restarts, and override the tags from hb.toml and from
-hb node --tag. K- can even remove a tag that hb.toml sets. To end an override,
-use hb tag to set the same value as in hb.toml. From then on, the tag follows
-hb.toml again.
+hb node --tag. K- can even remove a tag that hb.toml sets. To let hb.toml
+control a tag again, use hb tag to give the tag the value that it has in
+hb.toml.
 
 Examples:
 

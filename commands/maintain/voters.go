@@ -31,19 +31,18 @@ survives the loss of one voter, and a cluster with 5 survives the loss of two.
 
 You choose the number of voters with hb voters set. The leader maintains that
 number, as long as there are enough members. When a voter has been down for ten
-seconds, the leader moves that voter's vote to another member. That member must
-have been up for at least ten seconds. If there is no such member, the voter
-keeps its vote.
+seconds, the leader moves the vote to a member that has been up for at least ten
+seconds. If there is no such member, the voter keeps its vote.
 
 HOW THE LEADER CHOOSES THE VOTERS
 
 The leader follows these rules. If two rules conflict, the earlier one wins.
 
     1. Temporary machines (--forget-after) must not hold a majority of the
-       votes, because they may never come back. If necessary, a dead voter keeps
-       its vote to prevent that. For this rule, a machine that you have promoted
-       counts as permanent. The rule does not apply if the cluster has too few
-       permanent members.
+       votes, because they may never come back. So a dead voter keeps its vote
+       if moving the vote would give temporary machines a majority. For this
+       rule, a machine that you have promoted counts as permanent. The rule does
+       not apply if the cluster has too few permanent members.
     2. Voters should be up. A voter that has lost its log is replaced at once.
     3. Members that you have promoted vote. Members that you have demoted do
        not vote.
@@ -51,14 +50,16 @@ The leader follows these rules. If two rules conflict, the earlier one wins.
        choice is permanent members that are often down, and its last choice is
        temporary machines.
     5. No zone should hold a majority of the votes. If that is unavoidable, the
-       majority goes to the zone with the most permanent members, up or down.
-       Apart from that, the leader spreads the voters evenly over the zones.
-    6. A voter loses its vote to a member whose recent downtime is shorter by
-       about two hours or more (see below).
+       majority goes to the zone with the most permanent members (including
+       those that are down). Apart from that, the leader spreads the voters
+       evenly over the zones.
+    6. The leader prefers members with little recent downtime (see below). It
+       moves a vote only for a difference of about two hours or more.
 
-The leader never moves a vote between two members that rank equally. When it has
-to choose among equal candidates, it takes the one that joined first. To
-overrule the leader's choice, use hb voters promote.
+If another member is only as good as a voter by these rules, the voter keeps its
+vote. When the leader needs a new voter and several members are equally good, it
+takes the one that joined first. To overrule the leader's choice, use hb voters
+promote.
 
 DOWNTIME AND OUTAGES
 
@@ -67,10 +68,11 @@ that total, and each day of uptime takes one hour off it. The total never
 exceeds 16 hours. An orderly restart of less than five minutes does not count as
 an outage.
 
-A member counts as often down once its total reaches about nine hours. One night
-with the machine shut down can be enough for that. A crash adds at most eight
-hours, so one crash alone is not enough. A member also counts as often down
-after three outages that are less than an hour apart.
+For rule 4, a member is "often down" once its total reaches about nine hours.
+Shutting the machine down for one night can be enough for that. One crash is not
+enough, because it adds at most eight hours, however long the machine stays
+down. A member is also "often down" after three outages that are less than an
+hour apart.
 
 WHEN VOTES MOVE
 
@@ -78,13 +80,13 @@ Some moves are not urgent, such as those that spread the voters over the zones.
 The leader postpones such moves until all voters are working normally. It then
 moves at most one vote every ten seconds.
 
-If the cluster has only one voter, that voter normally keeps its vote until you
-choose another voter, for example with hb voters promote. But if the only voter
-is a temporary machine, the leader moves the vote by itself.
+In a cluster with only one voter, the vote normally stays where it is until you
+move it, for example with hb voters promote. But if that voter is a temporary
+machine, hb moves the vote automatically.
 
-Before any change, the leader checks that it can reach a majority of the future
-voters. If the leader itself has to give up its vote, another voter becomes
-leader first.
+Before it changes the voters, the leader checks that it can reach a majority of
+the new set of voters. If the leader itself has to give up its vote, another
+voter becomes leader first.
 
 To list the moves and their reasons, run hb events --kind vote-moved --since 0.
 If temporary machines hold a majority of the votes, hb check warns. If one zone
@@ -114,8 +116,8 @@ Examples:
 				Description: `Gives a vote to the member NODE (a name or an ID), and waits until NODE votes.
 NODE must first have copied the log, and have been up for ten seconds. The
 number of voters stays the same, so another voter loses its vote. hb picks a
-voter that was not promoted. If a promoted voter goes down, another member votes
-in its place until the promoted one is back.
+voter that was not promoted. If NODE goes down later, another member votes in
+its place until NODE is back.
 
 Examples:
 
