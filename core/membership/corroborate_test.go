@@ -53,7 +53,46 @@ func TestAccusationsThatWereLostAreRepeated(t *testing.T) {
 			}
 		}
 		l.cut = func(_, _ *station) bool { return false }
-		// A suspicion that nobody confirms lasts 15 s.
-		l.until(16*time.Second, "dead everywhere", func() bool { return l.agree(core.Dead, victim) })
+		l.until(time.Second, "dead everywhere", func() bool { return l.agree(core.Dead, victim) })
+	}
+}
+
+func TestAFirewallThatRejectsOneLinkIsBelievedOnce(t *testing.T) {
+	for _, n := range []int{3, 5} {
+		for seed := range uint64(10) {
+			l := cluster(t, seed, n)
+			a, b := l.nodes[1], l.nodes[2]
+			began := l.now
+			l.rejects = func(from, to *station) bool { return from == a && to == b || from == b && to == a }
+			l.run(30 * time.Second)
+			l.pause(a, 3*time.Second)
+			l.run(10 * time.Second)
+			for _, s := range []*station{a, b} {
+				// Each other member may suspect it once for the firewall, and once for the pause.
+				if got := l.everCalled(core.Suspect, s, began); len(got) > 2*(n-1) {
+					t.Fatalf("n %d, seed %d: %s was suspected %d times", n, seed, s.id, len(got))
+				}
+				if got := l.everCalled(core.Dead, s, began); len(got) > 0 {
+					t.Fatalf("n %d, seed %d: %s was called dead by %v", n, seed, s.id, got)
+				}
+			}
+
+			l.rejects = nil
+			l.run(20 * time.Second)
+			l.kill(a)
+			l.reportTo(a)
+			l.until(100*time.Millisecond, "refusals count again", func() bool { return l.agree(core.Dead, a) })
+		}
+	}
+}
+
+func TestAMemberBehindARejectingFirewallIsStillFoundDead(t *testing.T) {
+	for seed := range uint64(10) {
+		l := cluster(t, seed, 3)
+		victim := l.nodes[1]
+		l.rejects = func(from, to *station) bool { return from == l.nodes[2] && to == victim }
+		l.run(30 * time.Second)
+		l.kill(victim)
+		l.until(8*time.Second, "dead everywhere", func() bool { return l.agree(core.Dead, victim) })
 	}
 }

@@ -39,6 +39,8 @@ type lab struct {
 	delay time.Duration
 	// cut says that nothing passes from a to b.
 	cut func(a, b *station) bool
+	// rejects says that a firewall refuses the datagrams from a to b; nil: there is none.
+	rejects func(a, b *station) bool
 	// mangle may change a datagram on its way.
 	mangle func([]byte) []byte
 	// silent hosts do not refuse packets to dead processes.
@@ -254,7 +256,7 @@ func (l *lab) arrive(from, to *station, data []byte, cast bool) {
 	}
 	delay := l.delay/2 + time.Duration(l.rand.Int64N(int64(l.delay)))
 	l.after(delay, func() {
-		if !to.up {
+		if !to.up || l.rejects != nil && l.rejects(from, to) {
 			if !l.silent && !cast {
 				l.after(delay, func() { l.step(from, membership.Refused{Addr: to.addr}) })
 			}

@@ -49,6 +49,8 @@
 //
 // A crashed process on a living host is known much sooner: its host refuses
 // packets, and two members that were refused may call it dead without waiting.
+// A firewall may refuse in the same way. So once a member has refuted such an
+// accusation, the accuser ignores its host's refusals until the member acks a ping.
 //
 // # In the laboratory
 //

@@ -83,6 +83,9 @@ func (s *swim) acked(now core.Instant, ack *wire.Packet) {
 		if ack.Nonce != p.nonce || !direct && !forwarded {
 			continue
 		}
+		if direct {
+			s.peer(ack.From).firewalled = false
+		}
 		if direct && !p.tainted {
 			s.peer(ack.From).rtt.sample(now.Sub(p.sent))
 			s.typical.sample(now.Sub(p.sent))

@@ -30,6 +30,8 @@ type suspicion struct {
 	// looked for from time to time: not before again.
 	unreachable bool
 	again       core.Instant
+	// said is when this node last spread its own accusation.
+	said core.Instant
 	// refused is when enough members had been refused to wait no longer; 0 not yet.
 	refused core.Instant
 }
@@ -49,7 +51,7 @@ func (s *swim) suspect(now core.Instant, row member.Row) {
 	members := s.table.Living()
 	least := s.periods(s.tuning.Min + growth*max(0, math.Log10(float64(members))-2))
 	c := &suspicion{
-		row: row, begun: now, min: least, max: time.Duration(s.tuning.MaxFactor * float64(least)),
+		row: row, begun: now, said: now, min: least, max: time.Duration(s.tuning.MaxFactor * float64(least)),
 		enough: min(confirmers, members-2),
 	}
 	if s.without.Has(detect.Confirmation) {
@@ -145,6 +147,7 @@ func (s *swim) judge(now core.Instant) {
 		}
 		s.weighRefusals(now, c)
 		s.verify(now, c)
+		s.repeat(now, c)
 		switch {
 		case c.refused != 0:
 			s.accuse(row, core.Dead, wire.ReasonRefused)

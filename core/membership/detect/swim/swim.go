@@ -42,6 +42,8 @@ type swim struct {
 type peer struct {
 	rtt   rtt
 	heard core.Instant // the last packet of it, or about it by a helper; 0 never
+	// firewalled says that its host's refusals mean nothing, until it acks a ping itself.
+	firewalled bool
 }
 
 // New makes a SWIM detector as hb runs it; it is a detect.Factory.
@@ -110,6 +112,7 @@ func (s *swim) due() core.Instant {
 	next = core.Earlier(next, s.relay.Next())
 	for _, c := range s.suspicions {
 		next = core.Earlier(next, core.Earlier(s.verdict(c), c.turn))
+		next = core.Earlier(next, s.nextRepeat(c))
 	}
 	return next
 }
@@ -216,6 +219,7 @@ func (s *swim) changed(now core.Instant, c member.Change) {
 	} else {
 		s.lookAgain(now, after, doubted)
 	}
+	s.distrustRefusals(now, c, doubted)
 }
 
 // forget drops everything about a member that is dead or left.

@@ -88,7 +88,7 @@ func (s *swim) refused(now core.Instant, id core.NodeID) {
 	}
 	s.out = append(s.out, s.relay.Refused(id)...)
 	row, known := s.table.Get(id)
-	if !known || !row.Living() || id == s.self {
+	if !known || !row.Living() || id == s.self || s.peer(id).firewalled {
 		return
 	}
 	p := s.probeOf(id)
@@ -104,6 +104,22 @@ func (s *swim) refused(now core.Instant, id core.NodeID) {
 		s.accuse(row, core.Suspect, wire.ReasonRefused)
 	}
 	s.dropProbe(id)
+}
+
+// distrustRefusals notes a member that has refuted what this node concluded from its host's
+// refusals. They come from a firewall, then. To believe them again would accuse the member
+// as fast as it can refute. The suspicion c is nil if the member was dead.
+func (s *swim) distrustRefusals(now core.Instant, change member.Change, c *suspicion) {
+	before, after := change.Before, change.After
+	refuted := after.Instance == before.Instance && after.Addr == before.Addr && after.Incarnation > before.Incarnation
+	refused := before.Accuser == s.self && before.Why == wire.ReasonRefused || c != nil && slices.Contains(c.refusers, s.self)
+	if !refuted || !refused {
+		return
+	}
+	s.peer(after.ID).firewalled = true
+	if s.probeOf(after.ID) == nil {
+		s.probe(now, after) // its ack would show that the firewall is open again
+	}
 }
 
 // weighRefusals ends the waiting once as many members were refused as it takes:
@@ -136,22 +152,40 @@ func (s *swim) corroborated(now core.Instant, c *suspicion) bool {
 }
 
 // seekCorroboration leaves the suspect what it is, unreachable by those who say
-// so, and looks for itself if it has not. If it has, it repeats its accusation:
-// two members whose accusations were both lost would otherwise wait for each other.
+// so, and looks for itself if it has not.
 func (s *swim) seekCorroboration(now core.Instant, row member.Row, c *suspicion) {
 	c.again = now.Add(s.periods(seekPeriods))
 	if !c.unreachable {
 		c.unreachable = true
 		s.out = append(s.out, detect.Unreachable{ID: c.row.ID})
 	}
-	switch {
-	case slices.Contains(c.refusers, s.self):
-		s.out = append(s.out, detect.Repeat{Evidence: s.accusation(row, core.Suspect, wire.ReasonRefused)})
-	case slices.Contains(c.accusers, s.self):
-		s.out = append(s.out, detect.Repeat{Evidence: s.accusation(row, core.Suspect, wire.ReasonSilent)})
-	case s.probeOf(row.ID) == nil:
+	if s.probeOf(row.ID) == nil && !slices.Contains(c.accusers, s.self) {
 		s.probe(now, row)
 	}
+}
+
+// nextRepeat returns when this node repeats its accusation: once a period, while it is the
+// only accuser that it knows of. Two members whose accusations were both lost would
+// otherwise wait for each other.
+func (s *swim) nextRepeat(c *suspicion) core.Instant {
+	alone := len(c.accusers) == 1 && c.accusers[0] == s.self
+	if !alone || s.gates.frozen() || s.table.Living() <= corroboration || s.without.Has(detect.Corroboration) {
+		return core.Never
+	}
+	return c.said.Add(s.periods(1))
+}
+
+// repeat spreads this node's accusation again, if that is due.
+func (s *swim) repeat(now core.Instant, c *suspicion) {
+	if now < s.nextRepeat(c) {
+		return
+	}
+	c.said = now
+	why := wire.ReasonSilent
+	if slices.Contains(c.refusers, s.self) {
+		why = wire.ReasonRefused
+	}
+	s.out = append(s.out, detect.Repeat{Evidence: s.accusation(c.row, core.Suspect, why)})
 }
 
 // doubted looks at a member out of turn, because somebody has a reason to. That
