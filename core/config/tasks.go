@@ -79,7 +79,7 @@ func taskKeys(name string) []key {
 			"If true, whoever may start the task may send files with it. This is a risk: the files land in the task's working directory, where they can replace a script or module that the task loads. If false, ordinary users cannot send files. Administrators still can, if \"args\" is true. The default depends on the task's other keys. It is true if \"args\" is true and the task has no \"user\" and no \"secrets\". Otherwise it is false.",
 			func(c *Config) any { return &at(c).AcceptFiles }},
 		{section, "who", list, `[]`, `names of users, and of groups as "@NAME", like ["alice", "@ops"]`, checkStarter,
-			"Who may start the task on this machine, besides administrators. This covers every way to start it: directly, by a schedule, by a retry and with --on-failure. hb looks up a user's name and groups once, when the task is submitted. If alice submits it on web1, hb uses her groups on web1, even if the task runs on web2. If empty, every submitter may start the task.",
+			"Who may start the task on this machine, besides administrators. This covers every way to start it: directly, by a schedule, by a retry and with --on-failure. hb looks up a user's name and groups when the user types a command such as hb submit or hb schedule add. A schedule therefore keeps running after its owner has left a group. If alice submits the task on web1, hb uses her groups on web1, even if the task runs on web2. If empty, every submitter may start the task.",
 			func(c *Config) any { return &at(c).Who }},
 		{section, "user", text, `""`, `the name or number of a user, like "backup"`, maybe(checkAccount),
 			"User that the task runs as. The default is the user " + TaskUser + " if root runs the node, and otherwise the user who runs the node.",
