@@ -40,8 +40,8 @@ of element N, give ID.N.
 
 The member that ran the task keeps the output for two weeks after the task has
 ended. To change that time, submit the task with --keep, or set "keep" under
-[output] in the member's hb.toml(5). For a list or an array that runs on a
-worker, --keep can lengthen the time, but not shorten it.
+[output] in the member's hb.toml(5). If a task's elements run on a worker,
+--keep can lengthen the time on that worker, but not shorten it.
 
 A member deletes old output early if output fills over 10 % of its disk, or if
 the disk is nearly full. The member begins with the job that uses the most

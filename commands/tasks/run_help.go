@@ -73,11 +73,11 @@ task. "hb tasks defined" lists the names.
 
 WHEN A TASK STARTS
 
-With --after ID, your task starts once another task has succeeded. If the other
-task does not succeed, hb cancels yours, and also any task that is waiting for
-yours. If the other task has already failed, hb refuses your submission. With
---after-ended ID, your task starts when the other task has ended, whatever the
-result.
+With --after ID, your task starts once the task with that ID has succeeded. If
+that other task does not succeed, hb cancels yours, and also any task that is
+waiting for yours. If the other task has already failed, hb refuses your
+submission. With --after-ended ID, your task starts when the other task has
+ended, whatever the result.
 
 --at starts the task at a time of day, in the time zone of the machine where you
 type the command. --in starts it after a delay:
@@ -178,9 +178,9 @@ FETCHING FILES
 
 --fetch PATH copies a file or directory from the task's directory to the same
 path on your machine. It does so when the task ends, even if the task has
-failed. PATH may be a pattern, like 'out/*.csv' or '**/*.csv'. CMD need not
-create the directory that PATH is in. For example, with --fetch out/a or
-'out/*.csv', hb creates out/ before the task starts.
+failed. PATH may be a pattern, like 'out/*.csv' or '**/*.csv'. Before the task
+starts, hb creates the directories in PATH, up to the first wildcard. So with
+--fetch out/a or 'out/*.csv', CMD can write to out/ without creating it.
 
 To choose the destination, write --fetch PATH:TO. If TO ends in a slash, it is a
 directory. If TO is "-", hb prints the file on stdout.

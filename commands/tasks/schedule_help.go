@@ -80,8 +80,9 @@ takes less than five minutes. To react only to certain causes, list them, as in
 agreed-down:crash,unreachable; hb help events explains each cause.
 
 On a bad network, a member may come back and then lose its connection again
-within 10 minutes. To avoid repeated alarms, agreed-down fires for this new
-outage only if the member stays down.
+within 10 minutes. To avoid repeated alarms, agreed-down does not fire at once
+for this new outage. It fires later if the member stays down. It also fires if
+the member comes back and hb finds that its node has restarted.
 
 No event fires while the cluster has no majority.
 

@@ -53,9 +53,10 @@ user with --user.
 
 A job's variables and input may contain passwords. For a named task, hb writes
 the variables and input to the --tasks file, which only its owner can read. For
-a job without a user, hb stores them in the schedule, where other users can read
-them. To hide the variables from other users, set owners_only = true (see
-hb.toml(5)).
+a plain command, hb stores them in the schedule, where other users can read
+them. A job becomes a plain command if it has no user, or with --keep-users. To
+hide the variables from other users, set owners_only = true in hb.toml(5). To
+limit who can read a job's input, use the key "output" under [socket].
 
 BACKGROUND PROCESSES
 

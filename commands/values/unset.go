@@ -23,8 +23,9 @@ With --if-index N, hb first checks that the value's index is still N (see hb get
 A program can keep a state machine in the cluster; see hb-library(7). The
 command hb status lists the state machines. To delete one, give --state-machine,
 and its name as KEY. hb deletes all its data: the checkpoint and the commands.
-Each running copy of the program returns to its initial state. Only a backup
-brings the data back. An event records who deleted the state machine.
+In each running copy of the program, the state machine returns to its initial
+state. Only a backup brings the data back. An event records who deleted the
+state machine.
 
 Examples:
 
