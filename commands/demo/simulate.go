@@ -79,8 +79,8 @@ How fast does the news spread after the first suspicion?
 
 By default the whole machine crashes, and is silent. With --refuse, only the
 node's process crashes, and its machine stays up. The kernel then rejects
-packets for the node, and closes its connections. Each node has open connections
-to three other members, so these three notice the crash at once.
+packets for the node, and closes its connections. Three other members keep a
+connection open to each node, so these three notice the crash at once.
 
 --pure runs the published algorithms without hb's improvements, so the results
 should match the theory. For example, the detector "swim" then probes random

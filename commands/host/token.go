@@ -54,7 +54,8 @@ with it. Choose a DURATION that is longer than a reboot takes.
 
 The cluster does not remove a machine while it is a voter. It first moves the
 vote to another member. If no member can take the vote, the machine stays in the
-cluster.
+cluster. If you have promoted a machine (hb voters promote), --forget-after does
+not remove it, however long it is down.
 
 A temporary machine saves its token on disk. If the machine comes back after it
 was removed, it uses the token to join again by itself, as a new machine. This

@@ -45,8 +45,8 @@ asks that member whether the token is valid.
 
 Some checks need root: reading the firewall rules, looking for duplicate IPv4
 addresses, and examining the files and processes of other users. The checks of
-the node's configuration and data need either root or the node's own user. If
-you are any other user, hb doctor says which checks it had to skip.
+the node's configuration and data need either root or the node's own user. If hb
+doctor has to skip the configuration or the data, it says so.
 
 hb doctor rates each finding as ok, note, warn or bad, and exits 1 if any
 finding is rated warn or bad. A problem with a job, such as a failed schedule,

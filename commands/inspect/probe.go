@@ -53,7 +53,7 @@ TESTING ALL LINKS
 same time. In the resulting table, each row is a sender and each column a
 receiver. If both directions work, the cell shows the round-trip time. Otherwise
 it shows one of three words. "lost" means that the sender's packets do not
-arrive. "arrive" means that they do, but that the way back is broken. "unknown"
+arrive. "arrive" means that they do, but that no answer came back. "unknown"
 means that neither member could tell. The cell also reports the loss of large
 packets, and any packet loss of 5% or more.
 

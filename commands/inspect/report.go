@@ -44,10 +44,11 @@ in the current directory. If FILE is "-", the report goes to stdout, and the
 list to stderr.
 
 The report omits each task's arguments, environment, input, output and --key. It
-also omits join tokens, private keys, and the contents of the cluster's
-replicated log. In the copied journal messages, hb masks whatever looks like a
-password. The report does contain the names and addresses of members, and the
-names of tasks and tags. Read it before you send it.
+also omits join tokens and private keys. It lists the latest entries of the
+replicated log, but without the text of notes and commands. In the copied
+journal messages, hb masks whatever looks like a password. The report does
+contain the names and addresses of members, and the names of tasks and tags.
+Read it before you send it.
 
 If no node is running, hb collects what it can, and the report lists what is
 missing.

@@ -31,8 +31,8 @@ tells you so.
 
 With --kill-after, hb waits only for DURATION, and then ends the remaining
 tasks. These tasks run again on another member. A task with --once is cancelled
-instead. Once hb has ended tasks in this way, the member takes no tasks at all
-until you run hb resume, not even tasks with --on NODE.
+instead. Once hb has ended tasks in this way, the member refuses even tasks with
+--on NODE, until you run hb resume.
 
 If somebody is fetching files from the member, hb drain waits for that, too, for
 up to ten minutes. ^C ends the waiting, but the member stays drained.

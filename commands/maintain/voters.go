@@ -69,10 +69,10 @@ exceeds 16 hours. An orderly restart of less than five minutes does not count as
 an outage.
 
 For rule 4, a member is "often down" once its total reaches about nine hours.
-Shutting the machine down for one night can be enough for that. One crash is not
-enough, because it adds at most eight hours, however long the machine stays
-down. A member is also "often down" after three outages that are less than an
-hour apart.
+Shutting the machine down for one night can be enough for that. One crash alone
+is not enough, because it adds at most eight hours, however long the machine
+stays down. A member is also "often down" after three outages that are less than
+an hour apart.
 
 WHEN VOTES MOVE
 
