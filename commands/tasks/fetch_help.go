@@ -29,9 +29,9 @@ hb puts the files of each element into a separate directory, named after the
 member (like web1/) or the element's number (like 3/). If you retry element 3,
 its directory is still called 3/. To fetch from element N alone, give ID.N.
 
-For a task with --each, PATH may contain placeholders (see hb help run). For
-example, with the PATH {.}.mp3, the result of the line in/a.wav arrives as
-in/a.mp3. There is no numbered directory then.
+For a task with --each, PATH may contain the placeholders of hb run, such as {.}
+for the input line without its extension. If PATH is "{.}.mp3" and a line is
+"in/a.wav", hb fetches in/a.mp3. It creates no numbered directory then.
 
 If some results are missing, hb copies the rest, and says how many it has
 fetched. hb also warns you of elements that have not succeeded, because their

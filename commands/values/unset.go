@@ -21,8 +21,8 @@ With --if-index N, hb first checks that the value's index is still N (see hb get
 --json). If it is not, hb keeps the value and exits 1.
 
 A program can keep a state machine in the cluster; see hb-library(7). The
-command hb status lists the state machines. To delete one, give --state-machine,
-and its name as KEY. hb deletes all its data: the checkpoint and the commands.
+command hb status lists the state machines. To delete the state machine NAME,
+run hb unset --state-machine NAME. hb then deletes its checkpoint and commands.
 In each running copy of the program, the state machine returns to its initial
 state. Only a backup brings the data back. An event records who deleted the
 state machine.
