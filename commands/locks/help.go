@@ -159,8 +159,8 @@ standby command.
 When this machine gets the lock, hb ends the standby command, and then starts
 the main command (CMD). The standby command gets SIGTERM, and SIGKILL after 30
 seconds (--standby-timeout). If the standby command is a wrapper script, start
-the real program with exec. Without exec, the program has only two seconds to
-shut down once the script has exited.
+the real program with exec. Otherwise SIGTERM ends the script at once, and hb
+kills the program two seconds later, instead of waiting for 30 seconds.
 
 hb also ends the standby command when -w expires. If the standby command ends by
 itself, hb stops waiting for the lock and exits 125.

@@ -57,11 +57,11 @@ In case 2, a script could mistake your file for the task's result. So hb exits 1
 if you gave a PATH other than ".". A file that you sent with the task never
 causes this error.
 
-If you have changed your file since you submitted the task, hb makes a backup
-before it replaces the file, even without --force. hb also makes a backup if the
-task did not succeed, because the task's version may be incomplete. The backup
-is called NAME.~1~, or NAME.~2~ if that name is taken, and so on. hb tells you
-about each backup.
+Without --force, hb makes a backup of a file that it replaces if you have
+changed the file since you submitted the task. It also makes one if the task did
+not succeed, because the task's version may be incomplete. A backup is called
+NAME.~1~, or NAME.~2~ if that name is taken, and so on. hb tells you about each
+backup.
 
 If one fetch would write two different files to the same path, hb keeps the
 first, and reports an error for the second.
