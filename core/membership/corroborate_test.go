@@ -96,3 +96,18 @@ func TestAMemberBehindARejectingFirewallIsStillFoundDead(t *testing.T) {
 		l.until(8*time.Second, "dead everywhere", func() bool { return l.agree(core.Dead, victim) })
 	}
 }
+
+// What fell due during the isolation must not be taken for a pause, which would put off all probes by as long again.
+func TestAMemberThatWasIsolatedJudgesAsSoonAsBefore(t *testing.T) {
+	for seed := range uint64(12) {
+		l := cluster(t, seed, 3)
+		l.silent = true
+		isolated, victim := l.nodes[0], l.nodes[1]
+		l.cut = func(from, to *station) bool { return from == isolated || to == isolated }
+		l.run(time.Minute)
+		l.cut = func(_, _ *station) bool { return false }
+		l.run(10 * time.Second)
+		l.kill(victim)
+		l.until(12*time.Second, "dead everywhere", func() bool { return l.agree(core.Dead, victim) })
+	}
+}

@@ -102,7 +102,8 @@ func (d *detector) Step(now core.Instant, ev detect.Event) []detect.Effect {
 		d.members.Leader = e.ID
 		d.reshape(now)
 	}
-	d.gates.due = d.Next()
+	// A deadline that already lies in the past must not look like a pause.
+	d.gates.due = max(d.Next(), now)
 	return d.out
 }
 

@@ -96,7 +96,8 @@ func (s *swim) Step(now core.Instant, ev detect.Event) []detect.Effect {
 	case detect.Doubted:
 		s.doubted(now, e.ID)
 	}
-	s.gates.due = s.due()
+	// A deadline may lie far in the past, as after isolation. It must not look like a pause.
+	s.gates.due = max(s.due(), now)
 	return s.out
 }
 
