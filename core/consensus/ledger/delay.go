@@ -17,6 +17,9 @@ import (
 // MaxDelay is the longest jitter, and the longest delay of a retry.
 const MaxDelay = 30 * 24 * time.Hour
 
+// leaderSkew is how far a new leader's clock may be behind the old one's without having been set back.
+const leaderSkew = 10 * time.Second
+
 // judgeRetryDelay is the part of judgeSpec about --retry-delay.
 func (s *State) judgeRetryDelay(spec *wire.Spec) *wire.Verdict {
 	switch {
@@ -68,7 +71,25 @@ func (s *State) delayRetry(o *Outcome) {
 func hasDelay(t *wire.Task) bool { return t.NotBeforeNanos != 0 && t.Target != 0 && !inTurns(t) }
 
 // inDelay reports whether t is such an element, and its delay is not over.
-func (s *State) inDelay(t *wire.Task) bool { return hasDelay(t) && t.NotBeforeNanos > s.wall }
+func (s *State) inDelay(t *wire.Task) bool { return hasDelay(t) && s.delayEnd(t) > s.wall }
+
+// DelayLength returns how long a task's jitter or retry delay is in all.
+func DelayLength(t *wire.Task) int64 {
+	if len(t.Attempts) == 0 {
+		return t.NotBeforeNanos - t.SubmittedNanos
+	}
+	return t.Spec.RetryDelayNanos
+}
+
+// delayEnd returns when a task's delay ends. If the log's clock has been set back to before the
+// start of the delay, it ended long ago. The task would otherwise wait for as long as the clock was ahead.
+func (s *State) delayEnd(t *wire.Task) int64 {
+	began := t.NotBeforeNanos - DelayLength(t)
+	if s.wall < began-int64(leaderSkew) {
+		return 1
+	}
+	return t.NotBeforeNanos
+}
 
 // absence returns why an element would give up its member now: Down, Drained, or "".
 func (s *State) absence(t *wire.Task) string {
@@ -85,8 +106,9 @@ func (s *State) absence(t *wire.Task) string {
 // nextAbsence returns when the first delay ends of an element whose member is absent, or 0.
 func (s *State) nextAbsence() (nanos int64) {
 	for e := range s.tasks.delayed.each() {
-		if t := e.task; (nanos == 0 || t.NotBeforeNanos < nanos) && s.absence(t) != "" {
-			nanos = t.NotBeforeNanos
+		end := s.delayEnd(e.task)
+		if (nanos == 0 || end < nanos) && s.absence(e.task) != "" {
+			nanos = end
 		}
 	}
 	return nanos

@@ -98,3 +98,23 @@ func TestAMemberMayBeAwayDuringTheJitterOfItsElement(t *testing.T) {
 		}
 	}
 }
+
+func TestAClockThatIsSetBackDoesNotProlongTheWaitForAnAbsentMember(t *testing.T) {
+	for back, want := range map[time.Duration]string{5 * time.Second: Queued, time.Hour: Failed} {
+		b := bookAt(t, core.FeaturesNow)
+		b.now += int64(2 * time.Hour)
+		sc := schedule("update", everywhere())
+		sc.JitterNanos = int64(MaxDelay)
+		run := core.TaskID(b.yes(fireAt(b.scheduled(sc), b.now+1)).Task.Id)
+		b.yes(down(Shutdown, 2, 1))
+		b.now -= int64(back)
+		b.yes(drain(1, true, false)) // any entry tells the ledger the time
+		if due, _ := b.NextDue(); (due <= b.now) != (want == Failed) {
+			t.Errorf("%s back: at %d the ledger is due at %d", back, b.now, due)
+		}
+		b.do(releaseDue())
+		if got := b.Elements(run)[1]; got.Status != want {
+			t.Errorf("%s back: the element is %s, want %s", back, got.Status, want)
+		}
+	}
+}

@@ -50,11 +50,7 @@ func backOff(t *wire.Task, wall int64) time.Duration {
 // delayLeft returns what remains of a task's jitter or retry delay. A clock that has stepped back
 // makes it wait no longer than it was to wait in all.
 func delayLeft(t *wire.Task, wall int64) time.Duration {
-	whole := t.Spec.RetryDelayNanos
-	if len(t.Attempts) == 0 {
-		whole = t.NotBeforeNanos - t.SubmittedNanos
-	}
-	return time.Duration(max(0, min(whole, t.NotBeforeNanos-wall)))
+	return time.Duration(max(0, min(ledger.DelayLength(t), t.NotBeforeNanos-wall)))
 }
 
 // losses returns how many of a task's attempts in a row were lost or hung at their start, and the
