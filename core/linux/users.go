@@ -29,6 +29,7 @@ func Getent(ctx context.Context, database, key string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, getentLimit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "getent", database, key)
+	cmd.Dir = "/"               // the caller may be in a directory that a submitter has filled
 	cmd.WaitDelay = getentLimit // for what it may have started itself
 	out, err := cmd.Output()
 	if lines := strings.Split(strings.TrimSpace(string(out)), "\n"); err == nil && lines[0] != "" {

@@ -65,6 +65,7 @@ func (e *Executor) buildExec(start node.StartAttempt) *wire.RunnerExec {
 		e.refuse(fence, err)
 		return nil
 	}
+	spec = policy.WithoutIgnored(spec)
 	env := policy.Environment(policy.WithinLimits(grant, exec.Limits), spec.GetEnv(), as.Env, e.name, e.id)
 	for _, kv := range start.Env {
 		key, _, _ := strings.Cut(kv, "=")

@@ -137,12 +137,13 @@ func (p *Policy) Apply(e *wire.RunnerExec, spec *wire.Spec) (Account, error) {
 			return Account{}, err
 		}
 	}
-	if place := spec.GetPlace(); place != nil {
-		below, err := p.copyRoot(place)
-		e.Argv = ByteSlices(runnerd.PlaceCommand(place, below))
-		return ownAccount(), err
+	if err := checkFields(spec); err != nil {
+		return Account{}, err
 	}
-	if spec.GetTurns().GetReboot() {
+	switch kindOf(spec) {
+	case copyKind:
+		return p.applyCopy(e, spec)
+	case rebootKind:
 		return p.applyReboot(e)
 	}
 	e.AllowSetuid = p.setuid
@@ -209,10 +210,26 @@ func limitGrace(e *wire.RunnerExec, spec *wire.Spec, limit time.Duration, key st
 // Secrets returns the keys of the secrets that a spec's definition asks for.
 func (p *Policy) Secrets(spec *wire.Spec) []string {
 	def := p.byName[spec.GetName()]
-	if def == nil || len(spec.GetArgv()) > 0 || spec.GetPlace() != nil || spec.GetTurns().GetReboot() {
+	if def == nil || kindOf(spec) != namedKind {
 		return nil
 	}
 	return def.Secrets
+}
+
+// applyCopy sets e to move the files of an attempt's directory to their destination.
+func (p *Policy) applyCopy(e *wire.RunnerExec, spec *wire.Spec) (Account, error) {
+	below, err := p.copyRoot(spec.Place)
+	if err != nil {
+		return Account{}, err
+	}
+	if spec.Files == nil { // the attempt would have no directory, and take the files of another
+		return Account{}, errors.New("this copy has no files")
+	}
+	if slices.ContainsFunc(spec.Env, isUserVariable) {
+		e.Warning = "a copy takes no variables, so they were ignored"
+	}
+	e.Argv = ByteSlices(runnerd.PlaceCommand(spec.Place, below))
+	return ownAccount(), nil
 }
 
 // copyRoot returns the allowed directory that contains the destination of a copy.
@@ -243,7 +260,6 @@ func (d *definition) checkSubmitter(spec *wire.Spec, owner string) error {
 }
 
 // rejectedInput names a part of the spec that the definition does not accept, or returns "".
-// Variables are never accepted: LD_PRELOAD could make any program run another.
 func (d *definition) rejectedInput(spec *wire.Spec) string {
 	switch {
 	case len(spec.Args) > 0 && !d.Args:
@@ -252,20 +268,8 @@ func (d *definition) rejectedInput(spec *wire.Spec) string {
 		return "standard input"
 	case len(spec.GetFiles().GetId()) > 0 && !d.Args && !d.AcceptFiles:
 		return "files"
-	case spec.Cwd != "":
-		return "directory"
-	case slices.ContainsFunc(spec.Env, isUserVariable), spec.Environment != nil:
-		return "variables"
-	case spec.Signal != "":
-		return "signal"
 	}
 	return ""
-}
-
-// isUserVariable reports whether a variable is not among those that hb sets for a task.
-func isUserVariable(kv string) bool {
-	name, _, _ := strings.Cut(kv, "=")
-	return !ledger.TellsWhy(name)
 }
 
 // Offer returns what this member can run, and why it cannot run the rest.
