@@ -1,6 +1,6 @@
 // Package commands is the command line of hb. It has the list of commands (app.go), the help and
-// the completion. Its tests run the scripts in testdata/commands, and generate the manual. Other
-// tests of a command are in its subject.
+// the completion. Its tests run the scripts in testdata/commands. Other tests
+// of a command are in its subject.
 //
 // The commands are in subjects, one file a command. A file declares the flags and the text of the
 // manual. Its action turns the flags into options, calls hb/core/client, and prints. The subjects
@@ -27,6 +27,7 @@
 //	render    tables, JSON, and numbers as text
 //	doctor    examines this machine and its network
 //	guide     finds a guide of the manual, and renders it as text
+//	manual    generates the pages of the manual, in its tests
 //
 // Only tests import these:
 //

@@ -12,6 +12,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/urfave/cli/v2"
 
+	"hb/commands/cmdline"
 	"hb/core/config"
 )
 
@@ -38,7 +39,7 @@ func examplesOf(c *cli.Command) (all []string) {
 
 // exampleFile is the name that a command's examples have as files, like leader-run.
 func exampleFile(path []*cli.Command) string {
-	return strings.ReplaceAll(strings.TrimPrefix(fullName(path), "hb "), " ", "-")
+	return strings.ReplaceAll(strings.TrimPrefix(cmdline.FullName(path), "hb "), " ", "-")
 }
 
 // examples COMMAND N writes the N examples on a command's page to files: those of
@@ -60,7 +61,7 @@ func examples(ts *testscript.TestScript, neg bool, args []string) {
 		}
 		all := examplesOf(path[len(path)-1])
 		if fmt.Sprint(len(all)) != args[1] {
-			ts.Fatalf("the page of %s has %d examples", fullName(path), len(all))
+			ts.Fatalf("the page of %s has %d examples", cmdline.FullName(path), len(all))
 		}
 		for i, text := range all {
 			ts.Check(os.WriteFile(ts.MkAbs(fmt.Sprint(args[0], i+1)), []byte(text), 0o644))
@@ -72,7 +73,7 @@ func examples(ts *testscript.TestScript, neg bool, args []string) {
 
 func allPaths() (all [][]*cli.Command) {
 	for _, c := range App("").Commands {
-		all = append(all, commandPaths(c)...)
+		all = append(all, cmdline.Paths(c)...)
 	}
 	return all
 }
@@ -99,11 +100,11 @@ func TestEveryCommandHasAnExampleThatAScriptRuns(t *testing.T) {
 	for _, path := range allPaths() {
 		name, found := exampleFile(path), examplesOf(path[len(path)-1])
 		if len(found) == 0 {
-			t.Errorf("%s has no example", fullName(path))
+			t.Errorf("%s has no example", cmdline.FullName(path))
 		}
 		for i, example := range found {
 			if !run[fmt.Sprint(name, i+1)] {
-				t.Errorf("no script runs this example of %s (write: examples %s %d, exec sh %s%d):\n%s", fullName(path), name, len(found), name, i+1, example)
+				t.Errorf("no script runs this example of %s (write: examples %s %d, exec sh %s%d):\n%s", cmdline.FullName(path), name, len(found), name, i+1, example)
 			}
 		}
 	}

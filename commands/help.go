@@ -94,7 +94,7 @@ func helpWidth(app *cli.App) int {
 
 func helpApp(b *strings.Builder, app *cli.App) {
 	fmt.Fprintf(b, "hb %s - %s\n\nUsage: hb [FLAGS] COMMAND [ARGUMENTS]\n", app.Version, app.Usage)
-	eachCategory(app.Commands, func(title string, commands []*cli.Command) {
+	cmdline.EachCategory(app.Commands, func(title string, commands []*cli.Command) {
 		fmt.Fprintf(b, "\n%s:\n", title)
 		helpCommands(b, commands)
 	})
@@ -106,8 +106,8 @@ func helpApp(b *strings.Builder, app *cli.App) {
 }
 
 func helpUsage(b *strings.Builder, path []*cli.Command) {
-	fmt.Fprintf(b, "%s - %s\n\n", fullName(path), path[len(path)-1].Usage)
-	for i, line := range strings.Split(synopsis(path), "\n") {
+	fmt.Fprintf(b, "%s - %s\n\n", cmdline.FullName(path), path[len(path)-1].Usage)
+	for i, line := range strings.Split(cmdline.Synopsis(path), "\n") {
 		fmt.Fprintf(b, "%s %s\n", [...]string{"Usage:", "      "}[min(i, 1)], line)
 	}
 }
@@ -124,7 +124,7 @@ func helpCommandPage(b *strings.Builder, path []*cli.Command) {
 		b.WriteString("\nSubcommands:\n")
 		helpCommands(b, c.Subcommands)
 	}
-	eachGroup(c.Flags, func(title string, flags []cli.Flag) {
+	cmdline.EachGroup(c.Flags, func(title string, flags []cli.Flag) {
 		fmt.Fprintf(b, "\n%s:\n", cmp.Or(title, "Flags"))
 		helpFlags(b, flags)
 	})
@@ -139,7 +139,7 @@ const maxIntroLines = 16
 
 // splitDescription returns the first paragraph and examples of a command, and the other paragraphs.
 func splitDescription(path []*cli.Command) (intro, details string) {
-	name, paragraphs := fullName(path), strings.Split(path[len(path)-1].Description, "\n\n")
+	name, paragraphs := cmdline.FullName(path), strings.Split(path[len(path)-1].Description, "\n\n")
 	example := slices.IndexFunc(paragraphs, func(p string) bool {
 		return strings.HasPrefix(p, "    "+name) || strings.HasPrefix(p, "    id=$("+name)
 	})
@@ -160,30 +160,6 @@ func splitDescription(path []*cli.Command) (intro, details string) {
 	return intro, strings.Join(paragraphs[n:], "\n\n")
 }
 
-func fullName(path []*cli.Command) string {
-	words := []string{"hb"}
-	for _, c := range path {
-		words = append(words, c.Name)
-	}
-	return strings.Join(words, " ")
-}
-
-// synopsis returns the usage lines of a command.
-func synopsis(path []*cli.Command) string {
-	c := path[len(path)-1]
-	if c.UsageText != "" {
-		return c.UsageText
-	}
-	line := fullName(path)
-	if len(c.Flags) > 0 {
-		line += " [FLAGS]"
-	}
-	if c.ArgsUsage != "" {
-		line += " " + c.ArgsUsage
-	}
-	return line
-}
-
 func helpCommands(b *strings.Builder, commands []*cli.Command) {
 	for _, c := range commands {
 		if !c.Hidden {
@@ -200,38 +176,5 @@ func helpFlags(b *strings.Builder, flags []cli.Flag) {
 			continue
 		}
 		fmt.Fprintf(b, "  %-22s %s\n", form, meaning)
-	}
-}
-
-// eachGroup visits flags by their groups; those without one have the empty title.
-func eachGroup(flags []cli.Flag, visit func(title string, flags []cli.Flag)) {
-	for len(flags) > 0 {
-		title := groupOf(flags[0])
-		n := slices.IndexFunc(flags, func(f cli.Flag) bool { return groupOf(f) != title })
-		if n < 0 {
-			n = len(flags)
-		}
-		visit(title, flags[:n])
-		flags = flags[n:]
-	}
-}
-
-func groupOf(f cli.Flag) string {
-	if in, is := f.(cli.CategorizableFlag); is {
-		return in.GetCategory()
-	}
-	return ""
-}
-
-// eachCategory visits commands by the groups in which the help lists them.
-func eachCategory(commands []*cli.Command, visit func(title string, commands []*cli.Command)) {
-	for len(commands) > 0 {
-		title := commands[0].Category
-		n := slices.IndexFunc(commands, func(c *cli.Command) bool { return c.Category != title })
-		if n < 0 {
-			n = len(commands)
-		}
-		visit(title, commands[:n])
-		commands = commands[n:]
 	}
 }

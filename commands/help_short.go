@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"hb/commands/cmdline"
+
 	"github.com/urfave/cli/v2"
 )
 
@@ -42,7 +44,7 @@ func printShortHelp(w io.Writer, app *cli.App, path []*cli.Command) error {
 func appSummary(app *cli.App) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "hb %s - %s\n\nUsage: hb [FLAGS] COMMAND [ARGUMENTS]\n\n", app.Version, app.Usage)
-	eachCategory(app.Commands, func(title string, commands []*cli.Command) {
+	cmdline.EachCategory(app.Commands, func(title string, commands []*cli.Command) {
 		names := make([]string, len(commands))
 		for i, c := range commands {
 			names[i] = c.Name
@@ -57,7 +59,7 @@ func appSummary(app *cli.App) string {
 }
 
 func helpSummary(b *strings.Builder, path []*cli.Command) {
-	c, name := path[len(path)-1], fullName(path)
+	c, name := path[len(path)-1], cmdline.FullName(path)
 	helpUsage(b, path)
 	intro, _ := splitDescription(path)
 	fmt.Fprintf(b, "\n%s\n", intro)

@@ -15,7 +15,7 @@ import (
 func TestTheFlagsOfTasksAreInGroupsTheRareOnesLast(t *testing.T) {
 	for _, c := range []*cli.Command{tasks.RunCommand(), tasks.SubmitCommand(), tasks.ScheduleCommand().Command("add")} {
 		var titles []string
-		eachGroup(c.Flags, func(title string, _ []cli.Flag) { titles = append(titles, title) })
+		cmdline.EachGroup(c.Flags, func(title string, _ []cli.Flag) { titles = append(titles, title) })
 		sorted := slices.Compact(slices.Sorted(slices.Values(titles)))
 		if len(sorted) != len(titles) || titles[len(titles)-1] != "Seldom needed" {
 			t.Errorf("%s has the groups %q", c.Name, titles)
@@ -27,10 +27,10 @@ func TestMoreThanEightFlagsAreInGroups(t *testing.T) {
 	for _, path := range allPaths() {
 		var titles []string
 		flags := path[len(path)-1].Flags
-		eachGroup(flags, func(title string, _ []cli.Flag) { titles = append(titles, title) })
+		cmdline.EachGroup(flags, func(title string, _ []cli.Flag) { titles = append(titles, title) })
 		once := slices.Compact(slices.Sorted(slices.Values(titles)))
 		if len(flags) > 8 && (len(titles) < 2 || len(once) != len(titles) || once[0] == "") {
-			t.Errorf("%s has %d flags in the groups %q", fullName(path), len(flags), titles)
+			t.Errorf("%s has %d flags in the groups %q", cmdline.FullName(path), len(flags), titles)
 		}
 	}
 }
@@ -40,7 +40,7 @@ func TestFlagsNameTheirDefault(t *testing.T) {
 		for _, f := range path[len(path)-1].Flags {
 			_, meaning := cmdline.Describe(f)
 			if set := f.(cli.DocGenerationFlag).GetValue(); set != "" && set != "0" && set != "0s" && set != "false" && !strings.Contains(meaning, "default") {
-				t.Errorf("%s --%s does not say that its default is %s", fullName(path), f.Names()[0], set)
+				t.Errorf("%s --%s does not say that its default is %s", cmdline.FullName(path), f.Names()[0], set)
 			}
 		}
 	}
@@ -53,11 +53,11 @@ func TestHelpLeadsWithTheFlagsAndLosesNoText(t *testing.T) {
 		c := path[len(path)-1]
 		before, _, _ := strings.Cut(b.String(), ":\n  -")
 		if n := strings.Count(before, "\n"); len(c.Flags) > 0 && n > 40 {
-			t.Errorf("the flags of %s begin at line %d", fullName(path), n)
+			t.Errorf("the flags of %s begin at line %d", cmdline.FullName(path), n)
 		}
 		for paragraph := range strings.SplitSeq(c.Description, "\n\n") {
 			if !strings.Contains(b.String(), paragraph) {
-				t.Errorf("the help of %s lacks %q", fullName(path), paragraph)
+				t.Errorf("the help of %s lacks %q", cmdline.FullName(path), paragraph)
 			}
 		}
 	}
@@ -67,8 +67,8 @@ func TestShortHelpFitsTwoScreens(t *testing.T) {
 	app := App("test")
 	used := 0
 	for _, c := range app.Commands {
-		for _, path := range commandPaths(c) {
-			name := fullName(path)
+		for _, path := range cmdline.Paths(c) {
+			name := cmdline.FullName(path)
 			var b strings.Builder
 			if err := printShortHelp(&b, app, path); err != nil {
 				t.Fatal(err)
@@ -121,12 +121,12 @@ func TestHelpIsNoWiderThanATerminalAndLosesNoWord(t *testing.T) {
 			helpCommandPage(&b, path)
 			got := wrap(b.String(), 80)
 			if strings.Join(strings.Fields(got), " ") != strings.Join(strings.Fields(b.String()), " ") {
-				t.Errorf("%s: other words", fullName(path))
+				t.Errorf("%s: other words", cmdline.FullName(path))
 			}
 			for _, line := range strings.Split(got, "\n") {
 				example := strings.HasPrefix(line, "    ") && !strings.HasPrefix(line, strings.Repeat(" ", flagColumn))
 				if !example && utf8.RuneCountInString(line) > 80 {
-					t.Errorf("%s: %s", fullName(path), line)
+					t.Errorf("%s: %s", cmdline.FullName(path), line)
 				}
 			}
 			each(app, path, c.Subcommands)

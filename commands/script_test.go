@@ -3,6 +3,7 @@ package commands
 import (
 	"bytes"
 	"errors"
+	"flag"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -17,6 +18,8 @@ import (
 	"hb/commands/apptest"
 	"hb/commands/fakenode"
 )
+
+var update = flag.Bool("update", false, "rewrite what the scripts expect")
 
 func TestMain(m *testing.M) { apptest.Main(m, Main) }
 
@@ -120,7 +123,7 @@ func TestEveryExitCodeIsReachedByAScript(t *testing.T) {
 		}
 		all = append(all, text...)
 	}
-	codes := codeTable()
+	codes := apptest.ExitCodes("..")
 	if len(codes) < 16 || len(all) == 0 {
 		t.Fatalf("%d codes in core/fault.go, %d bytes of scripts", len(codes), len(all))
 	}
@@ -153,7 +156,6 @@ func beforeMain(pkg string) int {
 		"github.com/prometheus/procfs":                  128 << 10, // regular expressions
 		"github.com/hashicorp/go-sockaddr":              32 << 10,  // likewise
 		"github.com/russross/blackfriday/v2":            256 << 10, // likewise; left out of what is released
-		"go/types":                                      32 << 10,  // only the tests link it
 	}[pkg]
 }
 
@@ -179,16 +181,4 @@ func TestPackagesDoLittleBeforeMain(t *testing.T) {
 			t.Errorf("%s allocates %d bytes before main: %v", line[1], bytes, err)
 		}
 	}
-}
-
-// codeTable are those of core/fault.go, each with the words beside it.
-func codeTable() (codes [][2]string) {
-	source, err := os.ReadFile("../core/fault.go")
-	if err != nil {
-		panic(err)
-	}
-	for _, m := range regexp.MustCompile(`(?m)^\tCode\w+ +Code = (\d+) +// (.*)$`).FindAllStringSubmatch(string(source), -1) {
-		codes = append(codes, [2]string{m[1], m[2]})
-	}
-	return codes
 }

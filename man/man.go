@@ -1,8 +1,8 @@
 // Package man is the directory of the manual. The program includes its guides, so that hb help can
 // print them on a machine that has only the binary.
 //
-// The guides that commands/man_test.go lists are written by hand, as Markdown. That test generates
-// all other files.
+// The guides that commands/manual/pages_test.go lists are written by hand, as Markdown, and so is
+// the changelog. That test generates all other pages.
 package man
 
 import "embed"

@@ -11,7 +11,7 @@ import (
 )
 
 // commandsRule: every command has a page and a script. A subject's x.go is `hb x`
-// and has man/hb-x.1; any other command declared in that file (a subcommand, a
+// and has man/man1/hb-x.1; any other command declared in that file (a subcommand, a
 // second name) stands in that page. Each is called by a script test.
 var commandsRule = rule{
 	name: "commands",
@@ -20,13 +20,13 @@ var commandsRule = rule{
 		scripts := t.scripts()
 		for _, f := range t.pick(declaresCommands) {
 			base := strings.TrimSuffix(path.Base(f.path), ".go")
-			page, hasPage := t.texts["man/hb-"+base+".1"]
+			page, hasPage := t.texts["man/man1/hb-"+base+".1"]
 			for _, c := range commandsIn(f.ast) {
 				switch {
 				case c.name == base && !hasPage:
-					found = append(found, t.at(f, c.node.Pos(), "hb %s has no man/hb-%s.1", c.name, base))
+					found = append(found, t.at(f, c.node.Pos(), "hb %s has no man/man1/hb-%s.1", c.name, base))
 				case c.name != base && hasPage && !regexp.MustCompile(`\b`+c.name+`\b`).Match(page):
-					found = append(found, t.at(f, c.node.Pos(), "hb %s is not in man/hb-%s.1", c.name, base))
+					found = append(found, t.at(f, c.node.Pos(), "hb %s is not in man/man1/hb-%s.1", c.name, base))
 				}
 				if !regexp.MustCompile(`(?m)^[^#\n]*\bhb\b[^\n]* ` + c.name + `\b`).MatchString(scripts) {
 					found = append(found, t.at(f, c.node.Pos(), "hb %s is called by no script test", c.name))
@@ -36,11 +36,11 @@ var commandsRule = rule{
 		return found
 	},
 	bad: []fixture{
-		{"commands/x.go": commandText, "man/hb-x.1": "x", "t.txtar": "# exec hb x\n"},
+		{"commands/x.go": commandText, "man/man1/hb-x.1": "x", "t.txtar": "# exec hb x\n"},
 		{"commands/x.go": commandText, "t.txtar": "exec hb x\n"},
-		{"commands/x.go": commandText + "var y = &cli.Command{Name: \"y\"}\n", "man/hb-x.1": "x", "t.txtar": "exec hb x\nexec hb x y\n"},
+		{"commands/x.go": commandText + "var y = &cli.Command{Name: \"y\"}\n", "man/man1/hb-x.1": "x", "t.txtar": "exec hb x\nexec hb x y\n"},
 	},
-	good: fixture{"commands/x.go": commandText + "var y = &cli.Command{Name: \"y\"}\n", "man/hb-x.1": "x and y", "t.txtar": "exec hb x\nexec hb x y\n"},
+	good: fixture{"commands/x.go": commandText + "var y = &cli.Command{Name: \"y\"}\n", "man/man1/hb-x.1": "x and y", "t.txtar": "exec hb x\nexec hb x y\n"},
 }
 
 const commandText = "package commands\n\nimport \"github.com/urfave/cli/v2\"\n\nvar x = &cli.Command{Name: \"x\"}\n\n"

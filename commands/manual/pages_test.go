@@ -1,4 +1,4 @@
-package commands
+package manual
 
 import (
 	"bytes"
@@ -14,18 +14,20 @@ import (
 	"github.com/cpuguy83/go-md2man/v2/md2man"
 	"github.com/urfave/cli/v2"
 
+	"hb/commands"
+	"hb/commands/apptest"
 	"hb/commands/cmdline"
 	"hb/core/config"
 )
 
-var update = flag.Bool("update", false, "rewrite the man pages in ../man, and the golden files")
+var update = flag.Bool("update", false, "rewrite the generated files of the manual")
 
-const manDir = "../man"
+const manDir = "../../man"
 
 // exitStatus is the part of hb(1) that every script needs.
 func exitStatus() string {
 	text := "# EXIT STATUS\n"
-	for _, c := range append([][2]string{{"0", "yes, or success"}}, codeTable()...) {
+	for _, c := range append([][2]string{{"0", "yes, or success"}}, apptest.ExitCodes("../..")...) {
 		text += "**" + c[0] + "**\n:   " + c[1] + "\n\n"
 	}
 	return text + "Commands that wait for a task (**run**, **submit --wait**, **tasks wait**) pass on the task's exit code. If a signal killed the task, the code is 128 plus the signal's number. If the result is unknown, the code is never 0.\n\n" +
@@ -83,7 +85,7 @@ var guides = []string{"hb-batch.7", "hb-benchmarks.7", "hb-concepts.7", "hb-desi
 
 // manFiles returns the files of the manual by name: each page as roff and as Markdown, and the index.
 var manFiles = sync.OnceValue(func() map[string][]byte {
-	app := App("")
+	app := commands.App("")
 	sources := map[string]string{"hb.1": hbPage(app), "hb.toml.5": config.Manual(), "hb-api.7": apiPage(), "hb-limits.7": limitsPage(), "hb-problems.7": problemsPage()}
 	for _, c := range app.Commands {
 		sources["hb-"+c.Name+".1"] = commandPage(c)
@@ -122,7 +124,7 @@ func hbPage(app *cli.App) string {
 		"Commands print results on stdout and messages on stderr. Warnings are always printed, but tips appear only if stderr is a terminal. You can put flags anywhere on the command line, but hb stops looking for flags at a double dash (--).\n\n" +
 		"Tables and messages are for people, and their wording may change. Scripts can rely on exit codes, the keys in **--json** and **-o jsonl**, " +
 		"the order of the fields in **-o plain**, the kinds of events, and the names of metrics. Later versions may add keys, fields, events and metrics, but do not change the existing ones.\n\n# COMMANDS\n")
-	eachCategory(app.Commands, func(title string, commands []*cli.Command) {
+	cmdline.EachCategory(app.Commands, func(title string, commands []*cli.Command) {
 		fmt.Fprintf(&b, "## %s\n", title)
 		for _, c := range commands {
 			fmt.Fprintf(&b, "**hb-%s**(1)\n:   %s\n\n", c.Name, marked(c.Usage))
@@ -137,8 +139,8 @@ func commandPage(c *cli.Command) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "hb-%s 1 \"\" \"hb\" \"User Commands\"\n==================================================\n\n", c.Name)
 	fmt.Fprintf(&b, "# NAME\nhb-%s - %s\n\n# SYNOPSIS\n", c.Name, marked(c.Usage))
-	for _, path := range commandPaths(c) {
-		for line := range strings.SplitSeq(synopsis(path), "\n") {
+	for _, path := range cmdline.Paths(c) {
+		for line := range strings.SplitSeq(cmdline.Synopsis(path), "\n") {
 			fmt.Fprintf(&b, "%s\n\n", marked(line))
 		}
 	}
@@ -150,10 +152,10 @@ func commandPage(c *cli.Command) string {
 	if examples != "" {
 		b.WriteString("# EXAMPLES" + prose(examples) + "\n\n")
 	}
-	for _, path := range commandPaths(c)[1:] {
+	for _, path := range cmdline.Paths(c)[1:] {
 		sub := path[len(path)-1]
 		description, examples, _ := strings.Cut(sub.Description, "\nExamples:\n")
-		fmt.Fprintf(&b, "# %s\n%s: %s.\n\n", strings.ToUpper(fullName(path)), fullName(path), marked(sub.Usage))
+		fmt.Fprintf(&b, "# %s\n%s: %s.\n\n", strings.ToUpper(cmdline.FullName(path)), cmdline.FullName(path), marked(sub.Usage))
 		if strings.HasPrefix(c.Description, description) { // hb tasks list is hb tasks
 			description = "Prints the same list as hb " + c.Name + " without a subcommand."
 		}
@@ -169,18 +171,9 @@ func commandPage(c *cli.Command) string {
 	return b.String()
 }
 
-// commandPaths is a command and its subcommands.
-func commandPaths(c *cli.Command) [][]*cli.Command {
-	out := [][]*cli.Command{{c}}
-	for _, sub := range c.Subcommands {
-		out = append(out, []*cli.Command{c, sub})
-	}
-	return out
-}
-
 func flagList(flags []cli.Flag) string {
 	var b strings.Builder
-	eachGroup(flags, func(title string, flags []cli.Flag) {
+	cmdline.EachGroup(flags, func(title string, flags []cli.Flag) {
 		if title != "" {
 			fmt.Fprintf(&b, "## %s\n", title)
 		}
@@ -214,10 +207,18 @@ func prose(s string) string {
 	return strings.Join(out, "\n")
 }
 
+// pathOf returns where a file of the manual belongs. A roff page is in the directory of its section.
+func pathOf(name string) string {
+	if strings.HasSuffix(name, ".md") {
+		return filepath.Join(manDir, name)
+	}
+	return filepath.Join(manDir, "man"+name[len(name)-1:], name)
+}
+
 func TestManPagesSayWhatTheHelpSays(t *testing.T) {
 	pages := manFiles()
 	for name, want := range pages {
-		file := filepath.Join(manDir, name)
+		file := pathOf(name)
 		if *update {
 			if err := os.WriteFile(file, want, 0o644); err != nil {
 				t.Fatal(err)
@@ -225,15 +226,20 @@ func TestManPagesSayWhatTheHelpSays(t *testing.T) {
 			continue
 		}
 		if got, err := os.ReadFile(file); err != nil || !bytes.Equal(got, want) {
-			t.Errorf("%s is not what the commands say now (go test ./commands -update mends it): %v", file, err)
+			t.Errorf("%s is not what the commands say now (go test ./commands/manual -update mends it): %v", file, err)
 		}
 	}
 	present, err := filepath.Glob(manDir + "/*.[157]*")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, file := range present {
-		if _, known := pages[filepath.Base(file)]; !known {
+	roff, err := filepath.Glob(manDir + "/man[157]/*")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range append(present, roff...) {
+		name := filepath.Base(file)
+		if pages[name] == nil || file != pathOf(name) {
 			t.Errorf("%s belongs to no command", file)
 		}
 	}
@@ -256,16 +262,16 @@ func TestManPagesRenderWithoutWarnings(t *testing.T) {
 }
 
 func TestEveryCommandAndFlagIsExplained(t *testing.T) {
-	app := App("")
+	app := commands.App("")
 	for _, c := range app.Commands {
-		for _, path := range commandPaths(c) {
+		for _, path := range cmdline.Paths(c) {
 			last := path[len(path)-1]
 			if last.Usage == "" || last.Description == "" {
-				t.Errorf("%s is not explained", fullName(path))
+				t.Errorf("%s is not explained", cmdline.FullName(path))
 			}
 			for _, f := range last.Flags {
 				if _, meaning := cmdline.Describe(f); meaning == "" {
-					t.Errorf("%s %v is not explained", fullName(path), f.Names())
+					t.Errorf("%s %v is not explained", cmdline.FullName(path), f.Names())
 				}
 			}
 		}

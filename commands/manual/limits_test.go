@@ -1,4 +1,4 @@
-package commands
+package manual
 
 import (
 	"fmt"
@@ -21,7 +21,7 @@ import (
 )
 
 // limitsTemplate is hb-limits(7) with a placeholder for each figure.
-const limitsTemplate = "../testdata/commands/limits.md"
+const limitsTemplate = "../../testdata/commands/limits.md"
 
 // placeholder names a unit and a constant below core, as in {{bytes ledger.MaxValueBytes}}.
 var placeholder = lazyRegexp(`\{\{(bytes|count|time) ([a-z/]+)\.(\w+)\}\}`)
@@ -38,7 +38,7 @@ func (c constants) Import(path string) (*types.Package, error) {
 	var err error
 	switch rest, own := strings.CutPrefix(path, "hb/"); {
 	case own:
-		found, err = build.ImportDir(filepath.Join("..", rest), 0)
+		found, err = build.ImportDir(filepath.Join("../..", rest), 0)
 	case path == "time" || path == "math":
 		var root []byte // go/build does not know it under -trimpath
 		if root, err = exec.Command("go", "env", "GOROOT").Output(); err == nil {
@@ -66,8 +66,8 @@ func (c constants) Import(path string) (*types.Package, error) {
 
 // importPath returns the path of core, or of the package of that name in it or in one of its folders.
 func importPath(name string) string {
-	if found, _ := filepath.Glob("../core/*/" + name); len(found) == 1 {
-		return "hb" + strings.TrimPrefix(found[0], "..")
+	if found, _ := filepath.Glob("../../core/*/" + name); len(found) == 1 {
+		return "hb" + strings.TrimPrefix(found[0], "../..")
 	}
 	return strings.TrimSuffix("hb/core/"+name, "/core")
 }

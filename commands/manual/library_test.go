@@ -1,4 +1,4 @@
-package commands
+package manual
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 
 func TestManLibraryExamplesCompile(t *testing.T) {
 	page := string(manFiles()["hb-library.7.md"])
-	kv, err := os.ReadFile("../scripts/cmd/kv/main.go")
+	kv, err := os.ReadFile("../../scripts/cmd/kv/main.go")
 	if err != nil {
 		t.Fatal(err)
 	}
