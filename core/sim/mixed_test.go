@@ -31,6 +31,10 @@ func TestUnderFaultsAMixedClusterWritesOnlyWhatAb88b79fReads(t *testing.T) {
 	writesOnlyWhatIsRead(t, "ab88b79f", 9)
 }
 
+func TestUnderFaultsAMixedClusterWritesOnlyWhat733c5b66Reads(t *testing.T) {
+	writesOnlyWhatIsRead(t, "733c5b66", 10)
+}
+
 func writesOnlyWhatIsRead(t *testing.T, release string, level core.Features) {
 	for seed := uint64(1); seed <= 3; seed += 2 { // odd seeds keep their whole log
 		faults := AllFaults()

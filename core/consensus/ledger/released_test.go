@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"path/filepath"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
 
-	"hb/core"
 	"hb/core/wire"
 )
 
@@ -24,7 +24,18 @@ type releasedLedger struct {
 }
 
 func releasedLedgers(t *testing.T) (list []releasedLedger) {
-	file, err := os.Open("../../../testdata/released/ab88b79f/ledgers.json.gz")
+	paths, err := filepath.Glob("../../../testdata/released/*/ledgers.json.gz")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range paths {
+		list = append(list, readLedgers(t, path)...)
+	}
+	return list
+}
+
+func readLedgers(t *testing.T, path string) (list []releasedLedger) {
+	file, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -93,7 +104,7 @@ func TestTheStatesThatAReleaseCouldNotReadOpenAndRestore(t *testing.T) {
 		s.Begin(s.Epoch().Next(1), s.Applied()+1000, 1, 1<<32)
 		s.EndMayHaveRun(s.Wall())
 		b := &book{T: t, State: s, now: s.Wall()}
-		b.yes(raise(uint32(core.FeaturesNow)))
+		b.yes(raise(10)) // the highest level that the members in these states know
 		b.reload()
 	}
 	if states == 0 {
