@@ -32,7 +32,8 @@ type Features uint16
 //	8	hb 0.5: likewise
 //	9	hb 0.6: likewise
 //	10	hb 0.7: likewise
-const FeaturesNow Features = 10
+//	11	hb 0.8: likewise
+const FeaturesNow Features = 11
 
 // FeaturesWorkers is the level from which tokens admit workers, and tasks name their pools.
 const FeaturesWorkers Features = 9
@@ -126,4 +127,10 @@ const (
 	FeaturesIncidents       Features = 10 // a schedule fires once when a job begins to fail
 	FeaturesChanges         Features = 10 // a run records its circumstances
 	FeaturesPoolShares      Features = 10 // each pool has a share of the queue, the records, the offers and the workers
+)
+
+// What came with level 11.
+const (
+	FeaturesDerivedIDs Features = 11 // a run whose ID is taken gets another one
+	FeaturesProvenance Features = 11 // tasks, schedules and values record whether an ordinary user had a hand in them
 )
