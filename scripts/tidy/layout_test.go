@@ -95,7 +95,6 @@ func allowedSideways() []sideways {
 		{"commands/cluster/web", "commands/tasks/taskopt", "it shows the options of a schedule as hb schedule show does"},
 		{"commands/doctor/probe", output + " commands/doctor", "it samples members as hb doctor does"},
 		{"commands/guide", "man commands/render", "it has the pages, and fills their paragraphs"},
-		{"commands/manual", "commands commands/cmdline commands/apptest", "it makes pages of the commands and the exit codes"},
 		{"commands/apptest", "commands/fakenode", "it starts one for a test"},
 	}
 }
