@@ -34,6 +34,9 @@ tasks. These tasks run again on another member. A task with --once is cancelled
 instead. Once hb has ended tasks in this way, the member refuses even tasks with
 --on NODE, until you run hb resume.
 
+If a task runs hb drain on its own machine, hb waits only for the other tasks.
+If those outlast --kill-after, hb ends the calling task with them.
+
 If somebody is fetching files from the member, hb drain waits for that, too, for
 up to ten minutes. ^C ends the waiting, but the member stays drained.
 

@@ -36,6 +36,10 @@ A member may itself store copies of other machines' results. Before it leaves,
 it passes these copies on to other members. If a command such as hb run is still
 reading results from the node, the node waits for that command.
 
+If a task runs hb leave, the command returns once the other tasks have ended and
+the node has handed over its roles. The node leaves when that task has ended,
+too, or when the task stops the node.
+
 The last voter can leave only if another member can take its vote. To dissolve
 the whole cluster, stop the last voter's node and move its data directory away.
 

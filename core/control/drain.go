@@ -34,7 +34,7 @@ func (s server) drainNode(r *http.Request, on bool) (any, error) {
 		}
 		return one[api.Empty](r.Context(), s, lifecycle.ResumeCluster{})
 	}
-	q := lifecycle.Drain{On: on, Wait: want.Wait, KillAfter: -1}
+	q := lifecycle.Drain{On: on, Wait: want.Wait, KillAfter: -1, Caller: callerOf(r.Context()).attempt()}
 	if want.KillAfter != nil {
 		nanos, fault := nanosOf("to wait", *want.KillAfter)
 		if fault != nil {

@@ -3,6 +3,8 @@ package control
 import (
 	"context"
 	"net/http"
+
+	"hb/core"
 )
 
 // This file decides who a task is when it calls hb. All submitters share the user that tasks run
@@ -15,6 +17,14 @@ func (c Caller) taskOf() string {
 		return ""
 	}
 	return c.TaskOf()
+}
+
+// attempt returns the attempt on this machine that the caller is part of, or 0.
+func (c Caller) attempt() core.Fence {
+	if c.Attempt == nil {
+		return 0
+	}
+	return c.Attempt()
 }
 
 // actsFor returns the user in whose name a task acts on a node that keeps users apart, or "" if

@@ -54,6 +54,8 @@ type Caller struct {
 	// TaskOf returns who submitted the task that the caller is part of, if that runs as the user
 	// whom all submitters share. Otherwise it returns "", or is nil.
 	TaskOf func() string
+	// Attempt returns the attempt on this machine that the caller is part of, or 0. It may be nil.
+	Attempt func() core.Fence
 	// InGroup reports whether the caller is in the group of that name; nil: in none.
 	InGroup func(group string) bool
 	// OwnersOnly is the node's [socket] owners_only.

@@ -290,5 +290,5 @@ func (s server) leave(r *http.Request) (any, error) {
 	if files, is := s.backend.(Replicas); is {
 		files.HandOver(r.Context())
 	}
-	return one[api.Empty](r.Context(), s, lifecycle.Leave{})
+	return one[api.Empty](r.Context(), s, lifecycle.Leave{Caller: callerOf(r.Context()).attempt()})
 }

@@ -245,12 +245,15 @@ type lifecycleHost struct{ n *Node }
 func (h lifecycleHost) HandOver(to core.RaftID)   { h.n.replogStep(replog.Transfer{To: to}) }
 func (h lifecycleHost) TasksBusy() bool           { return h.n.work.Busy() }
 func (h lifecycleHost) NeededUntil() core.Instant { return h.n.work.NeededUntil() }
-func (h lifecycleHost) ResultsRead()              { h.n.work.ResultsRead() }
-func (h lifecycleHost) ReportLoad()               { h.n.work.ReportLoad() }
-func (h lifecycleHost) AnnounceLeave()            { h.n.memberships.Do(h.n.now, membership.Leave{}) }
-func (h lifecycleHost) SetAside()                 { h.n.put(SetAside{}) }
-func (h lifecycleHost) Stop()                     { h.n.stop(nil) }
-func (h lifecycleHost) Stopped() bool             { return h.n.stopped }
+
+func (h lifecycleHost) HoldsOnly(f core.Fence) bool { return h.n.work.HoldsOnly(f) }
+
+func (h lifecycleHost) ResultsRead()   { h.n.work.ResultsRead() }
+func (h lifecycleHost) ReportLoad()    { h.n.work.ReportLoad() }
+func (h lifecycleHost) AnnounceLeave() { h.n.memberships.Do(h.n.now, membership.Leave{}) }
+func (h lifecycleHost) SetAside()      { h.n.put(SetAside{}) }
+func (h lifecycleHost) Stop()          { h.n.stop(nil) }
+func (h lifecycleHost) Stopped() bool  { return h.n.stopped }
 
 func (h lifecycleHost) StopTasks(restart bool) {
 	if restart {

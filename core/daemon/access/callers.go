@@ -33,9 +33,10 @@ func (s *Socket) identify(conn net.Conn) control.Caller {
 	})
 	return control.Caller{
 		Right: rights.of(peer), Who: fmt.Sprintf("user %d", peer.UID), OwnersOnly: rights.ownersOnly,
-		Name:   sync.OnceValue(func() string { return linux.UserName(peer.UID) }),
-		Output: rights.outputForAll || slices.ContainsFunc(rights.output, func(g grant) bool { return g.matches(peer) }),
-		TaskOf: submitter,
+		Name:    sync.OnceValue(func() string { return linux.UserName(peer.UID) }),
+		Output:  rights.outputForAll || slices.ContainsFunc(rights.output, func(g grant) bool { return g.matches(peer) }),
+		TaskOf:  submitter,
+		Attempt: func() core.Fence { return s.attemptOfProcess(peer.PID) },
 		RunsAs: func(spec *wire.Spec) bool {
 			if peer.UID == rights.taskUID() { // all submitters share this user
 				return spec.GetBy() != "" && spec.By == submitter()
@@ -76,6 +77,17 @@ func (s *Socket) submitterOfProcess(pid int) string {
 		return ""
 	}
 	return t.Spec.GetBy()
+}
+
+// attemptOfProcess returns the attempt of this node that a process belongs to, or 0.
+func (s *Socket) attemptOfProcess(pid int) core.Fence {
+	for _, f := range runnerd.ClaimedFences(pid) {
+		leader := s.awaitPID(f)
+		if leader != 0 && runnerd.InSession(pid, leader) {
+			return f
+		}
+	}
+	return 0
 }
 
 // awaitPID returns the process ID of an attempt on this machine, or 0. The runner process

@@ -1,9 +1,11 @@
 package lifecycle
 
 import (
+	"slices"
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/node/commit"
 	"hb/core/node/requests"
 	"hb/core/wire"
@@ -20,6 +22,8 @@ type Drain struct {
 	Node      core.NodeID
 	On, Wait  bool
 	KillAfter time.Duration
+	// Caller is the attempt from which the request comes, or 0. The drain does not wait for it.
+	Caller core.Fence
 }
 
 // evictRetry is the pause before an eviction that no leader has taken is proposed again.
@@ -70,10 +74,10 @@ func (d *drainWaiter) Serve() core.Instant {
 		p.clients.Reply(d.ID, nil)
 	case !ok || !m.Drained:
 		p.clients.Reply(d.ID, core.Faultf(core.CodeNo, "%s is no longer drained: hb resume has ended the drain", p.view.Name(d.request.Node)))
-	case p.isEmpty(d.request.Node) && !p.view.Ledger().HasSuspended(d.request.Node):
+	case d.isEmpty() && !p.view.Ledger().HasSuspended(d.request.Node):
 		p.clients.Reply(d.ID, nil)
 	// A machine that is down may still run attempts, which must not continue after a complete drain.
-	case p.view.Now() >= d.evictAt, p.isEmpty(d.request.Node) && !d.evicted:
+	case p.view.Now() >= d.evictAt, d.isEmpty() && !d.evicted:
 		d.evictAt, d.evicted = core.Never, true
 		p.commit.Propose(p.commit.WithUser(d.ID, drainCommand(d.request.Node, true, true)), func(r commit.Result) {
 			if r.Unanswered != nil || r.Err() != nil && r.Err().Code == core.CodeBusy {
@@ -84,7 +88,24 @@ func (d *drainWaiter) Serve() core.Instant {
 	return d.evictAt
 }
 
-// isEmpty reports whether a member runs no task, and either does not lead or has no successor.
-func (p *Part) isEmpty(id core.NodeID) bool {
-	return len(p.view.Ledger().OpenOn(id)) == 0 && (p.view.Leader().ID != id || p.Successor(id) == 0)
+// isEmpty reports whether the member runs no task to wait for, and either does not lead or has no
+// successor.
+func (d *drainWaiter) isEmpty() bool {
+	p, id := d.part, d.request.Node
+	return !slices.ContainsFunc(p.view.Ledger().OpenOn(id), d.waitsFor) && (p.view.Leader().ID != id || p.Successor(id) == 0)
+}
+
+// waitsFor reports whether the drain waits for an open task. A drain from within a task waits for no
+// task that is itself waiting for a drain, so two of them cannot block each other.
+func (d *drainWaiter) waitsFor(t *wire.Task) bool {
+	fence := core.Fence(ledger.OpenAttempt(t).Fence)
+	if d.request.Caller == 0 {
+		return true
+	}
+	for other := range requests.Waiting[*drainWaiter](d.part.clients) {
+		if other.request.Caller == fence && other.request.Node == d.request.Node {
+			return false
+		}
+	}
+	return fence != d.request.Caller
 }

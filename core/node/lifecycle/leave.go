@@ -3,6 +3,8 @@ package lifecycle
 import (
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/membership/member"
@@ -21,7 +23,13 @@ const (
 
 // Leave asks this node to leave its cluster permanently. The answer is nil once it has
 // left, and the node then stops.
-type Leave struct{ request }
+type Leave struct {
+	request
+	// Caller is the attempt from which the request comes, or 0. Only a member can report its result.
+	// So the answer comes when nothing else is left to wait for, and the node leaves when that attempt
+	// has ended, or the node is stopped.
+	Caller core.Fence
+}
 
 // ResultsRead tells the node that it is sending files of an attempt, which delays a Leave by
 // a few seconds. The answer is nil.
@@ -36,12 +44,15 @@ type departure struct {
 	requests.Pending
 	part        *Part
 	phase       leavePhase
-	began       core.Instant // of the phase
-	asked       core.Instant // when the action of the phase was last tried, or 0
-	oldVote     ledger.Vote  // the node's vote setting before the leave
-	yielded     bool         // the node has proposed to give up its vote
-	irrevocable bool         // the node has proposed that it has left
-	committed   bool         // that proposal is known to be committed
+	caller      core.Fence    // see Leave
+	answered    bool          // the caller has its answer, so the leave goes on without a client
+	left        *wire.Command // says that the node has left, and who asked for that
+	began       core.Instant  // of the phase
+	asked       core.Instant  // when the action of the phase was last tried, or 0
+	oldVote     ledger.Vote   // the node's vote setting before the leave
+	yielded     bool          // the node has proposed to give up its vote
+	irrevocable bool          // the node has proposed that it has left
+	committed   bool          // that proposal is known to be committed
 }
 
 // A leavePhase is what a leaving node waits for.
@@ -51,6 +62,7 @@ const (
 	leaveDraining   leavePhase = iota // its tasks have ended, and their results are no longer being read
 	leaveYielding                     // it no longer votes
 	leaveDeposing                     // it no longer leads
+	leaveAnswered                     // the task that asked for the leave has ended
 	leaveCommitting                   // the log says that it has left
 	leaveShrinking                    // Raft has removed it; with an older epoch or hb, it may vote until then
 	leaveAnnouncing                   // gossip has spread the news
@@ -58,7 +70,7 @@ const (
 )
 
 // leave begins a departure, or refuses it.
-func (p *Part) leave(id uint64) {
+func (p *Part) leave(id uint64, caller core.Fence) {
 	switch {
 	case !p.view.Self().Joined:
 		p.clients.Reply(id, core.Faultf(core.CodeNo, "this node is not in a cluster"))
@@ -69,6 +81,7 @@ func (p *Part) leave(id uint64) {
 	default:
 		m, _ := p.view.Ledger().Member(p.view.ID())
 		p.leaving = &departure{Pending: requests.Pending{ID: id}, part: p, oldVote: ledger.Vote(m.GetVote())}
+		p.leaving.caller, p.leaving.left = caller, p.selfDown(id, ledger.Left)
 		p.clients.Wait(p.leaving)
 		p.host.ReportLoad()
 	}
@@ -101,7 +114,7 @@ func (*departure) Serve() core.Instant { return core.Never }
 // Cancelled undoes the departure, unless it is irrevocable.
 func (l *departure) Cancelled() {
 	p := l.part
-	if l.irrevocable {
+	if l.irrevocable || l.answered {
 		return
 	}
 	p.leaving = nil
@@ -164,9 +177,12 @@ func (l *departure) ask() {
 		p.proposeVote(ledger.VoteNever, func(commit.Result) {})
 	case leaveDeposing:
 		p.host.HandOver(p.Successor(p.view.ID()))
+	case leaveAnswered:
+		l.answered = true
+		p.clients.Reply(l.ID, nil)
 	case leaveCommitting:
 		l.irrevocable = true
-		p.proposeSelfDown(l.ID, ledger.Left, func(r commit.Result) { l.committed = l.committed || r.Unanswered == nil && r.Verdict == nil })
+		p.commit.Propose(proto.CloneOf(l.left), func(r commit.Result) { l.committed = l.committed || r.Unanswered == nil && r.Verdict == nil })
 	}
 }
 
@@ -175,7 +191,9 @@ func (l *departure) done() bool {
 	p := l.part
 	switch l.phase {
 	case leaveDraining:
-		return p.view.Now() >= p.host.NeededUntil()
+		return p.view.Now() >= p.host.NeededUntil() || p.host.HoldsOnly(l.caller)
+	case leaveAnswered:
+		return l.caller == 0 || l.answered && p.stopping || p.view.Now() >= p.host.NeededUntil()
 	case leaveYielding:
 		return !p.view.Votes()
 	case leaveDeposing:

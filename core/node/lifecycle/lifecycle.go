@@ -50,6 +50,8 @@ type Host interface {
 	NeededUntil() core.Instant
 	// ResultsRead postpones that time, because a client is reading results.
 	ResultsRead()
+	// HoldsOnly reports whether this attempt is the only one here that has not ended.
+	HoldsOnly(core.Fence) bool
 	// ReportLoad tells the leader at once whether this node takes tasks.
 	ReportLoad()
 
@@ -134,7 +136,7 @@ func (p *Part) Handle(id uint64, q Request) {
 	case Drain:
 		p.drain(id, q)
 	case Leave:
-		p.leave(id)
+		p.leave(id, q.Caller)
 	case ResultsRead:
 		p.host.ResultsRead()
 		p.clients.Reply(id, nil)

@@ -42,7 +42,9 @@ func (f *fixture) HandOver(to core.RaftID) {
 func (f *fixture) StopTasks(restart bool) {
 	f.calls = append(f.calls, fmt.Sprint("stop tasks ", restart))
 }
-func (f *fixture) TasksBusy() bool { return f.busy }
+func (f *fixture) TasksBusy() bool           { return f.busy }
+func (f *fixture) HoldsOnly(core.Fence) bool { return false }
+
 func (f *fixture) NeededUntil() core.Instant {
 	if f.busy {
 		return core.Never

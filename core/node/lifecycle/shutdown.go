@@ -42,6 +42,9 @@ func (p *Part) Stopping() bool { return p.stopping }
 // advanceShutdown stops the node once the goodbye, the tasks and the disk are done, or the
 // deadline has passed.
 func (p *Part) advanceShutdown() {
+	if p.leaving != nil && p.leaving.answered && p.view.Now() < p.stopDeadline {
+		return // the leave stops the node
+	}
 	p.proposeGoodbye()
 	busy := !p.restart && p.host.TasksBusy()
 	if p.goodbyeDone() && !busy && !p.view.Log().Unsynced() || p.view.Now() >= p.stopDeadline {
@@ -60,7 +63,7 @@ func (p *Part) proposeGoodbye() {
 	if p.restart {
 		reason = ledger.Restart
 	}
-	p.proposeSelfDown(0, reason, func(commit.Result) { p.goodbyeInFlight = false })
+	p.commit.Propose(p.selfDown(0, reason), func(commit.Result) { p.goodbyeInFlight = false })
 }
 
 // goodbyeDone reports whether the node may stop as far as the other members are concerned:
@@ -73,12 +76,12 @@ func (p *Part) goodbyeDone() bool {
 	return leaderless || !p.view.Log().Leading() && !p.view.IsUp()
 }
 
-// proposeSelfDown proposes that this instance of the node is down or has left, so that the
+// selfDown returns the command that says that this instance of the node is down or has left, so that the
 // cluster does not wait for its tasks. Client is the request that caused it, or 0.
-func (p *Part) proposeSelfDown(client uint64, reason string, done func(commit.Result)) {
-	p.commit.Propose(p.commit.WithUser(client, &wire.Command{Body: &wire.Command_MemberDown{MemberDown: &wire.MemberDown{
+func (p *Part) selfDown(client uint64, reason string) *wire.Command {
+	return p.commit.WithUser(client, &wire.Command{Body: &wire.Command_MemberDown{MemberDown: &wire.MemberDown{
 		Ids: []uint64{uint64(p.view.ID())}, Instances: []uint32{uint32(p.view.Self().Instance)}, Reason: reason,
-	}}}), done)
+	}}})
 }
 
 // singleVoter reports whether the cluster has at most one voter.

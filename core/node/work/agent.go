@@ -2,6 +2,7 @@ package work
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"hb/core"
@@ -122,3 +123,6 @@ func (a *Agent) Busy() bool { return a.runner.Busy() }
 
 // HasAttempts reports whether the runner holds any grant.
 func (a *Agent) HasAttempts() bool { return len(a.runner.Fences()) > 0 }
+
+// HoldsOnly reports whether the runner holds this grant, and no other.
+func (a *Agent) HoldsOnly(f core.Fence) bool { return slices.Equal(a.runner.Fences(), []core.Fence{f}) }

@@ -131,7 +131,7 @@ func (w *Worker) drain(client uint64, d lifecycle.Drain) {
 	q := &question{Pending: requests.Pending{ID: client}, worker: w, answered: func(*wire.WorkerAnswer) {}}
 	q.between = func() {
 		switch st := w.link.status; {
-		case !d.On || !d.Wait || st.GetDrained() && st.Open == 0:
+		case !d.On || !d.Wait || st.GetDrained() && (st.Open == 0 || st.Open == 1 && w.work.HoldsOnly(d.Caller)):
 			w.clients.Reply(client, nil)
 		case st != nil && !st.Drained:
 			w.clients.Reply(client, core.Faultf(core.CodeNo, "%s is no longer drained: hb resume has ended the drain", w.opts.Name))

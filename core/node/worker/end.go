@@ -26,6 +26,7 @@ type ending struct {
 	goodbye  string       // ledger.Shutdown, Restart or Left; empty while the worker goes on
 	since    core.Instant // when it began to stop, or 0
 	leaving  []uint64     // the clients of hb leave
+	promised bool         // a task was told that the worker leaves once it has ended
 	left     bool         // the log says so
 	expelled *core.Fault  // stops the worker once its tasks have ended
 	fault    *core.Fault  // stops it in this step
@@ -37,7 +38,7 @@ type ending struct {
 }
 
 // begun reports whether the worker takes no more tasks.
-func (e *ending) begun() bool { return e.goodbye != "" || len(e.leaving) > 0 }
+func (e *ending) begun() bool { return e.goodbye != "" || len(e.leaving) > 0 || e.promised }
 
 // shutDown begins an orderly stop. With restart, the tasks go on.
 func (w *Worker) shutDown(restart bool) {
@@ -62,13 +63,16 @@ func (w *Worker) expel(f *core.Fault) {
 }
 
 // leave asks the leader to remove the worker, once its tasks have ended and their results
-// are no longer being read. Without an answer in time, the worker stays.
-func (w *Worker) leave(client uint64) {
+// are no longer being read. Without an answer in time, the worker stays. For caller, see lifecycle.Leave.
+func (w *Worker) leave(client uint64, caller core.Fence) {
 	w.end.leaving = append(w.end.leaving, client)
 	w.helloSoon()
 	deadline := w.now.Add(askTimeout)
 	w.wait(client, func() {
-		if w.now < w.work.NeededUntil() {
+		if w.work.HoldsOnly(caller) && w.connected() {
+			w.end.promised = true
+			w.clients.Reply(client, nil)
+		} else if w.now < w.work.NeededUntil() {
 			deadline = w.now.Add(askTimeout)
 		} else if w.end.goodbye == "" {
 			w.end.goodbye = ledger.Left
@@ -87,8 +91,12 @@ func (w *Worker) hasLeft() {
 // advanceEnd stops the worker when nothing is left to wait for.
 func (w *Worker) advanceEnd() {
 	e := &w.end
-	if e.leaving = slices.DeleteFunc(e.leaving, func(id uint64) bool { return !w.clients.IsOpen(id) }); e.goodbye == ledger.Left && len(e.leaving) == 0 && e.departing == 0 {
+	if e.leaving = slices.DeleteFunc(e.leaving, func(id uint64) bool { return !w.clients.IsOpen(id) }); e.goodbye == ledger.Left && len(e.leaving) == 0 && e.departing == 0 && !e.promised {
 		e.goodbye = ""
+	}
+	if e.promised && e.goodbye != ledger.Left && (e.since != 0 || w.now >= w.work.NeededUntil()) {
+		e.goodbye = ledger.Left
+		w.helloSoon()
 	}
 	if e.fault == nil && !w.mayStop() {
 		return

@@ -38,7 +38,7 @@ func (w *Worker) handleRequest(id uint64, q node.Request) {
 	case lifecycle.Drain:
 		w.drain(id, q)
 	case lifecycle.Leave:
-		w.leave(id)
+		w.leave(id, q.Caller)
 	case lifecycle.ResultsRead:
 		w.work.ResultsRead()
 		w.end.fetchedUntil = w.now.Add(fetchGap)

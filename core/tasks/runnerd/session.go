@@ -2,9 +2,11 @@ package runnerd
 
 import (
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
+	"hb/core"
 	"hb/core/linux/proc"
 )
 
@@ -22,6 +24,23 @@ func InSession(pid, leader int) bool {
 		pid = s.Parent
 	}
 	return false
+}
+
+// ClaimedFences returns the values of HB_FENCE in a process and its ancestors. The process itself
+// may lack the variable, as under sudo.
+func ClaimedFences(pid int) (fences []core.Fence) {
+	for range maxAncestors {
+		s, ok := proc.StatOf(pid)
+		if !ok {
+			break
+		}
+		f, err := strconv.ParseUint(Getenv(pid, "HB_FENCE"), 10, 64)
+		if err == nil {
+			fences = append(fences, core.Fence(f))
+		}
+		pid = s.Parent
+	}
+	return slices.Compact(fences)
 }
 
 // Session returns the ID of the process that leads a process's session, or 0.
