@@ -112,7 +112,7 @@ const (
 	FeaturesCheckpoints     Features = 10 // tasks have a signal and an environment, and avoid members; offers and attempts have limits
 	FeaturesFullPause       Features = 10 // events start no tasks while the cluster is paused
 	FeaturesOwnIDs          Features = 10 // a task is refused if its elements or its hook would share an ID with another
-	FeaturesWorkerCopies    Features = 10 // the row of a worker names its process, and the last copy of it
+	FeaturesWorkerClones    Features = 10 // the row of a worker names its process, and its last clone
 	FeaturesMustRun         Features = 10 // a task for all members fails if it has run on none
 	FeaturesNoStranding     Features = 10 // elements end when their member is forgotten, or the step before them has failed
 	FeaturesParallelRuns    Features = 10 // --overlap queue lets the elements of one run go side by side

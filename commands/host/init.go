@@ -49,7 +49,7 @@ func runInit(c *call.Call) error {
 		return err
 	}
 	defer s.local.resume()
-	if err := s.setCopyAside(); err != nil {
+	if err := s.setCloneAside(); err != nil {
 		return err
 	}
 	founded, err := enroll.Found(enroll.Founding{
@@ -78,8 +78,8 @@ func runInit(c *call.Call) error {
 	return s.start(true)
 }
 
-// setCopyAside moves away the data that a cloned machine has from its original.
-func (s *setup) setCopyAside() error {
+// setCloneAside moves away the data that a cloned machine has from its original.
+func (s *setup) setCloneAside() error {
 	if isNew, err := s.isNewMachine(); err != nil || !isNew {
 		return err
 	}

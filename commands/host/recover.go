@@ -52,7 +52,7 @@ func runRecover(c *call.Call) error {
 		return runSameMachine(c, dir)
 	}
 	if c.Bool("rejoin") {
-		warnOfCopy(c, dir)
+		warnOfClone(c, dir)
 		return runRejoin(c, dir)
 	}
 	all, err := inspectDirs(append([]string{dir}, c.Words...))
@@ -81,7 +81,7 @@ func runRecover(c *call.Call) error {
 		return err
 	}
 	if plan.Needless != "" {
-		warnOfCopy(c, dir)
+		warnOfClone(c, dir)
 		return nil
 	}
 	warnOfTakeover(c, dir)

@@ -120,7 +120,7 @@ func newSetup(c *call.Call) (*setup, error) {
 			return nil, core.Faultf(core.CodeConfig, "%v", findings[0]).WithHint("hb config check lists all errors")
 		}
 	}
-	s.dropCopiedSettings()
+	s.dropClonedSettings()
 	if err := ApplyFlags(c, s.conf); err != nil {
 		return nil, err
 	}

@@ -129,7 +129,7 @@ func memberOf(v *status.MemberView) Member {
 
 		DefinitionsRefused: ledger.WasRefused(v.Offer),
 		Ephemeral:          v.Ephemeral,
-		Copy:               workerCopyOf(v.Record.GetRow().GetCopy()),
+		Copy:               workerCloneOf(v.Record.GetRow().GetCopy()),
 		Uncopied:           uncopiedOf(v.Record.GetUncopied()),
 	}
 }

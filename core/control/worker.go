@@ -48,8 +48,8 @@ func addWorkerLoads(ctx context.Context, s server, v *status.MembersView) {
 	}
 }
 
-// workerCopyOf converts c, which may be nil.
-func workerCopyOf(c *wire.WorkerCopy) *api.WorkerCopy {
+// workerCloneOf converts c, which may be nil.
+func workerCloneOf(c *wire.WorkerCopy) *api.WorkerCopy {
 	seen := wallTime(c.GetSeenNanos())
 	if seen == nil {
 		return nil

@@ -83,7 +83,7 @@ func (j Joining) anew(ctx context.Context) (*Admitted, error) {
 	if own, err := pki.Load(j.Data); err == nil && own.Identity.Node != j.self {
 		return Join(ctx, j) // at boot, the node and hb join both try, and the other was faster
 	}
-	p, previous := plan{Name: j.Name, Copied: j.NewMachine}, core.NodeID(0)
+	p, previous := plan{Name: j.Name, Cloned: j.NewMachine}, core.NodeID(0)
 	if _, comesAndGoes, _ := pki.KeptToken(j.Data); comesAndGoes && !j.NewMachine {
 		id, err := identityIn(j.Data)
 		if err != nil {
@@ -115,9 +115,9 @@ func (j Joining) anew(ctx context.Context) (*Admitted, error) {
 }
 
 // SetAside moves the log and the credentials of a data directory to new directories in it, and
-// returns that of the credentials. If copied is set, the history and the files of tasks are
+// returns that of the credentials. If cloned is set, the history and the files of tasks are
 // another machine's, and go with the credentials.
-func SetAside(data string, copied bool) (string, error) {
+func SetAside(data string, cloned bool) (string, error) {
 	st, _, err := store.OpenDir(data)
 	if err != nil {
 		return "", err
@@ -126,7 +126,7 @@ func SetAside(data string, copied bool) (string, error) {
 		return "", err
 	}
 	aside, err := pki.SetAside(data)
-	if err != nil || !copied {
+	if err != nil || !cloned {
 		return aside, err
 	}
 	for _, name := range []string{"history.db", "history.mark", "spool", "blobs", "work", "strength"} {

@@ -171,7 +171,7 @@ func TestJoinFailsIfTheClusterKnowsNeitherMachineNorToken(t *testing.T) {
 	refused(t, err, core.CodeDenied, "does not know the token")
 }
 
-func TestACopyJoinsWithKeysOfItsOwn(t *testing.T) {
+func TestACloneJoinsWithKeysOfItsOwn(t *testing.T) {
 	d := newDoor(t)
 	original := d.founded.Credentials
 	j := d.joining("b")

@@ -29,7 +29,7 @@
 // it: through the machine's own node if that has a quorum, or else directly (confirm.go). A
 // member stays what it is. A machine that a restored cluster does not know, or whose log is
 // too old to catch up from, keeps its ID and starts with an empty log. A machine that was
-// forgotten, is a copy of another, or belongs to a cluster that it founded and never used,
+// forgotten, is a clone of another, or belongs to a cluster that it founded and never used,
 // joins as a new node (anew.go). Old data is set aside, and only once the machine is let in;
 // a power cut on the way loses nothing (staged.go).
 //

@@ -55,7 +55,7 @@ func Join(ctx context.Context, j Joining) (*Admitted, error) {
 		if err := j.Local.Pause(ctx); err != nil {
 			return nil, err
 		}
-		if p, _ := loadPlan(j.Data); p.Copied && p.Name == j.Name {
+		if p, _ := loadPlan(j.Data); p.Cloned && p.Name == j.Name {
 			j.NewMachine = false // the staged credentials are this machine's
 		}
 		if _, err := Finish(j.Data); err != nil {

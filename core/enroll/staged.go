@@ -25,7 +25,7 @@ const (
 // A plan describes the node that is being staged.
 type plan struct {
 	Name        string            `json:"name"`
-	Copied      bool              `json:"copied"` // as in SetAside
+	Cloned      bool              `json:"copied"` // as in SetAside
 	Tags        map[string]string `json:"tags"`   // these two are what hb tag has changed
 	DroppedTags []string          `json:"dropped_tags"`
 }
@@ -83,7 +83,7 @@ func Finish(data string) (aside string, err error) {
 	if err != nil {
 		return "", core.Faultf(core.CodeConfig, "cannot finish joining: %v", err).WithHint("delete %s, and run hb join --replace TOKEN", staging(data))
 	}
-	if aside, err = SetAside(data, p.Copied); err != nil {
+	if aside, err = SetAside(data, p.Cloned); err != nil {
 		return "", err
 	}
 	if err := p.keepTags(data, own.Identity.Node); err != nil {

@@ -131,7 +131,7 @@ func (j *judge) members() {
 		j.cut(m)
 		j.absence(m)
 		j.fitness(m)
-		j.copied(m)
+		j.cloned(m)
 		j.uncopied(m)
 		if m.Status != "alive" {
 			continue

@@ -11,7 +11,7 @@ import (
 type hardware struct {
 	identity owner.Identity
 	record   owner.Record
-	copied   bool // two values have changed at once, and the administrator has not answered yet
+	cloned   bool // two values have changed at once, and the administrator has not answered yet
 }
 
 func newHardware(name string) hardware {
@@ -21,10 +21,10 @@ func newHardware(name string) hardware {
 // isHeld reports whether a node that starts on h must wait for its administrator.
 func (h *host) isHeld() bool {
 	hw := &h.hardware
-	if hw.record = hw.record.Next(hw.identity); hw.record.IsCopy() != hw.copied {
+	if hw.record = hw.record.Next(hw.identity); hw.record.IsClone() != hw.cloned {
 		h.w.fail("a copy of a machine acts as no member, and only a copy is held", "%s is %v, and has recorded %+v", h.name, hw.identity, hw.record)
 	}
-	return hw.record.IsCopy()
+	return hw.record.IsClone()
 }
 
 // clone starts the disk of a host that is down on a machine that differs in up to three values.
@@ -32,7 +32,7 @@ func (h *host) isHeld() bool {
 // machine on new hardware, or a new one, which sets the old data aside.
 func (c *chaos) clone(i int) (answer func()) {
 	h := c.w.hosts[i]
-	if h.hardware.copied || !maps.Equal(h.hardware.record.Owner, h.hardware.identity) {
+	if h.hardware.cloned || !maps.Equal(h.hardware.record.Owner, h.hardware.identity) {
 		return func() {} // it has not started since the last time
 	}
 	luck := c.w.chance(fmt.Sprint("clone ", c.count))
@@ -42,14 +42,14 @@ func (c *chaos) clone(i int) (answer func()) {
 	for _, key := range keys {
 		h.hardware.identity[key] += "'"
 	}
-	if h.hardware.copied = len(keys) >= 2; !h.hardware.copied {
+	if h.hardware.cloned = len(keys) >= 2; !h.hardware.cloned {
 		return func() {}
 	}
 	c.w.trace.note(h, "is a copy, with another %v", keys)
 	c.w.Restart(i)
 	isNew := luck.IntN(2) == 0
 	return func() {
-		h.hardware.record, h.hardware.copied = owner.Record{Owner: maps.Clone(h.hardware.identity)}, false
+		h.hardware.record, h.hardware.cloned = owner.Record{Owner: maps.Clone(h.hardware.identity)}, false
 		if isNew {
 			c.loseData(i)
 		}

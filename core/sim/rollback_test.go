@@ -118,7 +118,7 @@ func TestOfTwoProcessesWithOneIdentityTheEarlierStops(t *testing.T) {
 // A copy of a voter's directory, started beside the original, would vote under the
 // same raft ID: each half of the cluster would have a majority, and of what one
 // half acknowledged the other would know nothing.
-func TestACopyOfAVoterIsNoSecondVoter(t *testing.T) {
+func TestACloneOfAVoterIsNoSecondVoter(t *testing.T) {
 	for seed := uint64(430); seed < 434; seed++ {
 		w := New(Options{Seed: seed, Nodes: 4})
 		t.Cleanup(w.Close)

@@ -36,7 +36,7 @@ type Worker struct {
 	opts     Options
 	identity *wire.Identity // replaced, never changed, once it has been saved
 	instance core.Instance
-	mark     uint64 // tells this process from those of copies, which may have the same instance
+	mark     uint64 // tells this process from those of clones, which may have the same instance
 	unsaved  int    // identities on their way to the disk
 
 	now, started core.Instant

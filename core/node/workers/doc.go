@@ -8,10 +8,10 @@
 // Everything from a worker is untrusted. frames.go lists what passes in each direction, and
 // clean.go what is removed from it.
 //
-// # Copies
+// # Clones
 //
 // Machines that boot from one image have the same ID and key. The leader tells their processes apart
-// by instance and mark, gives the session to one of them, and stops the others (copies.go). The log
+// by instance and mark, gives the session to one of them, and stops the others (clones.go). The log
 // has that mark, so the next leader chooses the same process.
 //
 // # Shares

@@ -40,7 +40,7 @@ type session struct {
 	assigned assignment
 	parted   parting
 	rivals   map[process]core.Instant // when each was first heard
-	copy     *wire.WorkerCopy         // the last that was refused, or nil
+	clone    *wire.WorkerCopy         // the last that was refused, or nil
 
 	entries, reports, others, leases, values, returns bucket
 }
@@ -148,7 +148,7 @@ func (p *Part) missing(s *session) (commands []*wire.Command) {
 	state := p.view.Ledger()
 	m, known := state.Member(s.id)
 	c, admitted := p.view.Workers().Admitted(s.id)
-	marked := state.Features() >= core.FeaturesWorkerCopies
+	marked := state.Features() >= core.FeaturesWorkerClones
 	unchanged := known && m == s.row && c == s.credential && (m.Row.Mark != 0 || !marked)
 	switch {
 	case p.isDisplaced(s):
@@ -162,7 +162,7 @@ func (p *Part) missing(s *session) (commands []*wire.Command) {
 	row := ledger.WorkerRow(c, &wire.Row{Instance: s.instance, Version: s.profile.Version, Features: s.profile.Features, Tags: s.profile.Tags})
 	if marked {
 		row.Mark = s.mark
-		row.Copy = cmp.Or(s.copy, m.GetRow().GetCopy())
+		row.Copy = cmp.Or(s.clone, m.GetRow().GetCopy())
 	}
 	if !p.isUp(s) || !proto.Equal(row, m.Row) {
 		commands = append(commands, &wire.Command{Body: &wire.Command_MemberUp{MemberUp: &wire.MemberUp{Rows: []*wire.Row{row}}}})

@@ -1,17 +1,17 @@
-// Package machine tells the machine that owns a data directory from a copy of it, such as a
-// cloned virtual machine. A copy has the keys of the original, and would vote, lead and run
+// Package machine tells the machine that owns a data directory from a clone of it, such as a second
+// machine from one image. A clone has the keys of the original, and would vote, lead and run
 // tasks in its name.
 //
 // A record beside the keys holds the machine ID, the hardware UUID and the host name. One of
 // them changes in ordinary life, by a rename or a new mainboard, and is recorded anew. If two
-// have changed, the machine counts as a copy. A value that is missing on either side counts as
+// have changed, the machine counts as a clone. A value that is missing on either side counts as
 // unchanged.
 //
 // # Containers
 //
 // In a container the UUID is that of the host, and is ignored. An application container (Docker,
 // Podman, Kubernetes) is replaced at every update while its volume stays, so its machine ID is
-// ignored too, and it never counts as a copy. A system container (LXC, systemd-nspawn) keeps its
+// ignored too, and it never counts as a clone. A system container (LXC, systemd-nspawn) keeps its
 // machine ID for life, and can.
 //
 // # Limits

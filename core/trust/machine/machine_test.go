@@ -70,7 +70,7 @@ func identity(values string) Identity {
 }
 
 func TestWhichStartsAreThoseOfACopy(t *testing.T) {
-	for name, starts := range map[string]string{ // ! marks a copy
+	for name, starts := range map[string]string{ // ! marks a clone
 		"one change after the other":         "aaa aab abb bbb",
 		"any two at once":                    "aaa bba! aaa bab! aaa abb! aaa bbb!",
 		"missing values":                     "aaa --b a-b --- aab",
@@ -84,7 +84,7 @@ func TestWhichStartsAreThoseOfACopy(t *testing.T) {
 		for i, start := range strings.Fields(starts) {
 			now, want := identity(start), strings.HasSuffix(start, "!")
 			before := Compare(data, now)
-			if got, err := Check(data, now); err != nil || got.IsCopy() != want || before.IsCopy() != want {
+			if got, err := Check(data, now); err != nil || got.IsClone() != want || before.IsClone() != want {
 				t.Errorf("%s: start %d of %s: Compare = %v, Check = %v, %v", name, i+1, starts, before, got, err)
 			}
 		}
@@ -98,7 +98,7 @@ func TestAClaimKeepsNothingOfTheOldMachine(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if r := Compare(data, identity("bbc")); r.IsCopy() {
+	if r := Compare(data, identity("bbc")); r.IsClone() {
 		t.Errorf("a rename makes it a copy: %v", r)
 	}
 }
@@ -109,10 +109,10 @@ func TestADamagedRecordIsReportedAndReplaced(t *testing.T) {
 		if err := os.WriteFile(record, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if r, err := Check(data, identity("bbb")); err == nil || r.IsCopy() {
+		if r, err := Check(data, identity("bbb")); err == nil || r.IsClone() {
 			t.Errorf("%q: Check = %v, %v", text, r, err)
 		}
-		if r, err := Check(data, identity("ccc")); err != nil || !r.IsCopy() {
+		if r, err := Check(data, identity("ccc")); err != nil || !r.IsClone() {
 			t.Errorf("%q: on a copy, Check = %v, %v", text, r, err)
 		}
 	}
@@ -123,7 +123,7 @@ func TestARecordThatCannotBeWrittenIsOnlyReported(t *testing.T) {
 	if err := os.MkdirAll(filepath.Join(record, "in the way"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if r, err := Check(data, identity("aaa")); err == nil || !strings.Contains(err.Error(), "cannot record") || r.IsCopy() {
+	if r, err := Check(data, identity("aaa")); err == nil || !strings.Contains(err.Error(), "cannot record") || r.IsClone() {
 		t.Errorf("Check = %v, %v", r, err)
 	}
 }

@@ -14,25 +14,25 @@ import (
 // A Record says on which machine a node's keys belong.
 type Record struct {
 	Owner Identity `json:"owner"`
-	// Changed lists the values in which a copy differs; it is empty on the owner. It is stored,
-	// so that a copy stays one while a value is missing, or cannot be read by the node's user.
+	// Changed lists the values in which a clone differs; it is empty on the owner. It is stored,
+	// so that a clone stays one while a value is missing, or cannot be read by the node's user.
 	Changed []string `json:"changed,omitempty"`
 }
 
-// IsCopy reports whether the keys are on another machine than their owner.
-func (r Record) IsCopy() bool { return len(r.Changed) > 0 }
+// IsClone reports whether the keys are on another machine than their owner.
+func (r Record) IsClone() bool { return len(r.Changed) > 0 }
 
 // Next returns the record as it is to be on the machine now.
 func (r Record) Next(now Identity) Record {
 	var changed []string
-	wasCopy := false
+	wasClone := false
 	for _, key := range []string{ID, UUID, Host} {
 		was, is, listed := r.Owner[key], now[key], slices.Contains(r.Changed, key)
 		if was != "" && was != is && (is != "" || listed) {
-			changed, wasCopy = append(changed, key), wasCopy || listed
+			changed, wasClone = append(changed, key), wasClone || listed
 		}
 	}
-	if len(changed) >= 2 || wasCopy {
+	if len(changed) >= 2 || wasClone {
 		return Record{Owner: r.Owner, Changed: changed}
 	}
 	owner := Identity{}

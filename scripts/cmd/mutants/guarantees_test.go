@@ -58,7 +58,7 @@ var guarantees = map[string][]string{
 	"Only its holder":                 {"a user releases another's lock"},
 	"A free slot goes":                {"a user's list goes before", "a user's wide task", "a user with more slots"},
 	"A worker gets nothing":           {"link: a worker", "link: a renewal makes", "link: a restore makes", "worker: it joins again as a member"},
-	"If several machines":             {"link: a copy", "link: the next leader forgets", "link: copies of hb 0.6", "link: a restart is taken"},
+	"If several machines":             {"link: a clone", "link: the next leader forgets", "link: clones of hb 0.6", "link: a restart is taken"},
 	"A pool cannot take":              {"link: one pool keeps", "link: all pools share", "link: a flood of frames", "link: a join waits", "link: a delayed read"},
 	"A member that was forgotten":     {"link: a forgotten leader", "link: one forgotten voter"},
 	"A pool of workers cannot":        {"pool: it takes the whole queue", "pool: its events count", "pool: it takes the places", "pool: its rolling run", "pool: it holds the only"},

@@ -45,7 +45,7 @@ func TestAnOldWorkerThatGetsTwoMarksIsOneProcess(t *testing.T) {
 	}
 }
 
-func TestLateFramesOfTheLastStartAreNoCopy(t *testing.T) {
+func TestLateFramesOfTheLastStartAreNoClone(t *testing.T) {
 	f := newFixture(t)
 	f.sayAs(process{2, 2}, 2, hello(1, &wire.WorkerProfile{}))
 	f.Pass(5 * time.Second)
@@ -56,7 +56,7 @@ func TestLateFramesOfTheLastStartAreNoCopy(t *testing.T) {
 	}
 }
 
-func TestACopyThatIsStartedAgainStaysACopy(t *testing.T) {
+func TestACloneThatIsStartedAgainStaysAClone(t *testing.T) {
 	f := newFixture(t)
 	for instance := uint32(1); instance <= 3; instance++ {
 		var last *wire.Envelope
@@ -71,8 +71,8 @@ func TestACopyThatIsStartedAgainStaysACopy(t *testing.T) {
 	}
 }
 
-// Behind one NAT, or on one host, a copy has the address of the original.
-func TestACopyThatRestartsBeforeItIsRefusedDoesNotDisplaceTheOriginal(t *testing.T) {
+// Behind one NAT, or on one host, a clone has the address of the original.
+func TestACloneThatRestartsBeforeItIsRefusedDoesNotDisplaceTheOriginal(t *testing.T) {
 	f, original := newFixture(t), process{2, 2}
 	f.sayAs(original, 1, hello(1, &wire.WorkerProfile{}))
 	f.sayAs(process{2, 7}, 2, hello(1, &wire.WorkerProfile{}))

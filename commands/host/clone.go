@@ -25,21 +25,21 @@ func newMachineFlag() cli.Flag {
 }
 
 // checkMachine updates the record of the machine in a data directory, and returns an error if
-// this machine is a copy.
+// this machine is a clone.
 func checkMachine(c *call.Call, data string) *core.Fault {
 	r, warning := machine.Check(data, machine.Local())
 	if warning != nil {
 		c.Warn(warning.Error(), "hb help node says how hb tells a copy of a machine from the original")
 	}
-	if !r.IsCopy() {
+	if !r.IsClone() {
 		return nil
 	}
-	return copyFault(c, data, r)
+	return cloneFault(c, data, r)
 }
 
-// copyFault returns the error for a copy. Both commands are in its message, because hb check
+// cloneFault returns the error for a clone. Both commands are in its message, because hb check
 // prints no hints.
-func copyFault(c *call.Call, data string, r machine.Record) *core.Fault {
+func cloneFault(c *call.Call, data string, r machine.Record) *core.Fault {
 	var flags string
 	if path, explicit := c.ConfigPath(); explicit && path != config.DefaultPath(os.Getuid(), os.Getenv) {
 		if abs, err := filepath.Abs(path); err == nil {
@@ -64,11 +64,11 @@ func ownerName(data string) string {
 	return "another"
 }
 
-// dropCopiedSettings takes the original's name and address out of a new machine's configuration, if
+// dropClonedSettings takes the original's name and address out of a new machine's configuration, if
 // hb wrote hb.toml and may therefore write it anew. A new cluster needs no seeds either.
-func (s *setup) dropCopiedSettings() {
+func (s *setup) dropClonedSettings() {
 	data, err := s.DataDir()
-	if err != nil || !s.Bool("new-machine") || !s.isCopy(data) || !s.isGenerated() {
+	if err != nil || !s.Bool("new-machine") || !s.isClone(data) || !s.isGenerated() {
 		return
 	}
 	own, _ := s.conf.Own(s.path) // without hb.d
@@ -83,30 +83,30 @@ func (s *setup) dropCopiedSettings() {
 	}
 }
 
-// isCopy reports whether a data directory is another machine's: hb has noticed that, or --name
+// isClone reports whether a data directory is another machine's: hb has noticed that, or --name
 // differs from the name in its credentials.
-func (s *setup) isCopy(data string) bool {
+func (s *setup) isClone(data string) bool {
 	own, err := pki.Load(data)
 	renamed := err == nil && s.IsSet("name") && s.String("name") != own.Identity.Name
-	return renamed || machine.Compare(data, machine.Local()).IsCopy()
+	return renamed || machine.Compare(data, machine.Local()).IsClone()
 }
 
 // isNewMachine reports whether hb init or hb join must give up the credentials in the data
-// directory. It returns an error for a copy, unless the user has said that it is a new machine.
+// directory. It returns an error for a clone, unless the user has said that it is a new machine.
 func (s *setup) isNewMachine() (bool, error) {
-	copied := checkMachine(s.Call, s.data)
+	cloned := checkMachine(s.Call, s.data)
 	own, err := pki.Load(s.data)
 	switch {
-	case errors.Is(err, fs.ErrNotExist) && copied != nil: // the keys of a join that failed
+	case errors.Is(err, fs.ErrNotExist) && cloned != nil: // the keys of a join that failed
 		_, err := pki.SetAside(s.data)
 		return false, err
 	case err != nil: // the caller has no credentials, or fails on them
 		return false, nil
-	case !s.Bool("new-machine") && copied != nil:
-		return false, copied
+	case !s.Bool("new-machine") && cloned != nil:
+		return false, cloned
 	case !s.Bool("new-machine"):
 		return false, nil
-	case copied == nil && own.Identity.Name == s.name: // the command is repeated
+	case cloned == nil && own.Identity.Name == s.name: // the command is repeated
 		s.notef("--new-machine changes nothing: the credentials here are for this machine's name, %s; a copy needs another name", s.name)
 		return false, nil
 	}
@@ -132,12 +132,12 @@ func runSameMachine(c *call.Call, data string) error {
 		return err
 	}
 	now := machine.Local()
-	copied := machine.Compare(data, now).IsCopy()
+	cloned := machine.Compare(data, now).IsClone()
 	text := "this machine is %s already; nothing changes\n"
 	switch {
-	case copied && c.Bool("dry-run"):
+	case cloned && c.Bool("dry-run"):
 		text = "this machine would become %s\n"
-	case copied:
+	case cloned:
 		if err := machine.Claim(data, now); err != nil {
 			return err
 		}
@@ -148,23 +148,23 @@ func runSameMachine(c *call.Call, data string) error {
 			Schema  string `json:"schema"`
 			Name    string `json:"name"`
 			Changed bool   `json:"changed"`
-		}{"hb.same-machine/1", ownerName(data), copied})
+		}{"hb.same-machine/1", ownerName(data), cloned})
 	}
 	_, err := fmt.Fprintf(c.Stdout, text, ownerName(data))
 	return err
 }
 
-// warnOfCopy warns if this machine is a copy, before a command that leaves it one.
-func warnOfCopy(c *call.Call, data string) {
-	if r := machine.Compare(data, machine.Local()); r.IsCopy() {
-		f := copyFault(c, data, r)
+// warnOfClone warns if this machine is a clone, before a command that leaves it one.
+func warnOfClone(c *call.Call, data string) {
+	if r := machine.Compare(data, machine.Local()); r.IsClone() {
+		f := cloneFault(c, data, r)
 		c.Warn(f.Message, f.Hint)
 	}
 }
 
 // warnOfTakeover warns if a recovery is about to make this machine the owner of another's keys.
 func warnOfTakeover(c *call.Call, data string) {
-	if machine.Compare(data, machine.Local()).IsCopy() {
+	if machine.Compare(data, machine.Local()).IsClone() {
 		c.Warn(fmt.Sprintf("%s comes from another machine: this one takes the place of %s", data, ownerName(data)), "the old machine must never run hb again")
 	}
 }

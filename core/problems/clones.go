@@ -6,13 +6,13 @@ import (
 	"hb/core/api"
 )
 
-// copyShown is how long a copy of a worker stays a problem. It has stopped, so the cluster cannot
+// cloneShown is how long a clone of a worker stays a problem. It has stopped, so the cluster cannot
 // see when it has been repaired.
-const copyShown = time.Hour
+const cloneShown = time.Hour
 
-// copied reports a worker whose identity a second machine has used.
-func (j *judge) copied(m *api.Member) {
-	if m.Copy == nil || j.Now.Sub(m.Copy.Seen) >= copyShown {
+// cloned reports a worker whose identity a second machine has used.
+func (j *judge) cloned(m *api.Member) {
+	if m.Copy == nil || j.Now.Sub(m.Copy.Seen) >= cloneShown {
 		return
 	}
 	j.add("worker-copied", m.Name, "the machine at %s is a copy of the worker %s", m.Copy.Address, m.Name).

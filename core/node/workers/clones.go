@@ -13,21 +13,21 @@ import (
 )
 
 const (
-	// copyAfter is how long a second process must send heartbeats to count as a copy. The last
+	// cloneAfter is how long a second process must send heartbeats to count as a clone. The last
 	// frames of a process that has ended may arrive after the first of its successor.
-	copyAfter = 2 * time.Second
+	cloneAfter = 2 * time.Second
 	// contestAfter is how long a process must be silent before a later instance from elsewhere
 	// replaces it. That is two heartbeats of an idle worker, and some delay.
 	contestAfter = 5 * time.Second
-	// copyInterval is how often a further copy of one worker is recorded.
-	copyInterval = 10 * time.Minute
+	// cloneInterval is how often a further clone of one worker is recorded.
+	cloneInterval = 10 * time.Minute
 	// maxRivals limits the processes that a session remembers beside its own.
 	maxRivals = 256
 	// leaseMargin allows for a worker whose clock runs slower than the leader's.
 	leaseMargin = time.Second
 )
 
-// A process is one start of a worker's node on one machine. Copies of a data directory count their
+// A process is one start of a worker's node on one machine. Clones of a data directory count their
 // instances alike, so only the mark tells them apart.
 type process struct {
 	instance uint32
@@ -89,11 +89,11 @@ func (p *Part) mayOwn(s *session, from Peer, who process) bool {
 }
 
 // isContested reports whether a later instance must wait, because the session's process may still
-// run on another machine. A restart at the same address does not wait, unless a copy is known
+// run on another machine. A restart at the same address does not wait, unless a clone is known
 // or suspected.
 func (p *Part) isContested(s *session, from Peer) bool {
 	runs := s.heard != 0 && s.goodbye == "" && p.view.Now().Sub(s.heard) < contestAfter
-	return runs && (from.Conn.Addr() != s.conn.Addr() || s.copy != nil || s.hasTwin())
+	return runs && (from.Conn.Addr() != s.conn.Addr() || s.clone != nil || s.hasTwin())
 }
 
 // hasTwin reports whether another process has claimed the session's own instance.
@@ -120,8 +120,8 @@ func (p *Part) handleOther(s *session, from Peer, who process, h *wire.WorkerHel
 		p.addRoster(s, st, p.assignMark(s, from, who.instance), 0)
 	case p.mayOwn(s, from, who):
 		// Its mark has yet to settle.
-	case h.Goodbye == "" && p.isCopy(s, who):
-		p.refuseCopy(s, from, who)
+	case h.Goodbye == "" && p.isClone(s, who):
+		p.refuseClone(s, from, who)
 		return
 	default:
 		st.Rejected = "another process has the identity of this worker"
@@ -133,7 +133,7 @@ func (p *Part) handleOther(s *session, from Peer, who process, h *wire.WorkerHel
 func (p *Part) assignMark(s *session, from Peer, instance uint32) uint64 {
 	a := &s.assigned
 	if a.instance == instance && a.conn != from.Conn {
-		a.settled = p.view.Now().Add(copyAfter)
+		a.settled = p.view.Now().Add(cloneAfter)
 	}
 	a.instance, a.conn = instance, from.Conn
 	sum := fnv.New64a()
@@ -141,9 +141,9 @@ func (p *Part) assignMark(s *session, from Peer, instance uint32) uint64 {
 	return assignedTag | sum.Sum64()&digestBits<<24
 }
 
-// isCopy reports whether a rival has surely run beside the owner, or is behind it. It starts the
+// isClone reports whether a rival has surely run beside the owner, or is behind it. It starts the
 // rival's time at its first heartbeat.
-func (p *Part) isCopy(s *session, who process) bool {
+func (p *Part) isClone(s *session, who process) bool {
 	now := p.view.Now()
 	since, known := s.rivals[who]
 	if !known {
@@ -154,13 +154,13 @@ func (p *Part) isCopy(s *session, who process) bool {
 		return false
 	}
 	if who.instance < p.owner(s).instance {
-		return now.Sub(since) >= copyAfter
+		return now.Sub(since) >= cloneAfter
 	}
-	return s.goodbye == "" && s.heard.Sub(since) >= copyAfter
+	return s.goodbye == "" && s.heard.Sub(since) >= cloneAfter
 }
 
-// refuseCopy stops a copy, and reports it.
-func (p *Part) refuseCopy(s *session, from Peer, who process) {
+// refuseClone stops a clone, and reports it.
+func (p *Part) refuseClone(s *session, from Peer, who process) {
 	reason := "another machine runs as this worker: the data directory of one is a copy"
 	if latest := p.owner(s).instance; latest > who.instance {
 		reason = fmt.Sprintf("the cluster knows start %d of this worker, and this is start %d: its data directory is a copy, or was put back", latest, who.instance)
@@ -170,16 +170,16 @@ func (p *Part) refuseCopy(s *session, from Peer, who process) {
 	p.sendTo(from, &wire.Envelope{Body: &wire.Envelope_Refusal{Refusal: &wire.Refusal{Start: who.instance, Reason: reason, Hint: hint}}})
 
 	wall := p.view.ClusterWall()
-	if s.copy != nil && time.Duration(wall-s.copy.SeenNanos) < copyInterval {
+	if s.clone != nil && time.Duration(wall-s.clone.SeenNanos) < cloneInterval {
 		return
 	}
-	s.copy = &wire.WorkerCopy{Addr: from.Conn.Addr().WithZone("").String(), SeenNanos: wall}
+	s.clone = &wire.WorkerCopy{Addr: from.Conn.Addr().WithZone("").String(), SeenNanos: wall}
 	s.row = nil
-	p.out.Log(true, fmt.Sprintf("the machine at %s has a copy of the identity of the worker %s, and was told to stop", s.copy.Addr, name))
+	p.out.Log(true, fmt.Sprintf("the machine at %s has a copy of the identity of the worker %s, and was told to stop", s.clone.Addr, name))
 }
 
 // mayHaveStarted reports whether an earlier process of the worker may have started the open attempt
-// of t. The session's process cannot know: it may descend from another copy.
+// of t. The session's process cannot know: it may descend from another clone.
 func mayHaveStarted(s *session, t *wire.Task) bool {
 	a := ledger.OpenAttempt(t)
 	neverArrived := a.Instance == s.parted.instance && core.Fence(a.Fence) > s.parted.granted

@@ -17,7 +17,7 @@ import (
 // The hosts of a pool that share one identity.
 const (
 	original = 3
-	theCopy  = 4
+	theClone = 4
 )
 
 // A spiedWorker counts the starts of attempts. With old, it sends no mark, like hb 0.6.
@@ -45,17 +45,17 @@ func (s *spiedWorker) Step(now core.Instant, ev node.Event) []node.Effect {
 	return effects
 }
 
-// twins is a pool whose second worker is off, and will start as a copy of the first.
+// twins is a pool whose second worker is off, and will start as a clone of the first.
 type twins struct {
 	pool
 	starts   map[string]int
-	instance core.Instance // of the next start of the copy
+	instance core.Instance // of the next start of the clone
 }
 
 func startTwins(t *testing.T, old bool) *twins {
 	w := &twins{pool: startPool(t), starts: map[string]int{}}
 	w.build = func(h *host) (machine, error) {
-		if h.i == theCopy {
+		if h.i == theClone {
 			return w.buildCopy(h, old)
 		}
 		m, err := buildNode(h)
@@ -65,7 +65,7 @@ func startTwins(t *testing.T, old bool) *twins {
 		return m, err
 	}
 	w.Kill(original)
-	w.Kill(theCopy)
+	w.Kill(theClone)
 	w.Restart(original)
 	w.pass(15 * time.Second)
 	return w
@@ -78,11 +78,11 @@ func (w *twins) buildCopy(h *host, old bool) (machine, error) {
 		return nil, err
 	}
 	disk.Identity.Worker.Stopped = uint32(w.instance) - 1
-	copied := worker.New(worker.Options{
+	cloned := worker.New(worker.Options{
 		ID: w.hosts[original].workerID(), Cluster: w.referee.ledger.Cluster(),
 		Options: node.Options{Name: "n4", Version: "sim", Slots: w.options.Slots, Boot: h.children.boot(), Rand: w.chance("copy")},
 	}, node.Restored{Identity: disk.Identity, Instance: w.instance})
-	return &spiedWorker{copied, old, w.starts}, nil
+	return &spiedWorker{cloned, old, w.starts}, nil
 }
 
 func (w *twins) row() *wire.Row {
@@ -90,12 +90,12 @@ func (w *twins) row() *wire.Row {
 	return m.Row
 }
 
-// boot starts the copy with an instance that is so much above that of the original.
+// boot starts the clone with an instance that is so much above that of the original.
 func (w *twins) boot(above int) {
 	w.instance = core.Instance(int(w.row().Instance) + above)
 	w.Foresee(original, core.CodeBadInput)
-	w.Foresee(theCopy, core.CodeBadInput)
-	w.Restart(theCopy)
+	w.Foresee(theClone, core.CodeBadInput)
+	w.Restart(theClone)
 }
 
 func (w *twins) startOnce() core.TaskID {
@@ -110,15 +110,15 @@ func (w *twins) isolate(host int, d time.Duration) {
 	}
 }
 
-func TestOfTwoCopiesOfAWorkerOneGetsTasks(t *testing.T) {
+func TestOfTwoClonesOfAWorkerOneGetsTasks(t *testing.T) {
 	for _, old := range []bool{false, true} {
 		for above := -1; above <= 1; above++ {
 			for _, failover := range []bool{false, true} {
 				t.Run(fmt.Sprintf("old %t, instance %+d, failover %t", old, above, failover), func(t *testing.T) {
 					w := startTwins(t, old)
 					w.startOnce()
-					if failover { // the next leader hears the copy first
-						w.isolate(theCopy, 2*time.Second)
+					if failover { // the next leader hears the clone first
+						w.isolate(theClone, 2*time.Second)
 						w.boot(above)
 						w.pass(time.Second)
 						w.isolate(original, 9*time.Second)
@@ -136,7 +136,7 @@ func TestOfTwoCopiesOfAWorkerOneGetsTasks(t *testing.T) {
 							t.Errorf("the task %x has started %d times, want once", task, n)
 						}
 					}
-					stopped := theCopy
+					stopped := theClone
 					if above > 0 && failover {
 						stopped = original
 					}
@@ -153,7 +153,7 @@ func TestOfTwoCopiesOfAWorkerOneGetsTasks(t *testing.T) {
 	}
 }
 
-func TestACopyOfAWorkerTakesOverWhenTheOriginalHasGone(t *testing.T) {
+func TestACloneOfAWorkerTakesOverWhenTheOriginalHasGone(t *testing.T) {
 	for _, old := range []bool{false, true} {
 		w := startTwins(t, old)
 		first := w.startOnce()
@@ -167,7 +167,7 @@ func TestACopyOfAWorkerTakesOverWhenTheOriginalHasGone(t *testing.T) {
 	}
 }
 
-func TestACopyOfAWorkerFreesNoKeyWithinItsLease(t *testing.T) {
+func TestACloneOfAWorkerFreesNoKeyWithinItsLease(t *testing.T) {
 	w := startTwins(t, false)
 	id := w.start(&wire.Spec{Argv: []string{Work, "30s"}, Exclusive: "k"})
 	process := w.referee.runs.runs[core.Fence(w.Task(id).Attempts[0].Fence)]
@@ -178,7 +178,7 @@ func TestACopyOfAWorkerFreesNoKeyWithinItsLease(t *testing.T) {
 	}
 }
 
-func TestAWorkerIsNoCopyOfItself(t *testing.T) {
+func TestAWorkerIsNoCloneOfItself(t *testing.T) {
 	for name, fault := range map[string]func(*twins){
 		"it restarts":      func(w *twins) { w.ShutdownToRestart(original); w.pass(time.Second); w.Restart(original) },
 		"it crashes":       func(w *twins) { w.Kill(original); w.Restart(original) },
