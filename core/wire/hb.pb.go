@@ -6661,8 +6661,9 @@ type Value struct {
 	Value         []byte                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
 	Index         uint64                 `protobuf:"varint,3,opt,name=index,proto3" json:"index,omitempty"` // of the command that set it
 	SetNanos      int64                  `protobuf:"varint,4,opt,name=set_nanos,json=setNanos,proto3" json:"set_nanos,omitempty"`
-	By            string                 `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`                  // who set it: USER@MEMBER
-	Generation    uint32                 `protobuf:"varint,6,opt,name=generation,proto3" json:"generation,omitempty"` // of a secret: of the key that value is sealed with; 0: it is none
+	By            string                 `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`                                         // who set it: USER@MEMBER
+	Generation    uint32                 `protobuf:"varint,6,opt,name=generation,proto3" json:"generation,omitempty"`                        // of a secret: of the key that value is sealed with; 0: it is none
+	ByNonAdmin    bool                   `protobuf:"varint,1900,opt,name=by_non_admin,json=byNonAdmin,proto3" json:"by_non_admin,omitempty"` // no administrator has set it to this; since feature level 11
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6737,6 +6738,13 @@ func (x *Value) GetGeneration() uint32 {
 		return x.Generation
 	}
 	return 0
+}
+
+func (x *Value) GetByNonAdmin() bool {
+	if x != nil {
+		return x.ByNonAdmin
+	}
+	return false
 }
 
 // SetValue sets or unsets one.
@@ -8042,7 +8050,7 @@ func (x *PauseSchedule) GetOn() bool {
 type Fire struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Order         uint64                 `protobuf:"varint,2,opt,name=order,proto3" json:"order,omitempty"`                    // of the schedule: refused if it was replaced
+	Order         uint64                 `protobuf:"varint,2,opt,name=order,proto3" json:"order,omitempty"`                    // of the schedule: refused if it was replaced; with task, only since feature level 11, and 0 is any
 	AtNanos       int64                  `protobuf:"varint,3,opt,name=at_nanos,json=atNanos,proto3" json:"at_nanos,omitempty"` // the time that is due (Unix time); unless task is given
 	Passed        uint64                 `protobuf:"varint,4,opt,name=passed,proto3" json:"passed,omitempty"`                  // earlier times that were due and are not made good
 	Task          []byte                 `protobuf:"bytes,5,opt,name=task,proto3" json:"task,omitempty"`                       // a user asks for it now: the task's ID, minted by the client
@@ -8249,6 +8257,9 @@ type Schedule struct {
 	MissedNanos       int64      `protobuf:"varint,1100,opt,name=missed_nanos,json=missedNanos,proto3" json:"missed_nanos,omitempty"`                    // the last time for which no run could start; since feature level 7
 	JitterNanos       int64      `protobuf:"varint,1800,opt,name=jitter_nanos,json=jitterNanos,proto3" json:"jitter_nanos,omitempty"`                    // each run waits for a random part of this; since feature level 10
 	Incidents         []uint64   `protobuf:"fixed64,1801,rep,packed,name=incidents,proto3" json:"incidents,omitempty"`                                   // the ledger's: the jobs that failing:NAME has fired for, oldest first; likewise
+	// Since feature level 11:
+	ResumedBy         string `protobuf:"bytes,1900,opt,name=resumed_by,json=resumedBy,proto3" json:"resumed_by,omitempty"`                              // the ordinary user who has resumed it: USER@MEMBER
+	FailingByNonAdmin bool   `protobuf:"varint,1901,opt,name=failing_by_non_admin,json=failingByNonAdmin,proto3" json:"failing_by_non_admin,omitempty"` // an ordinary user had a hand in each failure since its last success
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -8498,6 +8509,20 @@ func (x *Schedule) GetIncidents() []uint64 {
 		return x.Incidents
 	}
 	return nil
+}
+
+func (x *Schedule) GetResumedBy() string {
+	if x != nil {
+		return x.ResumedBy
+	}
+	return ""
+}
+
+func (x *Schedule) GetFailingByNonAdmin() bool {
+	if x != nil {
+		return x.FailingByNonAdmin
+	}
+	return false
 }
 
 // LastEnd is how a task of a schedule ended. It outlives the task's record.
@@ -16373,7 +16398,7 @@ const file_hb_proto_rawDesc = "" +
 	"\asubject\x18\x04 \x01(\tR\asubject\x12\x12\n" +
 	"\x04text\x18\x05 \x01(\tR\x04text\x12\x1a\n" +
 	"\bproposer\x18\x06 \x01(\x06R\bproposer\x12\x0e\n" +
-	"\x02id\x18\a \x01(\x04R\x02id\"\x92\x01\n" +
+	"\x02id\x18\a \x01(\x04R\x02id\"\xb5\x01\n" +
 	"\x05Value\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x14\n" +
@@ -16382,7 +16407,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x02by\x18\x05 \x01(\tR\x02by\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x06 \x01(\rR\n" +
-	"generation\"\xb0\x01\n" +
+	"generation\x12!\n" +
+	"\fby_non_admin\x18\xec\x0e \x01(\bR\n" +
+	"byNonAdmin\"\xb0\x01\n" +
 	"\bSetValue\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value\x12\x14\n" +
@@ -16490,7 +16517,7 @@ const file_hb_proto_rawDesc = "" +
 	"\aoverdue\x18\x84\a \x01(\bR\aoverdue\x12\x17\n" +
 	"\x06missed\x18\xcc\b \x01(\bR\x06missed\"\t\n" +
 	"\aUnpause\"\t\n" +
-	"\aRelease\"\x96\a\n" +
+	"\aRelease\"\xe8\a\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x12\n" +
@@ -16525,7 +16552,10 @@ const file_hb_proto_rawDesc = "" +
 	"\x04runs\x18\x8a\a \x03(\v2\v.hb.LastEndR\x04runs\x12\"\n" +
 	"\fmissed_nanos\x18\xcc\b \x01(\x03R\vmissedNanos\x12\"\n" +
 	"\fjitter_nanos\x18\x88\x0e \x01(\x03R\vjitterNanos\x12\x1d\n" +
-	"\tincidents\x18\x89\x0e \x03(\x06R\tincidentsJ\x04\b(\x10/\"\xb1\x01\n" +
+	"\tincidents\x18\x89\x0e \x03(\x06R\tincidents\x12\x1e\n" +
+	"\n" +
+	"resumed_by\x18\xec\x0e \x01(\tR\tresumedBy\x120\n" +
+	"\x14failing_by_non_admin\x18\xed\x0e \x01(\bR\x11failingByNonAdminJ\x04\b(\x10/\"\xb1\x01\n" +
 	"\aLastEnd\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12\x12\n" +
