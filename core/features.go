@@ -131,6 +131,6 @@ const (
 
 // What came with level 11.
 const (
-	FeaturesDerivedIDs Features = 11 // a run whose ID is taken gets another one
+	FeaturesDerivedIDs Features = 11 // no client can take the ID of a run, an element or a hook
 	FeaturesProvenance Features = 11 // tasks, schedules and values record whether an ordinary user had a hand in them
 )

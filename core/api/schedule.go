@@ -38,6 +38,9 @@ type Schedule struct {
 	Overlap string  `json:"overlap"`
 	CatchUp string  `json:"catch_up"`
 	Paused  bool    `json:"paused"`
+	// ResumedBy is the ordinary user, as USER@MEMBER, who has resumed an administrator's schedule. Its
+	// runs then fire no schedule that has a user, until an administrator resumes or replaces it.
+	ResumedBy string `json:"resumed_by,omitempty"`
 	// Next are the next times at which it is due; empty if it is paused or waits for an event.
 	Next    []time.Time `json:"next"`
 	Set     *time.Time  `json:"set"`

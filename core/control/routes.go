@@ -200,7 +200,7 @@ func (s server) waitTask(r *http.Request) (any, error) {
 }
 
 func (s server) cancel(r *http.Request) (any, error) {
-	return s.aboutTask(r, func(id core.TaskID) node.Request { return tasks.Cancel{Task: id} })
+	return s.aboutTask(r, func(id core.TaskID) node.Request { return tasks.Cancel{Task: id, Admin: isAdmin(r.Context())} })
 }
 
 func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (*Task, error) {

@@ -261,10 +261,11 @@ func (s server) runSchedule(r *http.Request) (any, error) {
 			return nil, core.Faultf(core.CodeUsage, "%v", err)
 		}
 	}
-	if err := s.mayFire(r); err != nil {
+	order, err := s.mayFire(r)
+	if err != nil {
 		return nil, err
 	}
-	fire := &wire.Fire{Name: r.PathValue("name"), Task: id[:]}
+	fire := &wire.Fire{Name: r.PathValue("name"), Task: id[:], Order: order}
 	v, err := one[tasks.Submitted](r.Context(), s, scheduleRequest(r, &wire.Command{Body: &wire.Command_Fire{Fire: fire}}))
 	return submittedOf(v), err
 }
@@ -292,7 +293,7 @@ func scheduleWithoutNext(sc *wire.Schedule, now time.Time) Schedule {
 		Task: known(taskID(sc.Task), len(sc.Task) > 0), Spec: specFrom(sc.Spec),
 		Within: known(time.Duration(sc.WithinNanos).Seconds(), sc.WithinNanos != 0), Group: text(sc.Group), By: text(sc.By),
 		Cronie: cron.Reading(sc.Reading) != cron.First || cron.ReadAlike(sc.Cron),
-		Jitter: time.Duration(sc.JitterNanos).Seconds(),
+		Jitter: time.Duration(sc.JitterNanos).Seconds(), ResumedBy: sc.ResumedBy,
 	}
 	if end := sc.Ended; end != nil {
 		out.Ended = &ScheduleEnd{Task: taskID(end.Task), Status: end.Status, Exit: int(end.Exit), At: wallTime(end.Nanos), Reason: end.Reason}

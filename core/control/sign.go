@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -100,14 +101,15 @@ func (s server) checkNotClosed(r *http.Request, name string) error {
 	return err
 }
 
-// mayFire is mayRepeat for the schedule in a request's path.
-func (s server) mayFire(r *http.Request) error {
+// mayFire is mayRepeat for the schedule in a request's path. It returns the Order of the definition
+// that it has checked, so that the log can refuse to start any other, or 0 if the caller may start any.
+func (s server) mayFire(r *http.Request) (order uint64, err error) {
 	if callerOf(r.Context()).Right >= Admin {
-		return nil
+		return 0, nil
 	}
 	sc, err := s.findSchedule(r, r.PathValue("name"))
 	if sc == nil {
-		return err
+		return math.MaxUint64, err
 	}
-	return s.mayRepeat(r.Context(), sc.GetSpec())
+	return sc.Order, s.mayRepeat(r.Context(), sc.GetSpec())
 }

@@ -29,7 +29,9 @@ func (c *Command) Pause(words []string, verb string) error {
 	var faults []error
 	for _, sc := range selected {
 		named := slices.Contains(words, sc.Name)
-		if !named && sc.Paused == (verb == "pause") {
+		changes := sc.Paused != (verb == "pause")
+		confirms := verb == "resume" && sc.ResumedBy != ""
+		if !named && !changes && !confirms {
 			continue
 		}
 		err := c.Change(sc.Name, verb)
@@ -39,7 +41,7 @@ func (c *Command) Pause(words []string, verb string) error {
 			faults = append(faults, err)
 		case err != nil: // the others would fail alike
 			return c.tellAll(append(faults, err))
-		case !named:
+		case !named && changes:
 			err = c.printName(sc.Name)
 			if err != nil {
 				return err

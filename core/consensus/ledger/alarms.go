@@ -61,6 +61,10 @@ func (s *State) miss(o *Outcome, name string, at int64, chain []string, why stri
 	}
 	old, _ := s.Schedule(name)
 	sc := proto.CloneOf(old)
+	before := o.byNonAdmin
+	defer func() { o.byNonAdmin = before }()
+	o.byNonAdmin = before || provenance{s}.taintsMiss(sc)
+	provenance{s}.noteFailure(sc, o.byNonAdmin || !ByAdmin(sc.Spec))
 	sc.MissedNanos, sc.Failing = at, true
 	s.keepSchedule(sc)
 	if old.Failing && lastResultAt(old) <= old.MissedNanos && old.MissedNanos <= s.wall {
@@ -68,6 +72,7 @@ func (s *State) miss(o *Outcome, name string, at int64, chain []string, why stri
 	}
 	o.made++
 	id := scheduledID(s.wall/1e6, fmt.Sprintf("%s\x00missed\x00%d\x00%d", name, o.Fence, o.made))
+	id = derivedIDs{s}.forRun(id, sc.Spec)
 	t := &wire.Task{
 		Id: id[:], Spec: sc.Spec, Schedule: name, Status: Failed, Reason: notStarted + ": " + why,
 		Order: madeByEvent + o.made, Chain: s.chain(chain, sc), By: sc.By, Origin: o.origin,

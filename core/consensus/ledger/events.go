@@ -121,7 +121,7 @@ func (s *State) answerEvents(o *Outcome) {
 		for _, sc := range s.Schedules() {
 			switch {
 			case sc.Paused || !s.waitsFor(sc, ev):
-			case o.made < maxAnswers || s.features < core.FeaturesEventBounds:
+			case o.made < provenance{s}.eventBudget(sc, maxAnswers) || s.features < core.FeaturesEventBounds:
 				s.answerEvent(o, proto.CloneOf(sc), ev, nil)
 			case unanswered == nil:
 				unanswered = map[string]uint64{sc.Name: 1}
@@ -155,7 +155,7 @@ func (s *State) answerEnd(o *Outcome, t *wire.Task) {
 	o.origin, o.byNonAdmin = t.Origin, t.ByNonAdmin
 	s.noteRun(o, t)
 	if t.Status == Succeeded {
-		s.closeIncident(endEvent(EndSucceeded, t))
+		s.closeIncident(endEvent(EndSucceeded, t), provenance{s}.enabled() && isTainted(t))
 		s.answerJob(o, endEvent(EndSucceeded, t))
 	} else if isFailure(t, s.features) {
 		s.answerFailure(o, t)
@@ -186,7 +186,7 @@ func (s *State) answerJob(o *Outcome, ev jobEvent) {
 			why = "it would go round in a circle: " + strings.Join(append(slices.Clone(ev.chain), sc.Name), ", ")
 		case len(ev.chain) >= maxChain:
 			why = fmt.Sprintf("the chain is longer than %d schedules", len(ev.chain))
-		case o.made >= maxMade:
+		case o.made >= provenance{s}.eventBudget(sc, maxMade):
 			why = fmt.Sprintf("%d tasks were made at once: no more are", o.made)
 		}
 		if sc = proto.CloneOf(sc); why != "" {
@@ -231,13 +231,14 @@ func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []str
 		return
 	}
 	id := scheduledID(s.wall/1e6, fmt.Sprintf("%s\x00%d\x00%d\x00%d", sc.Name, sc.Order, o.Fence, o.made))
-	if s.tasks.byID[id] != nil {
+	id = derivedIDs{s}.forRun(id, sc.Spec)
+	if s.tasks.byID[id] != nil { // only below core.FeaturesDerivedIDs
 		s.skip(o, sc, "another task has the ID of this run")
 		return
 	}
 	spec := s.scheduledSpec(sc, 0, append([]string{EnvEventKind + "=" + ev.Kind, EnvEventSubject + "=" + ev.Subject, EnvEventDetail + "=" + ev.Detail}, env...)...)
 	t := &wire.Task{Id: id[:], Spec: spec, Schedule: sc.Name, Cause: madeByEvent + o.made, Chain: s.chain(chain, sc), By: sc.By, Origin: o.origin}
-	t.ByNonAdmin = s.byNonAdmin(spec, o.byNonAdmin)
+	t.ByNonAdmin = s.byNonAdmin(spec, o.byNonAdmin || sc.ResumedBy != "")
 	t.NotBeforeNanos = s.jitter(sc, t.Id)
 	t.Circumstances = s.scheduleCircumstances(sc)
 	s.fired(o, sc, t)

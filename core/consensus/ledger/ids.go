@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -19,7 +20,9 @@ func (s *State) CheckIDs(id core.TaskID, spec *wire.Spec) *wire.Verdict {
 		targets, _ := s.split(spec)
 		elements = uint32(len(targets))
 	}
-	other := s.tasks.claimant(id, min(elements, MaxItems), spec.GetOnFailure() != "")
+	elements = min(elements, MaxItems)
+	hook := spec.GetOnFailure() != ""
+	other := cmp.Or(s.tasks.claimant(id, elements, hook), derivedIDs{s}.claimant(id, elements, hook))
 	if other == nil {
 		return nil
 	}

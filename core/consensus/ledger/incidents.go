@@ -52,10 +52,11 @@ func (s *State) openIncident(schedule string, ev jobEvent) {
 	s.keepSchedule(sc)
 }
 
-// closeIncident ends the incident of a job that has succeeded or was removed.
-func (s *State) closeIncident(ev jobEvent) {
+// closeIncident ends the incident of a job that has succeeded or was removed. Schedules with --user
+// ignore a tainted success, which would let them fire again.
+func (s *State) closeIncident(ev jobEvent, tainted bool) {
 	for i, old := range s.schedules {
-		if len(old.Incidents) == 0 || separated(old.Spec, ev.spec) {
+		if len(old.Incidents) == 0 || separated(old.Spec, ev.spec) || tainted && Closed(old.Spec) {
 			continue
 		}
 		at := slices.Index(old.Incidents, ev.incident(old))

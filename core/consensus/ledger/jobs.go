@@ -61,6 +61,7 @@ func watchesState(sc *wire.Schedule) bool {
 // replacement does not restart the time within which the schedule must succeed.
 func inheritState(sc, old *wire.Schedule, wall int64) {
 	sc.Runs, sc.SucceededNanos, sc.Failing = old.GetRuns(), old.GetSucceededNanos(), old.GetFailing()
+	sc.FailingByNonAdmin = old.GetFailingByNonAdmin()
 	if WaitsForFailing(sc) {
 		sc.Incidents = old.GetIncidents()
 	}
@@ -134,7 +135,9 @@ func (s *State) noteRun(o *Outcome, t *wire.Task) {
 	switch {
 	case t.Status == Succeeded:
 		sc.SucceededNanos, sc.Failing, sc.Overdue = s.wall, false, false
+		sc.FailingByNonAdmin = false
 	case isFailure(t, s.features):
+		provenance{s}.noteFailure(sc, isTainted(t))
 		sc.Failing = true
 	}
 	s.keepSchedule(sc)
@@ -144,7 +147,10 @@ func (s *State) noteRun(o *Outcome, t *wire.Task) {
 		o.Events = append(o.Events, Event{ScheduleFailed, sc.Name, endDetail(t) + ", task " + id})
 	case t.Status == Succeeded && (old.Failing || old.Overdue):
 		o.Events = append(o.Events, Event{ScheduleRecovered, sc.Name, "task " + id})
+		before := o.byNonAdmin
+		o.byNonAdmin = before || old.FailingByNonAdmin && !old.Overdue
 		s.answerJob(o, jobEvent{Event: Event{JobRecovered, id, Succeeded}, schedule: sc.Name, spec: t.Spec, chain: t.Chain})
+		o.byNonAdmin = before
 	}
 }
 

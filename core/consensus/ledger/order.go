@@ -188,23 +188,29 @@ func (s *State) mustWait(t *wire.Task) bool {
 // list grows on the way.
 func (s *State) followEnds(o *Outcome) {
 	for len(o.ended) > 0 {
+		var tainted []*entry
 		for next := 0; next < len(o.ended); next++ {
-			s.followEnd(o, o.ended[next])
+			tainted = append(tainted, s.followEnd(o, o.ended[next])...)
 			s.answerEnd(o, o.ended[next])
+		}
+		for _, e := range tainted { // only now, because a changed task no longer waits for those that have ended
+			provenance{s}.taint(e)
 		}
 		o.ended = nil
 		s.release(o)
 	}
 }
 
-// followEnd settles what one end means to those that waited for it.
-func (s *State) followEnd(o *Outcome, before *wire.Task) {
+// followEnd settles what one end means to those that waited for it. It returns those that the
+// caller must taint.
+func (s *State) followEnd(o *Outcome, before *wire.Task) (tainted []*entry) {
 	id := core.TaskID(before.Id)
 	row := s.tasks.order.after[id]
 	if row == nil {
-		return
+		return nil
 	}
 	delete(s.tasks.order.after, id)
+	taints := provenance{s}.taintsWaiters(before)
 	for e := range row.each() {
 		if s.tasks.waits(e.task, before.Id) { // for another record with this ID; see duplicates.go
 			s.tasks.waitersOf(id).insert(e)
@@ -214,9 +220,15 @@ func (s *State) followEnd(o *Outcome, before *wire.Task) {
 			s.tasks.order.due.insert(e)
 		}
 		if before.Status != Succeeded && slices.ContainsFunc(e.task.Spec.After, func(b []byte) bool { return core.TaskID(b) == id }) {
+			if taints {
+				provenance{s}.taint(e)
+			}
 			s.endHeld(o, e, fmt.Sprintf("after %s: %s", Name(before), before.Status))
+		} else if taints {
+			tainted = append(tainted, e)
 		}
 	}
+	return tainted
 }
 
 // endHeld cancels a task that waits, together with the elements that it never had.

@@ -59,7 +59,7 @@ func (s *State) applyToSchedule(o *Outcome) {
 	if o.Verdict = s.judgeScheduleOwner(o.Command); o.Verdict != nil {
 		return
 	}
-	o.Verdict = s.judgeClosed(o.Command)
+	o.Verdict = cmp.Or(s.judgeClosed(o.Command), provenance{s}.judgeKeys(o.Command, o.Command.GetSetSchedule().GetSchedule().GetSpec()))
 	if o.Verdict != nil {
 		return
 	}
@@ -69,7 +69,7 @@ func (s *State) applyToSchedule(o *Outcome) {
 	case *wire.Command_DropSchedule:
 		if s.knownSchedule(o, b.DropSchedule.GetName()) != nil {
 			i, _ := s.findSchedule(b.DropSchedule.Name)
-			s.closeIncident(jobEvent{schedule: b.DropSchedule.Name, spec: s.schedules[i].Spec})
+			s.closeIncident(jobEvent{schedule: b.DropSchedule.Name, spec: s.schedules[i].Spec}, false)
 			s.schedules = slices.Delete(s.schedules, i, i+1)
 		}
 	case *wire.Command_ChangeSchedules:
@@ -157,11 +157,14 @@ func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
 	old, known := s.Schedule(c.Schedule.Name)
 	switch change {
 	case ScheduleSame:
+		sc := proto.CloneOf(old)
 		if s.features >= core.FeaturesOwners && old.Spec.By == c.Schedule.Spec.By { // the owner's rights may have changed
-			sc := proto.CloneOf(old)
 			sc.Spec = c.Schedule.Spec
-			s.keepSchedule(sc)
 		}
+		if c.Replace && o.Command.GetAdmin() {
+			sc.ResumedBy = ""
+		}
+		s.keepSchedule(sc)
 		return
 	case ScheduleJoined:
 		sc := proto.CloneOf(old)
@@ -288,11 +291,16 @@ func checkSchedule(sc *wire.Schedule) error {
 // due in a pause is not made good.
 func (s *State) pauseSchedule(o *Outcome, c *wire.PauseSchedule) {
 	sc := s.knownSchedule(o, c.GetName())
-	if sc == nil || sc.Paused == c.On {
+	if sc == nil {
 		return
 	}
 	sc = proto.CloneOf(sc)
-	sc.Paused, sc.LastNanos = c.On, max(sc.LastNanos, s.wall)
+	if !c.On {
+		sc.ResumedBy = provenance{s}.resumer(o, sc)
+	}
+	if sc.Paused != c.On {
+		sc.Paused, sc.LastNanos = c.On, max(sc.LastNanos, s.wall)
+	}
 	s.keepSchedule(sc)
 }
 
@@ -314,6 +322,9 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 	case byHand && len(c.Task) != len(core.TaskID{}):
 		o.Verdict = refuse(core.CodeBadInput, "a task ID of %d bytes", len(c.Task))
 		return
+	case byHand && c.Order != 0 && c.Order != sc.Order && s.features >= core.FeaturesProvenance:
+		o.Verdict = refuse(core.CodeBusy, "schedule %q has just been replaced: try again", sc.Name)
+		return
 	case !byHand && (c.Order != sc.Order || sc.Paused || sc.Event != "" || c.AtNanos <= sc.LastNanos):
 		o.Verdict = refuse(core.CodeNo, "schedule %q has nothing due at %s any more", sc.Name, core.Stamp(c.AtNanos))
 		return
@@ -324,7 +335,7 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 		return
 	}
 	if byHand {
-		o.Verdict = s.refuseIDs(core.TaskID(c.Task), sc.Spec)
+		o.Verdict = cmp.Or(s.refuseIDs(core.TaskID(c.Task), sc.Spec), derivedIDs{s}.judgeNeighbour(o.Command, core.TaskID(c.Task)))
 		if o.Verdict != nil {
 			return
 		}
@@ -344,13 +355,13 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 	id := c.Task
 	sc = proto.CloneOf(sc)
 	if !byHand {
-		made := FiringID(sc.Name, sc.Order, c.AtNanos)
+		made := derivedIDs{s}.forRun(FiringID(sc.Name, sc.Order, c.AtNanos), sc.Spec)
 		id, sc.LastNanos = made[:], c.AtNanos
 		sc.Skipped += c.Passed
 	}
-	if e := s.lookup(id); e != nil && sc.RewoundNanos >= c.AtNanos {
+	if !byHand && sc.RewoundNanos >= c.AtNanos && (derivedIDs{s}).hasRun(sc, c.AtNanos) {
 		why = "it has run for this time already, when a clock was ahead"
-	} else if e != nil {
+	} else if s.lookup(id) != nil { // only below core.FeaturesDerivedIDs
 		why = "somebody has submitted a task under the ID of its own"
 	}
 	if why != "" {
@@ -358,7 +369,7 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 		return
 	}
 	t := &wire.Task{Id: id, Spec: s.scheduledSpec(sc, c.AtNanos/1e9), Schedule: sc.Name, DueNanos: c.AtNanos, Chain: s.chain(nil, sc), By: cmp.Or(o.By, sc.By)}
-	t.ByNonAdmin = s.byNonAdmin(t.Spec, byHand && !o.Command.Admin)
+	t.ByNonAdmin = s.byNonAdmin(t.Spec, byHand && !o.Command.Admin || sc.ResumedBy != "")
 	t.Circumstances = s.scheduleCircumstances(sc)
 	if !byHand {
 		t.NotBeforeNanos = s.jitter(sc, id)
@@ -440,7 +451,7 @@ func (s *State) scheduledSpec(sc *wire.Schedule, at int64, env ...string) *wire.
 }
 
 // FiringID is the ID of the task that a schedule makes for a time (Unix
-// nanoseconds): the same wherever and however often one asks.
+// nanoseconds), below core.FeaturesDerivedIDs. From then on, derivedIDs.forRun starts from it.
 func FiringID(name string, order uint64, at int64) core.TaskID {
 	return scheduledID(at/1e6, fmt.Sprintf("%s\x00%d\x00%d", name, order, at))
 }

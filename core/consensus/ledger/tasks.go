@@ -38,7 +38,7 @@ func (s *State) submit(o *Outcome, c *wire.Submit) {
 	if s.judgeKey(o, c.Spec) {
 		return
 	}
-	o.Verdict = s.refuseIDs(id, c.Spec)
+	o.Verdict = cmp.Or(s.refuseIDs(id, c.Spec), derivedIDs{s}.judgeNeighbour(o.Command, id), provenance{s}.judgeKeys(o.Command, c.Spec))
 	if o.Verdict != nil {
 		return
 	}
@@ -201,6 +201,11 @@ func (s *State) cancel(o *Outcome, c *wire.Cancel) {
 	if e == nil {
 		return
 	}
+	o.Verdict = provenance{s}.admitCancel(o.Command, e)
+	if o.Verdict != nil {
+		return
+	}
+	o.Task = e.record()
 	why := cancelledBy(cmp.Or(o.By, c.By))
 	switch status := e.status(); {
 	case status == Running:

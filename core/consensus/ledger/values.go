@@ -160,6 +160,7 @@ func (s *State) setValue(o *Outcome, c *wire.SetValue) {
 	case c.Unset && !known:
 		o.Verdict = refuse(core.CodeUnheard, "%s is not set", c.Key)
 	case !c.Unset && known && string(old.Value) == string(c.Value) && old.Generation == c.Generation:
+		provenance{s}.confirmValue(o, i)
 	case !c.Unset && isSecret(old) && c.Generation == 0:
 		o.Verdict = refuse(core.CodeBadInput, "%s is a secret, but everybody could read this value", c.Key)
 		o.Verdict.Hint = "use hb set --secret, or delete it first with hb unset"
@@ -182,10 +183,24 @@ func (s *State) changeValue(o *Outcome, c *wire.SetValue, i int, known bool) {
 	}
 	if !c.Unset {
 		fresh := &wire.Value{Key: c.Key, Value: c.Value, Index: s.applied, SetNanos: s.wall, By: c.By, Generation: c.Generation}
+		fresh.ByNonAdmin = provenance{s}.byOrdinaryUser(o.Command)
 		v.list = slices.Insert(v.list, i, fresh)
 		v.bytes += sizeOfValue(fresh)
 	}
 	v.changed = s.applied
+	ev := valueEvent(c)
+	o.Events = append(o.Events, ev)
+	o.byNonAdmin = !o.Command.GetAdmin()
+	for _, sc := range s.Schedules() {
+		if waitsForValue(sc, c.Key) {
+			s.answerEvent(o, proto.CloneOf(sc), ev, nil)
+		}
+	}
+	o.byNonAdmin = false
+}
+
+// valueEvent returns the event of a command that sets or unsets a value.
+func valueEvent(c *wire.SetValue) Event {
 	ev := Event{"value-set", c.Key, fmt.Sprintf("%d bytes", len(c.Value))}
 	switch {
 	case c.Unset:
@@ -193,14 +208,11 @@ func (s *State) changeValue(o *Outcome, c *wire.SetValue, i int, known bool) {
 	case c.Generation != 0:
 		ev.Detail = "a secret"
 	}
-	o.Events = append(o.Events, ev)
-	o.byNonAdmin = !o.Command.GetAdmin()
-	for _, sc := range s.Schedules() {
-		if !sc.Paused && sc.Event == ValueSet+":"+c.Key {
-			s.answerEvent(o, proto.CloneOf(sc), ev, nil)
-		}
-	}
-	o.byNonAdmin = false
+	return ev
+}
+
+func waitsForValue(sc *wire.Schedule, key string) bool {
+	return !sc.Paused && sc.Event == ValueSet+":"+key
 }
 
 // loadValues takes records from outside.

@@ -116,10 +116,11 @@ func (w *taskWaiter) Serve() core.Instant {
 // committed; the task may not have ended by then.
 type Cancel struct {
 	request
-	Task core.TaskID
+	Task  core.TaskID
+	Admin bool // an administrator asks for it
 }
 
-func (p *Part) handleCancel(id uint64, t *wire.Task) {
+func (p *Part) handleCancel(id uint64, q Cancel, t *wire.Task) {
 	task := core.TaskID(t.Id)
 	if _, inLedger := p.view.Ledger().Task(task); !inLedger {
 		if t.Status == ledger.Cancelled {
@@ -129,7 +130,7 @@ func (p *Part) handleCancel(id uint64, t *wire.Task) {
 		p.clients.Reply(id, core.Faultf(core.CodeNo, "task %v has already ended: %s", task, t.Status))
 		return
 	}
-	c := &wire.Command{Body: &wire.Command_Cancel{Cancel: &wire.Cancel{Task: t.Id, By: p.view.Self().Name}}}
+	c := &wire.Command{Admin: q.Admin, Body: &wire.Command_Cancel{Cancel: &wire.Cancel{Task: t.Id, By: p.view.Self().Name}}}
 	p.commit.ProposeFor(id, c, func(commit.Result) {
 		p.readTask(id, task, func(t *wire.Task) { p.clients.Reply(id, t) })
 	})

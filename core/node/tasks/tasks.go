@@ -91,7 +91,7 @@ func (p *Part) Handle(id uint64, q Request) {
 	case Wait:
 		p.readTask(id, q.Task, func(t *wire.Task) { p.handleWait(id, t) })
 	case Cancel:
-		p.readTask(id, q.Task, func(t *wire.Task) { p.handleCancel(id, t) })
+		p.readTask(id, q.Task, func(t *wire.Task) { p.handleCancel(id, q, t) })
 	case Delete:
 		p.readTask(id, q.Task, func(t *wire.Task) { p.handleDelete(id, t) })
 	case FollowOutput:
