@@ -187,7 +187,6 @@ func (d *daemon) carry(f node.Effect) {
 	case node.Append, node.Journal:
 		d.writer.Put(f)
 	case node.StartAttempt:
-		d.auditUser(f.Grant)
 		d.tasks.StartAttempt(f)
 	case node.RunnerOrder:
 		d.tasks.Order(f)

@@ -172,11 +172,3 @@ func (d *daemon) newFiles(dataDir string) *taskfiles.Manager {
 		},
 	})
 }
-
-// auditUser writes an attempt with --user to the journal of the machine that it is to run on.
-func (d *daemon) auditUser(g *wire.Grant) {
-	spec := g.GetSpec()
-	if spec.GetUser() != "" {
-		d.logger.line(false, fmt.Sprintf("task %v (%q) of the administrator %s starts with --user %s", core.TaskID(g.Task), spec.Name, spec.By, spec.User))
-	}
-}

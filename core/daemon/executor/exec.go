@@ -2,6 +2,7 @@ package executor
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"syscall"
 	"time"
@@ -26,6 +27,9 @@ func (e *Executor) StartAttempt(start node.StartAttempt) {
 	exec := e.buildExec(start)
 	if exec == nil {
 		return
+	}
+	if spec := start.Grant.Spec; spec.GetUser() != "" {
+		e.env.Log(false, fmt.Sprintf("task %v (%q) of the administrator %s starts with --user %s", core.TaskID(start.Grant.Task), spec.Name, spec.By, spec.User))
 	}
 	e.live.set(core.Fence(exec.Fence), 0)
 	e.session.send(&wire.ToRunner_Exec{Exec: exec})
