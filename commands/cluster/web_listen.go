@@ -49,6 +49,7 @@ func runSharedWeb(c *call.Call) error {
 	defer cancel()
 	ctx, stop := signal.NotifyContext(ctx, syscall.SIGTERM)
 	defer stop()
+	cl = web.ReaderClient(cl, call.RequestTimeout)
 	site := web.New(cl, call.RequestTimeout)
 	site.Share(cl)
 	c.Console().Notef("hb: serving the page on %s", path)
