@@ -13,6 +13,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/files/planted"
 	"hb/core/files/replace"
 	"hb/core/text/textfile"
 )
@@ -33,6 +34,9 @@ func execForEvent(ctx context.Context, c *call.Call, command string, e *api.Even
 func readCursor(file string, q *client.EventQuery) error {
 	if file == "" {
 		return nil
+	}
+	if err := planted.Examine(file).Err(); err != nil {
+		return core.Faultf(core.CodeDenied, "cannot trust the cursor: %v", err)
 	}
 	text, err := textfile.Read(file, 1000)
 	if errors.Is(err, fs.ErrNotExist) {

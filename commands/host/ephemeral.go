@@ -117,6 +117,7 @@ func runEphemeral(c *call.Call) error {
 	if c.String("socket") == "" { // any other may be that of another worker
 		o.Config.Node.Socket = filepath.Join(dir, "hb.sock")
 	}
+	warnOfPlanted(c, &o.Config.Node)
 	o.Ephemeral, o.Linger = true, -1
 	o.Stopped = func(n int) { onlyHere = n }
 	o.Notify, err = linux.TakeNotifier()

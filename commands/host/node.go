@@ -83,6 +83,7 @@ func runNode(c *call.Call) error {
 		return err
 	}
 	defer clean()
+	warnOfPlanted(c, &o.Config.Node)
 	if o.Notify, err = linux.TakeNotifier(); err != nil {
 		return core.Faultf(core.CodeConfig, "%v", err)
 	}

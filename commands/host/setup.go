@@ -20,6 +20,7 @@ import (
 	"hb/core/client"
 	"hb/core/config"
 	"hb/core/enroll"
+	"hb/core/files/planted"
 	"hb/core/files/replace"
 	"hb/core/linux"
 	"hb/core/text/shellwords"
@@ -212,6 +213,9 @@ func (s *setup) writeConfig() error {
 // replaceConfig writes a file that all may read, so that a power cut leaves the old or the new
 // text. It keeps the mode and owner of an old file, and a link to it.
 func replaceConfig(path, text string) error {
+	if err := planted.Examine(path).Err(); err != nil {
+		return err
+	}
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}

@@ -26,6 +26,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/recovery"
 	"hb/core/consensus/store"
+	"hb/core/files/planted"
 	"hb/core/files/replace"
 	"hb/core/text/textfile"
 )
@@ -181,6 +182,9 @@ func runSnapshotSave(c *call.Call) error {
 		return writeStream(name, save)
 	}
 	path := followLink(name)
+	if link := planted.Examine(name).Link; link != nil {
+		return fileFault(name, link)
+	}
 	err = replace.Write(path, func(w io.Writer) error {
 		if err := save(w); err != nil {
 			return err

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"hb/core/files/planted"
 )
 
 // This file handles the names that people give for the file of a snapshot.
@@ -18,7 +20,7 @@ func isStream(name string) bool {
 
 // writeStream lets write write to a device or a pipe.
 func writeStream(name string, write func(io.Writer) error) error {
-	file, err := os.OpenFile(name, os.O_WRONLY, 0)
+	file, err := planted.Create(name, 0o600)
 	if err != nil {
 		return fileFault(name, err)
 	}

@@ -165,7 +165,7 @@ func (a *arrival) equals(old fs.FileInfo) bool {
 		target, err := a.dir.Readlink(path.Base(a.name))
 		return err == nil && target == a.entry.Link
 	}
-	return old.Mode().IsRegular() && replace.Equal(a.file.File, a.dir.Root, path.Base(a.name))
+	return old.Mode().IsRegular() && !replace.IsPlanted(a.dir.Root, old) && replace.Equal(a.file.File, a.dir.Root, path.Base(a.name))
 }
 
 func (a *arrival) conflict(old fs.FileInfo) conflict {
@@ -189,7 +189,8 @@ func (a *arrival) replace(old fs.FileInfo, todo action, why string) error {
 	if todo == backUp {
 		options.Backup = replace.NumberedBackup
 	}
-	if old != nil && old.Mode().IsRegular() && a.entry.Mode&0o100 != 0 {
+	inherits := old != nil && old.Mode().IsRegular() && !replace.IsPlanted(a.dir.Root, old)
+	if inherits && a.entry.Mode&0o100 != 0 {
 		options.Mode = new(old.Mode().Perm() | 0o100) // a program stays one, also over a file of mktemp(1)
 	}
 	result, err := a.file.Commit(options)

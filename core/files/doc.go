@@ -1,6 +1,7 @@
 // Package files groups the packages that keep the files of tasks on the members' disks.
 //
 //	blobs    files by their contents, and their transfer between members
+//	planted  files that another user has put in the way, as in /tmp
 //	replace  replacing a file: whole, synced, with its ACL and attributes
 //	space    the blocks and inodes of a disk, and the log's reserve
 package files

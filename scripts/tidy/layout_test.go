@@ -37,7 +37,8 @@ func allowedSideways() []sideways {
 	)
 	return []sideways{
 		{"text/cron bundle delta files/replace links/quorum machinekit/overload wire", "core", "they use its IDs and faults"},
-		{"bundle fetch files/replace", "linux/platform", "they build for other systems, too"},
+		{"fetch files/replace", "files/planted", "they write where other users may, too"},
+		{"bundle fetch files/planted files/replace", "linux/platform", "they build for other systems, too"},
 		{"bundle", "text/glob", "its filters are patterns"},
 		{"bundle fetch", "text/shellwords", "their hints have words to paste"},
 		{"fetch", "core bundle items files/replace text/glob", "it writes what bundles bring, for each line"},

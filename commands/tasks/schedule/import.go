@@ -14,6 +14,7 @@ import (
 	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core"
+	"hb/core/files/planted"
 	"hb/core/linux"
 	"hb/core/text/cron"
 	"hb/core/text/textfile"
@@ -235,11 +236,17 @@ func writeTasks(path, text string, private bool) error {
 	mode := os.FileMode(0o644)
 	if private {
 		mode = 0o600
-		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
-			if err := os.Chmod(path, mode); err != nil {
-				return err
-			}
-		}
 	}
-	return os.WriteFile(path, []byte(text), mode)
+	f, err := planted.Create(path, mode)
+	if err != nil {
+		return err
+	}
+	info, err := f.Stat()
+	if err == nil && private && info.Mode().IsRegular() {
+		err = f.Chmod(mode)
+	}
+	if err == nil {
+		_, err = f.WriteString(text)
+	}
+	return cmp.Or(err, f.Close())
 }

@@ -9,17 +9,28 @@ import (
 	"strings"
 	"syscall"
 
+	"hb/core/files/planted"
 	"hb/core/linux/platform"
 )
 
 // accessACL is the extended attribute that holds a file's POSIX ACL.
 const accessACL = "system.posix_acl_access"
 
+// IsPlanted reports whether old is another user's file in a directory like /tmp. Its replacement takes
+// nothing over from it, or that user could read and change the new contents.
+func IsPlanted(dir *os.Root, old fs.FileInfo) bool {
+	info, err := dir.Stat(".")
+	return err == nil && info.Mode()&fs.ModeSticky != 0 && planted.In(info, old)
+}
+
 // inherit gives the new file the owner, attributes and mode of old, which may be nil, unless o
 // names others. It returns what it could not take over.
 func (f *File) inherit(old fs.FileInfo, o Options) (lost []string, err error) {
+	if old != nil && IsPlanted(f.dir, old) && (o.Owner == nil || o.Owner.UID != int(platform.Stat(old).Uid)) {
+		old, lost = nil, []string{"its owner and mode, because any user could have created it"}
+	}
 	if old == nil && o.Owner == nil && o.Mode == nil {
-		return nil, nil
+		return lost, nil
 	}
 	owner, mode := Owner{-1, -1}, o.Mode
 	if o.Owner != nil {

@@ -50,7 +50,9 @@ func Create(dir *os.Root, name, shown string, perm fs.FileMode) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if old != nil {
+	if old != nil && IsPlanted(dir, old) {
+		perm &= old.Mode().Perm() | 0o700
+	} else if old != nil {
 		perm = 0o600 // the old file may be private
 	}
 	if f.File, f.temp, err = createTemp(dir, name, perm); err != nil {

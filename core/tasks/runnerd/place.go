@@ -160,6 +160,9 @@ func (p *placing) file(from, to string) (written bool, notes []string, err error
 	if old, err := p.below.Lstat(to); err == nil && old.Mode().IsRegular() {
 		was := old.Sys().(*syscall.Stat_t)
 		sameOwner := (p.uid < 0 || p.uid == int(was.Uid)) && (p.gid < 0 || p.gid == int(was.Gid))
+		if p.uid < 0 && replace.IsPlanted(p.below, old) {
+			sameOwner = false
+		}
 		if mode == old.Mode().Perm() && sameOwner && replace.Equal(in, p.below, to) {
 			return false, nil, nil
 		}

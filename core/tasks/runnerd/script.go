@@ -85,11 +85,8 @@ func (a *attempt) writeScript(c *command) error {
 		defer func() { _ = sent.Close() }()
 		text = sent
 	}
-	parent, err := a.scriptParent()
-	if err != nil {
-		return err
-	}
-	if s.dir, err = os.MkdirTemp(parent, a.fence.String()+"-"); err != nil {
+	var err error
+	if s.dir, err = a.makeScriptDir(); err != nil {
 		return err
 	}
 	path := filepath.Join(s.dir, s.name)
@@ -135,30 +132,6 @@ func (a *attempt) takeFile(path string) (f *os.File, err error) {
 	return f, err
 }
 
-// scriptParents returns the directories that hold those of scripts. The second is for users who
-// cannot reach the data directory. A shared one like /tmp would not do, because Node.js also
-// loads modules from the directories above a script.
-func scriptParents(dataDir string) [2]string {
-	name, _ := nodeName(dataDir) // without the directory, no task runs
-	return [2]string{filepath.Join(dataDir, "scripts"), "/run/hb-scripts-" + name}
-}
-
-// scriptParent creates and returns the first of scriptParents that the attempt's user can reach.
-func (a *attempt) scriptParent() (dir string, err error) {
-	for _, dir = range scriptParents(a.dataDir) {
-		if err = os.MkdirAll(dir, 0o711); err != nil || a.exec.User == nil {
-			return dir, err
-		}
-		if err := errors.Join(passable(a.dataDir), passable(dir), a.asUser(func() { err = enter(dir) })); err != nil {
-			return "", err
-		}
-		if err == nil {
-			break
-		}
-	}
-	return dir, err
-}
-
 // remove deletes the script. What it cannot delete, the next runner process tries again.
 func (s *script) remove() {
 	if s.file != nil {
@@ -166,12 +139,5 @@ func (s *script) remove() {
 	}
 	if s.dir != "" {
 		_ = removeAll(s.dir)
-	}
-}
-
-// removeScripts deletes the scripts that an earlier runner process has left.
-func removeScripts(dataDir string) {
-	for _, dir := range scriptParents(dataDir) {
-		_ = removeAll(dir)
 	}
 }

@@ -71,3 +71,15 @@ func TestOnlyTheOutputNamesACommandFromAList(t *testing.T) {
 		t.Error(r)
 	}
 }
+
+func TestAScriptIsNotBelowADirectoryThatAllMayWrite(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("SKIPPED: only root is sure to have a private directory, so the place of scripts is NOT tested in this run")
+	}
+	const text = `d=$0; while d=${d%/*}; [ "$d" ]; do find "$d" -maxdepth 0 -perm -o+w; done`
+	w := newWorkshop(t) // below the temporary directory
+	defer removeScripts(w.dir)
+	if r := w.as(nil, nil, inlineScript("job", text, "sh", "-e")...); r.Exit != 0 || len(r.StdoutTail) > 0 {
+		t.Errorf("got %v, want no such directory", r)
+	}
+}

@@ -3,9 +3,10 @@ package chart
 import (
 	"io"
 	"math"
-	"os"
 	"path/filepath"
 	"strings"
+
+	"hb/core/files/planted"
 )
 
 // Panel is one diagram.
@@ -72,7 +73,7 @@ func Write(file string, panels []Panel) error {
 		left, top := float64(i%columns)*panelWidth, float64(i/columns)*panelHeight
 		panels[i].draw(sheet, l, rect{left + margin, top + margin, left + panelWidth - margin, top + panelHeight - margin})
 	}
-	f, err := os.Create(file)
+	f, err := planted.Create(file, 0o666)
 	if err != nil {
 		return err
 	}
