@@ -72,7 +72,8 @@ The destination that you type may be a symbolic link, but hb follows no links
 below the destination. For example, with --to results, "results" itself may be a
 link. But if results/logs is a link, hb writes nothing through it, and reports
 an error. As an exception, an element's directory, such as results/3, may be a
-link.
+link, unless it is named after a worker. hb never follows a link that another
+user has left in a directory like /tmp.
 
 The task's files may include a symbolic link. hb copies the link only if you
 also fetch its target. Otherwise hb skips the link and tells you. If hb copied

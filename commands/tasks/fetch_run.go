@@ -67,6 +67,7 @@ func (f *runFetcher) Ended(ctx context.Context, line *api.EndedElement, clearBar
 		ID: fmt.Sprint(f.id, ".", line.N), N: line.N, Status: line.Status, Started: f.options.Sent,
 		HasInputs: f.job.Spec.Files.ID != "", Element: fetch.Element{Item: f.job.Line(line.N)},
 	}
+	part.Element.Worker = line.Worker || f.job.Spec.Pool != ""
 	if line.Started != nil {
 		part.Started = *line.Started
 	}

@@ -182,8 +182,14 @@ failed. PATH may be a pattern, like 'out/*.csv' or '**/*.csv'. Before the task
 starts, hb creates the directories in PATH, up to the first wildcard. So with
 --fetch out/a or 'out/*.csv', CMD can write to out/ without creating it.
 
-To choose the destination, write --fetch PATH:TO. If TO ends in a slash, it is a
-directory. If TO is "-", hb prints the file on stdout.
+To choose the destination, write --fetch PATH:TO. If TO ends in a slash, PATH
+goes into that directory: --fetch out:results/ writes results/out. If TO is "-",
+hb prints the file on stdout.
+
+Without the slash, TO is the new name of PATH. If a directory of that name
+exists, a file goes into it, and a directory is merged with it. When hb merges a
+directory from a worker, it skips hidden entries such as .ssh, and tells you. To
+merge those too, write --fetch PATH/.:TO.
 
 With --all, --array or --each, each element gets its own directory on your
 machine. With --all, that directory is named after the member. Otherwise its

@@ -105,6 +105,8 @@ type EndedElement struct {
 	// Unlimited are the limits that the member could not enforce, by their keys in hb.toml.
 	Unlimited   []string `json:"unlimited,omitempty"`
 	OutOfMemory bool     `json:"out_of_memory,omitempty"` // as in Result
+	// Worker is true if the machine is a worker, and not a member.
+	Worker bool `json:"worker,omitempty"`
 }
 
 // Progress counts the elements of a task.
@@ -192,6 +194,8 @@ type Attempt struct {
 	Error   *string    `json:"error"`
 	Why     *string    `json:"why"` // why the leader chose this node
 	Has     []Share    `json:"has"` // what it has reserved on the node
+	// Worker is true if the machine is a worker, and not a member.
+	Worker bool `json:"worker,omitempty"`
 }
 
 // Result is what the log stores of a task's output and use of resources.

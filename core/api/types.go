@@ -249,6 +249,8 @@ type Element struct {
 	OutOfMemory bool       `json:"out_of_memory,omitempty"` // as in Result
 	// Uncopied reports that its machine should have handed over its results, but the members lack some.
 	Uncopied bool `json:"uncopied,omitempty"`
+	// Worker is true if the machine is a worker, and not a member.
+	Worker bool `json:"worker,omitempty"`
 }
 
 // Missing is a member that a task for all members could not reach.

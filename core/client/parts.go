@@ -66,11 +66,13 @@ func sentAt(task *api.Task) time.Time {
 func partsOf(task *api.Task, o DownloadOptions) ([]Part, error) {
 	whole := Part{ID: task.ID, Status: task.Status, Started: *cmp.Or(task.Submitted, &time.Time{}), HasInputs: task.Files != nil && task.Files.ID != ""}
 	marked := slices.ContainsFunc(o.Plan.Rules, func(r fetch.Rule) bool { return items.Marked(r.Path) || items.Marked(r.To) })
+	whole.Element.Worker = task.Pool != "" // older nodes say no more
 	elements := task.Elements
 	if _, number, isElement := strings.Cut(task.ID, "."); len(elements) == 0 {
 		var node *string
 		if n := len(task.Attempts); n > 0 {
 			node, whole.Started = &task.Attempts[n-1].Node, *cmp.Or(task.Attempts[n-1].Started, &whole.Started)
+			whole.Element.Worker = whole.Element.Worker || task.Attempts[n-1].Worker
 		}
 		n, _ := strconv.ParseUint(number, 10, 32) // 0 unless it is an element
 		if !isElement || o.Alone && (!marked || task.Item == nil) {
@@ -87,6 +89,7 @@ func partsOf(task *api.Task, o DownloadOptions) ([]Part, error) {
 		p := whole
 		p.ID, p.N, p.Status = fmt.Sprint(parent, ".", e.N), e.N, e.Status
 		p.Element.Item.N = cmp.Or(e.ItemN, e.N)
+		p.Element.Worker = p.Element.Worker || e.Worker
 		if task.All && e.Node != nil {
 			p.Element.Member = *e.Node
 		}

@@ -42,6 +42,7 @@ func endedOf(t *wire.Task, who names) EndedElement {
 	if n := len(t.Attempts); n > 0 {
 		last := t.Attempts[n-1]
 		e.Node, e.Attempt = known(who.of(core.NodeID(last.Node)), true), last.N
+		e.Worker = last.Pool != ""
 	} else if t.Target != 0 {
 		e.Node = known(who.of(core.NodeID(t.Target)), true)
 	}

@@ -79,6 +79,7 @@ func attemptOf(a *wire.Attempt, who names) Attempt {
 		Outcome: text(a.Outcome),
 		Why:     text(a.Why),
 		Has:     sharesOf(a.Has),
+		Worker:  a.Pool != "",
 	}
 	if r := a.Result; r != nil {
 		out.Started, out.Ended = wallTime(r.StartedNanos), wallTime(r.EndedNanos)
@@ -200,6 +201,7 @@ func elementsOf(v tasks.ListView, who names, runs work.RunsView) []Element {
 		}
 		if n := len(t.Attempts); n > 0 {
 			e.Node = known(who.of(core.NodeID(t.Attempts[n-1].Node)), true)
+			e.Worker = t.Attempts[n-1].Pool != ""
 		} else if t.Target != 0 {
 			e.Node = known(who.of(core.NodeID(t.Target)), true)
 		}

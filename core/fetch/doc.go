@@ -7,6 +7,7 @@
 //	transfer.go  one bundle, on its way into the file system
 //	arrival.go   one file of it
 //	opendir.go   the directory of that file
+//	sender.go    what a task or a worker must not decide
 //	scope.go     whether a symbolic link stays within the targets
 //
 // A Plan is what --fetch and --exclude say. It is stored with the task, so that a later fetch,

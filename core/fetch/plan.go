@@ -56,6 +56,8 @@ type Element struct {
 	Member string // of a task for all members
 	// Item has the number of an array's element or of a line. A retry keeps the original number.
 	Item items.Item
+	// Worker says that the result comes from a worker, which is trusted less than a member.
+	Worker bool
 }
 
 // dir is the name of the directory that keeps the element's results apart from the others'.
@@ -74,6 +76,8 @@ type Target struct {
 	// Else is tried in order if the task has left nothing at Path: the other readings of a word
 	// with wildcards or a colon.
 	Else []Target
+
+	guard guard
 }
 
 // Printed reports whether the result goes to the standard output.
@@ -82,17 +86,23 @@ func (t Target) Printed() bool { return t.To == "-" }
 // Targets returns the target of each rule for an element. IsDir reports whether a directory
 // exists here.
 func (p Plan) Targets(e Element, isDir func(string) bool) ([]Target, error) {
+	if strings.HasPrefix(e.Member, ".") || strings.Contains(e.Member, "/") {
+		return nil, core.Faultf(core.CodeBadInput, "%q is not a valid name for a machine", e.Member)
+	}
 	targets := make([]Target, len(p.Rules))
 	for i, r := range p.Rules {
 		t, err := p.target(r, e, isDir)
 		if err != nil {
 			return nil, err
 		}
+		wild := strings.ContainsAny(r.Path, "*?") // brackets are also common in names
 		if bundle.IsPattern(r.Path) {
+			t.guard.fileOnly = wild || t.guard.keepHidden
 			t.Else = append(t.Else, p.patternTarget(r, e))
 		}
 		if r.To != "" && r.To != "-" && !strings.Contains(r.To, "/") { // like run-12:30.csv
 			if whole, err := p.target(Rule{Path: r.String()}, e, isDir); err == nil {
+				whole.guard.fileOnly = wild
 				t.Else = append(t.Else, whole)
 			}
 		}
@@ -117,7 +127,7 @@ func (p Plan) target(rule Rule, e Element, isDir func(string) bool) (Target, err
 	} else if err != nil {
 		return Target{}, err
 	}
-	t := Target{Path: filepath.Clean(r.Path)}
+	t := Target{Path: filepath.Clean(r.Path), guard: guard{workerDir: p.workerDir(r, e)}}
 	last := filepath.Base(r.To)
 	into := strings.HasSuffix(r.To, "/") || last == "." || last == ".." || t.Path == "."
 	switch {
@@ -127,6 +137,7 @@ func (p Plan) target(rule Rule, e Element, isDir func(string) bool) (Target, err
 		t.To = p.join("", apart, t.Path)
 	case apart == "" && !into:
 		t.To = p.join(r.To)
+		t.guard.keepHidden = e.Worker && !strings.HasSuffix(strings.TrimRight(rule.Path, "/"), "/.")
 	case e.Item.Line != nil && !into && filepath.IsLocal(r.To) && !isDir(p.join(r.To)):
 		t.To = p.join("", apart, r.To)
 	default:
@@ -135,10 +146,18 @@ func (p Plan) target(rule Rule, e Element, isDir func(string) bool) (Target, err
 	return t, nil
 }
 
+// workerDir returns the directory of an element that is named after a worker, or "".
+func (p Plan) workerDir(r Rule, e Element) string {
+	if !e.Worker || e.Member == "" {
+		return ""
+	}
+	return p.join(r.To, e.Member)
+}
+
 // patternTarget reads a rule's path as a pattern. Its To is a directory then.
 func (p Plan) patternTarget(rule Rule, e Element) Target {
 	r, apart := e.fill(rule)
-	t := Target{Path: ".", Pattern: rule.Path}
+	t := Target{Path: ".", Pattern: rule.Path, guard: guard{workerDir: p.workerDir(r, e)}}
 	if r != rule {
 		t.Pattern = items.Item{N: e.Item.N, Line: []byte(bundle.QuoteMeta(string(e.Item.Line)))}.Fill(rule.Path)
 	}

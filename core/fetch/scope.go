@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -49,7 +50,7 @@ func newScope(targets []Target, exclude []string) *scope {
 func (s *scope) add(targets []Target, exclude []string) {
 	for _, t := range targets {
 		s.add(t.Else, exclude)
-		if t.Printed() {
+		if t.Printed() || t.guard.fileOnly {
 			continue
 		}
 		root, err := s.resolve(t.To)
@@ -57,6 +58,9 @@ func (s *scope) add(targets []Target, exclude []string) {
 			continue // nothing can be written there
 		}
 		filter := bundle.Filter{Pattern: glob.Normalize(t.Pattern), Exclude: exclude}
+		if t.guard.keepHidden {
+			filter.Exclude = slices.Concat(exclude, []string{".*"})
+		}
 		s.areas = append(s.areas, area{root: root, source: t.Path, filter: filter})
 	}
 }

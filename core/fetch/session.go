@@ -41,7 +41,7 @@ type Session struct {
 	// Force replaces the files here that would be kept, with a backup.
 	Force bool
 	// Notify gets a sentence about each file that was kept, backed up, or has lost an attribute,
-	// and about each link that was skipped. It is called by one goroutine at a time.
+	// and about each link or hidden entry that was skipped. It is called by one goroutine at a time.
 	Notify func(string)
 
 	mu      sync.Mutex // guards written and named, and is held during Notify
@@ -51,6 +51,8 @@ type Session struct {
 	locks   [64]sync.Mutex // by place: held while a file is compared and replaced
 	stdout  sync.Mutex
 	warned  sync.Once // the elements of a task would all repeat a warning
+
+	warnedOfDir sync.Once // likewise, about a planted destination
 }
 
 // place names a file by its directory's identity, whatever links lead there.
@@ -102,13 +104,16 @@ func (s *Session) fetch(ctx context.Context, r Result, t Target) (err error) {
 		s.stdout.Lock()
 		defer s.stdout.Unlock()
 	}
+	if err := s.checkDestination(t); err != nil {
+		return err
+	}
 	body, err := s.Source(ctx, r.Task, t.Path, filter)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = body.Close() }() // nothing was written
-	x := &transfer{Session: s, result: r, target: t, filter: &filter}
-	x.scope = sync.OnceValue(func() *scope { return newScope(append([]Target{t}, r.Targets...), filter.Exclude) })
+	x := &transfer{Session: s, result: r, target: t, filter: &filter, hidden: map[string]bool{}}
+	x.scope = sync.OnceValue(func() *scope { return newScope(x.linkTargets(), filter.Exclude) })
 	if err := x.run(body); err != nil && t.Printed() && x.matched && !errors.As(err, new(*Incomplete)) {
 		return &Incomplete{[]error{err}} // to try again would print it twice
 	} else if err != nil {

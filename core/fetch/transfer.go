@@ -34,6 +34,8 @@ type transfer struct {
 
 	top     *os.Root
 	topPath string
+	madeTop bool                  // top did not exist before
+	hidden  map[string]bool       // the hidden entries that were skipped
 	isFile  bool                  // the target is a file, so top is the directory around it
 	dirs    map[string]*directory // those that the bundle has named, or that files need
 	opened  []*directory          // those that exist here, parents first
@@ -120,6 +122,9 @@ func (x *transfer) entry(e *bundle.Entry) error {
 	if x.isFile {
 		return core.Faultf(core.CodeBadInput, "the member has sent %s after the file %s", e.Name, x.target.Path)
 	}
+	if x.target.guard.fileOnly && (name != "." || e.Mode.IsDir()) {
+		return core.Faultf(core.CodeUnheard, "the task has left no file that matches").WithCause(core.CauseNoSuchFile)
+	}
 	if e.Mode.IsDir() && x.dirs[name] == nil {
 		x.dirs[name] = &directory{name: name, mode: e.Mode, modified: e.Modified}
 	}
@@ -136,6 +141,9 @@ func (x *transfer) entry(e *bundle.Entry) error {
 		if err := x.openTop(x.target.To, true); err != nil {
 			return err
 		}
+	}
+	if x.skipsHidden(name) {
+		return nil
 	}
 	if e.Mode.IsDir() {
 		x.makeDir(name)
@@ -212,6 +220,7 @@ func (x *transfer) openTop(dir string, fetched bool) (err error) {
 	if x.top, err = os.OpenRoot(dir); err != nil {
 		return unwritable(dir, err)
 	}
+	x.madeTop = d.created
 	x.topPath, x.dirs["."], x.opened, d.ready = dir, d, append(x.opened, d), true
 	if info, err := x.top.Stat("."); err == nil && fetched && !d.modified.IsZero() {
 		x.makeWritable(d, info)
