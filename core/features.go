@@ -134,3 +134,9 @@ const (
 	FeaturesDerivedIDs Features = 11 // no client can take the ID of a run, an element or a hook
 	FeaturesProvenance Features = 11 // tasks, schedules and values record whether an ordinary user had a hand in them
 )
+
+// What came with level 11 for tasks on all machines.
+const (
+	FeaturesExec        Features = 11 // tasks may follow the rules of hb exec
+	FeaturesEachMachine Features = 11 // --all leaves out a machine that is still busy, or takes no tasks
+)

@@ -67,3 +67,16 @@ func (q *LeaseQuestions) Answered(id uint64) (until Instant, ok bool) {
 	delete(q.sent, id)
 	return sent.Add(Lease), ok
 }
+
+// The times of hb exec.
+const (
+	// ExecStartWithin is for how long after a machine's turn the leader permits the start.
+	ExecStartWithin = 10 * time.Second
+	// ExecPermit is how long such a permit is valid, from the machine's request for it.
+	ExecPermit = 3 * time.Second
+	// ExecPatience is how long the client, and machines that have not had their turn, wait for a
+	// silent machine.
+	ExecPatience = 30 * time.Second
+	// ExecOpenFor is how long the task stays open while its machine is down.
+	ExecOpenFor = time.Hour
+)
