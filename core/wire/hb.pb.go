@@ -3169,6 +3169,7 @@ type Kill struct {
 	Instance      uint32                 `protobuf:"varint,182,opt,name=instance,proto3" json:"instance,omitempty"`     // of the member, when the log granted the attempt; 0: not known
 	Unstarted     bool                   `protobuf:"varint,290,opt,name=unstarted,proto3" json:"unstarted,omitempty"`   // only if it has not started; to nobody who did not say that it waits
 	Repeatable    bool                   `protobuf:"varint,501,opt,name=repeatable,proto3" json:"repeatable,omitempty"` // its task may run again at any time
+	Exec          bool                   `protobuf:"varint,1970,opt,name=exec,proto3" json:"exec,omitempty"`            // as in Spec
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3241,6 +3242,13 @@ func (x *Kill) GetUnstarted() bool {
 func (x *Kill) GetRepeatable() bool {
 	if x != nil {
 		return x.Repeatable
+	}
+	return false
+}
+
+func (x *Kill) GetExec() bool {
+	if x != nil {
+		return x.Exec
 	}
 	return false
 }
@@ -8260,6 +8268,8 @@ type Schedule struct {
 	// Since feature level 11:
 	ResumedBy         string `protobuf:"bytes,1900,opt,name=resumed_by,json=resumedBy,proto3" json:"resumed_by,omitempty"`                              // the ordinary user who has resumed it: USER@MEMBER
 	FailingByNonAdmin bool   `protobuf:"varint,1901,opt,name=failing_by_non_admin,json=failingByNonAdmin,proto3" json:"failing_by_non_admin,omitempty"` // an ordinary user had a hand in each failure since its last success
+	BusyRun           []byte `protobuf:"bytes,1970,opt,name=busy_run,json=busyRun,proto3" json:"busy_run,omitempty"`                                    // the oldest open run because of which the last one skipped machines; since feature level 11
+	BusyOn            string `protobuf:"bytes,1971,opt,name=busy_on,json=busyOn,proto3" json:"busy_on,omitempty"`                                       // those machines, for people; likewise
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -8523,6 +8533,20 @@ func (x *Schedule) GetFailingByNonAdmin() bool {
 		return x.FailingByNonAdmin
 	}
 	return false
+}
+
+func (x *Schedule) GetBusyRun() []byte {
+	if x != nil {
+		return x.BusyRun
+	}
+	return nil
+}
+
+func (x *Schedule) GetBusyOn() string {
+	if x != nil {
+		return x.BusyOn
+	}
+	return ""
 }
 
 // LastEnd is how a task of a schedule ended. It outlives the task's record.
@@ -10710,6 +10734,7 @@ type Spec struct {
 	Environment     *Blob    `protobuf:"bytes,1751,opt,name=environment,proto3" json:"environment,omitempty"`                                   // more variables, each K=V and a zero byte; env takes precedence
 	Avoid           []uint64 `protobuf:"fixed64,1752,rep,packed,name=avoid,proto3" json:"avoid,omitempty"`                                      // members on which the task that it repeats has failed; no part of what is run
 	Replicate       bool     `protobuf:"varint,1600,opt,name=replicate,proto3" json:"replicate,omitempty"`                                      // its results are copied to other members; since feature level 10
+	Exec            bool     `protobuf:"varint,1970,opt,name=exec,proto3" json:"exec,omitempty"`                                                // it follows the rules of hb exec; since feature level 11
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -11125,6 +11150,13 @@ func (x *Spec) GetAvoid() []uint64 {
 func (x *Spec) GetReplicate() bool {
 	if x != nil {
 		return x.Replicate
+	}
+	return false
+}
+
+func (x *Spec) GetExec() bool {
+	if x != nil {
+		return x.Exec
 	}
 	return false
 }
@@ -11851,8 +11883,9 @@ type Requeue struct {
 	Task          []byte                 `protobuf:"bytes,1,opt,name=task,proto3" json:"task,omitempty"`
 	Fence         uint64                 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	Unstarted     bool                   `protobuf:"varint,4,opt,name=unstarted,proto3" json:"unstarted,omitempty"`   // the member says that it never started it and never will
-	Abandoned     bool                   `protobuf:"varint,700,opt,name=abandoned,proto3" json:"abandoned,omitempty"` // the member is up, but neither starts nor refuses it; since feature level 6
+	Unstarted     bool                   `protobuf:"varint,4,opt,name=unstarted,proto3" json:"unstarted,omitempty"`                  // the member says that it never started it and never will
+	Abandoned     bool                   `protobuf:"varint,700,opt,name=abandoned,proto3" json:"abandoned,omitempty"`                // the member is up, but neither starts nor refuses it; since feature level 6
+	LeaveOut      bool                   `protobuf:"varint,1970,opt,name=leave_out,json=leaveOut,proto3" json:"leave_out,omitempty"` // instead, it ends a queued element whose machine does not start it; since feature level 11
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11918,6 +11951,13 @@ func (x *Requeue) GetUnstarted() bool {
 func (x *Requeue) GetAbandoned() bool {
 	if x != nil {
 		return x.Abandoned
+	}
+	return false
+}
+
+func (x *Requeue) GetLeaveOut() bool {
+	if x != nil {
+		return x.LeaveOut
 	}
 	return false
 }
@@ -12711,6 +12751,7 @@ type Started struct {
 	StartTicks    uint64                 `protobuf:"varint,3,opt,name=start_ticks,json=startTicks,proto3" json:"start_ticks,omitempty"`       // field 22 of /proc/PID/stat: tells a reused PID apart
 	Boot          string                 `protobuf:"bytes,4,opt,name=boot,proto3" json:"boot,omitempty"`                                      // kernel's boot ID
 	StartedNanos  int64                  `protobuf:"varint,5,opt,name=started_nanos,json=startedNanos,proto3" json:"started_nanos,omitempty"` // Unix time; 0: not known, as of an older hb
+	Detached      bool                   `protobuf:"varint,1970,opt,name=detached,proto3" json:"detached,omitempty"`                          // as in RunnerExec; only in RunnerAdopt
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12778,6 +12819,13 @@ func (x *Started) GetStartedNanos() int64 {
 		return x.StartedNanos
 	}
 	return 0
+}
+
+func (x *Started) GetDetached() bool {
+	if x != nil {
+		return x.Detached
+	}
+	return false
 }
 
 // Identity is the file `id` of a data directory.
@@ -14871,6 +14919,7 @@ type FromRunner struct {
 	//	*FromRunner_Gone
 	//	*FromRunner_Unbegun
 	//	*FromRunner_Output
+	//	*FromRunner_Stays
 	//	*FromRunner_Note
 	Body          isFromRunner_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
@@ -14968,6 +15017,15 @@ func (x *FromRunner) GetOutput() *RunnerOutput {
 	return nil
 }
 
+func (x *FromRunner) GetStays() bool {
+	if x != nil {
+		if x, ok := x.Body.(*FromRunner_Stays); ok {
+			return x.Stays
+		}
+	}
+	return false
+}
+
 func (x *FromRunner) GetNote() *RunnerNote {
 	if x != nil {
 		if x, ok := x.Body.(*FromRunner_Note); ok {
@@ -15005,6 +15063,10 @@ type FromRunner_Output struct {
 	Output *RunnerOutput `protobuf:"bytes,143,opt,name=output,proto3,oneof"` // answers read: when there is data or the attempt has ended, or after half a second
 }
 
+type FromRunner_Stays struct {
+	Stays bool `protobuf:"varint,1970,opt,name=stays,proto3,oneof"` // answers quit: the process goes on for its detached attempts
+}
+
 type FromRunner_Note struct {
 	Note *RunnerNote `protobuf:"bytes,144,opt,name=note,proto3,oneof"` // for the operator
 }
@@ -15020,6 +15082,8 @@ func (*FromRunner_Gone) isFromRunner_Body() {}
 func (*FromRunner_Unbegun) isFromRunner_Body() {}
 
 func (*FromRunner_Output) isFromRunner_Body() {}
+
+func (*FromRunner_Stays) isFromRunner_Body() {}
 
 func (*FromRunner_Note) isFromRunner_Body() {}
 
@@ -15176,6 +15240,10 @@ type RunnerExec struct {
 	GraceNanos    int64                  `protobuf:"varint,1352,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"` // between SIGTERM and SIGKILL; 0: the default
 	Warning       string                 `protobuf:"bytes,1353,opt,name=warning,proto3" json:"warning,omitempty"`                          // is added to its error output
 	Signal        int32                  `protobuf:"varint,1750,opt,name=signal,proto3" json:"signal,omitempty"`                           // goes to the command alone when its grace begins; 0: SIGTERM to all processes
+	Detached      bool                   `protobuf:"varint,1970,opt,name=detached,proto3" json:"detached,omitempty"`                       // it outlasts a stop of its node, and needs no room on the disk
+	StartBy       int64                  `protobuf:"varint,1971,opt,name=start_by,json=startBy,proto3" json:"start_by,omitempty"`          // clock of this boot: it must not begin later; 0: any time
+	Home          string                 `protobuf:"bytes,1972,opt,name=home,proto3" json:"home,omitempty"`                                // replaces an empty cwd, if the user can enter it
+	Rlimits       []*RunnerRlimit        `protobuf:"bytes,1973,rep,name=rlimits,proto3" json:"rlimits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -15357,6 +15425,95 @@ func (x *RunnerExec) GetSignal() int32 {
 	return 0
 }
 
+func (x *RunnerExec) GetDetached() bool {
+	if x != nil {
+		return x.Detached
+	}
+	return false
+}
+
+func (x *RunnerExec) GetStartBy() int64 {
+	if x != nil {
+		return x.StartBy
+	}
+	return 0
+}
+
+func (x *RunnerExec) GetHome() string {
+	if x != nil {
+		return x.Home
+	}
+	return ""
+}
+
+func (x *RunnerExec) GetRlimits() []*RunnerRlimit {
+	if x != nil {
+		return x.Rlimits
+	}
+	return nil
+}
+
+// RunnerRlimit is a limit of setrlimit(2).
+type RunnerRlimit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Resource      int32                  `protobuf:"varint,1,opt,name=resource,proto3" json:"resource,omitempty"`
+	Soft          uint64                 `protobuf:"varint,2,opt,name=soft,proto3" json:"soft,omitempty"`
+	Hard          uint64                 `protobuf:"varint,3,opt,name=hard,proto3" json:"hard,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RunnerRlimit) Reset() {
+	*x = RunnerRlimit{}
+	mi := &file_hb_proto_msgTypes[158]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RunnerRlimit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RunnerRlimit) ProtoMessage() {}
+
+func (x *RunnerRlimit) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[158]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RunnerRlimit.ProtoReflect.Descriptor instead.
+func (*RunnerRlimit) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{158}
+}
+
+func (x *RunnerRlimit) GetResource() int32 {
+	if x != nil {
+		return x.Resource
+	}
+	return 0
+}
+
+func (x *RunnerRlimit) GetSoft() uint64 {
+	if x != nil {
+		return x.Soft
+	}
+	return 0
+}
+
+func (x *RunnerRlimit) GetHard() uint64 {
+	if x != nil {
+		return x.Hard
+	}
+	return 0
+}
+
 // RunnerUser is whom an attempt runs as.
 type RunnerUser struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -15369,7 +15526,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15381,7 +15538,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15394,7 +15551,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{158}
+	return file_hb_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -15431,7 +15588,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15443,7 +15600,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15456,7 +15613,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{159}
+	return file_hb_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -15497,7 +15654,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15509,7 +15666,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15522,7 +15679,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{160}
+	return file_hb_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -15551,7 +15708,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15563,7 +15720,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15576,7 +15733,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{161}
+	return file_hb_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -15613,7 +15770,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15625,7 +15782,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15638,7 +15795,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{162}
+	return file_hb_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -15690,7 +15847,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15702,7 +15859,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15715,7 +15872,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{163}
+	return file_hb_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -15770,7 +15927,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15782,7 +15939,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15795,7 +15952,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{164}
+	return file_hb_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -16088,7 +16245,7 @@ const file_hb_proto_rawDesc = "" +
 	"\binstance\x18\x05 \x01(\rR\binstance\x12\x1b\n" +
 	"\x03has\x18\x06 \x03(\v2\t.hb.ShareR\x03has\x12\x1c\n" +
 	"\tage_nanos\x18\xaa\x06 \x01(\x03R\bageNanos\x12\x19\n" +
-	"\areserve\x18\xcc\b \x01(\bR\areserve\"\xa5\x01\n" +
+	"\areserve\x18\xcc\b \x01(\bR\areserve\"\xba\x01\n" +
 	"\x04Kill\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x16\n" +
@@ -16097,7 +16254,8 @@ const file_hb_proto_rawDesc = "" +
 	"\tunstarted\x18\xa2\x02 \x01(\bR\tunstarted\x12\x1f\n" +
 	"\n" +
 	"repeatable\x18\xf5\x03 \x01(\bR\n" +
-	"repeatable\"\xdd\x01\n" +
+	"repeatable\x12\x13\n" +
+	"\x04exec\x18\xb2\x0f \x01(\bR\x04exec\"\xdd\x01\n" +
 	"\aRunning\x12\x16\n" +
 	"\x06fences\x18\x01 \x03(\x04R\x06fences\x12\x19\n" +
 	"\awaiting\x18\xa3\x02 \x03(\x04R\awaiting\x12\x15\n" +
@@ -16517,7 +16675,7 @@ const file_hb_proto_rawDesc = "" +
 	"\aoverdue\x18\x84\a \x01(\bR\aoverdue\x12\x17\n" +
 	"\x06missed\x18\xcc\b \x01(\bR\x06missed\"\t\n" +
 	"\aUnpause\"\t\n" +
-	"\aRelease\"\xe8\a\n" +
+	"\aRelease\"\x9e\b\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x12\n" +
@@ -16555,7 +16713,9 @@ const file_hb_proto_rawDesc = "" +
 	"\tincidents\x18\x89\x0e \x03(\x06R\tincidents\x12\x1e\n" +
 	"\n" +
 	"resumed_by\x18\xec\x0e \x01(\tR\tresumedBy\x120\n" +
-	"\x14failing_by_non_admin\x18\xed\x0e \x01(\bR\x11failingByNonAdminJ\x04\b(\x10/\"\xb1\x01\n" +
+	"\x14failing_by_non_admin\x18\xed\x0e \x01(\bR\x11failingByNonAdmin\x12\x1a\n" +
+	"\bbusy_run\x18\xb2\x0f \x01(\fR\abusyRun\x12\x18\n" +
+	"\abusy_on\x18\xb3\x0f \x01(\tR\x06busyOnJ\x04\b(\x10/\"\xb1\x01\n" +
 	"\aLastEnd\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12\x12\n" +
@@ -16761,7 +16921,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x1c\n" +
 	"\tabsent_at\x18\xb6\a \x01(\x04R\babsentAt\x12\x11\n" +
 	"\x03met\x18\xb7\a \x03(\fR\x03met\x12\x1b\n" +
-	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\xea\v\n" +
+	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\xff\v\n" +
 	"\x04Spec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04argv\x18\x02 \x03(\tR\x04argv\x12\x10\n" +
@@ -16831,7 +16991,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x06signal\x18\xd6\r \x01(\tR\x06signal\x12+\n" +
 	"\venvironment\x18\xd7\r \x01(\v2\b.hb.BlobR\venvironment\x12\x15\n" +
 	"\x05avoid\x18\xd8\r \x03(\x06R\x05avoid\x12\x1d\n" +
-	"\treplicate\x18\xc0\f \x01(\bR\treplicateJ\x04\b4\x105J\x04\b5\x106\"y\n" +
+	"\treplicate\x18\xc0\f \x01(\bR\treplicate\x12\x13\n" +
+	"\x04exec\x18\xb2\x0f \x01(\bR\x04execJ\x04\b4\x105J\x04\b5\x106\"y\n" +
 	"\vResultIndex\x12)\n" +
 	"\x06output\x18\x01 \x03(\v2\x11.hb.OutputSectionR\x06output\x12%\n" +
 	"\x05files\x18\x02 \x03(\v2\x0f.hb.FileSectionR\x05files\x12\x18\n" +
@@ -16882,13 +17043,14 @@ const file_hb_proto_rawDesc = "" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\"\n" +
 	"\x06result\x18\x03 \x01(\v2\n" +
-	".hb.ResultR\x06result\"\x88\x01\n" +
+	".hb.ResultR\x06result\"\xa6\x01\n" +
 	"\aRequeue\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1c\n" +
 	"\tunstarted\x18\x04 \x01(\bR\tunstarted\x12\x1d\n" +
-	"\tabandoned\x18\xbc\x05 \x01(\bR\tabandoned\"9\n" +
+	"\tabandoned\x18\xbc\x05 \x01(\bR\tabandoned\x12\x1c\n" +
+	"\tleave_out\x18\xb2\x0f \x01(\bR\bleaveOut\"9\n" +
 	"\rResumeAttempt\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\"h\n" +
@@ -16957,14 +17119,15 @@ const file_hb_proto_rawDesc = "" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\"=\n" +
 	"\x06Intent\x12\x1f\n" +
 	"\x05grant\x18\x01 \x01(\v2\t.hb.GrantR\x05grant\x12\x12\n" +
-	"\x04boot\x18\x02 \x01(\tR\x04boot\"\x8b\x01\n" +
+	"\x04boot\x18\x02 \x01(\tR\x04boot\"\xa8\x01\n" +
 	"\aStarted\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x10\n" +
 	"\x03pid\x18\x02 \x01(\x03R\x03pid\x12\x1f\n" +
 	"\vstart_ticks\x18\x03 \x01(\x04R\n" +
 	"startTicks\x12\x12\n" +
 	"\x04boot\x18\x04 \x01(\tR\x04boot\x12#\n" +
-	"\rstarted_nanos\x18\x05 \x01(\x03R\fstartedNanos\"\x93\x03\n" +
+	"\rstarted_nanos\x18\x05 \x01(\x03R\fstartedNanos\x12\x1b\n" +
+	"\bdetached\x18\xb2\x0f \x01(\bR\bdetached\"\x93\x03\n" +
 	"\bIdentity\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12!\n" +
@@ -17187,7 +17350,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04quit\x18\x8a\x01 \x01(\bH\x00R\x04quit\x12\x19\n" +
 	"\x06disown\x18\x91\x01 \x01(\x04H\x00R\x06disown\x12\x19\n" +
 	"\x06recall\x18\xd9\x02 \x01(\x04H\x00R\x06recallB\x06\n" +
-	"\x04body\"\x93\x02\n" +
+	"\x04body\"\xac\x02\n" +
 	"\n" +
 	"FromRunner\x12(\n" +
 	"\x05hello\x18\x8b\x01 \x01(\v2\x0f.hb.RunnerHelloH\x00R\x05hello\x12(\n" +
@@ -17195,7 +17358,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x05ended\x18\x8d\x01 \x01(\v2\b.hb.DoneH\x00R\x05ended\x12\x15\n" +
 	"\x04gone\x18\x8e\x01 \x01(\x04H\x00R\x04gone\x12\x1b\n" +
 	"\aunbegun\x18\xda\x02 \x01(\x04H\x00R\aunbegun\x12+\n" +
-	"\x06output\x18\x8f\x01 \x01(\v2\x10.hb.RunnerOutputH\x00R\x06output\x12%\n" +
+	"\x06output\x18\x8f\x01 \x01(\v2\x10.hb.RunnerOutputH\x00R\x06output\x12\x17\n" +
+	"\x05stays\x18\xb2\x0f \x01(\bH\x00R\x05stays\x12%\n" +
 	"\x04note\x18\x90\x01 \x01(\v2\x0e.hb.RunnerNoteH\x00R\x04noteB\x06\n" +
 	"\x04body\"\x87\x01\n" +
 	"\vRunnerHello\x12\x18\n" +
@@ -17206,7 +17370,7 @@ const file_hb_proto_rawDesc = "" +
 	"\bsettings\x18\x05 \x01(\tR\bsettings\"J\n" +
 	"\vRunnerAdopt\x12'\n" +
 	"\battempts\x18\x01 \x03(\v2\v.hb.StartedR\battempts\x12\x12\n" +
-	"\x04node\x18\x02 \x01(\x06R\x04node\"\xdc\x04\n" +
+	"\x04node\x18\x02 \x01(\x06R\x04node\"\xd7\x05\n" +
 	"\n" +
 	"RunnerExec\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x12\n" +
@@ -17237,7 +17401,15 @@ const file_hb_proto_rawDesc = "" +
 	"graceNanos\x12\x19\n" +
 	"\awarning\x18\xc9\n" +
 	" \x01(\tR\awarning\x12\x17\n" +
-	"\x06signal\x18\xd6\r \x01(\x05R\x06signal\"H\n" +
+	"\x06signal\x18\xd6\r \x01(\x05R\x06signal\x12\x1b\n" +
+	"\bdetached\x18\xb2\x0f \x01(\bR\bdetached\x12\x1a\n" +
+	"\bstart_by\x18\xb3\x0f \x01(\x03R\astartBy\x12\x13\n" +
+	"\x04home\x18\xb4\x0f \x01(\tR\x04home\x12+\n" +
+	"\arlimits\x18\xb5\x0f \x03(\v2\x10.hb.RunnerRlimitR\arlimits\"R\n" +
+	"\fRunnerRlimit\x12\x1a\n" +
+	"\bresource\x18\x01 \x01(\x05R\bresource\x12\x12\n" +
+	"\x04soft\x18\x02 \x01(\x04R\x04soft\x12\x12\n" +
+	"\x04hard\x18\x03 \x01(\x04R\x04hard\"H\n" +
 	"\n" +
 	"RunnerUser\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\rR\x03uid\x12\x10\n" +
@@ -17290,7 +17462,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 169)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 170)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -17450,17 +17622,18 @@ var file_hb_proto_goTypes = []any{
 	(*RunnerHello)(nil),        // 155: hb.RunnerHello
 	(*RunnerAdopt)(nil),        // 156: hb.RunnerAdopt
 	(*RunnerExec)(nil),         // 157: hb.RunnerExec
-	(*RunnerUser)(nil),         // 158: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 159: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 160: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 161: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 162: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 163: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 164: hb.RunnerNote
-	nil,                        // 165: hb.Row.TagsEntry
-	nil,                        // 166: hb.WorkerProfile.TagsEntry
-	nil,                        // 167: hb.MemberSettings.TagsEntry
-	nil,                        // 168: hb.Identity.TagsEntry
+	(*RunnerRlimit)(nil),       // 158: hb.RunnerRlimit
+	(*RunnerUser)(nil),         // 159: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 160: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 161: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 162: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 163: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 164: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 165: hb.RunnerNote
+	nil,                        // 166: hb.Row.TagsEntry
+	nil,                        // 167: hb.WorkerProfile.TagsEntry
+	nil,                        // 168: hb.MemberSettings.TagsEntry
+	nil,                        // 169: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
 	104, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
@@ -17513,7 +17686,7 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 47: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 48: hb.Welcome.log:type_name -> hb.Page
 	12,  // 49: hb.Rows.rows:type_name -> hb.Row
-	165, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	166, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	49,  // 51: hb.Row.copy:type_name -> hb.WorkerCopy
 	21,  // 52: hb.Page.digest:type_name -> hb.Digest
 	62,  // 53: hb.Propose.command:type_name -> hb.Command
@@ -17533,7 +17706,7 @@ var file_hb_proto_depIdxs = []int32{
 	133, // 67: hb.Done.result:type_name -> hb.Result
 	50,  // 68: hb.WorkerHello.load:type_name -> hb.WorkerLoad
 	48,  // 69: hb.WorkerHello.profile:type_name -> hb.WorkerProfile
-	166, // 70: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
+	167, // 70: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
 	111, // 71: hb.WorkerProfile.offer:type_name -> hb.Offer
 	52,  // 72: hb.WorkerStatus.leader:type_name -> hb.Contact
 	52,  // 73: hb.WorkerStatus.members:type_name -> hb.Contact
@@ -17592,7 +17765,7 @@ var file_hb_proto_depIdxs = []int32{
 	128, // 126: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
 	12,  // 127: hb.MemberUp.rows:type_name -> hb.Row
 	63,  // 128: hb.VoteMoves.moves:type_name -> hb.Deed
-	167, // 129: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
+	168, // 129: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
 	79,  // 130: hb.AcquireLock.service:type_name -> hb.LockService
 	90,  // 131: hb.SetSchedule.schedule:type_name -> hb.Schedule
 	83,  // 132: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
@@ -17639,7 +17812,7 @@ var file_hb_proto_depIdxs = []int32{
 	42,  // 173: hb.Record.ended:type_name -> hb.Done
 	135, // 174: hb.Record.mark:type_name -> hb.Mark
 	30,  // 175: hb.Intent.grant:type_name -> hb.Grant
-	168, // 176: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	169, // 176: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
 	58,  // 177: hb.Identity.worker:type_name -> hb.WorkerState
 	145, // 178: hb.Ledger.members:type_name -> hb.Agreed
 	149, // 179: hb.Ledger.tasks:type_name -> hb.Task
@@ -17677,22 +17850,23 @@ var file_hb_proto_depIdxs = []int32{
 	155, // 211: hb.ToRunner.hello:type_name -> hb.RunnerHello
 	156, // 212: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
 	157, // 213: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	160, // 214: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	161, // 215: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	162, // 216: hb.ToRunner.read:type_name -> hb.RunnerRead
+	161, // 214: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	162, // 215: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	163, // 216: hb.ToRunner.read:type_name -> hb.RunnerRead
 	155, // 217: hb.FromRunner.hello:type_name -> hb.RunnerHello
 	137, // 218: hb.FromRunner.started:type_name -> hb.Started
 	42,  // 219: hb.FromRunner.ended:type_name -> hb.Done
-	163, // 220: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	164, // 221: hb.FromRunner.note:type_name -> hb.RunnerNote
+	164, // 220: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	165, // 221: hb.FromRunner.note:type_name -> hb.RunnerNote
 	137, // 222: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	158, // 223: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	159, // 224: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	225, // [225:225] is the sub-list for method output_type
-	225, // [225:225] is the sub-list for method input_type
-	225, // [225:225] is the sub-list for extension type_name
-	225, // [225:225] is the sub-list for extension extendee
-	0,   // [0:225] is the sub-list for field type_name
+	159, // 223: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	160, // 224: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	158, // 225: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
+	226, // [226:226] is the sub-list for method output_type
+	226, // [226:226] is the sub-list for method input_type
+	226, // [226:226] is the sub-list for extension type_name
+	226, // [226:226] is the sub-list for extension extendee
+	0,   // [0:226] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -17821,6 +17995,7 @@ func file_hb_proto_init() {
 		(*FromRunner_Gone)(nil),
 		(*FromRunner_Unbegun)(nil),
 		(*FromRunner_Output)(nil),
+		(*FromRunner_Stays)(nil),
 		(*FromRunner_Note)(nil),
 	}
 	type x struct{}
@@ -17829,7 +18004,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   169,
+			NumMessages:   170,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
