@@ -96,6 +96,10 @@ func (s *State) requeue(o *Outcome, c *wire.Requeue) {
 	if e == nil {
 		return
 	}
+	if c.LeaveOut {
+		leaveOut(s, o, e, c.Reason)
+		return
+	}
 	open := OpenAttempt(o.Task)
 	if open == nil || open.Fence != c.Fence {
 		o.Verdict = refuse(core.CodeNo, "task %v: token %d is not its open grant", core.TaskID(c.Task), c.Fence)
@@ -114,6 +118,8 @@ func (s *State) requeue(o *Outcome, c *wire.Requeue) {
 		why = s.nameOf(core.NodeID(open.Node)) + " is gone"
 	}
 	switch {
+	case e.task.Spec.Exec && !c.Unstarted: // even if it was cancelled, because nothing will end it now
+		s.end(o, e, t, Unknown, why, nil)
 	case e.task.Status == Cancelling:
 		s.end(o, e, t, Cancelled, e.task.Reason, nil)
 	case e.task.Spec.Once && !c.Unstarted:
@@ -127,6 +133,11 @@ func (s *State) queueAgain(o *Outcome, e *entry, t *wire.Task, why string) {
 	t.Status, t.Reason = Queued, why
 	if m := s.members[core.NodeID(t.Target)]; m.GetEvict() && skips(s.features, m, t) {
 		skipElement(s, o, e, t, Drained)
+		o.Task = t
+		return
+	}
+	if t.Spec.Exec && s.members[core.NodeID(t.Target)].GetState() == Down { // it has not started
+		skipElement(s, o, e, t, Down)
 		o.Task = t
 		return
 	}

@@ -77,7 +77,8 @@
 // means are those of the moment at which it begins. The parent is running
 // until all elements have ended, and then ends in the same command: with the
 // worst of their exit codes. When as many have failed as may, those that still
-// wait end without a run; so do those of a member that goes down. A task that has run on no member
+// wait end without a run; so do those of a member that goes down, or takes no tasks (skip.go). A schedule
+// leaves out the members that are still busy with it (busy.go). A task that has run on no member
 // fails. An element's ID is derived from its parent's, so a submit claims a range of IDs (ids.go).
 //
 // # Locks

@@ -209,16 +209,17 @@ func (s *State) cancelQueued(o *Outcome, e *entry, p *wire.Task, why string) {
 func (s *State) endParent(o *Outcome, e *entry, p *wire.Task) {
 	if p.Done == p.Elements {
 		status, reason := Succeeded, ""
-		unreached := len(p.Missing) > 0 && !p.Spec.SkipDown
+		missing := slices.DeleteFunc(slices.Clone(p.Missing), isBusy)
+		unreached := len(missing) > 0 && !p.Spec.SkipDown
 		switch {
 		case p.Status == Cancelling:
 			status, reason = Cancelled, p.Reason
 		case p.Failed > 0:
 			status, reason = Failed, failureSummary(p, s.features)
 		case unreached:
-			status, reason = Failed, fmt.Sprintf("%d members were not reached", len(p.Missing))
-			if len(p.Missing) == 1 && s.features >= core.FeaturesChanges {
-				reason = p.Missing[0].Name + " was not reached: " + plain(p.Missing[0].Why)
+			status, reason = Failed, fmt.Sprintf("%d members were not reached", len(missing))
+			if len(missing) == 1 && s.features >= core.FeaturesChanges {
+				reason = missing[0].Name + " was not reached: " + plain(missing[0].Why)
 			}
 		case s.features >= core.FeaturesMustRun && !slices.ContainsFunc(s.tasks.elementsOf(e, p.Elements), hasSucceeded):
 			status, reason = Failed, ranNowhere(p)

@@ -155,7 +155,9 @@ func (s *State) answerEnd(o *Outcome, t *wire.Task) {
 	o.origin, o.byNonAdmin = t.Origin, t.ByNonAdmin
 	s.noteRun(o, t)
 	if t.Status == Succeeded {
-		s.closeIncident(endEvent(EndSucceeded, t), provenance{s}.enabled() && isTainted(t))
+		if !skippedBusy(t) {
+			s.closeIncident(endEvent(EndSucceeded, t), provenance{s}.enabled() && isTainted(t))
+		}
 		s.answerJob(o, endEvent(EndSucceeded, t))
 	} else if isFailure(t, s.features) {
 		s.answerFailure(o, t)
@@ -216,7 +218,8 @@ func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []str
 	}
 	o.made++
 	targets, missing := s.split(sc.Spec)
-	why, missed := s.objection(sc)
+	overlap := overlapOf(s, sc, false)
+	why, missed := s.objection(sc, overlap)
 	if v := s.room(sc.Spec, o.origin, true, len(targets)); v != nil {
 		why, missed = v.Message, true
 	}
@@ -238,9 +241,10 @@ func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []str
 	}
 	spec := s.scheduledSpec(sc, 0, append([]string{EnvEventKind + "=" + ev.Kind, EnvEventSubject + "=" + ev.Subject, EnvEventDetail + "=" + ev.Detail}, env...)...)
 	t := &wire.Task{Id: id[:], Spec: spec, Schedule: sc.Name, Cause: madeByEvent + o.made, Chain: s.chain(chain, sc), By: sc.By, Origin: o.origin}
-	t.ByNonAdmin = s.byNonAdmin(spec, o.byNonAdmin || sc.ResumedBy != "")
+	t.ByNonAdmin = s.byNonAdmin(spec, o.byNonAdmin || sc.ResumedBy != "" || overlap.byNonAdmin)
 	t.NotBeforeNanos = s.jitter(sc, t.Id)
 	t.Circumstances = s.scheduleCircumstances(sc)
+	targets, missing = overlap.skipBusy(s, o, sc, targets, missing)
 	s.fired(o, sc, t)
 	before := o.Task
 	s.create(o, t, targets, missing)

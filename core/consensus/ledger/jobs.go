@@ -116,6 +116,8 @@ func overdueReason(sc *wire.Schedule, last *entry) string {
 	switch {
 	case sc.Paused:
 		return "it is paused"
+	case sc.BusyOn != "":
+		return "it is still busy on " + sc.BusyOn
 	case last != nil && !IsFinal(last.status()):
 		return "its last task is " + last.status()
 	case sc.Failing:
@@ -132,8 +134,12 @@ func (s *State) noteRun(o *Outcome, t *wire.Task) {
 	}
 	sc := proto.CloneOf(old)
 	sc.Runs = append(sc.Runs[max(0, len(sc.Runs)+1-KeepRuns):], s.runOf(t))
+	if slices.Equal(sc.BusyRun, t.Id) {
+		sc.BusyRun, sc.BusyOn = nil, ""
+	}
+	well := t.Status == Succeeded && !skippedBusy(t)
 	switch {
-	case t.Status == Succeeded:
+	case well:
 		sc.SucceededNanos, sc.Failing, sc.Overdue = s.wall, false, false
 		sc.FailingByNonAdmin = false
 	case isFailure(t, s.features):
@@ -145,7 +151,7 @@ func (s *State) noteRun(o *Outcome, t *wire.Task) {
 	switch {
 	case sc.Failing && !old.Failing:
 		o.Events = append(o.Events, Event{ScheduleFailed, sc.Name, endDetail(t) + ", task " + id})
-	case t.Status == Succeeded && (old.Failing || old.Overdue):
+	case well && (old.Failing || old.Overdue):
 		o.Events = append(o.Events, Event{ScheduleRecovered, sc.Name, "task " + id})
 		before := o.byNonAdmin
 		o.byNonAdmin = before || old.FailingByNonAdmin && !old.Overdue

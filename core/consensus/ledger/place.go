@@ -32,7 +32,7 @@ func Objection(spec *wire.Spec, m *wire.Agreed) string {
 		return "is not " + spec.On
 	case ignoresUser(spec, m.Row):
 		return tooOld
-	case !named && m.Drained:
+	case !named && m.Drained && !spec.GetExec():
 		return "drained"
 	case Outdated(spec, m.Row) != "":
 		return Outdated(spec, m.Row)
@@ -134,7 +134,7 @@ func unlike(spec *wire.Spec, o *wire.Offer) (why string, near int) {
 		return why, near
 	}
 	named := len(spec.GetArgv()) == 0
-	if spec.GetUser() != "" && (free(o) || slices.ContainsFunc(o.GetUnable(), (*wire.Unable).GetFree)) {
+	if (spec.GetUser() != "" || spec.GetExec()) && (free(o) || slices.ContainsFunc(o.GetUnable(), (*wire.Unable).GetFree)) {
 		return "", 0 // the users that other commands run as do not matter
 	}
 	for _, u := range o.GetUnable() {

@@ -112,7 +112,7 @@ func (s *State) allQueueBytes() int {
 // room refuses a task, with so many elements, when too many are open. Origin is as in wire.Task.
 func (s *State) room(spec *wire.Spec, origin string, scheduled bool, elements int) *wire.Verdict {
 	var own account
-	if a := s.tasks.accounts[accountKey{spec.By, scheduled}]; a != nil {
+	if a := s.tasks.accounts[accountKey{spec.By, scheduled}]; a != nil && !spec.Exec { // hb exec gets the reserve despite its caller's batches
 		own = *a
 	}
 	t := s.tierOf(ByAdmin(spec), scheduled)

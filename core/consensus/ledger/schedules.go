@@ -177,7 +177,7 @@ func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
 	want.By = o.By
 	if known {
 		want.Task, want.FiredNanos, want.Fired, want.Skipped, want.Paused = old.Task, old.FiredNanos, old.Fired, old.Skipped, old.Paused
-		want.Ended = old.Ended
+		want.Ended, want.BusyRun, want.BusyOn = old.Ended, old.BusyRun, old.BusyOn
 		if every := interval(want); every > 0 && every == interval(old) && s.features >= core.FeaturesKeepGoing {
 			want.LastNanos = min(old.LastNanos, s.wall)
 		}
@@ -268,6 +268,8 @@ func checkDefinition(sc *wire.Schedule) error {
 		return fmt.Errorf("it says nothing to run")
 	case sc.Spec.Key != "":
 		return fmt.Errorf("a task with a key is made once, a schedule makes many")
+	case sc.Spec.Exec:
+		return fmt.Errorf("exec is not for schedules")
 	case Waits(sc.Spec):
 		return fmt.Errorf("its tasks begin when it says: they wait for no others, and for no time")
 	}
@@ -329,7 +331,8 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 		o.Verdict = refuse(core.CodeNo, "schedule %q has nothing due at %s any more", sc.Name, core.Stamp(c.AtNanos))
 		return
 	}
-	why, missed := s.objection(sc)
+	overlap := overlapOf(s, sc, byHand)
+	why, missed := s.objection(sc, overlap)
 	if why != "" && byHand {
 		o.Verdict = refuse(core.CodeNo, "schedule %q was not started: %s", sc.Name, why)
 		return
@@ -369,11 +372,12 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 		return
 	}
 	t := &wire.Task{Id: id, Spec: s.scheduledSpec(sc, c.AtNanos/1e9), Schedule: sc.Name, DueNanos: c.AtNanos, Chain: s.chain(nil, sc), By: cmp.Or(o.By, sc.By)}
-	t.ByNonAdmin = s.byNonAdmin(t.Spec, byHand && !o.Command.Admin || sc.ResumedBy != "")
+	t.ByNonAdmin = s.byNonAdmin(t.Spec, byHand && !o.Command.Admin || sc.ResumedBy != "" || overlap.byNonAdmin)
 	t.Circumstances = s.scheduleCircumstances(sc)
 	if !byHand {
 		t.NotBeforeNanos = s.jitter(sc, id)
 	}
+	targets, missing = overlap.skipBusy(s, o, sc, targets, missing)
 	s.fired(o, sc, t)
 	s.create(o, t, targets, missing)
 }
@@ -412,9 +416,9 @@ func (s *State) keepLastEnd(t *wire.Task) {
 }
 
 // objection returns what keeps a schedule from making a task now, and whether that is a failure.
-func (s *State) objection(sc *wire.Schedule) (why string, missed bool) {
-	if last := s.lookup(sc.Task); last != nil && !IsFinal(last.status()) && sc.Overlap == OverlapSkip {
-		return fmt.Sprintf("its previous run, %v, has not finished", core.TaskID(sc.Task)), false
+func (s *State) objection(sc *wire.Schedule, v overlap) (why string, missed bool) {
+	if v.whole {
+		return fmt.Sprintf("its previous run, %v, has not finished", core.TaskID(v.run)), false
 	}
 	if s.hasDeparted(sc.Spec.On) {
 		return sc.Spec.On + " has left the cluster", true

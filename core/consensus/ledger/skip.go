@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"slices"
+	"strings"
 
 	"hb/core"
 	"hb/core/wire"
@@ -10,7 +11,7 @@ import (
 // skips reports whether a queued element of --all --skip-down gives up its member for a drain. The
 // steps of a rolling run do not, and a drain by such a run is brief.
 func skips(level core.Features, m *wire.Agreed, t *wire.Task) bool {
-	return level >= core.FeaturesKeepGoing && t.Target == m.Row.Id && t.Spec.SkipDown && !inTurns(t) && settingsOf(m).Drained
+	return level >= core.FeaturesKeepGoing && t.Target == m.Row.Id && t.Spec.SkipDown && !inTurns(t) && !t.Spec.Exec && settingsOf(m).Drained
 }
 
 // skipDrained ends the elements that wait for a drained member, and would hold up their schedule.
@@ -27,6 +28,22 @@ func skipDrained(s *State, o *Outcome, m *wire.Agreed) {
 		}
 	}
 }
+
+// leaveOut ends a queued element whose machine, as the leader has found, does not start it. The machine
+// then counts like one that was down when the task began.
+func leaveOut(s *State, o *Outcome, e *entry, why string) {
+	t := o.Task
+	if s.features < core.FeaturesEachMachine || t.Status != Queued || t.Target == 0 || inTurns(t) {
+		o.Verdict = refuse(core.CodeNo, "task %s does not wait for one machine of --all", Name(t))
+		return
+	}
+	t = revise(t)
+	skipElement(s, o, e, t, strings.ToValidUTF8(why[:min(len(why), maxLeftOut)], ""))
+	o.Task = t
+}
+
+// maxLeftOut limits the bytes of the reason for leaveOut, which a worker may have written.
+const maxLeftOut = 200
 
 // skipElement cancels an element, and lists its member as left out. That is no failure, unless the
 // element has failed before, or a schedule's task would succeed without having run anywhere.

@@ -140,6 +140,9 @@ func (s *State) assign(o *Outcome, c *wire.Assign) {
 	case !Serves(old.Spec, m.Row):
 		o.Verdict = refuse(core.CodeDenied, "%s %s", m.Row.Name, poolObjection(old.Spec, m.Row))
 		return
+	case ignoresExec(old.Spec, m.Row):
+		o.Verdict = refuse(core.CodeDenied, "%s %s", m.Row.Name, tooOldForExec)
+		return
 	case ignoresUser(old.Spec, m.Row):
 		o.Verdict = refuse(core.CodeDenied, "%s %s", m.Row.Name, tooOld)
 		return

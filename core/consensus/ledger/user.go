@@ -15,13 +15,13 @@ import (
 // other user can cause one to run: not by a retry, not by a change to its schedule, and not by
 // an event that the schedule waits for.
 
-// Closed reports whether a task or schedule is for administrators alone: it has --user, or it is
-// the --on-failure of such a task.
-func Closed(spec *wire.Spec) bool { return spec.GetUser() != "" || spec.GetClosed() }
+// Closed reports whether a task or schedule is for administrators alone: it has --user, comes from
+// hb exec, or is the --on-failure of such a task.
+func Closed(spec *wire.Spec) bool { return spec.GetUser() != "" || spec.GetExec() || spec.GetClosed() }
 
 // NotAdmin returns the refusal of another user's request about a closed task or schedule.
 func NotAdmin(what string) *core.Fault {
-	return core.Faultf(core.CodeDenied, "%s is for administrators only, because of --user", what)
+	return core.Faultf(core.CodeDenied, "%s is for administrators only, because of --user or hb exec", what)
 }
 
 // maxUserName is the most characters in the name of a user, without a final $.
@@ -107,6 +107,9 @@ func (s *State) byNonAdmin(spec *wire.Spec, caused bool) bool {
 func userDeed(o *Outcome) (subject, text string) {
 	t := o.Task
 	started := o.Command.GetSubmit() != nil || o.Command.GetFire() != nil
+	if started && t.GetSpec().GetExec() && t.Order == uint64(o.Fence) {
+		return Name(t), fmt.Sprintf("%.100s submitted with hb exec as %s", oneLine(t.Spec.Name), cmp.Or(t.Spec.User, t.Spec.By))
+	}
 	if !started || t.GetSpec().GetUser() == "" || t.Order != uint64(o.Fence) {
 		return "", ""
 	}
