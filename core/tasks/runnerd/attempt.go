@@ -153,6 +153,9 @@ func (a *attempt) run() {
 	if why != nil {
 		result.OutputLost = linux.Errno(why).Error()
 	}
+	if a.spool.inMemory() > 0 {
+		result.NotCopied = "the disk had no room for the output"
+	}
 	a.ended(supervise.Ended{Fence: a.fence, Result: result, Finished: a.finished})
 }
 
@@ -186,7 +189,11 @@ func (a *attempt) live(result *wire.Result) *core.Fault {
 	}
 	if c.script != nil {
 		defer c.script.remove()
-		if err := a.writeScript(c); err != nil {
+		err := a.writeScript(c)
+		if err != nil && a.exec.Detached && c.script.sent == "" {
+			err = c.keepScriptInMemory()
+		}
+		if err != nil {
 			return startFault("cannot write the script to a file: %v", err)
 		}
 	}
@@ -211,6 +218,10 @@ func (a *attempt) live(result *wire.Result) *core.Fault {
 	a.started(&wire.Started{Fence: uint64(a.fence), Pid: int64(p.pid), Boot: a.boot, StartedNanos: result.StartedNanos})
 	err = a.awaitExec(p)
 	end := a.wait(p, stdout, stderr)
+	if end.kept && a.exec.Detached {
+		stdout.discardRest()
+		stderr.discardRest()
+	}
 	result.StdoutTail, result.StderrTail = stdout.tail, stderr.tail
 	fault = a.finish(p, end, result)
 	if result.Unstarted = err != nil; result.Unstarted {

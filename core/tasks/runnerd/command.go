@@ -3,6 +3,8 @@ package runnerd
 import (
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -20,6 +22,13 @@ type command struct {
 	argv, env []string
 	dir       string
 	script    *script // nil without --script
+	warning   string  // for its error output
+}
+
+// setPWD sets that variable to the command's directory, as a shell would.
+func (c *command) setPWD() {
+	isPWD := func(kv string) bool { return strings.HasPrefix(kv, "PWD=") }
+	c.env = append(slices.DeleteFunc(c.env, isPWD), "PWD="+c.dir)
 }
 
 // startFault returns the fault for a start that has failed because of this machine.

@@ -23,6 +23,8 @@
 //	filters.go  what they do not inherit from its service
 //	elder.go    an earlier runner process that still has tasks
 //	spool.go    the output of one attempt, in files; segments.go
+//	overflow.go the same in memory, for hb exec on a full disk
+//	login.go    the home directory, limits and leftover processes of hb exec
 //	work.go     the directories of attempts that bring files, or leave some
 //	inputs.go   what was sent into them, kept once if it is unchanged
 //	runaway.go  stops an attempt that fills the disk

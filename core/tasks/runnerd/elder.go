@@ -137,7 +137,7 @@ func (r *runner) toElder(o wire.RunnerOrder) bool {
 	case *wire.ToRunner_Quit:
 		r.elder.link.Send(&wire.ToRunner{Body: o})
 		r.elder.ends = true
-		return false
+		return true // fromElder goes on, because the elder may stay
 	case *wire.ToRunner_Adopt:
 		r.shareAdopted(o.Adopt)
 		return false
@@ -195,9 +195,13 @@ func (r *runner) shareAdopted(a *wire.RunnerAdopt) {
 // with it.
 func (r *runner) fromElder(a wire.RunnerAnswer) {
 	if a == nil {
-		left := r.elder.has
+		left, quits := r.elder.has, r.elder.ends
 		go r.elder.link.Abort()
 		r.elder = nil
+		if quits {
+			r.asked(&wire.ToRunner_Quit{Quit: true})
+			return
+		}
 		for f := range left { // each on its own
 			go r.reap(&wire.Started{Fence: uint64(f)})
 		}

@@ -1,6 +1,7 @@
 package runnerd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -28,7 +29,7 @@ import (
 //	helper  executes the command, which closes the socket, or writes an errno
 //	runner  lowers a memory limit that is below helperMemory
 const (
-	// helperWord follows Word in the helper's arguments. Then come SOCKET FILES PROCESSES ARGV…
+	// helperWord follows Word in the helper's arguments. Then come SOCKET FILES PROCESSES RLIMITS ARGV…
 	helperWord   = "limited"
 	helperMemory = 32 << 20
 )
@@ -42,7 +43,7 @@ const cpuPeriod = 100_000
 // forkLimited starts a command within the attempt's limits. The caller must call awaitExec.
 func (a *attempt) forkLimited(c *command, attr *syscall.ProcAttr) (p *process, err error) {
 	files, processes := a.cgroup.setLimits(a.exec.Limits)
-	if files == 0 && processes == 0 {
+	if files == 0 && processes == 0 && len(a.exec.Rlimits) == 0 {
 		err = c.program.Exec(c.argv, func(path string, argv []string) (err error) {
 			p, err = a.fork(path, argv, attr)
 			return err
@@ -54,7 +55,7 @@ func (a *attempt) forkLimited(c *command, attr *syscall.ProcAttr) (p *process, e
 		return nil, err
 	}
 	defer func() { _ = unix.Close(pair[1]) }()
-	argv := append([]string{"hb", Word, helperWord, fmt.Sprint(len(attr.Files)), fmt.Sprint(files), fmt.Sprint(processes)}, c.argv...)
+	argv := append([]string{"hb", Word, helperWord, fmt.Sprint(len(attr.Files)), fmt.Sprint(files), fmt.Sprint(processes), formatRlimits(a.exec.Rlimits)}, c.argv...)
 	attr.Files = append(attr.Files, uintptr(pair[1]))
 	if p, err = a.fork(self, argv, attr); err != nil {
 		_ = unix.Close(pair[0])
@@ -109,11 +110,12 @@ func (a *attempt) awaitExec(p *process) error {
 		return nil
 	}
 	defer func() { _ = p.helper.Close() }()
-	l, b := a.exec.Limits, make([]byte, 1)
+	l, b := cmp.Or(a.exec.Limits, &wire.RunnerLimits{}), make([]byte, 1)
 	_, _ = p.helper.Read(b) // a helper that dies is reported like a command that does
 	if l.Processes > 0 {
 		a.cgroup.limit("pids.max", fmt.Sprint(l.Processes))
 	}
+	a.raiseHardLimits(p.pid)
 	_, _ = p.helper.Write(b)
 	if _, err := io.ReadFull(p.helper, b); err == nil {
 		return syscall.Errno(b[0])
@@ -127,7 +129,7 @@ func (a *attempt) awaitExec(p *process) error {
 // helperMain runs the helper. It returns only if the command cannot be executed.
 func helperMain(args []string) int {
 	var numbers [3]uint64
-	if len(args) <= len(numbers) {
+	if len(args) <= len(numbers)+1 {
 		return int(core.CodeUsage)
 	}
 	for i := range numbers {
@@ -136,7 +138,7 @@ func helperMain(args []string) int {
 			return int(core.CodeUsage)
 		}
 	}
-	socket, argv, env := int(numbers[0]), args[len(numbers):], os.Environ()
+	socket, argv, env := int(numbers[0]), args[len(numbers)+1:], os.Environ()
 	unix.CloseOnExec(socket)
 	p, _ := program.Find(argv[0], "", env) // the runner has found it, and exec fails if it is gone
 
@@ -148,6 +150,9 @@ func helperMain(args []string) int {
 	err := lowerLimit(unix.RLIMIT_NOFILE, numbers[1])
 	if err == nil {
 		err = lowerLimit(unix.RLIMIT_NPROC, numbers[2])
+	}
+	if err == nil {
+		err = setRlimits(args[len(numbers)])
 	}
 	if err == nil {
 		err = p.Exec(argv, func(path string, argv []string) error { return syscall.Exec(path, argv, env) })

@@ -87,6 +87,9 @@ func (l *lookups) count(name string, n int) {
 func (a *attempt) lookUp(result *wire.Result) (*command, *core.Fault) {
 	e := a.exec
 	c := &command{argv: texts(e.Argv), env: texts(e.Env), dir: cmp.Or(string(e.RawCwd), e.Cwd, "/")}
+	if e.Home != "" && e.Cwd == "" && len(e.RawCwd) == 0 {
+		c.dir = homeMark
+	}
 	c.unwrapScript()
 	if len(c.argv) == 0 || c.argv[0] == "" {
 		return nil, core.Faultf(core.CodeNotFound, "there is no command")
@@ -99,12 +102,14 @@ func (a *attempt) lookUp(result *wire.Result) (*command, *core.Fault) {
 	}
 	var fault *core.Fault
 	if a.lookups.do(name, timeout, func() {
+		a.resolveHome(c)
 		if e.User != nil && name != self && a.private.ownedBy(e.User.Uid) {
 			fault = a.locateInChild(c)
 		} else if err := a.asUser(func() { fault = c.locate() }); err != nil {
 			fault = startFault("cannot act as the task's user: %v", err)
 		}
 	}) {
+		e.Warning = cmp.Or(c.warning, e.Warning)
 		return c, fault
 	}
 	result.TimedOut, result.Cancelled = limited, !limited

@@ -58,6 +58,10 @@ func (o *oomPolicy) kills(maxAge time.Duration) int {
 
 // raiseOOMScore applies unlimitedPenalty to a process of the attempt, unless that has a limit.
 func (a *attempt) raiseOOMScore(pid int) {
+	if a.exec.GetDetached() { // a server that it starts must not be the first to go
+		linux.SetOOMScore(pid, max(a.oom.gate.Inherited(), 0))
+		return
+	}
 	if a.cgroup == nil || !a.cgroup.capped {
 		linux.SetOOMScore(pid, min(a.oom.gate.Inherited()+unlimitedPenalty, 1000))
 	}

@@ -61,6 +61,7 @@ type runner struct {
 	in       chan input
 	done     chan struct{} // closed when nothing is taken any more
 	attempts map[core.Fence]*attempt
+	inMemory []*attempt   // the last that ended with output in memory
 	silent   []core.Fence // the last silentMost that ended without output
 	daemon   *Link        // nil: there is none
 	elder    *elder       // nil: there is none
@@ -139,7 +140,7 @@ func open(o Options) (*runner, *core.Fault) {
 			return nil, core.Faultf(core.CodeBusy, "%v", err)
 		}
 	}
-	if r.spools, err = openSpools(o.DataDir); err != nil {
+	if r.spools, err = openSpools(o.DataDir); err != nil && !errors.Is(err, unix.ENOSPC) { // createFile tries again
 		return nil, core.Faultf(core.CodeIO, "%v", err)
 	}
 	nothing, err := unix.Open(os.DevNull, unix.O_RDONLY|unix.O_CLOEXEC, 0)
@@ -274,6 +275,9 @@ func (r *runner) take(i input) {
 			go r.daemon.Abort()
 		}
 		r.daemon = i.came
+		if r.elder != nil {
+			r.elder.ends = false // it has stayed
+		}
 		late := r.meetLate()
 		hello := ourHello(r.options.Build, r.busy())
 		hello.Settings = r.options.Settings
@@ -306,6 +310,7 @@ func (r *runner) asked(o wire.RunnerOrder) {
 	case *wire.ToRunner_Read:
 		r.read(o.Read)
 	case *wire.ToRunner_Drop:
+		r.inMemory = slices.DeleteFunc(r.inMemory, func(a *attempt) bool { return a.fence == core.Fence(o.Drop) })
 		go r.drop(core.Fence(o.Drop))
 	case *wire.ToRunner_Renew:
 		if a := r.attempts[core.Fence(o.Renew.GetFence())]; a != nil {
@@ -325,6 +330,7 @@ func (r *runner) step(ev supervise.Event) {
 		if a := r.attempts[ended.Fence]; a != nil && a.spool.empty() {
 			r.noteSilent(ended.Fence)
 		}
+		r.keepOverflow(r.attempts[ended.Fence])
 		delete(r.attempts, ended.Fence)
 		r.orphans = true // perhaps
 	}
@@ -342,6 +348,7 @@ func (r *runner) carry(f supervise.Effect) {
 		if f.Exec.GetNoTruncate() {
 			a.spool.hold()
 		}
+		a.spool.mayOverflow = f.Exec.GetDetached()
 		r.attempts[fence] = a
 		go a.run()
 	case supervise.Kill:
@@ -394,7 +401,7 @@ var errNoSpool = errors.New("its output is not kept here")
 
 // read gives the daemon a piece of a spool, when there is one.
 func (r *runner) read(q *wire.RunnerRead) {
-	l, a, path := r.daemon, r.attempts[core.Fence(q.GetFence())], spoolPath(r.spools, core.Fence(q.GetFence()))
+	l, a, path := r.daemon, r.withSpool(core.Fence(q.GetFence())), spoolPath(r.spools, core.Fence(q.GetFence()))
 	out := &wire.RunnerOutput{Ticket: q.GetTicket()}
 	if a != nil {
 		a.spool.heard(q.GetReader(), int64(q.GetFrom()))
@@ -426,6 +433,12 @@ func (r *runner) read(q *wire.RunnerRead) {
 				out.Eof = ended
 				return
 			}
+			start, records := a.spool.overflowed()
+			if len(records) > 0 && from >= start {
+				readOverflow(out, records[from-start:], int(q.GetMaxBytes()), ended)
+				return
+			}
+			ended = ended && len(records) == 0
 		}
 		p, err := readSpool(path, from, size, int(q.GetMaxBytes()))
 		if errors.Is(err, fs.ErrNotExist) {

@@ -55,7 +55,7 @@ func (c *command) unwrapScript() {
 	case inlineLauncher:
 		s.text, argv = argv[4], argv[5:]
 	case fileLauncher, bareLauncher:
-		if dir = argv[5]; !filepath.IsAbs(dir) {
+		if dir = argv[5]; !filepath.IsAbs(dir) && dir != homeMark {
 			dir = filepath.Join(c.dir, dir)
 		}
 		s.sent, argv = filepath.Join(c.dir, argv[4]), argv[6:]
@@ -68,9 +68,8 @@ func (c *command) unwrapScript() {
 	if strings.Trim(s.name, "./-") == "" || len(s.name) > syscall.NAME_MAX {
 		s.name = "script"
 	}
-	isPWD := func(kv string) bool { return strings.HasPrefix(kv, "PWD=") }
-	c.env = append(slices.DeleteFunc(c.env, isPWD), "PWD="+dir) // as the launcher's shell would
 	c.script, c.argv, c.dir = s, argv, dir
+	c.setPWD()
 }
 
 // writeScript puts the script into a new directory that only the attempt's user can read.

@@ -55,7 +55,9 @@ func (calls cleanThread) do(f func()) {
 // setuidNote returns a hint for an attempt that has failed, if it seems to have called a program
 // that takes its rights from its file and did not get them. Otherwise it returns "".
 func (a *attempt) setuidNote(stderr []byte) string {
-	if u := a.exec.User; u == nil && os.Geteuid() == 0 || u != nil && u.Uid == 0 {
+	u := a.exec.User
+	isRoot := u == nil && os.Geteuid() == 0 || u != nil && u.Uid == 0
+	if isRoot && !strings.Contains(string(stderr), `"no new privileges" flag`) { // sudo says so after su
 		return ""
 	}
 	remedy := "allow_setuid = true in this member's hb.toml, under [node] or [tasks.NAME], allows that"
@@ -68,7 +70,11 @@ func (a *attempt) setuidNote(stderr []byte) string {
 		}
 		remedy = "allow_setuid has no effect, because the node itself was started so: remove NoNewPrivileges=yes from its unit, then stop and start it"
 	}
-	path := privilegedProgram(texts(a.exec.Argv), texts(a.exec.Env), a.exec.Cwd, string(stderr))
+	argv := texts(a.exec.Argv)
+	if isRoot {
+		argv = []string{"sudo"}
+	}
+	path := privilegedProgram(argv, texts(a.exec.Env), a.exec.Cwd, string(stderr))
 	if path == "" {
 		return ""
 	}

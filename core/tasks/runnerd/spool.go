@@ -1,6 +1,7 @@
 package runnerd
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
@@ -61,6 +62,10 @@ type spool struct {
 	ended    bool
 	changed  chan struct{} // closed at the next change
 	audience *audience     // for whom the task is held back; nil: for nobody
+
+	diskErr     error  // why the disk takes no more
+	mayOverflow bool   // see overflow.go
+	overflow    []byte // the records after those on the disk
 }
 
 func spoolPath(dir string, f core.Fence) string { return filepath.Join(dir, f.String()) }
@@ -75,10 +80,14 @@ func newSpool(path string) *spool {
 func createFile(path string) (*os.File, error) {
 	const flags = os.O_WRONLY | os.O_CREATE | os.O_TRUNC
 	file, err := os.OpenFile(path, flags, 0o600)
-	if errors.Is(err, os.ErrNotExist) && os.Mkdir(filepath.Dir(path), 0o700) == nil { // somebody has deleted it
-		return os.OpenFile(path, flags, 0o600)
+	if !errors.Is(err, os.ErrNotExist) {
+		return file, err
 	}
-	return file, err
+	err = os.Mkdir(filepath.Dir(path), 0o700) // somebody has deleted it, or the disk was full
+	if err != nil && !errors.Is(err, os.ErrExist) {
+		return nil, err
+	}
+	return os.OpenFile(path, flags, 0o600)
 }
 
 // write appends output. When the disk is full, the rest is dropped: a task is not ended for
@@ -102,20 +111,33 @@ func (s *spool) writeRecord(stream byte, data []byte) {
 	if s.failed != nil {
 		return
 	}
-	if s.file == nil { // most tasks print nothing, and need none
-		if s.file, s.failed = createFile(s.path); s.failed != nil {
-			return
-		}
+	if s.diskErr == nil {
+		err := s.store(record)
+		s.diskErr = cmp.Or(s.diskErr, err) // the other stream may have failed while store waited
 	}
-	for err := s.put(record); err != nil; err = s.put(record) {
-		if !s.heldByDisk(err) {
-			s.failed = err
+	if s.diskErr != nil {
+		if !s.mayOverflow || len(s.overflow)+len(record) > maxOverflow {
+			s.failed = s.diskErr
 			return
 		}
-		s.pause()
+		s.overflow = append(s.overflow, record...)
 	}
 	s.size, s.bytes = s.size+int64(len(record)), s.bytes+int64(len(data))
 	s.wake()
+}
+
+// store writes a record to the disk. It waits for room if the task is held back for its readers.
+func (s *spool) store(record []byte) (err error) {
+	if s.file == nil { // most tasks print nothing, and need none
+		s.file, err = createFile(s.path)
+		if err != nil {
+			return err
+		}
+	}
+	for err = s.put(record); err != nil && s.heldByDisk(err); err = s.put(record) {
+		s.pause()
+	}
+	return err
 }
 
 // put writes a record behind the others.

@@ -40,6 +40,7 @@ type attempt struct {
 	ownGrace time.Duration  // from its order; 0: none
 	signal   syscall.Signal // for the command alone when its grace begins; 0: SIGTERM for all
 	cutTo    time.Duration  // the grace that it got instead of its own; 0: its own
+	detached bool           // see detached.go
 	stray    bool           // no daemon knows it
 	abreast  int            // it begins when fewer run; 0: it did not wait
 	untold   bool           // its end

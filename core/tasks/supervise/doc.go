@@ -50,5 +50,7 @@
 // data directory is gone (Homeless), nobody will ever come: everything ends at
 // once.
 //
+// Detached attempts outlast all that, and a new daemon that does not name them (detached.go).
+//
 // The end of the machine (Stop) gives every attempt StopGrace.
 package supervise

@@ -147,6 +147,7 @@ type Machine struct {
 	met      bool         // there has been one
 	quitting core.Instant // when to exit at the latest; Never: not quitting
 	relaying bool         // as of the last Went
+	staying  bool         // it would have quit, but for detached attempts
 	stopping bool
 	exited   bool
 }
@@ -207,7 +208,7 @@ func (m *Machine) ordered(now core.Instant, o wire.RunnerOrder) {
 			m.remove(a)
 		}
 	case *wire.ToRunner_Quit:
-		m.quit(now)
+		m.quitOrStay(now)
 	}
 }
 
@@ -215,7 +216,7 @@ func (m *Machine) ordered(now core.Instant, o wire.RunnerOrder) {
 func (m *Machine) life(now core.Instant, ev Event) {
 	switch ev := ev.(type) {
 	case Came:
-		m.gone, m.met = core.Never, true
+		m.gone, m.met, m.staying = core.Never, true, false
 	case Went:
 		m.gone, m.relaying = now, ev.Relaying
 	case Homeless:
@@ -229,9 +230,13 @@ func (m *Machine) life(now core.Instant, ev Event) {
 	}
 }
 
-// quit ends everything at once.
+// quit ends everything at once, unless a detached attempt runs.
 func (m *Machine) quit(now core.Instant) {
 	if m.quitting != core.Never {
+		return
+	}
+	if slices.ContainsFunc(m.attempts, (*attempt).runsDetached) {
+		m.stay(now)
 		return
 	}
 	m.quitting = now.Add(quitPatience)
@@ -248,8 +253,13 @@ func (m *Machine) exec(now core.Instant, e *wire.RunnerExec) {
 	if known {
 		return
 	}
+	if e.GetStartBy() != 0 && now >= core.Instant(e.StartBy) {
+		m.answer(&wire.FromRunner_Unbegun{Unbegun: uint64(f)})
+		return
+	}
 	a := &attempt{fence: f, exec: e, limit: time.Duration(e.GetLimitNanos()), until: core.Instant(e.GetUntil()), kill: core.Never, limitAt: core.Never, tellAt: core.Never}
 	a.ownGrace, a.signal = time.Duration(e.GetGraceNanos()), syscall.Signal(e.GetSignal())
+	a.detached = e.GetDetached()
 	m.attempts = slices.Insert(m.attempts, at, a)
 	switch {
 	case m.stopping || m.quitting != core.Never:
@@ -270,6 +280,8 @@ func (m *Machine) adopt(now core.Instant, named []*wire.Started) {
 		f := core.Fence(s.GetFence())
 		wanted[f] = true
 		switch a := m.find(f); {
+		case a == nil && s.GetDetached(): // what it has left behind goes on
+			m.answer(&wire.FromRunner_Gone{Gone: uint64(f)})
 		case a == nil:
 			m.put(Reap{s})
 		case a.queued():
@@ -281,17 +293,22 @@ func (m *Machine) adopt(now core.Instant, named []*wire.Started) {
 		}
 	}
 	for _, a := range slices.Clone(m.attempts) {
-		if !wanted[a.fence] {
+		if !wanted[a.fence] && !a.detached {
 			m.disown(now, a.fence)
 		}
 	}
 }
 
-// disown ends an attempt whose end nobody wants to know.
+// disown ends an attempt whose end nobody wants to know. It reports on a detached one instead.
 func (m *Machine) disown(now core.Instant, f core.Fence) {
 	switch a := m.find(f); {
 	case a == nil:
 		m.put(Reap{&wire.Started{Fence: uint64(f)}})
+	case a.detached && a.result != nil:
+		m.tellEnd(a)
+	case a.detached && a.started != nil:
+		m.tell(a)
+	case a.detached:
 	case a.result != nil || m.unqueue(a):
 		a.untold = false
 		m.remove(a)
@@ -330,6 +347,8 @@ func (m *Machine) lookAtDue(now core.Instant) {
 func (m *Machine) leaveAt() core.Instant {
 	linger := m.opt.Linger
 	switch {
+	case m.staying:
+		linger = m.stayFor()
 	case !m.met && m.relaying:
 		linger = max(linger, IdleLinger)
 	case !m.met:
