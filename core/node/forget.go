@@ -66,13 +66,13 @@ func (n *Node) whyNotForget(q Forget) *core.Fault {
 }
 
 // isStillStopping reports whether a member has announced its stop, and has attempts whose end the
-// leader awaits. An attempt that reboots the member stays open until the member is back.
+// leader awaits. An attempt that reboots the member, or is of hb exec, stays open until the member is back.
 func (n *Node) isStillStopping(m *wire.Agreed) bool {
 	if m.State != ledger.Down || m.Reason != ledger.Shutdown {
 		return false
 	}
 	open := n.ledger.OpenOn(core.NodeID(m.Row.Id))
-	return slices.ContainsFunc(open, func(t *wire.Task) bool { return !ledger.Reboots(t) })
+	return slices.ContainsFunc(open, func(t *wire.Task) bool { return !ledger.Reboots(t) && !t.Spec.Exec })
 }
 
 // screenForget is the leader's part. Each of two who ask at the same time, for

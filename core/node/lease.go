@@ -20,10 +20,7 @@ func (n *Node) leaseAsked(from core.NodeID, ask *wire.LeaseAsk) {
 	if !n.leading {
 		return
 	}
-	n.commit.Read(func(res commit.ReadIndex) {
-		if !res.OK || !n.leading || res.Leader != n.self.ID {
-			return
-		}
+	answer := func() {
 		given := &wire.LeaseGiven{Id: ask.Id, Fences: n.work.RenewLeases(from, ask)}
 		given.Locks, given.LockFences = n.locks.RenewLeases(from, ask)
 		if from == n.self.ID {
@@ -31,6 +28,15 @@ func (n *Node) leaseAsked(from core.NodeID, ask *wire.LeaseAsk) {
 			return
 		}
 		n.sendTo(from, &wire.Envelope{Body: &wire.Envelope_LeaseGiven{LeaseGiven: given}})
+	}
+	if n.work.AsksOnlyToStart(ask) {
+		answer()
+		return
+	}
+	n.commit.Read(func(res commit.ReadIndex) {
+		if res.OK && n.leading && res.Leader == n.self.ID {
+			answer()
+		}
 	})
 }
 

@@ -157,6 +157,7 @@ func (c *children) start(e node.StartAttempt) {
 		return
 	}
 	exec := &wire.RunnerExec{Fence: e.Grant.Fence, Until: int64(e.Until), Abreast: e.Abreast, LimitNanos: e.Grant.Spec.GetTimeLimitNanos()}
+	exec.Detached, exec.StartBy = e.Grant.Spec.GetExec(), int64(e.StartBy)
 	exec.Signal = int32(unix.SignalNum("SIG" + e.Grant.Spec.GetSignal()))
 	c.session.send(func(r *runner) {
 		r.grants[exec.Fence] = e.Grant
@@ -214,9 +215,8 @@ func (c *children) nodeGone(forGood bool) {
 		r.session = nil
 		if forGood {
 			r.step(supervise.Order{Body: &wire.ToRunner_Quit{Quit: true}})
-		} else {
-			r.step(supervise.Went{})
 		}
+		r.step(supervise.Went{})
 	})
 }
 

@@ -99,6 +99,10 @@ func (d *drainWaiter) isEmpty() bool {
 // task that is itself waiting for a drain, so two of them cannot block each other.
 func (d *drainWaiter) waitsFor(t *wire.Task) bool {
 	fence := core.Fence(ledger.OpenAttempt(t).Fence)
+	m, _ := d.part.view.Ledger().Member(d.request.Node)
+	if !ledger.DelaysDrain(t, m) {
+		return false
+	}
 	if d.request.Caller == 0 {
 		return true
 	}

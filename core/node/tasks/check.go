@@ -67,6 +67,8 @@ func (p *Part) ifOffered(id uint64, spec *wire.Spec, then func(*wire.Spec)) {
 // checkFeatures returns an error if spec has a field that older members would ignore.
 func (p *Part) checkFeatures(spec *wire.Spec) *core.Fault {
 	switch level := p.view.Ledger().Features(); {
+	case spec.GetExec() && level < core.FeaturesExec:
+		return cluster.Unsupported("hb exec")
 	case spec.GetEscaped() && level < core.FeaturesEscaped:
 		return cluster.Unsupported("how to run words that are not UTF-8")
 	case spec.GetItems() != nil && level < core.FeaturesItems:

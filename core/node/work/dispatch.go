@@ -88,8 +88,21 @@ func (p *Part) HandleRunning(from core.NodeID, instance core.Instance, r *wire.R
 	})
 }
 
+// AsksOnlyToStart reports whether ask is only for permits of hb exec. These need no confirmation that
+// this node leads, because its successor assumes that it has given them.
+func (p *Part) AsksOnlyToStart(ask *wire.LeaseAsk) bool {
+	for _, f := range ask.Fences {
+		t, _ := p.view.Ledger().OpenGrant(core.Fence(f))
+		if !t.GetSpec().GetExec() {
+			return false
+		}
+	}
+	return len(ask.Fences) > 0 && len(ask.Locks)+len(ask.Ready) == 0
+}
+
 // RenewLeases renews those of a member's attempts whose grants are open, and returns their
-// fences. The caller must have confirmed that this node leads after it received ask.
+// fences. Unless AsksOnlyToStart, the caller must have confirmed that this node leads after it
+// received ask.
 func (p *Part) RenewLeases(from core.NodeID, ask *wire.LeaseAsk) (fences []uint64) {
 	for _, f := range ask.Fences {
 		if p.dispatcher.Renew(p.view.Now(), from, core.Fence(f)) {

@@ -210,7 +210,11 @@ func (p *Part) status(s *session) *wire.WorkerStatus {
 	}
 	st.Rejected = cmp.Or(s.rejected, s.refused)
 	if st.Drained {
-		st.Open = uint32(len(state.OpenOn(s.id)))
+		for _, t := range state.OpenOn(s.id) {
+			if ledger.DelaysDrain(t, m) {
+				st.Open++
+			}
+		}
 	}
 	return st
 }

@@ -74,30 +74,36 @@ func (m *Machine) assignReserve(now core.Instant, l *lane) bool {
 		}
 		return false
 	}
+	why := "a slot of the reserve for alarms"
+	if p.spec.Urgent {
+		why = "an extra slot for --urgent"
+	}
+	m.grantReserve(now, l, h, why)
+	return true
+}
+
+// grantReserve assigns the first task of a lane to a host, in addition to the host's slots.
+func (m *Machine) grantReserve(now core.Instant, l *lane, h *host, why string) {
 	w := l.take()
 	delete(m.queue.in, w.ticket())
 	t, _ := m.opt.Ledger().Task(w.id)
-	why := "a slot of the reserve for alarms"
-	if w.spec.Urgent {
-		why = "an extra slot for --urgent"
-	}
-	c := m.plan(now, p, w.id, ledger.NextAttempt(t), h, why)
+	c := m.plan(now, l.place, w.id, ledger.NextAttempt(t), h, why)
 	c.GetAssign().Reserve, m.plans[w.id].reserve, m.plans[w.id].urgent = true, true, w.spec.Urgent
 	h.extra += m.plans[w.id].width
+	m.plans[w.id].exec = w.spec.Exec
 	m.put(Propose{c})
-	return true
 }
 
 // reserveAdmits reports whether a job may take a slot of the host's reserve for alarms, or for urgent tasks.
 func (h *host) reserveAdmits(job *jobShare, urgent bool) bool {
 	var holders []*jobShare
 	for _, g := range h.runs {
-		if g.reserve && g.spec.Urgent == urgent {
+		if g.reserve && !g.spec.Exec && g.spec.Urgent == urgent {
 			holders = append(holders, g.job)
 		}
 	}
 	for _, p := range h.plans {
-		if p.reserve && p.urgent == urgent {
+		if p.reserve && !p.exec && p.urgent == urgent {
 			holders = append(holders, p.job)
 		}
 	}

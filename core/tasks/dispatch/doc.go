@@ -75,6 +75,11 @@
 // A failure hook or an alarm that finds no free slot takes one of a small reserve that each
 // member has in addition (alarms.go), since the jobs that it reports may hold all others.
 //
+// # Tasks for all machines
+//
+// An element whose machine takes no tasks is left out (leave_out.go). The elements of hb exec need no
+// slot, start soon or never, and outlast an outage (exec.go).
+//
 // # Order
 //
 // Tasks of one job with the same placement (--on, --where), about the same needs and the same
@@ -103,7 +108,7 @@
 // # Members that come back
 //
 // A member's tasks go on without its daemon. So one that has said that it is only
-// started again keeps its grants for restartGrace, and one that has crashed keeps
+// started again keeps its grants for restartGrace, and one that has crashed or is out of reach keeps
 // for returnGrace those of tasks that may not run again: until then it can tell
 // how they ended. An attempt that is in its grace period, because its node stops or for
 // any other reason, keeps its grant until it has ended or the grace is over (grace.go).

@@ -37,7 +37,7 @@ type grant struct {
 	started   bool         // its runner has said that it runs, or how it ended
 	excused   core.Instant // when it last had a reason not to have started
 	recalled  bool         // its runner was asked to give it back
-	exempt    bool         // from an earlier eviction: a rolling run needs its member drained
+	exempt    bool         // from an eviction: hb exec, or a rolling run that needs its member drained
 	abandoned bool         // it is being taken back without its runner's word
 	sending   bool         // its results are being handed over, and its slots are free
 	spec      *wire.Spec
@@ -46,6 +46,12 @@ type grant struct {
 	width     int            // how many slots
 	key       estimate.Key
 	series    exclude.Job
+
+	// For hb exec:
+	parent    core.TaskID
+	startBy   core.Instant // see startDeadline
+	permitted bool         // a leader may have let it start
+	reported  core.Instant // when held was last set
 }
 
 // without takes a run out of a list. It is one of the first, mostly: those that begin
@@ -134,10 +140,13 @@ func (m *Machine) follow(now core.Instant, t *wire.Task, open *wire.Attempt) {
 	if g == nil {
 		g = &grant{task: id, fence: core.Fence(open.Fence), node: core.NodeID(open.Node), due: core.Never, given: now, since: now, spec: t.Spec, once: t.Spec.Once, reserve: open.Reserve}
 		m.grants[id] = g
+		if t.Spec.Exec {
+			g.parent, g.startBy, g.permitted = core.TaskID(t.Parent), m.startDeadline(now, t), now == m.led
+		}
 		if h := m.byID[g.node]; h != nil {
 			g.key, g.series = estimate.KeyOf(t.Spec), m.seriesOf(t)
 			m.firstRuns[g.key] = cmp.Or(m.firstRuns[g.key], g)
-			g.exempt = h.row.Evict && t.Spec.Turns != nil
+			g.exempt = h.row.Evict && t.Spec.Turns != nil || t.Spec.Exec
 			g.killed = now == m.led && (t.Status == ledger.Cancelling || h.row.Evict && !g.exempt) // by an earlier leader
 			h.open++
 			g.need = had(open)
@@ -168,12 +177,20 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 		if h != nil {
 			why = h.name + " is " + h.state
 		}
-		m.takeBack(now, g, why, false)
+		unstarted := g.spec.Exec && !g.permitted
+		if !unstarted {
+			why += fate(g, h)
+		}
+		m.takeBack(now, g, why, unstarted)
 		return
 	}
 	kill := g.cancelled || h.row.Evict && !g.exempt
 	if g.held && !kill {
 		m.wakeAt(g, core.Never)
+		return
+	}
+	if !kill && m.startsLast(now, g) {
+		m.wakeAt(g, g.given.Add(ownStartDelay))
 		return
 	}
 	g.sent = now
@@ -184,7 +201,7 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 		if !g.cancelled {
 			why = h.name + " is drained"
 		}
-		kill := &wire.Kill{Task: g.task[:], Fence: uint64(g.fence), Reason: why}
+		kill := &wire.Kill{Task: g.task[:], Fence: uint64(g.fence), Reason: why, Exec: g.spec.Exec}
 		if t, ok := m.opt.Ledger().OpenGrant(g.fence); ok {
 			kill.Instance, kill.Repeatable = ledger.OpenAttempt(t).Instance, t.Spec.Repeatable()
 		}
@@ -196,10 +213,30 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 		return // its end has just been applied, and the news is on its way here
 	}
 	open := ledger.OpenAttempt(t)
+	if g.spec.Exec && !g.permitted && core.Instance(open.Instance) != h.instance {
+		m.takeBack(now, g, "its node restarted", true)
+		return
+	}
 	m.put(Grant{g.node, &wire.Grant{
 		Task: g.task[:], Attempt: open.N, Fence: uint64(g.fence), Spec: specOf(t), Instance: open.Instance, Has: open.Has,
 		AgeNanos: int64(now.Sub(g.given)), Reserve: g.reserve,
 	}})
+}
+
+// fate returns the end of a sentence that says what becomes of the process of a grant that is taken from
+// a machine that is not up. It returns "" if the task simply runs again, or the process is gone.
+func fate(g *grant, h *host) string {
+	switch {
+	case g.spec.Exec:
+		return "; the command may still run there, and hb will not end it"
+	case h == nil || h.state != ledger.Down || h.row.Reason == ledger.Shutdown:
+	case g.spec.GetTurns().GetReboot():
+	case g.once && g.spec.Leased():
+		return "; the end of its lease has ended the command"
+	case g.once:
+		return "; if the command still runs when " + h.name + " is back, hb ends it"
+	}
+	return ""
 }
 
 // specOf is what the runner of an attempt is told to do: an element's process is
@@ -227,7 +264,7 @@ func (m *Machine) takeBack(now core.Instant, g *grant, why string, unstarted boo
 	if now < g.taken {
 		return
 	}
-	if until := max(m.leaseEnd(g), m.returnEnd(g), m.graceEnd(g), m.downAfterEnd(now, g)); now < until && !unstarted {
+	if until := max(m.leaseEnd(g), m.returnEnd(now, g), m.graceEnd(g), m.downAfterEnd(now, g)); now < until && !unstarted {
 		m.wakeAt(g, until)
 		return
 	}
@@ -272,6 +309,7 @@ func (m *Machine) held(now core.Instant, ev Held) {
 			continue
 		}
 		_, g.held = slices.BinarySearch(fences, g.fence)
+		g.reported = now
 		if !g.held && g.taken == 0 {
 			// Sent only just now, it may not have been there yet.
 			m.wakeAt(g, max(now, g.sent.Add(Resend+m.opt.Overload.Slack())))

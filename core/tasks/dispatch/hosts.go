@@ -41,6 +41,9 @@ type host struct {
 	room      *float64  // see Machine.room; nil: not looked at
 	pool      *pool
 	nextStray int // see killStrays
+
+	unfit      bool // it is up, but takes no tasks
+	unfitSince core.Instant
 }
 
 // mostSlots bounds what a member may say of its slots.
@@ -135,6 +138,7 @@ func (m *Machine) memberChanged(now core.Instant, row *wire.Agreed) {
 	if h.state != ledger.Up {
 		h.known, h.gone = false, now
 	}
+	h.noteFitness(now)
 	if h.arrived == now {
 		m.awaitReport(now, h)
 	}
@@ -158,6 +162,7 @@ func (m *Machine) heard(now core.Instant, ev Heard) {
 		return
 	}
 	h.load, h.known = ev.Load, true
+	h.noteFitness(now)
 	h.speed.Report(now, ev.Load)
 	h.begin(now)
 }

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"slices"
 	"time"
 
 	"hb/core"
@@ -30,9 +31,12 @@ const (
 )
 
 // returnEnd is until when the member of a grant may come back to it. What is
-// cancelled needs no answer.
-func (m *Machine) returnEnd(g *grant) core.Instant {
+// cancelled needs no answer, except with hb exec, which only an open grant can end.
+func (m *Machine) returnEnd(now core.Instant, g *grant) core.Instant {
 	h := m.byID[g.node]
+	if g.spec.Exec && h != nil && h.state == ledger.Down {
+		return m.downUntil(now, h, core.ExecOpenFor)
+	}
 	if h == nil || h.state != ledger.Down || g.cancelled {
 		return 0
 	}
@@ -43,7 +47,7 @@ func (m *Machine) returnEnd(g *grant) core.Instant {
 	switch {
 	case h.row.Reason == ledger.Restart:
 		return gone.Add(restartGrace)
-	case g.once && h.row.Reason == ledger.Crash:
+	case g.once && slices.Contains([]string{ledger.Crash, ledger.Unreachable, ledger.Unsteady}, h.row.Reason):
 		return gone.Add(returnGrace)
 	case g.once && h.row.Reason == ledger.Shutdown:
 		return gone.Add(stopGrace)
@@ -56,12 +60,15 @@ func (m *Machine) returnEnd(g *grant) core.Instant {
 // the runner asked. Once the grant is being taken back there is no way back.
 func (m *Machine) Renew(now core.Instant, node core.NodeID, f core.Fence) bool {
 	t, open := m.opt.Ledger().OpenGrant(f)
-	if !m.leading || !open || m.opt.Ledger().OldLeasesMayLast() || core.NodeID(ledger.OpenAttempt(t).Node) != node {
+	if !m.leading || !open || m.opt.Ledger().OldLeasesMayLast() && !t.Spec.Exec || core.NodeID(ledger.OpenAttempt(t).Node) != node {
 		return false
 	}
 	g := m.grants[core.TaskID(t.Id)]
 	if g == nil || g.fence != f || g.taken != 0 || g.abandoned {
 		return false
+	}
+	if g.spec.Exec {
+		return m.permit(now, g)
 	}
 	g.renewed = now
 	return true

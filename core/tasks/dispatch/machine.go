@@ -216,6 +216,7 @@ type plan struct {
 	job     *jobShare
 	reserve bool // it takes a slot of the reserve for alarms
 	urgent  bool // or, with reserve, one for urgent tasks
+	exec    bool // or, with reserve, none at all
 	series  exclude.Job
 	// expected is how many seconds it should take there, infinite if nobody knows.
 	expected float64
@@ -279,6 +280,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	case Impaired:
 		if h := m.byID[ev.Node]; h != nil {
 			h.impaired, h.lost = ev.Why, h.suspected || ev.Why != ""
+			h.noteFitness(now)
 		}
 	case Held:
 		m.held(now, ev)
@@ -293,8 +295,11 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	m.checkStarts(now)
 	m.advanceReturns(now)
 	m.wake(now)
+	m.fillExec(now)
 	m.fill(now)
 	m.fillReserve(now)
+	m.leaveOutUnfit(now)
+	m.endStalledExecs(now)
 	return m.effects
 }
 

@@ -176,7 +176,7 @@ func (m *Machine) downAfterEnd(now core.Instant, g *grant) core.Instant {
 		return 0
 	}
 	mayRun := g.started || g.once || g.given <= m.led // an earlier leader may have heard of its start
-	if !mayRun || g.cancelled || h.row.Evict || g.spec.Leased() {
+	if !mayRun || g.cancelled || h.row.Evict || g.spec.Leased() || g.spec.Exec {
 		return 0
 	}
 	patience := ledger.Workers{Of: m.opt.Ledger()}.DownAfter(h.id)

@@ -53,6 +53,10 @@ func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
 	if m.opt.Finishing(g.fence) {
 		m.started(h, g)
 	}
+	if g.spec.Exec {
+		m.checkExecStart(now, h, g)
+		return
+	}
 	// Files take as long as they take, and a slot may never come free.
 	due := g.begun && !(g.held && fetches(g.spec))
 	if g.started || !due && h.impaired == "" && h.slots() > 0 {
@@ -106,7 +110,7 @@ func (m *Machine) started(h *host, g *grant) {
 	if t, open := m.opt.Ledger().OpenGrant(g.fence); open && g.runs {
 		m.blameStarts(g, t)
 	}
-	if h.missed {
+	if h.missed && !g.spec.Exec { // that starts even where other tasks cannot
 		h.missed = false
 		m.put(Start{Node: h.id, OK: true})
 	}
@@ -123,6 +127,9 @@ func (m *Machine) missed(h *host) {
 func (m *Machine) countRefusal(h *host, g *grant) {
 	if !g.begun || g.recalled || g.cancelled || g.taken != 0 || h.row.Drained || h.state != ledger.Up || fetches(g.spec) {
 		return
+	}
+	if g.spec.Exec {
+		return // it was granted whatever the state of the member
 	}
 	if ledger.Unfit(g.spec, h.row.Offer) != "" {
 		return // it has said why, such as that it lacks the submitter's account

@@ -112,7 +112,7 @@ func (m *Machine) granted(now core.Instant, g *wire.Grant, uptime time.Duration)
 		return
 	}
 	if predates(g, uptime) {
-		m.giveUp(f, task, g.Attempt)
+		m.giveUp(f, task, g.Attempt, g.Spec.Exec)
 		return
 	}
 	if m.hasNewer(task, g.Attempt) {
@@ -124,10 +124,10 @@ func (m *Machine) granted(now core.Instant, g *wire.Grant, uptime time.Duration)
 		a.boot = m.opt.Boot
 	}
 	a.handsOver = m.opt.HandsOver || g.Spec.Replicate
-	a.early = a.spec.Repeatable() && !a.reboots() && g.Instance != 0 && m.opt.Instance != 0
+	a.early = (a.spec.Repeatable() || a.isExec()) && !a.reboots() && g.Instance != 0 && m.opt.Instance != 0
 	m.insert(a)
 	m.fetch(a)
-	if a.spec.Leased() {
+	if a.needsLease() {
 		m.leases.Due = now
 	}
 	m.changed()
@@ -185,7 +185,7 @@ func (m *Machine) intendWaiting(now core.Instant) {
 		case free > 0 || a.revocable() || a.reserve:
 			free -= a.slots()
 			m.move(a, intending)
-			if !a.early || m.diskStuck(now) {
+			if !a.early || m.diskStuck(now) && !a.isExec() {
 				a.seq = m.note(a)
 			}
 		}
@@ -228,6 +228,9 @@ func (c census) occupied() int { return c[handed] + c[starting] + c[running] + c
 func (m *Machine) start(a *attempt, to phase) {
 	m.move(a, to)
 	s := Start{Grant: a.grant(a.spec), Until: a.lease, Env: m.hideGPUs(a)}
+	if a.isExec() {
+		s.Until, s.StartBy = 0, a.startBy()
+	}
 	if to == handed {
 		s.Abreast = uint32(m.opt.Slots)
 	}
@@ -241,7 +244,7 @@ func (a *attempt) grant(spec *wire.Spec) *wire.Grant {
 // intent is the record of an attempt that is about to start. Of the spec it
 // keeps what an adopted process needs: nothing is started from it.
 func intent(a *attempt) *wire.Record {
-	spec := &wire.Spec{Name: a.spec.GetName(), Exclusive: a.spec.GetExclusive(), AtMost: a.spec.GetAtMost()}
+	spec := &wire.Spec{Name: a.spec.GetName(), Exclusive: a.spec.GetExclusive(), AtMost: a.spec.GetAtMost(), Exec: a.isExec()}
 	if brings(a.spec) {
 		spec.Files = &wire.Blob{}
 	}
@@ -343,6 +346,9 @@ func (m *Machine) ended(now core.Instant, d *wire.Done) {
 	r := d.Result
 	if r == nil {
 		r = &wire.Result{Exit: int32(core.CodeTaskLost), Error: "the driver gave no result"}
+	}
+	if !a.handsOver {
+		r.NotCopied = "" // the runner process does not know whether copies are wanted
 	}
 	switch {
 	case m.awaitsReboot(now, a, r):

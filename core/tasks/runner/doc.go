@@ -108,6 +108,10 @@
 // because this machine may be paused or gone by then. It is then reported as
 // lost. See core/tasks/dispatch for the leader's side.
 //
+// # hb exec
+//
+// Its attempts wait for no disk, and outlast a stop of the node (exec.go).
+//
 // # Output
 //
 // Output is spooled by the driver under the fence. The driver deletes it when its task expires

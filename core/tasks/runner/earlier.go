@@ -21,8 +21,8 @@ func (m *Machine) grantedBefore(now core.Instant, f core.Fence, task core.TaskID
 	switch {
 	case core.Instance(g.Instance) > m.opt.Instance:
 		// Not for this run: the one that it is for will hear of it again.
-	case m.mayHaveRun(g.Instance, g.Spec.Repeatable()):
-		m.giveUp(f, task, g.Attempt)
+	case m.mayHaveRun(g.Instance, g.Spec.Repeatable() || g.Spec.Exec):
+		m.giveUp(f, task, g.Attempt, g.Spec.Exec)
 	default:
 		m.past.add(f, task, g.Attempt)
 		m.refuse(task, f, "it was granted to an earlier run of this member")
@@ -32,14 +32,17 @@ func (m *Machine) grantedBefore(now core.Instant, f core.Fence, task core.TaskID
 // mayHaveRun reports whether an attempt that was granted to an earlier run of this node, and
 // that the journal does not know, may have begun all the same: early, or before the journal
 // was damaged.
-func (m *Machine) mayHaveRun(granted uint32, repeatable bool) bool {
-	return core.Instance(granted) < m.opt.Doubtful || repeatable && granted != 0 && core.Instance(granted) < m.opt.Instance
+func (m *Machine) mayHaveRun(granted uint32, early bool) bool {
+	return core.Instance(granted) < m.opt.Doubtful || early && granted != 0 && core.Instance(granted) < m.opt.Instance
 }
 
 // giveUp ends an attempt that may run without the journal's knowledge, and reports it as
-// lost: its process is found by its fence.
-func (m *Machine) giveUp(f core.Fence, task core.TaskID, n uint32) {
+// lost: its process is found by its fence. One of hb exec is adopted instead, if the runner process has it.
+func (m *Machine) giveUp(f core.Fence, task core.TaskID, n uint32, exec bool) {
 	a := &attempt{fence: f, task: task, n: n, phase: adopting, process: &wire.Started{Fence: uint64(f)}}
+	if exec {
+		a.spec, a.reserve, a.handsOver = &wire.Spec{Exec: true, Once: true}, true, m.opt.HandsOver
+	}
 	m.insert(a)
 	m.note(a)
 	m.order(&wire.ToRunner_Disown{Disown: uint64(f)})

@@ -31,5 +31,8 @@ func (m *Machine) fetched(now core.Instant, ev Fetched) {
 	default:
 		a.fetching = false
 		m.changed()
+		if a.isExec() {
+			m.leases.Due = now
+		}
 	}
 }

@@ -27,8 +27,8 @@ func (m *Machine) killed(now core.Instant, k *wire.Kill) {
 		return
 	}
 	task := core.TaskID(k.Task)
-	if m.mayHaveRun(k.Instance, k.Repeatable) && !m.past.done(f) {
-		m.giveUp(f, task, 1)
+	if m.mayHaveRun(k.Instance, k.Repeatable || k.Exec) && !m.past.done(f) {
+		m.giveUp(f, task, 1, k.Exec)
 		return
 	}
 	m.past.add(f, task, 0)
@@ -40,7 +40,7 @@ func (m *Machine) killed(now core.Instant, k *wire.Kill) {
 func (m *Machine) parting() {
 	m.noteBegun()
 	for _, a := range slices.Clone(m.live) {
-		if a.revocable() && a.cause == byItself {
+		if (a.revocable() || a.isExec() && a.phase == waiting) && a.cause == byItself {
 			m.giveBack(a, "its member is started again")
 		}
 	}
@@ -71,6 +71,7 @@ func (m *Machine) kill(now core.Instant, a *attempt, why cause) {
 		a.stopBy = now.Add(StopAfter)
 	}
 	switch {
+	case a.outlasts(why):
 	case a.phase == sending:
 		m.limitSending(now, a)
 	case a.phase == waiting, a.revocable() && a.cause == byItself:

@@ -5,14 +5,17 @@ import (
 	"hb/core/wire"
 )
 
-// needsLease says whether an attempt has use for a lease.
+// needsLease says whether an attempt has use for a lease, or for the permit of hb exec.
 func (a *attempt) needsLease() bool {
+	if a.isExec() {
+		return a.phase <= intending && !a.fetching
+	}
 	return a.spec.Leased() && (a.phase == waiting || a.phase == intending || a.phase == starting || a.phase == running)
 }
 
 // mayBegin says whether an attempt has what it needs to be started.
 func (a *attempt) mayBegin(now core.Instant) bool {
-	return !a.fetching && (!a.spec.Leased() || now.Add(core.LeaseLeast) <= a.lease)
+	return !a.fetching && !a.lacksPermit(now) && (!a.spec.Leased() || now.Add(core.LeaseLeast) <= a.lease)
 }
 
 // askLease asks for a lease for every attempt that needs one, when it is time.

@@ -1,7 +1,10 @@
 package runner
 
 import (
+	"slices"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"hb/core"
 	"hb/core/machinekit/overload"
@@ -169,6 +172,8 @@ type (
 		Grant *wire.Grant
 		// Until is when the attempt's lease ends, or 0 if it needs none.
 		Until core.Instant
+		// StartBy, unless it is 0, is the last moment at which the attempt may start.
+		StartBy core.Instant
 		// Abreast, unless it is 0, lets the attempt wait in the runner process until fewer run.
 		Abreast uint32
 		// Env replaces variables of the task.
@@ -267,6 +272,9 @@ type Machine struct {
 	ends     []*attempt
 	endsDue  core.Instant
 
+	leaveExecsAt core.Instant // see leaveExecs
+	leftExecs    bool
+
 	leases      core.LeaseQuestions
 	heldSent    core.Instant
 	heldDue     core.Instant
@@ -278,6 +286,7 @@ type Machine struct {
 func New(opt Options, journal []*wire.Record) *Machine {
 	opt.Slots = max(1, opt.Slots)
 	m := &Machine{opt: opt, past: newPast(), tasks: map[core.TaskID]int{}, leases: core.NewLeaseQuestions(), heldSent: longAgo, heldDue: core.Never, laterDue: core.Never, endsDue: core.Never}
+	m.leaveExecsAt = core.Never
 	for _, r := range journal {
 		m.recall(r)
 	}
@@ -337,6 +346,9 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	case Stopping:
 		m.stopping(now)
 		m.stops = true
+		if slices.ContainsFunc(m.live, (*attempt).isExec) {
+			m.leaveExecsAt = now.Add(execStopWait)
+		}
 		m.sayFarewell()
 	case Ignored:
 		m.sayFarewell()
@@ -356,6 +368,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		m.opt.Slots, m.opt.Has = max(1, ev.Slots), ev.Has
 	}
 	m.lookAtDue(now)
+	m.leaveExecs(now)
 	m.intendWaiting(now)
 	m.startReady(now)
 	m.writeEnds(now)
@@ -419,7 +432,9 @@ func (m *Machine) adopt() {
 	var left []*wire.Started
 	for _, a := range m.live {
 		if a.phase == adopting {
-			left = append(left, a.process)
+			process := proto.CloneOf(a.process)
+			process.Detached = a.isExec()
+			left = append(left, process)
 		}
 	}
 	m.order(&wire.ToRunner_Adopt{Adopt: &wire.RunnerAdopt{Attempts: left}})
@@ -442,7 +457,7 @@ func (m *Machine) Next() core.Instant {
 	}
 	next := core.Earlier(m.heldAt(), m.leases.Due)
 	next = core.Earlier(next, core.Earlier(m.laterDue, m.endsDue))
-	return core.Earlier(next, m.reportsDue)
+	return min(next, m.reportsDue, m.leaveExecsAt)
 }
 
 func (m *Machine) put(e Effect) { m.effects = append(m.effects, e) }

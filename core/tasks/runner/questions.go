@@ -44,6 +44,9 @@ func (m *Machine) Fences() []core.Fence {
 // with the machine.
 func (m *Machine) Busy() bool {
 	return slices.ContainsFunc(m.live, func(a *attempt) bool {
+		if m.leftExecs && a.outlasts(byStop) {
+			return false
+		}
 		return a.phase != reporting && (a.phase != running || a.again == 0) || m.awaitsAck(a)
 	})
 }

@@ -26,6 +26,15 @@ func (m *Machine) writeEnds(now core.Instant) {
 		return
 	}
 	for _, a := range m.ends {
+		if a.isExec() { // its disk may be full
+			m.report(now, a)
+			m.move(a, reporting)
+			m.changed()
+			if a.noted {
+				m.keepEnd(a)
+			}
+			continue
+		}
 		good := a.result.Good()
 		if good {
 			m.report(now, a)
