@@ -30,6 +30,8 @@ func (e *Executor) StartAttempt(start node.StartAttempt) {
 	}
 	if spec := start.Grant.Spec; spec.GetUser() != "" {
 		e.env.Log(false, fmt.Sprintf("task %v (%q) of the administrator %s starts with --user %s", core.TaskID(start.Grant.Task), spec.Name, spec.By, spec.User))
+	} else if spec.GetExec() {
+		e.env.Log(false, fmt.Sprintf("task %v (%q) of the administrator %s starts with hb exec", core.TaskID(start.Grant.Task), spec.Name, spec.By))
 	}
 	e.live.set(core.Fence(exec.Fence), 0)
 	e.session.send(&wire.ToRunner_Exec{Exec: exec})
@@ -39,7 +41,7 @@ func (e *Executor) StartAttempt(start node.StartAttempt) {
 // variables, files and limits. If the attempt cannot start here, it tells the node so and returns nil.
 func (e *Executor) buildExec(start node.StartAttempt) *wire.RunnerExec {
 	grant, fence := start.Grant, start.Grant.Fence
-	if e.fitness.losesOutput() {
+	if e.fitness.losesOutput() && !grant.Spec.GetExec() {
 		e.fitness.checkNow()
 		e.giveBack(fence, policy.Account{Err: syscall.ENOSPC})
 		return nil
@@ -55,6 +57,7 @@ func (e *Executor) buildExec(start node.StartAttempt) *wire.RunnerExec {
 	exec := &wire.RunnerExec{
 		Fence:      fence,
 		Until:      int64(start.Until),
+		StartBy:    int64(start.StartBy),
 		Abreast:    start.Abreast,
 		LimitNanos: spec.GetTimeLimitNanos(),
 		NoTruncate: spec.GetNoTruncate(),

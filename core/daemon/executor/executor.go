@@ -182,7 +182,7 @@ func (e *Executor) drop(f core.Fence, spent time.Duration) {
 }
 
 // Stop disconnects from the runner after the loop has ended. If final is set, the runner and its
-// tasks end too, because no node would report their results.
+// tasks end too, because no node would report their results. Commands of hb exec go on.
 func (e *Executor) Stop(final bool) {
 	if e.noop != nil {
 		e.noop.answers.Close()

@@ -146,6 +146,8 @@ func (e *Executor) receive(s *session, l *runnerd.Link) {
 		case *wire.FromRunner_Note:
 			e.env.Log(b.Note.GetWarn(), b.Note.GetText())
 			continue
+		case *wire.FromRunner_Stays:
+			return
 		case *wire.FromRunner_Output:
 			s.answered(b.Output.Ticket)
 		}
@@ -161,7 +163,7 @@ func (e *Executor) disconnectOnStop(l *runnerd.Link, disconnected <-chan struct{
 		if final {
 			l.Send(&wire.ToRunner{Body: &wire.ToRunner_Quit{Quit: true}})
 			select {
-			case <-disconnected: // the runner has exited
+			case <-disconnected: // the runner has exited, or stays for hb exec
 				return
 			case <-time.After(quitTimeout): // stuck in the kernel; the next start will see to it
 			}

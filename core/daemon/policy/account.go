@@ -24,6 +24,8 @@ type Account struct {
 	Err  error            // why nothing can run as this user; the text follows a member's name
 	// Pending is set while the user is being looked up. It waits for the result.
 	Pending func() Account
+
+	session *session // only for hb exec
 }
 
 // ownAccount is the user of this process.

@@ -18,7 +18,7 @@ const chosenTTL = time.Second
 // checks the same.
 func checkUser(spec *wire.Spec) error {
 	if !ledger.ByAdmin(spec) {
-		return errors.New("only administrators may use --user")
+		return errors.New("only administrators may use --user or hb exec")
 	}
 	return ledger.CheckUser(spec)
 }

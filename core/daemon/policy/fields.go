@@ -67,6 +67,8 @@ func ruleFor(field protoreflect.Name) fieldRule {
 		return fieldRule{accept: rebootKind}
 	case "user":
 		return fieldRule{accept: commandKind | checkKind}
+	case "exec":
+		return fieldRule{accept: commandKind}
 	case "by", "admin", "groups", "owners_only":
 		return fieldRule{accept: allKinds}
 	case "closed":

@@ -55,6 +55,7 @@ type Policy struct {
 
 	maxGrace time.Duration // of commands
 	chosen   *chosenUsers
+	logins   *chosenUsers // for hb exec
 	boot     uint64
 	kernel   string
 	socket   string // for HB_SOCKET; may be empty
@@ -79,7 +80,7 @@ func New(o *Options, log func(bool, string)) Policy {
 		allowExec: o.Config.Node.AllowExec || o.Dev, copyDirs: o.Config.Copy.Into, byName: map[string]*definition{}, has: o.Has,
 		once: o.Config.Node.RunOnce, reboot: o.Config.Node.Reboot, setuid: o.Config.Node.AllowSetuid,
 		owner: linux.UserName(os.Geteuid()), ownersOnly: o.Config.Socket.OwnersOnly, maxGrace: o.Config.Node.MaxGrace,
-		chosen: newChosenUsers(), boot: o.Boot, kernel: o.Kernel,
+		chosen: newChosenUsers(), logins: newLogins(), boot: o.Boot, kernel: o.Kernel,
 	}
 	if o.Config.Output.Keep != ledger.DefaultKeep {
 		d.keep = o.Config.Output.Keep
@@ -131,7 +132,7 @@ func (p *Policy) Refreshed() Policy {
 // Apply fills in the command, user and limits of e for a spec, or returns why the spec may not run
 // here.
 func (p *Policy) Apply(e *wire.RunnerExec, spec *wire.Spec) (Account, error) {
-	if spec.GetUser() != "" {
+	if spec.GetUser() != "" || spec.GetExec() {
 		err := checkUser(spec)
 		if err != nil {
 			return Account{}, err
@@ -153,6 +154,8 @@ func (p *Policy) Apply(e *wire.RunnerExec, spec *wire.Spec) (Account, error) {
 		}
 		as := p.defaultAccount
 		switch {
+		case spec.Exec:
+			as = p.applyLogin(e, spec)
 		case spec.User != "":
 			as = p.chosen.account(spec.User)
 		case p.submitters != nil:

@@ -1,0 +1,114 @@
+package policy
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"os/user"
+	"slices"
+	"strconv"
+
+	"golang.org/x/sys/unix"
+
+	"hb/core/daemon/policy/login"
+	"hb/core/linux"
+	"hb/core/wire"
+)
+
+// A session is what a command of hb exec gets besides its user and its variables.
+type session struct {
+	name    string // of the user
+	home    string
+	rlimits []*wire.RunnerRlimit
+}
+
+func newLogins() *chosenUsers {
+	logins := newChosenUsers()
+	logins.lookUp = lookUpLogin
+	return logins
+}
+
+// applyLogin returns the account for a command of hb exec, and sets e to run it as after a login.
+func (p *Policy) applyLogin(e *wire.RunnerExec, spec *wire.Spec) Account {
+	name := spec.User
+	asCaller := name == "" && os.Geteuid() == 0
+	if asCaller {
+		name = spec.By
+	}
+	as := p.logins.account(name)
+	if as.Err != nil {
+		return as
+	}
+	if asCaller && as.session.name != spec.By { // a caller without a name has a number, which may be another user's here
+		return Account{Err: fmt.Errorf("has no user with the name %q: --user names another", spec.By)}
+	}
+	e.KeepChildren, e.AllowSetuid, e.Detached = true, true, true
+	e.Home, e.Rlimits = as.session.home, as.session.rlimits
+	if p.socket != "" {
+		as.Env = slices.Concat(as.Env, []string{"HB_SOCKET=" + p.socket})
+	}
+	return as
+}
+
+// lookUpLogin is lookUpAccount with a session. The empty name stands for the user of this process.
+func lookUpLogin(name string) Account {
+	own := strconv.Itoa(os.Geteuid())
+	u, err := linux.FindUser(cmp.Or(name, own))
+	if err != nil && name != "" {
+		return Account{Err: fmt.Errorf("cannot find the user %s: --user names another", name)}
+	}
+	if err != nil { // as in a container
+		u = &user.User{Username: own, Uid: own, HomeDir: "/"}
+	}
+	var as Account
+	if name != "" {
+		as = lookUpAccount(name)
+	}
+	if as.Err != nil {
+		return as
+	}
+	as.Env = append(login.Environment(os.DirFS("/"), u), variablesOf(u)...)
+	as.session = &session{name: u.Username, home: cmp.Or(u.HomeDir, "/")}
+	if os.Geteuid() == 0 {
+		as.session.rlimits = changedLimits(login.Limits(os.DirFS("/"), limitsUser(u.Username, as.User)))
+	}
+	return as
+}
+
+// limitsUser describes a user for limits.conf. Ids is nil for root.
+func limitsUser(name string, ids *wire.RunnerUser) login.User {
+	known := map[string]bool{} // a lookup may take seconds, and many lines name the same group
+	inGroup := func(word string) bool {
+		if _, asked := known[word]; !asked {
+			group, err := linux.FindGroup(word)
+			known[word] = err == nil && slices.ContainsFunc(ids.GetGroups(), func(id uint32) bool { return fmt.Sprint(id) == group.Gid })
+		}
+		return known[word]
+	}
+	return login.User{Name: name, UID: uint64(ids.GetUid()), GID: uint64(ids.GetGid()), InGroup: inGroup}
+}
+
+// usualOpenFiles is the soft limit on open files that a login has by default. That of this process says
+// nothing, because Go raises it.
+const usualOpenFiles = 1024
+
+// changedLimits completes limits with those of this process, and omits the ones that a task inherits anyway.
+func changedLimits(limits []login.Limit) (changed []*wire.RunnerRlimit) {
+	for _, l := range limits {
+		var own unix.Rlimit
+		err := unix.Getrlimit(l.Resource, &own)
+		if err != nil {
+			continue // this kernel lacks the resource
+		}
+		isFiles := l.Resource == unix.RLIMIT_NOFILE
+		if isFiles {
+			own.Cur = usualOpenFiles
+		}
+		hard := *cmp.Or(l.Hard, &own.Max)
+		soft := min(hard, *cmp.Or(l.Soft, &own.Cur))
+		if isFiles || soft != own.Cur || hard != own.Max {
+			changed = append(changed, &wire.RunnerRlimit{Resource: int32(l.Resource), Soft: soft, Hard: hard})
+		}
+	}
+	return changed
+}
