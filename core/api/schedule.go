@@ -73,6 +73,10 @@ type Schedule struct {
 	// SkippedSince is how often it was skipped since it submitted its last task. Clusters
 	// with members older than hb 0.3 do not count this.
 	SkippedSince uint64 `json:"skipped_since"`
+	// BusyOn names the machines that its last run has skipped, while BusyRun, the oldest run that was
+	// still open then, has not ended.
+	BusyOn  string `json:"busy_on,omitempty"`
+	BusyRun string `json:"busy_run,omitempty"`
 	// Jitter is as in NewSchedule.
 	Jitter float64 `json:"jitter,omitempty"`
 }

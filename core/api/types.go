@@ -213,6 +213,9 @@ type Spec struct {
 	User string `json:"user,omitempty"`
 	// RetryDelay is the time between a failure and the next attempt; 0: a few seconds.
 	RetryDelay float64 `json:"retry_delay_seconds,omitempty"`
+	// Exec runs the command by the rules of hb exec: at once or never, as the caller's user unless User is
+	// set, and through outages. It needs All and hb 0.8, is for administrators, and not for schedules.
+	Exec bool `json:"exec,omitempty"`
 }
 
 // EnvironmentHeader begins the blob of Spec.Environment. It tells each machine with a copy to
@@ -394,6 +397,7 @@ type Task struct {
 	Umask       uint32  `json:"umask,omitempty"`
 	Grace       float64 `json:"grace_seconds,omitempty"`
 	Urgent      bool    `json:"urgent,omitempty"`
+	Exec        bool    `json:"exec,omitempty"`
 	Signal      string  `json:"signal,omitempty"`
 	Environment *Blob   `json:"environment,omitempty"`
 	// AskedGrace and AskedTimeLimit are what the submitter asked for, if a member has shortened it.

@@ -3,12 +3,14 @@ package client
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"iter"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"hb/core"
 	"hb/core/api"
 )
 
@@ -126,6 +128,8 @@ type TaskEvent struct {
 	Incomplete bool
 	// Salvaged says with OutputLost that the events before it had the tails of the record.
 	Salvaged bool
+	// Cause classifies the Reason of a task that waits in the queue. Otherwise it is empty.
+	Cause core.Cause
 }
 
 // FollowOptions change what FollowWith reports.
@@ -144,6 +148,9 @@ type FollowOptions struct {
 	LastAttempt bool
 	// KeepOrder reports lines in their order, instead of the order in which they end.
 	KeepOrder bool
+	// GiveUpAfter, unless it is 0, ends the wait for an element whose machine has been silent for so
+	// long. See ErrSilent.
+	GiveUpAfter time.Duration
 }
 
 // Follow reports what the task prints and how it ends, from its beginning. It continues over
@@ -238,7 +245,9 @@ func (s *taskStream) readElements(ctx context.Context) (*api.Task, error) {
 	if err := s.emit(ctx, TaskEvent{Kind: Started, Task: task}); err != nil {
 		return nil, err
 	}
-	if !s.NoOutput {
+	whole, each, stop := s.watchSilence(ctx, task)
+	defer stop()
+	if !s.NoOutput || s.GiveUpAfter > 0 {
 		errs := make([]error, len(task.Elements))
 		slots := make(chan struct{}, elementsAtOnce)
 		var all sync.WaitGroup
@@ -246,10 +255,7 @@ func (s *taskStream) readElements(ctx context.Context) (*api.Task, error) {
 			slots <- struct{}{}
 			all.Go(func() {
 				defer func() { <-slots }()
-				record, whole, err := (&outputReader{taskStream: s, element: e.N}).run(ctx)
-				if errs[i] = err; err == nil {
-					errs[i] = s.emit(ctx, TaskEvent{Kind: ElementEnded, Element: e.N, Task: record, Incomplete: !whole})
-				}
+				errs[i] = orSilent(each[i], s.readElement(each[i], e.N))
 			})
 		}
 		all.Wait()
@@ -258,7 +264,21 @@ func (s *taskStream) readElements(ctx context.Context) (*api.Task, error) {
 	if err != nil || s.NoWait {
 		return task, err
 	}
-	return s.Wait(ctx)
+	task, err = s.Wait(whole)
+	return task, orSilent(whole, err)
+}
+
+// readElement emits the events of one element.
+func (s *taskStream) readElement(ctx context.Context, n uint32) error {
+	if s.NoOutput {
+		_, err := s.client.WaitTaken(ctx, fmt.Sprintf("%s.%d", s.ID, n))
+		return err
+	}
+	record, whole, err := (&outputReader{taskStream: s, element: n}).run(ctx)
+	if err != nil {
+		return err
+	}
+	return s.emit(ctx, TaskEvent{Kind: ElementEnded, Element: n, Task: record, Incomplete: !whole})
 }
 
 // awaitStart returns the task's record once it is no longer held, and so has its elements.

@@ -35,13 +35,19 @@ func (j *Job) readScript() error {
 	s, name := &j.Spec, filepath.Base(j.Script)
 	s.Name = cmp.Or(s.Name, name)
 	bare := lacksTools(s.Env)
-	private := s.User != "" // every user of a machine can see a command line
+	// Every user of a machine can see a command line. No machine that knows hb exec runs the launcher,
+	// and a file would not reach one whose disk is full.
+	private := s.User != "" && !s.Exec
+	bare = bare && !s.Exec
 	if whole && !bare && !private && len(text) <= maxInlineScript && (j.Lines == nil || !items.Marked(string(text))) {
 		s.Argv = []string{"/bin/sh", "-c", inlineLauncher, name, string(text)}
 	} else {
 		dir := "."
 		if !j.OwnDirectory && len(j.Send) == 0 && j.LineFiles == nil {
 			dir = cmp.Or(s.Cwd, "/") // where a short script would run
+			if s.Exec {
+				dir = cmp.Or(s.Cwd, "~")
+			}
 		}
 		s.Cwd, s.Argv = "", []string{"/bin/sh", "-c", fileLauncher, name, scriptName, dir}
 		if bare {

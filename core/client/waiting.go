@@ -13,7 +13,7 @@ import (
 
 // whyWaiting returns why a task does not run yet, or why the node cannot say. It returns "" if
 // the task runs. The key identifies the reason, ignoring any time that it mentions.
-func whyWaiting(ctx context.Context, c *Client, id string) (reason, key string) {
+func whyWaiting(ctx context.Context, c *Client, id string) (reason, key string, cause core.Cause) {
 	asked, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	task, err := c.Task(asked, id)
@@ -28,11 +28,11 @@ func whyWaiting(ctx context.Context, c *Client, id string) (reason, key string) 
 		reason = err.Error()
 	case err != nil || task == nil:
 	case WaitingCause(task) == core.CauseBackoff:
-		return *task.Waiting, string(core.CauseBackoff) + *cmp.Or(task.Reason, new(""))
+		return *task.Waiting, string(core.CauseBackoff) + *cmp.Or(task.Reason, new("")), core.CauseBackoff
 	default:
-		reason = *task.Waiting
+		reason, cause = *task.Waiting, WaitingCause(task)
 	}
-	return reason, reason
+	return reason, reason, cause
 }
 
 // WaitingElement returns the element whose Waiting field explains why a task makes no progress.
@@ -77,8 +77,8 @@ func (s *taskStream) explainWaiting(ctx context.Context) {
 	}
 	seen := map[string]bool{}
 	for pause := firstPoll; sleep(ctx, pause); pause = min(2*pause, maxPoll) {
-		reason, key := whyWaiting(ctx, s.client, id)
-		if key != "" && !seen[key] && s.emit(ctx, TaskEvent{Kind: Waiting, Reason: reason}) != nil {
+		reason, key, cause := whyWaiting(ctx, s.client, id)
+		if key != "" && !seen[key] && s.emit(ctx, TaskEvent{Kind: Waiting, Reason: reason, Cause: cause}) != nil {
 			return
 		}
 		seen[key] = true

@@ -56,7 +56,7 @@ func (s server) onlyFailed(ctx context.Context, t *wire.Task, want api.RetryBody
 			spec.Among = append(spec.Among, e.Target)
 		}
 		for _, m := range t.Missing {
-			if want.Failed {
+			if want.Failed && m.Why != ledger.StillBusy {
 				spec.Among = append(spec.Among, m.Node)
 			}
 		}
@@ -94,6 +94,9 @@ func mayRun(t *wire.Task) bool {
 		return false
 	}
 	n := len(t.Attempts)
+	if t.Spec.GetExec() || ledger.ReasonCause(t) == core.CauseSkipped {
+		return t.Status == ledger.Unknown // other attempts without a result never started
+	}
 	return t.Status == ledger.Unknown || t.Spec.GetOnce() && n > 0 && t.Attempts[n-1].Outcome == ledger.Requeued
 }
 

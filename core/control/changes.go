@@ -151,7 +151,7 @@ func changedOptions(a, b *wire.Spec) []string {
 			return &wire.Spec{Retries: s.Retries, RetryDelayNanos: s.RetryDelayNanos, Once: s.Once}
 		}},
 		{"keys", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Exclusive: s.Exclusive, AtMost: s.AtMost} }},
-		{"priority", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Priority: s.Priority, Urgent: s.Urgent} }},
+		{"priority", func(s *wire.Spec) *wire.Spec { return &wire.Spec{Priority: s.Priority, Urgent: s.Urgent, Exec: s.Exec} }},
 		{"elements", func(s *wire.Spec) *wire.Spec {
 			return &wire.Spec{Array: s.Array, Parallel: s.Parallel, MaxFailures: s.MaxFailures, SkipDown: s.SkipDown}
 		}},

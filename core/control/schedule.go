@@ -82,6 +82,9 @@ func scheduleOf(want *NewSchedule) (*wire.Schedule, error) {
 	if want.Spec.Urgent || want.Spec.Here {
 		return nil, core.Faultf(core.CodeUsage, "schedule %s: urgent and here are not for schedules", want.Name)
 	}
+	if want.Spec.Exec {
+		return nil, core.Faultf(core.CodeUsage, "schedule %s: exec is not for schedules", want.Name)
+	}
 	if want.Spec.Environment != nil {
 		return nil, core.Faultf(core.CodeUsage, "schedule %s: environment is not for schedules", want.Name)
 	}
@@ -313,6 +316,9 @@ func showState(out *api.Schedule, sc *wire.Schedule, now time.Time) {
 	}
 	at, watched := ledger.OverdueAt(sc)
 	out.Succeeded, out.Failing, out.SkippedSince = wallTime(lastSuccess(sc)), isFailing(sc), sc.SkippedSince
+	if sc.BusyOn != "" {
+		out.BusyOn, out.BusyRun = sc.BusyOn, taskID(sc.BusyRun)
+	}
 	out.OverdueAfter = known(time.Duration(sc.OverdueAfterNanos).Seconds(), sc.OverdueAfterNanos != 0)
 	out.Overdue = sc.Overdue || watched && at <= now.UnixNano()
 }

@@ -17,6 +17,9 @@ import (
 // its submitter.
 func (s server) sign(ctx context.Context, spec *wire.Spec) error {
 	c := callerOf(ctx)
+	if spec.Exec && c.Right < Admin {
+		return core.Faultf(core.CodeDenied, "%s may not use hb exec: only administrators may", c.title()).WithHint("hb run --all runs a command on all members as an ordinary task")
+	}
 	if spec.Urgent && c.Right < Admin {
 		return core.Faultf(core.CodeDenied, "%s may not use --urgent: only administrators may", c.title()).WithHint("--priority high takes one of the next free slots")
 	}

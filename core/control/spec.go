@@ -22,7 +22,7 @@ func specOf(s *Spec) (*wire.Spec, *core.Fault) {
 		Stdin: s.Stdin, OnFailure: s.OnFailure, Rerun: s.Rerun, NoTruncate: s.NoTruncate, Pool: s.Pool,
 		Here: s.Here, Umask: s.Umask, Urgent: s.Urgent, User: s.User,
 		Signal:    strings.TrimPrefix(strings.ToUpper(s.Signal), "SIG"),
-		Replicate: s.Replicate,
+		Replicate: s.Replicate, Exec: s.Exec,
 	}
 	var fault *core.Fault
 	if out.Files, fault = blobFrom(s.Files); fault != nil {
@@ -75,6 +75,9 @@ func specOf(s *Spec) (*wire.Spec, *core.Fault) {
 		return nil, fault
 	}
 	if fault := ledger.CheckBatchOptions(out); fault != nil {
+		return nil, fault
+	}
+	if fault := ledger.CheckExec(out); fault != nil {
 		return nil, fault
 	}
 	err := ledger.CheckUser(out)
@@ -137,8 +140,8 @@ func specFrom(w *wire.Spec) Spec {
 		Files: blobOf(w.Files), Input: blobOf(w.Input), Items: blobOf(w.Items), Place: placeOf(w.Place),
 		Here: w.Here, Umask: w.Umask, Grace: time.Duration(w.GraceNanos).Seconds(), Urgent: w.Urgent,
 		Signal: w.Signal, Environment: blobOf(w.Environment),
-		Replicate: w.Replicate,
-		User:      w.User, RetryDelay: time.Duration(w.RetryDelayNanos).Seconds(),
+		Replicate: w.Replicate, Exec: w.Exec,
+		User: w.User, RetryDelay: time.Duration(w.RetryDelayNanos).Seconds(),
 	}
 }
 
@@ -179,6 +182,7 @@ func setOptions(t *Task, spec *wire.Spec) {
 	t.Signal, t.Environment = spec.GetSignal(), blobOf(spec.GetEnvironment())
 	t.Replicate = spec.GetReplicate()
 	t.Grace = time.Duration(spec.GetGraceNanos()).Seconds()
+	t.Exec = spec.GetExec()
 	t.User = spec.GetUser()
 	t.RetryDelay = time.Duration(spec.GetRetryDelayNanos()).Seconds()
 }

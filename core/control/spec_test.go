@@ -23,7 +23,7 @@ func specWith(name string) Spec {
 		Fetch:  &api.FetchPlan{Paths: []string{"a"}, Exclude: []string{"b"}},
 		Signal: "USR1", Environment: blob,
 	}
-	spec := Spec{Name: "x", Argv: []string{"x"}, Here: name == "Umask"}
+	spec := Spec{Name: "x", Argv: []string{"x"}, Here: name == "Umask", All: name == "Exec"}
 	if name == "RetryDelay" {
 		spec.Retries = 1
 	}

@@ -98,6 +98,9 @@ func (j *judge) schedules() {
 			}
 			add("schedule-skipped", "is skipped").because("task %s has not ended; runs skipped: %d%s", *s.Task, s.SkippedSince, why).
 				fix("if it hangs: hb task cancel %s", *s.Task).fix("see whether it runs, or why it waits: hb task show %s", *s.Task)
+		} else if !s.Paused && s.BusyOn != "" {
+			add("schedule-skipped", "is skipped on "+s.BusyOn).because("task %s has not ended", s.BusyRun).
+				fix("if it hangs: hb task cancel %s", s.BusyRun).fix("see whether it runs, or why it waits: hb task show %s", s.BusyRun)
 		}
 		switch e := s.Ended; {
 		case s.Paused:

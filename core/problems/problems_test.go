@@ -162,6 +162,7 @@ var incidents = []struct {
 	{"schedule-late", "no free slot", func(f *Facts) {
 		f.wait(time.Hour, "a has no free slot", api.Task{WaitingCause: core.CauseNoSlot, Schedule: new("s")})
 	}},
+	{"schedule-skipped", "cancel t1", func(f *Facts) { f.Schedules = []api.Schedule{{Task: new("t2"), BusyOn: "c", BusyRun: "t1"}} }},
 	{"schedule-skipped", "cancel t2", func(f *Facts) { f.Schedules = []api.Schedule{{Task: new("t2"), SkippedSince: 1}} }},
 	{"schedule-skipped", "task show t2", func(f *Facts) { f.Schedules = []api.Schedule{{Task: new("t2"), SkippedSince: 1}} }},
 	{"schedule-skipped", "it waits: could not start", func(f *Facts) {
