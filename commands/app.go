@@ -74,6 +74,7 @@ func makers() []maker {
 		{"Start a cluster", "token", host.TokenCommand},
 		{"Start a cluster", "node", host.NodeCommand},
 		{"Run tasks", "run", tasks.RunCommand},
+		{"Run tasks", "exec", tasks.ExecCommand},
 		{"Run tasks", "submit", tasks.SubmitCommand},
 		{"Run tasks", "tasks task", tasks.ListCommand},
 		{"Run tasks", "logs", tasks.LogsCommand},

@@ -37,6 +37,9 @@ instead. Once hb has ended tasks in this way, the member refuses even tasks with
 If a task runs hb drain on its own machine, hb waits only for the other tasks.
 If those outlast --kill-after, hb ends the calling task with them.
 
+hb exec reaches a drained member, too. --kill-after does not end its commands;
+hb drain only stops waiting for them.
+
 If somebody is fetching files from the member, hb drain waits for that, too, for
 up to ten minutes. ^C ends the waiting, but the member stays drained.
 

@@ -36,6 +36,10 @@ define a named task with keep_children = true in hb.toml(5).
 Setuid programs such as sudo and sendmail gain no privileges in a task. To
 change that, see "allow_setuid" in hb.toml(5).
 
+--user changes only the user, the groups, HOME, USER and LOGNAME. For the user's
+shell, limits and XDG_RUNTIME_DIR, use hb exec. It is made for the commands that
+an administrator would otherwise run over ssh.
+
 YOUR DIRECTORY AND ENVIRONMENT
 
 With --here, CMD runs in your current directory, which must be on a file system

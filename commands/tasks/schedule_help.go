@@ -31,6 +31,12 @@ With --jitter, the task is submitted on time and then waits in the queue for a
 random time, which is different in each run. A run that you start with hb
 schedule run does not wait.
 
+By default, a run is skipped while the one before it has not ended. With --all
+and without --parallel, only the machines that are still busy are skipped, and
+hb status names them. Such a run can succeed, but it neither resets
+--overdue-after nor counts as a recovery. hb schedule run refuses to start a run
+while any machine is busy.
+
 With --overlap queue, a run waits until the one before it has ended. The
 elements within a run (from --each, --array or --all) also run one at a time. To
 run several elements at once, add --parallel.

@@ -63,8 +63,11 @@ you run it:
 	}
 }
 
-func runSubmit(c *call.Call, wait bool) (err error) {
-	o := &taskopt.Options{Command: c.Rest, CommandName: c.Name(), Reader: c.App.Reader, Wait: wait}
+func runSubmit(c *call.Call, wait bool) error { return submitWith(c, &taskopt.Options{Wait: wait}) }
+
+// submitWith adds the call's flags and arguments to o, and submits the task.
+func submitWith(c *call.Call, o *taskopt.Options) (err error) {
+	o.Command, o.CommandName, o.Reader = c.Rest, c.Name(), c.App.Reader
 	if o.Given, err = taskopt.ReadFlags(c, o.Fields()); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -24,10 +25,12 @@ const maxDocumentOutput = 1 << 20
 type elementPrinter struct {
 	c        *console.Console
 	fold     bool
-	rolling  bool // the elements are the steps of a rolling run
-	logs     bool // JSON has each piece instead of a document, and failures are not reported
+	rolling  bool      // the elements are the steps of a rolling run
+	logs     bool      // JSON has each piece instead of a document, and failures are not reported
+	started  *api.Task // its record when it began
 	all      map[uint32]*element
 	remarks  remarks
+	mayExec  func() bool // for remarks
 	failures failures
 }
 
@@ -79,8 +82,11 @@ func Label(task *api.Task, e *api.Element) string {
 }
 
 func (r *run) followElements(ctx context.Context, task *client.TaskHandle) error {
-	p := &elementPrinter{c: r.console, fold: r.Fold, rolling: r.Turns != nil}
+	p := &elementPrinter{c: r.console, fold: r.Fold, rolling: r.Turns != nil, mayExec: r.mayExec}
 	end, err := r.print(ctx, task, p)
+	if errors.Is(err, client.ErrSilent) {
+		return r.leaveSilent(ctx, task.ID, p)
+	}
 	if err != nil {
 		record := r.recordAfterTimeout(ctx, task.ID)
 		if record != nil {
@@ -96,6 +102,7 @@ func (r *run) followElements(ctx context.Context, task *client.TaskHandle) error
 	} else if !r.console.IsJSON() {
 		p.failures.noteUser(r.console, end.Task)
 	}
+	r.hintAtShell(end.Task)
 	if !end.Task.All {
 		r.noteProblems(ctx, end.Task)
 	}
@@ -110,7 +117,7 @@ func (p *elementPrinter) label(n uint32) string { return p.all[n].label }
 func (p *elementPrinter) event(_ context.Context, event client.TaskEvent) error {
 	switch e := p.all[event.Element]; event.Kind {
 	case client.Started:
-		p.all = map[uint32]*element{}
+		p.started, p.all = event.Task, map[uint32]*element{}
 		for _, e := range event.Task.Elements {
 			p.all[e.N] = &element{label: Label(event.Task, &e), node: e.Node}
 		}
@@ -225,6 +232,10 @@ func (p *elementPrinter) failure(t *api.Task) string {
 		return *t.Result.Error
 	case cannotRun:
 		return "cannot run: " + *t.Result.Error
+	case !p.rolling && client.ReasonCause(t) == core.CauseNotStarted:
+		return render.Text(t.Reason)
+	case !p.rolling && needsReason(t):
+		return statusText(t.Status, t.Exit) + ": " + render.Text(t.Reason)
 	case !p.rolling:
 		return statusText(t.Status, t.Exit)
 	case len(t.Attempts) > 0:
@@ -233,6 +244,11 @@ func (p *elementPrinter) failure(t *api.Task) string {
 		return render.Text(t.Reason)
 	}
 	return ""
+}
+
+// needsReason reports whether hb itself has ended an element or given it up, which its status does not say.
+func needsReason(t *api.Task) bool {
+	return (t.Status == api.Unknown || t.Status == api.Cancelled) && client.ReasonCause(t) == core.CauseOther
 }
 
 func statusText(status string, exit *int) string {
@@ -259,7 +275,7 @@ func (p *elementPrinter) summarize(task *api.Task) error {
 		}
 	}
 	noteMissing(p.c, task, p.fold)
-	p.remarks.print(p.c)
+	p.remarks.print(p.c, p.mayExec)
 	return nil
 }
 

@@ -47,7 +47,7 @@ func (r *run) followLines(ctx context.Context, task *client.TaskHandle) error {
 	if err != nil {
 		return waitError(ctx, task.ID, err)
 	}
-	p.remarks.print(c)
+	p.remarks.print(c, r.mayExec)
 	if p.failed > 0 || p.repeated {
 		r.noteProblems(ctx, end.Task)
 	}

@@ -28,12 +28,15 @@ func (r *remarks) addTask(t *api.Task) {
 	}
 }
 
-func (r *remarks) print(c *console.Console) {
+func (r *remarks) print(c *console.Console, mayExec func() bool) {
 	if c.IsJSON() {
 		return
 	}
 	if r.orphans > 0 {
 		c.Notef("hb: the command has ended; hb also ended %s that it had left running\nhint: for a task that hb.toml defines, keep_children = true leaves them running", render.Processes(r.orphans))
+		if mayExec() {
+			c.Notef("hint: hb exec leaves them running, too")
+		}
 	}
 	if len(r.unlimited) > 0 {
 		c.Tipf("hb: the limit on %s was not enforced; hb doctor on the task's member says why", render.Safe(strings.Join(r.unlimited, " and ")))

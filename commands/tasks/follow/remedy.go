@@ -85,7 +85,7 @@ func (f failures) note(c *console.Console, t *api.Task) {
 // submitter's own directory.
 func (f failures) noteUser(c *console.Console, t *api.Task) {
 	switch {
-	case t.User != "":
+	case t.User != "" || t.Exec:
 	case f.needsRoot && len(t.Argv) > 0:
 		c.Notef("hint: the command does not run as root; an administrator can add --user root")
 	case f.denied && t.Here:

@@ -67,7 +67,7 @@ func (p stepPrinter) event(ctx context.Context, e client.TaskEvent) error {
 // followSteps prints a rolling run that this process carries out, for members of hb 0.1.
 func (r *run) followSteps(ctx context.Context, task *client.TaskHandle) error {
 	c := r.console
-	end, err := r.print(ctx, task, stepPrinter{&elementPrinter{c: c, fold: r.Fold}})
+	end, err := r.print(ctx, task, stepPrinter{&elementPrinter{c: c, fold: r.Fold, mayExec: r.mayExec}})
 	if err != nil {
 		return rollingError(ctx, c, err)
 	}

@@ -20,6 +20,7 @@ import (
 
 	"hb/commands/console"
 	"hb/commands/render"
+	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
 )
@@ -66,6 +67,7 @@ type run struct {
 	interrupt  chan struct{} // closed at the first ^C
 	noOutput   bool
 	noWait     bool
+	hinted     bool // see hintAtExec
 	idle       *idleTimer
 	incomplete *api.Task // the first task or element whose output is incomplete
 }
@@ -153,7 +155,7 @@ func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (la
 	}
 	for e, err := range task.FollowWith(ctx, client.FollowOptions{
 		NoOutput: r.noOutput, NoReasons: c.Quiet, NoRepair: c.IsJSON(), NoWait: r.noWait, LastAttempt: r.LastAttempt, KeepOrder: r.KeepOrder,
-		Salvage: r.salvage,
+		Salvage: r.salvage, GiveUpAfter: r.patience(),
 	}) {
 		if err != nil {
 			return last, err
@@ -165,11 +167,14 @@ func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (la
 		switch {
 		case e.Kind == client.Waiting:
 			c.Notef("hb: waiting: %s", render.Safe(render.LocalTimes(e.Reason, time.Local)))
+			r.hintAtExec(e.Cause)
 		case e.Kind == client.OutputLost && e.Salvaged:
 			c.Notef("hb: this is only the end of the output of task %s, from its record; the rest is missing: %s", e.Task.ID, render.Safe(e.Reason))
 		case e.Kind == client.OutputLost:
 			c.Notef("hb: the end of the output of task %s is missing: %s\nhint: hb task show %[1]s has the last lines", e.Task.ID, render.Safe(e.Reason))
 		case c.IsJSON():
+		case e.Kind == client.Retried && r.isExec(): // no earlier attempt has started
+		case e.Kind == client.Retried && e.Task != nil && e.Task.ReasonCause == core.CauseSkipped:
 		case e.Kind == client.Retried && e.Task != nil && e.Task.Result != nil && e.Task.Result.Error != nil: // it did not start
 		case e.Kind == client.Retried && e.Task != nil:
 			note(e.Element, "attempt %d started (no output)", e.Attempt)
@@ -245,7 +250,7 @@ func (r *run) finishSingle(ctx context.Context, task *client.TaskHandle, end cli
 	if r.job != nil {
 		var notes remarks
 		notes.addTask(end.Task)
-		notes.print(r.console)
+		notes.print(r.console, r.mayExec)
 	}
 	noteKilled(r.console, end.Task)
 	failuresOf(end.Task).note(r.console, end.Task)

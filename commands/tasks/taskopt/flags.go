@@ -43,6 +43,14 @@ func Flag(name string) cli.Flag {
 	return rows[slices.IndexFunc(rows, func(opt option) bool { return opt.name == name })].flag("")
 }
 
+// FlagWithUsage is like Flag, with another group and text for the help.
+func FlagWithUsage(group, name, usage string) cli.Flag {
+	rows := new(Options).rows()
+	opt := rows[slices.IndexFunc(rows, func(opt option) bool { return opt.name == name })]
+	opt.usage = usage
+	return opt.flag(group)
+}
+
 func (opt *option) flag(group string) cli.Flag {
 	name, short, usage := opt.name, strings.Fields(opt.short), opt.usage
 	switch opt.field.(type) {

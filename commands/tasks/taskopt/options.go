@@ -162,7 +162,7 @@ func (o *Options) readElements(spec *api.Spec) (err error) {
 	if err := o.checkEach(); err != nil {
 		return err
 	}
-	listed := hostlist.IsList(spec.On) || o.Drain && spec.On != "" && spec.On != "@leader" && !spec.All
+	listed := hostlist.IsList(spec.On) || spec.Exec && spec.On != "" || o.Drain && spec.On != "" && spec.On != "@leader" && !spec.All
 	if _, err := hostlist.Expand(spec.On); listed && err != nil {
 		return call.Usagef("--on %s: %v", spec.On, err)
 	}

@@ -96,6 +96,7 @@ func (o *Options) table() []group {
 				usage: "the task's `LEVEL`: low, normal (default) or high; each level up queues it as if submitted ten minutes earlier"},
 			{name: "urgent", field: &o.Urgent, in: Run | Submit, shown: places{165, 0, 0},
 				usage: "for administrators: start it even if all slots are taken; a member runs up to four urgent tasks beyond its slots"},
+			{name: "exec", field: &o.Exec, shown: places{166, 0, 0}}, // hb exec sets it, and no command has such a flag
 			{name: "exclusive", field: &o.Exclusive, in: common, shown: places{200, 170, 100},
 				usage: "run only one task with this `KEY` at a time in the cluster; if that task's member fails, the next task waits for a 10 s lease to expire"},
 			{name: "at-most", field: &o.AtMost, in: common, shown: places{220, 190, 120}, commas: true,
@@ -191,7 +192,7 @@ func (o *Options) table() []group {
 			{name: "rerun", field: &o.Rerun, in: common, shown: places{140, 100, 220},
 				usage: "if its result is unknown, run it again, even with --on or --all, or with run_once in hb.toml"},
 			{name: "skip-down", field: &o.SkipDown, in: common, shown: places{120, 80, 210},
-				usage: "with --all: skip members that are down or drained, and do not count them as failures; at least one member must remain"},
+				usage: "with --all: skip members that are down, drained or take no tasks, and do not count them as failures; at least one member must remain"},
 			{name: "last-attempt", field: &o.Follow.LastAttempt, in: Run | Submit,
 				usage: "print only the stdout of the last attempt, once that attempt has ended"},
 			{name: "no-truncate", field: &o.NoTruncate, in: Run | Submit, shown: places{280, 240, 0},

@@ -1,0 +1,48 @@
+package tasks
+
+import (
+	"github.com/urfave/cli/v2"
+
+	"hb/commands/call"
+	"hb/commands/tasks/taskopt"
+	"hb/core/api"
+	"hb/core/text/shellwords"
+)
+
+// ExecCommand returns the command hb exec.
+func ExecCommand() *cli.Command {
+	const where, how = "Where it runs", "How it runs"
+	return &cli.Command{
+		Name:        "exec",
+		Usage:       "run a command on all members now, like ssh in a loop",
+		UsageText:   "hb exec [FLAGS] -- CMD...",
+		Description: execHelp,
+		Flags: []cli.Flag{
+			taskopt.FlagWithUsage(where, "on", "run only on `NODE`, or on a list like web[1-3],db"),
+			taskopt.FlagWithUsage(where, "where", "run only where `TAG=VALUE`, or TAG!=VALUE"),
+			taskopt.FlagWithUsage(where, "pool", "run on the workers of `POOL`, not on members"),
+			taskopt.FlagWithUsage(where, "skip-down", "do not fail for machines that were not reached"),
+			taskopt.FlagWithUsage(where, "parallel", "run on `N` machines at a time; stop at a failure"),
+			taskopt.FlagWithUsage(where, "max-failures", "with --parallel: stop after `N` failures, or \"all\""),
+			taskopt.FlagWithUsage(how, "time-limit", "end the command after `DURATION`"),
+			taskopt.FlagWithUsage(how, "user", "run as the user `NAME` instead of yourself"),
+			taskopt.FlagWithUsage(how, "cwd", "run in `DIR` instead of the user's home"),
+			taskopt.FlagWithUsage(how, "env", "set the variable `K=V`; K alone passes on yours"),
+			taskopt.FlagWithUsage(how, "script", "run the local script `FILE` (- for stdin)"),
+			taskopt.FlagWithUsage(how, "stdin", "give the command hb's standard input"),
+			taskopt.FlagWithUsage(how, "fold", "print identical output only once"),
+		},
+		Action: call.Action(-1, runExec),
+	}
+}
+
+func runExec(c *call.Call) error {
+	if len(c.Words) > 0 {
+		hint := "put the command after --: hb exec -- " + shellwords.Join(c.Words...)
+		if len(c.Words)+len(c.Rest) > 1 {
+			hint = "name machines with --on, and put the command after --: hb exec --on NODE -- CMD..."
+		}
+		return call.Usagef("hb exec takes no argument before --: %.80q", c.Words[0]).WithHint("%s", hint)
+	}
+	return submitWith(c, &taskopt.Options{Spec: api.Spec{Exec: true, All: true}, Wait: true})
+}

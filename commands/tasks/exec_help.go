@@ -1,0 +1,77 @@
+package tasks
+
+const execHelp = `Runs CMD on all members, at once, as your own user. It is for administrators:
+
+    hb exec --fold -- uname -r
+
+Each machine needs allow_exec = true in its hb.toml. With --script, the words
+after -- are the arguments of the script.
+
+Each line of output begins with the name of its machine, also with --on. Output,
+JSON, exit codes and ^C are those of hb run --all. So hb exits with the highest
+exit code of all machines, and with at least 1 if it did not reach one.
+
+The run is a task like any other: hb tasks lists it, and hb events records who
+started it. Only administrators can read its output, cancel it or repeat it.
+
+HOW THE COMMAND RUNS
+
+CMD runs as the user who has your name on that machine, in that user's home
+directory. Under sudo, your name is root. If the node there does not run as
+root, CMD runs as the node's user, and --user cannot name another.
+
+CMD gets the variables of /etc/environment and /etc/default/locale, and the
+user's login shell in SHELL. If the node runs as root, the resource limits of
+limits.conf(5) apply. Setuid programs such as sudo work. Processes that CMD
+leaves behind go on running.
+
+WHEN IT STARTS
+
+CMD needs no slot. It starts also on a machine that is busy, is drained or has a
+full disk. It starts at most once on each machine.
+
+If a machine cannot start CMD within about ten seconds of its turn, hb names the
+machine and the reason, and CMD never starts there. Without --parallel, it is
+every machine's turn at once. "hb tasks retry --failed ID" runs CMD on the
+machines where it has failed or not started.
+
+OUTAGES
+
+An outage does not end CMD. Neither does hb drain, or a stop, upgrade or removal
+of hb on that machine. To end CMD, use ^C, hb tasks cancel or --time-limit.
+
+If a machine is silent for 30 seconds, hb stops waiting for it. It prints the
+task's ID when the other machines are done, and exits 125. If silent machines
+hold all places of --parallel for that long, the remaining ones are left out.
+
+The task stays open until the machine is back, has rebooted or is forgotten.
+"hb tasks wait ID" waits for the result. After an hour of silence the result is
+unknown. Even then CMD goes on, and hb tasks cancel no longer reaches it.
+
+DIFFERENCES FROM SSH
+
+hb exec needs a majority of the voters, and a running node on each machine. If
+most voters are down or cannot write to their disks, it starts nothing. Neither
+does it in a cluster that is paused after a restore. Keep another way to log in.
+
+No shell interprets CMD, and no file like .bashrc is read. For pipes and
+wildcards, write -- sh -c 'LINE', or use --script. Other users of hb can see
+CMD, but not a script or the values of --env.
+
+There is no terminal, so nothing can ask for a password. No ports or agents are
+forwarded. hb reads all of --stdin before CMD starts. A script and input of more
+than 12 KiB together may travel as files. These need room on the machine's disk,
+and must arrive within the ten seconds. For large files, use hb copy.
+
+There is no PAM session. hb does not check whether the account may log in, and
+creates no home directory. XDG_RUNTIME_DIR is set, and systemctl --user works,
+only while the user is logged in, or after "loginctl enable-linger USER".
+
+hb does not wait for processes that CMD leaves behind, and discards what they
+print later. They stay in the control group of hb's tasks. If the process
+"hb runner" is killed, CMD ends with it.
+
+On a full disk, a machine keeps 4 MiB of the output, in memory. If the disk has
+no free inode, CMD starts only if the node has run a task since its own start.
+Type hb exec on another member than the full one, which cannot follow the log
+and so shows no results.`
