@@ -92,6 +92,7 @@ func newSpecs() map[protoreflect.Name]*wire.Spec {
 		"here":              {Here: true},
 		"umask":             {Umask: 2},
 		"grace_nanos":       {GraceNanos: 1},
+		"exec":              {Exec: true},
 		"urgent":            {Urgent: true},
 		"signal":            {Signal: "USR1"},
 		"environment":       {Environment: blob},

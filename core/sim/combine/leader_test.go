@@ -133,7 +133,7 @@ func (l *leader) takeUnreliably() []*wire.Command {
 
 // drawStaleProposal returns what an earlier leader may have proposed, or nil.
 func (w *world) drawStaleProposal() *wire.Command {
-	switch w.Rand.IntN(7) {
+	switch w.Rand.IntN(8) {
 	case 0, 1:
 		t, m := OneOf(w.Generator, w.state.QueuedTasks()...), OneOf(w.Generator, w.directory()...)
 		if t == nil || t.Target == 0 && ledger.Objection(t.Spec, m) != "" {
@@ -154,6 +154,12 @@ func (w *world) drawStaleProposal() *wire.Command {
 			&wire.Command{Body: &wire.Command_Release{Release: &wire.Release{}}})
 	case 4:
 		return w.drawResume()
+	case 5:
+		t := OneOf(w.Generator, append(w.state.QueuedTasks(), w.state.OpenGrants()...)...)
+		if t == nil {
+			return nil
+		}
+		return &wire.Command{Body: &wire.Command_Requeue{Requeue: &wire.Requeue{Task: t.Id, Reason: "taking no tasks", LeaveOut: true}}}
 	}
 	sc := OneOf(w.Generator, w.state.Schedules()...)
 	if sc.GetCron() == "" {

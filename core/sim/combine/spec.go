@@ -50,7 +50,19 @@ func (g *Generator) Spec() *wire.Spec {
 	}
 	s.Urgent = s.Admin && g.option("urgent")
 	s.Closed = s.Admin && s.User == "" && g.option("closed") // as the retry of a hook has it
+	if s.Admin && len(s.Argv) > 0 && s.Place == nil && g.option("exec") {
+		makeExec(s)
+	}
 	return s
+}
+
+// makeExec turns a command into one of hb exec, and removes the options that such a task cannot have.
+func makeExec(s *wire.Spec) {
+	s.Exec, s.All, s.Once = true, true, true
+	s.On, s.Array, s.Items, s.Turns = "", 0, nil, nil
+	s.Rerun, s.Retries, s.RetryDelayNanos = false, 0, 0
+	s.Exclusive, s.AtMost, s.Need = "", nil, nil
+	s.After, s.AfterEnded, s.AtNanos = nil, nil, 0
 }
 
 // spec draws the options that tasks and schedules share. The spec has about limit bytes at most.

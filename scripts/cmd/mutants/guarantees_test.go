@@ -24,6 +24,8 @@ var guarantees = map[string][]string{
 	"However many fetches":            {"worker: its files land", "worker: its link leads out", "worker: its link leads on"},
 	"An acknowledged task ends":       {"a result with a stale fence", "a task waits for a member"},
 	"A task with --once":              {"a task that must not run twice", "a task moves as unstarted"},
+	"A command of hb exec":            {"exec: it starts", "exec: an outage", "exec: a stop"},
+	"With --all, one machine":         {"all: a busy machine", "all: a full disk"},
 	"A task that was reported as":     {"a cancelled task starts"},
 	"A task or schedule keeps":        {"small files miss the voters"},
 	"A task's record":                 {"a result expires early", "a result of a small job", "a key is forgotten"},

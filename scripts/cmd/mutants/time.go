@@ -50,8 +50,8 @@ var scriptedBugs = []bug{
 	// Seeds do not show this one: after a crash, a grant that the journal lacks counts as begun.
 	{mutant{"a task that must not run twice starts before its intent is synced", []change{{
 		"core/tasks/runner/attempt.go",
-		"			if !a.early || m.diskStuck(now) {\n",
-		"			if m.diskStuck(now) {\n",
+		"			if !a.early || m.diskStuck(now) && !a.isExec() {\n",
+		"			if m.diskStuck(now) && !a.isExec() {\n",
 	}}}, "core/tasks/runner.TestNothingStartsBeforeItsIntentIsOnDisk"},
 	{mutant{"a voter overlooks that its leader contradicts it", []change{{
 		"core/consensus/replog/diverged.go",
