@@ -96,6 +96,7 @@ func figures() []figure {
 		{name: "balance", measure: (*bench).balance, long: true},
 		{name: "batch", measure: (*bench).batch, long: true},
 		{name: "files", measure: (*bench).files},
+		{name: "exec", measure: (*bench).execOnBusy, long: true},
 		{name: "transfer", measure: (*bench).transfer, long: true},
 		{name: "files20", measure: (*bench).slowLinks, long: true},
 		{name: "simulator", measure: (*bench).simulator},
