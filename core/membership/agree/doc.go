@@ -35,8 +35,8 @@
 //
 // A member that is not dead but unsteady (core/membership: it is accused every
 // few seconds, by ever other members, and refutes it each time) is down, too.
-// Rapid gets the same from its observers, whose alarms nobody can refute. Whoever
-// is about to become unsteady is waited for like a doubted one.
+// Rapid gets the same from its observers, whose alarms nobody can refute. The unsteady
+// wait for those that are about to become so. The dead do not.
 //
 // # Where voices come from
 //
@@ -49,6 +49,28 @@
 // voice; one that got an answer denies the death. Nobody has to report verdicts
 // to the leader as a matter of course: the rumour is there anyway, it survives
 // a change of leaders, and costs nothing while all is well.
+//
+// # Rules
+//
+// Each is here because a scenario is worse without it. scripts/soak mutants 'detector: '
+// takes them out in turn, and runs that scenario.
+//
+//   - Down takes two voices, or a half-detached node gets healthy members down.
+//   - One voice is enough if the leader hears no other, or a cluster of two never loses a member.
+//   - The leader asks for missing voices, or one that has missed the accusations waits for ever.
+//   - It also asks if it has lately heard the member, and any answer denies the death. Otherwise
+//     stale gossip takes a living member's tasks.
+//   - A proposal waits for the roll call and for doubted members, or a rack becomes many entries.
+//   - The unsteady wait for the wavering, for the same reason.
+//   - Both waits are bounded, or one broken link holds up every verdict.
+//
+// These are the rules of steady.go in package membership:
+//
+//   - Unsteady takes several accusers, or one faulty node makes others unsteady.
+//   - Nobody is unsteady while many are accused, or a lossy network takes all members down.
+//   - A restart clears the count, or a repaired member stays down.
+//   - A member that was accused repeatedly is up only after five periods alive, or a lossy link
+//     makes it flap in the log.
 //
 // # Bounds
 //

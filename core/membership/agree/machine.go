@@ -163,14 +163,17 @@ func (m *Machine) look(now core.Instant, e Look) {
 	m.keep(now, e.Standings)
 	enough := min(High, 1+e.Peers)
 	dead, unsteady := Down{}, Down{Unsteady: true}
-	doubted, firm := false, false
+	doubted, wavering, firm := false, false, false
 	for _, s := range e.Standings {
 		c := m.files[s.ID]
 		if s.Unsteady && !s.Dead {
 			unsteady.add(s)
 			continue
 		}
-		doubted = doubted || s.Wavering
+		wavering = wavering || s.Wavering && !s.Dead
+		if s.Wavering && !s.Dead && len(s.Accusers) == 0 {
+			continue // it has refuted every accusation
+		}
 		voices := c.voices(s)
 		firm = firm || voices >= enough && !c.firm
 		c.firm = voices >= enough
@@ -186,7 +189,7 @@ func (m *Machine) look(now core.Instant, e Look) {
 	if firm {
 		m.roll(now)
 	}
-	m.propose(now, doubted, dead, unsteady)
+	m.propose(now, doubted || wavering && len(dead.IDs) == 0, dead, unsteady)
 }
 
 func (d *Down) add(s Standing) {

@@ -270,3 +270,12 @@ func TestTheDeadAndTheUnsteadyAreTwoCommands(t *testing.T) {
 	d.tell(RollOver{})
 	d.wants(t, "[down [6] down [7]]", dead(6, 2, 3), Standing{ID: 7, Instance: 1, Unsteady: true})
 }
+
+func TestTheDeadWaitForNobodyWhoOnlyWavers(t *testing.T) {
+	d := newDesk()
+	crashed, refuted := dead(7, 2, 3), suspect(8)
+	crashed.Wavering, refuted.Wavering = true, true
+	d.wants(t, "[roll]", crashed, refuted)
+	d.tell(RollOver{})
+	d.wants(t, "[down [7]]", crashed, refuted)
+}
