@@ -203,3 +203,8 @@ func (e SendRows) Wire() *wire.Rows {
 func RowsFrom(from core.NodeID, addr netip.AddrPort, r *wire.Rows) Rows {
 	return Rows{From: from, Addr: addr, Rows: r.Rows, Reply: r.Reply, Digest: r.Digest, Parts: r.Parts, Of: r.Of}
 }
+
+// Missed reports that Raft has missed several heartbeats of a member, or their answers.
+type Missed struct{ ID core.NodeID }
+
+func (Missed) event() {}

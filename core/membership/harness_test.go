@@ -32,6 +32,8 @@ type lab struct {
 	detector detect.Factory
 	spread   spread.Mode
 	wire     bool
+	// without are the rules that the machines leave out.
+	without detect.Extras
 	// overload is the gauge of all machines, or nil.
 	overload *overload.Gauge
 
@@ -129,7 +131,7 @@ func address(n int) netip.AddrPort {
 func (l *lab) start(s *station, instance core.Instance, cluster wire.Tag) {
 	s.m = membership.New(membership.Options{
 		Self:    member.Row{ID: s.id, Name: fmt.Sprintf("n%d", s.id), Addr: s.addr, Instance: instance, Version: "t"},
-		Cluster: cluster, NewDetector: l.detector, Period: time.Second, Spread: l.spread, CanCast: l.wire, Overload: l.overload,
+		Cluster: cluster, NewDetector: l.detector, Period: time.Second, Spread: l.spread, CanCast: l.wire, Overload: l.overload, Without: l.without,
 		Rand: rand.New(rand.NewPCG(l.rand.Uint64(), uint64(s.id))),
 	})
 	s.up, s.paused, s.left, s.tick, s.pending = true, false, false, core.Never, nil

@@ -72,6 +72,9 @@ func (m *Machine) learnOfSelf(now core.Instant, e member.Evidence, by core.NodeI
 		}
 	case e.Outranks(own) && own.Status == core.Alive:
 		m.accused(now, e)
+		if e.Status == core.Dead {
+			m.heal.next = now // this node was away, and may have missed the return of another
+		}
 	case own.Outranks(e.Row) && from.IsValid():
 		m.tell(now, by, from, own)
 	}

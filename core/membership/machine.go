@@ -142,6 +142,11 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		m.tellLog(e.ID, e.To)
 	case Reach:
 		m.reach(now, e)
+	case Missed:
+		if m.detector != nil {
+			m.detect(now, detect.Missed(e))
+			m.heal.next = now // the quorum may need a member that is back unnoticed
+		}
 	case Roll:
 		m.callRoll(now)
 	case Retag:

@@ -90,6 +90,10 @@ type (
 	// failed: it should be looked at now.
 	Doubted struct{ ID core.NodeID }
 
+	// Missed says that Raft has missed several heartbeats of a member, or their answers. A
+	// detector with heartbeats of its own ignores that.
+	Missed struct{ ID core.NodeID }
+
 	// Leads says who leads the log, as far as this node knows; zero is nobody.
 	Leads struct{ ID core.NodeID }
 )
@@ -100,6 +104,7 @@ func (Changed) event()  {}
 func (Accused) event()  {}
 func (Refused) event()  {}
 func (Doubted) event()  {}
+func (Missed) event()   {}
 func (Leads) event()    {}
 
 // Effect is what a detector wants done.

@@ -62,7 +62,7 @@ func New(o detect.Options, s Scheme) detect.Detector {
 	d := &detector{
 		scheme: s, table: o.Table, period: o.Period, rand: o.Rand, self: o.Table.Self().ID, without: o.Without,
 		next: core.Never, look: core.Never, shape: 1, peers: map[core.NodeID]*peer{},
-		gates: gates{deserted: o.Deserted, heard: o.Now, due: core.Never}, relay: relay.New(o.Table, o.Rand, o.Without),
+		gates: gates{deserted: o.Deserted, heard: o.Now, pause: detect.NewPauseWatch(o)}, relay: relay.New(o.Table, o.Rand, o.Without),
 	}
 	d.members.Self = d.self
 	o.Table.Each(func(r member.Row) bool {
@@ -77,7 +77,7 @@ func New(o detect.Options, s Scheme) detect.Detector {
 		return true
 	})
 	d.out = d.out[:0] // the first heartbeats come at their time
-	d.gates.due = d.Next()
+	d.gates.pause.Expect(o.Now, d.Next())
 	return d
 }
 
@@ -102,8 +102,7 @@ func (d *detector) Step(now core.Instant, ev detect.Event) []detect.Effect {
 		d.members.Leader = e.ID
 		d.reshape(now)
 	}
-	// A deadline that already lies in the past must not look like a pause.
-	d.gates.due = max(d.Next(), now)
+	d.gates.pause.Expect(now, d.Next())
 	return d.out
 }
 

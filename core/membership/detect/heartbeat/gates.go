@@ -15,7 +15,7 @@ type gates struct {
 	ever  bool         // anybody was
 	since core.Instant // when isolation began; 0: not isolated
 	asked core.Instant // when others were last asked whose fault the silence is
-	due   core.Instant // when the next tick was wanted
+	pause detect.PauseWatch
 }
 
 func (g *gates) frozen() bool { return g.since != 0 }
@@ -29,15 +29,12 @@ const (
 	witnesses = 3
 )
 
-// afterPause is the pause gate. A step that comes much later than it was wanted
-// tells that this process stood still (stopped, suspended, starved). Nobody's
-// silence counts while nobody listened; and a little more is granted, so that
-// the packets which piled up meanwhile are read before anybody is judged.
+// afterPause is the pause gate. Nobody's silence counts while this process stood still.
 func (d *detector) afterPause(now core.Instant) {
-	if d.without.Has(detect.PauseGate) || d.gates.due == core.Never || now.Sub(d.gates.due) <= d.period/2 {
+	gap := d.gates.pause.Pause(now, 0)
+	if gap == 0 {
 		return
 	}
-	gap := now.Sub(d.gates.due) + d.period/10
 	d.forgive(now, gap)
 	d.relay.Postpone(gap)
 	d.postponeDoubts(gap)

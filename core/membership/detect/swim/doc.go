@@ -9,34 +9,70 @@
 // before anybody says a word about it; whoever is then suspected is told so
 // and has time to object before it is called dead.
 //
-// # The algorithm, and where it stands
+// # The published algorithm
 //
-//   - round.go: the target of a period is the next in a random permutation of
-//     all members, so two pings of one member by another are at most 2N−1
-//     periods apart (§4.3), or twice that where every second period is the lane's.
-//   - lane.go: every second ping goes to the next member on a ring of hashed IDs
-//     instead, and whoever misses the ping of the one before asks it: so two
-//     members miss a crashed one within two periods, however many there are.
-//   - probe.go: ping, wait for the ack as long as round trips suggest (rtt.go),
-//     ping again, then ask K = 3 others to ping it (ping-req), and others again,
-//     until the period ends. What happens on a lost ack is all in that file.
-//   - core/membership/detect/relay: the other side of a ping and of a ping-req: ack it, or
-//     ping the target, forward its ack, or send a nack after 80 % of the asker's
-//     remaining time, so that the asker knows at least that the helper is well.
-//   - suspicion.go: a member that failed a probe is suspected. The suspicion
-//     ends in death between Min and Max, the sooner the more others confirm it.
-//   - verify.go: three members that the suspect's ID chooses probe it at once
-//     instead of waiting for their turn, so that a real crash is confirmed
-//     within a period; what an answer "nobody listens there" is worth; that one
-//     member's word alone calls nobody dead; and that whoever refutes is looked at
-//     once more, so that a member whose packets are mostly lost is known for that.
-//   - refute.go: a suspected member raises its incarnation above the
-//     accusation's and says that it is alive (§4.2).
-//   - health.go: a member that seems slow itself, since its probes fail, its
-//     helpers' nacks are missing or it had to refute, waits and probes up to
-//     nine times slower (Lifeguard §IV-A).
-//   - gates.go: after a pause of this process all its clocks move on by the
-//     length of the pause; and while nobody at all is heard, nobody is judged.
+//   - round.go: the target of a period is the next in a random permutation of all members (§4.3).
+//   - probe.go: ping it, and then ask K = 3 others to ping it (ping-req). Package relay answers both.
+//   - suspicion.go: a member that fails a probe is suspected, and later called dead (§4.2).
+//   - refute.go: a suspected member raises its incarnation, and says that it is alive (§4.2).
+//
+// Each further rule is here because a scenario is worse without it. For the rules that
+// detect.Extras names, TestEachRuleHasAScenarioThatIsWorseWithoutIt in package membership plays the
+// scenario both ways. scripts/soak mutants 'detector: ' takes the others out in turn, and those of
+// package agree, too.
+//
+// # Rules against false verdicts
+//
+//   - A second ping follows as soon as the round trips suggest (AdaptedTimeout, rtt.go), and other
+//     helpers are asked until the period ends (Persistence). Otherwise packet loss raises
+//     suspicions several times as often.
+//   - A node whose probes fail, whose helpers are silent, or that must refute, probes up to nine
+//     times more slowly. Otherwise a half-deaf node accuses many (LocalHealth, health.go).
+//   - A suspicion begins at Max, and each further accuser shortens it towards Min. Otherwise heavy
+//     loss kills members before they can refute (Confirmation, suspicion.go).
+//   - Every packet to a suspect carries the accusation, or a half-deaf one never hears it (Buddy).
+//   - Stale news is answered with the current row, or heavy loss kills more members (Correction).
+//   - A node accuses nobody after a probe during which it has heard nobody. After two such periods
+//     its suspicions stand still, and its probes begin again when it is back. Otherwise it returns
+//     from each outage with accusations (IsolationGate, gates.go).
+//   - A pause of this process postpones all deadlines, or it would judge before it has read the
+//     acks that are waiting (PauseGate, gates.go).
+//   - A node does not call a member dead that it has heard within 3.5 periods. Otherwise one that
+//     is briefly deaf dies while all hear it (SilenceGate, suspicion.go).
+//   - A death takes two accusers, or a node that few can hear kills those whose refutations it
+//     misses (Corroboration, verify.go).
+//   - Refusals of a host are ignored once its member has refuted them, until it acks a ping.
+//     Otherwise a firewall that rejects packets causes endless suspicions (verify.go).
+//   - An overloaded node extends its running probes, asks helpers for only one of them, and accuses
+//     at most three members. Otherwise it adds to the overload of all (probe.go).
+//
+// # Rules for speed
+//
+//   - Every second ping goes to the next member on a ring, which probes its predecessor if that
+//     ping is missing. Otherwise the last machine of a failed rack is found seconds later
+//     (RingLane, lane.go).
+//   - A voter is probed at once when Raft misses its heartbeats, which saves up to 1.5 periods.
+//     A dead member is pinged then, too, since the quorum may need it if it is back.
+//   - Three observers probe a suspect at once, or confirmations would wait for the round
+//     (Verification). The next three follow, since a rack may take the observers along. A probe
+//     of an older incarnation gives way, because its failure would not count (verify.go).
+//   - A lone accuser repeats itself, or two whose news was lost wait for each other (verify.go).
+//   - Two members that a host has refused call its member dead at once, and so does one that hears
+//     no other. A kill is then known in milliseconds (Refusal, verify.go).
+//   - Five prompt acks in a row restore local health. Otherwise a node that was cut off takes
+//     twice as long over the next crash (checkup.go).
+//   - A death that is learned from another's table is a suspicion of only Min, so that a member
+//     that was away soon catches up (suspicion.go).
+//   - News leaves in packets of its own, or a kill takes seconds to be known (Bulletins).
+//   - Views are compared, or a member never learns what it has missed (AntiEntropy). The dead are
+//     pinged, or a partition never heals (Healing). Both are in package membership.
+//
+// # Rules for lossy members
+//
+//   - A member that is accused again and again is unsteady, although it refutes each time.
+//     Otherwise it keeps getting work (Damping, steady.go in package membership).
+//   - An accuser probes again after a refutation, or such a member is recognised much later
+//     (SecondLook, verify.go).
 //
 // # Figures
 //
@@ -46,11 +82,6 @@
 // everybody, within a fifth of a second (core/membership/spread). It grows a little above a
 // hundred members, as spreading does. Max is 6 Min as in Lifeguard's experiments. A
 // direct timeout is at most T/3, which leaves the helpers two thirds.
-//
-// A crashed process on a living host is known much sooner: its host refuses
-// packets, and two members that were refused may call it dead without waiting.
-// A firewall may refuse in the same way. So once a member has refuted such an
-// accusation, the accuser ignores its host's refusals until the member acks a ping.
 //
 // # In the laboratory
 //

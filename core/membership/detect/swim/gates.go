@@ -14,28 +14,21 @@ import (
 type gates struct {
 	heard core.Instant // when anybody was last heard
 	since core.Instant // when isolation began; 0: not isolated
-	due   core.Instant // when the next tick was wanted
+	back  core.Instant // when this node last started, or ended a pause or isolation
+	pause detect.PauseWatch
 
 	deserted func() bool // see detect.Options
 }
 
 func (g *gates) frozen() bool { return g.since != 0 }
 
-// pause is how much later than it was wanted a step must come, as a part of a period,
-// to tell that this process stood still. Those that stand still again and again for
-// half a period are the worst of judges: they read some of their mail in between, and
-// so of accusations, but not all, and so not of refutations.
-const pause = 0.25
-
-// afterPause is the pause gate. A step that comes much later than it was
-// wanted tells that this process stood still (stopped, suspended, starved).
-// Every clock moves on by the length of the pause and a little more, so that
-// the packets which piled up meanwhile are read before anybody is judged.
+// afterPause is the pause gate. It postpones every deadline if this process has stood still.
 func (s *swim) afterPause(now core.Instant) {
-	if s.without.Has(detect.PauseGate) || s.gates.due == core.Never || now.Sub(s.gates.due) <= s.periods(pause) {
+	gap := s.gates.pause.Pause(now, s.load.Slack())
+	if gap == 0 {
 		return
 	}
-	gap := now.Sub(s.gates.due) + s.period/10
+	s.checkup.passed, s.gates.back = 0, now
 	s.next = s.next.Add(gap)
 	for _, p := range s.probes {
 		p.ask, p.end, p.tainted = p.ask.Add(gap), p.end.Add(gap), true
@@ -78,11 +71,19 @@ func (s *swim) watchIsolation(now core.Instant) {
 	}
 }
 
-// thaw ends isolation. Suspicions go on from where they stood.
+// deafSince reports whether the isolation gate applies, and nobody was heard after an instant.
+func (s *swim) deafSince(at core.Instant) bool {
+	deserted := s.gates.deserted != nil && s.gates.deserted()
+	return s.gates.heard <= at && s.table.Living() > 2 && !deserted && !s.without.Has(detect.IsolationGate)
+}
+
+// thaw ends isolation. Suspicions go on from where they stood. Probes begin again, because their
+// pings were lost through no fault of the targets.
 func (s *swim) thaw(now core.Instant) {
 	if s.gates.frozen() {
 		s.postpone(now.Sub(s.gates.since))
-		s.gates.since = 0
+		s.gates.since, s.gates.back = 0, now
+		s.restartProbes(now, now)
 	}
 }
 

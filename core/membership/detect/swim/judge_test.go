@@ -246,6 +246,7 @@ func TestLocalHealthFollowsAllFourEvents(t *testing.T) {
 func TestAnUnhealthyNodeProbesSlowerAndWaitsLonger(t *testing.T) {
 	b := among(t, 10)
 	b.d.health = 3
+	b.d.checkup.next = core.Never
 	ping := b.firstPing()
 	p := b.d.probeOf(ping.To)
 	if wait := p.ask.Sub(p.sent); wait.Round(time.Millisecond) != 1333*time.Millisecond {

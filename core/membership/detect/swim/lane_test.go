@@ -147,22 +147,3 @@ func TestASilentTargetIsAskedAgainAsLongAsThereIsTime(t *testing.T) {
 		t.Errorf("%d more pings, %d helpers: %v", pings, len(helpers), helpers)
 	}
 }
-
-func TestAFailedProbeIsThisNodesFaultUntilAnotherFindsTheSame(t *testing.T) {
-	b := among(t, 10)
-	ping := b.firstPing()
-	for b.underWay(ping) {
-		b.run(10 * time.Millisecond)
-		b.receive(ping.To%9+2, wire.Packet{Kind: wire.KindPing, Nonce: 1, Target: 1})
-		for _, r := range b.take(wire.KindPingReq) {
-			b.receive(r.To, wire.Packet{Kind: wire.KindNack, Nonce: r.Packet.Nonce, Target: ping.To})
-		}
-	}
-	if b.d.health != 1 {
-		t.Fatalf("health %d after a failed probe", b.d.health)
-	}
-	b.accusation(ping.To, ping.To%9+2, wire.ReasonSilent)
-	if b.d.health != 0 {
-		t.Errorf("health %d when another has found the same", b.d.health)
-	}
-}

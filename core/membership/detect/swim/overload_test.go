@@ -44,6 +44,7 @@ func TestSilenceOfManyStartsLittleWorkOnAnOverloadedNode(t *testing.T) {
 	if len(targets) != 1 {
 		t.Errorf("helpers were asked about %v, want one member", targets)
 	}
+	b.receive(20, wire.Packet{Kind: wire.KindPing, Nonce: 1, Target: 1}) // a node that hears nobody accuses nobody
 	b.run(1500 * time.Millisecond)
 	if len(b.d.suspicions) != maxAccused {
 		t.Errorf("%d members are suspected, want %d", len(b.d.suspicions), maxAccused)

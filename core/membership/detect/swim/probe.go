@@ -27,9 +27,8 @@ type probe struct {
 	ask    core.Instant // when the target is asked again
 	asked  int          // how often it was
 	end    core.Instant
-	// owing are the helpers that have answered nothing yet, and nacks counts the answers.
+	// owing are the helpers that have answered nothing yet.
 	owing []core.NodeID
-	nacks int
 	// tainted says that the time to the ack is no round trip: it was asked
 	// twice, or this process stood still meanwhile.
 	tainted bool
@@ -50,6 +49,33 @@ func (s *swim) probe(now core.Instant, row member.Row) *probe {
 	s.probes = append(s.probes, p)
 	s.ping(p)
 	return p
+}
+
+// probeNow probes a living member out of turn. It returns nil if there is no such member, or if
+// a probe of it is under way.
+func (s *swim) probeNow(now core.Instant, id core.NodeID) *probe {
+	row, known := s.table.Get(id)
+	if !known || !row.Living() || id == s.self || s.probeOf(id) != nil {
+		return nil
+	}
+	return s.probe(now, row)
+}
+
+// restartProbes gives the probes that would not end before an instant the times of a new probe.
+// Answers to their earlier pings still count.
+func (s *swim) restartProbes(now, endingFrom core.Instant) {
+	for _, p := range s.probes {
+		if p.end >= endingFrom && !p.prompted {
+			p.sent, p.ask, p.end = now, now, now.Add(s.probeLength())
+			p.asked, p.owing, p.tainted = 0, nil, true
+		}
+	}
+}
+
+// outdated reports whether the target has restarted or refuted something since the probe began.
+// The probe's failure then does not count.
+func (p *probe) outdated(row member.Row) bool {
+	return row.Instance != p.target.Instance || row.Incarnation != p.target.Incarnation
 }
 
 // directTimeout is how long to wait for a member's own ack: as its round trips
@@ -103,7 +129,6 @@ func (s *swim) acked(now core.Instant, ack *wire.Packet) {
 func (s *swim) nacked(nack *wire.Packet) {
 	for _, p := range s.probes {
 		if p.nonce == nack.Nonce {
-			p.nacks++
 			p.owing = slices.DeleteFunc(p.owing, func(id core.NodeID) bool { return id == nack.From })
 		}
 	}
@@ -187,19 +212,12 @@ func (s *swim) pingAgain(p *probe) {
 func (s *swim) failed(p *probe) {
 	row, known := s.table.Get(p.target.ID)
 	if !p.prompted {
-		// If most helpers have answered, the others have probably failed with the target.
-		// To slow down for them would delay the confirmations when a rack fails.
-		if len(p.owing) >= p.nacks {
-			s.slower(len(p.owing))
-		}
-		if !known || row.Status == core.Alive || row.Accuser == s.self {
-			s.slower(1) // else others have found the same: it is not this node
-		}
+		s.slower(1 + len(p.owing))
 	}
-	if !known || !row.Living() || row.Instance != p.target.Instance || row.Incarnation != p.target.Incarnation {
+	if !known || !row.Living() || p.outdated(row) {
 		return
 	}
-	if !s.gates.frozen() && (row.Status == core.Suspect || !s.accusesMany()) {
+	if !s.gates.frozen() && !s.deafSince(p.sent) && (row.Status == core.Suspect || !s.accusesMany()) {
 		s.accuse(row, core.Suspect, wire.ReasonSilent)
 	}
 }

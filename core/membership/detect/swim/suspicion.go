@@ -52,7 +52,7 @@ func (s *swim) suspect(now core.Instant, row member.Row) {
 	least := s.periods(s.tuning.Min + growth*max(0, math.Log10(float64(members))-2))
 	c := &suspicion{
 		row: row, begun: now, said: now, min: least, max: time.Duration(s.tuning.MaxFactor * float64(least)),
-		enough: min(confirmers, members-2),
+		enough: min(confirmers, max(1, members-2)), // a third member may yet return
 	}
 	if s.without.Has(detect.Confirmation) {
 		c.max, c.enough = c.min, 0
@@ -78,9 +78,6 @@ func (s *swim) confirm(now core.Instant, e member.Evidence) {
 		return
 	}
 	if c.count(e.Accuser, e.Why) {
-		if len(c.accusers) == 2 && c.accusers[0] == s.self {
-			s.faster() // the probe failed through no fault of this node
-		}
 		c.again = 0
 		s.weighRefusals(now, c)
 		s.out = append(s.out, detect.Repeat{Evidence: e})
@@ -153,7 +150,7 @@ func (s *swim) judge(now core.Instant) {
 			s.accuse(row, core.Dead, wire.ReasonRefused)
 		case now < s.verdict(c):
 		case !s.corroborated(now, c):
-			s.seekCorroboration(now, row, c)
+			s.awaitCorroboration(now, c)
 		default:
 			s.accuse(row, core.Dead, row.Why)
 		}

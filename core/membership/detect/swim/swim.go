@@ -34,6 +34,7 @@ type swim struct {
 	peers      map[core.NodeID]*peer
 	typical    rtt // of all peers
 	health     health
+	checkup    checkup
 	gates      gates
 	out        []detect.Effect
 }
@@ -55,10 +56,10 @@ func (t Tuning) New(o detect.Options) detect.Detector {
 		table: o.Table, period: o.Period, load: o.Overload, rand: o.Rand, self: o.Table.Self().ID,
 		tuning: t, without: o.Without, relay: relay.New(o.Table, o.Rand, o.Without),
 		peers: map[core.NodeID]*peer{}, next: core.Never,
-		gates: gates{deserted: o.Deserted, heard: o.Now, due: core.Never},
+		gates: gates{deserted: o.Deserted, heard: o.Now, back: o.Now, pause: detect.NewPauseWatch(o)},
 	}
 	s.meet(o.Now)
-	s.gates.due = s.due()
+	s.gates.pause.Expect(o.Now, s.due())
 	return s
 }
 
@@ -95,18 +96,19 @@ func (s *swim) Step(now core.Instant, ev detect.Event) []detect.Effect {
 		s.refused(now, e.ID)
 	case detect.Doubted:
 		s.doubted(now, e.ID)
+	case detect.Missed:
+		s.probeNow(now, e.ID)
 	}
-	// A deadline may lie far in the past, as after isolation. It must not look like a pause.
-	s.gates.due = max(s.due(), now)
+	s.gates.pause.Expect(now, s.due())
 	return s.out
 }
 
 // Next implements detect.Detector.
-func (s *swim) Next() core.Instant { return s.gates.due }
+func (s *swim) Next() core.Instant { return s.gates.pause.Due() }
 
 // due returns the earliest of all deadlines.
 func (s *swim) due() core.Instant {
-	next := core.Earlier(s.next, s.nextDoubt())
+	next := min(s.next, s.nextDoubt(), s.nextCheckup())
 	for _, p := range s.probes {
 		next = core.Earlier(next, core.Earlier(p.ask, p.end))
 	}
@@ -126,6 +128,7 @@ func (s *swim) tick(now core.Instant) {
 	s.endProbes(now)
 	s.watchLane(now)
 	s.judge(now)
+	s.checkHealth(now)
 	if now >= s.next {
 		s.beginPeriod(now)
 	}
@@ -184,6 +187,7 @@ func (s *swim) received(now core.Instant, from netip.AddrPort, p *wire.Packet) {
 	case wire.KindAck:
 		if len(answers) == 0 {
 			s.acked(now, p)
+			s.checkupAcked(now, p)
 		}
 	case wire.KindNack:
 		s.nacked(p)
@@ -216,6 +220,9 @@ func (s *swim) changed(now core.Instant, c member.Change) {
 	doubted := s.suspicionOf(after.ID)
 	s.dropSuspicion(after.ID)
 	if after.Status == core.Suspect {
+		if p := s.probeOf(after.ID); p != nil && p.outdated(after) {
+			s.dropProbe(after.ID) // it would keep this node from verifying
+		}
 		s.suspect(now, after)
 	} else {
 		s.lookAgain(now, after, doubted)

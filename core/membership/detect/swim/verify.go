@@ -111,9 +111,15 @@ func (s *swim) refused(now core.Instant, id core.NodeID) {
 // as fast as it can refute. The suspicion c is nil if the member was dead.
 func (s *swim) distrustRefusals(now core.Instant, change member.Change, c *suspicion) {
 	before, after := change.Before, change.After
-	refuted := after.Instance == before.Instance && after.Addr == before.Addr && after.Incarnation > before.Incarnation
+	sameProcess := after.Instance == before.Instance && after.Addr == before.Addr
+	// A node that has missed a refutation may learn the newer incarnation from the next accusation.
+	refuted := sameProcess && after.Incarnation > before.Incarnation && after.Status == core.Alive
 	refused := before.Accuser == s.self && before.Why == wire.ReasonRefused || c != nil && slices.Contains(c.refusers, s.self)
 	if !refuted || !refused {
+		return
+	}
+	if s.gates.back != 0 && now.Sub(s.gates.back) < s.period {
+		s.gates.back = 0 // the refutation may be an old one that this node has missed; the next is not
 		return
 	}
 	s.peer(after.ID).firewalled = true
@@ -151,16 +157,12 @@ func (s *swim) corroborated(now core.Instant, c *suspicion) bool {
 	return len(c.accusers) >= corroboration || s.without.Has(detect.Corroboration) || !s.hearsOther(now, c.row.ID)
 }
 
-// seekCorroboration leaves the suspect what it is, unreachable by those who say
-// so, and looks for itself if it has not.
-func (s *swim) seekCorroboration(now core.Instant, row member.Row, c *suspicion) {
+// awaitCorroboration reports a suspect as unreachable, and puts its verdict off.
+func (s *swim) awaitCorroboration(now core.Instant, c *suspicion) {
 	c.again = now.Add(s.periods(seekPeriods))
 	if !c.unreachable {
 		c.unreachable = true
 		s.out = append(s.out, detect.Unreachable{ID: c.row.ID})
-	}
-	if s.probeOf(row.ID) == nil && !slices.Contains(c.accusers, s.self) {
-		s.probe(now, row)
 	}
 }
 
@@ -192,8 +194,7 @@ func (s *swim) repeat(now core.Instant, c *suspicion) {
 // many are looked at together then says nothing of this node's own health, nor
 // is there time to be as patient as that may ask for.
 func (s *swim) doubted(now core.Instant, id core.NodeID) {
-	if row, known := s.table.Get(id); known && row.Living() && id != s.self && s.probeOf(id) == nil {
-		p := s.probe(now, row)
+	if p := s.probeNow(now, id); p != nil {
 		p.prompted, p.ask, p.end = true, now.Add(s.directTimeout(id)+s.directSlack()), now.Add(s.periods(1))
 	}
 }
