@@ -27,7 +27,9 @@ type dialState struct {
 // pendingDial is a dial that may not have ended.
 type pendingDial struct {
 	dialer
-	ended chan dialResult
+	ended     chan dialResult
+	cancel    context.CancelFunc
+	restarted bool // it replaces a dial that was not answered
 }
 
 // dialResult is how a dial has ended.
@@ -43,7 +45,9 @@ func (p *Pool) OnUnreachable(peer func(at netip.AddrPort)) { p.call = peer }
 // dial opens a stream in the background. The receiver of the result must close it.
 func (p *Pool) dial(ctx context.Context, to netip.AddrPort) *pendingDial {
 	u := &pendingDial{ended: make(chan dialResult, 1)}
+	ctx, u.cancel = context.WithCancel(ctx)
 	p.wg.Go(func() {
+		defer u.cancel()
 		var d dialResult
 		d.err = p.open(ctx, &d.outbound, to, &u.dialer)
 		u.ended <- d
@@ -80,6 +84,7 @@ func (p *Pool) awaitStream(o *outgoing, s *outbound, key PeerKey) (own *reverse,
 			if d.err == nil {
 				d.backoff = s.backoff
 				*s = d.outbound
+				o.socket.Store(socketOf(s.tcp))
 				break
 			}
 			through, _ := s.pending.progress()
@@ -95,6 +100,8 @@ func (p *Pool) awaitStream(o *outgoing, s *outbound, key PeerKey) (own *reverse,
 			if isRefusal(d.err) { // which is news of the peer, though nothing is lost
 				p.lost(o.to, true)
 			}
+		case <-o.redial:
+			p.restartDial(o, s)
 		case <-look.C:
 			switch connected, waited := s.pending.progress(); {
 			case connected: // the peer is slow, and calls would cost it more

@@ -69,6 +69,10 @@ type outgoing struct {
 	wake chan struct{}
 	ctx  context.Context // of its dials
 
+	redial  chan struct{}               // see Redial
+	socket  atomic.Pointer[net.TCPConn] // of the latest stream
+	givenUp atomic.Pointer[net.TCPConn] // the last socket that Redial has aborted
+
 	open     atomic.Bool // there is a stream
 	queue    []queuedFrame
 	bytes    int
@@ -162,7 +166,7 @@ func (p *Pool) queue(to netip.AddrPort, next queuedFrame) *outgoing {
 		if p.maxAddrs > 0 && len(p.peers) >= p.maxAddrs {
 			return nil
 		}
-		o = &outgoing{to: to, wake: make(chan struct{}, 1)}
+		o = &outgoing{to: to, wake: make(chan struct{}, 1), redial: make(chan struct{}, 1)}
 		p.peers[to] = o
 		p.wg.Go(func() { p.run(o) })
 	}
@@ -249,9 +253,14 @@ func (p *Pool) run(o *outgoing) {
 // be written is dropped, together with what queued up meanwhile: it would be
 // stale, and the protocols above send again.
 func (p *Pool) deliver(o *outgoing, s *outbound, batch []queuedFrame) (written bool) {
-	if broke, err := s.pollEnded(); broke {
+	if broke, err := s.pollEnded(); broke || o.aborted(s) {
 		s.close(p.guard)
 		p.lost(o.to, isRefusal(err))
+	}
+	select {
+	case <-o.redial:
+		p.restartDial(o, s)
+	default:
 	}
 	if p.guard.needsRenewal(s) {
 		s.close(p.guard)
@@ -275,12 +284,19 @@ func (p *Pool) deliver(o *outgoing, s *outbound, batch []queuedFrame) (written b
 		s.backoff = 0
 		return true
 	}
+	if o.aborted(s) {
+		s.close(p.guard)
+		p.lost(o.to, false)
+		return false // the queue has what was sent after Redial
+	}
 	s.close(p.guard)
 	p.drop(o, batch[0].key) // before lost, whose hearer may have more to send
 	p.lost(o.to, isRefusal(err))
 	s.backoff = min(max(2*s.backoff, firstBackoff), lastBackoff)
 	select {
 	case <-time.After(s.backoff):
+	case <-o.redial:
+		p.restartDial(o, s)
 	case <-p.ctx.Done():
 	}
 	return false

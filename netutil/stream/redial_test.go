@@ -1,0 +1,110 @@
+package stream
+
+import (
+	"net"
+	"net/netip"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"hb/netutil"
+	"hb/netutil/nettest"
+)
+
+// deafen makes a socket drop all packets.
+func deafen(t *testing.T, socket syscall.Conn) {
+	t.Helper()
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = netutil.Control(raw, func(fd int) error {
+		dropAll := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}}
+		return unix.SetsockoptSockFprog(fd, unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &dropAll)
+	})
+	if err != nil {
+		t.Skipf("SKIPPED: this kernel does not filter TCP sockets (%v), so Redial is NOT tested", err)
+	}
+}
+
+func listenOnLoopback(t *testing.T) (*net.TCPListener, netip.AddrPort) {
+	t.Helper()
+	l, err := net.ListenTCP("tcp", net.TCPAddrFromAddrPort(nettest.Loopback(0)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	return l, l.Addr().(*net.TCPAddr).AddrPort()
+}
+
+// acceptFrame accepts a connection, whose first frame must be want.
+func acceptFrame(t *testing.T, l *net.TCPListener, want string) *net.TCPConn {
+	t.Helper()
+	_ = l.SetDeadline(time.Now().Add(3 * stallLimit))
+	conn, err := l.AcceptTCP()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close() })
+	if got, err := NewFrameReader(conn).Next(); string(got) != want {
+		t.Fatalf("got the frame %.20q (%v), want %q", got, err, want)
+	}
+	return conn
+}
+
+func TestRedialReplacesAStalledStream(t *testing.T) {
+	for name, size := range map[string]int{"idle writer": 1, "blocked writer": MaxFrame} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l, to := listenOnLoopback(t)
+			p, reports := pool(t)
+			stalls := make(chan netip.AddrPort, 100)
+			p.OnStall(func(at netip.AddrPort) { stalls <- at })
+			p.Send(to, []byte("before"))
+			deafen(t, acceptFrame(t, l, "before"))
+			p.Send(to, make([]byte, size))
+			nettest.Await(t, stalls, "a stall")
+			p.Redial(to)
+			p.Send(to, []byte("after"))
+			acceptFrame(t, l, "after")
+			if nettest.Await(t, reports, "the loss").refused {
+				t.Error("the loss was reported as a refusal")
+			}
+		})
+	}
+}
+
+func TestRedialKeepsAStreamThatWorks(t *testing.T) {
+	to, got, _ := server(t, "127.0.0.1:0")
+	p, _ := pool(t)
+	p.Send(to, []byte("before"))
+	before := nettest.Await(t, got, "a frame")
+	p.Redial(to)
+	p.Send(to, []byte("after"))
+	if after := nettest.Await(t, got, "a frame"); after.from != before.from {
+		t.Errorf("the second frame came from %v, want %v", after.from, before.from)
+	}
+}
+
+func TestAnUnansweredDialIsRestartedOnce(t *testing.T) {
+	l, to := listenOnLoopback(t)
+	deafen(t, l)
+	p, _ := pool(t)
+	o := &outgoing{to: to, ctx: t.Context()}
+	var s outbound
+	s.pending = p.dial(o.ctx, to)
+	poll := time.NewTicker(time.Millisecond)
+	defer poll.Stop()
+	for _, want := range []bool{true, false} {
+		old := s.pending
+		for !old.stalled() && len(old.ended) == 0 {
+			<-poll.C
+		}
+		p.restartDial(o, &s)
+		if got := s.pending != old; got != want {
+			t.Fatalf("the dial was restarted: %t, want %t", got, want)
+		}
+	}
+}
