@@ -98,7 +98,9 @@ func (p *Part) restarted(id core.NodeID) bool {
 func (p *Part) MembersChanged(members []*wire.Agreed) {
 	for _, m := range members {
 		id := core.NodeID(m.Row.Id)
-		if peer := p.view.Peer(id); peer.HasLoad && m.State == ledger.Up {
+		row, listed := p.view.Table().Get(id)
+		accused := listed && row.Status != core.Alive // an old load must not pass for a sign of life
+		if peer := p.view.Peer(id); peer.HasLoad && m.State == ledger.Up && !accused {
 			p.StepDispatcher(dispatch.Heard{Node: id, Load: peer.Load, Known: true})
 		}
 		if id == p.view.ID() && m.State == ledger.Up {
