@@ -23,6 +23,8 @@ const (
 	suspectAfter = downAfter / 2
 	// findLeader is how long workers have to find a new leader.
 	findLeader = 30 * time.Second
+	// reconnectLimit is how long a new leader waits at most while workers keep arriving.
+	reconnectLimit = 2 * time.Minute
 	// checkInterval is how often the leader looks for silent workers.
 	checkInterval = time.Second
 	// stressStep is the change of stress, in permille, that the dispatcher hears of at once.
@@ -81,6 +83,9 @@ func (p *Part) handleHello(from Peer, e *wire.Envelope, h *wire.WorkerHello) {
 	if s == nil {
 		s = &session{id: from.ID}
 		p.sessions[from.ID] = s
+		if m, _ := p.view.Ledger().Member(from.ID); m.GetState() == ledger.Up {
+			p.arrived = p.view.Now()
+		}
 	}
 	now := p.view.Now()
 	who := process{e.Instance, cmp.Or(e.Mark, assignedMark(h.Roster))}
@@ -253,8 +258,18 @@ func (p *Part) suspectSilent() {
 	}
 }
 
+// reconnecting reports whether the workers of an earlier leader are still arriving. The silence of
+// the others then says little, since they may be queued behind these at a gateway or a handshake.
+func (p *Part) reconnecting() bool {
+	now := p.view.Now()
+	return now.Sub(p.arrived) < downAfter && now.Sub(p.led) < reconnectLimit
+}
+
 // proposeSilent proposes that the workers which have been silent for too long are down.
 func (p *Part) proposeSilent() {
+	if p.reconnecting() {
+		return
+	}
 	down := &wire.MemberDown{Reason: ledger.Crash}
 	for _, m := range p.view.Workers().Rows() {
 		id, limit := core.NodeID(m.Row.Id), findLeader

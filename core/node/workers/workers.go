@@ -65,6 +65,7 @@ type Part struct {
 	sessions map[core.NodeID]*session
 	changed  []core.NodeID // workers whose rows have changed in this step
 	led      core.Instant
+	arrived  core.Instant // when a worker of an earlier leader last found this one
 	due      core.Instant // when to look for silent workers
 	roster   roster
 }

@@ -300,6 +300,7 @@ func (m *Machine) held(now core.Instant, ev Held) {
 	if h == nil || ev.Instance < h.instance {
 		return
 	}
+	h.reported = true
 	fences := slices.Clone(ev.Fences)
 	slices.Sort(fences)
 	sending := slices.Sorted(slices.Values(ev.Sending))

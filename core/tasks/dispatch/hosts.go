@@ -21,6 +21,7 @@ type host struct {
 	ledger    func() *ledger.State
 	load      core.Load
 	known     bool         // load was reported since the member last started
+	reported  bool         // it has told this leader which attempts it has
 	lost      bool         // it gets no new work: it is suspected, or impaired
 	suspected bool         // see Lost
 	impaired  string       // see Impaired

@@ -59,7 +59,7 @@ func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
 	}
 	// Files take as long as they take, and a slot may never come free.
 	due := g.begun && !(g.held && fetches(g.spec))
-	if g.started || !due && h.impaired == "" && h.slots() > 0 {
+	if g.started || m.awaitsWorker(h, g) || !due && h.impaired == "" && h.slots() > 0 {
 		g.excused = now
 		return
 	}
@@ -85,6 +85,13 @@ func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
 	if waited >= limit && g.spec.GetTurns() == nil && m.opt.Ledger().Features() >= core.FeaturesAbandon {
 		m.abandon(now, g, why+", and did not give it back")
 	}
+}
+
+// awaitsWorker reports whether an earlier leader made a grant, to a worker that has yet to report
+// to this one. The attempt has probably been running for long. If the worker stays away, it is
+// called down, and loses its grants that way.
+func (m *Machine) awaitsWorker(h *host, g *grant) bool {
+	return ledger.IsWorker(h.row) && !h.reported && g.given <= m.led
 }
 
 // fetches reports whether a member must fetch something before it starts a task.
