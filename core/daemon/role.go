@@ -75,6 +75,8 @@ func (n memberNetwork) perform(f node.Effect) bool {
 		n.SendBeacon(f.Data)
 	case node.SendFrame:
 		n.SendFrame(f)
+	case node.Redial:
+		n.Redial(f.To)
 	case node.ReturnCall:
 		n.ReturnCall(f)
 	case node.SetRoute:

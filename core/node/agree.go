@@ -107,6 +107,7 @@ func (n *Node) agree() {
 				up.Rows = append(up.Rows, r)
 			}
 		case n.paths.Bypassed(row.ID): // it answers, whatever gossip says
+			n.agreement.look = min(n.agreement.look, n.paths.BypassedUntil(row.ID))
 		case stands && m.State == ledger.Up && (row.Status != core.Alive || n.membership.Steadiness(n.now, row.ID) != membership.Steady):
 			silent = append(silent, row)
 		}

@@ -56,6 +56,10 @@ type (
 	// from now on; an invalid Via that they take the direct link.
 	SetRoute struct{ To, Via netip.AddrPort }
 
+	// Redial reports that the host at an address answers again. The driver replaces a stream or a
+	// dial to it that waits for a retransmission, before it sends further frames there.
+	Redial struct{ To netip.AddrPort }
+
 	// ReturnCall opens a connection to a member that cannot open one, for its call of this number.
 	ReturnCall struct {
 		To   netip.AddrPort
@@ -155,6 +159,7 @@ type (
 func (SendDatagram) effect()    {}
 func (SendBeacon) effect()      {}
 func (SendFrame) effect()       {}
+func (Redial) effect()          {}
 func (ReturnCall) effect()      {}
 func (SetRoute) effect()        {}
 func (Bar) effect()             {}

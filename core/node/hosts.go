@@ -170,7 +170,11 @@ func (h turnsHost) HandOver(to core.RaftID) { h.n.replogStep(replog.Transfer{To:
 type pathsHost struct{ n *Node }
 
 func (h pathsHost) SetRoute(to, via netip.AddrPort) { h.n.put(SetRoute{To: to, Via: via}) }
-func (h pathsHost) ReturnCall(to netip.AddrPort, call uint64) {
+func (h pathsHost) Dial(to netip.AddrPort, call uint64) {
+	if call == 0 {
+		h.n.put(Redial{To: to})
+		return
+	}
 	h.n.put(ReturnCall{To: to, Call: call})
 }
 func (h pathsHost) DatagramRTT(row member.Row) time.Duration  { return h.n.probe.RTT(row) }

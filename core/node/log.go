@@ -9,6 +9,7 @@ import (
 	"hb/core/consensus/fsm"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/replog"
+	"hb/core/membership"
 	"hb/core/membership/discover"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
@@ -67,6 +68,11 @@ func (n *Node) carryLogNews(f replog.Effect) {
 	case replog.Diverged:
 		leader, _ := n.nodeOf(f.Leader)
 		n.stopDiverged(leader, f.Index)
+	case replog.Silent:
+		if id, known := n.nodeOf(f.Raft); known {
+			n.memberships.Do(n.now, membership.Missed{ID: id})
+			n.paths.Silent(id)
+		}
 	case replog.Conf:
 		n.confChanged()
 	default:

@@ -40,7 +40,9 @@ func (n *Node) datagramRefused(to netip.AddrPort) {
 		n.memberships.Do(n.now, membership.Refused{Addr: to})
 		return
 	}
-	if row, known := n.paths.MemberAt(to); known && row.Living() {
+	row, known := n.paths.MemberAt(to)
+	// The leader may be asking a dead member, and would otherwise wait for the answer.
+	if known && (row.Living() || len(n.agreement.asks) > 0) {
 		n.tryConnection(row.ID)
 	}
 }

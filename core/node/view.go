@@ -43,6 +43,9 @@ func (n *Node) datagram(ev Datagram) {
 		if n.self.Joined && p.Cluster == n.self.Tag() && n.fromEarlierStart(p.From, p.Instance, ev.From) {
 			return
 		}
+		if !ev.Beacon && n.self.Joined && p.Cluster == n.self.Tag() {
+			n.paths.Heard(p.From)
+		}
 		if !ev.Beacon && n.probe.HandlePacket(p) { // a multicast does not show that its sender reaches this node
 			return
 		}
@@ -221,8 +224,10 @@ func (n *Node) loadDatagramCame(id core.NodeID) {
 // streamLost tells everybody whom it concerns that frames may be lost.
 func (n *Node) streamLost(ev StreamLost) {
 	n.paths.Trouble(ev.To, ev.Via, true)
-	if row, ok := n.paths.MemberAt(ev.To); ev.Via.IsValid() || ok && n.paths.Via(row.ID) != 0 {
-		// A relay's refusal says nothing of the peer, nor does the direct link while it is bypassed.
+	row, ok := n.paths.MemberAt(ev.To)
+	relayWorks := ok && n.paths.Via(row.ID) != 0 && n.paths.Down(row.ID) == 0
+	if ev.Via.IsValid() || relayWorks {
+		// A relay's refusal says nothing of the peer, nor does the direct link while a relay reaches it.
 		if via, _ := n.view.Addr(n.paths.Via(row.ID)); ok && via == ev.Via && row.Raft != 0 {
 			n.replogStep(replog.Lost{Raft: row.Raft})
 		}
@@ -235,7 +240,7 @@ func (n *Node) streamLost(ev StreamLost) {
 		n.memberships.Do(n.now, membership.Refused{Addr: ev.To})
 	}
 	n.discover(discover.Refused{Addr: ev.To, Reason: "no answer from there"})
-	if row, ok := n.paths.MemberAt(ev.To); ok && row.Raft != 0 {
+	if ok && row.Raft != 0 {
 		if ev.Refused {
 			n.refusals.seen[row.ID] = n.now
 			n.paths.StreamRefused(row.ID)

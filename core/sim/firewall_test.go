@@ -15,7 +15,7 @@ func TestAnAnswerComesOnTheStreamOfItsQuestionAlsoBehindAFirewall(t *testing.T) 
 	pass(t, w, time.Second)
 	on := of[node.Frame](ms[1])[0].From
 	tell(w, 1, node.SendFrame{To: addrOf(w, 0), On: on, Data: []byte("answer")}, node.SendFrame{To: addrOf(w, 0), Data: []byte("unasked")})
-	pass(t, w, breakMost)
+	pass(t, w, stallLimit)
 	if got := framesOf(ms[0]); !slices.Equal(got, []string{"answer"}) {
 		t.Errorf("%q", got)
 	}

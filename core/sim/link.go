@@ -124,15 +124,18 @@ func (n *network) forward(t *tunnel) {
 // stall tries again later, or gives a tunnel up. The sender's kernel sees only the first leg.
 func (n *network) stall(t *tunnel, firstLeg bool) {
 	t.stalled = min(t.stalled, n.w.now)
-	lasted := n.w.now - t.stalled
-	if lasted > breakMost || !t.made && lasted > dialLimit {
+	lasted, limit := n.w.now-t.stalled, stallLimit
+	if !t.made {
+		limit = dialLimit
+	}
+	if lasted >= limit {
 		n.closeTunnel(t)
 		return
 	}
 	if t.made && firstLeg && lasted >= stallAfter {
 		t.hosts[0].deliver(t.lives[0], node.Stalled{To: t.hosts[2].addr, Via: t.hosts[1].addr})
 	}
-	n.w.after(min(max(resend, lasted), resendMost), func() { n.forward(t) })
+	n.w.after(backOff(resend, lasted, limit), func() { n.forward(t) })
 }
 
 // closeTunnel ends a tunnel with what is under way in it, and tells its sender.

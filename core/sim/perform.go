@@ -55,6 +55,8 @@ func (h *host) perform(eff node.Effect) {
 	case node.SendToWorker:
 		h.sendToWorker(e)
 	case node.SetRoute, node.SetContacts, node.AnswerCall, node.DisconnectWorker, node.PauseWorker: // for calls and reads, which the simulator does not have
+	case node.Redial:
+		h.w.network.redial(h, e.To)
 	case node.Bar:
 		h.bar(e.Node)
 	case node.SaveCertificate:

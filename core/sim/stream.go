@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// resend is how long a lost piece of a stream takes to be sent again; the
-	// wait doubles up to resendMost, as TCP's does.
-	resend     = 200 * time.Millisecond
-	resendMost = 2 * time.Second
-	// dialLimit is how long a stream may take to be made, breakMost the longest that
-	// one stalls before it is given up, because nothing on it is acknowledged.
-	dialLimit = 2 * time.Second
-	breakMost = 10 * time.Second
+	// resend is Linux's least retransmission timeout, and resendSYN that of a dial.
+	resend    = 200 * time.Millisecond
+	resendSYN = time.Second
+	// dialLimit is how long a dial may take, handshakeLimit how long TLS may, and stallLimit how
+	// long a stream may go without an acknowledgement.
+	dialLimit      = 2 * time.Second
+	handshakeLimit = 5 * time.Second
+	stallLimit     = 10 * time.Second
 	// callAfter is how long a dial may take before the member is called, lastRedial the longest
 	// time between two dials while its own stream serves.
 	callAfter  = 300 * time.Millisecond
@@ -35,12 +35,12 @@ type stream struct {
 	life        [2]int         // of the two processes it connects
 	ids         [2]core.NodeID // as their certificates say
 	there, back lane
-	accepted    bool          // the host has answered the dial
-	made        bool          // something has arrived
-	used        moment        // when the last frame was sent there
-	spoken      moment        // when one has arrived there
-	stalled     moment        // since when nothing passes; never: it does
-	patience    time.Duration // how long that may last
+	accepted    bool   // the host has answered the dial
+	redialled   bool   // the dial replaces one that was not answered
+	made        bool   // something has arrived
+	used        moment // when the last frame was sent there
+	spoken      moment // when one has arrived there
+	stalled     moment // since when nothing passes; never: it does
 }
 
 // lane is one direction of a stream. Back go answers, and what is for a host that cannot be dialled.
@@ -113,6 +113,30 @@ func (n *network) dial(from, to *host, stranger bool) *stream {
 		}
 	})
 	return s
+}
+
+// redial replaces a stream or a dial that waits for a retransmission, as stream.Pool does. The
+// frames in a stream are lost, and those that wait for a dial are not.
+func (n *network) redial(from *host, addr netip.AddrPort) {
+	to := n.w.hostAt(addr)
+	if to == nil {
+		return
+	}
+	pair := [2]int{from.i, to.i}
+	if b, is := n.behind[pair]; is {
+		n.behind[pair] = behind{since: b.since}
+	}
+	switch s := n.streamTo(from, to); {
+	case s == nil || s.stalled == never:
+	case s.made:
+		if n.w.now-s.stalled >= 2*(resend+n.roundTrip(from, to)) {
+			n.lose(s, 0, false)
+		}
+	case !s.redialled:
+		if fresh := n.dial(from, to, false); fresh != nil {
+			fresh.there.frames, fresh.used, fresh.redialled = s.there.frames, s.used, true
+		}
+	}
 }
 
 // isBehind takes note that a host cannot be dialled soon, and when that is tried again.
@@ -231,6 +255,9 @@ func (n *network) arrive(s *stream, l *lane) {
 // happens instead.
 func (n *network) moves(s *stream, l *lane) bool {
 	lost := n.loses(s.from, s.to)
+	if !s.accepted && s.to.up() && s.to.identity() == s.ids[1] {
+		s.life[1] = s.to.life // a repeated SYN reaches the process that listens by then
+	}
 	if !s.accepted && !lost && n.connects(s.from, s.to) && s.to.up() && s.to.life == s.life[1] {
 		s.accepted = true
 		s.from.later(0, node.Dialled{To: s.to.addr})
@@ -249,11 +276,8 @@ func (n *network) moves(s *stream, l *lane) bool {
 		n.lose(s, n.delay(), true) // reset: no such process
 		return false
 	case s.stalled == never:
-		s.stalled, s.patience = n.w.now, dialLimit
-		if s.made {
-			s.patience += time.Duration(n.luck.Int64N(int64(breakMost - dialLimit)))
-		}
-	case n.w.now-s.stalled > s.patience:
+		s.stalled = n.w.now
+	case n.w.now-s.stalled >= s.patience():
 		n.lose(s, 0, false)
 		return false
 	}
@@ -265,8 +289,30 @@ func (n *network) moves(s *stream, l *lane) bool {
 	default:
 		s.to.deliver(s.life[1], node.Stalled{To: s.from.addr})
 	}
-	n.w.after(min(max(resend+rtt, n.w.now-s.stalled), resendMost), func() { n.arrive(s, l) })
+	first := resend + rtt
+	if !s.accepted {
+		first = resendSYN
+	}
+	n.w.after(backOff(first, n.w.now-s.stalled, s.patience()), func() { n.arrive(s, l) })
 	return false
+}
+
+// patience returns how long the stream may stall before it is given up.
+func (s *stream) patience() time.Duration {
+	switch {
+	case s.made:
+		return stallLimit
+	case s.accepted:
+		return handshakeLimit
+	}
+	return dialLimit
+}
+
+// backOff returns the time until the next retransmission, or until the limit, on a connection that
+// has stalled for some time. Linux sends a loss probe after the first timeout, retransmits after
+// another, and then doubles the timeout each time.
+func backOff(first, stalled, limit time.Duration) time.Duration {
+	return min(max(first, stalled), limit-stalled)
 }
 
 // tooLarge reports whether what a stream has to carry next is lost for its size. A

@@ -76,10 +76,12 @@ func (l *Log) tickEngine() {
 		l.tickSnapshots()
 		l.tickTransfer()
 		l.checkDisk()
+		l.reportSilentVoters()
 		return
 	}
 	l.tickElection()
 	if l.lead.silent++; l.lead.silent >= 2*electionTicks {
 		_ = l.engine.ForgetLeader() // a learner's engine never would
 	}
+	l.reportSilentLeader()
 }

@@ -26,6 +26,10 @@
 //   - When the leader's host refuses a connection, voters campaign at once, in the order of their
 //     IDs. They ignore its messages that were under way, and answer a pre-vote that came just
 //     before. Failover then takes milliseconds, not an election timeout (election.go).
+//   - After a split vote, the candidate with the best log campaigns again within a tick. Otherwise
+//     the election takes a second timeout (election.go).
+//   - Missing heartbeats are reported, so that the failure detector need not wait for its turn, and
+//     votes do not go through a silent relay (silence.go).
 //   - The election timer stands still while votes are being synced, and a granted pre-vote does
 //     not wait for the disk. Otherwise slow disks never finish an election (election.go).
 //   - A leadership transfer lasts for three syncs, for the same reason (transfer.go).

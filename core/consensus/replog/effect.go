@@ -101,6 +101,10 @@ type (
 		Index  uint64
 	}
 
+	// Silent says that several heartbeats of the leader are missing or, on the leader, several
+	// answers of a voter. It comes once for each silence.
+	Silent struct{ Raft core.RaftID }
+
 	// Note is a line for the operator.
 	Note struct {
 		Warn bool
@@ -124,4 +128,5 @@ func (Deposed) effect()      {}
 func (LeaderIs) effect()     {}
 func (Conf) effect()         {}
 func (Diverged) effect()     {}
+func (Silent) effect()       {}
 func (Note) effect()         {}

@@ -335,3 +335,24 @@ func TestAnIdleFollowerIsWokenOnlyByHeartbeats(t *testing.T) {
 		t.Errorf("its timer fired %d times in 100 ticks", timers)
 	}
 }
+
+func TestASplitVoteCostsNoElectionTimeout(t *testing.T) {
+	for seed := range uint64(20) {
+		w := newWorld(t, seed)
+		w.cluster(3)
+		w.run(time.Second)
+		old := w.leader()
+		w.crash(old, false)
+		w.run(DefaultTick)
+		for _, s := range w.sites {
+			if s != old { // both timers run out at the same instant
+				_ = s.log.engine.Campaign()
+				w.step(s, Tick{})
+			}
+		}
+		took := w.until("another leads", 5*time.Second, func() bool { return w.leader() != nil })
+		if took > 2*DefaultTick {
+			t.Errorf("seed %d: the election took %v, want at most two ticks", seed, took)
+		}
+	}
+}

@@ -26,6 +26,10 @@ type election struct {
 	preVote   *raftpb.Message
 	preVoteAt core.Instant
 
+	// These are the last terms in which a rival asked for this candidate's vote, in which such a
+	// rival had the better claim, and in which a voter refused this candidate.
+	rivalTerm, outrankedTerm, refusedTerm uint64
+
 	// These are zero while there is a leader.
 	voted    core.Instant  // when this voter's last vote reached its disk
 	voteTime time.Duration // the longest that a vote has taken, here or at another voter
@@ -108,6 +112,45 @@ func (l *Log) preVoteAsked(m *raftpb.Message) {
 	}
 }
 
+// voteAsked notes a rival. The better claim is the longer log, and then the lower ID.
+func (l *Log) voteAsked(m *raftpb.Message) {
+	if l.lead.soft.RaftState != raft.StateCandidate || m.GetTerm() != l.Term() {
+		return
+	}
+	own, rival := l.tail.lastPosition(), position{m.GetLogTerm(), m.GetIndex()}
+	l.election.rivalTerm = l.Term()
+	if own.less(rival) || own == rival && core.RaftID(m.GetFrom()) < l.opt.Self {
+		l.election.outrankedTerm = l.Term()
+	}
+	l.scheduleTieBreak()
+}
+
+// voteAnswered measures how long votes take, and notes a refusal.
+func (l *Log) voteAnswered(m *raftpb.Message) {
+	e := &l.election
+	if e.voted != 0 {
+		e.voteTime = max(e.voteTime, l.now.Sub(e.voted))
+	}
+	if m.GetReject() && m.GetTerm() == l.Term() {
+		e.refusedTerm = l.Term()
+		l.scheduleTieBreak()
+	}
+}
+
+// scheduleTieBreak makes the best candidate of a split vote campaign again at the next tick,
+// which awaitsVotes delays until the other votes are overdue.
+func (l *Log) scheduleTieBreak() {
+	if l.breaksTie() {
+		l.election.countdown, l.election.campaigns = 1, 1
+	}
+}
+
+// breaksTie reports whether the vote is split, and this candidate has the best claim.
+func (l *Log) breaksTie() bool {
+	e, term := &l.election, l.Term()
+	return e.rivalTerm == term && e.refusedTerm == term && e.outrankedTerm != term
+}
+
 func (l *Log) tickElection() {
 	if e := &l.election; e.countdown > 0 {
 		if e.countdown--; e.countdown == 0 {
@@ -119,7 +162,8 @@ func (l *Log) tickElection() {
 func (l *Log) campaignEarly() {
 	l.drain()
 	e := &l.election
-	if l.lead.soft.Lead != 0 || l.doubts() || l.lead.soft.RaftState == raft.StateCandidate || e.campaigns == 0 {
+	collectsVotes := l.lead.soft.RaftState == raft.StateCandidate && !l.breaksTie()
+	if l.lead.soft.Lead != 0 || l.doubts() || collectsVotes || e.campaigns == 0 {
 		return
 	}
 	l.opt.Marks.Hit(mark.FastElection)

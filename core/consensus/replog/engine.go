@@ -31,9 +31,10 @@ type lead struct {
 	unheard core.Instant // when this voter last pulled for want of a leader; 0 if long ago
 
 	// These belong to a leader.
-	snapshots map[core.RaftID]sentSnapshot
-	transfer  transfer
-	news      news
+	snapshots  map[core.RaftID]sentSnapshot
+	unanswered map[core.RaftID]int // the engine's ticks since each voter's last answer
+	transfer   transfer
+	news       news
 }
 
 // switchEngine starts or stops the engine so that it runs on voters and learners, and reports
@@ -212,6 +213,7 @@ func (l *Log) endLeading() {
 	l.failReads()
 	l.lead.transfer, l.disk.probe = transfer{}, diskProbe{}
 	clear(l.lead.snapshots)
+	clear(l.lead.unanswered)
 	clear(l.lead.news.held)
 	if l.lead.ready != 0 {
 		l.lead.ready = 0
@@ -279,15 +281,16 @@ func (l *Log) received(m *raftpb.Message) {
 	_ = l.engine.Step(m)
 	switch m.GetType() {
 	case raftpb.MsgAppResp, raftpb.MsgHeartbeatResp:
+		delete(l.lead.unanswered, core.RaftID(m.GetFrom()))
 		if l.voters.Answered(l.now, core.RaftID(m.GetFrom())) {
 			l.voters.due = true
 		}
 	case raftpb.MsgPreVote:
 		l.preVoteAsked(m)
+	case raftpb.MsgVote:
+		l.voteAsked(m)
 	case raftpb.MsgVoteResp:
-		if e := &l.election; e.voted != 0 {
-			e.voteTime = max(e.voteTime, l.now.Sub(e.voted))
-		}
+		l.voteAnswered(m)
 	}
 }
 

@@ -329,6 +329,7 @@ func (w *world) carryOut(s *site, e Effect) {
 			w.t.Fatalf("site %d was deposed without leading", s.n)
 		}
 		s.led = 0
+	case Silent:
 	case Conf:
 		s.conf = e
 	case Note:

@@ -3,5 +3,5 @@
 //
 // Goroutines: a reader for each socket and stream, a sender for each peer, the server of
 // calls, trackAddress with its watcher, and each Seeds.Resolve. The loop calls SendDatagram,
-// SendBeacon, SendFrame, Flush, SetRoute, ReturnCall and Bar.
+// SendBeacon, SendFrame, Flush, SetRoute, Redial, ReturnCall and Bar.
 package transport

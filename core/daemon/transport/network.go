@@ -55,6 +55,9 @@ func (n *Network) HasBeacons() bool { return n.beacons != nil }
 // Flush sends the frames that SendFrame has queued.
 func (n *Network) Flush() { n.pool.Flush() }
 
+// Redial replaces a stalled stream to a host that answers again.
+func (n *Network) Redial(to netip.AddrPort) { n.pool.Redial(to) }
+
 // Rejections returns how many streams peers have closed right after the handshake.
 func (n *Network) Rejections() uint64 { return n.guard.Rejections() }
 

@@ -30,6 +30,15 @@
 // While a relay is in use, both it and the direct link are probed. The machine
 // returns to the direct link after two answers in a row.
 //
+// A relay that the caller reports as Silent starts a search for all paths through it.
+//
+// # After an outage
+//
+// TCP doubles its timeout with each retransmission, so a stream stays stalled for
+// seconds after its link is back. When a peer with a stalled stream is heard again
+// after a silence, the machine has the driver dial anew. If a relay answers first
+// all the same, one direct answer is enough to leave it.
+//
 // # Datagrams
 //
 // The caller says when it expects a datagram from a peer and when one arrives.

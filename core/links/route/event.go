@@ -49,6 +49,12 @@ type (
 	// Restarted reports that Peer has a new process or address.
 	Restarted struct{ Peer core.NodeID }
 
+	// Returned reports that Peer is heard again on a link that has stalled; see [Machine.Hear].
+	Returned struct{ Peer core.NodeID }
+
+	// Silent reports that Relay may have failed, and with it the paths through it.
+	Silent struct{ Relay core.NodeID }
+
 	// Forget drops all state about Peer.
 	Forget struct{ Peer core.NodeID }
 )
@@ -63,6 +69,8 @@ func (Answered) event()    {}
 func (Watch) event()       {}
 func (Recheck) event()     {}
 func (Restarted) event()   {}
+func (Returned) event()    {}
+func (Silent) event()      {}
 func (Forget) event()      {}
 
 // Effect is an output of the machine.
@@ -83,6 +91,10 @@ type (
 		Call uint64
 	}
 
+	// Redial asks the driver to replace a direct stream or dial to Peer that waits for a
+	// retransmission.
+	Redial struct{ Peer core.NodeID }
+
 	// Switched reports that streams to Peer go through Via (0: direct) from now
 	// on. What was sent on the previous path may be lost.
 	Switched struct{ Peer, Via core.NodeID }
@@ -93,5 +105,6 @@ type (
 
 func (Probe) effect()    {}
 func (DialBack) effect() {}
+func (Redial) effect()   {}
 func (Switched) effect() {}
 func (Changed) effect()  {}

@@ -113,6 +113,10 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		}
 	case Restarted:
 		m.restarted(now, ev.Peer)
+	case Returned:
+		m.returned(now, m.path(ev.Peer))
+	case Silent:
+		m.avoid(now, ev.Relay)
 	case Forget:
 		if p := m.paths[ev.Peer]; p != nil {
 			m.reset(p)
@@ -185,8 +189,16 @@ func (m *Machine) Confirmed(now core.Instant, peer core.NodeID) bool {
 // Bypassed reports whether a peer has lately answered on a path that the
 // failure detector's datagrams do not take.
 func (m *Machine) Bypassed(now core.Instant, peer core.NodeID) bool {
+	return now < m.BypassedUntil(peer)
+}
+
+// BypassedUntil returns when Bypassed ends unless the peer answers again.
+func (m *Machine) BypassedUntil(peer core.NodeID) core.Instant {
 	p := m.paths[peer]
-	return p != nil && p.searching == 0 && (p.via != 0 || p.noUDP) && now.Sub(p.confirmed) < relayedEvery+m.probeLimit(p)
+	if p == nil || p.searching != 0 || p.via == 0 && !p.noUDP {
+		return 0
+	}
+	return p.confirmed.Add(relayedEvery + m.probeLimit(p))
 }
 
 // Link is a direct link of this member's that does not work.

@@ -13,12 +13,13 @@ const peer core.NodeID = 9
 // rig runs a machine against a network on which the paths in open answer at once.
 type rig struct {
 	*testing.T
-	m      *Machine
-	now    core.Instant
-	open   []core.NodeID // relays that work; 0: the direct link
-	alive  bool
-	probes int
-	backs  int
+	m       *Machine
+	now     core.Instant
+	open    []core.NodeID // relays that work; 0: the direct link
+	alive   bool
+	probes  int
+	backs   int
+	redials int
 }
 
 func newRig(t *testing.T, open ...core.NodeID) *rig {
@@ -39,6 +40,8 @@ func (r *rig) step(ev Event) {
 			if r.probes++; slices.Contains(r.open, f.Via) {
 				r.step(Answered{Peer: f.Peer, Nonce: f.Nonce})
 			}
+		case Redial:
+			r.redials++
 		case DialBack:
 			r.backs++
 		}

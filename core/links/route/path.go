@@ -16,6 +16,7 @@ type path struct {
 	due     core.Instant // of the next visit
 
 	search
+	outage
 	open      []sentProbe
 	confirmed core.Instant // when the path in use last answered
 	direct    int          // answers in a row on the direct link while a relay is in use
@@ -54,12 +55,20 @@ type sentProbe struct {
 // samples holds the last round trips. Their minimum leaves out handshakes and
 // queueing.
 type samples struct {
-	last  [3]time.Duration
-	count int
+	last           [3]time.Duration
+	count          int
+	sent, answered core.Instant // of the latest
 }
 
-func (s *samples) add(rtt time.Duration) {
-	s.last[s.count%len(s.last)] = rtt
+// add records a round trip. A peer that was stopped or cut off answers many probes at once. Such
+// a burst counts as one sample, or the outage would pass for a long link, and stretch all timeouts.
+func (s *samples) add(sent, answered core.Instant) {
+	burst := s.count > 0 && sent < s.answered && answered.Sub(s.answered) < sent.Sub(s.sent)/2
+	if burst {
+		s.count--
+	}
+	s.sent, s.answered = sent, answered
+	s.last[s.count%len(s.last)] = answered.Sub(sent)
 	s.count++
 }
 
@@ -83,12 +92,9 @@ func (m *Machine) wanted(now core.Instant, p *path, d time.Duration) bool {
 }
 
 func (m *Machine) trouble(now core.Instant, ev Trouble) {
-	p := m.paths[ev.Peer]
-	if p == nil {
-		return
-	}
+	p := m.path(ev.Peer)
 	if ev.Via == 0 {
-		p.direct, p.spareRelays = 0, 0
+		p.direct, p.spareRelays, p.stalled = 0, 0, true
 	}
 	if ev.Via != p.via || p.searching != 0 || !m.wanted(now, p, inUse) && !m.opt.Needed(p.peer) {
 		return
@@ -100,11 +106,14 @@ func (m *Machine) trouble(now core.Instant, ev Trouble) {
 	}
 }
 
-// beginSearch probes the path in use, and schedules the first round for when
-// that probe is late.
+// beginSearch probes the direct link and the relay in use, and schedules the first round for
+// when those probes are late.
 func (m *Machine) beginSearch(now core.Instant, p *path) {
 	p.search, p.due = search{searching: now, hint: p.hint}, core.Never
-	m.probe(now, p, p.via)
+	m.probe(now, p, 0)
+	if p.via != 0 {
+		m.probe(now, p, p.via)
+	}
 	m.wake(p, now.Add(directPatience+3*m.trip(p.peer)))
 }
 
@@ -135,8 +144,12 @@ func (m *Machine) restarted(now core.Instant, peer core.NodeID) {
 		return
 	}
 	p.expected, p.noUDP, p.dialBack = 0, false, 0
+	m.redial(now, p)
 	switch {
 	case p.searching == 0:
+		if p.via != 0 || p.watched {
+			m.probe(now, p, 0) // an idle stream to its last process would swallow the next frame
+		}
 	case m.wanted(now, p, searchMost) || m.opt.Needed(peer):
 		m.beginSearch(now, p)
 	default:
@@ -242,13 +255,14 @@ func (m *Machine) answered(now core.Instant, ev Answered) {
 	case p.searching != 0 && sent.at >= p.searching:
 		m.switchTo(now, p, sent.via)
 	case p.searching == 0 && p.via != 0 && sent.via == 0 && now.Sub(sent.at) <= m.probeLimit(p):
-		if p.direct++; p.direct >= returnAfter {
+		p.direct++
+		if p.direct >= returnAfter || now < p.preferDirect {
 			m.switchTo(now, p, 0)
 		}
 	}
 	if sent.via == p.via && p.searching == 0 {
 		p.confirmed = now
-		p.samples.add(now.Sub(sent.at))
+		p.samples.add(sent.at, now)
 		p.noUDP = p.via == 0 && p.expected != 0 && sent.at.Sub(p.expected) >= relayedEvery+2*m.trip(p.peer)
 	}
 	m.report(now, p)

@@ -56,7 +56,7 @@ func (p *Part) HandleConnect(packet *wire.Packet) {
 	}
 	if packet.Nonce != 0 {
 		if to, known := p.view.Addr(packet.From); known {
-			p.host.ReturnCall(to, packet.Nonce)
+			p.host.Dial(to, packet.Nonce)
 		}
 		return
 	}

@@ -47,8 +47,9 @@ type Host interface {
 	// SetRoute routes the driver's own calls to an address through via, or directly if
 	// via is the zero value.
 	SetRoute(to, via netip.AddrPort)
-	// ReturnCall opens a connection to a member that cannot open one for its call.
-	ReturnCall(to netip.AddrPort, call uint64)
+	// Dial opens a connection to a member that cannot open one for its call. If call is 0, it
+	// replaces the stream for frames, provided that this has stalled.
+	Dial(to netip.AddrPort, call uint64)
 
 	// DatagramRTT returns the round-trip time of datagrams to a member, or a negative
 	// one if it is unknown.
@@ -120,6 +121,9 @@ func (p *Part) RowChanged(before, after member.Row) {
 		p.idleLinks = nil
 	case before.Instance != after.Instance || before.Status == core.Dead && after.Living():
 		p.step(route.Restarted{Peer: after.ID})
+	}
+	if before.Status == core.Alive && after.Status != core.Alive {
+		p.Silent(after.ID)
 	}
 }
 

@@ -58,7 +58,7 @@ func (f *fixture) Reported(_ core.NodeID, load core.Load, _ uint64, _ []*wire.Br
 }
 
 func (f *fixture) SetRoute(to, via netip.AddrPort)          { f.routes[to] = via }
-func (f *fixture) ReturnCall(_ netip.AddrPort, call uint64) { f.calls = append(f.calls, call) }
+func (f *fixture) Dial(_ netip.AddrPort, call uint64)       { f.calls = append(f.calls, call) }
 func (f *fixture) DatagramRTT(row member.Row) time.Duration { return f.rtt[row.ID] }
 func (f *fixture) IsMember(id core.NodeID) bool             { return id != f.outsider }
 func (f *fixture) AwaitsLog() bool                          { return f.awaitsLog }

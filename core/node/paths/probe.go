@@ -29,6 +29,9 @@ func (p *Part) sendProbe(to core.NodeID, probe *wire.PathProbe, large bool) {
 
 // HandleProbe answers a member's probe, or passes its reply to the route machine.
 func (p *Part) HandleProbe(from core.NodeID, probe *wire.PathProbe) {
+	if probe.Via == 0 {
+		p.Heard(from) // first, so that the reply does not take a stalled stream
+	}
 	var report wire.Packet
 	if p.view.Leading() && wire.DecodePacket(&report, probe.Load) == nil {
 		p.host.Reported(from, report.Load, report.Applied, probe.Links)

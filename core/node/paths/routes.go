@@ -46,6 +46,10 @@ func (p *Part) perform(f route.Effect) {
 			packet := wire.Packet{Kind: wire.KindConnect, Cluster: p.view.Self().Tag(), From: p.view.ID(), Instance: p.view.Self().Instance, Nonce: f.Call}
 			p.host.SendDatagram(to, f.Peer, wire.AppendPacket(make([]byte, 0, packet.Size()), &packet))
 		}
+	case route.Redial:
+		if to, ok := p.view.Addr(f.Peer); ok {
+			p.host.Dial(to, 0)
+		}
 	case route.Switched:
 		p.switched(f)
 	case route.Changed:
@@ -112,6 +116,9 @@ func (p *Part) Down(id core.NodeID) time.Duration { return p.routes.Unreachable(
 // detector's datagrams do not take.
 func (p *Part) Bypassed(id core.NodeID) bool { return p.routes.Bypassed(p.view.Now(), id) }
 
+// BypassedUntil returns when Bypassed ends unless the member answers again.
+func (p *Part) BypassedUntil(id core.NodeID) core.Instant { return p.routes.BypassedUntil(id) }
+
 // Confirmed reports whether the path to a member has lately answered a probe, and has not
 // failed since.
 func (p *Part) Confirmed(id core.NodeID) bool { return p.routes.Confirmed(p.view.Now(), id) }
@@ -126,3 +133,13 @@ func (p *Part) ExpectDatagram(id core.NodeID) bool { return p.routes.ExpectDatag
 
 // GotDatagram records that a datagram has arrived from a member.
 func (p *Part) GotDatagram(id core.NodeID) { p.routes.GotDatagram(p.view.Now(), id) }
+
+// Heard records that something has arrived from a member on the direct link.
+func (p *Part) Heard(id core.NodeID) {
+	if p.routes.Hear(p.view.Now(), id) {
+		p.step(route.Returned{Peer: id})
+	}
+}
+
+// Silent looks for other paths than those through a member that may have failed.
+func (p *Part) Silent(id core.NodeID) { p.step(route.Silent{Relay: id}) }

@@ -1,0 +1,82 @@
+package route
+
+import (
+	"testing"
+	"time"
+
+	"hb/core"
+)
+
+func (r *rig) hear() {
+	if r.m.Hear(r.now, peer) {
+		r.step(Returned{Peer: peer})
+	}
+}
+
+func TestOnlyAPeerThatWasSilentIsDialledAnew(t *testing.T) {
+	r := newRig(t)
+	r.m.Use(r.now, peer)
+	for range 100 { // datagrams pass, and streams do not
+		r.hear()
+		r.breakLink()
+		r.pass(100*time.Millisecond, true)
+	}
+	r.pass(5*time.Second, true)
+	r.open = []core.NodeID{0}
+	r.hear()
+	if down := r.m.Unreachable(r.now, peer); r.redials != 1 || down != 0 {
+		t.Errorf("%d redials, unreachable for %v; want one, and the link back at once", r.redials, down)
+	}
+}
+
+func TestARelayThatWonTheRaceAfterAnOutageIsLeftAtOnce(t *testing.T) {
+	r := newRig(t)
+	r.breakLink()
+	r.pass(5*time.Second, true)
+	r.hear()
+	direct := r.m.nonce
+	r.open = []core.NodeID{2}
+	r.step(Asked{Peer: peer, Via: 2})
+	r.want(Link{Peer: peer, Via: 2})
+	r.step(Answered{Peer: peer, Nonce: direct})
+	r.want()
+}
+
+func TestASilentRelayIsLeftAtOnce(t *testing.T) {
+	r := newRig(t, 2)
+	r.breakLink()
+	r.pass(time.Second, true)
+	r.want(Link{Peer: peer, Via: 2})
+	r.open = []core.NodeID{0}
+	r.step(Silent{Relay: 2})
+	r.want()
+}
+
+func TestTheLateAnswersOfAStoppedPeerAreNoRoundTrips(t *testing.T) {
+	r := newRig(t, 0)
+	r.step(Watch{Peers: []core.NodeID{peer}})
+	r.pass(time.Minute, true)
+	r.open = nil
+	answered := r.m.nonce
+	r.pass(time.Minute, true)
+	for nonce := answered + 1; nonce <= r.m.nonce; nonce++ {
+		r.step(Answered{Peer: peer, Nonce: nonce})
+	}
+	if got := r.m.RTT(peer); got != 0 {
+		t.Errorf("the round trip is %v, want 0 as before", got)
+	}
+}
+
+func TestARoundTripOfMoreThanASecondIsMeasured(t *testing.T) {
+	const trip = 1500 * time.Millisecond
+	r := newRig(t)
+	r.step(Watch{Peers: []core.NodeID{peer}})
+	r.pass(trip, true)
+	for nonce := uint64(1); nonce <= 3; nonce++ {
+		r.pass(searchFirst, true)
+		r.step(Answered{Peer: peer, Nonce: nonce})
+	}
+	if got := r.m.RTT(peer); got != trip {
+		t.Errorf("the round trip is %v, want %v", got, trip)
+	}
+}
