@@ -20,7 +20,8 @@
 //   - Network is a struct of a few probabilities; links may be cut in one or
 //     both directions. A datagram is delivered, late, twice or not at all. A
 //     stream is in order; a cut stalls it and, if it lasts, breaks it; the end
-//     of a process resets it. Answers, and what is for a host behind a firewall, go
+//     of a process resets it. Streams and dials back off as Linux's do.
+//     Answers, and what is for a host behind a firewall, go
 //     back on the streams that others have dialled, as in netutil.
 //   - An Append is written to the virtual disk at once and is durable only when
 //     the sync ends. While a sync runs, later Appends wait and go together under
@@ -39,7 +40,8 @@
 // snapshots are made, sent and installed. Some runs end with the loss of all hosts,
 // and go on from a backup (disaster.go); in the others members leave (operator.go).
 // A second cluster then loses its majority, or has its disks put back (drill.go).
-// A third has workers, of which one lies (pool.go).
+// A third has workers, of which one lies (pool.go). In a fourth, machines fail one after
+// another, also during a recovery, and each recovery has a time limit (failover.go).
 //
 // Meanwhile clients submit tasks, and one of them combines all options of tasks and
 // schedules (combiner.go).

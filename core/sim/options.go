@@ -55,7 +55,7 @@ type Options struct {
 	// end, and work must finish all the same (liveness.go).
 	Lasting int
 	// Drills has Run end with a recovery or a rollback of a second cluster (drill.go), and every
-	// second seed with a third that has workers (pool.go).
+	// second seed with a third that has workers (pool.go). A series of failovers follows (failover.go).
 	Drills bool
 	// Clients is how many clients work during Run; default 4.
 	Clients int

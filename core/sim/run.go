@@ -55,6 +55,9 @@ func Run(o Options) (Report, error) {
 	if err == nil && o.Drills && o.Seed%4 < 2 {
 		err = poolDrill(o, &report)
 	}
+	if err == nil && o.Drills {
+		err = failoverDrill(o, &report)
+	}
 	return report, err
 }
 

@@ -1,0 +1,104 @@
+package sim
+
+import (
+	"errors"
+	"flag"
+	"os"
+	"testing"
+	"time"
+
+	"hb/core/consensus/ledger"
+)
+
+var failoverSeeds = flag.Uint64("failovers", 100, "how many seeds TestEveryRecoveryIsQuick runs")
+
+func TestEveryRecoveryIsQuick(t *testing.T) {
+	first, last := uint64(1), *failoverSeeds
+	if testing.Short() {
+		last = 10
+	}
+	if *oneSeed != 0 {
+		first, last = *oneSeed, *oneSeed
+	}
+	for seed := first; seed <= last; seed++ {
+		o := Options{Seed: seed, Sealed: seed%3 == 0}
+		if *tracing {
+			o.Trace = os.Stdout
+		}
+		if v, ok := errors.AsType[*Violation](failoverDrill(o, &Report{})); ok {
+			t.Errorf("-seed %d: %s: %s", seed, v.Invariant, v.Detail)
+		}
+	}
+}
+
+// onThreeVoters plays a script on several seeds.
+func onThreeVoters(t *testing.T, script func(d *failovers, leader, a, b int)) {
+	t.Helper()
+	for seed := range uint64(6) {
+		w := New(Options{Seed: seed, Nodes: 3, Voters: 3, Sealed: seed%2 == 0})
+		d := startFailovers(w, w.chance("script"))
+		d.wait(d.upTo(2 * time.Second))
+		voters := voterHosts(w)
+		script(d, voters[0], voters[1], voters[2])
+		w.Close()
+		if err := w.Err(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// leaveRelayed breaks the streams between two hosts until a relay carries them, and repairs them.
+func leaveRelayed(d *failovers, a, b int) {
+	setBoth(d.w, a, b, Link{NoTCP: true})
+	d.wait(20 * time.Second)
+	setBoth(d.w, a, b, Link{})
+	d.wait(1100 * time.Millisecond) // the dials get through
+}
+
+func TestTheLeaderFailsRightAfterAMemberIsBack(t *testing.T) {
+	onThreeVoters(t, func(d *failovers, leader, a, _ int) {
+		d.fail(a, failCable)
+		d.repair(a, failCable)
+		d.awaitReturn(a)
+		d.fail(leader, failPower)
+	})
+}
+
+func TestWritesGoOnWhenTheRelayFreezes(t *testing.T) {
+	onThreeVoters(t, func(d *failovers, leader, a, b int) {
+		leaveRelayed(d, leader, a)
+		d.fail(b, failFreeze)
+	})
+}
+
+func TestAKillIsNoticedBehindARelay(t *testing.T) {
+	onThreeVoters(t, func(d *failovers, leader, a, _ int) {
+		leaveRelayed(d, leader, a)
+		d.fail(leader, failKill)
+	})
+}
+
+func TestMissedHeartbeatsHastenTheVerdictOnAVoter(t *testing.T) {
+	const limit = 4300 * time.Millisecond // five heartbeats, a probe and the shortest suspicion
+	onThreeVoters(t, func(d *failovers, leader, a, _ int) {
+		for _, victim := range []int{a, leader} {
+			d.w.PowerCut(victim)
+			d.within("the voter is down", d.w.now, limit, func() bool {
+				m, _ := d.w.referee.ledger.Member(d.w.referee.who[victim])
+				return m.GetState() == ledger.Down
+			})
+			d.repair(victim, failPower)
+			d.wait(3 * time.Second)
+		}
+	})
+}
+
+func TestAStalledStreamBacksOffAsOnLinux(t *testing.T) {
+	var stalled time.Duration
+	for _, want := range []time.Duration{200, 400, 800, 1600, 3200, 6400, 10_000} {
+		stalled += backOff(resend, stalled, stallLimit)
+		if stalled != want*time.Millisecond {
+			t.Fatalf("a retransmission after %v, want %v", stalled, want*time.Millisecond)
+		}
+	}
+}
