@@ -105,20 +105,43 @@ func (m *etcd) call(ctx context.Context, method string, message []byte) error {
 
 // term returns the member's term, which is field 6 of etcdserverpb.StatusResponse.
 func (m *etcd) term(ctx context.Context) (uint64, error) {
-	var answer bytes.Buffer
-	if err := m.exchange(ctx, "/etcdserverpb.Maintenance/Status", nil, &answer); err != nil {
+	status, err := m.status(ctx)
+	if err != nil {
 		return 0, err
 	}
+	term, n := protowire.ConsumeVarint(fieldOf(status, 6))
+	if n < 0 {
+		return 0, fmt.Errorf("etcd's status has no term: %w", protowire.ParseError(n))
+	}
+	return term, nil
+}
+
+// leads reports whether the leader in the member's status is the member in that status's header.
+func (m *etcd) leads(ctx context.Context) bool {
+	status, err := m.status(ctx)
+	header, _ := protowire.ConsumeBytes(fieldOf(status, 1))
+	return err == nil && bytes.Equal(fieldOf(header, 2), fieldOf(status, 4))
+}
+
+// status returns the member's etcdserverpb.StatusResponse.
+func (m *etcd) status(ctx context.Context) ([]byte, error) {
+	var answer bytes.Buffer
+	err := m.exchange(ctx, "/etcdserverpb.Maintenance/Status", nil, &answer)
 	answer.Next(5) // the header of the frame
+	return answer.Bytes(), err
+}
+
+// fieldOf returns the encoded value of a message's field, or nil.
+func fieldOf(message []byte, want protowire.Number) []byte {
 	for {
-		number, _, n := protowire.ConsumeField(answer.Bytes())
+		number, _, n := protowire.ConsumeField(message)
 		if n < 0 {
-			return 0, fmt.Errorf("etcd's status has no term: %w", protowire.ParseError(n))
+			return nil
 		}
-		if field := answer.Next(n); number == 6 {
-			term, _ := protowire.ConsumeVarint(field[1:])
-			return term, nil
+		if number == want {
+			return message[protowire.SizeTag(number):n]
 		}
+		message = message[n:]
 	}
 }
 

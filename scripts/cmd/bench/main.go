@@ -31,6 +31,7 @@ type bench struct {
 	dir, hb        string // temporary directory; the program that is measured
 	kills, submits int
 	crashes        int
+	failures       int // of each cluster, for recovery
 	queued         int
 	length         time.Duration // of each load
 	peers          string        // the program of scripts/peers; empty: no peers
@@ -81,6 +82,7 @@ func figures() []figure {
 	return []figure{
 		{name: "view", measure: (*bench).fullView},
 		{name: "leader", measure: (*bench).nextLeader},
+		{name: "recovery", measure: (*bench).recovery, long: true},
 		{name: "submit", measure: (*bench).submit},
 		{name: "commits", measure: (*bench).commits},
 		{name: "replicas", measure: (*bench).replicas},
@@ -123,6 +125,7 @@ func main() {
 	b := &bench{}
 	flag.StringVar(&b.hb, "hb", "", "measure this program instead of building one")
 	flag.IntVar(&b.kills, "kills", 10, "how often to kill the leader")
+	flag.IntVar(&b.failures, "failures", 50, "for the figure recovery, how many machines fail in each cluster")
 	flag.IntVar(&b.submits, "submits", 50, "how many tasks to submit")
 	flag.IntVar(&b.crashes, "crashes", 60, "for a prediction, how many nodes to kill at least, and how many fall silent")
 	flag.IntVar(&b.queued, "queued", 99_000, "how many tasks are to wait in the queue (the ledger takes 100,000)")
