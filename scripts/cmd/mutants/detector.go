@@ -1,0 +1,129 @@
+package main
+
+// detectorRules take out the rules of failure detection that detect.Extras cannot switch off.
+var detectorRules = []bug{
+	{mutant{"detector: a deaf node accuses", []change{{
+		"core/membership/detect/swim/probe.go",
+		"!s.deafSince(p.sent) && ", "",
+	}}}, "core/membership.TestAMemberThatIsBackAccusesNobody"},
+	{mutant{"detector: probes outlast isolation", []change{{
+		"core/membership/detect/swim/gates.go",
+		"s.restartProbes(now, now)", "",
+	}}}, "core/membership.TestAMemberThatIsBackAccusesNobody"},
+	{mutant{"detector: no checkup", []change{{
+		"core/membership/detect/swim/checkup.go",
+		"s.health == 0 ||", "true ||",
+	}}}, "core/membership.TestAMemberThatIsBackJudgesQuickly"},
+	{mutant{"detector: only three observers", []change{{
+		"core/membership/detect/swim/verify.go",
+		"waves     = 4", "waves     = 1",
+	}}}, "core/membership.TestACrashIsConfirmedAlthoughItsObserversCrashToo"},
+	{mutant{"detector: hearsay is a full suspicion", []change{{
+		"core/membership/detect/swim/suspicion.go",
+		"row.Why == wire.ReasonHearsay", "false",
+	}}}, "core/membership.TestAMemberThatIsBackSoonLearnsOfADeath"},
+	{mutant{"detector: a third member confirms nothing", []change{{
+		"core/membership/detect/swim/suspicion.go",
+		"max(1, members-2)", "members-2",
+	}}}, "core/membership.TestAMemberThatReturnsDuringASuspicionShortensIt"},
+	{mutant{"detector: a firewall is believed again", []change{{
+		"core/membership/detect/swim/verify.go",
+		".firewalled = true", ".firewalled = false",
+	}}}, "core/membership.TestAFirewallThatRejectsOneLinkIsBelievedOnce"},
+	{mutant{"detector: a lone accuser speaks once", []change{{
+		"core/membership/detect/swim/verify.go",
+		"if !alone ||", "if true || !alone ||",
+	}}}, "core/membership.TestAccusationsThatWereLostAreRepeated"},
+	{mutant{"detector: one refusal never decides", []change{{
+		"core/membership/detect/swim/verify.go",
+		"refusalsEnough || !s.hearsOther(now, c.row.ID)", "refusalsEnough",
+	}}}, "core/membership/detect/swim.TestWithNobodyElseHeardOneMembersRefusalsDecide"},
+	{mutant{"detector: an outdated probe stays", []change{{
+		"core/membership/detect/swim/swim.go",
+		"p.outdated(after)", "false",
+	}}}, "core/membership/detect/swim.TestAProbeOfAnOlderIncarnationDoesNotDelayVerifying"},
+	{mutant{"detector: an accusation refutes", []change{{
+		"core/membership/detect/swim/verify.go",
+		" && after.Status == core.Alive", "",
+	}}}, "core/membership/detect/swim.TestANewerAccusationIsNoRefutation"},
+	{mutant{"detector: an old refutation counts", []change{{
+		"core/membership/detect/swim/verify.go",
+		"s.gates.back != 0 && ", "false && ",
+	}}}, "core/membership/detect/swim.TestANodeThatIsBackExpectsOneOldRefutation"},
+	{mutant{"detector: healing waits for its turn", []change{{
+		"core/membership/machine.go",
+		"m.heal.next = now ", "",
+	}}}, "core/membership.TestMissedHeartbeatsStartASearchForTheDead"},
+	{mutant{"detector: overload extends no probe", []change{{
+		"core/membership/detect/swim/probe.go",
+		"now >= p.end && s.load.Slack() > 0", "false",
+	}}}, "core/membership/detect/swim.TestAProbeGetsTheSlackOfAnOverloadThatBeganLater"},
+	{mutant{"detector: overload spares no helpers", []change{{
+		"core/membership/detect/swim/probe.go",
+		"s.load.Slack() > 0 && p != oldest", "false",
+	}}}, "core/membership/detect/swim.TestSilenceOfManyStartsLittleWorkOnAnOverloadedNode"},
+	{mutant{"detector: overload limits no accusations", []change{{
+		"core/membership/detect/swim/probe.go",
+		"n >= maxAccused", "n < 0",
+	}}}, "core/membership/detect/swim.TestSilenceOfManyStartsLittleWorkOnAnOverloadedNode"},
+	{mutant{"detector: one voice is enough", []change{{
+		"core/membership/agree/machine.go",
+		"min(High, 1+e.Peers)", "1",
+	}}}, "core/membership/agree.TestOneAccuserAloneGetsNobodyDown"},
+	{mutant{"detector: one voice is never enough", []change{{
+		"core/membership/agree/machine.go",
+		"min(High, 1+e.Peers)", "High",
+	}}}, "core/membership/agree.TestAmongTwoOneVoiceIsAllThereIs"},
+	{mutant{"detector: the leader asks nobody", []change{{
+		"core/membership/agree/machine.go",
+		"m.ask(now, s.ID, c)", "",
+	}}}, "core/membership/agree.TestWhoCountsOnlyIsAsked"},
+	{mutant{"detector: gossip outweighs the leader", []change{{
+		"core/membership/agree/machine.go",
+		"!s.Heard ||", "true ||",
+	}}}, "core/membership/agree.TestWhomTheLeaderHeardLatelyIsAskedWhateverOthersSay"},
+	{mutant{"detector: an answer denies nothing", []change{{
+		"core/membership/agree/machine.go",
+		"!c.denied && ", "",
+	}}}, "core/membership/agree.TestAnAnswerDeniesADeathUntilItIsAskedForAgain"},
+	{mutant{"detector: no wait for the roll call", []change{{
+		"core/membership/agree/machine.go",
+		"(doubted || m.open)", "doubted",
+	}}}, "core/membership/agree.TestWhomTwoFoundDeadIsDownOnceAllOthersAnswered"},
+	{mutant{"detector: no wait for the doubted", []change{{
+		"core/membership/agree/machine.go",
+		"(doubted || m.open)", "m.open",
+	}}}, "core/membership/agree.TestWhatFailsTogetherIsAgreedOnTogether"},
+	{mutant{"detector: no wait for the wavering", []change{{
+		"core/membership/agree/machine.go",
+		"len(dead.IDs) == 0", "false",
+	}}}, "core/membership/agree.TestTheUnsteadyAreDownTogetherOnceNobodyWavers"},
+	{mutant{"detector: the dead wait for the wavering", []change{{
+		"core/membership/agree/machine.go",
+		"len(dead.IDs) == 0", "true",
+	}}}, "core/membership/agree.TestTheDeadWaitForNobodyWhoOnlyWavers"},
+	{mutant{"detector: a doubt holds for ever", []change{{
+		"core/membership/agree/machine.go",
+		" && now < limit", "",
+	}}}, "core/membership/agree.TestASharedDoubtHoldsUpACertaintyForFivePeriodsAtMost"},
+	{mutant{"detector: one accuser makes unsteady", []change{{
+		"core/membership/steady.go",
+		"len(voices) < m.unsteadyVoices() || ", "",
+	}}}, "core/membership.TestOneAccuserMakesNobodyUnsteady"},
+	{mutant{"detector: the network is never at fault", []change{{
+		"core/membership/steady.go",
+		"return accused > ", "return false && accused > ",
+	}}}, "core/membership.TestWhereManyAreAccusedNobodyIsUnsteady"},
+	{mutant{"detector: unrest outlives a restart", []change{{
+		"core/membership/steady.go",
+		"u.instance != c.After.Instance", "false",
+	}}}, "core/membership.TestARestartIsANewBeginning"},
+	{mutant{"detector: no probation", []change{{
+		"core/membership/steady.go",
+		"const probation = 5", "const probation = 0",
+	}}}, "core/membership.TestAMemberThatKeepsDyingIsOnProbation"},
+	{mutant{"detector: missed heartbeats are ignored", []change{{
+		"core/membership/detect/swim/swim.go",
+		"s.probeNow(now, e.ID)", "",
+	}}}, "TestMissedHeartbeatsHastenTheVerdictOnAVoter"},
+}

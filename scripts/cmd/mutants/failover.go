@@ -1,0 +1,37 @@
+package main
+
+// failoverBugs each make some failover slow or costly.
+var failoverBugs = []bug{
+	{mutant{"failover: a stalled stream is kept", []change{{
+		"core/links/route/outage.go",
+		"m.put(Redial{Peer: p.peer})", "",
+	}}}, "TestTheLeaderFailsRightAfterAMemberIsBack"},
+	{mutant{"failover: a relay outlasts the outage", []change{{
+		"core/links/route/path.go",
+		" || now < p.preferDirect", "",
+	}}}, "core/links/route.TestARelayThatWonTheRaceAfterAnOutageIsLeftAtOnce"},
+	{mutant{"failover: an outage passes for a long link", []change{{
+		"core/links/route/path.go",
+		"if burst {", "if burst && false {",
+	}}}, "core/links/route.TestTheLateAnswersOfAStoppedPeerAreNoRoundTrips"},
+	{mutant{"failover: a silent relay is kept", []change{{
+		"core/links/route/machine.go",
+		"m.avoid(now, ev.Relay)", "",
+	}}}, "TestWritesGoOnWhenTheRelayFreezes"},
+	{mutant{"failover: a relay hides refusals", []change{{
+		"core/node/view.go",
+		" && n.paths.Down(row.ID) == 0", "",
+	}}}, "TestAKillIsNoticedBehindARelay"},
+	{mutant{"failover: without breaking a tie", []change{{
+		"core/consensus/replog/engine.go",
+		"l.voteAsked(m)", "",
+	}}}, "core/consensus/replog.TestASplitVoteCostsNoElectionTimeout"},
+	{mutant{"failover: inherited grants count as unstarted", []change{{
+		"core/tasks/dispatch/start.go",
+		"m.awaitsWorker(h, g) || ", "",
+	}}}, "TestAFleetThatReconnectsSlowlyKeepsItsTasks"},
+	{mutant{"failover: late workers are called down", []change{{
+		"core/node/workers/session.go",
+		"if p.reconnecting() {", "if false {",
+	}}}, "TestAFleetThatReconnectsSlowlyKeepsItsTasks"},
+}
