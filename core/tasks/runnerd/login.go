@@ -26,11 +26,13 @@ func (a *attempt) resolveHome(c *command) {
 	c.dir = "/"
 	_ = a.asUser(func() { // the lookup that follows reports the error
 		err := enter(a.exec.Home)
-		if err != nil {
+		switch {
+		case err == nil:
+			c.dir = a.exec.Home
+		case err == unix.ENOENT && os.Geteuid() != 0: // the user of such a node often has none
+		default:
 			c.warning = fmt.Sprintf("cannot change to the home directory %s (%v), so the command ran in /", a.exec.Home, err)
-			return
 		}
-		c.dir = a.exec.Home
 	})
 	c.setPWD()
 }
