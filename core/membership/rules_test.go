@@ -67,17 +67,13 @@ func TestAMemberThatIsBackSoonLearnsOfADeath(t *testing.T) { wantCost(t, "missed
 
 func TestACrashIsConfirmedAlthoughItsObserversCrashToo(t *testing.T) { wantCost(t, "rack fails", 5.25) }
 
-func TestAMemberThatReturnsDuringASuspicionShortensIt(t *testing.T) {
-	l := cluster(t, 1, 3)
-	l.silent = true
-	judge, away, victim := l.nodes[0], l.nodes[1], l.nodes[2]
-	l.pause(away, 14*time.Second)
-	l.run(10 * time.Second)
-	l.kill(victim)
-	l.until(4*time.Second, "a suspicion among two", func() bool {
-		return judge.status(away) == core.Dead && judge.status(victim) == core.Suspect
-	})
-	l.until(8*time.Second, "dead everywhere", func() bool { return l.agree(core.Dead, victim) })
+func TestAMemberThatIsBackSoonLearnsOfAnothersReturn(t *testing.T) {
+	for seed := range uint64(10) {
+		l := cluster(t, seed, 5)
+		l.impair(l.nodes[0], 1, 1, 7*time.Second)
+		l.impair(l.nodes[1], 1, 1, 7*time.Second)
+		l.until(time.Second, "all alive", l.allAlive)
+	}
 }
 
 func TestAMemberThatKeepsDyingIsOnProbation(t *testing.T) {

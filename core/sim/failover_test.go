@@ -132,3 +132,17 @@ func TestANewLeaderGrantsNothingToTheOneThatDied(t *testing.T) {
 		w.Close()
 	}
 }
+
+func TestAChangeOfItsRowGetsASuspectNoWork(t *testing.T) {
+	w := startVoters(t, 1, 3)
+	voters, id := voterHosts(w), w.mintTask()
+	leader, suspect := voters[0], voters[1]
+	w.PowerCut(suspect)
+	pass(t, w, 2*time.Second)
+	w.Ask(leader, tasks.Submit{Task: id, Spec: &wire.Spec{Argv: []string{Work, "1ms"}, Once: true, On: w.hosts[suspect].name}})
+	w.Ask(leader, node.SetVote{Node: w.referee.who[suspect], Vote: ledger.VoteWanted})
+	pass(t, w, time.Second)
+	if task := w.Task(id); task.GetStatus() != ledger.Queued {
+		t.Errorf("want the task queued: %v", task)
+	}
+}

@@ -160,3 +160,16 @@ func TestTheLogsAreMeasuredAlike(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+func TestAFailoverThatIsSlowerThanEtcdsMissesItsGoal(t *testing.T) {
+	for etcds, want := range map[time.Duration]bool{time.Second: false, 2 * time.Second: true} {
+		got := recoveryRows([]trial{
+			{fault: faultPower, write: 1200 * time.Millisecond},
+			{fault: faultPower, write: time.Minute, setup: setup{lossy: true}},
+			{fault: faultCable, write: etcds, setup: setup{etcd: true}},
+		})[0]
+		if got.met != want {
+			t.Errorf("beside etcd's %v: got %+v, want met = %t", etcds, got, want)
+		}
+	}
+}

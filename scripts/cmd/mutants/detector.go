@@ -25,7 +25,7 @@ var detectorRules = []bug{
 	{mutant{"detector: a third member confirms nothing", []change{{
 		"core/membership/detect/swim/suspicion.go",
 		"max(1, members-2)", "members-2",
-	}}}, "core/membership.TestAMemberThatReturnsDuringASuspicionShortensIt"},
+	}}}, "core/membership/detect/swim.TestAMemberThatReturnsDuringASuspicionShortensIt"},
 	{mutant{"detector: a firewall is believed again", []change{{
 		"core/membership/detect/swim/verify.go",
 		".firewalled = true", ".firewalled = false",
@@ -54,6 +54,18 @@ var detectorRules = []bug{
 		"core/membership/machine.go",
 		"m.heal.next = now ", "",
 	}}}, "core/membership.TestMissedHeartbeatsStartASearchForTheDead"},
+	{mutant{"detector: a member that is back seeks nobody", []change{{
+		"core/membership/learn.go",
+		"m.heal.next = now ", "",
+	}}}, "core/membership.TestAMemberThatIsBackSoonLearnsOfAnothersReturn"},
+	{mutant{"detector: the first refusal counts", []change{{
+		"core/membership/detect/swim/verify.go",
+		"s.probe(now, row).refusals = 1", "s.accuse(row, core.Suspect, wire.ReasonRefused)",
+	}}}, "core/membership/detect/swim.TestOneRefusalIsNotBelievedAndTwoOfOneMemberAreNotEnough"},
+	{mutant{"detector: a deserted voter stays isolated", []change{{
+		"core/membership/detect/swim/swim.go",
+		"deserted: o.Deserted, ", "",
+	}}}, "core/membership/detect/swim.TestADesertedNodeJudgesAlthoughItHearsNobody"},
 	{mutant{"detector: overload extends no probe", []change{{
 		"core/membership/detect/swim/probe.go",
 		"now >= p.end && s.load.Slack() > 0", "false",

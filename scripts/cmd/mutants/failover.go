@@ -17,7 +17,7 @@ var failoverBugs = []bug{
 	{mutant{"failover: a silent relay is kept", []change{{
 		"core/links/route/machine.go",
 		"m.avoid(now, ev.Relay)", "",
-	}}}, "TestWritesGoOnWhenTheRelayFreezes"},
+	}}}, "core/links/route.TestASilentRelayIsLeftAtOnce"},
 	{mutant{"failover: a relay hides refusals", []change{{
 		"core/node/view.go",
 		" && n.paths.Down(row.ID) == 0", "",
@@ -30,6 +30,10 @@ var failoverBugs = []bug{
 		"core/tasks/dispatch/start.go",
 		"m.awaitsWorker(h, g) || ", "",
 	}}}, "TestAFleetThatReconnectsSlowlyKeepsItsTasks"},
+	{mutant{"failover: an old load clears a suspicion", []change{{
+		"core/node/work/load.go",
+		"accused := listed", "accused := false && listed",
+	}}}, "TestAChangeOfItsRowGetsASuspectNoWork"},
 	{mutant{"failover: late workers are called down", []change{{
 		"core/node/workers/session.go",
 		"if p.reconnecting() {", "if false {",

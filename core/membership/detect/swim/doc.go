@@ -34,7 +34,8 @@
 //   - Stale news is answered with the current row, or heavy loss kills more members (Correction).
 //   - A node accuses nobody after a probe during which it has heard nobody. After two such periods
 //     its suspicions stand still, and its probes begin again when it is back. Otherwise it returns
-//     from each outage with accusations (IsolationGate, gates.go).
+//     from each outage with accusations (IsolationGate, gates.go). An only voter among ephemeral
+//     members is exempt, or the last of them would never be forgotten.
 //   - A pause of this process postpones all deadlines, or it would judge before it has read the
 //     acks that are waiting (PauseGate, gates.go).
 //   - A node does not call a member dead that it has heard within 3.5 periods. Otherwise one that
@@ -43,6 +44,7 @@
 //     misses (Corroboration, verify.go).
 //   - Refusals of a host are ignored once its member has refuted them, until it acks a ping.
 //     Otherwise a firewall that rejects packets causes endless suspicions (verify.go).
+//   - A refusal counts only the second time, since the first may answer an old packet (verify.go).
 //   - An overloaded node extends its running probes, asks helpers for only one of them, and accuses
 //     at most three members. Otherwise it adds to the overload of all (probe.go).
 //
@@ -52,7 +54,8 @@
 //     ping is missing. Otherwise the last machine of a failed rack is found seconds later
 //     (RingLane, lane.go).
 //   - A voter is probed at once when Raft misses its heartbeats, which saves up to 1.5 periods.
-//     A dead member is pinged then, too, since the quorum may need it if it is back.
+//     A dead member is pinged then, too, since the quorum may need it if it is back. A node that
+//     learns of its own death does the same, since it may have missed a return.
 //   - Three observers probe a suspect at once, or confirmations would wait for the round
 //     (Verification). The next three follow, since a rack may take the observers along. A probe
 //     of an older incarnation gives way, because its failure would not count (verify.go).

@@ -85,3 +85,26 @@ func TestANodeThatIsBackExpectsOneOldRefutation(t *testing.T) {
 		}
 	}
 }
+
+func TestAMemberThatReturnsDuringASuspicionShortensIt(t *testing.T) {
+	b := among(t, 2)
+	b.accusation(2, 1, wire.ReasonSilent)
+	b.learn(member.Evidence{Row: row(3)})
+	b.accusation(2, 3, wire.ReasonSilent)
+	for range 3 {
+		b.receive(3, wire.Packet{Kind: wire.KindPing, Nonce: 1, Target: 1})
+		b.run(time.Second)
+	}
+	if got := b.status(2); got != core.Dead {
+		t.Errorf("three periods after both others accused it, it is %v, want dead", got)
+	}
+}
+
+func TestADesertedNodeJudgesAlthoughItHearsNobody(t *testing.T) {
+	b := among(t, 4)
+	b.d = New(detect.Options{Table: b.table, Period: time.Second, Rand: b.d.rand, Now: b.now, Deserted: func() bool { return true }}).(*swim)
+	b.run(2 * time.Minute)
+	if got := b.table.Living(); got != 1 {
+		t.Errorf("%d members count as living, want only this one", got)
+	}
+}
