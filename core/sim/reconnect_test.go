@@ -36,7 +36,11 @@ func reconnectSlowly(t *testing.T, n int) (p pool, ids []core.TaskID) {
 func TestAFleetThatReconnectsSlowlyKeepsItsTasks(t *testing.T) {
 	const n = 9
 	p, ids := reconnectSlowly(t, n)
-	p.pass(70 * time.Second)
+	p.pass(45 * time.Second)
+	if got := p.state(poolMembers + n - 2); got != ledger.Up {
+		t.Errorf("3 s before it arrives, a worker is %s, want up", got)
+	}
+	p.pass(25 * time.Second)
 	if got := p.state(poolMembers + n - 1); got != ledger.Down {
 		t.Errorf("22 s after the last arrival, the failed worker is %s, want down", got)
 	}
