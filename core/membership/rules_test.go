@@ -68,11 +68,12 @@ func TestAMemberThatIsBackSoonLearnsOfADeath(t *testing.T) { wantCost(t, "missed
 func TestACrashIsConfirmedAlthoughItsObserversCrashToo(t *testing.T) { wantCost(t, "rack fails", 5.25) }
 
 func TestAMemberThatIsBackSoonLearnsOfAnothersReturn(t *testing.T) {
-	for seed := range uint64(10) {
-		l := cluster(t, seed, 5)
+	for seed := range uint64(30) {
+		l := cluster(t, seed, 3)
 		l.impair(l.nodes[0], 1, 1, 7*time.Second)
 		l.impair(l.nodes[1], 1, 1, 7*time.Second)
-		l.until(time.Second, "all alive", l.allAlive)
+		l.until(time.Second, "the second is back", func() bool { return l.agree(core.Alive, l.nodes[1]) })
+		l.until(100*time.Millisecond, "it knows of the first", l.allAlive)
 	}
 }
 
