@@ -2,6 +2,7 @@
 //
 //	blobs    files by their contents, and their transfer between members
 //	planted  files that another user has put in the way, as in /tmp
+//	copies   how many members keep a file, which, and the repair of lost copies
 //	replace  replacing a file: whole, synced, with its ACL and attributes
 //	space    the blocks and inodes of a disk, and the log's reserve
 package files

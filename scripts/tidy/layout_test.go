@@ -6,7 +6,7 @@ package tidy
 func floors() [][]string {
 	return [][]string{
 		0: {"core", "bundle", "delta", "fetch", "items", "machinekit", "metric", "linux/platform", "wire", "text", "files", "links/quorum"},
-		1: {"membership", "links", "consensus", "tasks", "locks", "trust"},
+		1: {"membership", "links", "consensus", "tasks", "locks", "trust", "files/copies"},
 		2: {"node"},
 		3: {
 			"api", "client", "control", "config", "enroll", "files/blobs", "locks/lease", "tasks/runnerd", "trust/pki",

@@ -38,7 +38,7 @@
 //
 // Nobody keeps a list. Of the members that are up, a blob belongs to those for whom the
 // hash of its ID and of theirs is highest (Thaler and Ravishankar, "Using name-based
-// mappings to increase hit rates", 1998), and is looked for there first. Package taskfiles
+// mappings to increase hit rates", 1998), and is looked for there first. Package copies
 // decides how many of them keep it.
 //
 // # One link, many members
