@@ -42,6 +42,7 @@
 // A second cluster then loses its majority, or has its disks put back (drill.go).
 // A third has workers, of which one lies (pool.go). In a fourth, machines fail one after
 // another, also during a recovery, and each recovery has a time limit (failover.go).
+// A fifth keeps the copies of files through most of an hour (copydrill).
 //
 // Meanwhile clients submit tasks, and one of them combines all options of tasks and
 // schedules (combiner.go).

@@ -8,11 +8,12 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/sim/copydrill"
 	"hb/core/wire"
 )
 
 // A handOverBook holds the results that hosts have handed over. How they travel is tested in
-// daemon/handover; here it matters what waits for them, and what the log then says.
+// package copydrill; here it matters what waits for them, and what the log then says.
 type handOverBook struct {
 	spools map[core.Fence][]byte // the copies that the members have
 	failed map[core.Fence]bool   // the attempts whose hand-over has failed, or was given up
@@ -86,4 +87,14 @@ func (r *referee) confirmHandOvers(t *wire.Task) {
 			r.check("results are handed over before their attempt ends", r.handOvers.confirm(t, a, k))
 		}
 	}
+}
+
+// copyDrill runs package copydrill with the seed of a run.
+func copyDrill(o Options, r *Report) error {
+	report, v := copydrill.Run(o.Seed, o.Trace)
+	r.Hash ^= report.Hash
+	if v == nil {
+		return nil
+	}
+	return &Violation{Seed: o.Seed, Invariant: v.Invariant, Detail: v.Detail, At: v.At, Replay: replayCommand(o.withDefaults())}
 }

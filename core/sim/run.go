@@ -58,6 +58,9 @@ func Run(o Options) (Report, error) {
 	if err == nil && o.Drills {
 		err = failoverDrill(o, &report)
 	}
+	if err == nil && o.Drills {
+		err = copyDrill(o, &report)
+	}
 	return report, err
 }
 
