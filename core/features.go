@@ -132,6 +132,7 @@ const (
 // What came with level 11.
 const (
 	FeaturesDerivedIDs Features = 11 // no client can take the ID of a run, an element or a hook
+	FeaturesCopyReport Features = 11 // members report results that are lost, or have too few copies
 	FeaturesProvenance Features = 11 // tasks, schedules and values record whether an ordinary user had a hand in them
 )
 
