@@ -5813,6 +5813,7 @@ type Command struct {
 	//	*Command_SetValue
 	//	*Command_Deed
 	//	*Command_MoveAddress
+	//	*Command_ReportCopies
 	//	*Command_Unpause
 	//	*Command_SetHealth
 	//	*Command_DeleteTask
@@ -6211,6 +6212,15 @@ func (x *Command) GetMoveAddress() *AddressMove {
 	return nil
 }
 
+func (x *Command) GetReportCopies() *CopyReport {
+	if x != nil {
+		if x, ok := x.Body.(*Command_ReportCopies); ok {
+			return x.ReportCopies
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetUnpause() *Unpause {
 	if x != nil {
 		if x, ok := x.Body.(*Command_Unpause); ok {
@@ -6409,6 +6419,10 @@ type Command_MoveAddress struct {
 	MoveAddress *AddressMove `protobuf:"bytes,570,opt,name=move_address,json=moveAddress,proto3,oneof"`
 }
 
+type Command_ReportCopies struct {
+	ReportCopies *CopyReport `protobuf:"bytes,1940,opt,name=report_copies,json=reportCopies,proto3,oneof"` // since feature level 11
+}
+
 type Command_Unpause struct {
 	Unpause *Unpause `protobuf:"bytes,800,opt,name=unpause,proto3,oneof"`
 }
@@ -6502,6 +6516,8 @@ func (*Command_SetValue) isCommand_Body() {}
 func (*Command_Deed) isCommand_Body() {}
 
 func (*Command_MoveAddress) isCommand_Body() {}
+
+func (*Command_ReportCopies) isCommand_Body() {}
 
 func (*Command_Unpause) isCommand_Body() {}
 
@@ -13682,18 +13698,20 @@ type Agreed struct {
 	SinceNanos    int64                  `protobuf:"varint,4,opt,name=since_nanos,json=sinceNanos,proto3" json:"since_nanos,omitempty"`
 	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`
 	Drained       bool                   `protobuf:"varint,40,opt,name=drained,proto3" json:"drained,omitempty"`
-	Evict         bool                   `protobuf:"varint,41,opt,name=evict,proto3" json:"evict,omitempty"`                          // what runs there is to be ended
-	Vote          uint32                 `protobuf:"varint,70,opt,name=vote,proto3" json:"vote,omitempty"`                            // core/consensus/ledger: Vote
-	Offer         *Offer                 `protobuf:"bytes,260,opt,name=offer,proto3" json:"offer,omitempty"`                          // what it runs; its node is not repeated here
-	Turn          []byte                 `protobuf:"bytes,42,opt,name=turn,proto3" json:"turn,omitempty"`                             // the task for which it is drained; empty: somebody has asked for that
-	TurnState     *TurnState             `protobuf:"bytes,320,opt,name=turn_state,json=turnState,proto3" json:"turn_state,omitempty"` // since feature level 6
-	Outages       uint32                 `protobuf:"varint,71,opt,name=outages,proto3" json:"outages,omitempty"`                      // recent ones, at feature level 7 only
-	Absence       *Absence               `protobuf:"bytes,570,opt,name=absence,proto3" json:"absence,omitempty"`                      // as of since_nanos; since feature level 8
-	Move          *AddressMove           `protobuf:"bytes,571,opt,name=move,proto3" json:"move,omitempty"`                            // its last; since feature level 8
-	OwnDrain      bool                   `protobuf:"varint,1400,opt,name=own_drain,json=ownDrain,proto3" json:"own_drain,omitempty"`  // only the worker itself has asked for its drain; since feature level 9
-	Losses        *Losses                `protobuf:"bytes,1690,opt,name=losses,proto3" json:"losses,omitempty"`                       // since feature level 9
-	Token         []byte                 `protobuf:"bytes,1540,opt,name=token,proto3" json:"token,omitempty"`                         // of one that has left: as in Tombstone
-	Uncopied      *Uncopied              `protobuf:"bytes,1600,opt,name=uncopied,proto3" json:"uncopied,omitempty"`                   // since feature level 10
+	Evict         bool                   `protobuf:"varint,41,opt,name=evict,proto3" json:"evict,omitempty"`                                 // what runs there is to be ended
+	Vote          uint32                 `protobuf:"varint,70,opt,name=vote,proto3" json:"vote,omitempty"`                                   // core/consensus/ledger: Vote
+	Offer         *Offer                 `protobuf:"bytes,260,opt,name=offer,proto3" json:"offer,omitempty"`                                 // what it runs; its node is not repeated here
+	Turn          []byte                 `protobuf:"bytes,42,opt,name=turn,proto3" json:"turn,omitempty"`                                    // the task for which it is drained; empty: somebody has asked for that
+	TurnState     *TurnState             `protobuf:"bytes,320,opt,name=turn_state,json=turnState,proto3" json:"turn_state,omitempty"`        // since feature level 6
+	Outages       uint32                 `protobuf:"varint,71,opt,name=outages,proto3" json:"outages,omitempty"`                             // recent ones, at feature level 7 only
+	Absence       *Absence               `protobuf:"bytes,570,opt,name=absence,proto3" json:"absence,omitempty"`                             // as of since_nanos; since feature level 8
+	Move          *AddressMove           `protobuf:"bytes,571,opt,name=move,proto3" json:"move,omitempty"`                                   // its last; since feature level 8
+	OwnDrain      bool                   `protobuf:"varint,1400,opt,name=own_drain,json=ownDrain,proto3" json:"own_drain,omitempty"`         // only the worker itself has asked for its drain; since feature level 9
+	Losses        *Losses                `protobuf:"bytes,1690,opt,name=losses,proto3" json:"losses,omitempty"`                              // since feature level 9
+	Token         []byte                 `protobuf:"bytes,1540,opt,name=token,proto3" json:"token,omitempty"`                                // of one that has left: as in Tombstone
+	Uncopied      *Uncopied              `protobuf:"bytes,1600,opt,name=uncopied,proto3" json:"uncopied,omitempty"`                          // since feature level 10
+	FewCopies     *ResultSet             `protobuf:"bytes,1940,opt,name=few_copies,json=fewCopies,proto3" json:"few_copies,omitempty"`       // the results there that have too few copies; since feature level 11
+	LostResults   *ResultSet             `protobuf:"bytes,1941,opt,name=lost_results,json=lostResults,proto3" json:"lost_results,omitempty"` // of the whole cluster, if it has made the last audit; since feature level 11
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13854,6 +13872,227 @@ func (x *Agreed) GetUncopied() *Uncopied {
 	return nil
 }
 
+func (x *Agreed) GetFewCopies() *ResultSet {
+	if x != nil {
+		return x.FewCopies
+	}
+	return nil
+}
+
+func (x *Agreed) GetLostResults() *ResultSet {
+	if x != nil {
+		return x.LostResults
+	}
+	return nil
+}
+
+// ResultSet describes results that lack copies.
+type ResultSet struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Count         uint32                 `protobuf:"varint,1,opt,name=count,proto3" json:"count,omitempty"`
+	Tasks         []string               `protobuf:"bytes,2,rep,name=tasks,proto3" json:"tasks,omitempty"`                              // some of their tasks, as ID or ID.N
+	SinceNanos    int64                  `protobuf:"varint,3,opt,name=since_nanos,json=sinceNanos,proto3" json:"since_nanos,omitempty"` // Unix time
+	Why           string                 `protobuf:"bytes,4,opt,name=why,proto3" json:"why,omitempty"`
+	Away          bool                   `protobuf:"varint,5,opt,name=away,proto3" json:"away,omitempty"` // a member that does not answer may have some of them
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResultSet) Reset() {
+	*x = ResultSet{}
+	mi := &file_hb_proto_msgTypes[146]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResultSet) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResultSet) ProtoMessage() {}
+
+func (x *ResultSet) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[146]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResultSet.ProtoReflect.Descriptor instead.
+func (*ResultSet) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{146}
+}
+
+func (x *ResultSet) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *ResultSet) GetTasks() []string {
+	if x != nil {
+		return x.Tasks
+	}
+	return nil
+}
+
+func (x *ResultSet) GetSinceNanos() int64 {
+	if x != nil {
+		return x.SinceNanos
+	}
+	return 0
+}
+
+func (x *ResultSet) GetWhy() string {
+	if x != nil {
+		return x.Why
+	}
+	return ""
+}
+
+func (x *ResultSet) GetAway() bool {
+	if x != nil {
+		return x.Away
+	}
+	return false
+}
+
+// CopyReport is what a member has found out about the copies of results. An absent field changes nothing.
+type CopyReport struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          uint64                 `protobuf:"fixed64,1,opt,name=node,proto3" json:"node,omitempty"`
+	FewCopies     *ResultSet             `protobuf:"bytes,2,opt,name=few_copies,json=fewCopies,proto3" json:"few_copies,omitempty"`
+	LostResults   *ResultSet             `protobuf:"bytes,3,opt,name=lost_results,json=lostResults,proto3" json:"lost_results,omitempty"`
+	Uncopied      []*UncopiedChange      `protobuf:"bytes,4,rep,name=uncopied,proto3" json:"uncopied,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopyReport) Reset() {
+	*x = CopyReport{}
+	mi := &file_hb_proto_msgTypes[147]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopyReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopyReport) ProtoMessage() {}
+
+func (x *CopyReport) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[147]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopyReport.ProtoReflect.Descriptor instead.
+func (*CopyReport) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{147}
+}
+
+func (x *CopyReport) GetNode() uint64 {
+	if x != nil {
+		return x.Node
+	}
+	return 0
+}
+
+func (x *CopyReport) GetFewCopies() *ResultSet {
+	if x != nil {
+		return x.FewCopies
+	}
+	return nil
+}
+
+func (x *CopyReport) GetLostResults() *ResultSet {
+	if x != nil {
+		return x.LostResults
+	}
+	return nil
+}
+
+func (x *CopyReport) GetUncopied() []*UncopiedChange {
+	if x != nil {
+		return x.Uncopied
+	}
+	return nil
+}
+
+// UncopiedChange replaces the Agreed.uncopied of a machine, unless that has changed meanwhile.
+type UncopiedChange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          uint64                 `protobuf:"fixed64,1,opt,name=node,proto3" json:"node,omitempty"`
+	From          *Uncopied              `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
+	To            *Uncopied              `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UncopiedChange) Reset() {
+	*x = UncopiedChange{}
+	mi := &file_hb_proto_msgTypes[148]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UncopiedChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UncopiedChange) ProtoMessage() {}
+
+func (x *UncopiedChange) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[148]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UncopiedChange.ProtoReflect.Descriptor instead.
+func (*UncopiedChange) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{148}
+}
+
+func (x *UncopiedChange) GetNode() uint64 {
+	if x != nil {
+		return x.Node
+	}
+	return 0
+}
+
+func (x *UncopiedChange) GetFrom() *Uncopied {
+	if x != nil {
+		return x.From
+	}
+	return nil
+}
+
+func (x *UncopiedChange) GetTo() *Uncopied {
+	if x != nil {
+		return x.To
+	}
+	return nil
+}
+
 // Uncopied counts the recent tasks whose results a machine could not hand over to the members.
 type Uncopied struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -13867,7 +14106,7 @@ type Uncopied struct {
 
 func (x *Uncopied) Reset() {
 	*x = Uncopied{}
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13879,7 +14118,7 @@ func (x *Uncopied) String() string {
 func (*Uncopied) ProtoMessage() {}
 
 func (x *Uncopied) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13892,7 +14131,7 @@ func (x *Uncopied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Uncopied.ProtoReflect.Descriptor instead.
 func (*Uncopied) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{146}
+	return file_hb_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *Uncopied) GetTasks() uint32 {
@@ -13934,7 +14173,7 @@ type Losses struct {
 
 func (x *Losses) Reset() {
 	*x = Losses{}
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13946,7 +14185,7 @@ func (x *Losses) String() string {
 func (*Losses) ProtoMessage() {}
 
 func (x *Losses) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13959,7 +14198,7 @@ func (x *Losses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Losses.ProtoReflect.Descriptor instead.
 func (*Losses) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{147}
+	return file_hb_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *Losses) GetCount() uint32 {
@@ -13989,7 +14228,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14001,7 +14240,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14014,7 +14253,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{148}
+	return file_hb_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -14089,7 +14328,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14101,7 +14340,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14114,7 +14353,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{149}
+	return file_hb_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *Task) GetId() []byte {
@@ -14371,7 +14610,7 @@ type Circumstances struct {
 
 func (x *Circumstances) Reset() {
 	*x = Circumstances{}
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14383,7 +14622,7 @@ func (x *Circumstances) String() string {
 func (*Circumstances) ProtoMessage() {}
 
 func (x *Circumstances) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14396,7 +14635,7 @@ func (x *Circumstances) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Circumstances.ProtoReflect.Descriptor instead.
 func (*Circumstances) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{150}
+	return file_hb_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *Circumstances) GetVersion() string {
@@ -14454,7 +14693,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14466,7 +14705,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14479,7 +14718,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{151}
+	return file_hb_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -14536,7 +14775,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14548,7 +14787,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14561,7 +14800,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{152}
+	return file_hb_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -14702,7 +14941,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14714,7 +14953,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14727,7 +14966,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{153}
+	return file_hb_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -14928,7 +15167,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14940,7 +15179,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14953,7 +15192,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{154}
+	return file_hb_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -15100,7 +15339,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15112,7 +15351,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15125,7 +15364,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{155}
+	return file_hb_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -15175,7 +15414,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15187,7 +15426,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15200,7 +15439,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{156}
+	return file_hb_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -15250,7 +15489,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15262,7 +15501,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15275,7 +15514,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{157}
+	return file_hb_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -15465,7 +15704,7 @@ type RunnerRlimit struct {
 
 func (x *RunnerRlimit) Reset() {
 	*x = RunnerRlimit{}
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15477,7 +15716,7 @@ func (x *RunnerRlimit) String() string {
 func (*RunnerRlimit) ProtoMessage() {}
 
 func (x *RunnerRlimit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15490,7 +15729,7 @@ func (x *RunnerRlimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRlimit.ProtoReflect.Descriptor instead.
 func (*RunnerRlimit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{158}
+	return file_hb_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *RunnerRlimit) GetResource() int32 {
@@ -15526,7 +15765,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15538,7 +15777,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15551,7 +15790,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{159}
+	return file_hb_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -15588,7 +15827,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15600,7 +15839,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15613,7 +15852,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{160}
+	return file_hb_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -15654,7 +15893,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15666,7 +15905,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15679,7 +15918,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{161}
+	return file_hb_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -15708,7 +15947,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15720,7 +15959,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15733,7 +15972,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{162}
+	return file_hb_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -15770,7 +16009,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15782,7 +16021,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15795,7 +16034,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{163}
+	return file_hb_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -15847,7 +16086,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15859,7 +16098,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15872,7 +16111,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{164}
+	return file_hb_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -15927,7 +16166,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[165]
+	mi := &file_hb_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15939,7 +16178,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[165]
+	mi := &file_hb_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15952,7 +16191,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{165}
+	return file_hb_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -16483,7 +16722,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x05Entry\x12\x1d\n" +
 	"\n" +
 	"wall_nanos\x18\x01 \x01(\x03R\twallNanos\x12'\n" +
-	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\x9c\x10\n" +
+	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xd4\x10\n" +
 	"\aCommand\x12\x1a\n" +
 	"\bproposer\x18\x01 \x01(\x06R\bproposer\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x12\n" +
@@ -16535,7 +16774,8 @@ const file_hb_proto_rawDesc = "" +
 	"\tmove_lock\x18\xc3\x02 \x01(\v2\f.hb.MoveLockH\x00R\bmoveLock\x12,\n" +
 	"\tset_value\x18\xea\x03 \x01(\v2\f.hb.SetValueH\x00R\bsetValue\x12\x1f\n" +
 	"\x04deed\x18\xf4\x03 \x01(\v2\b.hb.DeedH\x00R\x04deed\x125\n" +
-	"\fmove_address\x18\xba\x04 \x01(\v2\x0f.hb.AddressMoveH\x00R\vmoveAddress\x12(\n" +
+	"\fmove_address\x18\xba\x04 \x01(\v2\x0f.hb.AddressMoveH\x00R\vmoveAddress\x126\n" +
+	"\rreport_copies\x18\x94\x0f \x01(\v2\x0e.hb.CopyReportH\x00R\freportCopies\x12(\n" +
 	"\aunpause\x18\xa0\x06 \x01(\v2\v.hb.UnpauseH\x00R\aunpause\x12,\n" +
 	"\n" +
 	"set_health\x18\xbc\x05 \x01(\v2\n" +
@@ -17224,7 +17464,7 @@ const file_hb_proto_rawDesc = "" +
 	"\bsettings\x18\x05 \x01(\v2\x12.hb.MemberSettingsR\bsettings\x12\x13\n" +
 	"\x04pool\x18\xf8\n" +
 	" \x01(\tR\x04pool\x12\x15\n" +
-	"\x05token\x18\x84\f \x01(\fR\x05token\"\x9e\x04\n" +
+	"\x05token\x18\x84\f \x01(\fR\x05token\"\x80\x05\n" +
 	"\x06Agreed\x12\x19\n" +
 	"\x03row\x18\x01 \x01(\v2\a.hb.RowR\x03row\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x16\n" +
@@ -17247,7 +17487,28 @@ const file_hb_proto_rawDesc = "" +
 	"\x06losses\x18\x9a\r \x01(\v2\n" +
 	".hb.LossesR\x06losses\x12\x15\n" +
 	"\x05token\x18\x84\f \x01(\fR\x05token\x12)\n" +
-	"\buncopied\x18\xc0\f \x01(\v2\f.hb.UncopiedR\buncopied\"n\n" +
+	"\buncopied\x18\xc0\f \x01(\v2\f.hb.UncopiedR\buncopied\x12-\n" +
+	"\n" +
+	"few_copies\x18\x94\x0f \x01(\v2\r.hb.ResultSetR\tfewCopies\x121\n" +
+	"\flost_results\x18\x95\x0f \x01(\v2\r.hb.ResultSetR\vlostResults\"~\n" +
+	"\tResultSet\x12\x14\n" +
+	"\x05count\x18\x01 \x01(\rR\x05count\x12\x14\n" +
+	"\x05tasks\x18\x02 \x03(\tR\x05tasks\x12\x1f\n" +
+	"\vsince_nanos\x18\x03 \x01(\x03R\n" +
+	"sinceNanos\x12\x10\n" +
+	"\x03why\x18\x04 \x01(\tR\x03why\x12\x12\n" +
+	"\x04away\x18\x05 \x01(\bR\x04away\"\xb0\x01\n" +
+	"\n" +
+	"CopyReport\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\x06R\x04node\x12,\n" +
+	"\n" +
+	"few_copies\x18\x02 \x01(\v2\r.hb.ResultSetR\tfewCopies\x120\n" +
+	"\flost_results\x18\x03 \x01(\v2\r.hb.ResultSetR\vlostResults\x12.\n" +
+	"\buncopied\x18\x04 \x03(\v2\x12.hb.UncopiedChangeR\buncopied\"d\n" +
+	"\x0eUncopiedChange\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\x06R\x04node\x12 \n" +
+	"\x04from\x18\x02 \x01(\v2\f.hb.UncopiedR\x04from\x12\x1c\n" +
+	"\x02to\x18\x03 \x01(\v2\f.hb.UncopiedR\x02to\"n\n" +
 	"\bUncopied\x12\x14\n" +
 	"\x05tasks\x18\x01 \x01(\rR\x05tasks\x12\x1d\n" +
 	"\n" +
@@ -17462,7 +17723,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 170)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 173)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -17610,30 +17871,33 @@ var file_hb_proto_goTypes = []any{
 	(*LockSession)(nil),        // 143: hb.LockSession
 	(*Tombstone)(nil),          // 144: hb.Tombstone
 	(*Agreed)(nil),             // 145: hb.Agreed
-	(*Uncopied)(nil),           // 146: hb.Uncopied
-	(*Losses)(nil),             // 147: hb.Losses
-	(*TurnState)(nil),          // 148: hb.TurnState
-	(*Task)(nil),               // 149: hb.Task
-	(*Circumstances)(nil),      // 150: hb.Circumstances
-	(*Missing)(nil),            // 151: hb.Missing
-	(*Attempt)(nil),            // 152: hb.Attempt
-	(*ToRunner)(nil),           // 153: hb.ToRunner
-	(*FromRunner)(nil),         // 154: hb.FromRunner
-	(*RunnerHello)(nil),        // 155: hb.RunnerHello
-	(*RunnerAdopt)(nil),        // 156: hb.RunnerAdopt
-	(*RunnerExec)(nil),         // 157: hb.RunnerExec
-	(*RunnerRlimit)(nil),       // 158: hb.RunnerRlimit
-	(*RunnerUser)(nil),         // 159: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 160: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 161: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 162: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 163: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 164: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 165: hb.RunnerNote
-	nil,                        // 166: hb.Row.TagsEntry
-	nil,                        // 167: hb.WorkerProfile.TagsEntry
-	nil,                        // 168: hb.MemberSettings.TagsEntry
-	nil,                        // 169: hb.Identity.TagsEntry
+	(*ResultSet)(nil),          // 146: hb.ResultSet
+	(*CopyReport)(nil),         // 147: hb.CopyReport
+	(*UncopiedChange)(nil),     // 148: hb.UncopiedChange
+	(*Uncopied)(nil),           // 149: hb.Uncopied
+	(*Losses)(nil),             // 150: hb.Losses
+	(*TurnState)(nil),          // 151: hb.TurnState
+	(*Task)(nil),               // 152: hb.Task
+	(*Circumstances)(nil),      // 153: hb.Circumstances
+	(*Missing)(nil),            // 154: hb.Missing
+	(*Attempt)(nil),            // 155: hb.Attempt
+	(*ToRunner)(nil),           // 156: hb.ToRunner
+	(*FromRunner)(nil),         // 157: hb.FromRunner
+	(*RunnerHello)(nil),        // 158: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 159: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 160: hb.RunnerExec
+	(*RunnerRlimit)(nil),       // 161: hb.RunnerRlimit
+	(*RunnerUser)(nil),         // 162: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 163: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 164: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 165: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 166: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 167: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 168: hb.RunnerNote
+	nil,                        // 169: hb.Row.TagsEntry
+	nil,                        // 170: hb.WorkerProfile.TagsEntry
+	nil,                        // 171: hb.MemberSettings.TagsEntry
+	nil,                        // 172: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
 	104, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
@@ -17686,7 +17950,7 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 47: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 48: hb.Welcome.log:type_name -> hb.Page
 	12,  // 49: hb.Rows.rows:type_name -> hb.Row
-	166, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	169, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	49,  // 51: hb.Row.copy:type_name -> hb.WorkerCopy
 	21,  // 52: hb.Page.digest:type_name -> hb.Digest
 	62,  // 53: hb.Propose.command:type_name -> hb.Command
@@ -17706,7 +17970,7 @@ var file_hb_proto_depIdxs = []int32{
 	133, // 67: hb.Done.result:type_name -> hb.Result
 	50,  // 68: hb.WorkerHello.load:type_name -> hb.WorkerLoad
 	48,  // 69: hb.WorkerHello.profile:type_name -> hb.WorkerProfile
-	167, // 70: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
+	170, // 70: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
 	111, // 71: hb.WorkerProfile.offer:type_name -> hb.Offer
 	52,  // 72: hb.WorkerStatus.leader:type_name -> hb.Contact
 	52,  // 73: hb.WorkerStatus.members:type_name -> hb.Contact
@@ -17757,116 +18021,124 @@ var file_hb_proto_depIdxs = []int32{
 	66,  // 118: hb.Command.set_value:type_name -> hb.SetValue
 	63,  // 119: hb.Command.deed:type_name -> hb.Deed
 	70,  // 120: hb.Command.move_address:type_name -> hb.AddressMove
-	88,  // 121: hb.Command.unpause:type_name -> hb.Unpause
-	7,   // 122: hb.Command.set_health:type_name -> hb.Health
-	132, // 123: hb.Command.delete_task:type_name -> hb.DeleteTask
-	85,  // 124: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
-	110, // 125: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
-	128, // 126: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
-	12,  // 127: hb.MemberUp.rows:type_name -> hb.Row
-	63,  // 128: hb.VoteMoves.moves:type_name -> hb.Deed
-	168, // 129: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
-	79,  // 130: hb.AcquireLock.service:type_name -> hb.LockService
-	90,  // 131: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	83,  // 132: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
-	115, // 133: hb.Schedule.spec:type_name -> hb.Spec
-	91,  // 134: hb.Schedule.ended:type_name -> hb.LastEnd
-	91,  // 135: hb.Schedule.runs:type_name -> hb.LastEnd
-	46,  // 136: hb.CreateToken.worker:type_name -> hb.WorkerRights
-	104, // 137: hb.Entrust.endorsements:type_name -> hb.Endorsement
-	100, // 138: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	100, // 139: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	100, // 140: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	46,  // 141: hb.JoinToken.worker:type_name -> hb.WorkerRights
-	72,  // 142: hb.Credential.inherited:type_name -> hb.MemberSettings
-	104, // 143: hb.Credential.endorsements:type_name -> hb.Endorsement
-	46,  // 144: hb.Credential.worker:type_name -> hb.WorkerRights
-	109, // 145: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
-	108, // 146: hb.StateMachine.batches:type_name -> hb.Batch
-	108, // 147: hb.StateMachine.writers:type_name -> hb.Batch
-	109, // 148: hb.StateMachine.upload:type_name -> hb.Checkpoint
-	107, // 149: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
-	107, // 150: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
-	108, // 151: hb.ChangeStateMachine.batch:type_name -> hb.Batch
-	109, // 152: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
-	107, // 153: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
-	113, // 154: hb.Offer.tasks:type_name -> hb.Definition
-	112, // 155: hb.Offer.unable:type_name -> hb.Unable
-	121, // 156: hb.Offer.has:type_name -> hb.Amount
-	121, // 157: hb.Definition.need:type_name -> hb.Amount
-	115, // 158: hb.Submit.spec:type_name -> hb.Spec
-	124, // 159: hb.Spec.files:type_name -> hb.Blob
-	124, // 160: hb.Spec.input:type_name -> hb.Blob
-	123, // 161: hb.Spec.place:type_name -> hb.Place
-	121, // 162: hb.Spec.need:type_name -> hb.Amount
-	121, // 163: hb.Spec.at_most:type_name -> hb.Amount
-	124, // 164: hb.Spec.items:type_name -> hb.Blob
-	120, // 165: hb.Spec.turns:type_name -> hb.Turns
-	119, // 166: hb.Spec.fetch:type_name -> hb.FetchPlan
-	124, // 167: hb.Spec.environment:type_name -> hb.Blob
-	117, // 168: hb.ResultIndex.output:type_name -> hb.OutputSection
-	118, // 169: hb.ResultIndex.files:type_name -> hb.FileSection
-	133, // 170: hb.Finish.result:type_name -> hb.Result
-	136, // 171: hb.Record.intent:type_name -> hb.Intent
-	137, // 172: hb.Record.started:type_name -> hb.Started
-	42,  // 173: hb.Record.ended:type_name -> hb.Done
-	135, // 174: hb.Record.mark:type_name -> hb.Mark
-	30,  // 175: hb.Intent.grant:type_name -> hb.Grant
-	169, // 176: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	58,  // 177: hb.Identity.worker:type_name -> hb.WorkerState
-	145, // 178: hb.Ledger.members:type_name -> hb.Agreed
-	149, // 179: hb.Ledger.tasks:type_name -> hb.Task
-	144, // 180: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	90,  // 181: hb.Ledger.schedules:type_name -> hb.Schedule
-	102, // 182: hb.Ledger.tokens:type_name -> hb.JoinToken
-	103, // 183: hb.Ledger.credentials:type_name -> hb.Credential
-	101, // 184: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	141, // 185: hb.Ledger.locks:type_name -> hb.Lock
-	65,  // 186: hb.Ledger.values:type_name -> hb.Value
-	64,  // 187: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 188: hb.Ledger.health:type_name -> hb.Health
-	140, // 189: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	106, // 190: hb.Ledger.state_machines:type_name -> hb.StateMachine
-	143, // 191: hb.Lock.sessions:type_name -> hb.LockSession
-	142, // 192: hb.Lock.succession:type_name -> hb.Succession
-	81,  // 193: hb.Lock.move:type_name -> hb.MoveLock
-	79,  // 194: hb.LockSession.service:type_name -> hb.LockService
-	72,  // 195: hb.Tombstone.settings:type_name -> hb.MemberSettings
-	12,  // 196: hb.Agreed.row:type_name -> hb.Row
-	111, // 197: hb.Agreed.offer:type_name -> hb.Offer
-	148, // 198: hb.Agreed.turn_state:type_name -> hb.TurnState
-	69,  // 199: hb.Agreed.absence:type_name -> hb.Absence
-	70,  // 200: hb.Agreed.move:type_name -> hb.AddressMove
-	147, // 201: hb.Agreed.losses:type_name -> hb.Losses
-	146, // 202: hb.Agreed.uncopied:type_name -> hb.Uncopied
-	115, // 203: hb.Task.spec:type_name -> hb.Spec
-	152, // 204: hb.Task.attempts:type_name -> hb.Attempt
-	133, // 205: hb.Task.result:type_name -> hb.Result
-	151, // 206: hb.Task.missing:type_name -> hb.Missing
-	150, // 207: hb.Task.circumstances:type_name -> hb.Circumstances
-	133, // 208: hb.Attempt.result:type_name -> hb.Result
-	122, // 209: hb.Attempt.has:type_name -> hb.Share
-	121, // 210: hb.Attempt.limits:type_name -> hb.Amount
-	155, // 211: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	156, // 212: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	157, // 213: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	161, // 214: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	162, // 215: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	163, // 216: hb.ToRunner.read:type_name -> hb.RunnerRead
-	155, // 217: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	137, // 218: hb.FromRunner.started:type_name -> hb.Started
-	42,  // 219: hb.FromRunner.ended:type_name -> hb.Done
-	164, // 220: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	165, // 221: hb.FromRunner.note:type_name -> hb.RunnerNote
-	137, // 222: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	159, // 223: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	160, // 224: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	158, // 225: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
-	226, // [226:226] is the sub-list for method output_type
-	226, // [226:226] is the sub-list for method input_type
-	226, // [226:226] is the sub-list for extension type_name
-	226, // [226:226] is the sub-list for extension extendee
-	0,   // [0:226] is the sub-list for field type_name
+	147, // 121: hb.Command.report_copies:type_name -> hb.CopyReport
+	88,  // 122: hb.Command.unpause:type_name -> hb.Unpause
+	7,   // 123: hb.Command.set_health:type_name -> hb.Health
+	132, // 124: hb.Command.delete_task:type_name -> hb.DeleteTask
+	85,  // 125: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
+	110, // 126: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
+	128, // 127: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
+	12,  // 128: hb.MemberUp.rows:type_name -> hb.Row
+	63,  // 129: hb.VoteMoves.moves:type_name -> hb.Deed
+	171, // 130: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
+	79,  // 131: hb.AcquireLock.service:type_name -> hb.LockService
+	90,  // 132: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	83,  // 133: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
+	115, // 134: hb.Schedule.spec:type_name -> hb.Spec
+	91,  // 135: hb.Schedule.ended:type_name -> hb.LastEnd
+	91,  // 136: hb.Schedule.runs:type_name -> hb.LastEnd
+	46,  // 137: hb.CreateToken.worker:type_name -> hb.WorkerRights
+	104, // 138: hb.Entrust.endorsements:type_name -> hb.Endorsement
+	100, // 139: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	100, // 140: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	100, // 141: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	46,  // 142: hb.JoinToken.worker:type_name -> hb.WorkerRights
+	72,  // 143: hb.Credential.inherited:type_name -> hb.MemberSettings
+	104, // 144: hb.Credential.endorsements:type_name -> hb.Endorsement
+	46,  // 145: hb.Credential.worker:type_name -> hb.WorkerRights
+	109, // 146: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
+	108, // 147: hb.StateMachine.batches:type_name -> hb.Batch
+	108, // 148: hb.StateMachine.writers:type_name -> hb.Batch
+	109, // 149: hb.StateMachine.upload:type_name -> hb.Checkpoint
+	107, // 150: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
+	107, // 151: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
+	108, // 152: hb.ChangeStateMachine.batch:type_name -> hb.Batch
+	109, // 153: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
+	107, // 154: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
+	113, // 155: hb.Offer.tasks:type_name -> hb.Definition
+	112, // 156: hb.Offer.unable:type_name -> hb.Unable
+	121, // 157: hb.Offer.has:type_name -> hb.Amount
+	121, // 158: hb.Definition.need:type_name -> hb.Amount
+	115, // 159: hb.Submit.spec:type_name -> hb.Spec
+	124, // 160: hb.Spec.files:type_name -> hb.Blob
+	124, // 161: hb.Spec.input:type_name -> hb.Blob
+	123, // 162: hb.Spec.place:type_name -> hb.Place
+	121, // 163: hb.Spec.need:type_name -> hb.Amount
+	121, // 164: hb.Spec.at_most:type_name -> hb.Amount
+	124, // 165: hb.Spec.items:type_name -> hb.Blob
+	120, // 166: hb.Spec.turns:type_name -> hb.Turns
+	119, // 167: hb.Spec.fetch:type_name -> hb.FetchPlan
+	124, // 168: hb.Spec.environment:type_name -> hb.Blob
+	117, // 169: hb.ResultIndex.output:type_name -> hb.OutputSection
+	118, // 170: hb.ResultIndex.files:type_name -> hb.FileSection
+	133, // 171: hb.Finish.result:type_name -> hb.Result
+	136, // 172: hb.Record.intent:type_name -> hb.Intent
+	137, // 173: hb.Record.started:type_name -> hb.Started
+	42,  // 174: hb.Record.ended:type_name -> hb.Done
+	135, // 175: hb.Record.mark:type_name -> hb.Mark
+	30,  // 176: hb.Intent.grant:type_name -> hb.Grant
+	172, // 177: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	58,  // 178: hb.Identity.worker:type_name -> hb.WorkerState
+	145, // 179: hb.Ledger.members:type_name -> hb.Agreed
+	152, // 180: hb.Ledger.tasks:type_name -> hb.Task
+	144, // 181: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	90,  // 182: hb.Ledger.schedules:type_name -> hb.Schedule
+	102, // 183: hb.Ledger.tokens:type_name -> hb.JoinToken
+	103, // 184: hb.Ledger.credentials:type_name -> hb.Credential
+	101, // 185: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	141, // 186: hb.Ledger.locks:type_name -> hb.Lock
+	65,  // 187: hb.Ledger.values:type_name -> hb.Value
+	64,  // 188: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 189: hb.Ledger.health:type_name -> hb.Health
+	140, // 190: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	106, // 191: hb.Ledger.state_machines:type_name -> hb.StateMachine
+	143, // 192: hb.Lock.sessions:type_name -> hb.LockSession
+	142, // 193: hb.Lock.succession:type_name -> hb.Succession
+	81,  // 194: hb.Lock.move:type_name -> hb.MoveLock
+	79,  // 195: hb.LockSession.service:type_name -> hb.LockService
+	72,  // 196: hb.Tombstone.settings:type_name -> hb.MemberSettings
+	12,  // 197: hb.Agreed.row:type_name -> hb.Row
+	111, // 198: hb.Agreed.offer:type_name -> hb.Offer
+	151, // 199: hb.Agreed.turn_state:type_name -> hb.TurnState
+	69,  // 200: hb.Agreed.absence:type_name -> hb.Absence
+	70,  // 201: hb.Agreed.move:type_name -> hb.AddressMove
+	150, // 202: hb.Agreed.losses:type_name -> hb.Losses
+	149, // 203: hb.Agreed.uncopied:type_name -> hb.Uncopied
+	146, // 204: hb.Agreed.few_copies:type_name -> hb.ResultSet
+	146, // 205: hb.Agreed.lost_results:type_name -> hb.ResultSet
+	146, // 206: hb.CopyReport.few_copies:type_name -> hb.ResultSet
+	146, // 207: hb.CopyReport.lost_results:type_name -> hb.ResultSet
+	148, // 208: hb.CopyReport.uncopied:type_name -> hb.UncopiedChange
+	149, // 209: hb.UncopiedChange.from:type_name -> hb.Uncopied
+	149, // 210: hb.UncopiedChange.to:type_name -> hb.Uncopied
+	115, // 211: hb.Task.spec:type_name -> hb.Spec
+	155, // 212: hb.Task.attempts:type_name -> hb.Attempt
+	133, // 213: hb.Task.result:type_name -> hb.Result
+	154, // 214: hb.Task.missing:type_name -> hb.Missing
+	153, // 215: hb.Task.circumstances:type_name -> hb.Circumstances
+	133, // 216: hb.Attempt.result:type_name -> hb.Result
+	122, // 217: hb.Attempt.has:type_name -> hb.Share
+	121, // 218: hb.Attempt.limits:type_name -> hb.Amount
+	158, // 219: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	159, // 220: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	160, // 221: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	164, // 222: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	165, // 223: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	166, // 224: hb.ToRunner.read:type_name -> hb.RunnerRead
+	158, // 225: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	137, // 226: hb.FromRunner.started:type_name -> hb.Started
+	42,  // 227: hb.FromRunner.ended:type_name -> hb.Done
+	167, // 228: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	168, // 229: hb.FromRunner.note:type_name -> hb.RunnerNote
+	137, // 230: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	162, // 231: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	163, // 232: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	161, // 233: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
+	234, // [234:234] is the sub-list for method output_type
+	234, // [234:234] is the sub-list for method input_type
+	234, // [234:234] is the sub-list for extension type_name
+	234, // [234:234] is the sub-list for extension extendee
+	0,   // [0:234] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -17953,6 +18225,7 @@ func file_hb_proto_init() {
 		(*Command_SetValue)(nil),
 		(*Command_Deed)(nil),
 		(*Command_MoveAddress)(nil),
+		(*Command_ReportCopies)(nil),
 		(*Command_Unpause)(nil),
 		(*Command_SetHealth)(nil),
 		(*Command_DeleteTask)(nil),
@@ -17975,7 +18248,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[153].OneofWrappers = []any{
+	file_hb_proto_msgTypes[156].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -17988,7 +18261,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[154].OneofWrappers = []any{
+	file_hb_proto_msgTypes[157].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -18004,7 +18277,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   170,
+			NumMessages:   173,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
