@@ -338,15 +338,37 @@ func TestAHandOverOutlastsTheWorkersRestart(t *testing.T) {
 }
 
 func TestAStopWaitsForAHandOverButNotForEver(t *testing.T) {
-	for takes, copied := range map[time.Duration]bool{15 * time.Second: true, time.Hour: false} {
+	for takes, want := range map[time.Duration]string{15 * time.Second: ledger.Succeeded, time.Hour: ledger.Unknown} {
 		p := startPool(t)
 		p.DelayHandOvers(takes)
 		id := p.start(&wire.Spec{Argv: []string{Work, "1ms", "err=b"}, Once: true})
 		p.Shutdown(theWorker)
 		p.pass(40 * time.Second)
 		task := p.Task(id)
-		if p.hosts[theWorker].up() || task.Status != ledger.Succeeded || task.Result.Copies > 0 != copied || task.Result.NotCopied == "" != copied {
+		if p.hosts[theWorker].up() || task.Status != want || (task.Result.GetCopies() > 0) != (want == ledger.Succeeded) {
 			t.Errorf("a hand-over of %s: %v", takes, task)
+		}
+		p.Close()
+	}
+}
+
+func TestAWorkerThatIsStoppedDuringAHandOverLosesTheAttempt(t *testing.T) {
+	for _, evicted := range []bool{false, true} {
+		p := startPool(t)
+		p.DelayHandOvers(time.Hour)
+		id := p.start(&wire.Spec{Argv: []string{Work, "1ms", "err=b"}})
+		worker := p.hosts[theWorker].workerID()
+		if evicted {
+			p.Ask(p.Leader(), lifecycle.Drain{Node: worker, On: true, Wait: true})
+			p.pass(40 * time.Second)
+		}
+		p.Shutdown(theWorker)
+		p.pass(40 * time.Second)
+		p.DelayHandOvers(time.Second)
+		p.Restart(theWorker)
+		p.insist(p.Leader(), lifecycle.Drain{Node: worker})
+		if task := p.awaitEnd(id); p.starts(id) != 2 || task.Result.GetCopies() == 0 {
+			t.Errorf("evicted %t: got %d starts and %v, want a second attempt with copies", evicted, p.starts(id), task)
 		}
 		p.Close()
 	}

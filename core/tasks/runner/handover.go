@@ -106,6 +106,18 @@ func (m *Machine) resultsSent(now core.Instant, ev ResultsSent) {
 	}
 	r := proto.CloneOf(a.result)
 	r.Copies, r.NotCopied = ev.Copies, ev.Why
+	if m.isCutOff(a, r) {
+		r = &wire.Result{Lost: true, Error: "the worker was stopped or drained before the members had its results"}
+	}
 	a.again = 0
 	m.end(now, a, r)
+}
+
+// isCutOff reports whether a worker is stopped with the only copy of the results of an attempt that
+// has run to its end. The worker may never return, so the attempt counts as lost. An eviction is often
+// the notice of such a stop, so it has the same effect if the task may run again.
+func (m *Machine) isCutOff(a *attempt, r *wire.Result) bool {
+	evicted := a.again != 0 && !a.spec.Once
+	stopping := m.opt.HandsOver && (a.stopBy != 0 || evicted)
+	return stopping && r.Copies == 0 && !r.Cancelled
 }
