@@ -105,6 +105,8 @@ func commandRight(from core.NodeID, c *wire.Command) right {
 		if !body.Forget.GetLapsed() {
 			return members
 		}
+	case *wire.Command_ReportCopies:
+		return membersOwn(from, body.ReportCopies.GetNode())
 	case *wire.Command_Offer:
 		return membersOwn(from, body.Offer.GetNode())
 	case *wire.Command_Fire: // a user asked for it now

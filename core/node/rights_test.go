@@ -185,7 +185,7 @@ func TestEveryCommandIsTakenFromThoseOnlyWhoHaveTheRight(t *testing.T) {
 	table := map[string]string{
 		"members": "submit cancel delete_task note drain set_voters set_vote forget set_schedule drop_schedule pause_schedule change_schedules create_token revoke_token admit rotate_key wrap_key set_value change_state_machine deed move_address unpause move_lock",
 		"signers": "certify entrust",
-		"nobody":  "member_up member_down assign finish requeue resume_attempt expire set_health raise_features fire recertify offer release acquire_lock release_lock set_lock_ready",
+		"nobody":  "member_up member_down assign finish requeue resume_attempt expire set_health raise_features fire recertify offer release acquire_lock release_lock set_lock_ready report_copies",
 	}
 	s := crowded(t)
 	for kind, c := range bodies(t, &wire.Command{}) {
@@ -210,6 +210,8 @@ func TestEveryCommandIsTakenFromThoseOnlyWhoHaveTheRight(t *testing.T) {
 		{"its own and another's end", down(uint64(aMember), uint64(aVoter)), false},
 		{"that its certificate ends", &wire.Command{Body: &wire.Command_Recertify{Recertify: &wire.Recertify{Node: uint64(aMember)}}}, true},
 		{"that another's does", &wire.Command{Body: &wire.Command_Recertify{Recertify: &wire.Recertify{Node: uint64(aVoter)}}}, false},
+		{"its report about copies", &wire.Command{Body: &wire.Command_ReportCopies{ReportCopies: &wire.CopyReport{Node: uint64(aMember)}}}, true},
+		{"another's report", &wire.Command{Body: &wire.Command_ReportCopies{ReportCopies: &wire.CopyReport{Node: uint64(aVoter)}}}, false},
 		{"what it runs", &wire.Command{Body: &wire.Command_Offer{Offer: &wire.Offer{Node: uint64(aMember)}}}, true},
 		{"what another runs", &wire.Command{Body: &wire.Command_Offer{Offer: &wire.Offer{Node: uint64(aVoter)}}}, false},
 		{"a lock for its client", &wire.Command{Body: &wire.Command_AcquireLock{AcquireLock: &wire.AcquireLock{Node: uint64(aMember)}}}, true},

@@ -117,6 +117,8 @@ func (s *State) apply(o *Outcome) {
 		s.unpause(o)
 	case *wire.Command_MoveAddress:
 		o.Verdict = moveAddress(s, o, b.MoveAddress)
+	case *wire.Command_ReportCopies:
+		o.Verdict = reportCopies(s, b.ReportCopies)
 	case *wire.Command_Deed:
 		o.Verdict = judgeDeed(b.Deed)
 	case *wire.Command_Note:

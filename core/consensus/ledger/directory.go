@@ -224,9 +224,7 @@ func (s *State) setMember(m *wire.Agreed) {
 	if m.State == Up {
 		s.names[m.Row.Name] = id
 	}
-	if m.Uncopied == nil {
-		m.Uncopied = old.GetUncopied() // it is about earlier tasks, so no change of the row ends it
-	}
+	inheritCopyNotes(m, old)
 	s.tasks.pools.countOffer(old, m)
 	s.members[id] = m
 }

@@ -179,3 +179,29 @@ func TestARowCountsTheTasksWhoseResultsWereNotCopied(t *testing.T) {
 		t.Errorf("%d tasks a day later, want 1", n)
 	}
 }
+
+func copyReport(r *wire.CopyReport) *wire.Command {
+	return &wire.Command{Body: &wire.Command_ReportCopies{ReportCopies: r}}
+}
+
+func TestAnAuditReplacesTheLastOneButNoNewerNote(t *testing.T) {
+	b := bookWithTwoMembers(t, core.FeaturesCopyReport)
+	row := func(id core.NodeID) *wire.Agreed {
+		m, _ := b.Member(id)
+		return m
+	}
+	b.yes(finish(1, b.out(1, spec("work")), &wire.Result{NotCopied: "full"}))
+	stale := &wire.UncopiedChange{Node: 1, From: row(1).Uncopied, To: &wire.Uncopied{}}
+	b.yes(finish(2, b.out(2, spec("work")), &wire.Result{NotCopied: "full"}))
+	b.yes(copyReport(&wire.CopyReport{Node: 1, LostResults: &wire.ResultSet{Count: 3}, Uncopied: []*wire.UncopiedChange{stale}}))
+	b.yes(copyReport(&wire.CopyReport{Node: 1, FewCopies: &wire.ResultSet{Count: 5}}))
+	b.do(down(Crash, 1, 1), back(2))
+	if m := row(1); m.Uncopied.GetTasks() != 2 || m.LostResults.GetCount() != 3 || m.FewCopies.GetCount() != 5 {
+		t.Errorf("got %v, want 2 uncopied results, 3 lost ones, and 5 with few copies", m)
+	}
+	fresh := &wire.UncopiedChange{Node: 1, From: row(1).Uncopied, To: &wire.Uncopied{}}
+	b.yes(copyReport(&wire.CopyReport{Node: 2, LostResults: &wire.ResultSet{Count: 4}, Uncopied: []*wire.UncopiedChange{fresh}}))
+	if row(1).Uncopied.GetTasks()+row(1).LostResults.GetCount() != 0 || row(2).LostResults.GetCount() != 4 {
+		t.Errorf("got %v and %v, want only the second member's 4 lost results", row(1), row(2))
+	}
+}

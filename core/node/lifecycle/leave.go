@@ -29,7 +29,16 @@ type Leave struct {
 	// So the answer comes when nothing else is left to wait for, and the node leaves when that attempt
 	// has ended, or the node is stopped.
 	Caller core.Fence
+	// Confirm makes the node answer TasksEnded first, and go on only after a ConfirmLeave. The client
+	// passes the node's results on meanwhile.
+	Confirm bool
 }
+
+// TasksEnded says that a Leave waits for no more tasks.
+type TasksEnded struct{}
+
+// ConfirmLeave lets a Leave go on that has answered TasksEnded. The answer is nil.
+type ConfirmLeave struct{ request }
 
 // ResultsRead tells the node that it is sending files of an attempt, which delays a Leave by
 // a few seconds. The answer is nil.
@@ -45,6 +54,7 @@ type departure struct {
 	part        *Part
 	phase       leavePhase
 	caller      core.Fence    // see Leave
+	unconfirmed bool          // see Leave.Confirm
 	answered    bool          // the caller has its answer, so the leave goes on without a client
 	left        *wire.Command // says that the node has left, and who asked for that
 	began       core.Instant  // of the phase
@@ -60,6 +70,7 @@ type leavePhase int
 
 const (
 	leaveDraining   leavePhase = iota // its tasks have ended, and their results are no longer being read
+	leaveConfirming                   // its client has passed its results on
 	leaveYielding                     // it no longer votes
 	leaveDeposing                     // it no longer leads
 	leaveAnswered                     // the task that asked for the leave has ended
@@ -70,7 +81,7 @@ const (
 )
 
 // leave begins a departure, or refuses it.
-func (p *Part) leave(id uint64, caller core.Fence) {
+func (p *Part) leave(id uint64, q Leave) {
 	switch {
 	case !p.view.Self().Joined:
 		p.clients.Reply(id, core.Faultf(core.CodeNo, "this node is not in a cluster"))
@@ -81,10 +92,18 @@ func (p *Part) leave(id uint64, caller core.Fence) {
 	default:
 		m, _ := p.view.Ledger().Member(p.view.ID())
 		p.leaving = &departure{Pending: requests.Pending{ID: id}, part: p, oldVote: ledger.Vote(m.GetVote())}
-		p.leaving.caller, p.leaving.left = caller, p.selfDown(id, ledger.Left)
+		p.leaving.caller, p.leaving.left = q.Caller, p.selfDown(id, ledger.Left)
+		p.leaving.unconfirmed = q.Confirm
 		p.clients.Wait(p.leaving)
 		p.host.ReportLoad()
 	}
+}
+
+func (p *Part) confirmLeave(id uint64) {
+	if l := p.leaving; l != nil && l.phase == leaveConfirming {
+		l.unconfirmed = false
+	}
+	p.clients.Reply(id, nil)
 }
 
 // hasReplacement reports whether another member could vote in this node's place. A living
@@ -144,6 +163,9 @@ func (p *Part) advanceLeave() {
 	l := p.leaving
 	for l.done() {
 		l.phase, l.began, l.asked = l.phase+1, p.view.Now(), 0
+		if l.phase == leaveConfirming && l.unconfirmed {
+			p.clients.Stream(l.ID, TasksEnded{})
+		}
 	}
 	switch phase := l.phase; {
 	case phase == leaveDone:
@@ -194,6 +216,8 @@ func (l *departure) done() bool {
 		return p.view.Now() >= p.host.NeededUntil() || p.host.HoldsOnly(l.caller)
 	case leaveAnswered:
 		return l.caller == 0 || l.answered && p.stopping || p.view.Now() >= p.host.NeededUntil()
+	case leaveConfirming:
+		return !l.unconfirmed
 	case leaveYielding:
 		return !p.view.Votes()
 	case leaveDeposing:

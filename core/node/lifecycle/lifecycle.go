@@ -136,7 +136,9 @@ func (p *Part) Handle(id uint64, q Request) {
 	case Drain:
 		p.drain(id, q)
 	case Leave:
-		p.leave(id, q.Caller)
+		p.leave(id, q)
+	case ConfirmLeave:
+		p.confirmLeave(id)
 	case ResultsRead:
 		p.host.ResultsRead()
 		p.clients.Reply(id, nil)

@@ -45,6 +45,8 @@ func (p *Part) commandText(c *wire.Command) string {
 		return fmt.Sprintf("health: %d broken links, %d impaired members", len(b.SetHealth.GetLinks()), len(b.SetHealth.GetMembers()))
 	case *wire.Command_Unpause:
 		return "resume the cluster"
+	case *wire.Command_ReportCopies:
+		return "copies of results: counted by " + p.view.Name(core.NodeID(b.ReportCopies.GetNode()))
 	case *wire.Command_MoveAddress:
 		return fmt.Sprintf("address: %s is at %s", p.view.Name(core.NodeID(c.Proposer)), cmp.Or(b.MoveAddress.GetTo(), "no fallback"))
 	case *wire.Command_Deed:

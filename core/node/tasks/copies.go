@@ -8,9 +8,11 @@ import (
 
 // This file decides where an outputReader finds the output of an attempt whose machine may be gone.
 
-// hasCopy reports whether the reader is to read a copy of an attempt's output.
+// hasCopy reports whether the reader is to read a copy of an attempt's output. If the first
+// hand-over has failed, a later one may have succeeded.
 func (r *outputReader) hasCopy(a *wire.Attempt) bool {
-	return a.Result.GetCopies() > 0 && r.noCopy != a.Fence
+	late := a.Result.GetNotCopied() != "" || a.Result.GetLost() && a.Pool != "" && a.Outcome == ledger.Ended
+	return (a.Result.GetCopies() > 0 || late) && r.noCopy != a.Fence
 }
 
 // mayContinue reports whether the reader follows an attempt that is suspended. Its output must not

@@ -104,6 +104,10 @@ func (p *Part) Handle(id uint64, q Request) {
 		p.handleListEnded(id, q)
 	case GetBlobs:
 		p.commit.ReadFor(id, func() { p.clients.Reply(id, BlobsView{p.view.Ledger().Blobs()}) })
+	case GetCopyNotes:
+		p.handleGetCopyNotes(id)
+	case ReportCopies:
+		p.handleReportCopies(id, q)
 	case GetRetention:
 		p.handleGetRetention(id, q)
 	case ListSchedules:

@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/lifecycle"
 	"hb/core/tasks/runner"
 	"hb/core/wire"
 )
@@ -23,15 +24,16 @@ const (
 
 // ending is the state of a worker that stops or leaves.
 type ending struct {
-	goodbye  string       // ledger.Shutdown, Restart or Left; empty while the worker goes on
-	since    core.Instant // when it began to stop, or 0
-	leaving  []uint64     // the clients of hb leave
-	promised bool         // a task was told that the worker leaves once it has ended
-	left     bool         // the log says so
-	expelled *core.Fault  // stops the worker once its tasks have ended
-	fault    *core.Fault  // stops it in this step
-	saved    bool         // the identity says that this start has ended in order
-	stopped  bool
+	goodbye   string       // ledger.Shutdown, Restart or Left; empty while the worker goes on
+	since     core.Instant // when it began to stop, or 0
+	leaving   []uint64     // the clients of hb leave
+	promised  bool         // a task was told that the worker leaves once it has ended
+	confirmed bool         // their leave needs no lifecycle.ConfirmLeave any more
+	left      bool         // the log says so
+	expelled  *core.Fault  // stops the worker once its tasks have ended
+	fault     *core.Fault  // stops it in this step
+	saved     bool         // the identity says that this start has ended in order
+	stopped   bool
 
 	fetchedUntil core.Instant // an orderly stop waits until then, for somebody who fetches files
 	departing    core.Instant // since when an ephemeral worker is about to leave, or 0
@@ -63,13 +65,22 @@ func (w *Worker) expel(f *core.Fault) {
 }
 
 // leave asks the leader to remove the worker, once its tasks have ended and their results
-// are no longer being read. Without an answer in time, the worker stays. For caller, see lifecycle.Leave.
-func (w *Worker) leave(client uint64, caller core.Fence) {
+// are no longer being read. Without an answer in time, the worker stays.
+func (w *Worker) leave(client uint64, q lifecycle.Leave) {
+	w.end.confirmed = !q.Confirm
+	announced := !q.Confirm
 	w.end.leaving = append(w.end.leaving, client)
 	w.helloSoon()
 	deadline := w.now.Add(askTimeout)
 	w.wait(client, func() {
-		if w.work.HoldsOnly(caller) && w.connected() {
+		tasksEnded := w.work.HoldsOnly(q.Caller) || w.now >= w.work.NeededUntil()
+		if tasksEnded && !announced {
+			announced = true
+			w.clients.Stream(client, lifecycle.TasksEnded{})
+		}
+		if !w.end.confirmed {
+			deadline = w.now.Add(askTimeout)
+		} else if w.work.HoldsOnly(q.Caller) && w.connected() {
 			w.end.promised = true
 			w.clients.Reply(client, nil)
 		} else if w.now < w.work.NeededUntil() {

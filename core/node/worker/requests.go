@@ -38,7 +38,10 @@ func (w *Worker) handleRequest(id uint64, q node.Request) {
 	case lifecycle.Drain:
 		w.drain(id, q)
 	case lifecycle.Leave:
-		w.leave(id, q.Caller)
+		w.leave(id, q)
+	case lifecycle.ConfirmLeave:
+		w.end.confirmed = true
+		w.clients.Reply(id, nil)
 	case lifecycle.ResultsRead:
 		w.work.ResultsRead()
 		w.end.fetchedUntil = w.now.Add(fetchGap)

@@ -75,6 +75,9 @@ type CheckResults struct {
 	Key    Key
 	Task   core.TaskID
 	Fence  core.Fence
+	// Late asks only whether the worker may hand over at all. The caller then checks the task's record,
+	// which may have left the ledger.
+	Late bool
 }
 
 func (p *Part) handleCheckResults(id uint64, q CheckResults) {
@@ -88,7 +91,7 @@ func (p *Part) handleCheckResults(id uint64, q CheckResults) {
 		}
 		p.keys[q.Worker] = q.Key
 		t, _ := state.Task(q.Task)
-		return slices.ContainsFunc(t.GetAttempts(), unreported)
+		return q.Late || slices.ContainsFunc(t.GetAttempts(), unreported)
 	}
 	p.commit.Check(id, allowed, core.Faultf(core.CodeDenied, "the cluster expects no results of that attempt from this worker"))
 }

@@ -1,0 +1,69 @@
+package tasks
+
+import (
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/files/copies"
+	"hb/core/node/cluster"
+	"hb/core/node/commit"
+	"hb/core/wire"
+)
+
+// GetCopyNotes asks what this node's ledger says about the copies of results. Its answer is a [CopyNotes].
+type GetCopyNotes struct{ request }
+
+// CopyNotes is what the members have reported about the copies of results.
+type CopyNotes struct {
+	copies.AuditView
+	CanReport bool                           // the cluster's feature level allows ReportCopies
+	Now       int64                          // the cluster's Unix time in nanoseconds
+	FewCopies *wire.ResultSet                // of this member, or nil
+	Lost      *wire.ResultSet                // or nil
+	Uncopied  map[core.NodeID]*wire.Uncopied // by machine
+}
+
+func (p *Part) handleGetCopyNotes(id uint64) {
+	state := p.view.Ledger()
+	v := CopyNotes{CanReport: state.Features() >= core.FeaturesCopyReport, Now: p.view.ClusterWall(), Uncopied: map[core.NodeID]*wire.Uncopied{}}
+	v.Leading = p.view.Leading()
+	for _, m := range p.view.Workers().AndMembers() {
+		machine := core.NodeID(m.Row.Id)
+		awaited := m.State == ledger.Down && time.Duration(v.Now-m.SinceNanos) < copies.DownWait
+		if !ledger.IsWorker(m) && (m.State == ledger.Up || awaited) {
+			v.Members = append(v.Members, machine)
+		}
+		if machine == p.view.ID() {
+			v.FewCopies = m.FewCopies
+		}
+		if m.LostResults.GetCount() > 0 {
+			v.Lost, v.Findings = m.LostResults, true
+		}
+		if u := m.Uncopied; u != nil {
+			current := v.CanReport || time.Duration(v.Now-u.LastNanos) < ledger.UncopiedFor
+			v.Uncopied[machine] = u
+			v.Findings = v.Findings || current && u.Tasks > 0
+		}
+	}
+	p.clients.Reply(id, v)
+}
+
+// ReportCopies proposes a report in this member's name. Its answer is nil once this node has applied it.
+type ReportCopies struct {
+	request
+	Report *wire.CopyReport
+}
+
+func (p *Part) handleReportCopies(id uint64, q ReportCopies) {
+	if p.view.Ledger().Features() < core.FeaturesCopyReport {
+		p.clients.Reply(id, cluster.Unsupported("reports about copies"))
+		return
+	}
+	report := &wire.CopyReport{
+		Node: uint64(p.view.ID()), FewCopies: q.Report.GetFewCopies(), LostResults: q.Report.GetLostResults(), Uncopied: q.Report.GetUncopied(),
+	}
+	p.commit.ProposeFor(id, &wire.Command{Body: &wire.Command_ReportCopies{ReportCopies: report}}, func(commit.Result) {
+		p.commit.ReadFor(id, func() { p.clients.Reply(id, nil) })
+	})
+}
