@@ -11,6 +11,8 @@ type DrainBody struct {
 	// Cluster is for /v1/resume only, without a node: it ends the pause of a cluster that was
 	// paused when it was restored or recovered.
 	Cluster bool `json:"cluster,omitempty"`
+	// Force lets a drain that waits succeed although the machine has the only copy of some results.
+	Force bool `json:"force,omitempty"`
 }
 
 // VotersBody is the body of POST /v1/voters.

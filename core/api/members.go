@@ -62,6 +62,10 @@ type Member struct {
 	Copy *WorkerCopy `json:"copy,omitempty"`
 	// Uncopied is absent unless this machine has failed to hand over results.
 	Uncopied *Uncopied `json:"uncopied,omitempty"`
+	// FewCopies is absent unless results on this member have long had too few copies.
+	FewCopies *ResultSet `json:"few_copies,omitempty"`
+	// LostResults are the cluster's results that no machine has. Only the member that found them lists them.
+	LostResults *ResultSet `json:"lost_results,omitempty"`
 }
 
 // ScaledIn reports whether m is a worker with --forget-after whose node was shut down in order. That is

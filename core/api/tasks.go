@@ -219,11 +219,15 @@ type Result struct {
 	// Truncated is false if the output was merely longer than a tail.
 	TailTruncated bool `json:"tail_truncated"`
 	OutOfMemory   bool `json:"out_of_memory,omitempty"` // the kernel killed it for lack of memory
-	// Copies is how many members got the output and the fetched files when the task ended.
+	// Copies is how many members got the output and the fetched files when the task ended. With
+	// CopyState, it is how many have them now.
 	Copies uint32 `json:"copies,omitempty"`
 	// NotCopied says why they are only on the machine that ran the task, although that is a worker
 	// or the task has Replicate.
 	NotCopied string `json:"not_copied,omitempty"`
+	// CopyState is copied, uncopied, away (no member that answers has them) or lost. It is present only
+	// if the request has asked for the copies.
+	CopyState string `json:"copy_state,omitempty"`
 }
 
 // UnmarshalJSON decodes a result. A node before hb 0.6 does not say whether the tails are

@@ -43,5 +43,6 @@ type ElementResults struct {
 	HandedOver uint32   `json:"handed_over"` // the members have got them
 	Uncopied   uint32   `json:"uncopied"`    // they are only on the machines in OnlyOn
 	OnlyOn     []string `json:"only_on"`
-	Lost       uint32   `json:"lost"` // they were only on machines that have left the cluster
+	Lost       uint32   `json:"lost"`           // no machine of the cluster has them
+	Away       uint32   `json:"away,omitempty"` // no member that answers has them
 }

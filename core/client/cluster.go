@@ -48,7 +48,7 @@ func (c *Client) Append(ctx context.Context, entry []byte) (*api.Appended, error
 
 // Leave makes the node leave its cluster and end.
 func (c *Client) Leave(ctx context.Context) error {
-	_, err := post[api.Empty](ctx, c, "/v1/leave", nil)
+	_, err := c.LeaveWith(ctx, api.LeaveBody{})
 	return err
 }
 
@@ -80,7 +80,7 @@ func (c *Client) Drain(ctx context.Context, member string, wait bool, killAfter 
 	if killAfter >= 0 {
 		body.KillAfter = new(killAfter.Seconds())
 	}
-	_, err := persist(ctx, c, func() (*api.Empty, error) { return post[api.Empty](ctx, c, "/v1/drain", body) })
+	_, err := c.DrainWith(ctx, body)
 	return err
 }
 
@@ -148,7 +148,7 @@ func (c *Client) SetVote(ctx context.Context, who, wish string, force bool) (*ap
 
 // Forget takes a member, by name or ID, out for good; with force even a live one.
 func (c *Client) Forget(ctx context.Context, who string, force bool) error {
-	_, err := post[api.Empty](ctx, c, "/v1/forget", api.ForgetBody{Node: who, Force: force})
+	_, err := c.ForgetWith(ctx, api.ForgetBody{Node: who, Force: force})
 	return err
 }
 

@@ -57,7 +57,12 @@ func (s server) drainNode(r *http.Request, on bool) (any, error) {
 		defer cancel()
 		drainer.AwaitFetches(ctx, q.Node)
 	}
-	return done, err
+	if err != nil || !q.On || !q.Wait {
+		return done, err
+	}
+	departure, stay, err := s.release(r.Context(), Release{Machine: q.Node}, want.Force)
+	stay()
+	return departure, err
 }
 
 // memberOrSelf finds a member, or the node itself when none is named.

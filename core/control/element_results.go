@@ -8,14 +8,17 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/consensus/ledger"
+	"hb/core/files/copies"
 	"hb/core/node/status"
 	"hb/core/wire"
 )
 
 // A resultTally counts where the results of a task's elements are.
 type resultTally struct {
-	handedOver uint32
-	onlyOn     map[core.NodeID]uint32
+	found map[*wire.Task]copies.Census // where it has an element, it overrules the record
+
+	handedOver, away, lost uint32
+	onlyOn                 map[core.NodeID]uint32
 }
 
 // add counts an element of a task with this spec, if it has ended with results that its machine
@@ -30,7 +33,20 @@ func (c *resultTally) add(spec *wire.Spec, element *wire.Task) (uncopied bool) {
 		return false
 	}
 	// A record from before feature level 10 has neither copies nor a reason.
-	if r.NotCopied == "" && (r.Copies > 0 || !ledger.NeedsCopy(spec, r)) {
+	copied := r.NotCopied == "" && (r.Copies > 0 || !ledger.NeedsCopy(spec, r))
+	if census, ok := c.found[element]; ok {
+		switch census.Fate() {
+		case copies.Away:
+			c.away++
+			return true
+		case copies.Lost:
+			c.lost++
+			return true
+		}
+		partial := r.Copies > 0 && r.NotCopied != ""
+		copied = census.Fate() == copies.Copied && !partial
+	}
+	if copied {
 		c.handedOver++
 		return false
 	}
@@ -43,7 +59,7 @@ func (c *resultTally) add(spec *wire.Spec, element *wire.Task) (uncopied bool) {
 
 // elementResults returns the sums of a tally, or nil if it has counted nothing.
 func (s server) elementResults(ctx context.Context, c resultTally) (*api.ElementResults, error) {
-	if c.handedOver == 0 && len(c.onlyOn) == 0 {
+	if c.handedOver+c.away+c.lost == 0 && len(c.onlyOn) == 0 {
 		return nil, nil
 	}
 	var machines status.MembersView
@@ -59,7 +75,7 @@ func (s server) elementResults(ctx context.Context, c resultTally) (*api.Element
 
 // sums returns the counts, given the machines that the cluster still knows.
 func (c *resultTally) sums(machines []status.MemberView) *api.ElementResults {
-	out := &api.ElementResults{HandedOver: c.handedOver, OnlyOn: []string{}}
+	out := &api.ElementResults{HandedOver: c.handedOver, Away: c.away, Lost: c.lost, OnlyOn: []string{}}
 	for _, n := range c.onlyOn {
 		out.Lost += n
 	}

@@ -47,8 +47,6 @@ func (s Shared) submitted(v tasks.Submitted) Submitted {
 
 // Replicas is a Files that passes on the files of open tasks and schedules.
 type Replicas interface {
-	// HandOver copies them to other members, as far as a few seconds allow, before this one leaves.
-	HandOver(ctx context.Context)
 	// WriteFiles writes those of a ledger that belong in its backup, and can be had.
 	WriteFiles(ctx context.Context, w io.Writer, v *ledger.Version) error
 }

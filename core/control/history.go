@@ -27,7 +27,7 @@ type Keeper interface {
 
 // addElements adds the elements of a task to out, and what follows from their records. It reads a
 // page of records at a time: all would take a hundred times the memory of the answer.
-func (s server) addElements(ctx context.Context, t *wire.Task, out *Task) error {
+func (s server) addElements(ctx context.Context, t *wire.Task, out *Task, census Census) error {
 	out.Elements = make([]Element, 0, t.Elements)
 	tally := exclude.Tally{}
 	var results resultTally
@@ -42,6 +42,10 @@ func (s server) addElements(ctx context.Context, t *wire.Task, out *Task) error 
 			}
 			addUsage(out.Result, element.Result)
 			showLimitsInForce(out, element)
+		}
+		results.found, err = census.of(ctx, v.Tasks...)
+		if err != nil {
+			return err
 		}
 		countAttempts(tally, v.Tasks...)
 		for i, e := range elementsOf(v, s.namesIn(ctx, v.Tasks...), s.running(ctx, v.Tasks...)) {

@@ -74,7 +74,10 @@ func (s server) forget(r *http.Request) (any, error) {
 	if fault != nil {
 		return nil, fault
 	}
-	return one[api.Empty](r.Context(), s, node.Forget{Node: id, Force: want.Force})
+	if _, err := one[api.Empty](r.Context(), s, node.Forget{Node: id, Force: want.Force}); err != nil {
+		return nil, err
+	}
+	return s.lostWith(r.Context(), view, id), nil
 }
 
 // departedFault is the answer to forgetting a machine that is gone already, and whose tokens are valid.

@@ -208,6 +208,10 @@ func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (
 	if err != nil {
 		return nil, err
 	}
+	census, err := s.censusFor(r)
+	if err != nil {
+		return nil, err
+	}
 	t, err := one[*wire.Task](r.Context(), s, ask(id))
 	if err != nil {
 		return nil, s.explainMissing(r, err)
@@ -216,9 +220,16 @@ func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (
 	if shown := out.Result; shown != nil && shown.StdoutTail+shown.StderrTail == "" && len(t.Result.StdoutTail)+len(t.Result.StderrTail) > 0 {
 		shown.TailTruncated = true // hidden from this caller
 	}
+	found, err := census.of(r.Context(), t)
+	if err != nil {
+		return nil, err
+	}
+	if c, ok := found[t]; ok && out.Result != nil {
+		showCopies(out.Result, c)
+	}
 	_ = addWaiting(r.Context(), s, t, out) // without a leader nobody knows why
 	if t.Elements > 0 && !t.Held {
-		if err := s.addElements(r.Context(), t, out); err != nil {
+		if err := s.addElements(r.Context(), t, out, census); err != nil {
 			return nil, err
 		}
 	}
@@ -284,11 +295,4 @@ func (s server) wait(r *http.Request) (any, error) {
 		return nil, core.Faultf(core.CodeUsage, "there is no condition to wait for").WithHint("conditions are healthy, %s", api.ConditionForms)
 	}
 	return one[api.Empty](r.Context(), s, await)
-}
-
-func (s server) leave(r *http.Request) (any, error) {
-	if files, is := s.backend.(Replicas); is {
-		files.HandOver(r.Context())
-	}
-	return one[api.Empty](r.Context(), s, lifecycle.Leave{Caller: callerOf(r.Context()).attempt()})
 }

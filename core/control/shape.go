@@ -131,6 +131,8 @@ func memberOf(v *status.MemberView) Member {
 		Ephemeral:          v.Ephemeral,
 		Copy:               workerCloneOf(v.Record.GetRow().GetCopy()),
 		Uncopied:           uncopiedOf(v.Record.GetUncopied()),
+		FewCopies:          resultSetOf(v.Record.GetFewCopies()),
+		LostResults:        resultSetOf(v.Record.GetLostResults()),
 	}
 }
 

@@ -59,7 +59,6 @@ type daemon struct {
 	writer             *disk.Writer
 	damage             *disk.Monitor
 	results            *results.Keeper
-	copies             *handover.Store
 	handover           *handover.Service
 	tasks              *executor.Executor
 	problems           monitor.Monitor
@@ -99,8 +98,8 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	calls := http.NewServeMux()
 	d.Routes(calls)
 	d.results.Start(d.Manager, calls, d.tasks.Printed())
+	d.handover.Routes(calls)
 	if !d.credentials.IsWorker() {
-		d.handover.Routes(calls)
 		d.group.Go(d.handover.Run)
 	}
 	d.network.Start(calls)
@@ -200,6 +199,9 @@ func (d *daemon) carry(f node.Effect) {
 		d.handover.ReadOutput(f.Read)
 	case node.CountResults:
 		d.group.Go(func() { d.queue.tell(node.ResultsCounted{OnlyHere: d.handover.OnlyHere()}) })
+	case node.Bar:
+		d.network.perform(f)
+		d.MembersChanged()
 	case node.ResolveSeeds:
 		d.group.Go(d.seeds.Resolve)
 	case node.LogLine:

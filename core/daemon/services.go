@@ -24,6 +24,7 @@ import (
 	"hb/core/daemon/taskfiles"
 	"hb/core/files/blobs"
 	"hb/core/linux"
+	"hb/core/node/status"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )
@@ -41,6 +42,7 @@ var _ interface {
 	control.Keeper
 	control.Deleter
 	control.Drainer
+	control.Results
 	control.Reloader
 } = (*daemon)(nil)
 
@@ -55,28 +57,37 @@ func (d *daemon) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (i
 	return d.handover.Left(ctx, t, q)
 }
 
-// HandOver implements control.Replicas.
-func (d *daemon) HandOver(ctx context.Context) {
-	d.Manager.HandOver(ctx)
-	if !d.credentials.IsWorker() {
-		d.handover.Leave(ctx)
+// Release implements control.Results.
+func (d *daemon) Release(ctx context.Context, q control.Release) (api.ResultSet, func(), error) {
+	sole, keepResults, err := d.handover.Release(ctx, q)
+	if !q.Leaving || err != nil {
+		return sole, keepResults, err
 	}
+	keepBlobs := d.PassOn(ctx)
+	return sole, func() {
+		keepResults()
+		keepBlobs()
+	}, nil
 }
+
+// LostWith implements control.Results.
+func (d *daemon) LostWith(ctx context.Context, machine status.MemberView) (api.ResultSet, error) {
+	return d.handover.LostWith(ctx, machine)
+}
+
+// NewCensus implements control.Results.
+func (d *daemon) NewCensus() control.Census { return d.handover.NewCensus() }
 
 func (d *daemon) env() service.Env {
 	return service.Env{Context: d.ctx, Ask: d.Ask, Tell: d.queue.tell, Log: d.logger.line, Go: d.group.Go}
 }
 
 func (d *daemon) openResults(id *wire.Identity) {
-	d.copies = handover.OpenStore(d.options.Config.Node.Data)
-	d.copies.Damaged = func(path string) {
-		d.logger.line(true, path+" is damaged and was deleted; those results are read from another member's copy")
-	}
 	d.results = results.Open(d.env(), results.Options{
 		DataDir: d.options.Config.Node.Data, Keep: cmp.Or(d.options.Config.Output.Keep, ledger.DefaultKeep), Damaged: d.damage.RecordHistory,
 		Worker:     d.credentials.IsWorker(),
 		Replay:     func(upTo uint64) (ledger.Moved, error) { return recovery.Moved(d.files, upTo) },
-		LiveFences: d.liveFences, Copies: d.copies,
+		LiveFences: d.liveFences,
 	})
 	d.claimHistory(id)
 }
@@ -141,13 +152,18 @@ func (d *daemon) openTasks(id core.NodeID, journalDamaged bool) *core.Fault {
 	}
 	d.policy, d.Manager = d.newPolicy(o), d.newFiles(dir)
 	name := o.Config.Node.Name
-	results := handover.Options{DataDir: dir, Worker: d.credentials.IsWorker(), Store: d.copies, Files: d.Manager}
+	results := handover.Options{DataDir: dir, Worker: d.credentials.IsWorker(), Store: handover.OpenStore(dir), Files: d.Manager}
 	if d.credentials.IsWorker() {
 		identity := d.credentials.Current().Identity
 		name = identity.Name // the cluster knows it by no other
 		results.ID = identity.Node
 	}
+	results.Store.Damaged = func(path string) {
+		d.logger.line(true, path+" is damaged and was deleted; those results are read from another member's copy")
+		d.handover.DroppedEarly()
+	}
 	d.handover = handover.New(d.env(), results)
+	d.results.SetCopies(d.handover)
 	d.tasks = executor.New(d.env(), executor.Options{
 		Runner: runnerd.Options{DataDir: dir, Linger: lingering(o), Build: o.Version, Untuned: !tuned()},
 		Policy: d.policy, Name: name, ID: id, JournalDamaged: journalDamaged, Noop: o.Nothing, Files: d.Manager, MakeRoom: d.results.MakeRoom,

@@ -133,6 +133,8 @@ func (j *judge) members() {
 		j.fitness(m)
 		j.cloned(m)
 		j.uncopied(m)
+		j.fewCopies(m)
+		j.lostResults(m)
 		if m.Status != "alive" {
 			continue
 		}

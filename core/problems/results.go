@@ -2,7 +2,9 @@ package problems
 
 import (
 	"fmt"
+	"time"
 
+	"hb/core"
 	"hb/core/api"
 	"hb/core/consensus/ledger"
 )
@@ -10,7 +12,8 @@ import (
 // uncopied reports a machine that has results which it could not hand over to the members.
 func (j *judge) uncopied(m *api.Member) {
 	u := m.Uncopied
-	if u == nil || j.Now.Sub(u.Last) >= ledger.UncopiedFor {
+	audited := j.Status.Features.Cluster >= int(core.FeaturesCopyReport) // the note then ends with its cause
+	if u == nil || !audited && j.Now.Sub(u.Last) >= ledger.UncopiedFor {
 		return
 	}
 	what := "the results of task " + u.LastTask
@@ -29,4 +32,40 @@ func (j *judge) uncopied(m *api.Member) {
 	if m.Version != nil && *m.Version != j.Status.Version {
 		p.Severity = api.Note // an upgrade is under way, and workers before hb 0.7 hand nothing over
 	}
+}
+
+// fewCopies reports a member whose results have had too few copies for longer than a repair should take.
+func (j *judge) fewCopies(m *api.Member) {
+	s := m.FewCopies
+	if s == nil || m.Status != "alive" {
+		return
+	}
+	what := fmt.Sprintf("%d results on %s have", s.Count, m.Name)
+	if s.Count == 1 {
+		what = fmt.Sprintf("a result on %s has", m.Name)
+	}
+	j.add("results-few-copies", m.Name, "%s too few copies", what).because("%s", s.Why).Since = s.Since
+}
+
+// lossIsNews is how long lost results are a warning. Nothing brings them back, so they become a note.
+const lossIsNews = 24 * time.Hour
+
+// lostResults reports the results that no machine has, if m has found any.
+func (j *judge) lostResults(m *api.Member) {
+	s := m.LostResults
+	if s == nil {
+		return
+	}
+	format := "the results of %s are lost"
+	if s.Away {
+		format = "no member that answers has the results of %s"
+	}
+	p := j.add("results-lost", "", format, s.Names(len(s.Tasks)))
+	p.Since = s.Since
+	if s.Away {
+		p.fix("bring back the members that are down; they may have copies")
+	} else if s.Since != nil && j.Now.Sub(*s.Since) >= lossIsNews {
+		p.Severity = api.Note
+	}
+	p.fix("submit those tasks again if you still need their results; hb task delete ID ends the report")
 }

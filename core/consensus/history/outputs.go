@@ -11,6 +11,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/files/copies"
 	"hb/core/wire"
 )
 
@@ -47,6 +48,12 @@ type Output struct {
 	Bytes, Inodes int64
 	Written       int64 // Unix nanoseconds
 	Failed        bool
+	// Copy marks a result that this member has accepted from another machine. It counts against no
+	// share, and gives way only in an urgent sweep.
+	Copy bool
+	// Worth orders an urgent sweep. It is copies.Last for each result that should have copies, until
+	// others are known.
+	Worth copies.Worth
 
 	owned   bool // its task is known, and so are the following
 	pinned  bool // it does not give way
@@ -147,6 +154,8 @@ type Sweep struct {
 	Bytes, Inodes int64
 	// Urgent says that the room is needed now, so that outputs give way in their first hour too.
 	Urgent bool
+	// KeepLast says that an urgent sweep only seeks a margin, which is not worth a result's last copy.
+	KeepLast bool
 }
 
 // A Verdict is the outcome of a Sweep.
@@ -241,19 +250,45 @@ func (h *Tasks) ownByHistory(s *Sweep) error {
 	})
 }
 
-// giveWay moves outputs from v.Kept to v.Early until the rest takes at most room. The jobs that
-// take the most lose their oldest, those of failed attempts last. What a large job may not lose
-// yet is not taken from the small ones instead, unless the room is needed now.
+// giveWay moves outputs from v.Kept to v.Early until the rest takes at most room. An urgent sweep
+// takes those of the least worth first, and none if all that may go would not be enough.
 func (s *Sweep) giveWay(v *Verdict, room int64, size func(Output) int64) {
+	sum := func(match func(Output) bool) (n int64) {
+		for _, o := range v.Kept {
+			if match(o) {
+				n += size(o)
+			}
+		}
+		return n
+	}
+	if !s.Urgent {
+		s.trim(v, room, size, func(o Output) bool { return !o.Copy && o.Worth != copies.Last })
+		return
+	}
+	most := copies.Last
+	if s.KeepLast {
+		most = copies.Plain
+	}
+	if sum(func(o Output) bool { return o.pinned || o.Worth > most }) > room {
+		return
+	}
+	for worth := copies.Spare; worth <= most; worth++ {
+		stays := func(o Output) bool { return o.pinned || o.Worth != worth }
+		s.trim(v, max(0, room-sum(stays)), size, func(o Output) bool { return !stays(o) })
+	}
+}
+
+// trim is giveWay among the outputs that count. The jobs that take the most lose their oldest, those of
+// failed attempts last. What a large job may not lose yet is not taken from the small ones instead.
+func (s *Sweep) trim(v *Verdict, room int64, size func(Output) int64, counts func(Output) bool) {
 	sizes, excess := map[unique.Handle[string]]int64{}, -room
 	for _, o := range v.Kept {
-		if excess += size(o); o.pinned && s.Urgent {
-			room -= size(o)
-		} else {
+		if counts(o) {
+			excess += size(o)
 			sizes[o.job] += size(o)
 		}
 	}
-	if excess <= 0 || room < 0 { // or all that may give way would not be enough
+	if excess <= 0 {
 		return
 	}
 	share := fairShare(slices.Collect(maps.Values(sizes)), room)
@@ -261,7 +296,8 @@ func (s *Sweep) giveWay(v *Verdict, room int64, size func(Output) int64) {
 		return cmp.Or(cmp.Compare(byteOf(a.Failed), byteOf(b.Failed)), cmp.Compare(a.Written, b.Written))
 	})
 	v.Kept = slices.DeleteFunc(v.Kept, func(o Output) bool {
-		if excess <= 0 || sizes[o.job] <= share || o.pinned || !s.Urgent && s.Now-o.Written <= int64(grace) {
+		fresh := !s.Urgent && s.Now-o.Written <= int64(grace)
+		if excess <= 0 || !counts(o) || sizes[o.job] <= share || o.pinned || fresh {
 			return false
 		}
 		sizes[o.job], excess, v.Early = sizes[o.job]-size(o), excess-size(o), append(v.Early, o)

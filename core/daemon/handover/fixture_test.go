@@ -13,12 +13,15 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/bundle"
+	"hb/core/consensus/ledger"
 	"hb/core/control"
 	"hb/core/daemon/service/servicetest"
 	"hb/core/daemon/taskfiles"
@@ -26,6 +29,7 @@ import (
 	"hb/core/files/space"
 	"hb/core/node"
 	"hb/core/node/status"
+	"hb/core/node/tasks"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )
@@ -33,9 +37,10 @@ import (
 // A fixture is a cluster of three voters and a worker, whose services talk plain HTTP.
 type fixture struct {
 	*testing.T
-	members    []*machine
-	worker     *machine
-	leaderless atomic.Bool
+	members []*machine
+	worker  *machine
+	records atomic.Pointer[[]*wire.Task]
+	report  atomic.Pointer[wire.CopyReport] // the last
 }
 
 type machine struct {
@@ -59,6 +64,10 @@ func newFixture(t *testing.T) *fixture {
 	}
 	f.worker = f.newMachine(9, true)
 	f.worker.down.Store(true) // members cannot call it
+	f.records.Store(new([]*wire.Task))
+	for _, m := range append(f.members[:3:3], f.worker) {
+		m.env.Go(m.files.Run)
+	}
 	return f
 }
 
@@ -67,6 +76,9 @@ func (f *fixture) newMachine(id core.NodeID, worker bool) *machine {
 	env, events := servicetest.NewEnv(f.T, func(q node.Request) any { return f.answer(m, q) })
 	files := taskfiles.New(taskfiles.Options{
 		DataDir: dir, Store: blobs.Open(filepath.Join(dir, "blobs")), Worker: worker, Ask: env.Ask, Spawn: env.Go, Context: env.Context,
+		DialWorker: func(ctx context.Context, _ core.NodeID) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "tcp", f.worker.addr.String())
+		},
 		Dial: func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", to.String())
 		},
@@ -84,7 +96,6 @@ func (f *fixture) newMachine(id core.NodeID, worker bool) *machine {
 		return space.Usage{Total: space.Amount{Bytes: diskSize}, Free: space.Amount{Bytes: free, Inodes: space.Unlimited}}, nil
 	}
 	m.Service, m.events = New(env, Options{DataDir: dir, Worker: worker, Store: store, Files: files}), events
-	m.limits.retry = 10 * time.Millisecond
 
 	mux := http.NewServeMux()
 	m.Routes(mux)
@@ -106,12 +117,12 @@ func (f *fixture) newMachine(id core.NodeID, worker bool) *machine {
 // answer stands in for the node of a machine.
 func (f *fixture) answer(self *machine, q node.Request) any {
 	switch q := q.(type) {
-	case status.Get:
-		view := status.View{}
-		if !f.leaderless.Load() {
-			view.Leader.ID = 1
-		}
-		return view
+	case tasks.List:
+		return tasks.ListView{Tasks: slices.Clone(*f.records.Load())}
+	case tasks.GetCopyNotes:
+		return tasks.CopyNotes{CanReport: true}
+	case tasks.ReportCopies:
+		f.report.Store(q.Report)
 	case status.GetMembers:
 		var view status.MembersView
 		for _, m := range append(f.members[:3:3], f.worker) {
@@ -119,7 +130,7 @@ func (f *fixture) answer(self *machine, q node.Request) any {
 			if m == f.worker {
 				v.Role, v.Pool = "worker", "spot"
 			}
-			if m.down.Load() {
+			if m.down.Load() && m != self {
 				v.Status = core.Dead
 			}
 			if len(q.Of) == 0 && (m != f.worker || m == self) || len(q.Of) > 0 && q.Of[0] == m.id {
@@ -173,7 +184,7 @@ func (f *fixture) leave(fence core.Fence, files map[string][]byte, fetch ...stri
 		f.writeFile(filepath.Join(runnerd.WorkDir(f.worker.dataDir, fence), name), data)
 	}
 	spec := &wire.Spec{Files: &wire.Blob{}, Fetch: &wire.FetchPlan{Paths: fetch}}
-	return &wire.Grant{Task: make([]byte, 16), Fence: uint64(fence), Spec: spec}
+	return &wire.Grant{Task: bytes.Repeat([]byte{byte(fence)}, 16), Fence: uint64(fence), Spec: spec}
 }
 
 // handOver has the worker send an attempt's results, and returns the task as the log would have it.
@@ -187,7 +198,12 @@ func (f *fixture) awaitSent(g *wire.Grant) *wire.Task {
 	f.Helper()
 	sent := servicetest.AwaitEvent[node.ResultsSent](f.T, f.worker.events)
 	result := &wire.Result{Copies: sent.Copies, NotCopied: sent.Why}
-	return &wire.Task{Id: g.Task, Spec: g.Spec, Result: result, Attempts: []*wire.Attempt{{Fence: g.Fence, Node: uint64(f.worker.id), Result: result}}}
+	task := &wire.Task{
+		Id: g.Task, Spec: g.Spec, Result: result, Status: ledger.Succeeded, EndedNanos: time.Now().UnixNano(),
+		Attempts: []*wire.Attempt{{Fence: g.Fence, Node: uint64(f.worker.id), Pool: "spot", Result: result}},
+	}
+	f.records.Store(new(append(slices.Clone(*f.records.Load()), task)))
+	return task
 }
 
 // holders returns the members that have a copy, and those that have none.
@@ -228,4 +244,28 @@ func (f *fixture) fetch(m *machine, t *wire.Task, q control.FileQuery) (files ma
 func swallow(_ http.ResponseWriter, r *http.Request, _ http.Handler) {
 	_, _ = io.Copy(io.Discard, r.Body)
 	<-r.Context().Done()
+}
+
+// drain has a member release a machine, and returns the results that are still only there.
+func (f *fixture) drain(by, m *machine) api.ResultSet {
+	f.Helper()
+	sole, stay, err := by.Release(f.Context(), control.Release{Machine: m.id})
+	if err != nil {
+		f.Fatal(err)
+	}
+	stay()
+	return sole
+}
+
+// setFree sets the free bytes of all members.
+func (f *fixture) setFree(bytes int64) {
+	for _, m := range f.members {
+		m.free.Store(bytes)
+	}
+}
+
+// restarted returns a Service on the worker's data directory that does not run.
+func (f *fixture) restarted(id core.NodeID) *Service {
+	files := taskfiles.New(taskfiles.Options{Worker: true})
+	return New(f.worker.env, Options{DataDir: f.worker.dataDir, ID: id, Worker: true, Files: files})
 }

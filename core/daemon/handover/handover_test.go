@@ -129,10 +129,9 @@ func TestAReaderGoesOnWithAnotherCopyAndRepairReplacesTheDamagedOne(t *testing.T
 				if len(with) != 1 || with[0] == victim {
 					t.Fatalf("the damaged copy was not deleted")
 				}
-				roster, _ := with[0].files.Roster(t.Context())
-				err := with[0].repair(t.Context(), roster, false)
-				if with, _ = f.holders(1); err != nil || len(with) != 2 {
-					t.Fatalf("%d copies after a repair: %v", len(with), err)
+				sole := f.drain(with[0], with[0])
+				if with, _ = f.holders(1); len(with) != 2 {
+					t.Fatalf("%d copies after a repair: %+v", len(with), sole)
 				}
 			}
 		})
@@ -164,16 +163,13 @@ func TestRepairMakesNoMoreCopiesThanWantedAndKeepsTheirAge(t *testing.T) {
 	}
 	f.setDown(false, f.members...)
 	for _, m := range slices.Concat(f.members, f.members) {
-		roster, _ := m.files.Roster(t.Context())
-		if err := m.repair(t.Context(), roster, false); err != nil {
-			t.Fatal(err)
-		}
+		f.drain(m, m)
 	}
 	with, without := f.holders(1)
 	if len(with) != 2 {
 		t.Fatalf("%d copies, want 2", len(with))
 	}
-	with[0].Leave(t.Context())
+	with[0].release(t.Context(), true)
 	want, _ := with[0].store.List()
 	if got, _ := without[0].store.List(); !slices.Equal(got, want) {
 		t.Errorf("after a holder has left, the third member has %v, want %v", got, want)
@@ -182,11 +178,12 @@ func TestRepairMakesNoMoreCopiesThanWantedAndKeepsTheirAge(t *testing.T) {
 
 func TestAMemberWithoutRoomIsPassedOver(t *testing.T) {
 	f := newFixture(t)
-	f.members[0].free.Store(90 << 20)
 	for fence := range core.Fence(6) {
-		f.worker.sender.affinity = uint64(fence)
+		full := f.members[fence%3]
+		f.setFree(diskSize)
+		full.free.Store(90 << 20)
 		task := f.handOver(f.leave(fence+1, map[string][]byte{"a": randomBytes(1 << 20)}, "a"))
-		if _, without := f.holders(fence + 1); task.Result.Copies != 2 || without[0] != f.members[0] {
+		if _, without := f.holders(fence + 1); task.Result.Copies != 2 || without[0] != full {
 			t.Errorf("%v, and m%d has no copy", task.Result, without[0].id)
 		}
 	}
@@ -196,6 +193,10 @@ func TestResultsThatFitNowhereStayOnTheWorkerAndAreCounted(t *testing.T) {
 	f := newFixture(t)
 	var serving sync.RWMutex
 	f.onRequest(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if r.URL.Path == "/results/1" && f.worker.firstTry(1) == nil {
+			refuse(w, errNoRoom) // a later try would use up the share for a moment
+			return
+		}
 		serving.RLock()
 		defer serving.RUnlock()
 		next.ServeHTTP(w, r)
@@ -217,11 +218,11 @@ func TestResultsThatFitNowhereStayOnTheWorkerAndAreCounted(t *testing.T) {
 	if task := f.handOver(f.leave(2, map[string][]byte{"a": randomBytes(1 << 20)}, "a")); task.Result.Copies != 2 {
 		t.Errorf("the refused upload still counts against the pool: %v", task.Result)
 	}
-	restarted := New(f.worker.env, Options{DataDir: f.worker.dataDir, Worker: true})
+	restarted := f.restarted(0)
 	if now, later := f.worker.OnlyHere(), restarted.OnlyHere(); now != 1 || later != 1 {
 		t.Errorf("%d results are only on the worker, and %d after its restart; want 1", now, later)
 	}
-	rejoined := New(f.worker.env, Options{DataDir: f.worker.dataDir, ID: 99, Worker: true})
+	rejoined := f.restarted(99)
 	if own, stranded := rejoined.OnlyHere(), rejoined.Stranded(); own != 0 || stranded != 1 {
 		t.Errorf("under a new identity, %d results keep the worker and %d are stranded; want 0 and 1", own, stranded)
 	}
@@ -251,8 +252,8 @@ func TestOnePoolLeavesRoomForTheOthers(t *testing.T) {
 		}
 		return stored
 	}
-	// Of 12 MiB, the first pool gets a half. The second gets a third, which leaves 2 MiB to the third.
-	if got := []int{fill("a", 100), fill("b", 200), fill("c", 300)}; !slices.Equal(got, []int{6, 4, 2}) {
+	// Of 12 MiB, the first pool gets a half. Each later one gets a third of what is left.
+	if got := []int{fill("a", 100), fill("b", 200), fill("c", 300), fill("d", 400)}; !slices.Equal(got, []int{6, 2, 1, 1}) {
 		t.Errorf("the pools have stored %v MiB", got)
 	}
 }
@@ -274,35 +275,19 @@ func TestAStoreKeepsOnlyWholeArchivesAndNeverReplacesOne(t *testing.T) {
 	}
 }
 
-// shortLimits makes hand-overs give up soon.
-func (f *fixture) shortLimits() {
-	f.worker.limits.stall, f.worker.limits.silence = 300*time.Millisecond, 100*time.Millisecond
-}
-
-func TestAHandOverWithoutProgressIsGivenUp(t *testing.T) {
+func TestAnUploadWithoutProgressGoesToAnotherMember(t *testing.T) {
 	f := newFixture(t)
-	f.shortLimits()
-	f.onRequest(swallow)
-	task := f.handOver(f.leave(1, map[string][]byte{"a": nil}, "a"))
-	if why := task.Result.NotCopied; !strings.Contains(why, "made no progress") {
-		t.Errorf("got %v", task.Result)
-	}
-}
-
-func TestAHandOverWaitsForAsLongAsThereIsNoLeader(t *testing.T) {
-	f := newFixture(t)
-	f.worker.limits.stall = time.Nanosecond
-	f.leaderless.Store(true)
-	var refusals atomic.Int64
+	f.worker.limits.silence = time.Second
+	var uploads atomic.Int64
 	f.onRequest(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		if refusals.Add(1) < 20 {
-			http.Error(w, "not now", http.StatusServiceUnavailable)
+		if uploads.Add(1) == 1 {
+			swallow(w, r, next)
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
 	if task := f.handOver(f.leave(1, map[string][]byte{"a": nil}, "a")); task.Result.Copies != 2 {
-		t.Errorf("got %v", task.Result)
+		t.Errorf("got %v, want two copies", task.Result)
 	}
 }
 
@@ -319,7 +304,7 @@ func (b slowBody) Read(p []byte) (int, error) {
 
 func TestASlowUploadThatGetsOnIsNotGivenUp(t *testing.T) {
 	f := newFixture(t)
-	f.worker.limits.stall, f.worker.limits.silence = 2*time.Second, 2*time.Second
+	f.worker.limits.silence = 2 * time.Second
 	for _, m := range f.members {
 		m.limits.forward = time.Second / 2 // so that it reports ten times a second
 	}
@@ -356,7 +341,10 @@ func TestAnAbortedHandOverIsNotReported(t *testing.T) {
 	arrived := make(chan struct{}, 1)
 	f.onRequest(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
 		if strings.HasSuffix(r.URL.Path, "/1") {
-			arrived <- struct{}{}
+			select {
+			case arrived <- struct{}{}:
+			default: // a later try
+			}
 			swallow(w, r, next)
 			return
 		}

@@ -2,9 +2,9 @@ package handover
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 
 	"hb/core"
@@ -13,9 +13,9 @@ import (
 	"hb/core/daemon/handover/archive"
 	"hb/core/daemon/taskfiles"
 	"hb/core/fetch"
+	"hb/core/items"
 	"hb/core/tasks/runnerd"
 	"hb/core/text/glob"
-	"hb/core/wire"
 )
 
 // A packList says what goes into the archive of an attempt.
@@ -24,31 +24,29 @@ type packList struct {
 	spool   []runnerd.SpoolFile
 	targets []fetch.Target
 	exclude []string
-	// unreadable is why the last archive lacks a file, or nil.
+	// unreadable is why the archive lacks a file, or nil.
 	unreadable error
 }
 
-// listResults returns the output of an attempt, and the paths that a fetch with its task's plan
-// will ask for.
-func (s *Service) listResults(ctx context.Context, g *wire.Grant) (*packList, error) {
-	list := &packList{fence: core.Fence(g.Fence)}
-	var err error
-	list.spool, err = runnerd.SpoolFiles(s.dataDir, list.fence)
-	plan := g.Spec.GetFetch()
-	if err != nil || len(plan.GetPaths()) == 0 || g.Spec.Files == nil {
-		return list, err
+// noteUnreadable records that the archive lacks a file. It keeps an error that may pass in
+// preference to a lack of permission.
+func (l *packList) noteUnreadable(err error) {
+	if l.unreadable == nil || errors.Is(l.unreadable, fs.ErrPermission) {
+		l.unreadable = err
 	}
-	item, err := s.files.Item(ctx, g.Spec)
-	if err != nil {
-		return nil, err
+}
+
+// listResults returns the output of an attempt, and the paths that a fetch will ask for.
+func (s *Service) listResults(p *plan) (list *packList, err error) {
+	list = &packList{fence: core.Fence(p.Fence)}
+	for _, word := range p.Paths {
+		list.targets = append(list.targets, targetsOf(word, fetch.Element{Item: items.Item{N: p.Element, Line: p.Line}})...)
 	}
-	for _, word := range plan.Paths {
-		list.targets = append(list.targets, targetsOf(word, fetch.Element{Item: item})...)
-	}
-	for _, pattern := range plan.Exclude {
+	for _, pattern := range p.Exclude {
 		list.exclude = append(list.exclude, glob.Normalize(pattern))
 	}
-	return list, nil
+	list.spool, err = runnerd.SpoolFiles(s.dataDir, list.fence)
+	return list, err
 }
 
 // targetsOf returns the target of one --fetch for an element. There is none if the element's line
@@ -73,7 +71,6 @@ type packer struct {
 
 // pack writes the archive with what a list names.
 func (s *Service) pack(w io.Writer, list *packList) error {
-	list.unreadable = nil
 	buffered := bufio.NewWriterSize(w, bundle.BufferSize)
 	p := &packer{list, s.files, archive.NewWriter(buffered, list.exclude), map[[2]string]bool{}}
 	for _, file := range list.spool {

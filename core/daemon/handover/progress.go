@@ -18,7 +18,7 @@ type progressReport struct {
 	mu      sync.Mutex
 	timer   *time.Timer
 	moved   bool // since the last report
-	waiting int  // forwards that wait for a slot, which others hold only while they get on
+	waiting bool // for other members, whose transfers have time limits of their own
 	stopped bool
 }
 
@@ -37,7 +37,7 @@ func (p *progressReport) report() {
 	if p.stopped {
 		return
 	}
-	if p.moved || p.waiting > 0 {
+	if p.moved || p.waiting {
 		_ = p.control.SetWriteDeadline(time.Now().Add(p.silence)) // a connection that has ended needs none
 		p.w.WriteHeader(http.StatusProcessing)
 	}
@@ -64,14 +64,14 @@ func (p *progressReport) note() {
 	p.moved = true
 }
 
-// addWaiting changes the number of forwards that wait for a slot.
-func (p *progressReport) addWaiting(n int) {
+// setWaiting says whether the request waits for the copies on other members.
+func (p *progressReport) setWaiting(waiting bool) {
 	if p == nil {
 		return
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.waiting += n
+	p.waiting = waiting
 }
 
 // reader returns a reader of the request's body that notes progress, and fails if the sender falls silent.

@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/daemon/handover/archive"
+	"hb/core/files/copies"
 	"hb/core/files/replace"
 	"hb/core/files/space"
 	"hb/core/linux/platform"
@@ -20,9 +21,8 @@ type arrival struct {
 	fence   core.Fence
 	pool    string
 	written time.Time // when its first copy was made; zero: now
-	// spare says that other members have it. It is then stored only within the part of the disk in
-	// which retention keeps results, because it would be deleted again.
-	spare bool
+	sender  core.NodeID
+	again   bool // its worker has handed it over before
 }
 
 // put stores the archive that r gives. The copy can be read when put returns, but outlasts a power
@@ -138,23 +138,16 @@ func (w *partWriter) reserve(more space.Amount) error {
 // share returns how much the copies of an arrival's pool may take. The caller holds the lock.
 func (s *Store) share(u space.Usage, a arrival) space.Amount {
 	var others space.Amount
-	parts := int64(2) // this pool, and the member's own tasks
 	for pool, held := range s.held {
 		if pool != a.pool && held.Inodes > 0 {
 			others = space.Amount{Bytes: others.Bytes + held.Bytes, Inodes: others.Inodes + held.Inodes}
-			parts++
 		}
 	}
 	own, reserve := s.held[a.pool], u.Reserve()
-	limit := func(free, own, others int64) int64 { return max(0, min(free+own, (free+own+others)/parts)) }
-	share := space.Amount{
-		Bytes:  limit(u.Free.Bytes-2*reserve.Bytes, own.Bytes, others.Bytes),
-		Inodes: limit(u.Free.Inodes-2*reserve.Inodes, own.Inodes, others.Inodes),
+	return space.Amount{
+		Bytes:  copies.Budget{Free: u.Free.Bytes, Reserve: reserve.Bytes}.Share(own.Bytes, others.Bytes),
+		Inodes: copies.Budget{Free: u.Free.Inodes, Reserve: reserve.Inodes}.Share(own.Inodes, others.Inodes),
 	}
-	if a.spare {
-		share.Bytes = max(0, min(share.Bytes, u.Share().Bytes-others.Bytes))
-	}
-	return share
 }
 
 func poolText(pool string) string {

@@ -11,6 +11,7 @@ import (
 
 	"hb/core"
 	"hb/core/bundle"
+	"hb/core/consensus/ledger"
 	"hb/core/control"
 	"hb/core/daemon/handover/archive"
 	"hb/core/daemon/taskfiles"
@@ -70,9 +71,11 @@ func (s *Service) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (
 		last = t.Attempts[n-1]
 	}
 	path := filepath.Clean(q.Path)
-	if last.GetResult().GetCopies() == 0 || t.Spec.GetFiles() == nil || !filepath.IsLocal(path) {
-		body, err := s.files.Left(ctx, t, q)
-		return body, withReason(err, last.GetResult().GetNotCopied())
+	if last == nil || t.Spec.GetFiles() == nil || !filepath.IsLocal(path) {
+		return s.files.Left(ctx, t, q)
+	}
+	if last.Result.GetCopies() == 0 {
+		return s.leftOrLateCopy(ctx, t, last, q)
 	}
 	src, noCopy := s.locate(ctx, core.Fence(last.Fence))
 	if noCopy == nil {
@@ -86,6 +89,23 @@ func (s *Service) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (
 		return body, noOriginal
 	case noCopy != nil:
 		return nil, noCopy
+	}
+	return src.selectFiles(path, q, noOriginal)
+}
+
+// leftOrLateCopy is Left for an attempt that has ended without copies. It may have got some since.
+func (s *Service) leftOrLateCopy(ctx context.Context, t *wire.Task, a *wire.Attempt, q control.FileQuery) (io.ReadCloser, error) {
+	body, noOriginal := s.files.Left(ctx, t, q)
+	if !isUnavailable(noOriginal) || !ledger.MayHaveCopies(t, a) {
+		return body, noOriginal
+	}
+	src, err := s.locate(ctx, core.Fence(a.Fence))
+	if err != nil {
+		return nil, withReason(noOriginal, a.Result.GetNotCopied())
+	}
+	path := filepath.Clean(q.Path)
+	if section, ok := src.sectionFor(path, q); ok {
+		return src.openSection(section)
 	}
 	return src.selectFiles(path, q, noOriginal)
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"hb/core"
 	"hb/core/daemon/taskfiles"
 )
 
@@ -44,6 +45,7 @@ type relay []relayLeg
 
 // A relayLeg is the upload to one member.
 type relayLeg struct {
+	to   core.NodeID
 	pipe *io.PipeWriter
 	done chan error
 }
@@ -54,7 +56,7 @@ func (s *Service) startRelay(ctx context.Context, a arrival, members []taskfiles
 	for _, member := range members {
 		r, w := io.Pipe()
 		done := make(chan error, 1)
-		legs = append(legs, relayLeg{w, done})
+		legs = append(legs, relayLeg{member.ID, w, done})
 		s.env.Go(func() {
 			_, err := s.upload(ctx, transfer{
 				to: member, path: fmt.Sprintf("/copies/%v?%s", a.fence, url.Values{"pool": {a.pool}}.Encode()), body: r,
@@ -82,16 +84,12 @@ func (r relay) end(cause error) {
 	}
 }
 
-// wait waits for the uploads to the first of the members, for which the relay was started. It
-// returns how many have a copy, and the other members. Those that have failed come last.
-func (r relay) wait(members []taskfiles.Peer) (made int, others []taskfiles.Peer) {
-	others = slices.Clone(members[len(r):])
-	for i, leg := range r {
-		if err := <-leg.done; err != nil {
-			others = append(others, members[i])
-			continue
+// wait waits for the uploads, and returns the members that have a copy.
+func (r relay) wait() (holders []core.NodeID) {
+	for _, leg := range r {
+		if err := <-leg.done; err == nil {
+			holders = append(holders, leg.to)
 		}
-		made++
 	}
-	return made, others
+	return holders
 }

@@ -1,23 +1,23 @@
 package handover
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hb/core"
 	"hb/core/daemon/service"
 	"hb/core/daemon/taskfiles"
-	"hb/core/node/status"
+	"hb/core/files/copies"
+	"hb/core/node"
+	"hb/core/node/requests"
 )
 
-const (
-	// stallLimit is after how long without progress a hand-over is given up.
-	stallLimit = time.Minute
-	// rosterAge is for how long a roster is used again. A list of short tasks needs one for each result.
-	rosterAge = 500 * time.Millisecond
-)
+// rosterAge is for how long readers use a roster again.
+const rosterAge = 500 * time.Millisecond
 
 // Options configures a Service.
 type Options struct {
@@ -33,18 +33,20 @@ type Options struct {
 type Service struct {
 	env     service.Env
 	dataDir string
-	id      core.NodeID
 	worker  bool
 	store   *Store
 	files   *taskfiles.Manager
 	limits  limits
 
-	sender     sender
-	forwarding forwardSlots
-	relaying   relaySlots
-	repairDue  chan struct{}
+	copier    *taskfiles.Copier
+	originals *originals
+	relaying  relaySlots
+	dropped   atomic.Bool // this member has deleted copies early, and has yet to tell the others
+	announced time.Time   // when it last did; only Run uses it
+	suspect   atomic.Bool // some member has, and the auditor has yet to hear of it
 
 	mu       sync.Mutex
+	sending  map[core.Fence]*handOver
 	roster   taskfiles.Roster
 	rosterAt time.Time
 	logged   time.Time // when a lack of copies was last logged
@@ -52,29 +54,35 @@ type Service struct {
 
 // limits are the times after which transfers are given up. Tests shorten them.
 type limits struct {
-	stall   time.Duration // of a hand-over without any progress
 	silence time.Duration // of one upload to a member
 	forward time.Duration // of a request from member to member
-	retry   time.Duration // the pause between two rounds over the members
 }
 
-// New returns a Service. On a member, the caller serves its Routes and calls Run.
+// New returns a Service. The caller serves its Routes, and on a member calls Run.
 func New(env service.Env, o Options) *Service {
-	return &Service{
-		env: env, dataDir: o.DataDir, id: o.ID, worker: o.Worker, store: o.Store, files: o.Files,
-		limits:    limits{stall: stallLimit, silence: 25 * time.Second, forward: 10 * time.Second, retry: time.Second},
-		sender:    newSender(),
-		repairDue: make(chan struct{}, 1),
+	s := &Service{
+		env: env, dataDir: o.DataDir, worker: o.Worker, store: o.Store, files: o.Files,
+		limits:    limits{silence: 25 * time.Second, forward: 10 * time.Second},
+		originals: newOriginals(o.DataDir, o.ID), sending: map[core.Fence]*handOver{},
 	}
+	affinity := copies.ResultKey(core.Fence(o.ID)) // IDs are random, so workers spread over the members
+	s.copier = o.Files.NewCopier(copies.Options{Kind: copies.Results, Worker: o.Worker, Affinity: affinity}, mover{s})
+	return s
 }
 
-// Routes adds the handlers for other members to mux. Package workerlink passes the uploads of
-// workers to the first, after it has checked them.
+// Routes adds the handlers for members to mux. Package workerlink passes the uploads of workers to
+// PUT /results, after it has checked them.
 func (s *Service) Routes(mux *http.ServeMux) {
+	mux.HandleFunc("POST /copies", s.serveHas)
+	mux.HandleFunc("POST /originals", s.serveAdopt)
+	mux.HandleFunc("POST /release", s.serveRelease)
+	if s.worker {
+		return
+	}
 	mux.HandleFunc("PUT /results/{fence}", s.serveUpload)
 	mux.HandleFunc("PUT /copies/{fence}", s.serveCopy)
 	mux.HandleFunc("GET /copies/{fence}", s.serveRange)
-	mux.HandleFunc("POST /copies", s.serveHas)
+	mux.HandleFunc("POST /recount", s.serveRecount)
 }
 
 // currentRoster returns a recent roster.
@@ -95,10 +103,19 @@ func (s *Service) currentRoster(ctx context.Context) (taskfiles.Roster, error) {
 	return roster, nil
 }
 
-// status returns the state of this node, or the zero value if it is stopping.
-func (s *Service) status(ctx context.Context) status.View {
-	view, _ := (<-s.env.Ask(ctx, status.Get{})).Body.(status.View)
-	return view
+// ask returns the node's answer to a request.
+func ask[T any](ctx context.Context, s *Service, q node.Request) (answer T, err error) {
+	body := (<-s.env.Ask(ctx, q)).Body
+	if later, ok := body.(requests.Later); ok {
+		body = later()
+	}
+	switch body := body.(type) {
+	case T:
+		return body, nil
+	case *core.Fault:
+		return answer, body
+	}
+	return answer, cmp.Or[error](ctx.Err(), core.Faultf(core.CodeBusy, "the node is stopping"))
 }
 
 // warnRarely logs a warning, unless it has logged one within the last minute.

@@ -34,8 +34,7 @@ const (
 // A Store holds the copies on a member's disk, in results/POOL/FENCE below its data directory. It is
 // safe for concurrent use.
 //
-// Copies may use the disk until twice the log's reserve is left. That room is divided equally among
-// the pools that have copies here, and one more part stays free for this member's own tasks.
+// A copies.Budget says how much of the disk the copies of each pool may use.
 type Store struct {
 	dir   string
 	usage func(dir string) (space.Usage, error)
@@ -105,7 +104,7 @@ func (s *Store) eachFile(visit func(pool string, info fs.FileInfo)) error {
 	return err
 }
 
-// List implements results.Copies.
+// List returns all copies, in any order.
 func (s *Store) List() ([]runnerd.Left, error) {
 	var copies []runnerd.Left
 	err := s.eachFile(func(_ string, info fs.FileInfo) {
@@ -136,7 +135,7 @@ func (s *Store) find(f core.Fence) (pool string, err error) {
 	return "", cmp.Or(err, fs.ErrNotExist)
 }
 
-// Drop implements results.Copies.
+// Drop deletes a copy, if it is there.
 func (s *Store) Drop(f core.Fence) error {
 	pool, err := s.find(f)
 	if errors.Is(err, fs.ErrNotExist) {

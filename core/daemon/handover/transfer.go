@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/daemon/service"
 	"hb/core/daemon/taskfiles"
 	"hb/core/linux"
 )
@@ -27,13 +28,14 @@ type transfer struct {
 	path     string // of the URL, with its query
 	body     io.Reader
 	silence  time.Duration // for how long the receiver may say nothing
-	progress func()        // is called for each sign of progress
+	progress func()        // is called for each sign of progress, unless it is nil
 }
 
 // A refusal is the answer of a member that has not taken an archive.
 type refusal struct {
-	status int
-	text   string
+	status   int
+	text     string
+	unneeded bool // nobody needs the results
 }
 
 // Error returns the member's reason.
@@ -43,6 +45,11 @@ func (r *refusal) Error() string { return r.text }
 func isFinal(err error) bool {
 	r, refused := errors.AsType[*refusal](err)
 	return refused && r.status != http.StatusServiceUnavailable
+}
+
+func isUnneeded(err error) bool {
+	r, refused := errors.AsType[*refusal](err)
+	return refused && r.unneeded
 }
 
 // shortArchive is the size below which an archive is sent from memory, together with its request.
@@ -73,7 +80,9 @@ func (s *Service) upload(ctx context.Context, t transfer) (string, error) {
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		Got1xxResponse: func(int, textproto.MIMEHeader) error {
 			watchdog.Reset(t.silence)
-			t.progress()
+			if t.progress != nil {
+				t.progress()
+			}
 			return nil
 		},
 	})
@@ -89,7 +98,7 @@ func (s *Service) upload(ctx context.Context, t transfer) (string, error) {
 	said, err := io.ReadAll(io.LimitReader(answer.Body, 500))
 	text := strings.TrimSpace(string(said))
 	if answer.StatusCode != http.StatusOK {
-		return "", &refusal{answer.StatusCode, text}
+		return "", &refusal{answer.StatusCode, text, answer.Header.Get(service.UnneededHeader) != ""}
 	}
 	return text, err
 }

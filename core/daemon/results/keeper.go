@@ -29,8 +29,6 @@ type Options struct {
 	Damaged func(text string)                       // records damage to the history
 	// LiveFences returns the attempts whose output must stay, and whether all are known yet.
 	LiveFences func() ([]core.Fence, bool)
-	// Copies are the results that other machines have handed over to this one.
-	Copies Copies
 }
 
 // A Keeper owns a member's history and outputs. It is safe for concurrent use.
@@ -52,7 +50,7 @@ func Open(env service.Env, o Options) *Keeper {
 	k.records = history.NewTasks(k.db)
 	k.records.Replay = o.Replay
 	k.sweeper = retention.New(retention.Options{
-		Disk: outputDisk{runnerd.OutputOf(k.dir), k.dir, o.LiveFences, o.Copies}, Records: k.records, Keep: o.Keep, Now: time.Now, Log: env.Log,
+		Disk: outputDisk{runnerd.OutputOf(k.dir), k.dir, o.LiveFences, nil}, Records: k.records, Keep: o.Keep, Now: time.Now, Log: env.Log,
 		View: func() (tasks.RetentionView, error) { return k.view(env.Context) },
 	})
 	return k
@@ -64,6 +62,11 @@ func (k *Keeper) Claim(self core.NodeID, cluster []byte) {
 	if err := k.db.Claim(cluster); err != nil {
 		k.env.Log(true, fmt.Sprintf("this node cannot open its history: %v", err))
 	}
+}
+
+// SetCopies adds the copies of results to what the Keeper deletes. It must be called before Start.
+func (k *Keeper) SetCopies(c Copies) {
+	k.sweeper.Disk, k.sweeper.Replicas = outputDisk{runnerd.OutputOf(k.dir), k.dir, k.live, c}, c
 }
 
 // Start starts the goroutines, and adds the routes for other members to mux. Printed signals new output.

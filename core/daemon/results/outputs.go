@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/history"
 	"hb/core/daemon/retention"
+	"hb/core/files/copies"
 	"hb/core/files/space"
 	"hb/core/node/tasks"
 	"hb/core/tasks/runnerd"
@@ -27,6 +28,9 @@ type Copies interface {
 	List() ([]runnerd.Left, error)
 	// Drop deletes a copy, if it is there.
 	Drop(core.Fence) error
+	// IsOriginal reports whether this machine must see to the copies of one of its own results.
+	IsOriginal(core.Fence) bool
+	retention.Replicas
 }
 
 func (o outputDisk) Drop(f core.Fence) error {
@@ -45,14 +49,22 @@ func (o outputDisk) Outputs() ([]history.Output, bool, error) {
 		return nil, false, nil // what an earlier run of this node has left may still run
 	}
 	left, err := o.List(func(f core.Fence) bool { return slices.Contains(fences, f) })
+	var accepted []runnerd.Left
 	if err == nil && o.copies != nil {
-		var copies []runnerd.Left
-		copies, err = o.copies.List()
-		left = runnerd.Merge(append(left, copies...))
+		accepted, err = o.copies.List()
+		accepted = runnerd.Merge(accepted)
+		left = runnerd.Merge(append(left, accepted...))
 	}
 	outputs := make([]history.Output, len(left))
 	for i, l := range left {
-		outputs[i] = history.Output{Fence: l.Fence, Bytes: l.Bytes, Inodes: l.Inodes, Written: l.Written, Failed: l.Failed}
+		out := history.Output{Fence: l.Fence, Bytes: l.Bytes, Inodes: l.Inodes, Written: l.Written, Failed: l.Failed}
+		if len(accepted) > 0 && accepted[0].Fence == l.Fence {
+			out.Copy, accepted = true, accepted[1:]
+		}
+		if out.Copy || o.copies != nil && o.copies.IsOriginal(l.Fence) {
+			out.Worth = copies.Last
+		}
+		outputs[i] = out
 	}
 	return outputs, true, err
 }

@@ -3,6 +3,7 @@ package retention
 import (
 	"time"
 
+	"hb/core/files/copies"
 	"hb/core/files/space"
 )
 
@@ -22,15 +23,11 @@ func (p policy) due(now time.Time, lack space.Amount) bool {
 	return now.Sub(p.failed) >= min(sweepRest*p.took, longest)
 }
 
-// goal returns how much to evict so that lack is freed and the log's reserve is free. With spare
-// it aims at twice the reserve, so that the next task does not need another sweep.
-func goal(u space.Usage, lack space.Amount, spare bool) space.Amount {
-	one := func(lack, free, reserve int64) int64 {
-		if lack = max(0, lack, reserve-free); lack > 0 && spare {
-			return max(lack, 2*reserve-free)
-		}
-		return lack
-	}
+// goal returns how much to evict; see copies.Budget.Lack.
+func goal(u space.Usage, lack space.Amount, margin bool) space.Amount {
 	reserve := u.Reserve()
-	return space.Amount{Bytes: one(lack.Bytes, u.Free.Bytes, reserve.Bytes), Inodes: one(lack.Inodes, u.Free.Inodes, reserve.Inodes)}
+	return space.Amount{
+		Bytes:  copies.Budget{Free: u.Free.Bytes, Reserve: reserve.Bytes}.Lack(lack.Bytes, margin),
+		Inodes: copies.Budget{Free: u.Free.Inodes, Reserve: reserve.Inodes}.Lack(lack.Inodes, margin),
+	}
 }

@@ -19,6 +19,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/history"
+	"hb/core/files/copies"
 	"hb/core/files/space"
 	"hb/core/node/tasks"
 )
@@ -43,14 +44,23 @@ type Disk interface {
 	Drop(core.Fence) error
 }
 
+// Replicas knows the copies that other members have.
+type Replicas interface {
+	// Worth returns the worth of this machine's copy of each of some results. It asks other members.
+	Worth(fences []uint64) []copies.Worth
+	// DroppedEarly says that this machine has deleted some of those results before their time.
+	DroppedEarly()
+}
+
 // Options connect a Sweeper to its member.
 type Options struct {
-	Disk    Disk
-	Records *history.Tasks
-	Keep    time.Duration // for output whose expiry the log does not have
-	View    func() (tasks.RetentionView, error)
-	Now     func() time.Time
-	Log     func(warn bool, text string)
+	Disk     Disk
+	Replicas Replicas // is used only if Disk has outputs of the worth copies.Last
+	Records  *history.Tasks
+	Keep     time.Duration // for output whose expiry the log does not have
+	View     func() (tasks.RetentionView, error)
+	Now      func() time.Time
+	Log      func(warn bool, text string)
 }
 
 // A Sweeper enforces the retention of one member. It is safe for concurrent use.
@@ -72,8 +82,15 @@ func New(o Options) *Sweeper { return &Sweeper{Options: o, urge: make(chan struc
 // Kept describes the outputs that a sweep has left.
 type Kept struct {
 	space.Amount
+	Own   space.Amount // without the copies of other machines' results
 	Count int64
 	Since int64 // when the oldest was written, in Unix nanoseconds
+}
+
+// room returns how much this machine's own outputs and records of that size may take. It counts the
+// copies as free, so that accepting one deletes nothing.
+func (k Kept) room(u space.Usage, records int64) space.Amount {
+	return u.Room(space.Amount{Bytes: k.Bytes + records, Inodes: k.Inodes})
 }
 
 // Kept returns what the last sweep has left. It does not wait for the disk.
@@ -123,13 +140,13 @@ func (s *Sweeper) MakeRoom(bytes, inodes int64) error {
 		return nil
 	}
 	var freed space.Amount
-	for _, spare := range []bool{true, false} {
+	for _, margin := range []bool{true, false} {
 		u, err := s.Disk.Usage()
-		evict := goal(u, space.Amount{Bytes: bytes - freed.Bytes, Inodes: inodes - freed.Inodes}, spare)
+		evict := goal(u, space.Amount{Bytes: bytes - freed.Bytes, Inodes: inodes - freed.Inodes}, margin)
 		if err != nil || evict == (space.Amount{}) {
 			return err
 		}
-		if freed, err = s.sweepOutput(0, evict); err != nil {
+		if freed, err = s.sweepOutput(0, evict, margin); err != nil {
 			return err
 		}
 	}
@@ -178,12 +195,12 @@ func (s *Sweeper) Sweep(urgent bool) error {
 	if err != nil {
 		return err
 	}
-	kept := s.Kept()
-	room := u.Room(space.Amount{Bytes: kept.Bytes + summary.Bytes, Inodes: kept.Inodes})
+	kept := s.Kept().Own
+	room := s.Kept().room(u, summary.Bytes)
 	short := kept.Bytes > max(0, room.Bytes-summary.Bytes) || kept.Inodes > room.Inodes
 	changed := view.Applied != s.applied || view.Now > s.next
 	if began := s.Now(); short || changed && (urgent || !began.Before(s.rested)) {
-		_, err = s.sweepOutput(summary.Bytes, space.Amount{})
+		_, err = s.sweepOutput(summary.Bytes, space.Amount{}, false)
 		s.rested = s.Now().Add(sweepRest * s.Now().Sub(began))
 	}
 	dropped, failed := s.Records.Shrink(max(min(leastHistory, u.Share().Bytes), room.Bytes), s.Now().UnixNano(), history.LastRunsOf(view.Schedules))
@@ -192,8 +209,9 @@ func (s *Sweeper) Sweep(urgent bool) error {
 }
 
 // sweepOutput deletes the outputs that have expired, and those beyond the room that a history of
-// that size leaves them. If evict is not zero, it frees that much instead, or nothing.
-func (s *Sweeper) sweepOutput(records int64, evict space.Amount) (freed space.Amount, err error) {
+// that size leaves them. If evict is not zero, it frees that much instead, or nothing. Margin says
+// that evict is more than is needed.
+func (s *Sweeper) sweepOutput(records int64, evict space.Amount, margin bool) (freed space.Amount, err error) {
 	outputs, known, err := s.Disk.Outputs()
 	if !known || err != nil {
 		return freed, err
@@ -207,13 +225,16 @@ func (s *Sweeper) sweepOutput(records int64, evict space.Amount) (freed space.Am
 		return freed, err
 	}
 	used := total(outputs)
-	room := u.Room(space.Amount{Bytes: used.Bytes + records, Inodes: used.Inodes})
+	room := used.room(u, records)
 	sweep := history.Sweep{
 		Outputs: outputs, Records: view.Records, Applied: view.Applied, Last: history.LastRunsOf(view.Schedules),
-		Now: view.Now, Keep: s.Keep, Bytes: max(0, room.Bytes-records), Inodes: room.Inodes,
+		Now: view.Now, Keep: s.Keep, Bytes: max(0, room.Bytes-records), Inodes: room.Inodes, KeepLast: margin,
 	}
 	if evict != (space.Amount{}) {
 		sweep.Urgent, sweep.Bytes, sweep.Inodes = true, used.Bytes-evict.Bytes, used.Inodes-evict.Inodes
+	}
+	if sweep.Urgent || used.Own.Bytes > sweep.Bytes || used.Own.Inodes > sweep.Inodes {
+		s.appraise(outputs, sweep.Urgent)
 	}
 	verdict, err := s.Records.Judge(sweep)
 	if err != nil {
@@ -225,6 +246,23 @@ func (s *Sweeper) sweepOutput(records int64, evict space.Amount) (freed space.Am
 	return space.Amount{Bytes: used.Bytes - kept.Bytes, Inodes: used.Inodes - kept.Inodes}, s.carryOut(verdict)
 }
 
+// appraise finds out the worth of the originals that should have copies, and with all also that of the copies.
+func (s *Sweeper) appraise(outputs []history.Output, all bool) {
+	var indexes []int
+	var fences []uint64
+	for i, o := range outputs {
+		if o.Worth == copies.Last && (all || !o.Copy) {
+			indexes, fences = append(indexes, i), append(fences, uint64(o.Fence))
+		}
+	}
+	if len(fences) == 0 {
+		return
+	}
+	for n, worth := range s.Replicas.Worth(fences) {
+		outputs[indexes[n]].Worth = worth
+	}
+}
+
 func (s *Sweeper) carryOut(v history.Verdict) (err error) {
 	for _, o := range slices.Concat(v.Expired, v.Early) {
 		err = cmp.Or(err, s.Disk.Drop(o.Fence)) // the others go nevertheless
@@ -232,6 +270,9 @@ func (s *Sweeper) carryOut(v history.Verdict) (err error) {
 	dropped := map[string]int64{}
 	for _, o := range v.Early {
 		dropped[o.Job()]++
+		if o.Worth != copies.Plain {
+			s.Replicas.DroppedEarly()
+		}
 	}
 	s.tellDropped("outputs", dropped)
 	return cmp.Or(err, s.Records.NoteDropped(s.Now().UnixNano(), v.Early))
@@ -254,6 +295,9 @@ func total(outputs []history.Output) *Kept {
 	k := &Kept{Count: int64(len(outputs))}
 	for _, o := range outputs {
 		k.Bytes, k.Inodes, k.Since = k.Bytes+o.Bytes, k.Inodes+o.Inodes, min(o.Written, cmp.Or(k.Since, o.Written))
+		if !o.Copy {
+			k.Own = space.Amount{Bytes: k.Own.Bytes + o.Bytes, Inodes: k.Own.Inodes + o.Inodes}
+		}
 	}
 	return k
 }

@@ -1,9 +1,12 @@
 package taskfiles
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 
 	"hb/core/consensus/ledger"
 	"hb/core/files/blobs"
@@ -60,4 +63,11 @@ func (m *Manager) addFile(ctx context.Context, archive *blobs.ArchiveWriter, id 
 		return size, archive.Add(id)
 	}
 	return 0, nil
+}
+
+// bySize returns the IDs of some blobs, the smallest first.
+func bySize(sizes map[blobs.ID]int64) []blobs.ID {
+	return slices.SortedFunc(maps.Keys(sizes), func(a, b blobs.ID) int {
+		return cmp.Or(cmp.Compare(sizes[a], sizes[b]), slices.Compare(a[:], b[:]))
+	})
 }

@@ -60,10 +60,7 @@ func (m *Manager) isFetchedFrom(ctx context.Context, id core.NodeID) bool {
 	if machine.Status != core.Alive {
 		return false
 	}
-	client, host := m.Fetcher.Client(), machine.Addr.String()
-	if machine.Pool != "" {
-		client, host = m.workers, id.String()
-	}
+	client, host := m.Endpoint(PeerOf(machine))
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%s/fetching", host), nil)
 	if err != nil {
 		return false

@@ -72,7 +72,7 @@ func (s *storm) submit(contents []byte) {
 				held++
 			}
 		}
-		if held < minCopies {
+		if held < 2 {
 			s.t.Errorf("seed %d: a task is acknowledged, and what it brings is on %d disks", s.seed, held)
 		}
 		s.mu.Lock()

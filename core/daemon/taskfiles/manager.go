@@ -14,6 +14,7 @@ import (
 	"hb/core"
 	"hb/core/control"
 	"hb/core/files/blobs"
+	"hb/core/files/copies"
 	"hb/core/files/space"
 	"hb/core/node"
 	"hb/core/node/tasks"
@@ -22,13 +23,8 @@ import (
 const (
 	// watchEvery is how often Run looks for a change of the members.
 	watchEvery = 5 * time.Second
-	// cleanEvery is how often it deletes unused blobs, and repairs although nothing has changed.
+	// cleanEvery is how often it deletes unused blobs.
 	cleanEvery = time.Minute
-	// recheckEvery is how often it asks members again for the copies that they have confirmed.
-	recheckEvery = time.Hour
-	// repairsPerChange is how many repairs follow a change. The first may meet a stale connection,
-	// or miss a task that is being submitted.
-	repairsPerChange = 3
 )
 
 // Options connect a Manager to its node.
@@ -72,15 +68,22 @@ type Manager struct {
 
 	lastFetch atomic.Pointer[time.Time] // when this machine was last sending files of an attempt
 	deletions deletions
+
+	copier  *Copier       // of the blobs; nil on a worker
+	copiers []*Copier     // that one, and those of other services
+	changed chan struct{} // see MembersChanged
 }
 
 // New returns a Manager. The caller serves its Routes and calls Run.
 func New(o Options) *Manager {
-	m := &Manager{o: o, store: o.Store, workers: workerClient(o.DialWorker)}
+	m := &Manager{o: o, store: o.Store, workers: workerClient(o.DialWorker), changed: make(chan struct{}, 1)}
 	m.addr.Store(&o.Addr)
 	m.interrupted.Store(new(time.Now()))
 	m.Fetcher = blobs.NewFetcher(o.Store, func() netip.AddrPort { return *m.addr.Load() }, o.Dial)
 	m.lender = blobs.NewLender(m.Fetcher)
+	if !o.Worker {
+		m.copier = m.NewCopier(copies.Options{Kind: copies.Blobs}, blobMover{m, make(chan struct{}, maxSearches)})
+	}
 	return m
 }
 
@@ -109,7 +112,7 @@ func ask[T any](ctx context.Context, m *Manager, q node.Request) (answer T, err 
 	return answer, errStopping
 }
 
-// Run deletes unused blobs and repairs the copies of the others, until the node ends.
+// Run deletes unused blobs and runs the Copiers, until the node ends.
 func (m *Manager) Run() {
 	defer m.Fetcher.Close()
 	defer m.workers.CloseIdleConnections()
@@ -118,35 +121,67 @@ func (m *Manager) Run() {
 	} else {
 		m.o.Spawn(m.repeatDeletions)
 	}
-	ctx, confirmed := m.o.Context, map[blobs.ID][]Peer{}
-	var up []Peer
-	var warned string
-	for uptime, repairs := time.Duration(0), 0; ; uptime += watchEvery {
-		if uptime%recheckEvery == 0 {
-			clear(confirmed)
+	for _, c := range m.copiers {
+		m.o.Spawn(c.run)
+	}
+	if len(m.copiers) > 0 {
+		m.o.Spawn(m.watchMembers)
+	}
+	ctx, warned := m.o.Context, ""
+	for {
+		err := m.maintain()
+		if err != nil && !isTransient(err) && ctx.Err() == nil && err.Error() != warned {
+			warned = err.Error()
+			m.o.Warn("this node cannot maintain the files of tasks: " + warned)
 		}
-		if due := uptime%cleanEvery == 0; !m.store.Empty() || due && m.votes(ctx) {
-			c, err := m.cluster(ctx, false)
-			if !slices.Equal(c.up, up) {
-				up, repairs = c.up, repairsPerChange
+		select {
+		case <-time.After(cleanEvery):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// maintain deletes unused blobs, and returns an error if needed ones lack copies.
+func (m *Manager) maintain() error {
+	if m.store.Empty() && !m.votes(m.o.Context) {
+		return nil
+	}
+	if m.o.Worker {
+		return m.clean()
+	}
+	// A voter without blobs looks for lost ones, too, and watchMembers leaves it out.
+	err := errors.Join(m.copier.refresh(m.o.Context, watchEvery), m.clean())
+	if short, _ := m.copier.Shortage(); short.Files > 0 {
+		err = errors.Join(err, errors.New("some have too few copies: "+short.Why))
+	}
+	return err
+}
+
+// MembersChanged makes the Copiers look at the members now. It does not wait.
+func (m *Manager) MembersChanged() {
+	select {
+	case m.changed <- struct{}{}:
+	default:
+	}
+}
+
+// watchMembers reports the members to the Copiers that have files, until the node ends.
+func (m *Manager) watchMembers() {
+	for {
+		view := sync.OnceValues(func() (cluster, error) { return m.cluster(m.o.Context, false) })
+		for _, c := range m.copiers {
+			if c.mover.IsEmpty() {
+				continue
 			}
-			if err == nil && due {
-				err = m.clean()
-			}
-			if !m.o.Worker && (due || repairs > 0) {
-				err = errors.Join(err, m.repair(ctx, c, confirmed))
-			}
-			if !isTransient(err) {
-				repairs = max(0, repairs-1)
-				if err != nil && repairs == 0 && ctx.Err() == nil && err.Error() != warned {
-					warned = err.Error()
-					m.o.Warn("this node cannot maintain the files of tasks: " + warned)
-				}
+			if members, err := view(); err == nil {
+				c.setCluster(members)
 			}
 		}
 		select {
 		case <-time.After(watchEvery):
-		case <-ctx.Done():
+		case <-m.changed:
+		case <-m.o.Context.Done():
 			return
 		}
 	}

@@ -3,33 +3,33 @@ package taskfiles
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/netip"
 	"slices"
 	"time"
 
 	"hb/core"
 	"hb/core/files/blobs"
+	"hb/core/files/copies"
 	"hb/core/node/status"
 )
 
 const (
 	// upEvery is how often a call checks that its peer is still up.
 	upEvery = 2 * time.Second
-	// maxAsked is how many members are asked to give a blob, or to take one.
+	// maxAsked is how many members are asked to give a blob.
 	maxAsked = 16
 )
 
-// A Peer is a member that is up.
+// A Peer is a machine that is up.
 type Peer struct {
 	ID   core.NodeID
 	Addr netip.AddrPort
 
-	name        string
-	instance    core.Instance // a member that has restarted may have lost its copies
-	self, voter bool
+	name                string
+	self, voter, worker bool
 }
 
 // isCalled reports whether word is the peer's name or ID.
@@ -42,16 +42,23 @@ type cluster struct {
 	up              []Peer // including this member
 	members, voters int    // including those that are down
 	isolated        bool
+	roster          copies.Roster
 }
+
+func (c cluster) majority() int { return c.voters/2 + 1 }
+
+func (c cluster) largeCopies() int { return copies.Wanted(c.members, c.voters) }
 
 // cluster returns the current view. If agreed is set, it first waits for a quorum.
 func (m *Manager) cluster(ctx context.Context, agreed bool) (cluster, error) {
 	view, err := ask[status.MembersView](ctx, m, status.GetMembers{Agreed: agreed})
 	c := cluster{isolated: view.Isolated}
+	hasLeader := m.o.Worker && !view.Isolated
 	for _, v := range view.Members {
-		p := Peer{v.ID, v.Addr, v.Name, v.Instance, v.Self, v.Role == "leader" || v.Role == "voter"}
+		p := PeerOf(v)
 		if p.self {
 			m.addr.Store(&p.Addr)
+			c.roster.Self = p.ID
 		} else if v.Status == core.Left {
 			continue
 		}
@@ -59,10 +66,16 @@ func (m *Manager) cluster(ctx context.Context, agreed bool) (cluster, error) {
 		if p.voter {
 			c.voters++
 		}
-		if p.self || v.Status == core.Alive || v.Status == core.Suspect {
+		up := p.self || v.Status == core.Alive || v.Status == core.Suspect
+		if up {
 			c.up = append(c.up, p)
 		}
+		if !p.self || !m.o.Worker {
+			c.roster.Members = append(c.roster.Members, copies.Member{ID: p.ID, Instance: v.Instance, Up: up, Voter: p.voter, Drained: v.Drained})
+		}
+		hasLeader = hasLeader || v.Role == "leader"
 	}
+	c.roster.Leaderless = !hasLeader
 	return c, err
 }
 
@@ -74,6 +87,7 @@ func (m *Manager) Peers(ctx context.Context) ([]Peer, error) {
 
 // A Roster lists the members that can take a copy.
 type Roster struct {
+	Self   core.NodeID
 	Others []Peer // those that are up, without this machine
 	Down   int    // how many are not
 	Copies int    // how many members must have a file for it to outlast the failures that the log does
@@ -82,7 +96,7 @@ type Roster struct {
 // Roster returns the current roster. On a worker it has only the members that the leader has named.
 func (m *Manager) Roster(ctx context.Context) (Roster, error) {
 	c, err := m.cluster(ctx, false)
-	return Roster{withoutSelf(c.up), c.members - len(c.up), min(c.largeCopies(), c.members)}, err
+	return Roster{c.roster.Self, withoutSelf(c.up), c.members - len(c.up), c.largeCopies()}, err
 }
 
 // Name returns the peer's name.
@@ -90,9 +104,7 @@ func (p Peer) Name() string { return p.name }
 
 // Rank sorts peers by how much the copy with this key belongs to each, as for a blob.
 func Rank(key uint64, peers []Peer) []Peer {
-	var id blobs.ID
-	binary.BigEndian.PutUint64(id[:], key)
-	ranked, _ := rank(id, peers, len(peers), false)
+	ranked, _ := rank(blobs.ID(copies.ResultKey(core.Fence(key))), peers, len(peers), false)
 	return ranked
 }
 
@@ -194,4 +206,17 @@ func (m *Manager) whileUpOr(ctx context.Context, p Peer, flows func() bool) (con
 		}
 	})
 	return ctx, func() { cancel(nil) }
+}
+
+// Endpoint returns how to reach a member or a worker: a client, and the host for its URLs.
+func (m *Manager) Endpoint(machine Peer) (client *http.Client, host string) {
+	if machine.worker {
+		return m.workers, machine.ID.String()
+	}
+	return m.Fetcher.Client(), machine.Addr.String()
+}
+
+// PeerOf returns the peer for a member or a worker.
+func PeerOf(v status.MemberView) Peer {
+	return Peer{ID: v.ID, Addr: v.Addr, name: v.Name, self: v.Self, voter: v.Role == "leader" || v.Role == "voter", worker: v.Pool != ""}
 }

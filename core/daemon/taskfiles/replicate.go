@@ -4,9 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
-	"maps"
+	"net"
 	"net/netip"
 	"slices"
 	"time"
@@ -15,45 +14,19 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/control"
 	"hb/core/files/blobs"
+	"hb/core/files/copies"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
 
 const (
-	// minCopies is the least number of copies of any blob, unless the cluster has only one member.
-	minCopies = 2
 	// maxAhead is how many members get the files of a task for all members before it is submitted.
 	maxAhead = 256
-	// handOverLimit is how long HandOver delays a member that leaves.
+	// handOverLimit is how long PassOn delays a member that leaves.
 	handOverLimit = 3 * time.Second
+	// maxSearches is how many missing blobs a member looks for at a time.
+	maxSearches = 4
 )
-
-// A quota is how many members must have a blob, and how many of them must be voters.
-type quota struct{ copies, voters int }
-
-func (c cluster) majority() int { return c.voters/2 + 1 }
-
-// largeCopies returns one more than the number of voters that may fail.
-func (c cluster) largeCopies() int { return max(minCopies, c.voters-c.majority()+1) }
-
-// quota returns the quota for a blob of the given size.
-func (c cluster) quota(size int64) quota {
-	if size <= blobs.MaxSmall {
-		return quota{min(minCopies, c.members), c.majority()}
-	}
-	return quota{min(c.largeCopies(), c.members), 0}
-}
-
-// check returns an error unless the holders of a blob meet the quota.
-func (q quota) check(holders []Peer) error {
-	if n := countVoters(holders); n < q.voters {
-		return fmt.Errorf("they are on %d of the voters, and a majority is %d", n, q.voters)
-	}
-	if len(holders) < q.copies {
-		return fmt.Errorf("they are on %d of the members instead of %d", len(holders), q.copies)
-	}
-	return nil
-}
 
 // Share implements control.Files.
 func (m *Manager) Share(ctx context.Context, spec *wire.Spec) (least control.Shared, err error) {
@@ -101,80 +74,98 @@ func (m *Manager) share(ctx context.Context, id blobs.ID, spec *wire.Spec) (cont
 		}
 	}
 	size, _ := m.store.Size(id) // if it has just gone, no copy succeeds
-	q := c.quota(size)
-	// At least two are asked, so that one slow member does not hold up the task.
-	targets, spares := rank(id, withoutSelf(c.up), max(minCopies, q.copies-1), q.voters > 0)
-	// The member that will run the task needs the blob anyway, so it takes one of the copies.
-	if i := slices.IndexFunc(spares, func(p Peer) bool { return p.isCalled(spec.On) }); i >= 0 && q.voters == 0 {
-		last, runner := len(targets)-1, spares[i]
-		spares = slices.Concat(targets[last:], spares[:i], spares[i+1:])
-		targets[last] = runner
+	place := copies.Place{File: copies.File{Key: copies.Key(id), Size: size}}
+	if i := slices.IndexFunc(c.up, func(p Peer) bool { return p.isCalled(spec.On) }); i >= 0 {
+		place.Prefer = c.up[i].ID
 	}
 	if spec.All {
-		for _, p := range spares[:min(maxAhead, len(spares))] {
+		_, rest := rank(id, withoutSelf(c.up), copies.MinCopies, size <= blobs.MaxSmall) // the first get copies anyway
+		for _, p := range rest[:min(maxAhead, len(rest))] {
 			m.o.Spawn(func() { _ = m.Call(p, func(ctx context.Context) error { return m.Fetcher.Send(ctx, id, p.Addr) }) })
 		}
 	}
-	targets = append(targets, c.up[slices.IndexFunc(c.up, func(p Peer) bool { return p.self })])
-	holders, failed := m.copyTo(ctx, id, targets, spares, nil, func(holders []Peer) bool { return q.check(holders) == nil })
-	switch short := q.check(holders); {
-	case short == nil:
-		return control.Shared{Copies: len(holders)}, nil
-	case ctx.Err() != nil:
-		return control.Shared{}, ctx.Err()
-	case len(holders) == 0:
-		return control.Shared{}, core.Faultf(core.CodeIO, "the files %v were damaged on this member's disk: %v", id, failed).WithHint("send them again")
-	default:
-		return control.Shared{Copies: len(holders), AtRisk: explain(short, failed).Error()}, nil
+	m.copier.setCluster(c)
+	placed, err := m.copier.Place(ctx, place)
+	if err == nil && placed.Copies == 0 {
+		err = core.Faultf(core.CodeIO, "the files %v were damaged on this member's disk: %s", id, placed.Why).WithHint("send them again")
 	}
+	return control.Shared{Copies: placed.Copies, AtRisk: placed.Why}, err
 }
 
-// explain adds to a missed quota the error of a copy that failed.
-func explain(short, failed error) error {
-	if failed == nil {
-		return fmt.Errorf("%w; the others are down", short)
-	}
-	return fmt.Errorf("%w; %v", short, failed)
+// blobMover implements Mover for the blobs that open tasks and schedules need.
+type blobMover struct {
+	*Manager
+	searches chan struct{} // a semaphore
 }
 
-// copyTo copies a blob to all targets at once, and to the next spare for each that fails. It
-// trusts the confirmed peers to have it. It returns the peers that have it on disk, and the first
-// error, as soon as enough reports true; the other copies then go on in the background.
-func (m *Manager) copyTo(ctx context.Context, id blobs.ID, targets, spares, confirmed []Peer, enough func([]Peer) bool) (holders []Peer, failed error) {
-	type result struct {
-		peer Peer
-		err  error
+// IsEmpty implements Mover.
+func (m blobMover) IsEmpty() bool { return m.store.Empty() }
+
+// Move implements Mover.
+func (m blobMover) Move(ctx context.Context, e copies.Effect) copies.Event {
+	switch e := e.(type) {
+	case copies.List:
+		return m.list(ctx)
+	case copies.Send:
+		return m.send(e)
+	case copies.Search:
+		return m.find(ctx, e)
+	case copies.Missing:
+		m.o.Lost(m.store.Path(blobs.ID(e.Key)))
 	}
-	spares = spares[:min(maxAsked, len(spares))]
-	results := make(chan result, len(targets)+len(spares))
-	start := func(p Peer) {
-		if slices.Contains(confirmed, p) {
-			results <- result{p, nil}
-			return
-		}
-		m.o.Spawn(func() { results <- result{p, m.keep(id, p)} })
+	return nil
+}
+
+// list lists the blobs that are needed, and verifies those here that may have changed.
+func (m blobMover) list(ctx context.Context) (listed copies.Listed) {
+	if m.IsEmpty() && !m.votes(ctx) {
+		return listed // the question would go to the leader
 	}
-	for _, p := range targets {
-		start(p)
+	open, err := ask[tasks.BlobsView](ctx, m.Manager, tasks.GetBlobs{})
+	if err != nil {
+		return copies.Listed{Why: err.Error()}
 	}
-	for pending := len(targets); pending > 0 && !enough(holders); pending-- {
-		select {
-		case r := <-results:
-			failed = cmp.Or(failed, r.err)
-			if r.err == nil {
-				holders = append(holders, r.peer)
-			} else if len(spares) > 0 {
-				start(spares[0])
-				spares, pending = spares[1:], pending+1
-			}
-		case <-ctx.Done():
-			return holders, ctx.Err()
-		}
-		if !m.store.Has(id) { // sending it has shown that it is damaged
-			holders = withoutSelf(holders)
-		}
+	for key := range open.Wanted {
+		var id blobs.ID
+		copy(id[:], key)
+		size, here := m.store.Size(id)
+		intact := here && (m.store.Checked(id) || m.store.Verify(ctx, id))
+		listed.Files = append(listed.Files, copies.File{Key: copies.Key(id), Size: size, Absent: !intact, Damaged: here && !intact})
 	}
-	return holders, failed
+	return listed
+}
+
+func (m blobMover) send(e copies.Send) copies.Sent {
+	p, err := m.copier.Peer(e.To)
+	if err == nil {
+		err = m.keep(blobs.ID(e.Key), p)
+	}
+	if err == nil {
+		return copies.Sent{ID: e.ID}
+	}
+	sent := copies.Sent{ID: e.ID, Outcome: copies.Refused, Why: err.Error()}
+	if _, silent := errors.AsType[net.Error](err); silent && !p.self {
+		sent.Outcome = copies.Failed
+	}
+	if !m.store.Has(blobs.ID(e.Key)) { // sending it has shown that it is damaged
+		sent.Outcome = copies.Gone
+	}
+	return sent
+}
+
+func (m blobMover) find(ctx context.Context, e copies.Search) copies.Searched {
+	m.searches <- struct{}{}
+	defer func() { <-m.searches }()
+	id, get := blobs.ID(e.Key), m.Fetcher.Locate
+	if e.Fetch {
+		get = m.Fetcher.Fetch
+	}
+	c, err := m.cluster(ctx, false)
+	if err == nil {
+		err = m.search(ctx, c, id, func(sources []netip.AddrPort) error { return get(ctx, id, sources) })
+	}
+	absent, ok := errors.AsType[*blobs.Absent](err)
+	return copies.Searched{Key: e.Key, Found: err == nil, Denied: ok && absent.Sure}
 }
 
 // keep returns when a peer has a blob of this member on disk.
@@ -188,91 +179,20 @@ func (m *Manager) keep(id blobs.ID, p Peer) error {
 	return fs.ErrNotExist
 }
 
-// repair copies the local blobs that open tasks and schedules need to the members that should
-// have them, the smallest first. It skips the copies in confirmed, and updates that map.
-func (m *Manager) repair(ctx context.Context, c cluster, confirmed map[blobs.ID][]Peer) (err error) {
-	open, err := ask[tasks.BlobsView](ctx, m, tasks.GetBlobs{})
-	if err != nil {
-		return err
+// PassOn copies the files of open tasks and schedules to other members before this one leaves, as far
+// as a few seconds allow. The caller calls stay if the member does not leave after all.
+func (m *Manager) PassOn(ctx context.Context) (stay func()) {
+	if m.store.Empty() || m.o.Worker {
+		return func() {}
 	}
-	maps.DeleteFunc(confirmed, func(id blobs.ID, _ []Peer) bool { return !open.Wanted[string(id[:])] })
-	sizes := map[blobs.ID]int64{}
-	for key := range open.Wanted {
-		var id blobs.ID
-		copy(id[:], key)
-		m.audit(ctx, c, id, confirmed)
-		if size, ok := m.store.Size(id); ok {
-			sizes[id] = size
-		}
-	}
-	for _, id := range bySize(sizes) {
-		q := c.quota(sizes[id])
-		targets, spares := rank(id, c.up, q.copies, q.voters > 0)
-		holders, failed := m.copyTo(ctx, id, targets, spares, confirmed[id], func([]Peer) bool { return false })
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		confirmed[id] = holders
-		if m.store.Has(id) { // a peer that has failed must not cost a timeout for each further blob
-			c.up = slices.DeleteFunc(slices.Clone(c.up), func(p Peer) bool { return slices.Contains(targets, p) && !slices.Contains(holders, p) })
-		}
-		if short := q.check(holders); short != nil && failed != nil && err == nil {
-			err = fmt.Errorf("the files %v have too few copies: %w", id, explain(short, failed))
-		}
-	}
-	return err
-}
-
-// audit verifies this member's copy of a blob if it may have changed, and fetches it again if it
-// is damaged or deleted. A blob that no member has is reported by one that had it, or else by one
-// of the voters, which looks for it whenever confirmed does not have it.
-func (m *Manager) audit(ctx context.Context, c cluster, id blobs.ID, confirmed map[blobs.ID][]Peer) {
-	_, here := m.store.Size(id)
-	if here && (m.store.Checked(id) || m.store.Verify(ctx, id)) {
-		return
-	}
-	holders, seen := confirmed[id]
-	find := m.Fetcher.Fetch
-	if !here && !slices.ContainsFunc(holders, func(p Peer) bool { return p.self }) {
-		if seen || !c.answersFor(id) {
-			return
-		}
-		find = m.Fetcher.Locate
-	}
-	err := m.search(ctx, c, id, func(sources []netip.AddrPort) error { return find(ctx, id, sources) })
-	if absent, ok := errors.AsType[*blobs.Absent](err); ok {
-		if !absent.Sure {
-			return // a member that could not be asked may have it; look again next time
-		}
-		m.o.Lost(m.store.Path(id))
-	}
-	confirmed[id] = nil
-}
-
-// answersFor reports whether this member is the first voter for a blob.
-func (c cluster) answersFor(id blobs.ID) bool {
-	first, _ := rank(id, slices.DeleteFunc(slices.Clone(c.up), func(p Peer) bool { return !p.voter }), 1, false)
-	return len(first) > 0 && first[0].self
-}
-
-// bySize returns the IDs of some blobs, the smallest first.
-func bySize(sizes map[blobs.ID]int64) []blobs.ID {
-	return slices.SortedFunc(maps.Keys(sizes), func(a, b blobs.ID) int {
-		return cmp.Or(cmp.Compare(sizes[a], sizes[b]), slices.Compare(a[:], b[:]))
-	})
-}
-
-// HandOver implements control.Replicas.
-func (m *Manager) HandOver(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, handOverLimit)
 	defer cancel()
-	c, err := m.cluster(ctx, false)
-	if err != nil || m.store.Empty() || m.o.Worker {
-		return
+	released, stay, err := m.copier.Release(ctx, true)
+	if err != nil {
+		released.Why = err.Error()
 	}
-	others := withoutSelf(c.up)
-	c = cluster{up: others, members: c.members - 1, voters: c.voters - countVoters(c.up) + countVoters(others)}
-	if err := m.repair(ctx, c, map[blobs.ID][]Peer{}); err != nil {
-		m.o.Warn("this node could not copy all files of tasks to other members before it leaves: " + err.Error())
+	if released.Why != "" {
+		m.o.Warn("this node could not copy all files of tasks to other members before it leaves: " + released.Why)
 	}
+	return stay
 }

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"hb/core/control"
 	"hb/core/files/blobs"
@@ -133,19 +132,23 @@ func TestANewOrEmptiedVoterGetsTheSmallFiles(t *testing.T) {
 
 func TestASilentMemberCostsARepairOneTimeout(t *testing.T) {
 	withSites(t, 4, 3, func(t *testing.T, s *sites) {
-		m := s.all[3].node
+		m, sent := s.all[3].node, map[blobs.ID][]byte{}
 		for n := range 8 {
 			blob, err := m.Keep(bytes.NewReader([]byte{byte(n)}), 1)
 			if err != nil {
 				t.Fatal(err)
 			}
 			s.want(blobs.ID(blob.Id), true)
+			sent[blobs.ID(blob.Id)] = []byte{byte(n)}
 		}
 		c, _ := m.cluster(t.Context(), false)
 		s.all[0].stop()
-		began := time.Now()
-		if err := m.repair(t.Context(), c, map[blobs.ID][]Peer{}); err != nil || time.Since(began) > 2*upEvery {
-			t.Errorf("repair = %v after %v", err, time.Since(began))
+		m.copier.setCluster(c) // it takes the silent member to be up
+		pass(2 * upEvery)
+		for id, contents := range sent {
+			if got := len(holders(s.all[1:3], id, contents)); got != 2 {
+				t.Errorf("%d of the two other voters have the blob %v", got, contents)
+			}
 		}
 	})
 }
@@ -156,7 +159,7 @@ func TestMembersThatLeaveInARowHandTheirFilesOver(t *testing.T) {
 		id, _ := s.submit(contents)
 		for range 6 {
 			leaving := holders(s.all, id, contents)[0]
-			leaving.node.HandOver(t.Context())
+			leaving.node.PassOn(t.Context())
 			leaving.stop()
 			if len(holders(s.all, id, contents)) == 0 {
 				t.Fatal("the last copy has left")

@@ -14,6 +14,7 @@ import (
 
 	"hb/core"
 	"hb/core/files/blobs"
+	"hb/core/files/copies"
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
@@ -169,7 +170,7 @@ func TestAFileIsOnAllMachinesSoonAfterItsSenderHasSentItOnce(t *testing.T) {
 		}
 		s.want(id, true)
 		began := time.Now()
-		if shared, err := sender.share(t.Context(), id, &wire.Spec{All: true}); err != nil || shared.Copies != minCopies {
+		if shared, err := sender.share(t.Context(), id, &wire.Spec{All: true}); err != nil || shared.Copies != copies.MinCopies {
 			t.Fatalf("%d members have it, %v", shared.Copies, err)
 		}
 		var group sync.WaitGroup

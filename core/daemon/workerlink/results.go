@@ -1,17 +1,22 @@
 package workerlink
 
 import (
+	"context"
 	"net/http"
 	"net/url"
 	"strconv"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/daemon/service"
+	"hb/core/node/tasks"
 	"hb/core/node/workers"
+	"hb/core/wire"
 	"hb/netutil/stream"
 )
 
 // checkUpload returns a handler that passes the results of an attempt on to members if the worker
-// that sends them may still report that attempt.
+// that sends them has run that attempt, and the cluster needs them.
 func (h *Hub) checkUpload(members http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		peer, key := stream.Caller(r.Context())
@@ -22,11 +27,14 @@ func (h *Hub) checkUpload(members http.Handler) http.HandlerFunc {
 			return
 		}
 		who := identity{core.NodeID(peer), key}
-		refusal := h.env.Check(r.Context(), workers.CheckResults{Worker: who.id, Key: who.key, Task: task, Fence: core.Fence(fence)})
+		again, refusal := h.checkResults(r.Context(), workers.CheckResults{Worker: who.id, Key: who.key, Task: task, Fence: core.Fence(fence)})
 		if refusal != nil {
 			status := http.StatusServiceUnavailable // this member may lag, and have no leader to ask
 			if refusal.Code == core.CodeDenied {
 				status = http.StatusForbidden
+			}
+			if refusal == errUnneeded {
+				w.Header().Set(service.UnneededHeader, "1")
 			}
 			h.env.Sleep(refusalDelay)
 			http.Error(w, refusal.Message, status)
@@ -38,7 +46,42 @@ func (h *Hub) checkUpload(members http.Handler) http.HandlerFunc {
 			return
 		}
 		// The member decides whose share the results use, and when they expire.
-		r.URL.RawQuery = url.Values{"pool": {pool}}.Encode()
+		query := url.Values{"pool": {pool}}
+		if again {
+			query.Set("again", "")
+		}
+		r.URL.RawQuery = query.Encode()
 		members.ServeHTTP(w, r)
 	}
+}
+
+// errUnneeded is also the answer for the attempts of others, of which a worker must learn nothing.
+var errUnneeded = core.Faultf(core.CodeDenied, "the cluster expects no results of that attempt from this worker")
+
+// checkResults returns why a worker may not hand over the results of an attempt, or nil. Again
+// reports that the log says that it has done so before.
+func (h *Hub) checkResults(ctx context.Context, q workers.CheckResults) (again bool, refusal *core.Fault) {
+	refusal = h.env.Check(ctx, q)
+	if refusal == nil || refusal.Code != core.CodeDenied {
+		return false, refusal
+	}
+	q.Late = true
+	if refusal := h.env.Check(ctx, q); refusal != nil {
+		return false, refusal
+	}
+	switch answer := (<-h.env.Ask(ctx, tasks.Get{Task: q.Task})).Body.(type) {
+	case *wire.Task:
+		for _, a := range answer.Attempts {
+			own := core.Fence(a.Fence) == q.Fence && core.NodeID(a.Node) == q.Worker
+			if own && ledger.AwaitsResults(answer, a) {
+				return a.Result.GetCopies() > 0, nil
+			}
+		}
+		return false, errUnneeded
+	case *core.Fault:
+		if answer.Code == core.CodeUnheard && answer.Hint == "" { // with a hint, only this member lacks the record
+			return false, errUnneeded
+		}
+	}
+	return false, core.Faultf(core.CodeBusy, "this member cannot read the record of the task")
 }

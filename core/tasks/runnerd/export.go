@@ -1,10 +1,10 @@
 package runnerd
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -61,35 +61,47 @@ func HasLeft(dataDir string, f core.Fence) bool {
 	return false
 }
 
-// uncopiedMark is behind the name of a spool in that of a file, which says that the members lack the
-// results of the attempt. It holds the ID of the worker, and is deleted with the results.
-const uncopiedMark = ".uncopied"
+// originalMark is behind the name of a spool in that of a file, which says that this machine must see
+// to the copies of the attempt's results. Its first line is the ID of the worker, and the rest says
+// what to pack. It is deleted with the results.
+const originalMark = ".uncopied"
 
-// MarkUncopied records that a worker has not handed over the results of an attempt.
-func MarkUncopied(dataDir string, worker core.NodeID, f core.Fence) error {
-	file, err := createFile(spoolPath(spoolsDir(dataDir), f) + uncopiedMark)
+func markPath(dataDir string, f core.Fence) string {
+	return spoolPath(spoolsDir(dataDir), f) + originalMark
+}
+
+// MarkOriginal records that a machine must see to the copies of an attempt's results. The plan may be empty.
+func MarkOriginal(dataDir string, owner core.NodeID, f core.Fence, plan []byte) error {
+	file, err := createFile(markPath(dataDir, f))
 	if err != nil {
 		return err
 	}
-	_, err = file.WriteString(worker.String())
+	text := owner.String()
+	if len(plan) > 0 {
+		text += "\n" + string(plan)
+	}
+	_, err = file.WriteString(text)
 	return errors.Join(err, file.Close())
 }
 
-// Uncopied returns the attempts that MarkUncopied has recorded for a worker, and those of the
-// identities that its machine had before.
-func Uncopied(dataDir string, worker core.NodeID) (own, former []core.Fence, err error) {
+// UnmarkOriginal deletes the mark of an attempt, if it has one.
+func UnmarkOriginal(dataDir string, f core.Fence) error { return os.RemoveAll(markPath(dataDir, f)) }
+
+// ReadMark returns the owner and the plan in the mark of an attempt. Both are empty if it cannot be read.
+func ReadMark(dataDir string, f core.Fence) (owner string, plan []byte) {
+	data, _ := os.ReadFile(markPath(dataDir, f))
+	id, plan, _ := bytes.Cut(data, []byte("\n"))
+	return string(id), plan
+}
+
+// MarkedOriginals returns the attempts that have a mark.
+func MarkedOriginals(dataDir string) (fences []core.Fence, err error) {
 	err = EachEntry(spoolsDir(dataDir), func(info fs.FileInfo) {
-		name, marked := strings.CutSuffix(info.Name(), uncopiedMark)
+		name, marked := strings.CutSuffix(info.Name(), originalMark)
 		number, err := strconv.ParseUint(name, 10, 64)
-		if !marked || err != nil {
-			return
-		}
-		id, _ := os.ReadFile(filepath.Join(spoolsDir(dataDir), info.Name())) // in doubt it is the worker's own
-		if len(id) > 0 && string(id) != worker.String() {
-			former = append(former, core.Fence(number))
-		} else {
-			own = append(own, core.Fence(number))
+		if marked && err == nil {
+			fences = append(fences, core.Fence(number))
 		}
 	})
-	return own, former, err
+	return fences, err
 }

@@ -33,9 +33,9 @@ var fileBugs = []bug{
 		"	return true\n",
 	}}}, "core/files/blobs.TestADeltaUsesOnlyWhatItsUserHasSent"},
 	{mutant{"small files miss the voters", []change{{
-		"core/daemon/taskfiles/replicate.go",
-		"	if size <= blobs.MaxSmall {\n",
-		"	if size < 0 {\n",
+		"core/files/copies/roster.go",
+		"it.Size <= MaxSmall",
+		"it.Size < 0",
 	}}}, "core/daemon/taskfiles.TestSmallFilesAreOnAMajorityBeforeTheAcknowledgement"},
 	{mutant{"two writers count on the same disk space", []change{{
 		"core/files/space/space.go",

@@ -33,6 +33,8 @@ var guarantees = map[string][]string{
 	"A task or schedule keeps":        {"small files miss the voters"},
 	"A task's record":                 {"a result expires early", "a result of a small job", "a key is forgotten"},
 	"Results that were handed over":   {"results: an attempt ends", "results: a restart skips", "results: one member keeps", "results: a damaged copy"},
+	"Such a result stays readable":    {"copies: a departure", "copies: a failed round", "copies: a silent member", "copies: a stopped worker", "copies: accepted"},
+	"No such result is lost":          {"copies: no audit", "copies: a drain"},
 	"A machine that returns":          {"return: the machine's attempts", "return: a late result never", "return: the machine gets its"},
 	"An attempt that the cluster":     {"return: an attempt under a key", "return: an eviction", "return: a late result overrules", "return: an attempt comes back after"},
 	"A worker can upload only":        {"results: a worker uploads", "results: one pool takes"},

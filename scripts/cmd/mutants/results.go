@@ -13,9 +13,9 @@ var resultBugs = []bug{
 		"",
 	}}}, "TestAHandOverOutlastsTheWorkersRestart"},
 	{mutant{"results: one member keeps the only copy", []change{{
-		"core/daemon/handover/receive.go",
-		"others, roster.Copies-have, progress)",
-		"others, 0, progress)",
+		"core/files/copies/roster.go",
+		"return quota{copies: Wanted(members, voters)}",
+		"return quota{copies: 1}",
 	}}}, "core/daemon/handover.TestEveryMemberGivesTheFilesThatFetchNamed"},
 	{mutant{"results: a damaged copy is read", []change{{
 		"core/daemon/handover/archive/file.go",
@@ -28,9 +28,9 @@ var resultBugs = []bug{
 		" && a.Result == nil",
 	}}}, "core/node/workers.TestAWorkerHandsOverOnlyTheResultsOfItsOpenAttempts"},
 	{mutant{"results: one pool takes the whole disk", []change{{
-		"core/daemon/handover/put.go",
-		"min(free+own, (free+own+others)/parts)",
-		"free+own+0*others*parts",
+		"core/files/copies/budget.go",
+		"return room / 2",
+		"return room",
 	}}}, "core/daemon/handover.TestOnePoolLeavesRoomForTheOthers"},
 	{mutant{"return: the machine's attempts are killed", []change{{
 		"core/tasks/dispatch/grants.go",

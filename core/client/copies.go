@@ -1,0 +1,42 @@
+package client
+
+import (
+	"context"
+
+	"hb/core/api"
+)
+
+// DrainWith is like Drain, and returns the results that are still only on the machine.
+func (c *Client) DrainWith(ctx context.Context, body api.DrainBody) (*api.Departure, error) {
+	departure, err := persist(ctx, c, func() (*api.Departure, error) { return post[api.Departure](ctx, c, "/v1/drain", body) })
+	if body.Force && IsOlder(err) { // a node before hb 0.8 needs no force
+		body.Force = false
+		return c.DrainWith(ctx, body)
+	}
+	return departure, err
+}
+
+// LeaveWith is like Leave, and returns the results that have gone with the node.
+func (c *Client) LeaveWith(ctx context.Context, body api.LeaveBody) (*api.Departure, error) {
+	if body.Force {
+		if departure, err := post[api.Departure](ctx, c, "/v1/leave", body); !IsOlder(err) {
+			return departure, err
+		}
+	}
+	return post[api.Departure](ctx, c, "/v1/leave", nil)
+}
+
+// ForgetWith is like Forget, and returns the results that have gone with the machine.
+func (c *Client) ForgetWith(ctx context.Context, body api.ForgetBody) (*api.Departure, error) {
+	return post[api.Departure](ctx, c, "/v1/forget", body)
+}
+
+// TaskWithCopies is like Task, but has the node ask the other machines which of the task's results they
+// have now. A node before hb 0.8 answers as for Task.
+func (c *Client) TaskWithCopies(ctx context.Context, id string) (*api.Task, error) {
+	task, err := get[api.Task](ctx, c, taskPath(id, "?copies=true"))
+	if IsOlder(err) {
+		return c.Task(ctx, id)
+	}
+	return task, err
+}

@@ -1,0 +1,163 @@
+package handover
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"math"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"hb/core"
+	"hb/core/api"
+	"hb/core/consensus/ledger"
+	"hb/core/control"
+	"hb/core/daemon/taskfiles"
+	"hb/core/files/copies"
+	"hb/core/node/status"
+	"hb/core/wire"
+)
+
+// maxNamed is how many tasks an answer to a client names.
+const maxNamed = 1000
+
+func addTask(set *api.ResultSet, name string) {
+	set.Count++
+	if len(set.Tasks) < maxNamed {
+		set.Tasks = append(set.Tasks, name)
+	}
+}
+
+// A remainder lists the results that a machine could not pass on. Why is empty if there are none.
+type remainder struct {
+	Fences []uint64 `json:"fences"`
+	Why    string   `json:"why"`
+}
+
+// release passes on the results that are only on this machine. See taskfiles.Copier.Release.
+func (s *Service) release(ctx context.Context, leaving bool) (left remainder, stay func()) {
+	released, stay, err := s.copier.Release(ctx, leaving)
+	if err != nil {
+		return remainder{Why: "the hand-over has not finished"}, stay
+	}
+	for _, key := range released.Sole {
+		left.Fences = append(left.Fences, uint64(key.Fence()))
+	}
+	left.Why = released.Why
+	return left, stay
+}
+
+func (s *Service) serveRelease(w http.ResponseWriter, r *http.Request) {
+	// The answer may take hours, so its header goes first. A caller that has gone ends the context.
+	_, _ = io.Copy(io.Discard, r.Body)
+	response := http.NewResponseController(w)
+	_ = response.SetWriteDeadline(time.Time{})
+	_ = response.Flush()
+	left, done := s.release(r.Context(), false)
+	done()
+	_ = json.NewEncoder(w).Encode(left)
+}
+
+// Release implements control.Results, for results alone.
+func (s *Service) Release(ctx context.Context, q control.Release) (sole api.ResultSet, stay func(), err error) {
+	stay = func() {}
+	view, err := ask[status.MembersView](ctx, s, status.GetMembers{Of: []core.NodeID{q.Machine}})
+	if err != nil || len(view.Members) == 0 {
+		return sole, stay, err
+	}
+	machine := view.Members[0]
+	work, cancel := context.WithTimeout(ctx, cmp.Or(q.Limit, math.MaxInt64))
+	defer cancel()
+	left := remainder{Why: machine.Name + " is down"}
+	if machine.Self {
+		left, stay = s.release(work, q.Leaving)
+	} else if machine.Status == core.Alive || machine.Status == core.Suspect {
+		left = s.releaseOther(work, taskfiles.PeerOf(machine))
+	}
+	switch {
+	case left.Why == "":
+	case s.worker:
+		sole, err = s.nameOriginals()
+	case len(left.Fences) > 0:
+		sole, err = s.nameFences(ctx, machine, left.Fences)
+	default:
+		sole, err = s.findSole(ctx, machine)
+	}
+	if sole.Count > 0 {
+		sole.Why = left.Why
+	}
+	return sole, stay, cmp.Or(ctx.Err(), err)
+}
+
+func (s *Service) releaseOther(ctx context.Context, machine taskfiles.Peer) (left remainder) {
+	ctx, stop := s.files.WhileUp(ctx, machine)
+	defer stop()
+	if err := s.post(ctx, machine, "/release", nil, &left); err != nil {
+		return remainder{Why: err.Error()}
+	}
+	left.Why = shortText(strings.Map(printable, left.Why)) // a worker may say anything
+	return left
+}
+
+func printable(r rune) rune {
+	if unicode.IsPrint(r) {
+		return r
+	}
+	return '?'
+}
+
+// nameOriginals returns the tasks whose results are only on this worker, which has no records.
+func (s *Service) nameOriginals() (sole api.ResultSet, err error) {
+	fences, _, err := s.originals.list()
+	slices.Sort(fences)
+	for _, f := range fences {
+		name := "attempt " + f.String()
+		if p := s.originals.plan(f); p != nil && len(p.Task) == len(core.TaskID{}) {
+			name = core.TaskID(p.Task).String()
+		}
+		addTask(&sole, name)
+	}
+	return sole, err
+}
+
+// nameFences returns the tasks that need the results of some attempts on a machine.
+func (s *Service) nameFences(ctx context.Context, machine status.MemberView, fences []uint64) (sole api.ResultSet, err error) {
+	slices.Sort(fences)
+	err = s.eachRecord(ctx, func(page []*wire.Task) error {
+		for _, t := range page {
+			if _, listed := slices.BinarySearch(fences, lastAttempt(t).Fence); listed && mayHold(machine, t) {
+				addTask(&sole, ledger.Name(t))
+			}
+		}
+		return nil
+	})
+	return sole, err
+}
+
+// mayHold reports whether a machine may have the results of a task. A worker has only its own.
+func mayHold(machine status.MemberView, t *wire.Task) bool {
+	return machine.Pool == "" || core.NodeID(lastAttempt(t).Node) == machine.ID
+}
+
+// findSole returns the tasks whose results may be only on a machine that cannot say so itself.
+func (s *Service) findSole(ctx context.Context, machine status.MemberView) (sole api.ResultSet, err error) {
+	_, err = s.newSurvey(answerLimit).each(ctx, func(t *wire.Task) bool { return mayHold(machine, t) }, func(t *wire.Task, c copies.Census) {
+		var only bool
+		switch fate := c.Fate(); {
+		case len(c.Holders) > 0:
+			only = slices.Equal(c.Holders, []core.NodeID{machine.ID})
+		case fate == copies.Uncopied:
+			only = c.Origin == machine.ID
+		case fate == copies.Away:
+			only = machine.Pool == "" && c.HandedOver
+		}
+		if only {
+			addTask(&sole, ledger.Name(t))
+		}
+	})
+	return sole, err
+}
