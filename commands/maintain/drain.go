@@ -10,6 +10,7 @@ import (
 	"hb/commands/call"
 	"hb/commands/locks"
 	"hb/core"
+	"hb/core/api"
 	"hb/core/client"
 	"hb/core/text/shellwords"
 )
@@ -43,11 +44,19 @@ hb drain only stops waiting for them.
 If somebody is fetching files from the member, hb drain waits for that, too, for
 up to ten minutes. ^C ends the waiting, but the member stays drained.
 
+Last, hb drain hands over the results of which the machine has the only copy.
+These are results of workers, and of tasks with --replicate. If no other member
+takes them, hb drain names the tasks and exits with status 1, and the machine
+stays drained. With --force, hb drain tries for ten seconds, and then only
+warns. It also only warns if the cluster has no other member. With --no-wait, it
+does not look at results.
+
 Examples:
 
     hb drain web2 --kill-after 10m`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "no-wait", Usage: "return once the member gets no new tasks"},
+			&cli.BoolFlag{Name: "force", Usage: "succeed even if the machine keeps the only copy of some results"},
 			&cli.DurationFlag{Name: "kill-after", Usage: "end the tasks that still run there after `DURATION`"},
 		},
 		Action: call.PlainAction(1, runDrain),
@@ -62,9 +71,11 @@ func runDrain(c *call.Call) error {
 	if err != nil {
 		return err
 	}
-	kill := time.Duration(-1)
+	body := api.DrainBody{Node: call.First(c.Words), Wait: !c.Bool("no-wait"), Force: c.Bool("force")}
 	if c.IsSet("kill-after") {
-		if kill = c.Duration("kill-after"); kill < 0 {
+		kill := c.Duration("kill-after")
+		body.KillAfter = new(kill.Seconds())
+		if kill < 0 {
 			return call.Usagef("--kill-after %v: must be positive, like 30s", core.FormatDuration(kill))
 		}
 		if c.Bool("no-wait") {
@@ -79,17 +90,18 @@ func runDrain(c *call.Call) error {
 	}
 	long := time.AfterFunc(delay, func() {
 		if !c.Bool("no-wait") {
-			c.Console().Tipf("hb: waiting for the tasks that run there; hb tasks --status running lists them")
+			c.Console().Tipf("hb: waiting for the tasks that run there, and for their results; hb tasks --status running lists them")
 		}
 	})
 	defer long.Stop()
-	err = cl.Drain(ctx, call.First(c.Words), !c.Bool("no-wait"), kill)
+	departure, err := cl.DrainWith(ctx, body)
 	if errors.Is(err, client.ErrTimeout) && !c.Bool("no-wait") {
 		return core.Faultf(core.CodeTimeout, "gave up waiting; the tasks there continue, and the member gets no new ones if the order is in the log already").
 			WithHint("%s waits again; %s gives the member new tasks again",
 				strings.TrimSpace("hb drain "+shellwords.Join(c.Words...)), strings.TrimSpace("hb resume "+shellwords.Join(c.Words...)))
 	}
 	if err == nil {
+		warnOfResults(c, departure, "no other member has the results of %s")
 		locks.NoteLocksOn(c, cl, call.First(c.Words))
 	}
 	return err

@@ -49,6 +49,10 @@ Tasks that were running on the member run again elsewhere, unless they have
 --once. If a waiting task names this member with --on, the task fails. In a task
 with --all, this member's part of the task fails.
 
+The other members replace the copies of results that the member kept. If it had
+the last copy of a result of a worker, or of a task with --replicate, hb forget
+names the task. hb status reports the loss until the task expires or is deleted.
+
 If a new machine will take over the name, do not use hb forget. Instead, run hb
 join --replace on the new machine. Tasks that are waiting for the old member
 (--on NAME) then run on the new machine. That does not work for a task on
@@ -101,7 +105,8 @@ func runForget(c *call.Call) error {
 	defer cancel()
 	hint, before := keyHint(ctx, cl, c.Words[0]), tokensOf(ctx, cl)
 	pool := poolOf(ctx, cl, c.Words[0])
-	err = cl.Forget(ctx, c.Words[0], c.Bool("force"))
+	departure, err := cl.ForgetWith(ctx, api.ForgetBody{Node: c.Words[0], Force: c.Bool("force")})
+	warnOfResults(c, departure, "the results of %s are lost")
 	if err == nil && !c.Quiet {
 		if hint != "" {
 			fmt.Fprintln(c.Stderr, hint)

@@ -12,6 +12,7 @@ import (
 	"hb/commands/call"
 	"hb/commands/doctor"
 	"hb/core"
+	"hb/core/api"
 	"hb/core/client"
 	"hb/core/text/shellwords"
 )
@@ -32,9 +33,12 @@ leaves, the output and files of its tasks go with it. They survive only if other
 members have copies. hb makes such copies for tasks with --replicate, and for
 all tasks that run on workers.
 
-A member may itself store copies of other machines' results. Before it leaves,
-it passes these copies on to other members. If a command such as hb run is still
-reading results from the node, the node waits for that command.
+Before the node leaves, it hands over such results, and the copies that it keeps
+for other machines. If it has the only copy of a result and no member takes it,
+hb leave names the tasks and exits with status 1, and the node stays. With
+--force, the node tries for ten seconds and then leaves, and hb names what is
+lost. If a command such as hb run is still reading results from the node, the
+node waits for that command.
 
 If a task runs hb leave, the command returns once the other tasks have ended and
 the node has handed over its roles. The node leaves when that task has ended,
@@ -52,7 +56,10 @@ hb leave asks for confirmation on a terminal; elsewhere it needs --yes.
 Examples:
 
     hb leave --yes`,
-		Flags:  []cli.Flag{&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask for confirmation"}},
+		Flags: []cli.Flag{
+			&cli.BoolFlag{Name: "force", Usage: "leave even with the only copy of some results"},
+			&cli.BoolFlag{Name: "yes", Aliases: []string{"y"}, Usage: "do not ask for confirmation"},
+		},
 		Action: call.PlainAction(-1, runLeave),
 	}
 }
@@ -82,7 +89,9 @@ func runLeave(c *call.Call) error {
 	// It waits for the node's tasks, however long they take.
 	ctx, cancel := c.WaitContext()
 	defer cancel()
-	switch err := cl.Leave(ctx); {
+	departure, err := cl.LeaveWith(ctx, api.LeaveBody{Force: c.Bool("force")})
+	warnOfResults(c, departure, "the results of %s are lost to the cluster")
+	switch {
 	case errors.Is(err, client.ErrTimeout):
 		return core.Faultf(core.CodeTimeout, "gave up waiting: this node stays a member, unless the cluster already knows that it leaves").WithHint("hb members shows whether it does")
 	case err != nil || !ours:

@@ -110,6 +110,7 @@ func submitWith(c *call.Call, o *taskopt.Options) (err error) {
 	}
 	if o.Drain { // a rolling run has no answer with warnings
 		warnOfShortened(c, cl, job.Spec)
+		warnOfSoleResults(c, cl, o)
 	}
 	if o.Explain {
 		if err := explain(c, cl, job.Spec, o.Follow.Turns); err != nil {

@@ -28,7 +28,7 @@ func runTaskShow(c *call.Call) error {
 		return err
 	}
 	return showTask(c, id, func(ctx context.Context, cl *client.Client, id string) (*api.Task, error) {
-		return cl.Task(ctx, id)
+		return cl.TaskWithCopies(ctx, id)
 	})
 }
 
@@ -110,11 +110,15 @@ func printTask(c *call.Call, t *api.Task, problems []string) error {
 	return errors.Join(errs...)
 }
 
-// resultsText says where the output and files of a task were copied to, or returns "".
+// resultsText says where the output and files of a task are, or returns "".
 func resultsText(t *api.Task) string {
 	switch r := t.Result; {
 	case len(t.Attempts) == 0:
 		return ""
+	case r.CopyState == api.ResultsLost:
+		return "lost: no machine of the cluster has them"
+	case r.CopyState == api.ResultsAway:
+		return "on no member that answers"
 	case r.NotCopied != "":
 		return "only on " + t.Attempts[len(t.Attempts)-1].Node + ": " + r.NotCopied
 	case r.Copies == 1:
@@ -137,9 +141,12 @@ func elementResultsText(t *api.Task) string {
 		text += fmt.Sprintf("; %d only on %s", r.Uncopied, hostlist.Some(r.OnlyOn))
 	}
 	if r.Lost > 0 {
-		text += fmt.Sprintf("; %d only on machines that have left", r.Lost)
+		text += fmt.Sprintf("; %d lost", r.Lost)
 	}
-	if others := total - r.HandedOver - r.Uncopied - r.Lost; others > 0 {
+	if r.Away > 0 {
+		text += fmt.Sprintf("; %d on no member that answers", r.Away)
+	}
+	if others := total - r.HandedOver - r.Uncopied - r.Lost - r.Away; others > 0 {
 		text += fmt.Sprintf("; %d without a result to hand over so far", others)
 	}
 	return text

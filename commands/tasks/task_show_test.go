@@ -62,7 +62,7 @@ func TestTheResultsOfAListAddUpToItsLength(t *testing.T) {
 	for want, r := range map[string]*api.ElementResults{
 		"":                     nil,
 		"10 of 10 handed over": {HandedOver: 10},
-		"4 of 10 handed over; 2 only on w1; 1 only on machines that have left; 3 without a result to hand over so far": {
+		"4 of 10 handed over; 2 only on w1; 1 lost; 3 without a result to hand over so far": {
 			HandedOver: 4, Uncopied: 2, OnlyOn: []string{"w1"}, Lost: 1,
 		},
 	} {

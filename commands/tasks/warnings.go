@@ -16,6 +16,7 @@ import (
 	"hb/commands/tasks/taskopt"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 )
 
@@ -83,6 +84,29 @@ func warnOfShortened(c *call.Call, cl *client.Client, spec api.Spec) {
 	}
 	defer cancel()
 	follow.NoteWarnings(c.Console(), follow.Shortened(ctx, cl, spec))
+}
+
+// warnOfSoleResults warns before a rolling run if a machine has results that lack copies. The run
+// does not wait for those, because its machines come back.
+func warnOfSoleResults(c *call.Call, cl *client.Client, o *taskopt.Options) {
+	if !o.Drain && !o.Reboot || c.Quiet {
+		return
+	}
+	list, err := call.Ask(c, cl.Members)
+	if err != nil {
+		return // the request that follows reports it
+	}
+	var names []string
+	for _, m := range list.All() {
+		lacks := m.Uncopied != nil || m.FewCopies != nil
+		if lacks && m.Status == "alive" && (m.Pool == o.Pool || o.On != "") {
+			names = append(names, m.Name)
+		}
+	}
+	if len(names) > 0 {
+		c.Warn("some results on "+hostlist.Some(names)+" lack copies, and a rolling run does not wait for them",
+			"they may be lost if their machine does not come back; hb status says why")
+	}
 }
 
 // warnOfDroppedOrder warns that a retry will not wait for the dependencies that the original
