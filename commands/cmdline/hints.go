@@ -130,9 +130,6 @@ func (a *arranger) unknownFlag(shown string) *core.Fault {
 	if a.name() == "schedule add" && shown == "--cron" {
 		return fault.WithHint("the cron line is an argument: hb schedule add SCHEDULE '30 2 * * *' -- CMD...")
 	}
-	if a.name() == "schedule add" && shown == "--fetch" {
-		return fault.WithHint("nobody waits for its tasks: with --send FILE they run in a directory of their own, and hb fetch SCHEDULE PATH copies from that of the last")
-	}
 	if a.inCommand() {
 		return fault.WithHint("put a command and its own flags after --: %s", a.withDashes)
 	}

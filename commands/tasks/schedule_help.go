@@ -111,10 +111,13 @@ submit = ["*", "hb"] under [socket] in hb.toml.
 
 FILES
 
-With --send, each run gets a new working directory. To download the files that
-the last run has left there, use hb fetch:
+With --send or --fetch, each run gets a new working directory. To download the
+files that the last run has left there, use hb fetch. On a worker, or with
+--replicate, the files that --fetch names are copied to the members, so they
+outlive the machine that made them. Other files stay on that machine.
 
-    hb schedule add sales @daily --send sales.sh -- sh sales.sh
+    hb schedule add sales @daily --send sales.sh --fetch sales.csv \
+        -- sh sales.sh
     hb fetch sales sales.csv
 
 VARIABLES

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"hb/commands/call"
 	"hb/commands/console"
@@ -43,6 +44,12 @@ func (o *scheduleOptions) define(c *console.Console) (*schedule.Definition, erro
 	}
 	if o.Each != "" && len(job.Lines) == 0 {
 		return nil, core.Faultf(core.CodeBadInput, "--each %s: there are no lines, so the schedule would never run anything", o.Each)
+	}
+	if len(o.Fetch) > 0 {
+		if !utf8.ValidString(strings.Join(o.Fetch, " ")) {
+			return nil, call.Usagef("--fetch: the paths of a schedule must be in UTF-8")
+		}
+		job.Spec.Fetch = &api.FetchPlan{Paths: o.Fetch}
 	}
 	o.want.Within, o.want.OverdueAfter, o.want.Spec = o.within.Seconds(), o.overdueAfter.Seconds(), job.Spec
 	o.want.Jitter = o.jitter.Seconds()

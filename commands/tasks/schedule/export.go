@@ -119,7 +119,7 @@ func (s *settingList) command(sc *api.Schedule) {
 		}
 	}
 	s.text("name", name)
-	if t.Files != nil {
+	if sendsFiles(t) {
 		s.lines = append(s.lines, "# it brings along "+render.BlobSize(t.Files)+", which only the cluster has: name the files here")
 		s.add("send", `["FILE"]`)
 	}
@@ -131,6 +131,9 @@ func (s *settingList) command(sc *api.Schedule) {
 		s.text("stdin", string(t.Stdin))
 	}
 }
+
+// sendsFiles reports whether a task has more than the empty directory that --fetch gives it.
+func sendsFiles(t *api.Spec) bool { return t.Files != nil && (t.Files.ID != "" || t.Fetch == nil) }
 
 // task adds the options of the task.
 func (s *settingList) task(t api.Spec) {
@@ -248,7 +251,7 @@ func unexportable(sc *api.Schedule) string {
 	t := &sc.Spec
 	isHidden := func(word string) bool { return strings.HasSuffix(word, "[hidden]") }
 	add(t.Escaped, "its command, which is not UTF-8")
-	add(t.Files != nil, "its files")
+	add(sendsFiles(t), "its files")
 	add(t.Input != nil || !utf8.Valid(t.Stdin), "its standard input")
 	add(t.Items != nil, "its lines")
 	add((sc.Foreign || t.User != "") && slices.ContainsFunc(slices.Concat(t.Env, t.Argv), isHidden), "what only its owner may see")

@@ -130,6 +130,8 @@ func storedPriority(s *api.Spec) any { return strings.TrimPrefix(s.Priority, "no
 
 func storedAllEnv(s *api.Spec) any { return s.Environment != nil }
 
+func storedFetch(s *api.Spec) any { return cmp.Or(s.Fetch, &api.FetchPlan{}).Paths }
+
 func storedLines(s *api.Spec) any {
 	if s.Items == nil {
 		return 0
