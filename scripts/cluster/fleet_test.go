@@ -38,6 +38,9 @@ func newCloud(t *testing.T) *cloud {
 	if err := os.Symlink(binary(t), f.dir+"/bin/hb"); err != nil {
 		t.Fatal(err)
 	}
+	for _, member := range c.nodes {
+		giveResultsADisk(t, member)
+	}
 	f.write("token", c.workerToken())
 	f.write("bin/autoscale", recipe(t, "# autoscale"))
 	f.write("bin/count-machines", "#!/bin/sh\nls machines | wc -l\n")
@@ -69,6 +72,9 @@ func (c *cloud) boot(name string) {
 	if err := os.Mkdir(disk, 0o755); err != nil {
 		c.t.Fatal(err)
 	}
+	if c.started%2 == 1 { // its line is slower than its tasks
+		c.lan.ip("netns", "exec", n.Netns, "tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", "800kbit", "burst", "16k", "latency", "100ms")
+	}
 	n.Instead = c.argv("TMPDIR="+disk, "SEED="+c.gate.Addr, "NOTICE_URL=file://"+c.dir+"/notices/"+name, "FINISH=2s", "spot-worker")
 	c.start(n)
 	c.t.Cleanup(func() { c.cutPower(n) })
@@ -95,6 +101,24 @@ func (c *cloud) cutPower(n *node) {
 	c.running = slices.DeleteFunc(c.running, func(other *node) bool { return other == n })
 }
 
+// fillDisks fills the disks of all members until hand-overs have failed. It then makes room on all but
+// one, and waits until the workers have caught up.
+func (c *cloud) fillDisks(staysFull *node) {
+	t, members := c.t.(*testing.T), c.nodes[:3]
+	uncopied := func() bool {
+		c.tend()
+		return strings.Contains(c.hb(c.member, "members", "--workers", "--json").out, `"uncopied"`)
+	}
+	for _, member := range members {
+		setResultsDiskFull(t, member, true)
+	}
+	c.eventually("a hand-over fails", 2*time.Minute, uncopied)
+	for _, member := range members {
+		setResultsDiskFull(t, member, member == staysFull)
+	}
+	c.eventually("the workers hand those results over", 5*time.Minute, func() bool { return !uncopied() })
+}
+
 // Each line prints more than its record holds, so only a copy of its output can be complete.
 func TestASpotFleetLosesNoResult(t *testing.T) {
 	if *fleetLines == 0 {
@@ -111,6 +135,7 @@ func TestASpotFleetLosesNoResult(t *testing.T) {
 	c.netns = c.lan.host(len(c.nodes))
 	c.launch("autoscale", "HB_SOCKET="+c.member.Socket, "INTERVAL=1", "autoscale", "spot", "4", "5")
 
+	c.fillDisks(c.member)
 	for fault := 1; fault <= faults; fault++ {
 		c.eventually("the list advances", 5*time.Minute, func() bool {
 			c.tend()
@@ -123,6 +148,7 @@ func TestASpotFleetLosesNoResult(t *testing.T) {
 				t.Fatal("the leader has changed without a fault")
 			}
 			c.powerOff(c.lan, leader)
+			setResultsDiskFull(t, c.member, false)
 		case fault%2 == 0:
 			c.write("notices/"+oldest.Name, "terminate")
 		default:
@@ -142,5 +168,5 @@ func TestASpotFleetLosesNoResult(t *testing.T) {
 			cmp want $i.out
 			hb logs %[1]s.$i 2>/dev/null | tail -n 2000 | cmp want -
 		done`, id, lines))
-	t.Logf("%d lines on %d machines, after 6 power cuts, 5 notices and the loss of the leader: all files and all output are there", lines, c.started)
+	t.Logf("%d lines on %d machines, half of them on slow lines, after full disks, 6 power cuts, 5 notices and the loss of the leader: all files and all output are there", lines, c.started)
 }
