@@ -163,8 +163,8 @@ func leaderTable(l *api.Leader) *render.Table {
 	return &render.Table{
 		Header: []string{"NAME", "ID", "ADDRESS", "TERM", "CONFIRMED", "AGE"},
 		Rows:   [][]string{{render.Text(l.Name), render.Text(l.ID), render.Text(l.Address), render.Text(l.Term), confirmed, age}},
-		Drop:   []int{5, 2},
-		Paint:  5,
+		Drop:   []string{"AGE", "ADDRESS"},
+		Paint:  "CONFIRMED",
 	}
 }
 
@@ -173,7 +173,7 @@ func printLeaderChange(c *call.Call, l *api.Leader, first bool) error {
 	t := leaderTable(l)
 	t.Header = append([]string{"TIME"}, t.Header...)
 	t.Rows[0] = append([]string{time.Now().Format(time.TimeOnly)}, t.Rows[0]...)
-	t.Drop, t.Paint, t.Bare = []int{6, 3, 5, 2}, 6, !first
+	t.Drop, t.Bare = []string{"AGE", "ADDRESS", "CONFIRMED", "ID"}, !first
 	if l.ID == nil {
 		t.Rows[0][1] = "unknown"
 	}

@@ -278,13 +278,13 @@ func dropLeft(c *call.Call, list *api.Members, now time.Time) {
 func membersTable(c *call.Call, list *api.Members) *render.Table {
 	t := &render.Table{
 		Header: []string{"NAME", "ID", "ADDRESS", "STATUS", "ROLE", "STRESS", "RTT", "TASKS", "APPLIED", "VERSION", "TAGS"},
-		Shrink: []int{0, 9, 10},
-		Drop:   []int{9, 8, 1, 6, 5, 10, 7, 2, 4},
-		Paint:  4,
+		Shrink: []string{"NAME", "VERSION", "TAGS"},
+		Drop:   []string{"VERSION", "APPLIED", "ID", "RTT", "STRESS", "TAGS", "TASKS", "ADDRESS", "ROLE"},
+		Paint:  "STATUS",
 	}
 	equipped := slices.ContainsFunc(list.Members, func(m api.Member) bool { return render.Resources(m.Has) != "" })
 	if equipped { // otherwise no resource is worth a column
-		t.Header, t.Shrink, t.Drop = append(t.Header, "HAS"), append(t.Shrink, 11), append(t.Drop, 11)
+		t.Header, t.Shrink, t.Drop = append(t.Header, "HAS"), append(t.Shrink, "HAS"), append(t.Drop, "HAS")
 	}
 	for _, m := range list.Members {
 		row := []string{
@@ -311,12 +311,7 @@ func membersTable(c *call.Call, list *api.Members) *render.Table {
 // addContacts inserts the column CONTACT before TAGS.
 func addContacts(t *render.Table, members []api.Member, now time.Time) {
 	at := slices.Index(t.Header, "TAGS")
-	for _, columns := range [][]int{t.Shrink, t.Drop} {
-		for i, column := range columns {
-			columns[i] += count(column >= at)
-		}
-	}
-	t.Header, t.Drop = slices.Insert(t.Header, at, "CONTACT"), slices.Insert(t.Drop, 3, at)
+	t.Header, t.Drop = slices.Insert(t.Header, at, "CONTACT"), slices.Insert(t.Drop, slices.Index(t.Drop, "RTT"), "CONTACT")
 	for i, m := range members {
 		t.Rows[i] = slices.Insert(t.Rows[i], at, contactAge(m.LastContact, now))
 	}

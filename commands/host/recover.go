@@ -266,7 +266,7 @@ func printPlan(c *call.Call, p *recovery.Plan, all []*recovery.Survivor) error {
 }
 
 func printSurvivors(c *call.Call, all []*recovery.Survivor, furthest *recovery.Survivor) error {
-	t := &render.Table{Header: []string{"NODE", "VOTER", "EPOCH", "TERM", "ENTRY", "AGREED", "WRITTEN", "FURTHEST", "DATA"}, Shrink: []int{8}}
+	t := &render.Table{Header: []string{"NODE", "VOTER", "EPOCH", "TERM", "ENTRY", "AGREED", "WRITTEN", "FURTHEST", "DATA"}, Shrink: []string{"DATA"}}
 	for _, s := range all {
 		doc := survivorOf(s, furthest)
 		written, voter, far := "", "no", ""

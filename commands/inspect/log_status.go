@@ -24,9 +24,9 @@ func runLogStatus(c *call.Call) error {
 	}
 	t := &render.Table{
 		Header: []string{"NAME", "ROLE", "STATUS", "TERM", "COMMITTED", "APPLIED", "LAG", "LOG", "SNAPSHOT"},
-		Shrink: []int{0},
-		Drop:   []int{3, 8, 7},
-		Paint:  3,
+		Shrink: []string{"NAME"},
+		Drop:   []string{"TERM", "SNAPSHOT", "LOG"},
+		Paint:  "STATUS",
 	}
 	shown, rest := list.Members, []api.Position(nil)
 	if c.Console().Crowded(len(shown)) {

@@ -43,7 +43,7 @@ func listLocks(c *call.Call) error {
 	if unconfirmed != nil {
 		holdNote(c, hold.Note{Warn: true, Text: "no quorum confirms this list, so it may be stale; without a quorum, holders stop within their lease"})
 	}
-	t := &render.Table{Header: []string{"NAME", "NODE", "FENCE", "SINCE", "WAITING", "ADDRESS", "USER", "WAITERS"}, Drop: []int{6, 2}}
+	t := &render.Table{Header: []string{"NAME", "NODE", "FENCE", "SINCE", "WAITING", "ADDRESS", "USER", "WAITERS"}, Drop: []string{"USER", "FENCE"}}
 	records := []any{}
 	for i := range list.Locks {
 		records = append(records, &list.Locks[i])

@@ -102,7 +102,7 @@ func withKeys(c *call.Call, ask func(context.Context, *client.Client) (*api.Keys
 }
 
 func printKeys(c *call.Call, k *api.Keys) error {
-	t := &render.Table{Header: []string{"GENERATION", "STATE", "SINCE", "INDEX", "MEMBERS", "WHY"}, Shrink: []int{5}, Drop: []int{3}}
+	t := &render.Table{Header: []string{"GENERATION", "STATE", "SINCE", "INDEX", "MEMBERS", "WHY"}, Shrink: []string{"WHY"}, Drop: []string{"INDEX"}}
 	var records []any
 	for _, key := range k.Keys {
 		since, members := "", ""

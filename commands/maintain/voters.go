@@ -280,9 +280,9 @@ const votersPollInterval = 100 * time.Millisecond
 func printVoters(c *call.Call, v *api.Voters) error {
 	t := &render.Table{
 		Header: []string{"NAME", "ROLE", "MATCH", "APPLIED", "AGREED", "SINCE", "ZONE", "SETTING", "WHY"},
-		Shrink: []int{0, 6, 8},
-		Drop:   []int{5, 6, 3},
-		Paint:  5,
+		Shrink: []string{"NAME", "ZONE", "WHY"},
+		Drop:   []string{"SINCE", "ZONE", "APPLIED"},
+		Paint:  "AGREED",
 	}
 	var records []any
 	others := 0

@@ -20,7 +20,7 @@ func crowd(members int) *Page {
 			{{"cluster lab at web1", "healthy"}, {"leader", "web2, term 7"}, {"alive", "4 of 5"}, {"", "12:00:00"}},
 			{{"tasks: queued", "3"}, {"a second", "4.5    " + Spark([]float64{0, 1, 2, 3, 4})}},
 		},
-		Table:    &Table{Header: []string{"NAME", "STATUS", "ROLE", "TAGS"}, Shrink: []int{0, 3}, Drop: []int{3, 2}, Paint: 2},
+		Table:    &Table{Header: []string{"NAME", "STATUS", "ROLE", "TAGS"}, Shrink: []string{"NAME", "TAGS"}, Drop: []string{"TAGS", "ROLE"}, Paint: "STATUS"},
 		Selected: -1,
 		Tail:     []string{"RECENT EVENTS"},
 		Foot:     "q leave  j k choose  ? help",

@@ -20,12 +20,11 @@ type Table struct {
 	// Header names the columns.
 	Header []string
 	Rows   [][]string
-	// Shrink lists the columns that may be cut to fit a terminal, Drop those
-	// that may be left out, first the first.
-	Shrink, Drop []int
-	// Paint is the column whose words are coloured by what they mean, plus
-	// one; zero is none.
-	Paint int
+	// Shrink names the columns that may be cut to fit a terminal, Drop those
+	// that may be left out, in that order.
+	Shrink, Drop []string
+	// Paint names the column whose words are coloured by what they mean, if any.
+	Paint string
 	// Least are the widths that the columns have also where nothing so wide stands in them;
 	// nil: none.
 	Least []int
@@ -51,7 +50,7 @@ func (t *Table) Write(w io.Writer, width int, color bool) error {
 		}
 		rows = append(rows, cells)
 	}
-	paintAt := t.Paint - 1
+	paintAt := t.painted()
 	var widths []int
 	if width > 0 {
 		rows, widths, paintAt = t.fit(rows, width)
@@ -74,6 +73,14 @@ func (t *Table) Write(w io.Writer, width int, color bool) error {
 	}
 	_, err = w.Write(text)
 	return err
+}
+
+// painted returns the index of the column to paint, or -1.
+func (t *Table) painted() int {
+	if t.Paint == "" {
+		return -1
+	}
+	return slices.Index(t.Header, t.Paint)
 }
 
 // Plain prints one record a line, tab-separated, no header; an empty cell is
@@ -107,7 +114,7 @@ func (t *Table) fit(rows [][]string, width int) (fitted [][]string, widths []int
 		if ok {
 			break
 		}
-		left = slices.DeleteFunc(left, func(i int) bool { return i == drop })
+		left = slices.DeleteFunc(left, func(i int) bool { return t.Header[i] == drop })
 		widths, ok = t.widths(rows, left, width)
 	}
 	for _, row := range rows {
@@ -121,7 +128,7 @@ func (t *Table) fit(rows [][]string, width int) (fitted [][]string, widths []int
 		}
 		fitted = append(fitted, cells)
 	}
-	return fitted, widths, slices.Index(left, t.Paint-1)
+	return fitted, widths, slices.Index(left, t.painted())
 }
 
 // widths says how wide each of the columns may be, and whether they fit then.
@@ -135,7 +142,7 @@ func (t *Table) widths(rows [][]string, columns []int, width int) (widths []int,
 	for total > width {
 		most := -1
 		for j, i := range columns {
-			if slices.Contains(t.Shrink, i) && widths[j] > minWidth && (most < 0 || widths[j] > widths[most]) {
+			if slices.Contains(t.Shrink, t.Header[i]) && widths[j] > minWidth && (most < 0 || widths[j] > widths[most]) {
 				most = j
 			}
 		}
@@ -198,7 +205,7 @@ func (t *Table) widest(rows [][]string, column int) (width int) {
 		}
 	}
 	slices.Sort(all)
-	mayCut := column < len(t.Header)-1 && slices.Contains(t.Shrink, column)
+	mayCut := column < len(t.Header)-1 && slices.Contains(t.Shrink, t.Header[column])
 	for _, w := range all {
 		if mayCut && w > max(longCell, 2*all[len(all)*3/4]) {
 			return max(width, longCell/2)

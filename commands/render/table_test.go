@@ -34,7 +34,7 @@ func TestATableHasTwoSpacesBetweenColumnsAndNoneAtTheEnd(t *testing.T) {
 }
 
 func TestATableTakesLittleMoreThanItsText(t *testing.T) {
-	table := Table{Header: []string{"NAME", "STATUS"}, Rows: [][]string{{"a", "alive"}, {"b", "dead"}}, Paint: 2}
+	table := Table{Header: []string{"NAME", "STATUS"}, Rows: [][]string{{"a", "alive"}, {"b", "dead"}}, Paint: "STATUS"}
 	alloctest.Within(t, 8<<10, func() { written(t, table, 80, true) })
 }
 
@@ -62,7 +62,7 @@ func TestATableFitsTheTerminal(t *testing.T) {
 		Rows: [][]string{
 			{"0123456789", strings.Repeat("x", 100), strings.Repeat("日本", 20)},
 		},
-		Shrink: []int{1, 2},
+		Shrink: []string{"COMMAND", "TAGS"},
 	}
 	for _, width := range []int{40, 60, 120} {
 		for line := range strings.Lines(written(t, table, width, false)) {
@@ -83,8 +83,8 @@ func TestATerminalTooNarrowGetsFewerColumns(t *testing.T) {
 	table := Table{
 		Header: []string{"NAME", "ID", "STATUS", "VERSION"},
 		Rows:   [][]string{{"a", "0123456789abcdef", "alive", "0.1.0"}},
-		Drop:   []int{3, 1},
-		Paint:  3,
+		Drop:   []string{"VERSION", "ID"},
+		Paint:  "STATUS",
 	}
 	for width, want := range map[int]string{
 		80: "NAME  ID                STATUS  VERSION\na     0123456789abcdef  alive   0.1.0\n",
@@ -102,7 +102,7 @@ func TestATerminalTooNarrowGetsFewerColumns(t *testing.T) {
 }
 
 func TestColoursDoNotShiftColumns(t *testing.T) {
-	table := Table{Header: []string{"S", "N"}, Rows: [][]string{{"alive", "1"}, {"other", "2"}}, Paint: 1}
+	table := Table{Header: []string{"S", "N"}, Rows: [][]string{{"alive", "1"}, {"other", "2"}}, Paint: "S"}
 	got := written(t, table, 80, true)
 	if !strings.Contains(got, "\x1b[32malive\x1b[0m") {
 		t.Errorf("alive is not green in %q", got)
@@ -174,7 +174,7 @@ func TestEntriesAreBrokenBetweenWordsOnATerminalOnly(t *testing.T) {
 
 func TestOneLongNameDoesNotWidenEveryRow(t *testing.T) {
 	long := strings.Repeat("n", 90)
-	table := &Table{Header: []string{"NAME", "STATUS"}, Shrink: []int{0}, Rows: [][]string{{"a", "up"}, {"b", "up"}, {"c", "up"}, {long, "up"}}}
+	table := &Table{Header: []string{"NAME", "STATUS"}, Shrink: []string{"NAME"}, Rows: [][]string{{"a", "up"}, {"b", "up"}, {"c", "up"}, {long, "up"}}}
 	for width, whole := range map[int]bool{0: true, 200: false} {
 		var b strings.Builder
 		if err := table.Write(&b, width, false); err != nil {

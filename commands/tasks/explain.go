@@ -167,7 +167,7 @@ func bestCandidates(c *call.Call, e *api.Explanation) (few *api.Explanation, res
 }
 
 func candidateTable(e *api.Explanation) *render.Table {
-	t := &render.Table{Header: []string{"NODE", "SLOTS USED", "OTHER LOAD", "RELATIVE TIME", "FINISH IN", "RESULT", "STRESS", "FREE MEM", "LAST RUNS"}, Shrink: []int{0, 5}}
+	t := &render.Table{Header: []string{"NODE", "SLOTS USED", "OTHER LOAD", "RELATIVE TIME", "FINISH IN", "RESULT", "STRESS", "FREE MEM", "LAST RUNS"}, Shrink: []string{"NODE", "RESULT"}}
 	for _, candidate := range e.Candidates {
 		others, done, choice := "", "", render.Text(candidate.Why)
 		if candidate.Others != nil {

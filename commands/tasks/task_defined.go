@@ -41,7 +41,7 @@ func runTaskDefined(c *call.Call) error {
 	if err != nil {
 		return err
 	}
-	t := &render.Table{Header: []string{"NAME", "ARGS", "ONCE", "DIGEST", "MEMBERS"}, Shrink: []int{4}, Drop: []int{2, 1}}
+	t := &render.Table{Header: []string{"NAME", "ARGS", "ONCE", "DIGEST", "MEMBERS"}, Shrink: []string{"MEMBERS"}, Drop: []string{"ONCE", "ARGS"}}
 	var records []any
 	for _, d := range list.Tasks {
 		digest := d.Digest

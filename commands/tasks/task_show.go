@@ -156,7 +156,7 @@ func printAttempts(c *call.Call, t *api.Task) error {
 	if len(t.Attempts) == 0 {
 		return nil
 	}
-	table := &render.Table{Header: []string{"TRY", "NODE", "STARTED", "ENDED", "EXIT", "SIGNAL", "OUTCOME", "FENCE"}, Shrink: []int{1}, Drop: []int{2, 7, 3}}
+	table := &render.Table{Header: []string{"TRY", "NODE", "STARTED", "ENDED", "EXIT", "SIGNAL", "OUTCOME", "FENCE"}, Shrink: []string{"NODE"}, Drop: []string{"STARTED", "FENCE", "ENDED"}}
 	for _, a := range t.Attempts {
 		table.Rows = append(table.Rows, []string{
 			strconv.Itoa(int(a.N)), a.Node, c.FormatTime(a.Started), c.FormatTime(a.Ended),
@@ -187,15 +187,15 @@ func printCandidates(c *call.Call, t *api.Task) error {
 
 // printElements prints the status of each element, and the members that were not reached.
 func printElements(c *call.Call, t *api.Task) error {
-	table := &render.Table{Header: []string{"ELEMENT", "NODE", "STATUS", "EXIT"}, Shrink: []int{1}, Paint: 3}
+	table := &render.Table{Header: []string{"ELEMENT", "NODE", "STATUS", "EXIT"}, Shrink: []string{"NODE"}, Paint: "STATUS"}
 	lines := slices.ContainsFunc(t.Elements, func(e api.Element) bool { return e.Item != nil })
 	steps := slices.ContainsFunc(t.Elements, func(e api.Element) bool { return e.Step != nil })
 	elements := t.Elements
 	switch {
 	case lines:
-		table.Header, table.Shrink = append(table.Header, "ITEM"), []int{4, 1}
+		table.Header, table.Shrink = append(table.Header, "ITEM"), []string{"ITEM", "NODE"}
 	case steps:
-		table.Header, table.Drop = append(table.Header, "STEP", "STARTED", "ENDED"), []int{6, 5}
+		table.Header, table.Drop = append(table.Header, "STEP", "STARTED", "ENDED"), []string{"ENDED", "STARTED"}
 		elements = slices.SortedStableFunc(slices.Values(elements), compareStarts)
 	}
 	well, crowd := 0, c.Console().Crowded(len(t.Elements))

@@ -210,9 +210,9 @@ func taskPage(c *call.Call, cl *client.Client, q client.TaskQuery) (*api.Tasks, 
 func printTasks(c *call.Call, list *api.Tasks, goesOn bool) error {
 	t := &render.Table{
 		Header: []string{"ID", "NAME", "STATUS", "NODE", "TRY", "SUBMITTED", "ENDED", "EXIT", "COMMAND"},
-		Shrink: []int{1, 3, 8},
-		Drop:   []int{6, 4, 1, 7, 5},
-		Paint:  3,
+		Shrink: []string{"NAME", "NODE", "COMMAND"},
+		Drop:   []string{"ENDED", "TRY", "NAME", "EXIT", "SUBMITTED"},
+		Paint:  "STATUS",
 		Bare:   goesOn,
 	}
 	by := c.String("by") != ""
@@ -222,11 +222,13 @@ func printTasks(c *call.Call, list *api.Tasks, goesOn bool) error {
 	// A list of several pages has the column whatever its first page holds.
 	scheduled := c.Format == "table" && (goesOn || list.Next != nil || slices.ContainsFunc(list.Tasks, func(t api.TaskRow) bool { return t.Schedule != nil }))
 	if scheduled {
-		t.Header, t.Shrink, t.Drop, t.Paint = slices.Insert(t.Header, 2, "SCHEDULE"), []int{1, 2, 4, 9}, []int{7, 5, 1, 8, 9, 6}, 4
+		t.Header = slices.Insert(t.Header, 2, "SCHEDULE")
+		t.Shrink = append(t.Shrink, "SCHEDULE")
+		t.Drop = []string{"ENDED", "TRY", "NAME", "EXIT", "COMMAND", "SUBMITTED"}
 	}
 	labelled := func(t api.TaskRow) bool { return len(t.Argv) > 0 && t.Name != path.Base(t.Argv[0]) }
 	if slices.ContainsFunc(list.Tasks, labelled) { // the name says more than the start of the command
-		t.Drop[slices.Index(t.Drop, 1)] = slices.Index(t.Header, "COMMAND")
+		t.Drop[slices.Index(t.Drop, "NAME")] = "COMMAND"
 	}
 	// Scripts expect the command at the end of a plain row.
 	progress := c.Format == "table" && (goesOn || list.Next != nil || slices.ContainsFunc(list.Tasks, func(t api.TaskRow) bool { return t.Progress != nil }))

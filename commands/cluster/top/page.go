@@ -134,9 +134,9 @@ func rateText(f float64) string {
 func (v *View) table() *render.Table {
 	t := &render.Table{
 		Header: []string{"NAME", "ID", "ADDRESS", "STATUS", "SINCE", "ROLE", "STRESS", "RTT", "TASKS", "LAG", "VERSION", "TAGS"},
-		Shrink: []int{0, 11},
-		Drop:   []int{1, 2, 4, 10, 11, 7, 9, 5, 6},
-		Paint:  4,
+		Shrink: []string{"NAME", "TAGS"},
+		Drop:   []string{"ID", "ADDRESS", "SINCE", "VERSION", "TAGS", "RTT", "LAG", "ROLE", "STRESS"},
+		Paint:  "STATUS",
 	}
 	for _, m := range v.sorted() {
 		trip := render.RTT(m.RTT)

@@ -173,7 +173,7 @@ func (m *matrix) table() *render.Table {
 	t := &render.Table{Header: []string{"FROM/TO"}}
 	for from, member := range m.members {
 		t.Header = append(t.Header, member.Name)
-		t.Shrink = append(t.Shrink, from+1)
+		t.Shrink = append(t.Shrink, member.Name)
 		row := []string{member.Name}
 		for to, p := range m.pairs[from] {
 			if to == from {
@@ -199,7 +199,7 @@ func (m *matrix) table() *render.Table {
 
 // summary returns a table with one line for each member.
 func (m *matrix) summary() *render.Table {
-	t := &render.Table{Header: []string{"NAME", "ARRIVES AT", "HEARS", "SLOWEST", "LOST TO"}, Shrink: []int{4}}
+	t := &render.Table{Header: []string{"NAME", "ARRIVES AT", "HEARS", "SLOWEST", "LOST TO"}, Shrink: []string{"LOST TO"}}
 	for i, member := range m.members {
 		arrives, hears, slowest := 0, 0, (*float64)(nil)
 		for j := range m.members {

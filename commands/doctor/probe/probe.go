@@ -98,7 +98,7 @@ func probeOnce(ctx context.Context, c *console.Console, cl *client.Client, o Opt
 	}
 	crowd := c.Crowded(len(got.Results))
 	t := &render.Table{
-		Header: []string{"TARGET", "UDP", "TCP", "LOSS", "OUT", "BACK", "LARGE", "VIA"}, Shrink: []int{1, 2, 7},
+		Header: []string{"TARGET", "UDP", "TCP", "LOSS", "OUT", "BACK", "LARGE", "VIA"}, Shrink: []string{"UDP", "TCP", "VIA"},
 		Bare: totals[0].probes > 0 && !crowd,
 	}
 	if o.Count > 1 { // later rows stay under the header

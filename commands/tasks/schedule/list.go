@@ -20,12 +20,12 @@ func (c *Command) List(toml bool) error {
 	}
 	t := &render.Table{
 		Header: []string{"NAME", "WHEN", "NEXT", "LAST", "FIRED", "SKIPPED", "TASK", "COMMAND"},
-		Shrink: []int{0, 7}, Drop: []int{6, 5, 4},
+		Shrink: []string{"NAME", "COMMAND"}, Drop: []string{"TASK", "SKIPPED", "FIRED"},
 	}
 	const ended = 4 // where people see how the last one ended; scripts know the columns without it
 	people := c.Form == "table"
 	if people {
-		t.Header, t.Shrink, t.Drop = slices.Insert(t.Header, ended, "ENDED"), []int{0, 8}, []int{7, 6, 5, 3, 8}
+		t.Header, t.Drop = slices.Insert(t.Header, ended, "ENDED"), append(t.Drop, "LAST", "COMMAND")
 	}
 	var records []any
 	for i := range list.Schedules {

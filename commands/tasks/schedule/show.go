@@ -114,7 +114,7 @@ func (c *Command) printRuns(runs []api.ScheduleRun) error {
 	if len(runs) == 0 {
 		return nil
 	}
-	t := &render.Table{Header: []string{"TASK", "ENDED", "STATUS", "EXIT", "NODE", "TOOK"}, Shrink: []int{4}, Paint: 3}
+	t := &render.Table{Header: []string{"TASK", "ENDED", "STATUS", "EXIT", "NODE", "TOOK"}, Shrink: []string{"NODE"}, Paint: "STATUS"}
 	for _, r := range slices.Backward(runs) {
 		exit, took := "", time.Duration(r.Took*float64(time.Second))
 		if r.Exit != 0 && r.Reason == "" || r.Status == api.Succeeded {
