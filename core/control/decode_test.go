@@ -4,6 +4,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"hb/core/wire/alloctest"
 )
@@ -33,39 +35,44 @@ func TestNoBodyTakesMuchMemory(t *testing.T) {
 }
 
 func TestABodyOfTooManyValuesIsRefused(t *testing.T) {
-	words := func(n int, word string) string { return `{"argv":["a"` + strings.Repeat(","+word, n) + `]}` }
-	for name, c := range map[string]struct {
-		body string
-		code int
-		says string
-	}{
-		"as many as fit":      {words(5000, `"a"`), 200, ""},
-		"commas in text":      {`{"argv":["a","` + strings.Repeat(`,\",`, 3000) + `"]}`, 200, ""},
-		"too many":            {words(maxValues+1, `"a"`), 409, "at most 8192 values fit"},
-		"too long":            {words(2, `"`+strings.Repeat("a", maxBody)+`"`), 413, "at most 261120 bytes fit"},
-		"a null in text":      {`{"argv":["a","[null,null","\",null"],"on":null}`, 200, ""},
-		"nothing":             {"", 400, "the task has no command"},
-		"a part":              {`{"argv":[`, 400, "does not understand the request: unexpected EOF"},
-		"something behind it": {`{"argv":["a"]} {}`, 400, "text after its JSON document"},
-	} {
-		if code, said := raw(t, backend(example), "POST", "/v1/tasks", c.body); code != c.code || !strings.Contains(said, c.says) {
-			t.Errorf("%s: HTTP %d, %.200s", name, code, said)
+	synctest.Test(t, func(t *testing.T) {
+		words := func(n int, word string) string { return `{"argv":["a"` + strings.Repeat(","+word, n) + `]}` }
+		for name, c := range map[string]struct {
+			body string
+			code int
+			says string
+		}{
+			"as many as fit":      {words(5000, `"a"`), 200, ""},
+			"commas in text":      {`{"argv":["a","` + strings.Repeat(`,\",`, 3000) + `"]}`, 200, ""},
+			"too many":            {words(maxValues+1, `"a"`), 409, "at most 8192 values fit"},
+			"too long":            {words(2, `"`+strings.Repeat("a", maxBody)+`"`), 413, "at most 261120 bytes fit"},
+			"a null in text":      {`{"argv":["a","[null,null","\",null"],"on":null}`, 200, ""},
+			"nothing":             {"", 400, "the task has no command"},
+			"a part":              {`{"argv":[`, 400, "does not understand the request: unexpected EOF"},
+			"something behind it": {`{"argv":["a"]} {}`, 400, "text after its JSON document"},
+		} {
+			if code, said := raw(t, backend(example), "POST", "/v1/tasks", c.body); code != c.code || !strings.Contains(said, c.says) {
+				t.Errorf("%s: HTTP %d, %.200s", name, code, said)
+			}
 		}
-	}
+		<-time.After(time.Second) // net/http lingers after a body that it has not read
+	})
 }
 
 func TestARequestWithoutFieldsRefusesOne(t *testing.T) {
-	task := "/v1/tasks/" + MintTask().String()
-	for _, path := range []string{
-		"/v1/leave", "/v1/keys/rotate", "/v1/tokens/00/revoke", task + "/cancel", task + "/delete",
-		"/v1/schedules/a/pause", "/v1/schedules/a/resume", "/v1/schedules/a/remove",
-	} {
-		code, said := raw(t, backend(example), "POST", path, `{"dry_run":true}`)
-		if code != 400 || !strings.Contains(said, "dry_run") {
-			t.Errorf("%s: HTTP %d, %s", path, code, said)
+	synctest.Test(t, func(t *testing.T) {
+		task := "/v1/tasks/" + MintTask().String()
+		for _, path := range []string{
+			"/v1/leave", "/v1/keys/rotate", "/v1/tokens/00/revoke", task + "/cancel", task + "/delete",
+			"/v1/schedules/a/pause", "/v1/schedules/a/resume", "/v1/schedules/a/remove",
+		} {
+			code, said := raw(t, backend(example), "POST", path, `{"dry_run":true}`)
+			if code != 400 || !strings.Contains(said, "dry_run") {
+				t.Errorf("%s: HTTP %d, %s", path, code, said)
+			}
 		}
-	}
-	if code, said := raw(t, backend(example), "POST", "/v1/leave", `{}`); code != 200 {
-		t.Errorf("an empty object: HTTP %d, %s", code, said)
-	}
+		if code, said := raw(t, backend(example), "POST", "/v1/leave", `{}`); code != 200 {
+			t.Errorf("an empty object: HTTP %d, %s", code, said)
+		}
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"hb/core/consensus/ledger"
 	"hb/core/node"
@@ -32,14 +33,16 @@ func endedBackend(r node.Request) []node.Reply {
 }
 
 func TestElementsThatHaveEndedSayWhetherTheirOutputIsWhole(t *testing.T) {
-	c := NewClient(serve(t, adminServer(backend(endedBackend))))
-	got, err := c.Ended(soon(t), taskID(exampleTask().Id), 4)
-	if err != nil || len(got.Elements) != 2 || got.Next != 6 || got.Task == nil {
-		t.Fatalf("%+v, %v", got, err)
-	}
-	if a, b := got.Elements[0], got.Elements[1]; string(a.Stdout) != "out" || a.Truncated || !b.Truncated {
-		t.Errorf("they are %+v, %+v", a, b)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c := connect(t, adminServer(backend(endedBackend)))
+		got, err := c.Ended(soon(t), taskID(exampleTask().Id), 4)
+		if err != nil || len(got.Elements) != 2 || got.Next != 6 || got.Task == nil {
+			t.Fatalf("%+v, %v", got, err)
+		}
+		if a, b := got.Elements[0], got.Elements[1]; string(a.Stdout) != "out" || a.Truncated || !b.Truncated {
+			t.Errorf("they are %+v, %+v", a, b)
+		}
+	})
 }
 
 func TestWhatElementsPrintIsForTheirOwners(t *testing.T) {

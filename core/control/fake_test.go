@@ -26,6 +26,7 @@ import (
 	"hb/core/node/values"
 	"hb/core/node/work"
 	"hb/core/wire"
+	"hb/netutil/nettest"
 )
 
 // backend is a node that answers each request as a function says; nil means
@@ -70,10 +71,25 @@ func serve(t *testing.T, h http.Handler) string {
 	return path
 }
 
+// connect puts a handler behind connections in memory, and returns a client for it. Within
+// synctest.Test, all timeouts and pauses then pass in virtual time.
+func connect(t *testing.T, h http.Handler) *Client {
+	l := nettest.ListenInMemory()
+	s := &http.Server{Handler: h}
+	go s.Serve(l)
+	c := NewClient()
+	c.Dial = l.Dial
+	t.Cleanup(func() {
+		s.Close()
+		c.Close()
+	})
+	return c
+}
+
 // raw makes a request as curl would, and gives status and body.
 func raw(t *testing.T, b backend, method, path, body string) (int, string) {
 	t.Helper()
-	c := NewClient(serve(t, adminServer(b)))
+	c := connect(t, adminServer(b))
 	req, err := http.NewRequestWithContext(soon(t), method, "http://hb"+path, strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"hb/core/consensus/ledger"
 	"hb/core/node"
@@ -19,32 +20,34 @@ import (
 )
 
 func TestALongListOfTasksIsAskedForInPages(t *testing.T) {
-	const all = 2*nextPage + 500
-	b := backend(func(r node.Request) []node.Reply {
-		list, is := r.(tasks.List)
-		if !is {
-			return example(r)
+	synctest.Test(t, func(t *testing.T) {
+		const all = 2*nextPage + 500
+		b := backend(func(r node.Request) []node.Reply {
+			list, is := r.(tasks.List)
+			if !is {
+				return example(r)
+			}
+			if list.Query.Limit == 0 || list.Query.Limit > nextPage {
+				t.Errorf("%d tasks are asked for at once", list.Query.Limit)
+			}
+			end := min(all, list.Query.After.Order+uint64(list.Query.Limit))
+			v := tasks.ListView{Next: ledger.Cursor{Order: end}, More: end < all}
+			for n := list.Query.After.Order; n < end; n++ {
+				v.Tasks = append(v.Tasks, &wire.Task{Id: make([]byte, 16), Spec: &wire.Spec{Name: fmt.Sprint(n)}})
+			}
+			return last(v)
+		})
+		for query, want := range map[string]int{"": all, "limit=2001": 2001, "limit=4000": 4000, "limit=9000": all, "limit=7": 7} {
+			_, body := raw(t, b, "GET", "/v1/tasks?"+query, "")
+			var got Tasks
+			if err := json.Unmarshal([]byte(body), &got); err != nil || len(got.Tasks) != want || got.Tasks[want-1].Name != fmt.Sprint(want-1) {
+				t.Fatalf("%q: %d tasks, want %d: %v", query, len(got.Tasks), want, err)
+			}
+			if (got.Next == nil) != (want == all) || got.Next != nil && *got.Next != fmt.Sprintf("%d-0", want) {
+				t.Errorf("%q: next is %v", query, got.Next)
+			}
 		}
-		if list.Query.Limit == 0 || list.Query.Limit > nextPage {
-			t.Errorf("%d tasks are asked for at once", list.Query.Limit)
-		}
-		end := min(all, list.Query.After.Order+uint64(list.Query.Limit))
-		v := tasks.ListView{Next: ledger.Cursor{Order: end}, More: end < all}
-		for n := list.Query.After.Order; n < end; n++ {
-			v.Tasks = append(v.Tasks, &wire.Task{Id: make([]byte, 16), Spec: &wire.Spec{Name: fmt.Sprint(n)}})
-		}
-		return last(v)
 	})
-	for query, want := range map[string]int{"": all, "limit=2001": 2001, "limit=4000": 4000, "limit=9000": all, "limit=7": 7} {
-		_, body := raw(t, b, "GET", "/v1/tasks?"+query, "")
-		var got Tasks
-		if err := json.Unmarshal([]byte(body), &got); err != nil || len(got.Tasks) != want || got.Tasks[want-1].Name != fmt.Sprint(want-1) {
-			t.Fatalf("%q: %d tasks, want %d: %v", query, len(got.Tasks), want, err)
-		}
-		if (got.Next == nil) != (want == all) || got.Next != nil && *got.Next != fmt.Sprintf("%d-0", want) {
-			t.Errorf("%q: next is %v", query, got.Next)
-		}
-	}
 }
 
 func TestValuesAreWrittenOneAtATime(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unicode"
 
@@ -366,23 +367,25 @@ func comments(t *testing.T) map[string]string {
 
 // TestTheDescriptionIsServed, as whoever generates a client gets it.
 func TestTheDescriptionIsServed(t *testing.T) {
-	status, body := raw(t, backend(example), http.MethodGet, "/v1/openapi.json", "")
-	var doc struct {
-		Openapi string
-		Paths   map[string]map[string]struct{ OperationID string }
-	}
-	if err := json.Unmarshal([]byte(body), &doc); err != nil || status != http.StatusOK || doc.Openapi != "3.0.3" || doc.Paths["/v1/tasks"]["post"].OperationID != "submitTask" {
-		t.Errorf("%d, %v, %.200s", status, err, body)
-	}
-	ids := map[string]bool{}
-	for path, methods := range doc.Paths {
-		for method, o := range methods {
-			if ids[o.OperationID] || o.OperationID == "" {
-				t.Errorf("%s %s is called %q, as another is", method, path, o.OperationID)
-			}
-			ids[o.OperationID] = true
+	synctest.Test(t, func(t *testing.T) {
+		status, body := raw(t, backend(example), http.MethodGet, "/v1/openapi.json", "")
+		var doc struct {
+			Openapi string
+			Paths   map[string]map[string]struct{ OperationID string }
 		}
-	}
+		if err := json.Unmarshal([]byte(body), &doc); err != nil || status != http.StatusOK || doc.Openapi != "3.0.3" || doc.Paths["/v1/tasks"]["post"].OperationID != "submitTask" {
+			t.Errorf("%d, %v, %.200s", status, err, body)
+		}
+		ids := map[string]bool{}
+		for path, methods := range doc.Paths {
+			for method, o := range methods {
+				if ids[o.OperationID] || o.OperationID == "" {
+					t.Errorf("%s %s is called %q, as another is", method, path, o.OperationID)
+				}
+				ids[o.OperationID] = true
+			}
+		}
+	})
 }
 
 const confirmQuery = "confirm boolean: a local client that gets a line with confirm must renew once, or it loses the lock after one lease; so a stopped waiter is passed over"

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"hb/core"
 	"hb/core/api"
@@ -23,28 +24,32 @@ func refuses(f *core.Fault) backend {
 }
 
 func TestAFaultKeepsItsCodeMessageAndHint(t *testing.T) {
-	for code, status := range map[core.Code]int{
-		core.CodeNo: 404, core.CodeUsage: 400, core.CodeBadInput: 409, core.CodeUnheard: 404, core.CodeNoNode: 503,
-		core.CodeInternal: 500, core.CodeIO: 500, core.CodeBusy: 429, core.CodeDenied: 403, core.CodeNoQuorum: 503, core.CodeTimeout: 504,
-	} {
-		for _, path := range []string{"/v1/members", "/v1/events?follow=true"} {
-			got, body := raw(t, refuses(core.Faultf(code, "so it is").WithHint("do this")), "GET", path, "")
-			var e api.ErrorBody
-			if err := json.Unmarshal([]byte(body), &e); err != nil || e.Error == nil {
-				t.Fatalf("%q: %v", body, err)
-			}
-			if got != status || e.Error.Code != int(code) || e.Error.Message != "so it is" || *e.Error.Hint != "do this" {
-				t.Errorf("%s for code %d: HTTP %d, want %d: %s", path, code, got, status, body)
+	synctest.Test(t, func(t *testing.T) {
+		for code, status := range map[core.Code]int{
+			core.CodeNo: 404, core.CodeUsage: 400, core.CodeBadInput: 409, core.CodeUnheard: 404, core.CodeNoNode: 503,
+			core.CodeInternal: 500, core.CodeIO: 500, core.CodeBusy: 429, core.CodeDenied: 403, core.CodeNoQuorum: 503, core.CodeTimeout: 504,
+		} {
+			for _, path := range []string{"/v1/members", "/v1/events?follow=true"} {
+				got, body := raw(t, refuses(core.Faultf(code, "so it is").WithHint("do this")), "GET", path, "")
+				var e api.ErrorBody
+				if err := json.Unmarshal([]byte(body), &e); err != nil || e.Error == nil {
+					t.Fatalf("%q: %v", body, err)
+				}
+				if got != status || e.Error.Code != int(code) || e.Error.Message != "so it is" || *e.Error.Hint != "do this" {
+					t.Errorf("%s for code %d: HTTP %d, want %d: %s", path, code, got, status, body)
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestAFaultWithoutAHintHasANullHint(t *testing.T) {
-	_, body := raw(t, refuses(core.Faultf(75, "full")), "GET", "/v1/members", "")
-	if want := `{"error":{"code":75,"message":"full","hint":null}}` + "\n"; body != want {
-		t.Errorf("got %s, want %s", body, want)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		_, body := raw(t, refuses(core.Faultf(75, "full")), "GET", "/v1/members", "")
+		if want := `{"error":{"code":75,"message":"full","hint":null}}` + "\n"; body != want {
+			t.Errorf("got %s, want %s", body, want)
+		}
+	})
 }
 
 func TestBadRequestsAreRefusedByName(t *testing.T) {
@@ -130,66 +135,76 @@ func TestABodyOfUnknownLengthIsBoundedToo(t *testing.T) {
 }
 
 func TestAnEntryOfTheUsersIsPassedOnByteForByte(t *testing.T) {
-	var got node.AppendNote
-	b := backend(func(r node.Request) []node.Reply {
-		got = r.(node.AppendNote)
-		return last(node.Appended{Index: 1})
+	synctest.Test(t, func(t *testing.T) {
+		var got node.AppendNote
+		b := backend(func(r node.Request) []node.Reply {
+			got = r.(node.AppendNote)
+			return last(node.Appended{Index: 1})
+		})
+		sent := "\x00\xff\n" + strings.Repeat("y", maxNote-3)
+		if status, body := raw(t, b, "POST", "/v1/log", sent); status != 200 || string(got.Text) != sent {
+			t.Errorf("HTTP %d %s, %d bytes passed on", status, body, len(got.Text))
+		}
 	})
-	sent := "\x00\xff\n" + strings.Repeat("y", maxNote-3)
-	if status, body := raw(t, b, "POST", "/v1/log", sent); status != 200 || string(got.Text) != sent {
-		t.Errorf("HTTP %d %s, %d bytes passed on", status, body, len(got.Text))
-	}
 }
 
 func TestASubmitSaysToTheNodeWhatTheClientSaid(t *testing.T) {
-	var got tasks.Submit
-	b := backend(func(r node.Request) []node.Reply {
-		if q, is := r.(tasks.Submit); is {
-			got = q
-			return last(tasks.Submitted{Task: got.Task, Index: 1})
+	synctest.Test(t, func(t *testing.T) {
+		var got tasks.Submit
+		b := backend(func(r node.Request) []node.Reply {
+			if q, is := r.(tasks.Submit); is {
+				got = q
+				return last(tasks.Submitted{Task: got.Task, Index: 1})
+			}
+			return example(r)
+		})
+		_, body := raw(t, b, "POST", "/v1/tasks", `{"argv":["/usr/bin/make","-k"],"env":["A=b=c"],"cwd":"/srv","on":"a","where":["disk=big","os!=old"],`+
+			`"retries":2,"time_limit_seconds":1.5,"key":"k"}`)
+		want := &wire.Spec{
+			Name: "make", Argv: []string{"/usr/bin/make", "-k"}, Env: []string{"A=b=c"}, Cwd: "/srv", On: "a", Where: []string{"disk=big", "os!=old"},
+			Once: true, Retries: 2, TimeLimitNanos: 15e8, Key: "k", Admin: true,
 		}
-		return example(r)
+		if got.Spec.String() != want.String() {
+			t.Errorf("got %v, want %v", got.Spec, want)
+		}
+		if !strings.Contains(body, got.Task.String()) || !strings.Contains(body, `"node":null`) {
+			t.Errorf("answered %s for task %v", body, got.Task)
+		}
 	})
-	_, body := raw(t, b, "POST", "/v1/tasks", `{"argv":["/usr/bin/make","-k"],"env":["A=b=c"],"cwd":"/srv","on":"a","where":["disk=big","os!=old"],`+
-		`"retries":2,"time_limit_seconds":1.5,"key":"k"}`)
-	want := &wire.Spec{
-		Name: "make", Argv: []string{"/usr/bin/make", "-k"}, Env: []string{"A=b=c"}, Cwd: "/srv", On: "a", Where: []string{"disk=big", "os!=old"},
-		Once: true, Retries: 2, TimeLimitNanos: 15e8, Key: "k", Admin: true,
-	}
-	if got.Spec.String() != want.String() {
-		t.Errorf("got %v, want %v", got.Spec, want)
-	}
-	if !strings.Contains(body, got.Task.String()) || !strings.Contains(body, `"node":null`) {
-		t.Errorf("answered %s for task %v", body, got.Task)
-	}
 }
 
 func TestAnAmbiguousNameIsNotGuessed(t *testing.T) {
-	b := backend(func(r node.Request) []node.Reply {
-		if _, is := r.(status.GetMembers); is {
-			return last(status.MembersView{Members: []status.MemberView{{ID: 1, Name: "a", Status: core.Alive}, {ID: 2, Name: "a", Status: core.Dead}, {ID: 3, Name: "b", Status: core.Left}}})
+	synctest.Test(t, func(t *testing.T) {
+		b := backend(func(r node.Request) []node.Reply {
+			if _, is := r.(status.GetMembers); is {
+				return last(status.MembersView{Members: []status.MemberView{{ID: 1, Name: "a", Status: core.Alive}, {ID: 2, Name: "a", Status: core.Dead}, {ID: 3, Name: "b", Status: core.Left}}})
+			}
+			return example(r)
+		})
+		for target, want := range map[string]int{"a": 409, "b": 404, "0000000000000002": 200} {
+			if status, body := raw(t, b, "POST", "/v1/probe", `{"targets":["`+target+`"]}`); status != want {
+				t.Errorf("%s: HTTP %d, want %d: %s", target, status, want, body)
+			}
 		}
-		return example(r)
 	})
-	for target, want := range map[string]int{"a": 409, "b": 404, "0000000000000002": 200} {
-		if status, body := raw(t, b, "POST", "/v1/probe", `{"targets":["`+target+`"]}`); status != want {
-			t.Errorf("%s: HTTP %d, want %d: %s", target, status, want, body)
-		}
-	}
 }
 
 func TestANodeThatStopsAnswersSo(t *testing.T) {
-	gone := backend(func(node.Request) []node.Reply { return []node.Reply{} })
-	if status, body := raw(t, gone, "GET", "/v1/members", ""); status != 503 || !strings.Contains(body, "stopping") {
-		t.Errorf("HTTP %d: %s", status, body)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		gone := backend(func(node.Request) []node.Reply { return []node.Reply{} })
+		if status, body := raw(t, gone, "GET", "/v1/members", ""); status != 503 || !strings.Contains(body, "stopping") {
+			t.Errorf("HTTP %d: %s", status, body)
+		}
+	})
 }
 
 func TestAnAnswerOfTheWrongKindIsAnInternalFault(t *testing.T) {
-	odd := backend(func(node.Request) []node.Reply { return last(node.Appended{}) })
-	if status, body := raw(t, odd, "GET", "/v1/members", ""); status != 500 || !strings.Contains(body, `"code":70`) {
-		t.Errorf("HTTP %d: %s", status, body)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		odd := backend(func(node.Request) []node.Reply { return last(node.Appended{}) })
+		if status, body := raw(t, odd, "GET", "/v1/members", ""); status != 500 || !strings.Contains(body, `"code":70`) {
+			t.Errorf("HTTP %d: %s", status, body)
+		}
+	})
 }
 
 // FuzzServer holds that no request makes the server panic, and that every

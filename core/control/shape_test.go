@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"hb/core"
 	"hb/core/node"
@@ -92,10 +93,12 @@ func compare(t *testing.T, name string, got []byte) {
 }
 
 func TestBeforeAClusterNothingIsMadeUp(t *testing.T) {
-	_, body := raw(t, func(node.Request) []node.Reply { return last(status.MembersView{}) }, "GET", "/v1/members", "")
-	if want := `{"schema":"hb.members/1","cluster":{"id":null,"name":null,"epoch":null},"members":[],"isolated":false}` + "\n"; body != want {
-		t.Errorf("got %s, want %s", body, want)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		_, body := raw(t, func(node.Request) []node.Reply { return last(status.MembersView{}) }, "GET", "/v1/members", "")
+		if want := `{"schema":"hb.members/1","cluster":{"id":null,"name":null,"epoch":null},"members":[],"isolated":false}` + "\n"; body != want {
+			t.Errorf("got %s, want %s", body, want)
+		}
+	})
 }
 
 func TestTheExitOfATaskIsWhatAShellWouldSay(t *testing.T) {

@@ -2,26 +2,14 @@ package control
 
 import (
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"hb/netutil/nettest"
 )
-
-// pipeListener accepts the connections that are sent to it.
-type pipeListener chan net.Conn
-
-func (l pipeListener) Accept() (net.Conn, error) {
-	if conn, ok := <-l; ok {
-		return conn, nil
-	}
-	return nil, net.ErrClosed
-}
-
-func (l pipeListener) Close() error   { close(l); return nil }
-func (l pipeListener) Addr() net.Addr { return &net.UnixAddr{} }
 
 func TestAClientThatStallsInItsBodyIsDropped(t *testing.T) {
 	upload := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -30,11 +18,13 @@ func TestAClientThatStallsInItsBodyIsDropped(t *testing.T) {
 	})
 	for _, path := range []string{"/v1/tasks", filesPath} {
 		synctest.Test(t, func(t *testing.T) {
-			l, server := make(pipeListener), &http.Server{Handler: whole(upload)}
+			l, server := nettest.ListenInMemory(), &http.Server{Handler: whole(upload)}
 			go func() { _ = server.Serve(l) }() // until Close
 			defer func() { _ = server.Close() }()
-			client, conn := net.Pipe()
-			l <- conn
+			client, err := l.Dial()
+			if err != nil {
+				t.Fatal(err)
+			}
 			if err := client.SetDeadline(time.Now().Add(bodyLimit + time.Second)); err != nil {
 				t.Fatal(err)
 			}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/daemon/service"
 	"hb/core/node"
 )
 
@@ -78,7 +77,7 @@ func startLoopWith(t *testing.T, m *fake, change func(*loop)) *looping {
 	t.Helper()
 	d := &daemon{queue: newQueue()}
 	r := &looping{daemon: d, carried: make(chan node.Effect, 10_000), ended: make(chan *core.Fault, 1)}
-	r.loop = &loop{machine: m, now: service.Now, queue: d.queue, clients: clients{},
+	r.loop = &loop{machine: m, now: virtualNow, queue: d.queue, clients: clients{},
 		carry: func(f node.Effect) { r.carried <- f }, flush: func() {}, seen: func(node.Event) {}, stepped: func(core.Instant) {}, late: func(time.Duration) {}, turned: func(core.Instant) {}, longest: longestSleep}
 	change(r.loop)
 	var ctx context.Context
@@ -87,3 +86,6 @@ func startLoopWith(t *testing.T, m *fake, change func(*loop)) *looping {
 	t.Cleanup(func() { r.stop(); d.group.Wait() })
 	return r
 }
+
+// virtualNow is a clock for the loop that follows the virtual time of synctest.Test.
+func virtualNow() core.Instant { return core.Instant(time.Now().UnixNano()) }

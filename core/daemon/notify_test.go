@@ -16,6 +16,7 @@ import (
 	"hb/core/api"
 	"hb/core/config"
 	"hb/core/control"
+	"hb/core/daemon/service"
 	"hb/core/linux"
 	"hb/core/node"
 	"hb/core/node/cluster"
@@ -132,7 +133,7 @@ func TestALoopThatHangsStarvesTheWatchdog(t *testing.T) {
 func TestAnIdleLoopFeedsTheWatchdogInTime(t *testing.T) {
 	n, told := manager(t, "40000")
 	h := newHerald(n)
-	r := startLoopWith(t, newFake(nil), func(l *loop) { l.turned, l.longest = h.turn, h.longest() })
+	r := startLoopWith(t, newFake(nil), func(l *loop) { l.now, l.turned, l.longest = service.Now, h.turn, h.longest() })
 	for range 5 {
 		hear(t, told, "WATCHDOG=1")
 	}
