@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -164,28 +163,6 @@ func (w *World) idle() bool {
 		w.crowd.lastOpen++
 	}
 	return true
-}
-
-// awaitIdle runs the world until it is idle, and reports whether it became idle. It waits in
-// rounds, each of limit plus rollingWaits, and gives up after a round in which the number of open
-// tasks has not fallen.
-//
-// A fixed deadline would be too short for a backlog. After a clock has jumped ahead, --catch-up all
-// can queue thousands of runs that all need the same member or the same key.
-func (w *World) awaitIdle(limit time.Duration) bool {
-	for fewest := math.MaxInt; ; {
-		open := 0
-		if w.referee.ledger != nil {
-			open = w.referee.ledger.Open()
-		}
-		if open >= fewest {
-			return false
-		}
-		fewest = open
-		if w.advance(w.idle, limit+w.rollingWaits()) {
-			return w.Err() == nil
-		}
-	}
 }
 
 // finish checks what must hold once everything is healed and quiet: liveness

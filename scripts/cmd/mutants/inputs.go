@@ -5,6 +5,12 @@ const combinations = "core/sim/combine.TestAllOptionsCombine"
 
 // inputBugs let input that hb accepts stop a node, or leave a task open for ever.
 var inputBugs = []bug{
+	{mutant{"backlog: the leader assigns only every three seconds", []change{{
+		"core/tasks/dispatch/machine.go",
+		"	m.fill(now)\n	m.fillReserve(now)\n",
+		"	if rest := 3*time.Second - now.Sub(m.led)%(3*time.Second); rest < 2990*time.Millisecond {\n" +
+			"		m.again = now.Add(rest)\n		return m.effects\n	}\n	m.fill(now)\n	m.fillReserve(now)\n",
+	}}}, "core/sim.TestABacklogEndsWithinTheTimeOfItsWork"},
 	{mutant{"input: two hooks share a position", []change{{
 		"core/consensus/ledger/failure.go",
 		"Cause: s.hookCause(o, t),",
