@@ -18,9 +18,11 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the upgrade test and scripts/apidiff build earlier commits
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
       # The tests with real nodes need root, for network namespaces of their own.
       - name: Run every test and check
-        run: sudo env "PATH=$PATH" .ci/run
+        run: sudo env "PATH=$PATH" CI=true .ci/run
