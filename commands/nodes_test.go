@@ -11,7 +11,6 @@ import (
 	"regexp"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -19,12 +18,13 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"hb/commands/apptest"
+	"hb/netutil/nettest"
 )
 
 // TestRealScripts runs the command line against real nodes, each a process of
 // its own with a disk and sockets of its own.
 func TestRealScripts(t *testing.T) {
-	all := &stages{of: map[*testscript.TestScript]*stage{}}
+	all := &stages{t: t, of: map[*testscript.TestScript]*stage{}}
 	testscript.Run(t, testscript.Params{
 		Dir:                 "../testdata/commands/real",
 		Setup:               quietEnvironment,
@@ -59,6 +59,7 @@ func TestRealScripts(t *testing.T) {
 
 // stages has the nodes of each script that runs.
 type stages struct {
+	t     *testing.T
 	mutex sync.Mutex
 	of    map[*testscript.TestScript]*stage
 }
@@ -116,7 +117,7 @@ func (s *stages) start(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	st, name := s.get(ts), args[0]
 	if st.addrs[name] == "" {
-		st.addrs[name] = freeAddress(ts)
+		st.addrs[name] = nettest.ReserveAddress(s.t)
 	}
 	node := append([]string{"node", "--dev", "--name", name, "--data", ts.MkAbs(name), "--bind", st.addrs[name]}, args[1:]...)
 	if len(args) == 3 && args[1] == "with" {
@@ -145,29 +146,6 @@ func (s *stages) start(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	ts.Setenv(strings.ToUpper(name), socket)
 	ts.Setenv("ADDR_"+strings.ToUpper(name), st.addrs[name])
-}
-
-// portsTried counts the ports that freeAddress has looked at.
-var portsTried atomic.Int64
-
-// freeAddress is one that nobody has at the moment, by TCP and UDP. Its port lies below
-// those that the kernel gives to connections, one of which could take it before the node does.
-func freeAddress(ts *testscript.TestScript) string {
-	for range 100 {
-		addr := fmt.Sprint("127.0.0.1:", 20000+(int64(os.Getpid())*500+portsTried.Add(1))%12000)
-		l, err := net.Listen("tcp", addr)
-		if err != nil {
-			continue
-		}
-		u, err := net.ListenPacket("udp", addr)
-		l.Close()
-		if err == nil {
-			u.Close()
-			return addr
-		}
-	}
-	ts.Fatalf("no free port")
-	return ""
 }
 
 // crash NAME... ends nodes as a power cut would.

@@ -3,7 +3,6 @@ package cluster_test
 import (
 	"bufio"
 	"fmt"
-	"net"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"testing"
 
 	"hb/commands/apptest"
+	"hb/netutil/nettest"
 )
 
 // devCluster is three real nodes, of which the first is asked.
@@ -23,12 +23,7 @@ type devCluster struct {
 func startDevCluster(t *testing.T) *devCluster {
 	t.Helper()
 	c := &devCluster{t: t, nodes: map[string]*exec.Cmd{}}
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	first := free.Addr().String()
-	_ = free.Close()
+	first := nettest.ReserveAddress(t)
 	for i, name := range []string{"web1", "web2", "web3"} {
 		where := "--seed=" + first
 		if i == 0 {

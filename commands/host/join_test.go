@@ -4,22 +4,17 @@ import (
 	"net"
 	"slices"
 	"testing"
+
+	"hb/netutil/nettest"
 )
 
 func TestOfSeveralMembersTheFirstThatListensIsAskedFirst(t *testing.T) {
-	open := func() (net.Listener, string) {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { l.Close() })
-		return l, l.Addr().String()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
 	}
-	gone, a := open()
-	left, b := open()
-	_, c := open()
-	gone.Close()
-	left.Close()
+	defer l.Close()
+	a, b, c := nettest.ReserveAddress(t), nettest.ReserveAddress(t), l.Addr().String()
 	if got, some := reachableFirst(t.Context(), []string{a, b, c}, nil); !some || !slices.Equal(got, []string{c, a, b}) {
 		t.Errorf("of %s, %s and %s, which alone listens, the order is %v", a, b, c, got)
 	}

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/commands/apptest"
+	"hb/netutil/nettest"
 )
 
 // aNode starts a node that leads its cluster, and is gone after the test, and gives its
@@ -161,7 +162,7 @@ func (s *sitting) told(want string) { s.hear(func() bool { return strings.HasPre
 
 func (s *sitting) awaitFile(name string) {
 	s.t.Helper()
-	await(s.t, "the file "+name, func() bool {
+	nettest.Eventually(s.t, "the file "+name, func() bool {
 		_, err := os.Stat(filepath.Join(s.dir, name))
 		return err == nil
 	})
@@ -175,20 +176,10 @@ func (s *sitting) release() {
 	}
 }
 
-// await waits until something is true.
-func await(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for limit := time.Now().Add(30 * time.Second); !is(); <-time.After(10 * time.Millisecond) {
-		if time.Now().After(limit) {
-			t.Fatalf("not in time: %s", what)
-		}
-	}
-}
-
 // awaitShell waits until the terminal is the shell's again.
 func (s *sitting) awaitShell() {
 	s.t.Helper()
-	await(s.t, "the shell has the terminal", func() bool {
+	nettest.Eventually(s.t, "the shell has the terminal", func() bool {
 		var group int
 		s.Ioctl(func(fd int) (err error) {
 			group, err = unix.IoctlGetInt(fd, unix.TIOCGPGRP)
@@ -205,7 +196,7 @@ func (s *sitting) awaitStop() {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	await(s.t, "the command stops", func() bool {
+	nettest.Eventually(s.t, "the command stops", func() bool {
 		status, err := os.ReadFile("/proc/" + strings.TrimSpace(string(pid)) + "/status")
 		return err == nil && strings.Contains(string(status), "\nState:\tT")
 	})

@@ -12,6 +12,7 @@ import (
 
 	"hb/commands/apptest"
 	"hb/core/linux/proc"
+	"hb/netutil/nettest"
 )
 
 // withDescendants starts a child in its process group and a daemon, both deaf to signals that hb
@@ -110,7 +111,7 @@ func TestTheWaitForALockIncludesSSH(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "hb gives up", func() bool {
+	nettest.Eventually(t, "hb gives up", func() bool {
 		said, _ := os.ReadFile(stderr.Name())
 		return strings.Contains(string(said), "no connection to the node within 5.1s")
 	})

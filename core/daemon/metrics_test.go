@@ -16,21 +16,18 @@ import (
 	"time"
 
 	"hb/core/metric"
+	"hb/netutil/nettest"
 )
 
 // scraped is what Prometheus would get from a real node with credentials, which
 // has done a little of everything.
 func scraped(t *testing.T) string {
 	t.Helper()
-	free, err := net.Listen("tcp", "127.71.18.1:0") // an address that no other test takes ports of
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = free.Close()
+	address := nettest.ReserveAddress(t)
 	o := options(t, "metered")
 	lettingIn(t, &o)
 	o.Config.Node.Bind = []string{"127.0.0.1:0"}
-	o.Config.Metrics.Listen = free.Addr().String()
+	o.Config.Metrics.Listen = address
 	r := launch(t, o)
 	defer r.end()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)

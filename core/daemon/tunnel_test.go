@@ -83,11 +83,7 @@ func TestTunnelsAreBoundedAndEndWithTheirWorker(t *testing.T) {
 		frame, _ = nettest.Await(t, d.events, "a frame").(node.WorkerFrame)
 	}
 	d.perform(node.DisconnectWorker{Node: 9, Key: frame.Key})
-	for deadline := time.Now().Add(nettest.Timeout); d.hub.Tunnels() > 0; <-time.After(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d tunnels are left", d.hub.Tunnels())
-		}
-	}
+	nettest.Eventually(t, "all tunnels are closed", func() bool { return d.hub.Tunnels() == 0 })
 }
 
 func TestAWorkerTalksOnlyToTheMemberThatItWants(t *testing.T) {

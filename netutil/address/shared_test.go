@@ -72,11 +72,8 @@ func present(t *testing.T, s *Shared) bool {
 
 func awaitTrue(t *testing.T, what string, is func() bool) {
 	t.Helper()
-	for late := time.Now().Add(nettest.Timeout); !is(); <-time.After(20 * time.Millisecond) {
-		if time.Now().After(late) {
-			t.Errorf("not in time: %s", what)
-			return
-		}
+	if !nettest.Within(nettest.Timeout, is) {
+		t.Errorf("not in time: %s", what)
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"hb/netutil/nettest"
 )
 
 // This file and its neighbours about the log's operations run beside each
@@ -71,15 +73,8 @@ func (c *cluster) named(name string) *node {
 // eventually asks again and again until something holds.
 func (c *cluster) eventually(what string, most time.Duration, holds func() bool) {
 	c.t.Helper()
-	end := time.After(most)
-	look := time.NewTicker(100 * time.Millisecond)
-	defer look.Stop()
-	for !holds() {
-		select {
-		case <-look.C:
-		case <-end:
-			c.t.Fatalf("not within %v: %s", most, what)
-		}
+	if !nettest.Within(most, holds) {
+		c.t.Fatalf("not within %v: %s", most, what)
 	}
 }
 

@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"hb/netutil/nettest"
 )
 
 var (
@@ -276,10 +278,8 @@ func (p *pairs) askOnce(db database, line string) string {
 
 func (p *pairs) await(what string, holds func() bool) {
 	p.Helper()
-	for deadline := time.Now().Add(3 * time.Minute); !holds(); <-time.After(200 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			p.Fatalf("never: %s", what)
-		}
+	if !nettest.Within(3*time.Minute, holds) {
+		p.Fatalf("never: %s", what)
 	}
 }
 

@@ -3,6 +3,7 @@ package tidy
 import (
 	"go/ast"
 	"go/token"
+	"go/types"
 	"slices"
 	"strings"
 )
@@ -107,6 +108,15 @@ var sleepRule = rule{
 					found = append(found, t.at(f, sel.Pos(), "sleeps"))
 				}
 			})
+			// The soaks below scripts let faults last for a while, and virtual time costs nothing.
+			if strings.HasPrefix(f.dir, "scripts/") || f.imported()["synctest"] != "" {
+				continue
+			}
+			for n := range ast.Preorder(f.ast) {
+				if s, ok := n.(*ast.BlockStmt); ok && slices.ContainsFunc(s.List, onlyWaits) {
+					found = append(found, t.at(f, s.List[slices.IndexFunc(s.List, onlyWaits)].Pos(), "sleeps"))
+				}
+			}
 		}
 		for name, text := range t.texts {
 			if !strings.HasSuffix(name, ".txtar") {
@@ -123,8 +133,15 @@ var sleepRule = rule{
 	bad: []fixture{
 		{"a/a_test.go": "package a\n\nimport \"time\"\n\nfunc f() { time.Sleep(1) }\n"},
 		{"a/a_test.go": "package a\n\nimport clock \"time\"\n\nvar f = clock.Sleep\n"},
+		{"a/a_test.go": "package a\n\nimport \"time\"\n\nfunc f() { <-time.After(1) }\n"},
 		{"a/a.txtar": "exec hb node\nexec sleep 1\n"},
 	},
 	good: fixture{"a/a.go": "package a\n\nimport \"time\"\n\nfunc f() { time.Sleep(1) }\n",
 		"a/a_test.go": "package a\n\n// time.Sleep\n", "a/a.txtar": "exec hb submit -- sleep 1\n"},
+}
+
+// onlyWaits reports whether a statement is a bare <-time.After(d).
+func onlyWaits(s ast.Stmt) bool {
+	e, ok := s.(*ast.ExprStmt)
+	return ok && strings.HasPrefix(types.ExprString(e.X), "<-time.After(")
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/netutil/nettest"
 )
 
 func TestMain(m *testing.M) {
@@ -41,19 +42,10 @@ timeout 600 sh -c "$stay" "$0" &
 until [ "$(wc -l <"$0")" = 3 ]; do sleep 0.01; done
 `
 
-func await(t *testing.T, what string, is func() bool) {
-	t.Helper()
-	for late := time.Now().Add(30 * time.Second); !is(); <-time.After(5 * time.Millisecond) {
-		if time.Now().After(late) {
-			t.Fatalf("not in time: %s", what)
-		}
-	}
-}
-
 // awaitPids returns the processes of scatter once they run.
 func awaitPids(t *testing.T, file string) (pids []int) {
 	t.Helper()
-	await(t, "the processes start", func() bool {
+	nettest.Eventually(t, "the processes start", func() bool {
 		b, err := os.ReadFile(file)
 		pids = nil
 		for word := range strings.FieldsSeq(string(b)) {
@@ -106,11 +98,12 @@ func TestTheWholeTreeEnds(t *testing.T) {
 		"owner dies": func(w *Watchdog) { _ = w.channel.CloseWrite() },
 		"watchdog stopped": func(w *Watchdog) {
 			w.SetDeadline(now().Add(2 * time.Second))
-			for armed := false; !armed; <-time.After(5 * time.Millisecond) {
-				timers, err := os.ReadFile(fmt.Sprintf("/proc/%d/timers", w.pid))
-				armed = err != nil || len(timers) > 0
-			}
-			<-time.After(100 * time.Millisecond) // from timer_create to timer_settime
+			// The watchdog obeys its orders in turn, so its timer is set once it has stopped the command.
+			w.Signal(syscall.SIGSTOP)
+			nettest.Within(time.Minute, func() bool {
+				s, ok := StatOf(w.command)
+				return !ok || s.State == 'T'
+			})
 			send(w.pid, syscall.SIGSTOP)
 		},
 		"watchdog killed": func(w *Watchdog) { send(w.pid, syscall.SIGKILL) },
@@ -183,7 +176,7 @@ func startWithDaemon(t *testing.T, first string) (w *Watchdog, pid int) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { Tree{Env: w.tree.Env}.Kill(time.Minute) })
-	await(t, "the daemon starts", func() bool {
+	nettest.Eventually(t, "the daemon starts", func() bool {
 		b, _ := os.ReadFile(file)
 		pid, err = strconv.Atoi(strings.TrimSpace(string(b)))
 		return err == nil
@@ -216,10 +209,10 @@ func TestASuspendedTreeIsFrozenAtItsDeadline(t *testing.T) {
 	}
 	w.Suspend()
 	w.SetDeadline(soon())
-	await(t, "all stop", func() bool { return stopped() == len(pids) })
+	nettest.Eventually(t, "all stop", func() bool { return stopped() == len(pids) })
 	w.SetDeadline(0)
 	w.Continue()
-	await(t, "all continue", func() bool { return stopped() == 0 && len(living(pids)) == len(pids) })
+	nettest.Eventually(t, "all continue", func() bool { return stopped() == 0 && len(living(pids)) == len(pids) })
 	w.Kill()
 	w.Wait(func(Report) {})
 }
@@ -232,7 +225,7 @@ func TestContinueUndoesOnlyTheStopThatWasSuspended(t *testing.T) {
 		w, _ := startScattered(t, Command{}, "", "wait")
 		signalAndAwait := func(sig syscall.Signal) {
 			w.Signal(sig)
-			await(t, "the command follows the signal", func() bool {
+			nettest.Eventually(t, "the command follows the signal", func() bool {
 				s, _ := StatOf(w.command)
 				return (s.State == 'T') == (sig == syscall.SIGSTOP)
 			})
@@ -245,7 +238,7 @@ func TestContinueUndoesOnlyTheStopThatWasSuspended(t *testing.T) {
 		w.Continue()
 		w.Signal(syscall.SIGUSR1) // it ends a command that runs, and stays pending in one that is stopped
 		stopped := false
-		await(t, "the signal arrives", func() bool {
+		nettest.Eventually(t, "the signal arrives", func() bool {
 			status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", w.command))
 			stopped = stoppedWithUSR1.Match(status)
 			return stopped || err != nil
@@ -264,7 +257,7 @@ func TestAnOwnerIsNotLeftStoppedBesideARunningCommand(t *testing.T) {
 	signal.Notify(continued, syscall.SIGCONT)
 	defer signal.Stop(continued)
 	w.StopOwner() // as if fg had come just after Suspend
-	await(t, "this process is continued", func() bool { return len(continued) > 0 })
+	nettest.Eventually(t, "this process is continued", func() bool { return len(continued) > 0 })
 	w.Kill()
 	w.Wait(func(Report) {})
 }
@@ -314,7 +307,7 @@ func TestAGuardEndsATreeThatItDidNotStart(t *testing.T) {
 	}
 	pids := awaitPids(t, file)
 	w.SetDeadline(soon())
-	await(t, "all end", func() bool { return len(living(pids)) == 0 })
+	nettest.Eventually(t, "all end", func() bool { return len(living(pids)) == 0 })
 	if !w.Dismiss() {
 		t.Error("the guard does not say that it has killed them")
 	}

@@ -4,6 +4,8 @@ import (
 	"os"
 	"syscall"
 	"testing"
+
+	"hb/netutil/nettest"
 )
 
 // startBash starts a script whose $0 is an empty file. The function returns what that contains.
@@ -23,7 +25,7 @@ func TestAReloadSparesTheWorkersOfAService(t *testing.T) {
 	const server = `trap 'kill $!; wait $!; exit $?' HUP; sh -c 'echo ready >"$0"; exec sleep 600' "$0" & while :; do sleep 0.05; done 2>/dev/null`
 	for service, workerDiesOf := range map[bool]syscall.Signal{true: syscall.SIGTERM, false: syscall.SIGHUP} {
 		w, written := startBash(t, Command{Service: service}, server)
-		await(t, "the worker starts", func() bool { return written() != "" })
+		nettest.Eventually(t, "the worker starts", func() bool { return written() != "" })
 		w.Signal(syscall.SIGHUP)
 		if r := w.Wait(func(Report) {}); r.Status.ExitStatus() != 128+int(workerDiesOf) {
 			t.Errorf("service %v: the worker exits %d, want %v", service, r.Status.ExitStatus(), workerDiesOf)
