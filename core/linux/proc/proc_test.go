@@ -222,7 +222,12 @@ var stoppedWithUSR1 = regexp.MustCompile(`(?s)State:\tT.*ShdPnd:\t[0-9a-f]*[2367
 
 func TestContinueUndoesOnlyTheStopThatWasSuspended(t *testing.T) {
 	for name, between := range map[string][]syscall.Signal{"the same stop": nil, "a later stop": {syscall.SIGCONT, syscall.SIGSTOP}} {
-		w, _ := startScattered(t, Command{}, "", "wait")
+		w, _ := startScattered(t, Command{}, "", "exec sleep 600")
+		// A shell whose child is stopped between vfork and exec never shows as stopped itself.
+		nettest.Eventually(t, "the shell starts no more children", func() bool {
+			name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", w.command))
+			return string(name) == "sleep\n"
+		})
 		signalAndAwait := func(sig syscall.Signal) {
 			w.Signal(sig)
 			nettest.Eventually(t, "the command follows the signal", func() bool {
