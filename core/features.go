@@ -131,9 +131,11 @@ const (
 
 // What came with level 11.
 const (
-	FeaturesDerivedIDs Features = 11 // no client can take the ID of a run, an element or a hook
-	FeaturesCopyReport Features = 11 // members report results that are lost, or have too few copies
-	FeaturesProvenance Features = 11 // tasks, schedules and values record whether an ordinary user had a hand in them
+	FeaturesDerivedIDs    Features = 11 // no client can take the ID of a run, an element or a hook
+	FeaturesCopyReport    Features = 11 // members report results that are lost, or have too few copies
+	FeaturesProvenance    Features = 11 // tasks, schedules and values record whether an ordinary user had a hand in them
+	FeaturesAlertAccounts Features = 11 // an incident belongs to one job and machine, and a failed alert is repeated
+	FeaturesDelayedRuns   Features = 11 // queued runs and elements keep their order, and pauses and removals apply to delayed runs
 )
 
 // What came with level 11 for tasks on all machines.
