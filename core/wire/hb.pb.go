@@ -5810,6 +5810,7 @@ type Command struct {
 	//	*Command_ReleaseLock
 	//	*Command_SetLockReady
 	//	*Command_MoveLock
+	//	*Command_WantLock
 	//	*Command_SetValue
 	//	*Command_Deed
 	//	*Command_MoveAddress
@@ -6185,6 +6186,15 @@ func (x *Command) GetMoveLock() *MoveLock {
 	return nil
 }
 
+func (x *Command) GetWantLock() *WantLock {
+	if x != nil {
+		if x, ok := x.Body.(*Command_WantLock); ok {
+			return x.WantLock
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetSetValue() *SetValue {
 	if x != nil {
 		if x, ok := x.Body.(*Command_SetValue); ok {
@@ -6407,6 +6417,10 @@ type Command_MoveLock struct {
 	MoveLock *MoveLock `protobuf:"bytes,323,opt,name=move_lock,json=moveLock,proto3,oneof"`
 }
 
+type Command_WantLock struct {
+	WantLock *WantLock `protobuf:"bytes,1900,opt,name=want_lock,json=wantLock,proto3,oneof"` // since feature level 11
+}
+
 type Command_SetValue struct {
 	SetValue *SetValue `protobuf:"bytes,490,opt,name=set_value,json=setValue,proto3,oneof"`
 }
@@ -6510,6 +6524,8 @@ func (*Command_ReleaseLock) isCommand_Body() {}
 func (*Command_SetLockReady) isCommand_Body() {}
 
 func (*Command_MoveLock) isCommand_Body() {}
+
+func (*Command_WantLock) isCommand_Body() {}
 
 func (*Command_SetValue) isCommand_Body() {}
 
@@ -8282,10 +8298,12 @@ type Schedule struct {
 	JitterNanos       int64      `protobuf:"varint,1800,opt,name=jitter_nanos,json=jitterNanos,proto3" json:"jitter_nanos,omitempty"`                    // each run waits for a random part of this; since feature level 10
 	Incidents         []uint64   `protobuf:"fixed64,1801,rep,packed,name=incidents,proto3" json:"incidents,omitempty"`                                   // the ledger's: the jobs that failing:NAME has fired for, oldest first; likewise
 	// Since feature level 11:
-	ResumedBy         string `protobuf:"bytes,1900,opt,name=resumed_by,json=resumedBy,proto3" json:"resumed_by,omitempty"`                              // the ordinary user who has resumed it: USER@MEMBER
-	FailingByNonAdmin bool   `protobuf:"varint,1901,opt,name=failing_by_non_admin,json=failingByNonAdmin,proto3" json:"failing_by_non_admin,omitempty"` // an ordinary user had a hand in each failure since its last success
-	BusyRun           []byte `protobuf:"bytes,1970,opt,name=busy_run,json=busyRun,proto3" json:"busy_run,omitempty"`                                    // the oldest open run because of which the last one skipped machines; since feature level 11
-	BusyOn            string `protobuf:"bytes,1971,opt,name=busy_on,json=busyOn,proto3" json:"busy_on,omitempty"`                                       // those machines, for people; likewise
+	ResumedBy         string            `protobuf:"bytes,1900,opt,name=resumed_by,json=resumedBy,proto3" json:"resumed_by,omitempty"`                              // the ordinary user who has resumed it: USER@MEMBER
+	FailingByNonAdmin bool              `protobuf:"varint,1901,opt,name=failing_by_non_admin,json=failingByNonAdmin,proto3" json:"failing_by_non_admin,omitempty"` // an ordinary user had a hand in each failure since its last success
+	Reports           []*IncidentReport `protobuf:"bytes,1902,rep,name=reports,proto3" json:"reports,omitempty"`                                                   // its account (core/consensus/incident), in the place of incidents
+	PausedNanos       int64             `protobuf:"varint,1903,opt,name=paused_nanos,json=pausedNanos,proto3" json:"paused_nanos,omitempty"`                       // when its pause began
+	BusyRun           []byte            `protobuf:"bytes,1970,opt,name=busy_run,json=busyRun,proto3" json:"busy_run,omitempty"`                                    // the oldest open run because of which the last one skipped machines; since feature level 11
+	BusyOn            string            `protobuf:"bytes,1971,opt,name=busy_on,json=busyOn,proto3" json:"busy_on,omitempty"`                                       // those machines, for people; likewise
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -8551,6 +8569,20 @@ func (x *Schedule) GetFailingByNonAdmin() bool {
 	return false
 }
 
+func (x *Schedule) GetReports() []*IncidentReport {
+	if x != nil {
+		return x.Reports
+	}
+	return nil
+}
+
+func (x *Schedule) GetPausedNanos() int64 {
+	if x != nil {
+		return x.PausedNanos
+	}
+	return 0
+}
+
 func (x *Schedule) GetBusyRun() []byte {
 	if x != nil {
 		return x.BusyRun
@@ -8563,6 +8595,137 @@ func (x *Schedule) GetBusyOn() string {
 		return x.BusyOn
 	}
 	return ""
+}
+
+// WantLock says that a member would run the service of a lock, but cannot. It changes nothing in the
+// ledger; see core/locks/vacancy.
+type WantLock struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Node          uint64                 `protobuf:"fixed64,2,opt,name=node,proto3" json:"node,omitempty"`
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Tries         bool                   `protobuf:"varint,4,opt,name=tries,proto3" json:"tries,omitempty"` // it takes the lock all the same, because its check needs its command
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WantLock) Reset() {
+	*x = WantLock{}
+	mi := &file_hb_proto_msgTypes[91]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WantLock) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WantLock) ProtoMessage() {}
+
+func (x *WantLock) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[91]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WantLock.ProtoReflect.Descriptor instead.
+func (*WantLock) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{91}
+}
+
+func (x *WantLock) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *WantLock) GetNode() uint64 {
+	if x != nil {
+		return x.Node
+	}
+	return 0
+}
+
+func (x *WantLock) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *WantLock) GetTries() bool {
+	if x != nil {
+		return x.Tries
+	}
+	return false
+}
+
+// IncidentReport is the open incidents of one job that one alert has reported. Since feature level 11.
+type IncidentReport struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           uint64                 `protobuf:"fixed64,1,opt,name=job,proto3" json:"job,omitempty"`                  // a hash of its kind and name
+	Machines      []uint64               `protobuf:"fixed64,2,rep,packed,name=machines,proto3" json:"machines,omitempty"` // 0: the job as a whole
+	Alert         uint64                 `protobuf:"fixed64,3,opt,name=alert,proto3" json:"alert,omitempty"`              // a hash of the ID of the alert's task
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *IncidentReport) Reset() {
+	*x = IncidentReport{}
+	mi := &file_hb_proto_msgTypes[92]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *IncidentReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*IncidentReport) ProtoMessage() {}
+
+func (x *IncidentReport) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[92]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use IncidentReport.ProtoReflect.Descriptor instead.
+func (*IncidentReport) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{92}
+}
+
+func (x *IncidentReport) GetJob() uint64 {
+	if x != nil {
+		return x.Job
+	}
+	return 0
+}
+
+func (x *IncidentReport) GetMachines() []uint64 {
+	if x != nil {
+		return x.Machines
+	}
+	return nil
+}
+
+func (x *IncidentReport) GetAlert() uint64 {
+	if x != nil {
+		return x.Alert
+	}
+	return 0
 }
 
 // LastEnd is how a task of a schedule ended. It outlives the task's record.
@@ -8581,7 +8744,7 @@ type LastEnd struct {
 
 func (x *LastEnd) Reset() {
 	*x = LastEnd{}
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8593,7 +8756,7 @@ func (x *LastEnd) String() string {
 func (*LastEnd) ProtoMessage() {}
 
 func (x *LastEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8606,7 +8769,7 @@ func (x *LastEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastEnd.ProtoReflect.Descriptor instead.
 func (*LastEnd) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{91}
+	return file_hb_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *LastEnd) GetTask() []byte {
@@ -8673,7 +8836,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8685,7 +8848,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8698,7 +8861,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{92}
+	return file_hb_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *CreateToken) GetId() []byte {
@@ -8753,7 +8916,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8765,7 +8928,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8778,7 +8941,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{93}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *RevokeToken) GetId() []byte {
@@ -8807,7 +8970,7 @@ type Admit struct {
 
 func (x *Admit) Reset() {
 	*x = Admit{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8819,7 +8982,7 @@ func (x *Admit) String() string {
 func (*Admit) ProtoMessage() {}
 
 func (x *Admit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8832,7 +8995,7 @@ func (x *Admit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admit.ProtoReflect.Descriptor instead.
 func (*Admit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Admit) GetToken() []byte {
@@ -8911,7 +9074,7 @@ type Certify struct {
 
 func (x *Certify) Reset() {
 	*x = Certify{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8923,7 +9086,7 @@ func (x *Certify) String() string {
 func (*Certify) ProtoMessage() {}
 
 func (x *Certify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8936,7 +9099,7 @@ func (x *Certify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certify.ProtoReflect.Descriptor instead.
 func (*Certify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Certify) GetNode() uint64 {
@@ -8979,7 +9142,7 @@ type Recertify struct {
 
 func (x *Recertify) Reset() {
 	*x = Recertify{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8991,7 +9154,7 @@ func (x *Recertify) String() string {
 func (*Recertify) ProtoMessage() {}
 
 func (x *Recertify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9004,7 +9167,7 @@ func (x *Recertify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recertify.ProtoReflect.Descriptor instead.
 func (*Recertify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Recertify) GetNode() uint64 {
@@ -9034,7 +9197,7 @@ type Entrust struct {
 
 func (x *Entrust) Reset() {
 	*x = Entrust{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9046,7 +9209,7 @@ func (x *Entrust) String() string {
 func (*Entrust) ProtoMessage() {}
 
 func (x *Entrust) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9059,7 +9222,7 @@ func (x *Entrust) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entrust.ProtoReflect.Descriptor instead.
 func (*Entrust) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Entrust) GetNode() uint64 {
@@ -9104,7 +9267,7 @@ type RotateKey struct {
 
 func (x *RotateKey) Reset() {
 	*x = RotateKey{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9116,7 +9279,7 @@ func (x *RotateKey) String() string {
 func (*RotateKey) ProtoMessage() {}
 
 func (x *RotateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9129,7 +9292,7 @@ func (x *RotateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKey.ProtoReflect.Descriptor instead.
 func (*RotateKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *RotateKey) GetGeneration() uint32 {
@@ -9171,7 +9334,7 @@ type WrapKey struct {
 
 func (x *WrapKey) Reset() {
 	*x = WrapKey{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9183,7 +9346,7 @@ func (x *WrapKey) String() string {
 func (*WrapKey) ProtoMessage() {}
 
 func (x *WrapKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9196,7 +9359,7 @@ func (x *WrapKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrapKey.ProtoReflect.Descriptor instead.
 func (*WrapKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *WrapKey) GetGeneration() uint32 {
@@ -9225,7 +9388,7 @@ type WrappedKey struct {
 
 func (x *WrappedKey) Reset() {
 	*x = WrappedKey{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9237,7 +9400,7 @@ func (x *WrappedKey) String() string {
 func (*WrappedKey) ProtoMessage() {}
 
 func (x *WrappedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9250,7 +9413,7 @@ func (x *WrappedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrappedKey.ProtoReflect.Descriptor instead.
 func (*WrappedKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *WrappedKey) GetNode() uint64 {
@@ -9289,7 +9452,7 @@ type DatagramKey struct {
 
 func (x *DatagramKey) Reset() {
 	*x = DatagramKey{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9301,7 +9464,7 @@ func (x *DatagramKey) String() string {
 func (*DatagramKey) ProtoMessage() {}
 
 func (x *DatagramKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9314,7 +9477,7 @@ func (x *DatagramKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatagramKey.ProtoReflect.Descriptor instead.
 func (*DatagramKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *DatagramKey) GetGeneration() uint32 {
@@ -9377,7 +9540,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9389,7 +9552,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9402,7 +9565,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *JoinToken) GetId() []byte {
@@ -9491,7 +9654,7 @@ type Credential struct {
 
 func (x *Credential) Reset() {
 	*x = Credential{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9503,7 +9666,7 @@ func (x *Credential) String() string {
 func (*Credential) ProtoMessage() {}
 
 func (x *Credential) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9516,7 +9679,7 @@ func (x *Credential) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credential.ProtoReflect.Descriptor instead.
 func (*Credential) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Credential) GetNode() uint64 {
@@ -9632,7 +9795,7 @@ type Endorsement struct {
 
 func (x *Endorsement) Reset() {
 	*x = Endorsement{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9644,7 +9807,7 @@ func (x *Endorsement) String() string {
 func (*Endorsement) ProtoMessage() {}
 
 func (x *Endorsement) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9657,7 +9820,7 @@ func (x *Endorsement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Endorsement.ProtoReflect.Descriptor instead.
 func (*Endorsement) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Endorsement) GetBy() uint64 {
@@ -9705,7 +9868,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9717,7 +9880,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9730,7 +9893,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Note) GetText() []byte {
@@ -9763,7 +9926,7 @@ type StateMachine struct {
 
 func (x *StateMachine) Reset() {
 	*x = StateMachine{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9775,7 +9938,7 @@ func (x *StateMachine) String() string {
 func (*StateMachine) ProtoMessage() {}
 
 func (x *StateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9788,7 +9951,7 @@ func (x *StateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMachine.ProtoReflect.Descriptor instead.
 func (*StateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *StateMachine) GetName() string {
@@ -9895,7 +10058,7 @@ type ReplicaFailure struct {
 
 func (x *ReplicaFailure) Reset() {
 	*x = ReplicaFailure{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9907,7 +10070,7 @@ func (x *ReplicaFailure) String() string {
 func (*ReplicaFailure) ProtoMessage() {}
 
 func (x *ReplicaFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9920,7 +10083,7 @@ func (x *ReplicaFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaFailure.ProtoReflect.Descriptor instead.
 func (*ReplicaFailure) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ReplicaFailure) GetText() string {
@@ -9965,7 +10128,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9977,7 +10140,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9990,7 +10153,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Batch) GetWriter() uint64 {
@@ -10045,7 +10208,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10057,7 +10220,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10070,7 +10233,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Checkpoint) GetWriter() uint64 {
@@ -10146,7 +10309,7 @@ type ChangeStateMachine struct {
 
 func (x *ChangeStateMachine) Reset() {
 	*x = ChangeStateMachine{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10158,7 +10321,7 @@ func (x *ChangeStateMachine) String() string {
 func (*ChangeStateMachine) ProtoMessage() {}
 
 func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10171,7 +10334,7 @@ func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeStateMachine.ProtoReflect.Descriptor instead.
 func (*ChangeStateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ChangeStateMachine) GetName() string {
@@ -10275,7 +10438,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10287,7 +10450,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10300,7 +10463,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -10406,7 +10569,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10418,7 +10581,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10431,7 +10594,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Unable) GetWhy() string {
@@ -10480,7 +10643,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10492,7 +10655,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10505,7 +10668,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Definition) GetName() string {
@@ -10621,7 +10784,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10633,7 +10796,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10646,7 +10809,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -10757,7 +10920,7 @@ type Spec struct {
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10769,7 +10932,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10782,7 +10945,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Spec) GetName() string {
@@ -11189,7 +11352,7 @@ type ResultIndex struct {
 
 func (x *ResultIndex) Reset() {
 	*x = ResultIndex{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11201,7 +11364,7 @@ func (x *ResultIndex) String() string {
 func (*ResultIndex) ProtoMessage() {}
 
 func (x *ResultIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11214,7 +11377,7 @@ func (x *ResultIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultIndex.ProtoReflect.Descriptor instead.
 func (*ResultIndex) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *ResultIndex) GetOutput() []*OutputSection {
@@ -11250,7 +11413,7 @@ type OutputSection struct {
 
 func (x *OutputSection) Reset() {
 	*x = OutputSection{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11262,7 +11425,7 @@ func (x *OutputSection) String() string {
 func (*OutputSection) ProtoMessage() {}
 
 func (x *OutputSection) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11275,7 +11438,7 @@ func (x *OutputSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputSection.ProtoReflect.Descriptor instead.
 func (*OutputSection) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *OutputSection) GetSize() uint64 {
@@ -11311,7 +11474,7 @@ type FileSection struct {
 
 func (x *FileSection) Reset() {
 	*x = FileSection{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11323,7 +11486,7 @@ func (x *FileSection) String() string {
 func (*FileSection) ProtoMessage() {}
 
 func (x *FileSection) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11336,7 +11499,7 @@ func (x *FileSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSection.ProtoReflect.Descriptor instead.
 func (*FileSection) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *FileSection) GetSize() uint64 {
@@ -11373,7 +11536,7 @@ type FetchPlan struct {
 
 func (x *FetchPlan) Reset() {
 	*x = FetchPlan{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11385,7 +11548,7 @@ func (x *FetchPlan) String() string {
 func (*FetchPlan) ProtoMessage() {}
 
 func (x *FetchPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11398,7 +11561,7 @@ func (x *FetchPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchPlan.ProtoReflect.Descriptor instead.
 func (*FetchPlan) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *FetchPlan) GetPaths() []string {
@@ -11443,7 +11606,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11455,7 +11618,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11468,7 +11631,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Turns) GetBare() bool {
@@ -11511,7 +11674,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11523,7 +11686,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11536,7 +11699,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Amount) GetName() string {
@@ -11566,7 +11729,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11578,7 +11741,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11591,7 +11754,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Share) GetName() string {
@@ -11629,7 +11792,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11641,7 +11804,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11654,7 +11817,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Place) GetTo() string {
@@ -11704,7 +11867,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11716,7 +11879,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11729,7 +11892,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Blob) GetId() []byte {
@@ -11761,7 +11924,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11773,7 +11936,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11786,7 +11949,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -11843,7 +12006,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11855,7 +12018,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11868,7 +12031,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -11908,7 +12071,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11920,7 +12083,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11933,7 +12096,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -11989,7 +12152,7 @@ type ResumeAttempt struct {
 
 func (x *ResumeAttempt) Reset() {
 	*x = ResumeAttempt{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12001,7 +12164,7 @@ func (x *ResumeAttempt) String() string {
 func (*ResumeAttempt) ProtoMessage() {}
 
 func (x *ResumeAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12014,7 +12177,7 @@ func (x *ResumeAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeAttempt.ProtoReflect.Descriptor instead.
 func (*ResumeAttempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *ResumeAttempt) GetTask() []byte {
@@ -12045,7 +12208,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12057,7 +12220,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12070,7 +12233,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -12119,7 +12282,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12131,7 +12294,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12144,7 +12307,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -12173,7 +12336,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12185,7 +12348,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12198,7 +12361,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{131}
+	return file_hb_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -12225,7 +12388,7 @@ type DeleteTask struct {
 
 func (x *DeleteTask) Reset() {
 	*x = DeleteTask{}
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12237,7 +12400,7 @@ func (x *DeleteTask) String() string {
 func (*DeleteTask) ProtoMessage() {}
 
 func (x *DeleteTask) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12250,7 +12413,7 @@ func (x *DeleteTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTask.ProtoReflect.Descriptor instead.
 func (*DeleteTask) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{132}
+	return file_hb_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *DeleteTask) GetTask() []byte {
@@ -12293,7 +12456,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12305,7 +12468,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12318,7 +12481,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{133}
+	return file_hb_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Result) GetExit() int32 {
@@ -12509,7 +12672,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12521,7 +12684,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12534,7 +12697,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{134}
+	return file_hb_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -12664,7 +12827,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12676,7 +12839,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12689,7 +12852,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{135}
+	return file_hb_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -12717,7 +12880,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12729,7 +12892,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12742,7 +12905,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{136}
+	return file_hb_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -12774,7 +12937,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12786,7 +12949,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12799,7 +12962,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{137}
+	return file_hb_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -12864,7 +13027,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12876,7 +13039,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12889,7 +13052,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{138}
+	return file_hb_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -13011,7 +13174,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13023,7 +13186,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13036,7 +13199,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{139}
+	return file_hb_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -13272,7 +13435,7 @@ type HeldKey struct {
 
 func (x *HeldKey) Reset() {
 	*x = HeldKey{}
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13284,7 +13447,7 @@ func (x *HeldKey) String() string {
 func (*HeldKey) ProtoMessage() {}
 
 func (x *HeldKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13297,7 +13460,7 @@ func (x *HeldKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
 func (*HeldKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{140}
+	return file_hb_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *HeldKey) GetName() []byte {
@@ -13364,7 +13527,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13376,7 +13539,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13389,7 +13552,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{141}
+	return file_hb_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Lock) GetName() string {
@@ -13445,7 +13608,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13457,7 +13620,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13470,7 +13633,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{142}
+	return file_hb_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -13505,7 +13668,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13517,7 +13680,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13530,7 +13693,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{143}
+	return file_hb_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -13612,7 +13775,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13624,7 +13787,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13637,7 +13800,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{144}
+	return file_hb_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -13718,7 +13881,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13730,7 +13893,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13743,7 +13906,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{145}
+	return file_hb_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -13900,7 +14063,7 @@ type ResultSet struct {
 
 func (x *ResultSet) Reset() {
 	*x = ResultSet{}
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13912,7 +14075,7 @@ func (x *ResultSet) String() string {
 func (*ResultSet) ProtoMessage() {}
 
 func (x *ResultSet) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13925,7 +14088,7 @@ func (x *ResultSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultSet.ProtoReflect.Descriptor instead.
 func (*ResultSet) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{146}
+	return file_hb_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *ResultSet) GetCount() uint32 {
@@ -13976,7 +14139,7 @@ type CopyReport struct {
 
 func (x *CopyReport) Reset() {
 	*x = CopyReport{}
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13988,7 +14151,7 @@ func (x *CopyReport) String() string {
 func (*CopyReport) ProtoMessage() {}
 
 func (x *CopyReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14001,7 +14164,7 @@ func (x *CopyReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyReport.ProtoReflect.Descriptor instead.
 func (*CopyReport) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{147}
+	return file_hb_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *CopyReport) GetNode() uint64 {
@@ -14044,7 +14207,7 @@ type UncopiedChange struct {
 
 func (x *UncopiedChange) Reset() {
 	*x = UncopiedChange{}
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14056,7 +14219,7 @@ func (x *UncopiedChange) String() string {
 func (*UncopiedChange) ProtoMessage() {}
 
 func (x *UncopiedChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14069,7 +14232,7 @@ func (x *UncopiedChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UncopiedChange.ProtoReflect.Descriptor instead.
 func (*UncopiedChange) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{148}
+	return file_hb_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *UncopiedChange) GetNode() uint64 {
@@ -14106,7 +14269,7 @@ type Uncopied struct {
 
 func (x *Uncopied) Reset() {
 	*x = Uncopied{}
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14118,7 +14281,7 @@ func (x *Uncopied) String() string {
 func (*Uncopied) ProtoMessage() {}
 
 func (x *Uncopied) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14131,7 +14294,7 @@ func (x *Uncopied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Uncopied.ProtoReflect.Descriptor instead.
 func (*Uncopied) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{149}
+	return file_hb_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *Uncopied) GetTasks() uint32 {
@@ -14173,7 +14336,7 @@ type Losses struct {
 
 func (x *Losses) Reset() {
 	*x = Losses{}
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14185,7 +14348,7 @@ func (x *Losses) String() string {
 func (*Losses) ProtoMessage() {}
 
 func (x *Losses) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14198,7 +14361,7 @@ func (x *Losses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Losses.ProtoReflect.Descriptor instead.
 func (*Losses) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{150}
+	return file_hb_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *Losses) GetCount() uint32 {
@@ -14228,7 +14391,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14240,7 +14403,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14253,7 +14416,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{151}
+	return file_hb_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -14328,7 +14491,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14340,7 +14503,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14353,7 +14516,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{152}
+	return file_hb_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *Task) GetId() []byte {
@@ -14610,7 +14773,7 @@ type Circumstances struct {
 
 func (x *Circumstances) Reset() {
 	*x = Circumstances{}
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14622,7 +14785,7 @@ func (x *Circumstances) String() string {
 func (*Circumstances) ProtoMessage() {}
 
 func (x *Circumstances) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14635,7 +14798,7 @@ func (x *Circumstances) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Circumstances.ProtoReflect.Descriptor instead.
 func (*Circumstances) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{153}
+	return file_hb_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *Circumstances) GetVersion() string {
@@ -14693,7 +14856,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14705,7 +14868,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14718,7 +14881,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{154}
+	return file_hb_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -14775,7 +14938,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14787,7 +14950,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14800,7 +14963,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{155}
+	return file_hb_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -14941,7 +15104,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14953,7 +15116,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14966,7 +15129,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{156}
+	return file_hb_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -15167,7 +15330,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15179,7 +15342,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15192,7 +15355,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{157}
+	return file_hb_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -15339,7 +15502,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15351,7 +15514,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15364,7 +15527,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{158}
+	return file_hb_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -15414,7 +15577,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15426,7 +15589,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15439,7 +15602,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{159}
+	return file_hb_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -15489,7 +15652,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15501,7 +15664,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15514,7 +15677,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{160}
+	return file_hb_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -15704,7 +15867,7 @@ type RunnerRlimit struct {
 
 func (x *RunnerRlimit) Reset() {
 	*x = RunnerRlimit{}
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15716,7 +15879,7 @@ func (x *RunnerRlimit) String() string {
 func (*RunnerRlimit) ProtoMessage() {}
 
 func (x *RunnerRlimit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15729,7 +15892,7 @@ func (x *RunnerRlimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRlimit.ProtoReflect.Descriptor instead.
 func (*RunnerRlimit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{161}
+	return file_hb_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *RunnerRlimit) GetResource() int32 {
@@ -15765,7 +15928,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15777,7 +15940,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15790,7 +15953,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{162}
+	return file_hb_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -15827,7 +15990,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15839,7 +16002,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15852,7 +16015,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{163}
+	return file_hb_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -15893,7 +16056,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15905,7 +16068,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15918,7 +16081,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{164}
+	return file_hb_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -15947,7 +16110,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[165]
+	mi := &file_hb_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15959,7 +16122,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[165]
+	mi := &file_hb_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15972,7 +16135,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{165}
+	return file_hb_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -16009,7 +16172,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[166]
+	mi := &file_hb_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16021,7 +16184,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[166]
+	mi := &file_hb_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16034,7 +16197,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{166}
+	return file_hb_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -16086,7 +16249,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[167]
+	mi := &file_hb_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16098,7 +16261,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[167]
+	mi := &file_hb_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16111,7 +16274,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{167}
+	return file_hb_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -16166,7 +16329,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[168]
+	mi := &file_hb_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16178,7 +16341,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[168]
+	mi := &file_hb_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16191,7 +16354,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{168}
+	return file_hb_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -16722,7 +16885,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x05Entry\x12\x1d\n" +
 	"\n" +
 	"wall_nanos\x18\x01 \x01(\x03R\twallNanos\x12'\n" +
-	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xd4\x10\n" +
+	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\x82\x11\n" +
 	"\aCommand\x12\x1a\n" +
 	"\bproposer\x18\x01 \x01(\x06R\bproposer\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x12\n" +
@@ -16772,6 +16935,7 @@ const file_hb_proto_rawDesc = "" +
 	"\frelease_lock\x18\xc1\x02 \x01(\v2\x0f.hb.ReleaseLockH\x00R\vreleaseLock\x129\n" +
 	"\x0eset_lock_ready\x18\xc2\x02 \x01(\v2\x10.hb.SetLockReadyH\x00R\fsetLockReady\x12,\n" +
 	"\tmove_lock\x18\xc3\x02 \x01(\v2\f.hb.MoveLockH\x00R\bmoveLock\x12,\n" +
+	"\twant_lock\x18\xec\x0e \x01(\v2\f.hb.WantLockH\x00R\bwantLock\x12,\n" +
 	"\tset_value\x18\xea\x03 \x01(\v2\f.hb.SetValueH\x00R\bsetValue\x12\x1f\n" +
 	"\x04deed\x18\xf4\x03 \x01(\v2\b.hb.DeedH\x00R\x04deed\x125\n" +
 	"\fmove_address\x18\xba\x04 \x01(\v2\x0f.hb.AddressMoveH\x00R\vmoveAddress\x126\n" +
@@ -16915,7 +17079,7 @@ const file_hb_proto_rawDesc = "" +
 	"\aoverdue\x18\x84\a \x01(\bR\aoverdue\x12\x17\n" +
 	"\x06missed\x18\xcc\b \x01(\bR\x06missed\"\t\n" +
 	"\aUnpause\"\t\n" +
-	"\aRelease\"\x9e\b\n" +
+	"\aRelease\"\xf1\b\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x12\n" +
@@ -16953,9 +17117,20 @@ const file_hb_proto_rawDesc = "" +
 	"\tincidents\x18\x89\x0e \x03(\x06R\tincidents\x12\x1e\n" +
 	"\n" +
 	"resumed_by\x18\xec\x0e \x01(\tR\tresumedBy\x120\n" +
-	"\x14failing_by_non_admin\x18\xed\x0e \x01(\bR\x11failingByNonAdmin\x12\x1a\n" +
+	"\x14failing_by_non_admin\x18\xed\x0e \x01(\bR\x11failingByNonAdmin\x12-\n" +
+	"\areports\x18\xee\x0e \x03(\v2\x12.hb.IncidentReportR\areports\x12\"\n" +
+	"\fpaused_nanos\x18\xef\x0e \x01(\x03R\vpausedNanos\x12\x1a\n" +
 	"\bbusy_run\x18\xb2\x0f \x01(\fR\abusyRun\x12\x18\n" +
-	"\abusy_on\x18\xb3\x0f \x01(\tR\x06busyOnJ\x04\b(\x10/\"\xb1\x01\n" +
+	"\abusy_on\x18\xb3\x0f \x01(\tR\x06busyOnJ\x04\b(\x10/\"`\n" +
+	"\bWantLock\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04node\x18\x02 \x01(\x06R\x04node\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x14\n" +
+	"\x05tries\x18\x04 \x01(\bR\x05tries\"T\n" +
+	"\x0eIncidentReport\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\x06R\x03job\x12\x1a\n" +
+	"\bmachines\x18\x02 \x03(\x06R\bmachines\x12\x14\n" +
+	"\x05alert\x18\x03 \x01(\x06R\x05alert\"\xb1\x01\n" +
 	"\aLastEnd\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12\x12\n" +
@@ -17723,7 +17898,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 173)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 175)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -17816,91 +17991,93 @@ var file_hb_proto_goTypes = []any{
 	(*Unpause)(nil),            // 88: hb.Unpause
 	(*Release)(nil),            // 89: hb.Release
 	(*Schedule)(nil),           // 90: hb.Schedule
-	(*LastEnd)(nil),            // 91: hb.LastEnd
-	(*CreateToken)(nil),        // 92: hb.CreateToken
-	(*RevokeToken)(nil),        // 93: hb.RevokeToken
-	(*Admit)(nil),              // 94: hb.Admit
-	(*Certify)(nil),            // 95: hb.Certify
-	(*Recertify)(nil),          // 96: hb.Recertify
-	(*Entrust)(nil),            // 97: hb.Entrust
-	(*RotateKey)(nil),          // 98: hb.RotateKey
-	(*WrapKey)(nil),            // 99: hb.WrapKey
-	(*WrappedKey)(nil),         // 100: hb.WrappedKey
-	(*DatagramKey)(nil),        // 101: hb.DatagramKey
-	(*JoinToken)(nil),          // 102: hb.JoinToken
-	(*Credential)(nil),         // 103: hb.Credential
-	(*Endorsement)(nil),        // 104: hb.Endorsement
-	(*Note)(nil),               // 105: hb.Note
-	(*StateMachine)(nil),       // 106: hb.StateMachine
-	(*ReplicaFailure)(nil),     // 107: hb.ReplicaFailure
-	(*Batch)(nil),              // 108: hb.Batch
-	(*Checkpoint)(nil),         // 109: hb.Checkpoint
-	(*ChangeStateMachine)(nil), // 110: hb.ChangeStateMachine
-	(*Offer)(nil),              // 111: hb.Offer
-	(*Unable)(nil),             // 112: hb.Unable
-	(*Definition)(nil),         // 113: hb.Definition
-	(*Submit)(nil),             // 114: hb.Submit
-	(*Spec)(nil),               // 115: hb.Spec
-	(*ResultIndex)(nil),        // 116: hb.ResultIndex
-	(*OutputSection)(nil),      // 117: hb.OutputSection
-	(*FileSection)(nil),        // 118: hb.FileSection
-	(*FetchPlan)(nil),          // 119: hb.FetchPlan
-	(*Turns)(nil),              // 120: hb.Turns
-	(*Amount)(nil),             // 121: hb.Amount
-	(*Share)(nil),              // 122: hb.Share
-	(*Place)(nil),              // 123: hb.Place
-	(*Blob)(nil),               // 124: hb.Blob
-	(*Assign)(nil),             // 125: hb.Assign
-	(*Finish)(nil),             // 126: hb.Finish
-	(*Requeue)(nil),            // 127: hb.Requeue
-	(*ResumeAttempt)(nil),      // 128: hb.ResumeAttempt
-	(*Drain)(nil),              // 129: hb.Drain
-	(*Cancel)(nil),             // 130: hb.Cancel
-	(*Expire)(nil),             // 131: hb.Expire
-	(*DeleteTask)(nil),         // 132: hb.DeleteTask
-	(*Result)(nil),             // 133: hb.Result
-	(*Record)(nil),             // 134: hb.Record
-	(*Mark)(nil),               // 135: hb.Mark
-	(*Intent)(nil),             // 136: hb.Intent
-	(*Started)(nil),            // 137: hb.Started
-	(*Identity)(nil),           // 138: hb.Identity
-	(*Ledger)(nil),             // 139: hb.Ledger
-	(*HeldKey)(nil),            // 140: hb.HeldKey
-	(*Lock)(nil),               // 141: hb.Lock
-	(*Succession)(nil),         // 142: hb.Succession
-	(*LockSession)(nil),        // 143: hb.LockSession
-	(*Tombstone)(nil),          // 144: hb.Tombstone
-	(*Agreed)(nil),             // 145: hb.Agreed
-	(*ResultSet)(nil),          // 146: hb.ResultSet
-	(*CopyReport)(nil),         // 147: hb.CopyReport
-	(*UncopiedChange)(nil),     // 148: hb.UncopiedChange
-	(*Uncopied)(nil),           // 149: hb.Uncopied
-	(*Losses)(nil),             // 150: hb.Losses
-	(*TurnState)(nil),          // 151: hb.TurnState
-	(*Task)(nil),               // 152: hb.Task
-	(*Circumstances)(nil),      // 153: hb.Circumstances
-	(*Missing)(nil),            // 154: hb.Missing
-	(*Attempt)(nil),            // 155: hb.Attempt
-	(*ToRunner)(nil),           // 156: hb.ToRunner
-	(*FromRunner)(nil),         // 157: hb.FromRunner
-	(*RunnerHello)(nil),        // 158: hb.RunnerHello
-	(*RunnerAdopt)(nil),        // 159: hb.RunnerAdopt
-	(*RunnerExec)(nil),         // 160: hb.RunnerExec
-	(*RunnerRlimit)(nil),       // 161: hb.RunnerRlimit
-	(*RunnerUser)(nil),         // 162: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 163: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 164: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 165: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 166: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 167: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 168: hb.RunnerNote
-	nil,                        // 169: hb.Row.TagsEntry
-	nil,                        // 170: hb.WorkerProfile.TagsEntry
-	nil,                        // 171: hb.MemberSettings.TagsEntry
-	nil,                        // 172: hb.Identity.TagsEntry
+	(*WantLock)(nil),           // 91: hb.WantLock
+	(*IncidentReport)(nil),     // 92: hb.IncidentReport
+	(*LastEnd)(nil),            // 93: hb.LastEnd
+	(*CreateToken)(nil),        // 94: hb.CreateToken
+	(*RevokeToken)(nil),        // 95: hb.RevokeToken
+	(*Admit)(nil),              // 96: hb.Admit
+	(*Certify)(nil),            // 97: hb.Certify
+	(*Recertify)(nil),          // 98: hb.Recertify
+	(*Entrust)(nil),            // 99: hb.Entrust
+	(*RotateKey)(nil),          // 100: hb.RotateKey
+	(*WrapKey)(nil),            // 101: hb.WrapKey
+	(*WrappedKey)(nil),         // 102: hb.WrappedKey
+	(*DatagramKey)(nil),        // 103: hb.DatagramKey
+	(*JoinToken)(nil),          // 104: hb.JoinToken
+	(*Credential)(nil),         // 105: hb.Credential
+	(*Endorsement)(nil),        // 106: hb.Endorsement
+	(*Note)(nil),               // 107: hb.Note
+	(*StateMachine)(nil),       // 108: hb.StateMachine
+	(*ReplicaFailure)(nil),     // 109: hb.ReplicaFailure
+	(*Batch)(nil),              // 110: hb.Batch
+	(*Checkpoint)(nil),         // 111: hb.Checkpoint
+	(*ChangeStateMachine)(nil), // 112: hb.ChangeStateMachine
+	(*Offer)(nil),              // 113: hb.Offer
+	(*Unable)(nil),             // 114: hb.Unable
+	(*Definition)(nil),         // 115: hb.Definition
+	(*Submit)(nil),             // 116: hb.Submit
+	(*Spec)(nil),               // 117: hb.Spec
+	(*ResultIndex)(nil),        // 118: hb.ResultIndex
+	(*OutputSection)(nil),      // 119: hb.OutputSection
+	(*FileSection)(nil),        // 120: hb.FileSection
+	(*FetchPlan)(nil),          // 121: hb.FetchPlan
+	(*Turns)(nil),              // 122: hb.Turns
+	(*Amount)(nil),             // 123: hb.Amount
+	(*Share)(nil),              // 124: hb.Share
+	(*Place)(nil),              // 125: hb.Place
+	(*Blob)(nil),               // 126: hb.Blob
+	(*Assign)(nil),             // 127: hb.Assign
+	(*Finish)(nil),             // 128: hb.Finish
+	(*Requeue)(nil),            // 129: hb.Requeue
+	(*ResumeAttempt)(nil),      // 130: hb.ResumeAttempt
+	(*Drain)(nil),              // 131: hb.Drain
+	(*Cancel)(nil),             // 132: hb.Cancel
+	(*Expire)(nil),             // 133: hb.Expire
+	(*DeleteTask)(nil),         // 134: hb.DeleteTask
+	(*Result)(nil),             // 135: hb.Result
+	(*Record)(nil),             // 136: hb.Record
+	(*Mark)(nil),               // 137: hb.Mark
+	(*Intent)(nil),             // 138: hb.Intent
+	(*Started)(nil),            // 139: hb.Started
+	(*Identity)(nil),           // 140: hb.Identity
+	(*Ledger)(nil),             // 141: hb.Ledger
+	(*HeldKey)(nil),            // 142: hb.HeldKey
+	(*Lock)(nil),               // 143: hb.Lock
+	(*Succession)(nil),         // 144: hb.Succession
+	(*LockSession)(nil),        // 145: hb.LockSession
+	(*Tombstone)(nil),          // 146: hb.Tombstone
+	(*Agreed)(nil),             // 147: hb.Agreed
+	(*ResultSet)(nil),          // 148: hb.ResultSet
+	(*CopyReport)(nil),         // 149: hb.CopyReport
+	(*UncopiedChange)(nil),     // 150: hb.UncopiedChange
+	(*Uncopied)(nil),           // 151: hb.Uncopied
+	(*Losses)(nil),             // 152: hb.Losses
+	(*TurnState)(nil),          // 153: hb.TurnState
+	(*Task)(nil),               // 154: hb.Task
+	(*Circumstances)(nil),      // 155: hb.Circumstances
+	(*Missing)(nil),            // 156: hb.Missing
+	(*Attempt)(nil),            // 157: hb.Attempt
+	(*ToRunner)(nil),           // 158: hb.ToRunner
+	(*FromRunner)(nil),         // 159: hb.FromRunner
+	(*RunnerHello)(nil),        // 160: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 161: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 162: hb.RunnerExec
+	(*RunnerRlimit)(nil),       // 163: hb.RunnerRlimit
+	(*RunnerUser)(nil),         // 164: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 165: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 166: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 167: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 168: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 169: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 170: hb.RunnerNote
+	nil,                        // 171: hb.Row.TagsEntry
+	nil,                        // 172: hb.WorkerProfile.TagsEntry
+	nil,                        // 173: hb.MemberSettings.TagsEntry
+	nil,                        // 174: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
-	104, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
+	106, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
 	57,  // 1: hb.Envelope.secrets:type_name -> hb.TaskSecret
 	8,   // 2: hb.Envelope.join:type_name -> hb.Join
 	9,   // 3: hb.Envelope.welcome:type_name -> hb.Welcome
@@ -17950,7 +18127,7 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 47: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 48: hb.Welcome.log:type_name -> hb.Page
 	12,  // 49: hb.Rows.rows:type_name -> hb.Row
-	169, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	171, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	49,  // 51: hb.Row.copy:type_name -> hb.WorkerCopy
 	21,  // 52: hb.Page.digest:type_name -> hb.Digest
 	62,  // 53: hb.Propose.command:type_name -> hb.Command
@@ -17962,19 +18139,19 @@ var file_hb_proto_depIdxs = []int32{
 	27,  // 59: hb.MeshView.counts:type_name -> hb.LinkCounts
 	28,  // 60: hb.LinkCounts.out:type_name -> hb.LinkDirection
 	28,  // 61: hb.LinkCounts.back:type_name -> hb.LinkDirection
-	115, // 62: hb.Grant.spec:type_name -> hb.Spec
-	122, // 63: hb.Grant.has:type_name -> hb.Share
-	115, // 64: hb.Explain.spec:type_name -> hb.Spec
+	117, // 62: hb.Grant.spec:type_name -> hb.Spec
+	124, // 63: hb.Grant.has:type_name -> hb.Share
+	117, // 64: hb.Explain.spec:type_name -> hb.Spec
 	38,  // 65: hb.Explained.candidates:type_name -> hb.Candidate
 	37,  // 66: hb.Explained.problems:type_name -> hb.TaskProblem
-	133, // 67: hb.Done.result:type_name -> hb.Result
+	135, // 67: hb.Done.result:type_name -> hb.Result
 	50,  // 68: hb.WorkerHello.load:type_name -> hb.WorkerLoad
 	48,  // 69: hb.WorkerHello.profile:type_name -> hb.WorkerProfile
-	170, // 70: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
-	111, // 71: hb.WorkerProfile.offer:type_name -> hb.Offer
+	172, // 70: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
+	113, // 71: hb.WorkerProfile.offer:type_name -> hb.Offer
 	52,  // 72: hb.WorkerStatus.leader:type_name -> hb.Contact
 	52,  // 73: hb.WorkerStatus.members:type_name -> hb.Contact
-	129, // 74: hb.WorkerAsk.drain:type_name -> hb.Drain
+	131, // 74: hb.WorkerAsk.drain:type_name -> hb.Drain
 	67,  // 75: hb.WorkerAnswer.refused:type_name -> hb.Verdict
 	65,  // 76: hb.WorkerAnswer.values:type_name -> hb.Value
 	52,  // 77: hb.WorkerCall.member:type_name -> hb.Contact
@@ -17988,14 +18165,14 @@ var file_hb_proto_depIdxs = []int32{
 	62,  // 85: hb.Entry.commands:type_name -> hb.Command
 	68,  // 86: hb.Command.member_up:type_name -> hb.MemberUp
 	73,  // 87: hb.Command.member_down:type_name -> hb.MemberDown
-	114, // 88: hb.Command.submit:type_name -> hb.Submit
-	125, // 89: hb.Command.assign:type_name -> hb.Assign
-	126, // 90: hb.Command.finish:type_name -> hb.Finish
-	130, // 91: hb.Command.cancel:type_name -> hb.Cancel
-	105, // 92: hb.Command.note:type_name -> hb.Note
-	127, // 93: hb.Command.requeue:type_name -> hb.Requeue
-	131, // 94: hb.Command.expire:type_name -> hb.Expire
-	129, // 95: hb.Command.drain:type_name -> hb.Drain
+	116, // 88: hb.Command.submit:type_name -> hb.Submit
+	127, // 89: hb.Command.assign:type_name -> hb.Assign
+	128, // 90: hb.Command.finish:type_name -> hb.Finish
+	132, // 91: hb.Command.cancel:type_name -> hb.Cancel
+	107, // 92: hb.Command.note:type_name -> hb.Note
+	129, // 93: hb.Command.requeue:type_name -> hb.Requeue
+	133, // 94: hb.Command.expire:type_name -> hb.Expire
+	131, // 95: hb.Command.drain:type_name -> hb.Drain
 	74,  // 96: hb.Command.set_voters:type_name -> hb.SetVoters
 	75,  // 97: hb.Command.set_vote:type_name -> hb.SetVote
 	77,  // 98: hb.Command.forget:type_name -> hb.Forget
@@ -18005,140 +18182,142 @@ var file_hb_proto_depIdxs = []int32{
 	86,  // 102: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
 	87,  // 103: hb.Command.fire:type_name -> hb.Fire
 	89,  // 104: hb.Command.release:type_name -> hb.Release
-	111, // 105: hb.Command.offer:type_name -> hb.Offer
-	92,  // 106: hb.Command.create_token:type_name -> hb.CreateToken
-	93,  // 107: hb.Command.revoke_token:type_name -> hb.RevokeToken
-	94,  // 108: hb.Command.admit:type_name -> hb.Admit
-	95,  // 109: hb.Command.certify:type_name -> hb.Certify
-	96,  // 110: hb.Command.recertify:type_name -> hb.Recertify
-	97,  // 111: hb.Command.entrust:type_name -> hb.Entrust
-	98,  // 112: hb.Command.rotate_key:type_name -> hb.RotateKey
-	99,  // 113: hb.Command.wrap_key:type_name -> hb.WrapKey
+	113, // 105: hb.Command.offer:type_name -> hb.Offer
+	94,  // 106: hb.Command.create_token:type_name -> hb.CreateToken
+	95,  // 107: hb.Command.revoke_token:type_name -> hb.RevokeToken
+	96,  // 108: hb.Command.admit:type_name -> hb.Admit
+	97,  // 109: hb.Command.certify:type_name -> hb.Certify
+	98,  // 110: hb.Command.recertify:type_name -> hb.Recertify
+	99,  // 111: hb.Command.entrust:type_name -> hb.Entrust
+	100, // 112: hb.Command.rotate_key:type_name -> hb.RotateKey
+	101, // 113: hb.Command.wrap_key:type_name -> hb.WrapKey
 	78,  // 114: hb.Command.acquire_lock:type_name -> hb.AcquireLock
 	82,  // 115: hb.Command.release_lock:type_name -> hb.ReleaseLock
 	80,  // 116: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
 	81,  // 117: hb.Command.move_lock:type_name -> hb.MoveLock
-	66,  // 118: hb.Command.set_value:type_name -> hb.SetValue
-	63,  // 119: hb.Command.deed:type_name -> hb.Deed
-	70,  // 120: hb.Command.move_address:type_name -> hb.AddressMove
-	147, // 121: hb.Command.report_copies:type_name -> hb.CopyReport
-	88,  // 122: hb.Command.unpause:type_name -> hb.Unpause
-	7,   // 123: hb.Command.set_health:type_name -> hb.Health
-	132, // 124: hb.Command.delete_task:type_name -> hb.DeleteTask
-	85,  // 125: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
-	110, // 126: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
-	128, // 127: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
-	12,  // 128: hb.MemberUp.rows:type_name -> hb.Row
-	63,  // 129: hb.VoteMoves.moves:type_name -> hb.Deed
-	171, // 130: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
-	79,  // 131: hb.AcquireLock.service:type_name -> hb.LockService
-	90,  // 132: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	83,  // 133: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
-	115, // 134: hb.Schedule.spec:type_name -> hb.Spec
-	91,  // 135: hb.Schedule.ended:type_name -> hb.LastEnd
-	91,  // 136: hb.Schedule.runs:type_name -> hb.LastEnd
-	46,  // 137: hb.CreateToken.worker:type_name -> hb.WorkerRights
-	104, // 138: hb.Entrust.endorsements:type_name -> hb.Endorsement
-	100, // 139: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	100, // 140: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	100, // 141: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	46,  // 142: hb.JoinToken.worker:type_name -> hb.WorkerRights
-	72,  // 143: hb.Credential.inherited:type_name -> hb.MemberSettings
-	104, // 144: hb.Credential.endorsements:type_name -> hb.Endorsement
-	46,  // 145: hb.Credential.worker:type_name -> hb.WorkerRights
-	109, // 146: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
-	108, // 147: hb.StateMachine.batches:type_name -> hb.Batch
-	108, // 148: hb.StateMachine.writers:type_name -> hb.Batch
-	109, // 149: hb.StateMachine.upload:type_name -> hb.Checkpoint
-	107, // 150: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
-	107, // 151: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
-	108, // 152: hb.ChangeStateMachine.batch:type_name -> hb.Batch
-	109, // 153: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
-	107, // 154: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
-	113, // 155: hb.Offer.tasks:type_name -> hb.Definition
-	112, // 156: hb.Offer.unable:type_name -> hb.Unable
-	121, // 157: hb.Offer.has:type_name -> hb.Amount
-	121, // 158: hb.Definition.need:type_name -> hb.Amount
-	115, // 159: hb.Submit.spec:type_name -> hb.Spec
-	124, // 160: hb.Spec.files:type_name -> hb.Blob
-	124, // 161: hb.Spec.input:type_name -> hb.Blob
-	123, // 162: hb.Spec.place:type_name -> hb.Place
-	121, // 163: hb.Spec.need:type_name -> hb.Amount
-	121, // 164: hb.Spec.at_most:type_name -> hb.Amount
-	124, // 165: hb.Spec.items:type_name -> hb.Blob
-	120, // 166: hb.Spec.turns:type_name -> hb.Turns
-	119, // 167: hb.Spec.fetch:type_name -> hb.FetchPlan
-	124, // 168: hb.Spec.environment:type_name -> hb.Blob
-	117, // 169: hb.ResultIndex.output:type_name -> hb.OutputSection
-	118, // 170: hb.ResultIndex.files:type_name -> hb.FileSection
-	133, // 171: hb.Finish.result:type_name -> hb.Result
-	136, // 172: hb.Record.intent:type_name -> hb.Intent
-	137, // 173: hb.Record.started:type_name -> hb.Started
-	42,  // 174: hb.Record.ended:type_name -> hb.Done
-	135, // 175: hb.Record.mark:type_name -> hb.Mark
-	30,  // 176: hb.Intent.grant:type_name -> hb.Grant
-	172, // 177: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	58,  // 178: hb.Identity.worker:type_name -> hb.WorkerState
-	145, // 179: hb.Ledger.members:type_name -> hb.Agreed
-	152, // 180: hb.Ledger.tasks:type_name -> hb.Task
-	144, // 181: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	90,  // 182: hb.Ledger.schedules:type_name -> hb.Schedule
-	102, // 183: hb.Ledger.tokens:type_name -> hb.JoinToken
-	103, // 184: hb.Ledger.credentials:type_name -> hb.Credential
-	101, // 185: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	141, // 186: hb.Ledger.locks:type_name -> hb.Lock
-	65,  // 187: hb.Ledger.values:type_name -> hb.Value
-	64,  // 188: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 189: hb.Ledger.health:type_name -> hb.Health
-	140, // 190: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	106, // 191: hb.Ledger.state_machines:type_name -> hb.StateMachine
-	143, // 192: hb.Lock.sessions:type_name -> hb.LockSession
-	142, // 193: hb.Lock.succession:type_name -> hb.Succession
-	81,  // 194: hb.Lock.move:type_name -> hb.MoveLock
-	79,  // 195: hb.LockSession.service:type_name -> hb.LockService
-	72,  // 196: hb.Tombstone.settings:type_name -> hb.MemberSettings
-	12,  // 197: hb.Agreed.row:type_name -> hb.Row
-	111, // 198: hb.Agreed.offer:type_name -> hb.Offer
-	151, // 199: hb.Agreed.turn_state:type_name -> hb.TurnState
-	69,  // 200: hb.Agreed.absence:type_name -> hb.Absence
-	70,  // 201: hb.Agreed.move:type_name -> hb.AddressMove
-	150, // 202: hb.Agreed.losses:type_name -> hb.Losses
-	149, // 203: hb.Agreed.uncopied:type_name -> hb.Uncopied
-	146, // 204: hb.Agreed.few_copies:type_name -> hb.ResultSet
-	146, // 205: hb.Agreed.lost_results:type_name -> hb.ResultSet
-	146, // 206: hb.CopyReport.few_copies:type_name -> hb.ResultSet
-	146, // 207: hb.CopyReport.lost_results:type_name -> hb.ResultSet
-	148, // 208: hb.CopyReport.uncopied:type_name -> hb.UncopiedChange
-	149, // 209: hb.UncopiedChange.from:type_name -> hb.Uncopied
-	149, // 210: hb.UncopiedChange.to:type_name -> hb.Uncopied
-	115, // 211: hb.Task.spec:type_name -> hb.Spec
-	155, // 212: hb.Task.attempts:type_name -> hb.Attempt
-	133, // 213: hb.Task.result:type_name -> hb.Result
-	154, // 214: hb.Task.missing:type_name -> hb.Missing
-	153, // 215: hb.Task.circumstances:type_name -> hb.Circumstances
-	133, // 216: hb.Attempt.result:type_name -> hb.Result
-	122, // 217: hb.Attempt.has:type_name -> hb.Share
-	121, // 218: hb.Attempt.limits:type_name -> hb.Amount
-	158, // 219: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	159, // 220: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	160, // 221: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	164, // 222: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	165, // 223: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	166, // 224: hb.ToRunner.read:type_name -> hb.RunnerRead
-	158, // 225: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	137, // 226: hb.FromRunner.started:type_name -> hb.Started
-	42,  // 227: hb.FromRunner.ended:type_name -> hb.Done
-	167, // 228: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	168, // 229: hb.FromRunner.note:type_name -> hb.RunnerNote
-	137, // 230: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	162, // 231: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	163, // 232: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	161, // 233: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
-	234, // [234:234] is the sub-list for method output_type
-	234, // [234:234] is the sub-list for method input_type
-	234, // [234:234] is the sub-list for extension type_name
-	234, // [234:234] is the sub-list for extension extendee
-	0,   // [0:234] is the sub-list for field type_name
+	91,  // 118: hb.Command.want_lock:type_name -> hb.WantLock
+	66,  // 119: hb.Command.set_value:type_name -> hb.SetValue
+	63,  // 120: hb.Command.deed:type_name -> hb.Deed
+	70,  // 121: hb.Command.move_address:type_name -> hb.AddressMove
+	149, // 122: hb.Command.report_copies:type_name -> hb.CopyReport
+	88,  // 123: hb.Command.unpause:type_name -> hb.Unpause
+	7,   // 124: hb.Command.set_health:type_name -> hb.Health
+	134, // 125: hb.Command.delete_task:type_name -> hb.DeleteTask
+	85,  // 126: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
+	112, // 127: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
+	130, // 128: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
+	12,  // 129: hb.MemberUp.rows:type_name -> hb.Row
+	63,  // 130: hb.VoteMoves.moves:type_name -> hb.Deed
+	173, // 131: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
+	79,  // 132: hb.AcquireLock.service:type_name -> hb.LockService
+	90,  // 133: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	83,  // 134: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
+	117, // 135: hb.Schedule.spec:type_name -> hb.Spec
+	93,  // 136: hb.Schedule.ended:type_name -> hb.LastEnd
+	93,  // 137: hb.Schedule.runs:type_name -> hb.LastEnd
+	92,  // 138: hb.Schedule.reports:type_name -> hb.IncidentReport
+	46,  // 139: hb.CreateToken.worker:type_name -> hb.WorkerRights
+	106, // 140: hb.Entrust.endorsements:type_name -> hb.Endorsement
+	102, // 141: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	102, // 142: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	102, // 143: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	46,  // 144: hb.JoinToken.worker:type_name -> hb.WorkerRights
+	72,  // 145: hb.Credential.inherited:type_name -> hb.MemberSettings
+	106, // 146: hb.Credential.endorsements:type_name -> hb.Endorsement
+	46,  // 147: hb.Credential.worker:type_name -> hb.WorkerRights
+	111, // 148: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
+	110, // 149: hb.StateMachine.batches:type_name -> hb.Batch
+	110, // 150: hb.StateMachine.writers:type_name -> hb.Batch
+	111, // 151: hb.StateMachine.upload:type_name -> hb.Checkpoint
+	109, // 152: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
+	109, // 153: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
+	110, // 154: hb.ChangeStateMachine.batch:type_name -> hb.Batch
+	111, // 155: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
+	109, // 156: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
+	115, // 157: hb.Offer.tasks:type_name -> hb.Definition
+	114, // 158: hb.Offer.unable:type_name -> hb.Unable
+	123, // 159: hb.Offer.has:type_name -> hb.Amount
+	123, // 160: hb.Definition.need:type_name -> hb.Amount
+	117, // 161: hb.Submit.spec:type_name -> hb.Spec
+	126, // 162: hb.Spec.files:type_name -> hb.Blob
+	126, // 163: hb.Spec.input:type_name -> hb.Blob
+	125, // 164: hb.Spec.place:type_name -> hb.Place
+	123, // 165: hb.Spec.need:type_name -> hb.Amount
+	123, // 166: hb.Spec.at_most:type_name -> hb.Amount
+	126, // 167: hb.Spec.items:type_name -> hb.Blob
+	122, // 168: hb.Spec.turns:type_name -> hb.Turns
+	121, // 169: hb.Spec.fetch:type_name -> hb.FetchPlan
+	126, // 170: hb.Spec.environment:type_name -> hb.Blob
+	119, // 171: hb.ResultIndex.output:type_name -> hb.OutputSection
+	120, // 172: hb.ResultIndex.files:type_name -> hb.FileSection
+	135, // 173: hb.Finish.result:type_name -> hb.Result
+	138, // 174: hb.Record.intent:type_name -> hb.Intent
+	139, // 175: hb.Record.started:type_name -> hb.Started
+	42,  // 176: hb.Record.ended:type_name -> hb.Done
+	137, // 177: hb.Record.mark:type_name -> hb.Mark
+	30,  // 178: hb.Intent.grant:type_name -> hb.Grant
+	174, // 179: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	58,  // 180: hb.Identity.worker:type_name -> hb.WorkerState
+	147, // 181: hb.Ledger.members:type_name -> hb.Agreed
+	154, // 182: hb.Ledger.tasks:type_name -> hb.Task
+	146, // 183: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	90,  // 184: hb.Ledger.schedules:type_name -> hb.Schedule
+	104, // 185: hb.Ledger.tokens:type_name -> hb.JoinToken
+	105, // 186: hb.Ledger.credentials:type_name -> hb.Credential
+	103, // 187: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	143, // 188: hb.Ledger.locks:type_name -> hb.Lock
+	65,  // 189: hb.Ledger.values:type_name -> hb.Value
+	64,  // 190: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 191: hb.Ledger.health:type_name -> hb.Health
+	142, // 192: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	108, // 193: hb.Ledger.state_machines:type_name -> hb.StateMachine
+	145, // 194: hb.Lock.sessions:type_name -> hb.LockSession
+	144, // 195: hb.Lock.succession:type_name -> hb.Succession
+	81,  // 196: hb.Lock.move:type_name -> hb.MoveLock
+	79,  // 197: hb.LockSession.service:type_name -> hb.LockService
+	72,  // 198: hb.Tombstone.settings:type_name -> hb.MemberSettings
+	12,  // 199: hb.Agreed.row:type_name -> hb.Row
+	113, // 200: hb.Agreed.offer:type_name -> hb.Offer
+	153, // 201: hb.Agreed.turn_state:type_name -> hb.TurnState
+	69,  // 202: hb.Agreed.absence:type_name -> hb.Absence
+	70,  // 203: hb.Agreed.move:type_name -> hb.AddressMove
+	152, // 204: hb.Agreed.losses:type_name -> hb.Losses
+	151, // 205: hb.Agreed.uncopied:type_name -> hb.Uncopied
+	148, // 206: hb.Agreed.few_copies:type_name -> hb.ResultSet
+	148, // 207: hb.Agreed.lost_results:type_name -> hb.ResultSet
+	148, // 208: hb.CopyReport.few_copies:type_name -> hb.ResultSet
+	148, // 209: hb.CopyReport.lost_results:type_name -> hb.ResultSet
+	150, // 210: hb.CopyReport.uncopied:type_name -> hb.UncopiedChange
+	151, // 211: hb.UncopiedChange.from:type_name -> hb.Uncopied
+	151, // 212: hb.UncopiedChange.to:type_name -> hb.Uncopied
+	117, // 213: hb.Task.spec:type_name -> hb.Spec
+	157, // 214: hb.Task.attempts:type_name -> hb.Attempt
+	135, // 215: hb.Task.result:type_name -> hb.Result
+	156, // 216: hb.Task.missing:type_name -> hb.Missing
+	155, // 217: hb.Task.circumstances:type_name -> hb.Circumstances
+	135, // 218: hb.Attempt.result:type_name -> hb.Result
+	124, // 219: hb.Attempt.has:type_name -> hb.Share
+	123, // 220: hb.Attempt.limits:type_name -> hb.Amount
+	160, // 221: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	161, // 222: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	162, // 223: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	166, // 224: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	167, // 225: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	168, // 226: hb.ToRunner.read:type_name -> hb.RunnerRead
+	160, // 227: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	139, // 228: hb.FromRunner.started:type_name -> hb.Started
+	42,  // 229: hb.FromRunner.ended:type_name -> hb.Done
+	169, // 230: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	170, // 231: hb.FromRunner.note:type_name -> hb.RunnerNote
+	139, // 232: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	164, // 233: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	165, // 234: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	163, // 235: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
+	236, // [236:236] is the sub-list for method output_type
+	236, // [236:236] is the sub-list for method input_type
+	236, // [236:236] is the sub-list for extension type_name
+	236, // [236:236] is the sub-list for extension extendee
+	0,   // [0:236] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -18222,6 +18401,7 @@ func file_hb_proto_init() {
 		(*Command_ReleaseLock)(nil),
 		(*Command_SetLockReady)(nil),
 		(*Command_MoveLock)(nil),
+		(*Command_WantLock)(nil),
 		(*Command_SetValue)(nil),
 		(*Command_Deed)(nil),
 		(*Command_MoveAddress)(nil),
@@ -18233,13 +18413,13 @@ func file_hb_proto_init() {
 		(*Command_ChangeStateMachine)(nil),
 		(*Command_ResumeAttempt)(nil),
 	}
-	file_hb_proto_msgTypes[110].OneofWrappers = []any{
+	file_hb_proto_msgTypes[112].OneofWrappers = []any{
 		(*ChangeStateMachine_Batch)(nil),
 		(*ChangeStateMachine_Checkpoint)(nil),
 		(*ChangeStateMachine_Delete)(nil),
 		(*ChangeStateMachine_Failure)(nil),
 	}
-	file_hb_proto_msgTypes[134].OneofWrappers = []any{
+	file_hb_proto_msgTypes[136].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -18248,7 +18428,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[156].OneofWrappers = []any{
+	file_hb_proto_msgTypes[158].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -18261,7 +18441,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[157].OneofWrappers = []any{
+	file_hb_proto_msgTypes[159].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -18277,7 +18457,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   173,
+			NumMessages:   175,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
