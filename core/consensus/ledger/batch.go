@@ -44,21 +44,6 @@ func CheckBatchOptions(spec *wire.Spec) *core.Fault {
 	return nil
 }
 
-// Outdated returns why a machine's hb is too old for an option of a task, or "". A worker may be
-// older than the cluster's feature level.
-func Outdated(spec *wire.Spec, row *wire.Row) string {
-	switch {
-	case ignoresExec(spec, row):
-		return tooOldForExec
-	case row.Features >= uint32(core.FeaturesCheckpoints):
-	case spec.GetSignal() != "":
-		return "needs hb 0.7 for --signal"
-	case spec.GetEnvironment() != nil:
-		return "needs hb 0.7 for --all-env"
-	}
-	return ""
-}
-
 // HasAlternative reports whether a member that a task does not avoid is up, and may run it.
 func HasAlternative(s *State, spec *wire.Spec) bool {
 	for id, m := range (Workers{s}).serving(spec) {

@@ -14,6 +14,7 @@ const (
 	EnvEventSubject  = "HB_EVENT_SUBJECT"
 	EnvEventName     = "HB_EVENT_NAME" // the schedule or task that the event is of
 	EnvEventDetail   = "HB_EVENT_DETAIL"
+	EnvEventNodes    = "HB_EVENT_NODES" // where a job has begun to fail, separated by commas
 )
 
 // TellsWhy says whether a variable is one of those. A task by name takes no other
@@ -21,7 +22,7 @@ const (
 func TellsWhy(name string) bool {
 	switch name {
 	case EnvArrayIndex, EnvArrayID, EnvArrayItem, EnvFailedTask, EnvFailedName, EnvFailedStatus,
-		EnvSchedule, EnvScheduledTime, EnvEventKind, EnvEventSubject, EnvEventName, EnvEventDetail:
+		EnvSchedule, EnvScheduledTime, EnvEventKind, EnvEventSubject, EnvEventName, EnvEventDetail, EnvEventNodes:
 		return true
 	}
 	return false

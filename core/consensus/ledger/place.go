@@ -34,8 +34,8 @@ func Objection(spec *wire.Spec, m *wire.Agreed) string {
 		return tooOld
 	case !named && m.Drained && !spec.GetExec():
 		return "drained"
-	case Outdated(spec, m.Row) != "":
-		return Outdated(spec, m.Row)
+	case outdated(spec, m.Row, true) != "":
+		return outdated(spec, m.Row, true)
 	}
 	if unmet := unmet(spec.GetWhere(), m.Row); unmet != "" {
 		return "not " + unmet

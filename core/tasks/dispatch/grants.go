@@ -218,7 +218,7 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 		return
 	}
 	m.put(Grant{g.node, &wire.Grant{
-		Task: g.task[:], Attempt: open.N, Fence: uint64(g.fence), Spec: specOf(t), Instance: open.Instance, Has: open.Has,
+		Task: g.task[:], Attempt: open.N, Fence: uint64(g.fence), Spec: ledger.SpecFor(specOf(t), h.row.Row), Instance: open.Instance, Has: open.Has,
 		AgeNanos: int64(now.Sub(g.given)), Reserve: g.reserve,
 	}})
 }

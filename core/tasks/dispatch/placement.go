@@ -53,7 +53,7 @@ func (p *placement) objection(h *host) string {
 		return notItsMember
 	case h.row.Evict && p.pinned() && p.spec.Turns == nil: // the grant would be taken back at once
 		return "drained with --kill-after, until hb resume"
-	case p.target != 0:
+	case p.target != 0, ledger.Outdated(p.spec, h.row.Row) != "" && ledger.Serves(p.spec, h.row.Row):
 		return ledger.Outdated(p.spec, h.row.Row)
 	case p.shuns(h):
 		return "was lost again and again"
