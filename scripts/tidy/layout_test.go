@@ -49,7 +49,7 @@ func allowedSideways() []sideways {
 		{detectors, detect + " " + detect + "/heartbeat", "they are schemes for the heartbeat machine"},
 		{detect + "/kinds", detect + " " + detect + "/swim " + detectors, "it lists them"},
 		{"membership", member + " " + detect + " membership/spread", "it composes them, so that experiments can run it without a node"},
-		{"consensus/ledger", "consensus/fsm", "that is a part of its state"},
+		{"consensus/ledger", "consensus/fsm consensus/incident", "these are parts of its state"},
 		{"consensus/replog", "consensus/placement", "it carries out the moves of votes"},
 		{"tasks/dispatch", "tasks/estimate tasks/exclude", "they hold what it learns from results"},
 		{"tasks/runner", "consensus/ledger", "it asks what the record of a task will hold"},

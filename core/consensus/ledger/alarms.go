@@ -42,9 +42,13 @@ func (s *State) markMissed(o *Outcome, c *wire.Fire) {
 	s.miss(o, sc.Name, c.AtNanos, nil, "it is too late for the run of "+core.Stamp(c.AtNanos))
 }
 
-// stillWaits reports whether the last task of a schedule, which may be nil, still waits to start
+// stillWaits reports whether the last task of a schedule still waits to start, other than for its delay,
 // after strandedAfter. With OverdueAfterNanos it never does: that states how long it may wait.
-func stillWaits(sc *wire.Schedule, last *entry, wall int64) bool {
+func (r Runs) stillWaits(sc *wire.Schedule) bool {
+	last, wall := r.Of.lookup(sc.Task), r.Of.wall
+	if r.onlyWaits(last) {
+		return false
+	}
 	return last != nil && (last.status() == Queued || last.status() == Running && last.out == 0) &&
 		sc.OverdueAfterNanos == 0 && wall-lastResultAt(sc) >= int64(strandedAfter)
 }

@@ -31,6 +31,7 @@ func (s *State) Apply(index uint64, e *wire.Entry) []Outcome {
 				continue
 			}
 			s.apply(&outcomes[i])
+			alerts{s}.closeDeparted(&outcomes[i])
 			s.delayRetry(&outcomes[i])
 			Pools{s}.trimAfter(&outcomes[i])
 		}
@@ -110,7 +111,9 @@ func (s *State) apply(o *Outcome) {
 	case *wire.Command_ChangeStateMachine:
 		o.Verdict = changeStateMachine(s, o, b.ChangeStateMachine)
 	case *wire.Command_Offer:
+		earlier := s.members[core.NodeID(b.Offer.GetNode())]
 		s.offer(o, b.Offer)
+		alerts{s}.closeUndefined(earlier)
 	case *wire.Command_SetHealth:
 		s.setHealth(o, b.SetHealth)
 	case *wire.Command_Unpause:
@@ -127,7 +130,11 @@ func (s *State) apply(o *Outcome) {
 		}
 	default:
 		if !s.applyToAdmission(o) && !s.applyToKeys(o) {
+			orphans := Runs{s}.orphanedBy(o.Command)
 			s.applyToSchedule(o)
+			if o.Verdict == nil {
+				Runs{s}.cancel(o, orphans, "its schedule was removed")
+			}
 		}
 	}
 }

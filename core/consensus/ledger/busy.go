@@ -71,7 +71,7 @@ func overlapOf(s *State, sc *wire.Schedule, byHand bool) (v overlap) {
 // isEarlierRun reports whether an open task with the name of a schedule keeps machines from its next run.
 // One that another user has left under that name must not.
 func isEarlierRun(t *wire.Task, sc *wire.Schedule) bool {
-	return independent(t.Spec) && SameOwner(sc.Spec, t.Spec) && Closed(t.Spec) == Closed(sc.Spec)
+	return independent(t.Spec) && belongsTo(t, sc.Spec)
 }
 
 // skipBusy moves the busy machines from the targets of a new run to its missing ones. It says so in an

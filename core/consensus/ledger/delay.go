@@ -70,8 +70,10 @@ func (s *State) delayRetry(o *Outcome) {
 // hasDelay reports whether a queued task is an element for one member, with a delay that may be over.
 func hasDelay(t *wire.Task) bool { return t.NotBeforeNanos != 0 && t.Target != 0 && !inTurns(t) }
 
-// inDelay reports whether t is such an element, and its delay is not over.
-func (s *State) inDelay(t *wire.Task) bool { return hasDelay(t) && s.delayEnd(t) > s.wall }
+// inDelay reports whether t is such an element, and its delay is not over, or a pause holds it.
+func (s *State) inDelay(t *wire.Task) bool {
+	return hasDelay(t) && (s.delayEnd(t) > s.wall || Runs{s}.IsHeld(t))
+}
 
 // DelayLength returns how long a task's jitter or retry delay is in all.
 func DelayLength(t *wire.Task) int64 {
@@ -84,9 +86,10 @@ func DelayLength(t *wire.Task) int64 {
 // delayEnd returns when a task's delay ends. If the log's clock has been set back to before the
 // start of the delay, it ended long ago. The task would otherwise wait for as long as the clock was ahead.
 func (s *State) delayEnd(t *wire.Task) int64 {
+	const longAgo = 1 // 0 would mean that there is no delay
 	began := t.NotBeforeNanos - DelayLength(t)
 	if s.wall < began-int64(leaderSkew) {
-		return 1
+		return longAgo
 	}
 	return t.NotBeforeNanos
 }
@@ -106,6 +109,9 @@ func (s *State) absence(t *wire.Task) string {
 // nextAbsence returns when the first delay ends of an element whose member is absent, or 0.
 func (s *State) nextAbsence() (nanos int64) {
 	for e := range s.tasks.delayed.each() {
+		if (Runs{s}).IsHeld(e.task) {
+			continue
+		}
 		end := s.delayEnd(e.task)
 		if (nanos == 0 || end < nanos) && s.absence(e.task) != "" {
 			nanos = end

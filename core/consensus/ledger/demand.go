@@ -56,7 +56,7 @@ func (p Pools) Demands(wall int64) []Demand {
 	counted := map[core.TaskID]int{} // the waiting elements of tasks with --parallel
 	p.eachWaiting(func(t *wire.Task, n int) {
 		d := of(t.Spec.Pool)
-		if t.NotBeforeNanos > wall { // --jitter or --retry-delay
+		if t.NotBeforeNanos > wall || (Runs{s}).IsHeld(t) { // --jitter or --retry-delay
 			return
 		}
 		if t.Spec.Parallel > 0 {

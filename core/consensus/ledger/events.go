@@ -153,9 +153,12 @@ func (s *State) answerEnd(o *Outcome, t *wire.Task) {
 		return
 	}
 	o.origin, o.byNonAdmin = t.Origin, t.ByNonAdmin
+	before, _ := s.Schedule(t.Schedule)
 	s.noteRun(o, t)
+	alerts{s}.ended(t)
 	if t.Status == Succeeded {
-		if !skippedBusy(t) {
+		if isWell(t) {
+			alerts{s}.succeeded(o, t, before)
 			s.closeIncident(endEvent(EndSucceeded, t), provenance{s}.enabled() && isTainted(t))
 		}
 		s.answerJob(o, endEvent(EndSucceeded, t))
@@ -171,36 +174,40 @@ func endEvent(kind string, t *wire.Task) jobEvent {
 
 // answerJob makes the tasks of the schedules that wait for an event of a task or a schedule.
 func (s *State) answerJob(o *Outcome, ev jobEvent) {
-	var env []string
-	if s.features >= core.FeaturesJobState {
-		env = []string{EnvEventName + "=" + oneLine(cmp.Or(ev.schedule, ev.task))}
-	}
-	before := o.byNonAdmin
-	defer func() { o.byNonAdmin = before }()
-	o.byNonAdmin = before || !ByAdmin(ev.spec)
 	for _, sc := range s.schedules { // a record may be replaced meanwhile, and none is added
 		if sc.Paused || !s.waitsForJob(sc, ev) || isReported(sc, ev) {
 			continue
 		}
-		why := ""
-		switch {
-		case slices.Contains(ev.chain, sc.Name):
-			why = "it would go round in a circle: " + strings.Join(append(slices.Clone(ev.chain), sc.Name), ", ")
-		case len(ev.chain) >= maxChain:
-			why = fmt.Sprintf("the chain is longer than %d schedules", len(ev.chain))
-		case o.made >= provenance{s}.eventBudget(sc, maxMade):
-			why = fmt.Sprintf("%d tasks were made at once: no more are", o.made)
-		}
-		if sc = proto.CloneOf(sc); why != "" {
-			s.skip(o, sc, why)
-			continue
-		}
-		fired := sc.Fired
-		s.answerEvent(o, sc, ev.Event, ev.chain, env...)
-		if ev.Kind == JobFailing && sc.Fired > fired {
+		if s.answerJobWith(o, sc, ev) != nil && ev.Kind == JobFailing {
 			s.openIncident(sc.Name, ev)
 		}
 	}
+}
+
+// answerJobWith makes one schedule's task for such an event, with further variables. It returns the
+// task's ID, or nil if the run is skipped.
+func (s *State) answerJobWith(o *Outcome, old *wire.Schedule, ev jobEvent, env ...string) []byte {
+	if s.features >= core.FeaturesJobState {
+		env = append(env, EnvEventName+"="+oneLine(cmp.Or(ev.schedule, ev.task)))
+	}
+	before := o.byNonAdmin
+	defer func() { o.byNonAdmin = before }()
+	o.byNonAdmin = before || !ByAdmin(ev.spec)
+	sc := proto.CloneOf(old)
+	switch {
+	case slices.Contains(ev.chain, sc.Name):
+		s.skip(o, sc, "it would go round in a circle: "+strings.Join(append(slices.Clone(ev.chain), sc.Name), ", "))
+	case len(ev.chain) >= maxChain:
+		s.skip(o, sc, fmt.Sprintf("the chain is longer than %d schedules", len(ev.chain)))
+	case o.made >= provenance{s}.eventBudget(sc, maxMade):
+		s.skip(o, sc, fmt.Sprintf("%d tasks were made at once: no more are", o.made))
+	default:
+		s.answerEvent(o, sc, ev.Event, ev.chain, env...)
+	}
+	if sc.Fired == old.Fired {
+		return nil
+	}
+	return sc.Task
 }
 
 // madeByEvent in the cause of a task tells it from those that a failure made.
@@ -223,7 +230,7 @@ func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []str
 	if v := s.room(sc.Spec, o.origin, true, len(targets)); v != nil {
 		why, missed = v.Message, true
 	}
-	stranded := stillWaits(sc, s.lookup(sc.Task), s.wall) && !s.reachable(sc.Spec)
+	stranded := Runs{s}.stillWaits(sc) && !s.reachable(sc.Spec)
 	if missed {
 		defer s.miss(o, sc.Name, s.wall, chain, why)
 	} else if stranded {

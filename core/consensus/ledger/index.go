@@ -16,22 +16,23 @@ import (
 // ended; or in order, while it waits for others or for its time. Elements of a task that
 // has ended have no entries: they are in its block.
 type index struct {
-	byID    map[core.TaskID]*entry
-	folded  map[core.TaskID][]*entry // ended tasks with elements, by what their IDs share
-	growing map[core.TaskID][]*entry // likewise, open tasks that will get further elements
-	hidden  map[core.TaskID][]*entry // records whose ID means another; see duplicates.go
-	runs    map[string]*line         // by schedule; see overlap.go
-	keys    map[string]*entry
-	all     line // by order
-	queued  line // by order
-	ended   line // by final; without elements
-	delayed line // by order: the queued elements for which hasDelay holds
-	granted map[core.Fence]*entry
-	holders map[string]*entry // by exclusive key: who has an open grant
-	on      map[core.NodeID]map[core.Fence]*entry
-	order   order
-	taken   map[core.NodeID]map[string]uint64 // what open grants have of their member, by name
-	sharing map[string]map[uint64]uint64      // by at-most key: how many open grants have which bound
+	byID       map[core.TaskID]*entry
+	folded     map[core.TaskID][]*entry // ended tasks with elements, by what their IDs share
+	growing    map[core.TaskID][]*entry // likewise, open tasks that will get further elements
+	hidden     map[core.TaskID][]*entry // records whose ID means another; see duplicates.go
+	runs       map[string]*line         // the open runs of each schedule
+	runsByHand map[string]*line         // those of them that a user has started
+	keys       map[string]*entry
+	all        line // by order
+	queued     line // by order
+	ended      line // by final; without elements
+	delayed    line // by order: the queued elements for which hasDelay holds
+	granted    map[core.Fence]*entry
+	holders    map[string]*entry // by exclusive key: who has an open grant
+	on         map[core.NodeID]map[core.Fence]*entry
+	order      order
+	taken      map[core.NodeID]map[string]uint64 // what open grants have of their member, by name
+	sharing    map[string]map[uint64]uint64      // by at-most key: how many open grants have which bound
 
 	// accounts has one for each user who has had a task since the ledger was loaded.
 	accounts map[accountKey]*account
@@ -122,26 +123,27 @@ func sizeOf(t *wire.Task) int {
 
 func newIndex() index {
 	return index{
-		byID:     map[core.TaskID]*entry{},
-		folded:   map[core.TaskID][]*entry{},
-		growing:  map[core.TaskID][]*entry{},
-		hidden:   map[core.TaskID][]*entry{},
-		runs:     map[string]*line{},
-		keys:     map[string]*entry{},
-		all:      line{key: (*entry).submitted},
-		queued:   line{key: (*entry).submitted},
-		ended:    line{key: (*entry).endedAt},
-		delayed:  line{key: (*entry).submitted},
-		granted:  map[core.Fence]*entry{},
-		holders:  map[string]*entry{},
-		on:       map[core.NodeID]map[core.Fence]*entry{},
-		order:    newOrder(),
-		taken:    map[core.NodeID]map[string]uint64{},
-		sharing:  map[string]map[uint64]uint64{},
-		accounts: map[accountKey]*account{},
-		pools:    newPoolUsage(),
-		keeps:    map[int64]int{},
-		fresh:    map[core.TaskID]*wire.Task{},
+		byID:       map[core.TaskID]*entry{},
+		folded:     map[core.TaskID][]*entry{},
+		growing:    map[core.TaskID][]*entry{},
+		hidden:     map[core.TaskID][]*entry{},
+		runs:       map[string]*line{},
+		runsByHand: map[string]*line{},
+		keys:       map[string]*entry{},
+		all:        line{key: (*entry).submitted},
+		queued:     line{key: (*entry).submitted},
+		ended:      line{key: (*entry).endedAt},
+		delayed:    line{key: (*entry).submitted},
+		granted:    map[core.Fence]*entry{},
+		holders:    map[string]*entry{},
+		on:         map[core.NodeID]map[core.Fence]*entry{},
+		order:      newOrder(),
+		taken:      map[core.NodeID]map[string]uint64{},
+		sharing:    map[string]map[uint64]uint64{},
+		accounts:   map[accountKey]*account{},
+		pools:      newPoolUsage(),
+		keeps:      map[int64]int{},
+		fresh:      map[core.TaskID]*wire.Task{},
 	}
 }
 

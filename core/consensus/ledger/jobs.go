@@ -62,6 +62,9 @@ func watchesState(sc *wire.Schedule) bool {
 func inheritState(sc, old *wire.Schedule, wall int64) {
 	sc.Runs, sc.SucceededNanos, sc.Failing = old.GetRuns(), old.GetSucceededNanos(), old.GetFailing()
 	sc.FailingByNonAdmin = old.GetFailingByNonAdmin()
+	if eventKind(sc) == eventKind(old) {
+		sc.Reports = old.GetReports()
+	}
 	if WaitsForFailing(sc) {
 		sc.Incidents = old.GetIncidents()
 	}
@@ -104,7 +107,7 @@ func (s *State) markOverdue(o *Outcome, c *wire.Fire) {
 	sc.Overdue = true
 	s.keepSchedule(sc)
 	detail := "no success for " + core.FormatDuration(time.Duration(sc.OverdueAfterNanos))
-	if why := overdueReason(sc, s.lookup(sc.Task)); why != "" {
+	if why := overdueReason(s, sc); why != "" {
 		detail += ": " + why
 	}
 	o.Events = append(o.Events, Event{ScheduleOverdue, sc.Name, detail})
@@ -112,10 +115,13 @@ func (s *State) markOverdue(o *Outcome, c *wire.Fire) {
 }
 
 // overdueReason returns why a schedule has not succeeded, as far as the ledger shows it.
-func overdueReason(sc *wire.Schedule, last *entry) string {
+func overdueReason(s *State, sc *wire.Schedule) string {
+	last := s.lookup(sc.Task)
 	switch {
 	case sc.Paused:
 		return "it is paused"
+	case Runs{s}.onlyWaits(last):
+		return "its last run waits for its --jitter or --retry-delay"
 	case sc.BusyOn != "":
 		return "it is still busy on " + sc.BusyOn
 	case last != nil && !IsFinal(last.status()):
@@ -137,7 +143,7 @@ func (s *State) noteRun(o *Outcome, t *wire.Task) {
 	if slices.Equal(sc.BusyRun, t.Id) {
 		sc.BusyRun, sc.BusyOn = nil, ""
 	}
-	well := t.Status == Succeeded && !skippedBusy(t)
+	well := isWell(t)
 	switch {
 	case well:
 		sc.SucceededNanos, sc.Failing, sc.Overdue = s.wall, false, false
@@ -153,10 +159,6 @@ func (s *State) noteRun(o *Outcome, t *wire.Task) {
 		o.Events = append(o.Events, Event{ScheduleFailed, sc.Name, endDetail(t) + ", task " + id})
 	case well && (old.Failing || old.Overdue):
 		o.Events = append(o.Events, Event{ScheduleRecovered, sc.Name, "task " + id})
-		before := o.byNonAdmin
-		o.byNonAdmin = before || old.FailingByNonAdmin && !old.Overdue
-		s.answerJob(o, jobEvent{Event: Event{JobRecovered, id, Succeeded}, schedule: sc.Name, spec: t.Spec, chain: t.Chain})
-		o.byNonAdmin = before
 	}
 }
 

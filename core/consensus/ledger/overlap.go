@@ -10,8 +10,8 @@ import (
 
 // The runs of a schedule with OverlapQueue share a key, which keeps them apart even if a member is
 // cut off. Usually that key is exclusive. If a run may have several elements at once, it is an at-most
-// key instead. A key is free between two elements, so the elements of a run also wait until all earlier
-// runs have ended.
+// key instead. A key is free between two elements or attempts, so a run also waits until all earlier
+// runs have ended (Runs.ahead).
 
 // overlapPrefix and the name of a schedule make that key.
 const overlapPrefix = "schedule/"
@@ -41,40 +41,66 @@ func (s *State) isQueuedRun(t *wire.Task) bool {
 	return sc.GetOverlap() == OverlapQueue
 }
 
-// noteRun enters an open task in x.runs, if it belongs there.
+// runLines returns the indexes that an open task is in as a run of its schedule.
+func (x *index) runLines(t *wire.Task) []map[string]*line {
+	switch {
+	case t.Schedule == "" || t.Held:
+		return nil
+	case isByHand(t):
+		return []map[string]*line{x.runs, x.runsByHand}
+	}
+	return []map[string]*line{x.runs}
+}
+
+// noteRun enters an open task in its runLines.
 func (x *index) noteRun(e *entry) {
-	if !isSplitRun(e.task) {
-		return
+	for _, lines := range x.runLines(e.task) {
+		if lines[e.task.Schedule] == nil {
+			lines[e.task.Schedule] = &line{key: (*entry).submitted}
+		}
+		lines[e.task.Schedule].insert(e)
 	}
-	if x.runs[e.task.Schedule] == nil {
-		x.runs[e.task.Schedule] = &line{key: (*entry).submitted}
-	}
-	x.runs[e.task.Schedule].insert(e)
 }
 
 // forgetRun undoes noteRun.
 func (x *index) forgetRun(e *entry) {
-	if !isSplitRun(e.task) {
-		return
-	}
-	runs := x.runs[e.task.Schedule]
-	runs.remove(e)
-	if runs.len() == 0 {
-		delete(x.runs, e.task.Schedule)
+	for _, lines := range x.runLines(e.task) {
+		runs := lines[e.task.Schedule]
+		runs.remove(e)
+		if runs.len() == 0 {
+			delete(lines, e.task.Schedule)
+		}
 	}
 }
 
-// EarlierRun returns the run of the same schedule that must end before the elements of a task start.
-func (s *State) EarlierRun(parent core.TaskID) (*wire.Task, bool) {
+// EarlierRun returns the run of the same schedule for which a task, or each of its elements, waits.
+func (s *State) EarlierRun(task core.TaskID) (*wire.Task, bool) {
 	if len(s.tasks.runs) == 0 || s.features < core.FeaturesParallelRuns {
 		return nil, false
 	}
-	e := s.tasks.byID[parent]
-	if e == nil || e.task == nil || !isSplitRun(e.task) || !s.isQueuedRun(e.task) {
+	e := s.tasks.byID[task]
+	if e == nil || e.task.GetSchedule() == "" || e.task.Held || !s.isQueuedRun(e.task) {
 		return nil, false
 	}
-	first := s.tasks.runs[e.task.Schedule].entries()[0]
-	return first.task, first != e
+	var earlier *entry
+	if runs := (Runs{s}); runs.enabled() {
+		earlier = runs.ahead(e)
+	} else if isSplitRun(e.task) { // only these kept their order
+		open := runs.open(e.task.Schedule)
+		earlier = open[slices.IndexFunc(open, func(run *entry) bool { return isSplitRun(run.task) })]
+	}
+	if earlier == nil || earlier == e {
+		return nil, false
+	}
+	return earlier.task, true
+}
+
+// WholeID returns the ID of the task that an element belongs to, or that of any other task.
+func WholeID(t *wire.Task) core.TaskID {
+	if t.N > 0 {
+		return core.TaskID(t.Parent)
+	}
+	return core.TaskID(t.Id)
 }
 
 // heldOtherwise returns the key of a schedule that a task has in one form, exclusive or at-most,

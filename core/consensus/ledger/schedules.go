@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/incident"
 	"hb/core/wire"
 )
 
@@ -70,6 +71,7 @@ func (s *State) applyToSchedule(o *Outcome) {
 		if s.knownSchedule(o, b.DropSchedule.GetName()) != nil {
 			i, _ := s.findSchedule(b.DropSchedule.Name)
 			s.closeIncident(jobEvent{schedule: b.DropSchedule.Name, spec: s.schedules[i].Spec}, false)
+			alerts{s}.closeJob(incident.JobOf(b.DropSchedule.Name, ""))
 			s.schedules = slices.Delete(s.schedules, i, i+1)
 		}
 	case *wire.Command_ChangeSchedules:
@@ -177,6 +179,7 @@ func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
 	want.By = o.By
 	if known {
 		want.Task, want.FiredNanos, want.Fired, want.Skipped, want.Paused = old.Task, old.FiredNanos, old.Fired, old.Skipped, old.Paused
+		want.PausedNanos = old.PausedNanos
 		want.Ended, want.BusyRun, want.BusyOn = old.Ended, old.BusyRun, old.BusyOn
 		if every := interval(want); every > 0 && every == interval(old) && s.features >= core.FeaturesKeepGoing {
 			want.LastNanos = min(old.LastNanos, s.wall)
@@ -302,6 +305,10 @@ func (s *State) pauseSchedule(o *Outcome, c *wire.PauseSchedule) {
 	}
 	if sc.Paused != c.On {
 		sc.Paused, sc.LastNanos = c.On, max(sc.LastNanos, s.wall)
+		sc.PausedNanos = 0
+		if c.On && s.features >= core.FeaturesDelayedRuns {
+			sc.PausedNanos = s.wall
+		}
 	}
 	s.keepSchedule(sc)
 }
@@ -331,7 +338,14 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 		o.Verdict = refuse(core.CodeNo, "schedule %q has nothing due at %s any more", sc.Name, core.Stamp(c.AtNanos))
 		return
 	}
-	overlap := overlapOf(s, sc, byHand)
+	var replaced []*entry
+	if byHand {
+		replaced = Runs{s}.replacedByHand(o.Command, sc)
+	}
+	var overlap overlap
+	if len(replaced) == 0 {
+		overlap = overlapOf(s, sc, byHand)
+	}
 	why, missed := s.objection(sc, overlap)
 	if why != "" && byHand {
 		o.Verdict = refuse(core.CodeNo, "schedule %q was not started: %s", sc.Name, why)
@@ -347,7 +361,7 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 	if o.Verdict = s.room(sc.Spec, "", true, len(targets)); o.Verdict != nil {
 		return // the leader tries again
 	}
-	if !byHand && (missed || stillWaits(sc, s.lookup(sc.Task), s.wall) && !s.reachable(sc.Spec)) {
+	if !byHand && (missed || Runs{s}.stillWaits(sc) && !s.reachable(sc.Spec)) {
 		reason := "no member that may run it is up"
 		if why == noMemberMatches || missed && s.hasDeparted(sc.Spec.On) {
 			reason = why
@@ -380,6 +394,7 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 	targets, missing = overlap.skipBusy(s, o, sc, targets, missing)
 	s.fired(o, sc, t)
 	s.create(o, t, targets, missing)
+	Runs{s}.cancel(o, replaced, "the run "+Name(t)+" was started in its place")
 }
 
 // skip notes that a schedule was due and made no task.

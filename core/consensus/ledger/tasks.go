@@ -147,11 +147,13 @@ func (s *State) assign(o *Outcome, c *wire.Assign) {
 		o.Verdict = refuse(core.CodeDenied, "%s %s", m.Row.Name, tooOld)
 		return
 	}
-	if old.N > 0 {
-		if earlier, waits := s.EarlierRun(core.TaskID(old.Parent)); waits {
-			o.Verdict = refuse(core.CodeBusy, "task %s: the earlier run %s has not ended", Name(old), Name(earlier))
-			return
-		}
+	if earlier, waits := s.EarlierRun(WholeID(old)); waits {
+		o.Verdict = refuse(core.CodeBusy, "task %s: the earlier run %s has not ended", Name(old), Name(earlier))
+		return
+	}
+	if (Runs{s}).IsHeld(old) {
+		o.Verdict = refuse(core.CodeBusy, "task %s: its schedule is paused", Name(old))
+		return
 	}
 	if holder, held := s.Holder(old.Spec.Exclusive); held {
 		o.Verdict = refuse(core.CodeBusy, "task %v: %q is held by task %v", core.TaskID(c.Task), old.Spec.Exclusive, core.TaskID(holder.Id))

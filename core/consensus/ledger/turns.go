@@ -148,6 +148,9 @@ func (s *State) AwaitsTurn(t *wire.Task) string {
 // WhyNotItsTurn returns the text of AwaitsTurn with its cause.
 func (s *State) WhyNotItsTurn(t *wire.Task) (string, core.Cause) {
 	if s.awaitsRetries(t) {
+		if !t.Spec.All {
+			return "an earlier element has failed, and is tried again first", core.CauseBackoff
+		}
 		return "it has failed on another machine, and is tried there again first", core.CauseOther
 	}
 	if !inTurns(t) || IsFinal(t.Status) {

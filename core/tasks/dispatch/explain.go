@@ -178,10 +178,14 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 	if holder, held := m.opt.Ledger().Holder(t.Spec.Exclusive); held {
 		return fmt.Sprintf("task %s holds %q", ledger.Name(holder), t.Spec.Exclusive), core.CauseKey
 	}
-	if t.N > 0 {
-		if earlier, waits := m.opt.Ledger().EarlierRun(core.TaskID(t.Parent)); waits {
-			return fmt.Sprintf("the earlier run %s of its schedule has not ended", ledger.Name(earlier)), core.CauseOther
+	if (ledger.Runs{Of: m.opt.Ledger()}).IsHeld(t) {
+		return "its schedule was paused during its delay, and holds it until hb schedule resume", core.CauseBackoff
+	}
+	if earlier, waits := m.opt.Ledger().EarlierRun(ledger.WholeID(t)); waits {
+		if earlier.Status == ledger.Queued && earlier.NotBeforeNanos != 0 {
+			return fmt.Sprintf("the earlier run %s of its schedule waits for its delay", ledger.Name(earlier)), core.CauseBackoff
 		}
+		return fmt.Sprintf("the earlier run %s of its schedule has not ended", ledger.Name(earlier)), core.CauseOther
 	}
 	if key, n := m.opt.Ledger().Crowded(t.Spec, nil); key != "" {
 		return fmt.Sprintf("--at-most %s: %d run already", key, n), core.CauseAtMost

@@ -155,7 +155,7 @@ func (m *Machine) keepNoLonger(now core.Instant, k *kept) {
 	t, ok := m.opt.Ledger().Task(k.task)
 	_, planned := m.plans[k.task]
 	h := k.host
-	if !ok || planned || t.Status != ledger.Queued || m.awaitsEarlierRun(k.place.parent) || !h.usable() || k.place.objection(h) != "" {
+	if !ok || planned || t.Status != ledger.Queued || m.isGated(t) || m.awaitsEarlierRun(k.place.parent) || !h.usable() || k.place.objection(h) != "" {
 		*k = kept{}
 		return
 	}

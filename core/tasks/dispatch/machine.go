@@ -346,6 +346,7 @@ func (m *Machine) applied(now core.Instant, o *ledger.Outcome) {
 	m.unplan(now, o.Command.GetAssign())
 	m.learnFinish(now, o)
 	m.notTaken(o)
+	m.unparkAfter(o)
 	for _, t := range o.Also {
 		m.refreshByID(now, t)
 	}

@@ -51,7 +51,7 @@ func (m *Machine) HeldBack(now core.Instant) (list []*wire.TaskProblem) {
 func (m *Machine) Stalled() (elements []string) {
 	l, seen, until := m.opt.Ledger(), map[core.TaskID]bool{}, m.opt.Wall()-int64(LongWait)
 	for _, t := range l.QueuedTasks() {
-		if t.N == 0 || came(t) > until || t.Spec.Turns != nil || seen[core.TaskID(t.Parent)] {
+		if t.N == 0 || came(t) > until || m.isGated(t) || t.Spec.Turns != nil || seen[core.TaskID(t.Parent)] {
 			continue
 		}
 		id := core.TaskID(t.Parent)

@@ -17,6 +17,9 @@ import (
 // groupOf is the same for tasks of the same placement.
 func groupOf(w waiting) string {
 	spec := w.spec
+	if w.retried && spec.Array > 0 && ledger.RetriesKeepPlace(spec) { // its siblings wait for it
+		return fmt.Sprintf("\x01%v\x00retry", w.parent)
+	}
 	if w.parent != (core.TaskID{}) && (w.target != 0 || spec.Parallel > 0 || w.schedule != "" && spec.Leased()) {
 		return fmt.Sprintf("\x01%v\x00%d", w.parent, w.target)
 	}
@@ -35,6 +38,9 @@ func groupOf(w waiting) string {
 	}
 	if spec.Signal != "" || spec.Environment != nil || len(spec.Avoid) > 0 { // not all machines get it
 		named += fmt.Sprint("\x0a", spec.Signal != "", spec.Environment != nil, spec.Avoid)
+	}
+	if spec.Replicate {
+		named += "\x0c"
 	}
 	if ledger.Closed(spec) {
 		named += "\x0b" + spec.User + "\x00"
@@ -122,6 +128,7 @@ type traits struct {
 	series    exclude.Job   // see seriesOf
 	tried     []core.NodeID // see triedOf
 	attempts  int           // how many it has had
+	retried   bool          // one of them has failed
 	unstarted bool          // its last attempt could not start
 	deferred  core.Instant  // when it first let others go ahead for a faster member, or Never
 	// apart is set once the task has been kept from a free member. It then stands
@@ -149,7 +156,8 @@ type queue struct {
 	lanes  map[laneKey]*lane
 	order  []*lane // by key
 	aside  heaped[waiting]
-	in     map[ticket]bool // in a lane or aside
+	parked map[core.TaskID][]waiting // see gate
+	in     map[ticket]bool           // in a lane, aside or parked
 	shares shares
 }
 
@@ -167,6 +175,7 @@ func newQueue() queue {
 		return a.until < b.until || a.until == b.until && a.order < b.order
 	}
 	return queue{lanes: map[laneKey]*lane{}, aside: heaped[waiting]{less: sooner}, in: map[ticket]bool{},
+		parked: map[core.TaskID][]waiting{},
 		shares: shares{users: map[userKey]*userShare{}, jobs: map[jobKey]*jobShare{}}}
 }
 
@@ -227,6 +236,7 @@ func (m *Machine) waitingOf(since core.Instant, t *wire.Task) waiting {
 	w := waiting{since: since, order: t.Order, spec: t.Spec, n: t.N, target: core.NodeID(t.Target), schedule: t.Schedule, origin: t.Origin}
 	w.traits = traits{key: estimate.KeyOf(t.Spec), series: m.seriesOf(t), tried: triedOf(t), attempts: len(t.Attempts), deferred: core.Never}
 	w.unstarted = len(t.Attempts) > 0 && t.Attempts[len(t.Attempts)-1].Result.GetUnstarted()
+	w.retried = t.Failures > 0
 	copy(w.parent[:], t.Parent)
 	return w
 }
@@ -381,13 +391,18 @@ func (m *Machine) assign(now core.Instant, p *placement, w waiting, h *host) {
 }
 
 // live drops tasks that wait no more from the head of a lane, and a lane
-// without tasks.
+// without tasks. It parks those that their schedule holds back.
 func (m *Machine) live(l *lane) bool {
 	for l.tasks.len() > 0 {
 		first := l.tasks.first().ticket()
 		t, ok := m.opt.Ledger().Task(first.id)
 		if _, planned := m.plans[first.id]; ok && !planned && t.Status == ledger.Queued && t.Order == first.order {
-			return true
+			run, closed := m.gate(t)
+			if !closed {
+				return true
+			}
+			m.queue.parked[run] = append(m.queue.parked[run], l.take())
+			continue
 		}
 		l.take()
 		delete(m.queue.in, first)

@@ -11,20 +11,13 @@ import (
 	"hb/core/wire"
 )
 
-// A schedule for failing:NAME fires for the first failure of a job, and for the next one only
-// after that job has succeeded. Each such schedule remembers for itself which jobs it has
-// reported. A failure that it could not report, for example because it was paused, thus does not
-// silence the next one.
-
-// JobFailing is the kind of that event.
-const JobFailing = "failing"
+// Below core.FeaturesAlertAccounts, a schedule for failing:NAME remembers only the names that it has
+// reported. Older logs and mixed clusters need these rules. Afterwards, alerts.go takes each such
+// report over at the job's next failure.
 
 // maxIncidents is how many failing jobs a schedule remembers. One that it has forgotten is
 // reported again.
 const maxIncidents = 2048
-
-// WaitsForFailing reports whether a schedule has the event failing:NAME.
-func WaitsForFailing(sc *wire.Schedule) bool { return strings.HasPrefix(sc.GetEvent(), JobFailing+":") }
 
 // incident identifies the job of an event by the name under which the schedule sc waits for it: that
 // of its task if sc lists only that one, and otherwise that of its schedule. So a run by hand and a
@@ -59,17 +52,16 @@ func (s *State) closeIncident(ev jobEvent, tainted bool) {
 		if len(old.Incidents) == 0 || separated(old.Spec, ev.spec) || tainted && Closed(old.Spec) {
 			continue
 		}
-		at := slices.Index(old.Incidents, ev.incident(old))
-		if at >= 0 {
-			sc := proto.CloneOf(old)
-			sc.Incidents = slices.Delete(sc.Incidents, at, at+1)
-			s.schedules[i] = sc
-		}
+		s.forgetReport(i, ev)
 	}
 }
 
-// answerFailure makes the tasks of the schedules that wait for a failed run.
-func (s *State) answerFailure(o *Outcome, t *wire.Task) {
-	s.answerJob(o, endEvent(EndFailed, t))
-	s.answerJob(o, endEvent(JobFailing, t))
+// forgetReport removes the job of an event from the incidents of the schedule at an index.
+func (s *State) forgetReport(i int, ev jobEvent) {
+	old := s.schedules[i]
+	if at := slices.Index(old.Incidents, ev.incident(old)); at >= 0 {
+		sc := proto.CloneOf(old)
+		sc.Incidents = slices.Delete(sc.Incidents, at, at+1)
+		s.schedules[i] = sc
+	}
 }

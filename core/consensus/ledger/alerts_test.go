@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"hb/core"
+	"hb/core/wire"
 )
 
 func TestFailingFiresOnceForAnIncident(t *testing.T) {
@@ -54,9 +55,9 @@ func TestFailingCoversTasksByName(t *testing.T) {
 	}
 }
 
-func TestRunsByHandAndByScheduleAreOneJobForFailing(t *testing.T) {
+func TestRunsByHandAndByScheduleAreOneJobAtLevel10(t *testing.T) {
 	for _, name := range []string{"nightly", "backup"} {
-		b := chained(t)
+		b := bookAt(t, core.FeaturesIncidents)
 		b.onEvent("alert", "failing:backup")
 		b.scheduled(schedule(name, spec("backup")))
 		for i, tt := range []struct {
@@ -76,4 +77,37 @@ func TestRunsByHandAndByScheduleAreOneJobForFailing(t *testing.T) {
 
 func TestFailingNeedsItsFeatureLevel(t *testing.T) {
 	bookAt(t, core.FeaturesIncidents-1).no(core.CodeBusy, onEvent("alert", "failing:*", spec("page")))
+}
+
+func TestAnIncidentFromBeforeTheUpgradeIsNotReportedAgain(t *testing.T) {
+	b := bookAt(t, core.FeaturesIncidents)
+	b.onEvent("alert", "failing:*")
+	b.scheduled(schedule("job", spec("sh")))
+	b.runByHand("job", 1, exit(1))
+	b.yes(raise(uint32(core.FeaturesNow)))
+	for n, code := range []int32{1, 1, 0} {
+		b.runByHand("job", byte(n+2), exit(code))
+		b.wantCounts("alert", 1, 0)
+	}
+	b.runByHand("job", 9, exit(1))
+	b.wantCounts("alert", 2, 0)
+}
+
+func TestForgettingAMachineClosesItsIncidents(t *testing.T) {
+	b := chained(t)
+	b.yes(up(database()))
+	b.downDatabase()
+	b.onEvent("alert", "failing:*")
+	job := spec("sh")
+	job.All = true
+	b.scheduled(schedule("job", job))
+	b.yes(fireByHand("job", 1))
+	b.runs(b.kid(1, 1), exit(0))
+	if sc := b.wantCounts("alert", 1, 0); len(sc.Reports) != 1 {
+		t.Fatalf("the reports are %v, want one", sc.Reports)
+	}
+	b.yes(&wire.Command{Body: &wire.Command_Forget{Forget: &wire.Forget{Node: database().Id, Instance: database().Instance}}})
+	if sc := b.wantCounts("alert", 1, 0); len(sc.Reports) != 0 {
+		t.Errorf("the reports are %v, want none", sc.Reports)
+	}
 }

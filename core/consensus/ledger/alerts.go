@@ -1,0 +1,246 @@
+package ledger
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"hb/core"
+	"hb/core/consensus/incident"
+	"hb/core/wire"
+)
+
+// JobFailing is the event of a failure with which an incident begins.
+const JobFailing = "failing"
+
+// An alert names at most so many machines in EnvEventNodes, and in EnvEventDetail.
+const (
+	maxAlertNodes  = 200
+	maxDetailNodes = 10
+)
+
+// WaitsForFailing reports whether a schedule has the event failing:NAME.
+func WaitsForFailing(sc *wire.Schedule) bool { return eventKind(sc) == JobFailing }
+
+func eventKind(sc *wire.Schedule) string {
+	kind, _, _ := strings.Cut(sc.GetEvent(), ":")
+	return kind
+}
+
+func accountOf(sc *wire.Schedule) incident.Account { return sc.GetReports() }
+
+func (ev jobEvent) job() incident.Job { return incident.JobOf(ev.schedule, ev.task) }
+
+// alerts fires the schedules for failing:NAME and recovered:NAME, and keeps their accounts. The account
+// of the latter lists the jobs whose failure was reported, and whose recovery it has yet to report.
+type alerts struct{ state *State }
+
+func (a alerts) enabled() bool { return a.state.features >= core.FeaturesAlertAccounts }
+
+// setAccount replaces the account of the schedule at an index.
+func (a alerts) setAccount(i int, account incident.Account) {
+	if slices.Equal(account, accountOf(a.state.schedules[i])) {
+		return
+	}
+	sc := proto.CloneOf(a.state.schedules[i])
+	sc.Reports = account
+	a.state.schedules[i] = sc
+}
+
+// heeds reports whether the end of a task counts for a schedule.
+func heeds(sc *wire.Schedule, t *wire.Task) bool {
+	ignored := Closed(sc.Spec) && isTainted(t)
+	return !ignored && !separated(sc.Spec, t.Spec)
+}
+
+// ended closes the incidents that a task's end has shown to be over. If the task is an alert that
+// has not succeeded, its incidents count as unreported again.
+func (a alerts) ended(t *wire.Task) {
+	s := a.state
+	if i, known := s.findSchedule(t.Schedule); known && t.Status != Succeeded {
+		a.setAccount(i, accountOf(s.schedules[i]).Withdraw(t.Id))
+	}
+	for i, sc := range s.schedules {
+		if len(sc.Reports) == 0 || !WaitsForFailing(sc) || !heeds(sc, t) {
+			continue
+		}
+		account, job := accountOf(sc), incident.JobOf(t.Schedule, t.Spec.Name)
+		switch {
+		case !account.Has(job):
+		case isWell(t):
+			a.setAccount(i, account.CloseJob(job))
+		default:
+			_, succeeded := a.machines(t)
+			a.setAccount(i, account.CloseOn(job, succeeded))
+		}
+	}
+}
+
+// isWell reports whether the end of a task shows that its job works everywhere.
+func isWell(t *wire.Task) bool { return t.Status == Succeeded && !skippedBusy(t) }
+
+// machines returns where a task that has ended has failed, and where it has succeeded.
+func (a alerts) machines(t *wire.Task) (failed []uint64, succeeded map[uint64]bool) {
+	succeeded = map[uint64]bool{}
+	if t.Spec.All {
+		for _, e := range a.state.Elements(core.TaskID(t.Id)) {
+			succeeded[e.Target] = e.Status == Succeeded // of several steps, the last decides
+			if isFailure(e, a.state.features) || e.Status == Cancelled && e.Failures > 0 {
+				failed = append(failed, e.Target)
+			}
+			if e.Status == Succeeded {
+				succeeded[incident.WholeJob] = true
+			}
+		}
+	}
+	for _, m := range t.Missing {
+		if !t.Spec.SkipDown && !isBusy(m) {
+			failed = append(failed, m.Node)
+		}
+	}
+	if len(failed) == 0 && t.Status != Succeeded {
+		failed, succeeded[incident.WholeJob] = []uint64{incident.WholeJob}, false
+	}
+	slices.Sort(failed)
+	return slices.Compact(failed), succeeded
+}
+
+// failed fires each schedule for failing:NAME that has not reported all incidents of a failed run.
+func (a alerts) failed(o *Outcome, t *wire.Task) {
+	s, ev := a.state, endEvent(JobFailing, t)
+	_, scheduled := s.Schedule(t.Schedule)
+	removed := t.Schedule != "" && !scheduled
+	for i, sc := range s.schedules { // a record may be replaced meanwhile, and none is added
+		if sc.Paused || !s.waitsForJob(sc, ev) {
+			continue
+		}
+		failed, _ := a.machines(t)
+		fresh := accountOf(sc).Unreported(ev.job(), failed)
+		var alert []byte
+		switch {
+		case len(fresh) == 0:
+		case isReported(sc, ev): // before the upgrade
+			s.forgetReport(i, ev)
+		default:
+			alert = a.fire(o, sc, t, fresh)
+			if alert == nil {
+				continue
+			}
+		}
+		if removed {
+			continue
+		}
+		if len(fresh) > 0 {
+			a.setAccount(i, accountOf(s.schedules[i]).Report(ev.job(), fresh, alert))
+		}
+		a.expectRecovery(t, sc)
+	}
+}
+
+// fire makes the alert for a failed run's incidents on some machines, and returns its ID, or nil.
+func (a alerts) fire(o *Outcome, sc *wire.Schedule, t *wire.Task, machines []uint64) []byte {
+	ev := endEvent(JobFailing, t)
+	if n := len(t.Attempts); n > 0 {
+		machines = []uint64{t.Attempts[n-1].Node}
+	}
+	var names []string
+	for _, id := range machines {
+		if at := slices.IndexFunc(t.Missing, func(m *wire.Missing) bool { return m.Node == id }); at >= 0 {
+			names = append(names, t.Missing[at].Name) // it may have been forgotten
+		} else if id != incident.WholeJob {
+			names = append(names, a.state.nameOf(core.NodeID(id)))
+		}
+	}
+	slices.Sort(names)
+	if t.Spec.All && len(names) > 0 {
+		ev.Detail += "; it has begun to fail on " + strings.Join(names[:min(len(names), maxDetailNodes)], ", ")
+	}
+	if len(names) > maxDetailNodes {
+		ev.Detail += fmt.Sprintf(" and %d more", len(names)-maxDetailNodes)
+	}
+	return a.state.answerJobWith(o, sc, ev, EnvEventNodes+"="+strings.Join(names[:min(len(names), maxAlertNodes)], ","))
+}
+
+// expectRecovery enters the job of a failed run, which the schedule reporter has reported, in the
+// accounts of the schedules for recovered:NAME.
+func (a alerts) expectRecovery(t *wire.Task, reporter *wire.Schedule) {
+	ev := endEvent(JobRecovered, t)
+	for i, sc := range a.state.schedules {
+		if !a.state.waitsForJob(sc, ev) || accountOf(sc).Has(ev.job()) {
+			continue
+		}
+		if heeds(sc, t) && (ByAdmin(reporter.Spec) || !Closed(sc.Spec)) {
+			a.setAccount(i, accountOf(sc).Report(ev.job(), []uint64{incident.WholeJob}, nil))
+		}
+	}
+}
+
+// succeeded fires the schedules for recovered:NAME after a run that shows its job to be well. Before is
+// the record that the run's schedule had until then, or nil.
+func (a alerts) succeeded(o *Outcome, t *wire.Task, before *wire.Schedule) {
+	s := a.state
+	recovered := before.GetFailing() || before.GetOverdue()
+	tainted := o.byNonAdmin
+	defer func() { o.byNonAdmin = tainted }()
+	for i, sc := range s.schedules { // a record may be replaced meanwhile, and none is added
+		if sc.Paused || eventKind(sc) != JobRecovered {
+			continue
+		}
+		ev := endEvent(JobRecovered, t)
+		expected := accountOf(sc).Has(ev.job())
+		if !expected {
+			ev.task = "" // the state of a schedule is known only by the schedule's name
+		}
+		if !expected && !recovered || !s.waitsForJob(sc, ev) {
+			continue
+		}
+		o.byNonAdmin = tainted || before.GetFailingByNonAdmin() && !before.GetOverdue()
+		if s.answerJobWith(o, sc, ev) != nil {
+			a.setAccount(i, accountOf(s.schedules[i]).CloseJob(ev.job()))
+		}
+	}
+}
+
+// closeJob ends the incidents of a job that was removed.
+func (a alerts) closeJob(job incident.Job) {
+	for i, sc := range a.state.schedules {
+		a.setAccount(i, accountOf(sc).CloseJob(job))
+	}
+}
+
+// closeUndefined ends the incidents of the named tasks in a member's earlier offer that no member
+// defines any more.
+func (a alerts) closeUndefined(earlier *wire.Agreed) {
+	if earlier.GetRow().GetPool() != "" {
+		return
+	}
+	for _, d := range earlier.GetOffer().GetTasks() {
+		if !a.state.defines(d.Name) {
+			a.closeJob(incident.JobOf("", d.Name))
+		}
+	}
+}
+
+// closeDeparted ends the incidents on the machines that a command has removed.
+func (a alerts) closeDeparted(o *Outcome) {
+	for _, m := range o.Members {
+		if now := a.state.members[core.NodeID(m.Row.Id)]; now != nil && now.State != Left {
+			continue
+		}
+		for i, sc := range a.state.schedules {
+			a.setAccount(i, accountOf(sc).CloseMachine(m.Row.Id))
+		}
+	}
+}
+
+// answerFailure makes the tasks of the schedules that wait for a failed run.
+func (s *State) answerFailure(o *Outcome, t *wire.Task) {
+	s.answerJob(o, endEvent(EndFailed, t))
+	if a := (alerts{s}); a.enabled() {
+		a.failed(o, t)
+	} else {
+		s.answerJob(o, endEvent(JobFailing, t))
+	}
+}

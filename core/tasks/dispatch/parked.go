@@ -1,0 +1,64 @@
+package dispatch
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+// A task that its schedule holds back is parked outside its lane, where it would be in the way of the
+// schedule's other runs. It returns when the run that it waits for changes, or when any schedule does.
+
+// gate reports whether a queued task waits for another run of its schedule, which it returns, or for
+// the end of a pause. Elements that wait for another run have a lane of their own, and stay there.
+func (m *Machine) gate(t *wire.Task) (run core.TaskID, closed bool) {
+	l := m.opt.Ledger()
+	if (ledger.Runs{Of: l}).IsHeld(t) {
+		return core.TaskID{}, true
+	}
+	if t.Schedule == "" {
+		return core.TaskID{}, false
+	}
+	earlier, waits := l.EarlierRun(core.TaskID(t.Id))
+	if !waits {
+		return core.TaskID{}, false
+	}
+	return core.TaskID(earlier.Id), true
+}
+
+// isGated reports whether a task's schedule holds it back.
+func (m *Machine) isGated(t *wire.Task) bool {
+	_, closed := m.gate(t)
+	return closed
+}
+
+// unpark returns the tasks that wait for a run to their lanes.
+func (m *Machine) unpark(run core.TaskID) {
+	for _, w := range m.queue.parked[run] {
+		m.move(w)
+	}
+	delete(m.queue.parked, run)
+}
+
+// unparkAfter returns the tasks to their lanes that a command may have set free.
+func (m *Machine) unparkAfter(o *ledger.Outcome) {
+	if len(m.queue.parked) == 0 {
+		return
+	}
+	switch o.Command.GetBody().(type) {
+	case *wire.Command_SetSchedule, *wire.Command_DropSchedule, *wire.Command_PauseSchedule, *wire.Command_ChangeSchedules:
+		byID := func(a, b core.TaskID) int { return bytes.Compare(a[:], b[:]) }
+		for _, run := range slices.SortedFunc(maps.Keys(m.queue.parked), byID) {
+			m.unpark(run)
+		}
+	}
+	for _, t := range append(slices.Clip(o.Also), o.Task) {
+		if t != nil {
+			m.unpark(ledger.WholeID(t))
+		}
+	}
+}
