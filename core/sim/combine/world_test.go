@@ -94,7 +94,10 @@ func newWorld(seed uint64, drawn coverage) *world {
 }
 
 // run plays the seed, and returns the first finding or panic.
-func (w *world) run() (err error) {
+func (w *world) run() error { return catch(w.play) }
+
+// catch calls f, and returns its finding or panic.
+func catch(f func()) (err error) {
 	defer func() {
 		switch p := recover().(type) {
 		case nil:
@@ -104,6 +107,11 @@ func (w *world) run() (err error) {
 			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
 		}
 	}()
+	f()
+	return nil
+}
+
+func (w *world) play() {
 	w.found()
 	entries := entriesPerSeed
 	if w.bulky > 0 { // each of them takes long
@@ -113,7 +121,6 @@ func (w *world) run() (err error) {
 		w.step()
 	}
 	w.calm()
-	return nil
 }
 
 // found creates the cluster.
