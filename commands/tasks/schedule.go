@@ -2,7 +2,6 @@ package tasks
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"strings"
 
@@ -48,9 +47,11 @@ Examples:
     hb schedule list`, Flags: tomlFlag(), Action: call.PlainAction(0, withSchedules(runScheduleList))},
 			show,
 			name("run", "submit the task of a schedule now",
-				"Submits the task of a schedule now, even if the schedule is paused, and prints\nthe task's ID. A schedule with --overlap skip submits nothing while its last\ntask is still running. In that case hb exits 1.\n\nExamples:\n\n    hb schedule run disks", runScheduleRun),
+				"Submits the task of a schedule now, even if the schedule is paused, and prints\nthe task's ID. A schedule with --overlap skip submits nothing while its last\ntask is still running. In that case hb exits 1.\n\nThe new run does not wait for the --jitter or --retry-delay of another run. With\n--overlap queue it goes ahead of such a run. With --overlap skip it replaces\nthat run, which is cancelled.\n\nExamples:\n\n    hb schedule run disks", runScheduleRun),
 			{Name: "pause", Usage: "stop submitting tasks until resumed", ArgsUsage: "SCHEDULE...", Action: pauseSchedules("pause"),
-				Description: `Makes schedules submit no more tasks. Tasks that they have submitted continue.
+				Description: `Makes schedules submit no more tasks. A run that is waiting for its --jitter or
+--retry-delay is held until you resume the schedule, and hb names it. Other
+tasks continue, but if one of them fails, its delayed retry is held too.
 
 ` + patternHelp + `
 
@@ -68,7 +69,7 @@ Examples:
 
     hb schedule resume disks`},
 			name("remove", "remove a schedule",
-				"Removes a schedule. Tasks that it has submitted continue.\n\nExamples:\n\n    hb schedule remove disks", runScheduleRemove),
+				"Removes a schedule. hb cancels and names the runs that are waiting for their\n--jitter or --retry-delay. Its other tasks continue.\n\nExamples:\n\n    hb schedule remove disks", runScheduleRemove),
 		},
 	}
 }
@@ -208,7 +209,7 @@ func runScheduleShow(c *call.Call, s *schedule.Command) error {
 }
 
 func runScheduleRun(c *call.Call, s *schedule.Command) error {
-	made, err := call.Ask(c, func(ctx context.Context) (*api.Submitted, error) { return s.Client.RunSchedule(ctx, c.Words[0]) })
+	made, err := s.Run(c.Words[0])
 	if err != nil {
 		return err
 	}
@@ -216,7 +217,7 @@ func runScheduleRun(c *call.Call, s *schedule.Command) error {
 }
 
 func runScheduleRemove(c *call.Call, s *schedule.Command) error {
-	return s.Change(c.Words[0], "remove")
+	return s.Remove(c.Words[0])
 }
 
 // pauseSchedules returns the action of pause or resume.

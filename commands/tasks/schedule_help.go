@@ -37,9 +37,10 @@ hb status names them. Such a run can succeed, but it neither resets
 --overdue-after nor counts as a recovery. hb schedule run refuses to start a run
 while any machine is busy.
 
-With --overlap queue, a run waits until the one before it has ended. The
-elements within a run (from --each, --array or --all) also run one at a time. To
-run several elements at once, add --parallel.
+With --overlap queue, a run waits until the one before it has ended, even while
+that one waits for its jitter or a retry. The elements within a run (from
+--each, --array or --all) also run one at a time. To run several elements at
+once, add --parallel.
 
 TIME ZONES
 
@@ -67,11 +68,16 @@ lists the other kinds of failure, such as a missed run.
 
 failing:NAME fires at the first failure of a job, and then not again until that
 job has succeeded. Use it for alerts. hb-jobs(7) has recipes for mail, and for
-webhooks such as Slack.
+webhooks such as Slack. Each schedule is a job of its own, and so are the tasks
+of one name that no schedule has submitted. With --all, the event also fires
+when the job begins to fail on a further machine. If the alert itself fails,
+after all its retries, or is cancelled, the job's next failure fires it again.
 
 overdue:NAME fires once when the schedule NAME has not succeeded within its
 --overdue-after time. It fires even if the schedule is paused. recovered:NAME
-fires when a schedule that was overdue or failing succeeds again.
+fires when a schedule that was overdue or failing succeeds again. With --all,
+the whole run must succeed. It also fires when any other job succeeds for which
+failing:NAME has fired.
 
 You can list several names. For example, succeeded:a,b starts one run when job a
 succeeds, and another run when job b succeeds. hb-jobs(7) shows how to wait for
@@ -128,4 +134,5 @@ was due in HB_SCHEDULED_TIME (in Unix seconds).
 With --event, the task gets HB_EVENT_KIND, HB_EVENT_SUBJECT and HB_EVENT_DETAIL
 instead of the time. For an event about a job, such as failed:backup,
 HB_EVENT_NAME holds the job's name. If the end of a task caused the event,
-HB_EVENT_SUBJECT holds that task's ID.`
+HB_EVENT_SUBJECT holds that task's ID. For failing:NAME, HB_EVENT_NODES lists up
+to 200 machines on which the job has begun to fail, separated by commas.`

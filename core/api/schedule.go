@@ -41,6 +41,9 @@ type Schedule struct {
 	// ResumedBy is the ordinary user, as USER@MEMBER, who has resumed an administrator's schedule. Its
 	// runs then fire no schedule that has a user, until an administrator resumes or replaces it.
 	ResumedBy string `json:"resumed_by,omitempty"`
+	// Delayed lists the IDs of its runs that wait for their jitter or retry delay, oldest first. A pause
+	// holds these runs, and removing the schedule cancels them.
+	Delayed []string `json:"delayed,omitempty"`
 	// Next are the next times at which it is due; empty if it is paused or waits for an event.
 	Next    []time.Time `json:"next"`
 	Set     *time.Time  `json:"set"`

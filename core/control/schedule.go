@@ -219,7 +219,7 @@ func scheduleRequest(r *http.Request, c *wire.Command) tasks.ChangeSchedule {
 
 func (s server) schedules(r *http.Request) (*longList, error) {
 	v, err := one[tasks.SchedulesView](r.Context(), s, tasks.ListSchedules{})
-	show := func(sc *wire.Schedule) Schedule { return scheduleFor(r.Context(), sc) }
+	show := func(sc *wire.Schedule) Schedule { return withDelayed(scheduleFor(r.Context(), sc), v) }
 	return listOf(&Schedules{Schema: "hb.schedules/1", Schedules: []Schedule{}}, "schedules", v.Schedules, show), err
 }
 
@@ -235,7 +235,15 @@ func (s server) oneSchedule(ctx context.Context, name string) (any, error) {
 	if len(v.Schedules) != 1 {
 		return nil, core.Faultf(core.CodeInternal, "the node answered with %d schedules", len(v.Schedules))
 	}
-	return scheduleFor(ctx, v.Schedules[0]), nil
+	return withDelayed(scheduleFor(ctx, v.Schedules[0]), v), nil
+}
+
+// withDelayed adds to a schedule its runs that wait for a delay.
+func withDelayed(sc Schedule, v tasks.SchedulesView) Schedule {
+	for _, id := range v.Delayed[sc.Name] {
+		sc.Delayed = append(sc.Delayed, id.String())
+	}
+	return sc
 }
 
 func (s server) pauseSchedule(r *http.Request) (any, error)  { return s.setPause(r, true) }

@@ -24,6 +24,9 @@ func (j *judge) waiting() {
 		if name == "" || strings.ContainsAny(name, "\" \t\n") {
 			name = strconv.Quote(name)
 		}
+		if t.NotBefore != nil && t.NotBefore.After(since) { // its delay is no wait
+			since = *t.NotBefore
+		}
 		held := false // a holder that has not started waits for its own turn
 		if h := t.Holder; h != nil && len(h.Attempts) > 0 {
 			started := h.Attempts[len(h.Attempts)-1].Started
@@ -32,6 +35,8 @@ func (j *judge) waiting() {
 			}
 		}
 		switch waited := j.Now.Sub(since); {
+		case t.NotBefore != nil && waited < LongWait:
+			continue
 		case t.WaitingCause == core.CauseNoMember:
 			p = j.unplaced(t.Task, name)
 		case held && waited >= LongWait:
@@ -96,8 +101,12 @@ func (j *judge) schedules() {
 			if i := slices.IndexFunc(j.Waiting, func(w Waiting) bool { return w.ID == *s.Task }); i >= 0 {
 				why = "; it waits: " + text(j.Waiting[i].Waiting)
 			}
+			remedy := "if it hangs: hb task cancel " + *s.Task
+			if slices.Contains(s.Delayed, *s.Task) {
+				why, remedy = "; it waits for its --jitter or --retry-delay", run
+			}
 			add("schedule-skipped", "is skipped").because("task %s has not ended; runs skipped: %d%s", *s.Task, s.SkippedSince, why).
-				fix("if it hangs: hb task cancel %s", *s.Task).fix("see whether it runs, or why it waits: hb task show %s", *s.Task)
+				fix("%s", remedy).fix("see whether it runs, or why it waits: hb task show %s", *s.Task)
 		} else if !s.Paused && s.BusyOn != "" {
 			add("schedule-skipped", "is skipped on "+s.BusyOn).because("task %s has not ended", s.BusyRun).
 				fix("if it hangs: hb task cancel %s", s.BusyRun).fix("see whether it runs, or why it waits: hb task show %s", s.BusyRun)
@@ -126,6 +135,9 @@ func (j *judge) schedules() {
 func endText(e *api.ScheduleEnd) string {
 	if e.Reason != "" {
 		return fmt.Sprintf("task %s ended as %s: %s", e.Task, e.Status, e.Reason)
+	}
+	if e.Exit == 0 { // its command has not exited
+		return fmt.Sprintf("task %s ended as %s", e.Task, e.Status)
 	}
 	return fmt.Sprintf("task %s ended as %s, exit %d", e.Task, e.Status, e.Exit)
 }

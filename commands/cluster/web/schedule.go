@@ -41,11 +41,17 @@ func (p *source) schedule(ctx context.Context, r *http.Request) (any, error) {
 	duration := func(seconds float64) string {
 		return core.FormatDuration(time.Duration(seconds * float64(time.Second)))
 	}
+	runs := mergeRuns(sc.Runs, page.Tasks)
+	for i := range runs {
+		if slices.Contains(sc.Delayed, runs[i].Task) {
+			runs[i].Reason = "waits for its jitter or retry delay"
+		}
+	}
 	return ScheduleView{
 		Schedule: sc,
 		Command:  render.Command(sc.Spec.Name, sc.Spec.Argv, sc.Spec.Args),
 		Options:  taskopt.ScheduleFacts(&sc.Spec, false, duration),
-		Runs:     mergeRuns(sc.Runs, page.Tasks),
+		Runs:     runs,
 		Advice:   scheduleAdvice(sc),
 	}, nil
 }
@@ -69,7 +75,7 @@ func mergeRuns(remembered []api.ScheduleRun, records []api.TaskRow) []api.Schedu
 
 func scheduleAdvice(sc *api.Schedule) []Advice {
 	advice := []Advice{{"hb tasks --schedule " + sc.Name, "lists its runs"}}
-	if sc.Overlap != "skip" || !problems.HasOpenTask(sc) {
+	if sc.Overlap != "skip" || !problems.HasOpenTask(sc) || len(sc.Delayed) > 0 {
 		advice = append(advice, Advice{"hb schedule run " + sc.Name, "runs it now"})
 	}
 	if sc.Paused {

@@ -74,6 +74,11 @@ func (c *Command) Apply(path string, dryRun bool) error {
 		return console.Exit(1)
 	}
 	done, err := c.carryOut(changes, wanted, atomic)
+	for _, change := range done {
+		if change.Change == removed {
+			c.tellDelayed(&change.Schedule, "cancelled")
+		}
+	}
 	if err == nil {
 		err = c.keepPaused(file, changes)
 	}

@@ -16,7 +16,7 @@ func isPattern(word string) bool { return strings.ContainsAny(word, "*?[") }
 // Pause pauses or resumes, as verb says, the schedules that names and patterns select.
 func (c *Command) Pause(words []string, verb string) error {
 	if len(words) == 1 && !isPattern(words[0]) {
-		return c.Change(words[0], verb)
+		return c.pauseOne(words[0], verb)
 	}
 	list, err := ask(c, c.Client.Schedules)
 	if err != nil {
@@ -34,7 +34,7 @@ func (c *Command) Pause(words []string, verb string) error {
 		if !named && !changes && !confirms {
 			continue
 		}
-		err := c.Change(sc.Name, verb)
+		err := c.pauseOne(sc.Name, verb)
 		fault, _ := errors.AsType[*core.Fault](err)
 		switch {
 		case fault != nil && (fault.Code == core.CodeDenied || fault.Code == core.CodeUnheard):

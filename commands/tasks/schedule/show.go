@@ -60,6 +60,9 @@ func (c *Command) scheduleFacts(sc *api.Schedule) [][2]string {
 	if sc.ResumedBy != "" && c.Form != "plain" {
 		add("resumed by", sc.ResumedBy+", so its runs fire no schedule with --user until an administrator resumes or replaces it")
 	}
+	if c.Form != "plain" {
+		add("delayed runs", listRuns(sc.Delayed))
+	}
 	for i := range sc.Next {
 		add("next", c.Time(&sc.Next[i]))
 	}

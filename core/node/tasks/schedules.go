@@ -23,16 +23,34 @@ type ListSchedules struct {
 }
 
 // A SchedulesView holds schedules, sorted by name.
-type SchedulesView struct{ Schedules []*wire.Schedule }
+type SchedulesView struct {
+	Schedules []*wire.Schedule
+	Delayed   map[string][]core.TaskID // by schedule, the runs that wait for a delay
+}
+
+func (p *Part) viewOf(schedules ...*wire.Schedule) SchedulesView {
+	v := SchedulesView{Schedules: schedules}
+	for _, sc := range schedules {
+		runs := ledger.Runs{Of: p.view.Ledger()}.Delayed(sc)
+		if len(runs) == 0 {
+			continue
+		}
+		if v.Delayed == nil {
+			v.Delayed = map[string][]core.TaskID{}
+		}
+		v.Delayed[sc.Name] = runs
+	}
+	return v
+}
 
 func (p *Part) handleListSchedules(id uint64, q ListSchedules) {
 	if q.Name == "" {
-		p.clients.Reply(id, SchedulesView{Schedules: p.view.Ledger().Schedules()})
+		p.clients.Reply(id, p.viewOf(p.view.Ledger().Schedules()...))
 		return
 	}
 	p.commit.ReadFor(id, func() {
 		if sc, known := p.view.Ledger().Schedule(q.Name); known {
-			p.clients.Reply(id, SchedulesView{Schedules: []*wire.Schedule{sc}})
+			p.clients.Reply(id, p.viewOf(sc))
 			return
 		}
 		p.clients.Reply(id, core.Faultf(core.CodeUnheard, "there is no schedule %q", q.Name).WithHint("hb schedule list lists them"))

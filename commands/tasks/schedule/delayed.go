@@ -1,0 +1,74 @@
+package schedule
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"hb/core/api"
+	"hb/core/consensus/ledger"
+)
+
+// This file tells the user what a command does to the runs that wait for a jitter or a retry delay.
+
+// maxNamedRuns is how many such runs a message names.
+const maxNamedRuns = 20
+
+func listRuns(ids []string) string {
+	if len(ids) > maxNamedRuns {
+		return fmt.Sprintf("%s and %d more", strings.Join(ids[:maxNamedRuns], " "), len(ids)-maxNamedRuns)
+	}
+	return strings.Join(ids, " ")
+}
+
+// peek returns a schedule for a message, or an empty one. It leaves errors to the change itself, and
+// does not wait long for a leader.
+func (c *Command) peek(name string) *api.Schedule {
+	const patience = 2 * time.Second
+	sc, err := ask(c, func(ctx context.Context) (*api.Schedule, error) {
+		ctx, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		return c.Client.Schedule(ctx, name)
+	})
+	if err != nil {
+		return &api.Schedule{}
+	}
+	return sc
+}
+
+// tellDelayed names the delayed runs of a schedule, if it has any, and says what has happened to them.
+func (c *Command) tellDelayed(sc *api.Schedule, fate string) {
+	if len(sc.Delayed) > 0 {
+		fmt.Fprintf(c.Stderr, "hb: the runs of %s that were waiting for --jitter or --retry-delay are %s: %s\n", sc.Name, fate, listRuns(sc.Delayed))
+	}
+}
+
+// Remove removes a schedule.
+func (c *Command) Remove(name string) error {
+	before := c.peek(name)
+	err := c.Change(name, "remove")
+	if err == nil {
+		c.tellDelayed(before, "cancelled")
+	}
+	return err
+}
+
+// pauseOne pauses or resumes one schedule, as verb says.
+func (c *Command) pauseOne(name, verb string) error {
+	err := c.Change(name, verb)
+	if err == nil && verb == "pause" {
+		c.tellDelayed(c.peek(name), "held until it is resumed")
+	}
+	return err
+}
+
+// Run submits the task of a schedule now.
+func (c *Command) Run(name string) (*api.Submitted, error) {
+	before := c.peek(name)
+	made, err := ask(c, func(ctx context.Context) (*api.Submitted, error) { return c.Client.RunSchedule(ctx, name) })
+	if err == nil && before.Overlap == ledger.OverlapSkip {
+		c.tellDelayed(before, "replaced by this one")
+	}
+	return made, err
+}
