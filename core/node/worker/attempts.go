@@ -32,9 +32,13 @@ func (w *Worker) newRunner(journal []*wire.Record, doubtful core.Instance) {
 	journal = slices.DeleteFunc(slices.Clone(journal), func(r *wire.Record) bool {
 		return r.GetIntent() != nil && r.GetIntent().Grant.GetFence() <= w.identity.Worker.Void
 	})
+	var abandoned []core.Fence
+	if w.work.runner != nil {
+		abandoned = w.work.runner.Known()
+	}
 	r := runner.New(runner.Options{
 		Boot: w.opts.Boot, Node: w.opts.ID, Instance: w.instance, Slots: w.opts.Slots, Has: w.opts.Offer.GetHas(), Doubtful: doubtful,
-		HandsOver: true,
+		HandsOver: true, Abandoned: abandoned,
 	}, journal)
 	w.work = attempts{
 		Agent: work.NewAgent(agentHost{w}, w.toDriver, r), runner: r, keeps: map[uint64]*wire.Spec{},

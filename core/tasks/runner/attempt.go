@@ -111,7 +111,7 @@ func (m *Machine) granted(now core.Instant, g *wire.Grant, uptime time.Duration)
 		m.grantedBefore(now, f, task, g)
 		return
 	}
-	if predates(g, uptime) {
+	if _, abandoned := slices.BinarySearch(m.opt.Abandoned, f); abandoned || predates(g, uptime) {
 		m.giveUp(f, task, g.Attempt, g.Spec.Exec)
 		return
 	}

@@ -1,6 +1,8 @@
 package runner
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"hb/core"
@@ -46,4 +48,14 @@ func (m *Machine) giveUp(f core.Fence, task core.TaskID, n uint32, exec bool) {
 	m.insert(a)
 	m.note(a)
 	m.order(&wire.ToRunner_Disown{Disown: uint64(f)})
+}
+
+// Known returns the fences of the attempts that the machine has or remembers, for Options.Abandoned.
+func (m *Machine) Known() []core.Fence {
+	fences := slices.Concat(m.opt.Abandoned, slices.Sorted(maps.Keys(m.past.tasks)))
+	for _, a := range m.live {
+		fences = append(fences, a.fence)
+	}
+	slices.Sort(fences)
+	return slices.Compact(fences)
 }

@@ -53,6 +53,9 @@ type Options struct {
 	// Doubtful says that the journal was damaged, and may have lost attempts
 	// that were granted to runs of this node before this one; 0: it was not.
 	Doubtful core.Instance
+	// Abandoned lists the fences that this run of the node has had before its cluster was recovered, in
+	// ascending order. Such a grant is reported as lost, and not started a second time.
+	Abandoned []core.Fence
 	// Overload lengthens the pauses between repeated reports; nil if there is no gauge.
 	Overload *overload.Gauge
 	// HandsOver says that the results of every attempt go to the members, as on a worker.

@@ -39,7 +39,7 @@
 // It is told of each that it runs, how it ended, or that nothing of it is here
 // any more; the last only after everything that an earlier runner process may
 // have left of it was ended (Reap). What it does not name is nobody's: it is
-// ended, and its end told to nobody. The same attempt may be begun, named and
+// ended with its grace period, and its end told to nobody. The same attempt may be begun, named and
 // released again and again; only the first time counts.
 //
 // # No daemon

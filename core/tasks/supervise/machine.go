@@ -314,8 +314,8 @@ func (m *Machine) disown(now core.Instant, f core.Fence) {
 		m.remove(a)
 		m.answer(&wire.FromRunner_Gone{Gone: uint64(f)})
 	default:
-		a.stray = true
-		m.kill(now, a, byStop)
+		a.stray, a.tellAt = true, core.Never
+		m.terminate(now, a, byStop, a.graceFor(KillAfter, true))
 	}
 }
 
