@@ -66,15 +66,17 @@ func runRecover(c *call.Call) error {
 	}
 	var plan *recovery.Plan
 	if c.IsSet("before") {
+		all = withKeptLogs(c, all, c.Uint64("before"))
 		plan, err = recovery.NewPlanBefore(all, c.Uint64("before"), time.Now(), r)
 	} else {
 		plan, err = recovery.NewPlan(all, anew || c.Bool("force"), time.Now(), r)
 	}
 	if err != nil {
-		if c.Format == "table" && len(all) > 1 {
-			_ = printSurvivors(c, all, nil) // why, in figures; the error itself follows
-		}
-		return printStack(c, err)
+		return explainNoPlan(c, all, err)
+	}
+	if plan.Loss != nil && plan.Loss.Authority && !anew {
+		return core.Faultf(core.CodeBadInput, "the certificate authority was replaced after entry %d, and the old one must not come back", plan.Loss.First).
+			WithHint("add --new-authority")
 	}
 	plan.Anew = anew
 	if err := printPlan(c, plan, all); err != nil {
@@ -170,13 +172,14 @@ func runRejoin(c *call.Call, dir string) error {
 	if err != nil {
 		return err
 	}
+	aside := nextAside(dir)
 	id, err := recovery.Rejoin(files, newRand())
 	if err != nil {
 		return err
 	}
 	doctor.KeepEnd(dir, nil)
 	_, err = fmt.Fprintf(c.Stdout, "node %v may join anew: start it; its old log is in %s\nif nobody finds it: cluster.seeds in its hb.toml (or --seed) is to name a member\n",
-		core.NodeID(id.Node), render.Safe(filepath.Join(dir, "aside-N")))
+		core.NodeID(id.Node), render.Safe(aside))
 	return err
 }
 
@@ -188,6 +191,17 @@ func rejoin(dir string) error {
 	}
 	_, err = recovery.Rejoin(files, newRand())
 	return err
+}
+
+// recoveryDoc is the schema hb.recovery/1.
+type recoveryDoc struct {
+	Schema    string        `json:"schema"`
+	Needed    bool          `json:"needed"`
+	Epoch     *string       `json:"epoch"`
+	Index     *string       `json:"index"`
+	Survivors []survivorDoc `json:"survivors"`
+	Words     []string      `json:"words"`
+	GivenUp   *lossDoc      `json:"given_up,omitempty"`
 }
 
 // survivorDoc describes one directory in the schema hb.recovery/1.
@@ -225,15 +239,7 @@ func printPlan(c *call.Call, p *recovery.Plan, all []*recovery.Survivor) error {
 		words = append(words, pausedParagraph(c)...)
 	}
 	if c.IsJSON() {
-		doc := struct {
-			Schema    string        `json:"schema"`
-			Needed    bool          `json:"needed"`
-			Epoch     *string       `json:"epoch"`
-			Index     *string       `json:"index"`
-			Survivors []survivorDoc `json:"survivors"`
-			Words     []string      `json:"words"`
-			GivenUp   *lossDoc      `json:"given_up,omitempty"`
-		}{Schema: "hb.recovery/1", Needed: p.Needless == "", Words: words, GivenUp: lossDocOf(p)}
+		doc := recoveryDoc{Schema: "hb.recovery/1", Needed: p.Needless == "", Words: words, GivenUp: lossDocOf(p)}
 		if doc.Needed {
 			doc.Epoch, doc.Index = knownText(strconv.FormatUint(p.Epoch.Number(), 10)), knownText(strconv.FormatUint(p.Index, 10))
 		}

@@ -1,12 +1,17 @@
 package host
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
 	"hb/commands/call"
+	"hb/commands/render"
 	"hb/core/consensus/recovery"
 )
 
@@ -88,4 +93,67 @@ func printStack(c *call.Call, err error) error {
 	}
 	fmt.Fprintf(c.Stderr, "hb: this is a bug in hb; please report it with this stack trace:\n%s\n", bug.Stack)
 	return bug.Fault
+}
+
+// explainNoPlan prints the compared logs, where they help, and returns the error to exit with. A dry
+// run shows them even if an entry cannot be applied, because the operator must compare them.
+func explainNoPlan(c *call.Call, all []*recovery.Survivor, err error) error {
+	bug, isBug := errors.AsType[*recovery.PanicError](err)
+	if !isBug || !c.Bool("dry-run") {
+		if c.Format == "table" && len(all) > 1 {
+			_ = printSurvivors(c, all, nil) // the error itself follows
+		}
+		return printStack(c, err)
+	}
+	furthest := recovery.Furthest(all)
+	if !c.IsJSON() {
+		return cmp.Or(printSurvivors(c, all, furthest), error(bug.Fault))
+	}
+	doc := recoveryDoc{Schema: "hb.recovery/1", Needed: true, Words: []string{bug.Fault.Message}}
+	for _, s := range all {
+		doc.Survivors = append(doc.Survivors, survivorOf(s, furthest))
+	}
+	return cmp.Or(render.JSON(c.Stdout, doc), error(bug.Fault))
+}
+
+// withKeptLogs adds the logs that earlier recoveries have kept in the survivors' directories, if the
+// present ones do not reach back to an entry.
+func withKeptLogs(c *call.Call, all []*recovery.Survivor, index uint64) []*recovery.Survivor {
+	newest := recovery.Furthest(all)
+	if index > newest.Snapshot {
+		return all
+	}
+	for _, s := range slices.Clone(all) {
+		entries, _ := os.ReadDir(s.Where) // it has just been read
+		for _, e := range entries {
+			dir := filepath.Join(s.Where, e.Name())
+			if !isKeptLog(e.Name()) || slices.ContainsFunc(all, func(s *recovery.Survivor) bool { return s.Where == dir }) {
+				continue
+			}
+			kept, err := inspectDirs([]string{dir})
+			if err != nil {
+				c.Console().Notef("hb: cannot use the earlier log in %s: %v", dir, err)
+			} else if kept[0].Cluster() == newest.Cluster() && kept[0].Epoch().Number() < newest.Epoch().Number() {
+				all = append(all, kept[0])
+			}
+		}
+	}
+	return all
+}
+
+// isKeptLog reports whether a name in a data directory is like before-1 or aside-1.
+func isKeptLog(name string) bool {
+	stem, number, _ := strings.Cut(name, "-")
+	_, err := strconv.Atoi(number)
+	return err == nil && (stem == "before" || stem == "aside")
+}
+
+// nextAside returns the directory to which the store will next move the log of a data directory.
+func nextAside(dir string) string {
+	for n := 1; ; n++ {
+		aside := filepath.Join(dir, fmt.Sprint("aside-", n))
+		if _, err := os.Lstat(aside); err != nil {
+			return aside
+		}
+	}
 }

@@ -90,8 +90,8 @@ once more.
 Afterwards the cluster is paused, so that no task or schedule can trigger the
 bug again. Remove whatever caused the entry, such as a schedule, and then run hb
 resume --cluster. On the other members, run hb recover --rejoin as described
-above. To rejoin after --before, a member needs hb 0.7 or later. See also
-hb-operations(7).
+above. If the nodes stop again, you can recover once more, also to an entry from
+before the first recovery. See hb-operations(7).
 
 NEW HARDWARE
 

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"os"
@@ -13,7 +12,7 @@ import (
 	"time"
 )
 
-// plantedBug replaces the ledger's method fired. It panics after it has changed the state.
+// plantedBug replaces three methods of the ledger. Each panics after the state has been changed.
 const plantedBug = `
 func (s *State) fired(o *Outcome, sc *wire.Schedule, t *wire.Task) {
 	s.firedWithoutBug(o, sc, t)
@@ -21,24 +20,40 @@ func (s *State) fired(o *Outcome, sc *wire.Schedule, t *wire.Task) {
 		panic("planted bug")
 	}
 }
+
+func (s *State) keepLastEnd(t *wire.Task) {
+	if t.Spec.Name == "poison-end" {
+		panic("planted bug")
+	}
+	s.keepLastEndWithoutBug(t)
+}
+
+func (s *State) create(o *Outcome, t *wire.Task, targets []core.NodeID, missing []*wire.Missing) {
+	s.createWithoutBug(o, t, targets, missing)
+	if t.Spec.Name == "poison-submit" {
+		panic("planted bug")
+	}
+}
 `
 
-// buildWithBug builds an hb whose ledger panics when a schedule named poison makes a task.
+// buildWithBug builds an hb whose ledger panics when a schedule named poison makes a task, when a
+// task named poison-submit is submitted, and when one named poison-end ends.
 func buildWithBug(t *testing.T) string {
 	t.Helper()
-	source, err := filepath.Abs("../../core/consensus/ledger/schedules.go")
-	if err != nil {
-		t.Fatal(err)
+	dir, replace := t.TempDir(), map[string]string{}
+	replaced := regexp.MustCompile(`(func \(s \*State\) (fired|keepLastEnd|create))\(`)
+	for name, added := range map[string]string{"schedules.go": plantedBug, "tasks.go": ""} {
+		source, err := filepath.Abs("../../core/consensus/ledger/" + name)
+		text, readErr := os.ReadFile(source)
+		replace[source] = filepath.Join(dir, name)
+		text = append(replaced.ReplaceAll(text, []byte("${1}WithoutBug(")), added...)
+		if err := errors.Join(err, readErr, os.WriteFile(replace[source], text, 0o600)); err != nil {
+			t.Fatal(err)
+		}
 	}
-	text, err := os.ReadFile(source)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text = bytes.Replace(text, []byte("func (s *State) fired("), []byte("func (s *State) firedWithoutBug("), 1)
-	dir := t.TempDir()
-	changed, overlay, program := filepath.Join(dir, "schedules.go"), filepath.Join(dir, "overlay.json"), filepath.Join(dir, "hb")
-	list, err := json.Marshal(map[string]any{"Replace": map[string]string{source: changed}})
-	if err := errors.Join(err, os.WriteFile(changed, append(text, plantedBug...), 0o600), os.WriteFile(overlay, list, 0o600)); err != nil {
+	overlay, program := filepath.Join(dir, "overlay.json"), filepath.Join(dir, "hb")
+	list, err := json.Marshal(map[string]any{"Replace": replace})
+	if err := errors.Join(err, os.WriteFile(overlay, list, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	if out, err := exec.Command("go", "build", "-overlay", overlay, "-o", program, "hb").CombinedOutput(); err != nil {
@@ -93,6 +108,14 @@ func TestABugInTheLedgerLeavesAWayOut(t *testing.T) {
 	t.Run("running cluster", func(t *testing.T) {
 		t.Parallel()
 		bugStopsRunningCluster(t, buggy)
+	})
+	t.Run("at a submit", func(t *testing.T) {
+		t.Parallel()
+		bugStopsSubmit(t, buggy)
+	})
+	t.Run("at the end of a task", func(t *testing.T) {
+		t.Parallel()
+		bugStopsEnd(t, buggy)
 	})
 	t.Run("only voter after an upgrade", func(t *testing.T) {
 		t.Parallel()

@@ -1,20 +1,28 @@
 package recovery
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 )
 
 // NewPlanBefore is like NewPlan, but the plan gives up the entry at index and all later ones. It
-// accepts an only voter, and a majority of the voters. The error is or wraps a *core.Fault.
+// accepts an only voter, and a majority of the voters. If the entry is from before an earlier recovery,
+// the plan uses a log of that epoch. The error is or wraps a *core.Fault.
 func NewPlanBefore(all []*Survivor, index uint64, now time.Time, r *rand.Rand) (*Plan, error) {
 	p, latest, err := compare(all, now)
 	if err != nil {
 		return nil, err
+	}
+	newest := p.From
+	var later *ledger.State
+	if earlier := p.earlierLog(index); earlier != nil && index <= newest.Snapshot {
+		p.From, later = earlier, newest.Ledger
 	}
 	from := p.From
 	switch {
@@ -30,7 +38,9 @@ func NewPlanBefore(all []*Survivor, index uint64, now time.Time, r *rand.Rand) (
 	if err := from.replay(index); err != nil {
 		return nil, err
 	}
-	p.Loss = lossOf(from.Ledger, from.log.Entries, index, now)
+	p.Loss = lossOf(from.Ledger, p.entriesFrom(from), index, now, later)
+	p.Loss.Authority = !bytes.Equal(from.Ledger.Authority(), newest.Ledger.Authority())
+	p.Older = slices.DeleteFunc(p.Older, func(s *Survivor) bool { return s == from })
 
 	// Fencing tokens count from the old log's end, because another version of hb may have
 	// applied the entries that are given up.
@@ -39,7 +49,7 @@ func NewPlanBefore(all []*Survivor, index uint64, now time.Time, r *rand.Rand) (
 		end = max(end, s.Index, s.DoubtIndex)
 	}
 	p.Epoch = latest.Next(r.Uint64())
-	p.Index = beginIndex(from.Epoch(), from.Written, end, now)
+	p.Index = beginIndex(newest.Epoch(), newest.Written, end, now)
 	return p, nil
 }
 
@@ -57,7 +67,7 @@ func (p *Plan) wordsBefore() []string {
 	if p.From.Panic == nil || p.From.Panic.Index != first {
 		when += fmt.Sprintf(" hb recover itself has applied entry %d without an error: check the number, and try to start the node first.", first)
 	}
-	missing := fmt.Sprintf("What may be missing too: whatever other voters have after entry %d. It cannot be listed here.", p.From.Index)
+	missing := fmt.Sprintf("What may be missing too: whatever other voters have after entry %d. It cannot be listed here.", p.Loss.Last)
 	words := []string{when, p.wordsWhat()}
 	words = append(words, p.Loss.words()...)
 	if !p.onlyVoter() {

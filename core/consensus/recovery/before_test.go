@@ -175,7 +175,7 @@ func TestALossListsTheMachinesAndTokensThatComeBack(t *testing.T) {
 		admit(6, "brief", 5, false), forget(6, false),
 	}})
 	first, second := uint64(2), uint64(3)
-	loss := lossOf(state, []*raftpb.Entry{{Index: &first, Data: data}, {Index: &second, Data: []byte{0xff}}}, 2, written)
+	loss := lossOf(state, []*raftpb.Entry{{Index: &first, Data: data}, {Index: &second, Data: []byte{0xff}}}, 2, written, nil)
 
 	if want := []Machine{{2, "stolen"}, {4, "replaced"}}; !reflect.DeepEqual(loss.Removed, want) {
 		t.Errorf("Removed is %v, want %v", loss.Removed, want)
@@ -191,5 +191,17 @@ func TestALossListsTheMachinesAndTokensThatComeBack(t *testing.T) {
 		if !strings.Contains(words, want) {
 			t.Errorf("got %q, want %q in it", words, want)
 		}
+	}
+}
+
+func TestASecondRecoveryGoesBackIntoTheLogThatTheFirstHasKept(t *testing.T) {
+	m := poisoned(t, 1, 101)
+	first := carryBefore(t, 11, m)
+	if _, err := planBefore(11, m); err == nil {
+		t.Fatal("the new log alone reaches back")
+	}
+	second := carryBefore(t, 11, m, &machine{t, filepath.Join(m.files().Path(""), "before-1"), 1})
+	if second.Epoch().Number() != first.Epoch().Number()+1 || second.Applied() <= first.Applied() {
+		t.Errorf("got epoch %v at entry %d, want one after epoch %v at entry %d", second.Epoch(), second.Applied(), first.Epoch(), first.Applied())
 	}
 }

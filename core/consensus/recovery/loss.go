@@ -33,6 +33,9 @@ type Loss struct {
 	Tokens []string
 	// KeyRotated reports whether the key of datagrams and secrets was replaced.
 	KeyRotated bool
+	// Authority reports whether a recovery has replaced the certificate authority since. The old
+	// one must not come back, so the plan needs a new one.
+	Authority bool
 }
 
 // A LostCommand is a command in a Loss.
@@ -49,8 +52,9 @@ type Machine struct {
 	Name string
 }
 
-// lossOf describes the entries from the index first on. The state s is the one before them.
-func lossOf(s *ledger.State, entries []*raftpb.Entry, first uint64, now time.Time) *Loss {
+// lossOf describes the entries from the index first on. The state s is the one before them. Unless
+// later is nil, the entries span several epochs, and later is the state of the last.
+func lossOf(s *ledger.State, entries []*raftpb.Entry, first uint64, now time.Time, later *ledger.State) *Loss {
 	l := &Loss{First: first}
 	access := accessChanges{state: s, joinedBy: map[core.NodeID][]byte{}, uses: map[string]uint32{}, revoked: map[string]bool{}}
 	for _, raw := range entries {
@@ -68,6 +72,9 @@ func lossOf(s *ledger.State, entries []*raftpb.Entry, first uint64, now time.Tim
 			l.KeyRotated = l.KeyRotated || c.GetRotateKey() != nil
 			access.add(c)
 		}
+	}
+	if later != nil {
+		access.compareWith(later)
 	}
 	l.Removed = access.removed
 	l.Joined = access.joined
@@ -100,7 +107,7 @@ func (l *Loss) words() []string {
 	if len(kinds) == 0 {
 		kinds = []string{"none"}
 	}
-	words := []string{fmt.Sprintf("Given up: entries %d to %d, with these commands: %s. hb recover --dry-run --json lists each.", l.First, l.Last, fullList(kinds))}
+	words := []string{fmt.Sprintf("Given up: entries %d to %d, with these commands: %s. hb recover --before %[1]d --dry-run --json lists each.", l.First, l.Last, fullList(kinds))}
 	if len(submits) > 0 {
 		words = append(words, "Tasks that are given up, whether or not they have run: "+shortList(submits)+".")
 	}

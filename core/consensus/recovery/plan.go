@@ -302,7 +302,7 @@ func (p *Plan) Carry(files store.FS, r *rand.Rand) (kept string, err error) {
 	if p.Loss != nil {
 		p.From.Ledger.EndWhatCannotRun()
 	}
-	return write(files, st, id, p.From.Ledger, p.From.Term+1)
+	return write(files, st, id, p.From.Ledger, max(p.From.Term, Furthest(p.All).Term)+1)
 }
 
 // write keeps what a directory holds, and makes it that of the only voter of a
