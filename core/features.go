@@ -136,6 +136,7 @@ const (
 	FeaturesProvenance    Features = 11 // tasks, schedules and values record whether an ordinary user had a hand in them
 	FeaturesAlertAccounts Features = 11 // an incident belongs to one job and machine, and a failed alert is repeated
 	FeaturesDelayedRuns   Features = 11 // queued runs and elements keep their order, and pauses and removals apply to delayed runs
+	FeaturesVacancies     Features = 11 // members say why they do not run the service of a lock
 )
 
 // What came with level 11 for tasks on all machines.

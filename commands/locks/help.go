@@ -141,6 +141,9 @@ With --address you need no CMD. Without a CMD, the check runs all the time, and
 hb asks for the lock only while the check succeeds. With -n and no CMD, hb gives
 up after two failed checks, and exits 125.
 
+If no machine has been able to run the service for half a minute, hb status and
+hb check report the problem lock-vacant, with the reason of each machine.
+
 Normally hb splits the check into words at spaces, and runs it without a shell.
 It uses sh -c only if one of the words is a shell operator: | || & && ; < > >>
 2> 2>> 2>&1 >&2 and a leading "!". Without a shell, variables and quotes reach

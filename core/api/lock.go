@@ -57,6 +57,25 @@ func (l *Lock) Instant() core.Instant {
 type Locks struct {
 	Schema string       `json:"schema"`
 	Locks  []LockRecord `json:"locks"`
+	// Vacant lists the services that machines have wanted to run for half a minute, but that run nowhere.
+	Vacant []LockVacancy `json:"vacant,omitempty"`
+}
+
+// LockVacancy is a lock whose service runs nowhere.
+type LockVacancy struct {
+	Name  string    `json:"name"`
+	Since time.Time `json:"since"`
+	// Reasons says for each member that wants the lock why it cannot run the service.
+	Reasons map[string]string `json:"reasons"`
+}
+
+// LockWant is the body of POST /v1/locks/want.
+type LockWant struct {
+	Name string `json:"name"`
+	// Reason is why this machine cannot run the service. Every reader sees it.
+	Reason string `json:"reason"`
+	// Tries is true if the client takes the lock all the same, to try its command again.
+	Tries bool `json:"tries,omitempty"`
 }
 
 // LockRecord is a lock that a client holds.

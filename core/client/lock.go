@@ -73,3 +73,10 @@ func (c *Client) MoveLock(ctx context.Context, move api.LockMove) error {
 	_, err := post[api.Empty](ctx, c, "/v1/locks/move", move)
 	return err
 }
+
+// WantLock says that this machine would run the service of a lock, but cannot. If the caller repeats
+// that every few seconds while nobody serves the lock, the cluster reports the problem lock-vacant.
+func (c *Client) WantLock(ctx context.Context, want api.LockWant) error {
+	_, err := post[api.Empty](ctx, c, "/v1/locks/want", want)
+	return err
+}

@@ -117,5 +117,12 @@ func (s server) locks(r *http.Request) (any, error) {
 		}
 		out.Locks = append(out.Locks, rec)
 	}
+	for _, vacant := range v.Vacant {
+		reasons := map[string]string{}
+		for _, want := range vacant.Wants {
+			reasons[who.of(core.NodeID(want.Node))] = want.Reason
+		}
+		out.Vacant = append(out.Vacant, api.LockVacancy{Name: vacant.Name, Since: time.Now().Add(-vacant.For).UTC(), Reasons: reasons})
+	}
 	return out, nil
 }

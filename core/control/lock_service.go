@@ -3,6 +3,7 @@ package control
 import (
 	"net/http"
 	"slices"
+	"strings"
 
 	"hb/core"
 	"hb/core/api"
@@ -23,6 +24,15 @@ func (s server) renewLock(r *http.Request) (any, error) {
 	}
 	v, err := one[locks.View](r.Context(), s, locks.Renew{Session: id, Ready: want.Ready})
 	return lockOf(v), err
+}
+
+func (s server) wantLock(r *http.Request) (any, error) {
+	var want api.LockWant
+	if err := decode(r, &want); err != nil {
+		return nil, err
+	}
+	reason := strings.ToValidUTF8(want.Reason[:min(len(want.Reason), ledger.MaxLockReason)], "")
+	return one[api.Empty](r.Context(), s, locks.Want{Name: want.Name, Reason: reason, Tries: want.Tries})
 }
 
 func (s server) moveLock(r *http.Request) (any, error) {

@@ -92,6 +92,7 @@ var operations = map[string]operation{
 	"GET /v1/locks":              {id: "locks", summary: "list the locks that are held", answer: Locks{}},
 	"POST /v1/locks":             {id: "holdLock", summary: "get a lock and hold it: each line says for how long it is surely held; closing the connection releases it", query: []string{confirmQuery}, body: NewLock{}, answer: Lock{}, stream: true},
 	"POST /v1/locks/renew":       {id: "renewLock", summary: "say that the client of an open session is alive, and learn how much of its lease is left", body: LockRenewal{}, answer: Lock{}},
+	"POST /v1/locks/want":        {id: "wantLock", summary: "say why this machine cannot run the service of a lock; repeat that every few seconds", body: api.LockWant{}, answer: api.Empty{}},
 	"POST /v1/locks/move":        {id: "moveLock", summary: "choose the next holder of a lock and ask the present one to yield, or forget a lock that is not in use", body: LockMove{}, answer: api.Empty{}},
 	"POST /v1/locks/release":     {id: "releaseLock", summary: "release the lock of a session, or give up waiting for it; the answer comes once the log has that", body: api.SessionBody{}, answer: api.Empty{}},
 	"GET /v1/values":             {id: "values", summary: "list the shared values that are set, by key, from the part of the log that this node has applied", query: []string{"key string*: only this key; if absent: all keys", "agreed boolean: first wait until this node has applied everything that was committed when the request came"}, answer: Values{}},

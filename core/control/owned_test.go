@@ -59,6 +59,7 @@ var access = map[string]struct {
 	"POST /v1/locks":         {Submit, ownersAlways},
 	"POST /v1/locks/release": {Submit, ownersAlways},
 	"POST /v1/locks/renew":   {Submit, ownersAlways},
+	"POST /v1/locks/want":    {Submit, anybodys},
 	"POST /v1/locks/move":    {Admin, anybodys},
 	"POST /v1/leader/run":    {Submit, ownersAlways},
 

@@ -63,6 +63,7 @@ func (s server) routes() map[string]route {
 		"POST /v1/locks":         {Submit, asItself(s.stream(s.ownSession(s.lock)))},
 		"POST /v1/locks/release": {Submit, asItself(s.owned(lockInBody, "released", s.releaseLock))},
 		"POST /v1/locks/renew":   {Submit, asItself(s.inOwnSession(s.renewLock))},
+		"POST /v1/locks/want":    {Submit, asItself(handler(s.wantLock))},
 		"POST /v1/locks/move":    {Admin, handler(s.moveLock)},
 		"POST /v1/leader/run":    {Submit, asItself(s.stream(s.ownSession(s.leaderRun)))},
 

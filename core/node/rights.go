@@ -97,6 +97,8 @@ func commandRight(from core.NodeID, c *wire.Command) right {
 		return membersOwn(from, body.Recertify.GetNode())
 	case *wire.Command_AcquireLock:
 		return membersOwn(from, body.AcquireLock.GetNode())
+	case *wire.Command_WantLock:
+		return membersOwn(from, body.WantLock.GetNode())
 	case *wire.Command_ReleaseLock: // not for another's client, nor that its lease is over
 		if !body.ReleaseLock.GetLost() {
 			return membersOwn(from, body.ReleaseLock.GetNode())

@@ -161,11 +161,7 @@ func (j *judge) services() {
 				fix("once %s is in order: hb resume %[1]s", m.Name).fix("see why it stopped: hb task show %s", m.StoppedRun)
 		}
 	}
-	for _, l := range j.Locks {
-		if l.Holder() == nil {
-			j.add("lock-vacant", l.Name, "%s", VacantLock(&l))
-		}
-	}
+	j.vacantLocks()
 	for _, m := range j.Status.StateMachines {
 		if m.Warning != "" {
 			j.add("state-machine", m.Name, "state machine %s: %s", m.Name, m.Warning)
@@ -174,10 +170,4 @@ func (j *judge) services() {
 	if j.Partial {
 		j.add("jobs-unchecked", "", "not all tasks were checked, because the leader did not answer in time")
 	}
-}
-
-// VacantLock describes a lock that nobody holds because only certain members may.
-func VacantLock(l *api.LockRecord) string {
-	next := append(slices.DeleteFunc(slices.Clone(l.Ready), func(n string) bool { return n == l.LastHolder }), l.LastHolder)
-	return "nobody holds the lock " + l.Name + ": only " + strings.Join(next, " or ") + " may hold it next"
 }

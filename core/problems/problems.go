@@ -30,6 +30,7 @@ type Facts struct {
 
 	Schedules []api.Schedule
 	Locks     []api.LockRecord
+	Vacant    []api.LockVacancy
 	Waiting   []Waiting
 	Failing   []api.TaskProblem
 	// Partial reports that some of the facts about jobs did not come in time.

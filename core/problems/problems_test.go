@@ -189,6 +189,9 @@ var incidents = []struct {
 	{"credentials-end", "warning", func(f *Facts) { f.Status.Certified = new(f.Now.Add(73 * time.Hour)) }},
 	{"task-lost", "show t1", func(f *Facts) { f.Failing = []api.TaskProblem{{Kind: "task-lost", Task: "t1"}} }},
 	{"run-stopped", "hb resume b", func(f *Facts) { f.Members[1].StoppedRun = "t1" }},
+	{"lock-vacant", "on a, b: no carrier", func(f *Facts) {
+		f.Vacant = []api.LockVacancy{{Name: "web", Reasons: map[string]string{"a": "no carrier", "b": "no carrier"}}}
+	}},
 	{"lock-vacant", "only c", func(f *Facts) { f.Locks = []api.LockRecord{{Name: "db", LastHolder: "c"}} }},
 	{"state-machine", "full", func(f *Facts) { f.Status.StateMachines = []api.StateMachine{{Warning: "full"}, {}} }},
 	{"not-kept", "are lost", func(f *Facts) { f.Status.Kept = &api.Kept{LostUntil: &f.Now} }},

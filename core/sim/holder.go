@@ -110,6 +110,8 @@ func (k *holder) carry(f hold.Effect) {
 		k.later(0, hold.AddressSet{Usable: true})
 	case hold.RemoveAddress:
 		k.hasAddress, l.addresses[k.host] = false, 0
+	case hold.Unfit:
+		l.w.ask(l.w.hosts[k.host], locks.Want{Name: serviceLock, Reason: f.Reason, Tries: f.Tries}, func(*Call) {})
 	case hold.Exit:
 		k.exit()
 	case hold.Announce, hold.Note:

@@ -201,6 +201,7 @@ func (a *apiTour) data() {
 		"GET /v1/state-machines/{name}/batches", "POST /v1/state-machines/{name}/delete")
 	session := `"session":"` + strings.Repeat("a", 32) + `"`
 	a.calls("", `POST /v1/locks {"name":"l","wait":true,"service":true,`+session+`}`, "POST /v1/locks/renew {"+session+"}", "GET /v1/locks",
+		`POST /v1/locks/want {"name":"l","reason":"no carrier"}`,
 		`POST /v1/locks {"name":"l",`+strings.ReplaceAll(session, "a", "b")+`}`, `POST /v1/locks/move {"name":"l","to":"`+a.node.Name+`"}`,
 		"POST /v1/locks/release {"+session+"}", `POST /v1/leader/run {"wait":true,`+strings.ReplaceAll(session, "a", "c")+`}`,
 		"POST /v1/locks/release {"+strings.ReplaceAll(session, "a", "c")+"}")

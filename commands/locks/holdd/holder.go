@@ -133,6 +133,8 @@ func (h *holder) carry(f hold.Effect) {
 		h.lease.Release(f.Reason)
 	case hold.FindPreferred:
 		h.findPreferred()
+	case hold.Unfit:
+		go h.reportUnfit(f)
 	case hold.Impatient:
 		h.findHolders()
 	case hold.Start:

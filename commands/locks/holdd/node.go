@@ -3,6 +3,7 @@ package holdd
 import (
 	"context"
 	"net"
+	"strings"
 
 	"hb/core/api"
 	"hb/core/locks/hold"
@@ -69,4 +70,12 @@ func (h *holder) findPreferred() {
 			h.step(hold.Preferred{})
 		}
 	})
+}
+
+// reportUnfit tells the node why this machine cannot run the service. It may run on any goroutine.
+func (h *holder) reportUnfit(f hold.Unfit) {
+	ctx, cancel := context.WithTimeout(h.ctx, lease.AnswerWithin)
+	defer cancel()
+	want := api.LockWant{Name: h.Request.Name, Reason: strings.ToValidUTF8(f.Reason, "?"), Tries: f.Tries}
+	_ = h.brief.WantLock(ctx, want) // the report is repeated, and the user has already been told the reason
 }

@@ -101,6 +101,8 @@ func (s *State) apply(o *Outcome) {
 		s.releaseLock(o, b.ReleaseLock)
 	case *wire.Command_SetLockReady:
 		s.setLockReady(o, b.SetLockReady)
+	case *wire.Command_WantLock:
+		o.Verdict = JudgeWant(b.WantLock)
 	case *wire.Command_MoveLock:
 		s.moveLock(o, b.MoveLock)
 	case *wire.Command_SetValue:

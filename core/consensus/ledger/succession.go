@@ -35,6 +35,22 @@ func Holder(l *wire.Lock) *wire.LockSession {
 	return l.Sessions[0]
 }
 
+// HolderOf returns the first session that holds the lock of a name, or nil.
+func HolderOf(s *State, name string) *wire.LockSession {
+	if i, known := s.findLock(name); known {
+		return Holder(s.locks[i])
+	}
+	return nil
+}
+
+// JudgeWant refuses a WantLock without a name, or with too long a text.
+func JudgeWant(c *wire.WantLock) *wire.Verdict {
+	if c.GetName() == "" || len(c.Name) > MaxLockName || len(c.Reason) > MaxLockReason {
+		return refuse(core.CodeBadInput, "a lock needs a name of 1 to %d bytes, and a reason may have %d", MaxLockName, MaxLockReason)
+	}
+	return nil
+}
+
 // judgeService refuses a description of a service that is too long or contradictory.
 func judgeService(c *wire.AcquireLock) *wire.Verdict {
 	addresses := c.Service.GetAddresses()

@@ -90,6 +90,7 @@ func (m *Machine) checked(ev Exited, killed bool) {
 	}
 	if c.passes {
 		c.failures, c.graceUntil = 0, 0
+		m.unfit.commandFails = m.unfit.commandFails && ev.Role != Check
 	} else if m.now >= c.graceUntil {
 		c.failures++
 		m.checkFailed(ev, c.failures, fmt.Sprintf("the check %s failed: %s", name, ev.Failure))
@@ -101,6 +102,7 @@ func (m *Machine) checked(ev Exited, killed bool) {
 func (m *Machine) checkFailed(ev Exited, n int, text string) {
 	switch {
 	case ev.Role == Check && m.phase != idle && n > failuresAllowed:
+		m.unfit.commandFails = !m.checksMachine()
 		m.giveUp(text)
 	case m.phase == idle && n > failuresAllowed && !m.opt.Wait && !m.round.worked:
 		m.fail("%s was not taken: %s", m.opt.Address, text)

@@ -164,6 +164,13 @@ type (
 	// FindPreferred asks whether the preferred member waits for the lock.
 	FindPreferred struct{}
 
+	// Unfit tells the node why this machine cannot run the service. Tries says that it takes the
+	// lock all the same.
+	Unfit struct {
+		Reason string
+		Tries  bool
+	}
+
 	// Impatient says that the wait has become long enough to tell the user.
 	Impatient struct{}
 
@@ -195,6 +202,7 @@ func (SetAddress) effect()    {}
 func (Announce) effect()      {}
 func (RemoveAddress) effect() {}
 func (FindPreferred) effect() {}
+func (Unfit) effect()         {}
 func (Impatient) effect()     {}
 func (Note) effect()          {}
 func (Exit) effect()          {}

@@ -96,6 +96,7 @@ type Machine struct {
 	check   checker
 	ready   checker
 	prefer  preference
+	unfit   unfitness
 
 	now, next core.Instant
 	out       []Effect
@@ -170,6 +171,7 @@ func (m *Machine) advance() {
 	m.watchLease()
 	m.watchLink()
 	m.runChecks()
+	m.reportUnfit()
 	switch m.phase {
 	case idle:
 		m.ask()

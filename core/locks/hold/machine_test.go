@@ -39,7 +39,7 @@ func (b *bench) step(ev Event) {
 				b.warnings = append(b.warnings, f.Text)
 			}
 			continue
-		case Deadline, Renew, Announce:
+		case Deadline, Renew, Announce, Unfit:
 			continue
 		case Start:
 			text += roleName(f.Role)

@@ -3,6 +3,7 @@ package locks
 import (
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/locks/vacancy"
 	"hb/core/wire"
 )
 
@@ -13,11 +14,15 @@ type List struct {
 }
 
 // A ListView holds the locks of the ledger, sorted by name.
-type ListView struct{ Locks []*wire.Lock }
+type ListView struct {
+	Locks  []*wire.Lock
+	Vacant []vacancy.Vacancy
+}
 
 func (p *Part) list(q List) (v ListView) {
 	if q.Session == nil {
 		v.Locks = p.view.Ledger().Locks()
+		v.Vacant = p.vacancies.List(p.view.Now())
 	} else if l, _, known := p.view.Ledger().Lock(*q.Session); known {
 		v.Locks = []*wire.Lock{l}
 	}

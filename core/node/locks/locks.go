@@ -1,7 +1,7 @@
 // Package locks serves the clients of cluster-wide locks.
 //
-// The ledger records which sessions hold a lock or wait for it, and a lock.Machine, the
-// part's only state, times their leases. On every member, the machine has the leader renew
+// The ledger records which sessions hold a lock or wait for it, and a lock.Machine
+// times their leases. On every member, the machine has the leader renew
 // the leases of the local clients. On the leader, it also releases the sessions of any
 // member whose leases have expired. The part connects the machine to the clients and the
 // log, and refuses or removes what not all members support.
@@ -24,6 +24,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/locks/lock"
+	"hb/core/locks/vacancy"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
 	"hb/core/node/part"
@@ -47,6 +48,8 @@ type Part struct {
 
 	machine *lock.Machine
 	stepper part.Stepper[lock.Event, lock.Effect]
+
+	vacancies *vacancy.Table
 }
 
 // New returns a Part without clients. clock identifies the node's clock, and may be empty.
@@ -54,6 +57,7 @@ func New(env part.Env, host Host, clock string) *Part {
 	p := &Part{view: env.View, clients: env.Clients, commit: env.Commit, host: host, clock: clock}
 	p.machine = lock.New(lock.Options{Self: env.View.ID(), Ledger: env.View.Ledger})
 	p.stepper = part.NewStepper(p.machine.Step, p.perform)
+	p.vacancies = vacancy.New(func(name string) *wire.LockSession { return ledger.HolderOf(env.View.Ledger(), name) })
 	return p
 }
 
@@ -78,7 +82,10 @@ func (p *Part) Handle(id uint64, q Request) {
 	case End:
 		p.handleEnd(id, q)
 	case List:
+		p.vacancies.Prune(p.view.Now())
 		p.clients.Reply(id, p.list(q))
+	case Want:
+		p.handleWant(id, q)
 	case Move:
 		p.handleMove(id, q)
 	default:
@@ -88,6 +95,7 @@ func (p *Part) Handle(id uint64, q Request) {
 
 // EntryApplied compares the sessions with the ledger if an entry has changed a lock.
 func (p *Part) EntryApplied(outcomes []ledger.Outcome) {
+	p.noteVacancies(outcomes)
 	var changed lock.Changed
 	for i := range outcomes {
 		switch o := &outcomes[i]; {

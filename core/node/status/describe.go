@@ -213,6 +213,8 @@ func (p *Part) lockText(c *wire.Command) string {
 	switch b := c.Body.(type) {
 	case *wire.Command_AcquireLock:
 		return fmt.Sprintf("lock %s for session %x, behind %s", b.AcquireLock.Name, b.AcquireLock.Session, p.view.Name(core.NodeID(b.AcquireLock.Node)))
+	case *wire.Command_WantLock:
+		return fmt.Sprintf("lock %s: %s cannot serve it: %s", b.WantLock.Name, p.view.Name(core.NodeID(b.WantLock.Node)), b.WantLock.Reason)
 	case *wire.Command_SetLockReady:
 		return fmt.Sprintf("lock %s: %s is ready: %v", b.SetLockReady.Name, p.view.Name(core.NodeID(b.SetLockReady.Node)), b.SetLockReady.Ready)
 	case *wire.Command_MoveLock:

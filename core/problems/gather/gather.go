@@ -107,7 +107,7 @@ func Facts(ctx context.Context, n Node, mode Mode) (*problems.Facts, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	if all, err := n.Locks(ctx); ok(f, err) {
-		f.Locks = all.Locks
+		f.Locks, f.Vacant = all.Locks, all.Vacant
 	}
 	var stalled []string
 	if t := s.Tasks; asks && (mode != Routine || t.Queued+t.Assigned > 0 || t.Ended[api.Failed]+t.Ended[api.Succeeded] > 0) {

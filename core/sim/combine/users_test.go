@@ -182,6 +182,8 @@ func (w *world) drawLockRequest() *wire.Command {
 		return w.byAnyone(&wire.Command{Body: &wire.Command_AcquireLock{AcquireLock: c}})
 	case n < 9 && len(l.Sessions) > 0:
 		return releaseCommand(OneOf(w.Generator, l.Sessions[0], OneOf(w.Generator, l.Sessions...)), w.Chance(40))
+	case n < 11 && w.Chance(20):
+		return &wire.Command{Body: &wire.Command_WantLock{WantLock: &wire.WantLock{Name: l.Name, Node: node, Reason: "no carrier"}}}
 	case n < 11:
 		c := &wire.SetLockReady{Name: l.Name, Node: node, Fence: ledger.Holder(l).GetFence(), Ready: w.Chance(75)}
 		return &wire.Command{Body: &wire.Command_SetLockReady{SetLockReady: c}}

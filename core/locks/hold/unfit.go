@@ -1,0 +1,41 @@
+package hold
+
+import (
+	"time"
+
+	"hb/core"
+)
+
+// unfitEvery is how often a service repeats that this machine cannot run it.
+const unfitEvery = 2 * time.Second
+
+// unfitness is the state of those reports.
+type unfitness struct {
+	reportAt core.Instant
+	// commandFails is set once the holder has given the lock up because of its command's check, and
+	// until that check passes again.
+	commandFails bool
+}
+
+// reportUnfit tells the node while this machine wants to run a service, but cannot. The cluster would
+// otherwise not know that a lock without a holder is wanted.
+func (m *Machine) reportUnfit() {
+	if !m.opt.Service || m.opt.Leader || m.quit {
+		return
+	}
+	failing := "the check " + m.opt.Checks.Health + " fails"
+	var report Unfit
+	switch {
+	case m.phase == idle && m.address.problem != "":
+		report.Reason = m.address.problem
+	case m.phase == idle && m.checksMachine() && m.check.failures > 0:
+		report.Reason = failing
+	case m.phase < exiting && m.unfit.commandFails:
+		report = Unfit{Reason: failing, Tries: true}
+	default:
+		return
+	}
+	if m.every(&m.unfit.reportAt, unfitEvery) {
+		m.put(report)
+	}
+}
