@@ -77,7 +77,7 @@ func (w *world) finishAll() (commands []*wire.Command) {
 
 // cancelHopeless cancels the tasks that rightly wait: for a distant time, or for a machine with
 // other tags or another name to join. An element that has its member is among them only for its
-// --retry-delay.
+// --jitter or --retry-delay.
 func (w *world) cancelHopeless() (commands []*wire.Command) {
 	for _, t := range w.state.OpenTasks() {
 		if t.Held && t.Spec.AtNanos > w.Now+int64(time.Hour) {
@@ -89,7 +89,8 @@ func (w *world) cancelHopeless() (commands []*wire.Command) {
 			return m.State == ledger.Up && ledger.Objection(t.Spec, m) == "" && (t.Spec.On != ledger.OnLeader || m.Row.Id == founder)
 		}
 		distantRetry := t.Failures > 0 && t.Spec.RetryDelayNanos > int64(stuckAfter)
-		if distantRetry || t.Target == 0 && !slices.ContainsFunc(w.directory(), mayRun) {
+		distantStart := len(t.Attempts) == 0 && t.NotBeforeNanos > w.Now+int64(stuckAfter/2)
+		if distantRetry || distantStart || t.Target == 0 && !slices.ContainsFunc(w.directory(), mayRun) {
 			commands = append(commands, cancelCommand(t.Id))
 		}
 	}
