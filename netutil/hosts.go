@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"hb/core/linux"
 )
@@ -15,6 +16,8 @@ import (
 func FindHost(ctx context.Context, host string) ([]netip.Addr, error) {
 	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 	if err != nil {
+		ctx, cancel := context.WithTimeout(ctx, 3*time.Second) // other seeds wait meanwhile
+		defer cancel()
 		lines, none := linux.Getent(ctx, "ahosts", host)
 		if none != nil {
 			return nil, err

@@ -7,7 +7,6 @@ import (
 	"net"
 	"os"
 	"os/signal"
-	"os/user"
 	"strconv"
 	"strings"
 	"syscall"
@@ -83,9 +82,9 @@ func listenPrivately(path, group string) (net.Listener, error) {
 func openToGroup(path, group string) error {
 	gid, err := strconv.Atoi(group)
 	if err != nil {
-		found, err := user.LookupGroup(group)
+		found, err := linux.FindGroup(group)
 		if err != nil {
-			return err
+			return linux.LookupError("group", group, err)
 		}
 		gid, err = strconv.Atoi(found.Gid)
 		if err != nil {

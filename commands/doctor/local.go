@@ -208,10 +208,10 @@ func (g *gathering) lookAtTasks() {
 	}
 }
 
-// isUser says whether a user is there, by name or number.
+// isUser says whether a user may exist, by name or number.
 func isUser(name string) bool {
 	_, err := linux.FindUser(name)
-	return err == nil
+	return !errors.Is(err, linux.ErrNoEntry)
 }
 
 // lookAtEnd finds why the node ended by itself. What systemd tries again has not ended.

@@ -251,7 +251,7 @@ func (s *setup) suggestTaskUser() {
 	if os.Geteuid() != 0 {
 		return
 	}
-	if _, err := linux.FindUser(config.TaskUser); err != nil {
+	if _, err := linux.FindUser(config.TaskUser); errors.Is(err, linux.ErrNoEntry) {
 		s.notef("tasks run as the user %s, which does not exist yet: useradd --system %s", config.TaskUser, config.TaskUser)
 	}
 }

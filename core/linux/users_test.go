@@ -1,11 +1,10 @@
 package linux
 
 import (
+	"errors"
 	"os"
-	"os/user"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 )
@@ -48,32 +47,6 @@ func TestNamesOfADirectoryServerAreFound(t *testing.T) {
 	}
 }
 
-func TestUnknownNamesFailInTime(t *testing.T) {
-	root, err := user.Lookup("root")
-	if err != nil {
-		t.Fatal(err)
-	}
-	directory(t, "exec sleep 60\n") // a server that is out of reach
-	begun := time.Now()
-	if u, err := FindUser("nobody@lab"); err == nil {
-		t.Errorf("found %+v", u)
-	}
-	if took := time.Since(begun); took > 5*getentLimit {
-		t.Errorf("it took %v", took)
-	}
-	// What the machine's own files have needs no server.
-	begun = time.Now()
-	groups, err := GroupsOf(root)
-	if u, bad := FindUser("root"); bad != nil || err != nil || u.Uid != "0" || !slices.Contains(groups, root.Gid) || time.Since(begun) > getentLimit {
-		t.Errorf("root: %+v, %v, %v, %v", u, groups, err, bad)
-	}
-	for _, word := range []string{"", "-s", "--help"} {
-		if _, err := FindUser(word); err == nil || strings.Contains(err.Error(), "exit") {
-			t.Errorf("%q: %v", word, err)
-		}
-	}
-}
-
 func TestALocalUserHasTheGroupsOfADirectoryServer(t *testing.T) {
 	directory(t, `echo "root 2600"`)
 	u, err := FindUser("root")
@@ -82,5 +55,48 @@ func TestALocalUserHasTheGroupsOfADirectoryServer(t *testing.T) {
 	}
 	if groups, err := GroupsOf(u); err != nil || !slices.Contains(groups, "0") || !slices.Contains(groups, "2600") {
 		t.Errorf("groups %v, %v; want 0 and 2600 among them", groups, err)
+	}
+}
+
+func TestNoAnswerIsNotTakenForNoEntry(t *testing.T) {
+	defer func(limit time.Duration) { getentLimit = limit }(getentLimit)
+	getentLimit = 50 * time.Millisecond
+	for _, script := range []string{"exec sleep 600", "kill -KILL $$"} {
+		directory(t, script)
+		_, userErr := FindUser("alice@lab")
+		_, groupErr := FindGroup("staff@lab")
+		root, err := FindUser("root") // the machine's own files need no server
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, groupsErr := GroupsOf(root)
+		for _, err := range []error{userErr, groupErr, groupsErr} {
+			if !errors.Is(err, ErrNoAnswer) {
+				t.Errorf("getent does %q: got %v, want ErrNoAnswer", script, err)
+			}
+		}
+	}
+}
+
+func TestUnknownNamesHaveNoEntry(t *testing.T) {
+	directory(t, ldap)
+	for _, path := range []string{os.Getenv("PATH"), t.TempDir()} {
+		t.Setenv("PATH", path)
+		for _, word := range []string{"bob@lab", "", "-s", "--help"} {
+			_, err := FindUser(word)
+			if !errors.Is(err, ErrNoEntry) {
+				t.Errorf("%q: got %v, want ErrNoEntry", word, err)
+			}
+		}
+	}
+}
+
+func TestHasExpired(t *testing.T) {
+	now := time.Date(1970, 1, 11, 12, 0, 0, 0, time.UTC)
+	for day, want := range map[string]bool{"": false, "-1": false, "11": false, "10": true, "1": true} {
+		directory(t, "echo 'sam:!:19000:0:99999:7::"+day+":'")
+		if got := HasExpired("sam", now); got != want {
+			t.Errorf("expiry on day %q: got %t", day, got)
+		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/user"
 	"slices"
 	"strconv"
 	"strings"
@@ -103,7 +102,11 @@ func (r *Rights) findGroup(name string) *core.Fault {
 	}
 	if r.owner == 0 {
 		r.missingGroup = name
-		r.log(false, fmt.Sprintf("only root may use this node's socket: %v; to let other users in, create the group: groupadd --system %s", err, shellwords.Quote(name)))
+		remedy := "to let other users in, create the group: groupadd --system " + shellwords.Quote(name)
+		if errors.Is(err, linux.ErrNoAnswer) {
+			remedy = "hb keeps trying"
+		}
+		r.log(false, fmt.Sprintf("only root may use this node's socket: %v; %s", err, remedy))
 	}
 	return nil
 }
@@ -149,7 +152,7 @@ func userID(name string) (int, error) {
 	}
 	u, err := linux.FindUser(name)
 	if err != nil {
-		return 0, fmt.Errorf("there is no user %s", name)
+		return 0, linux.LookupError("user", name, err)
 	}
 	return strconv.Atoi(u.Uid)
 }
@@ -160,7 +163,7 @@ func groupID(name string) (int, error) {
 	}
 	g, err := linux.FindGroup(name)
 	if err != nil {
-		return 0, fmt.Errorf("there is no group %s", name)
+		return 0, linux.LookupError("group", name, err)
 	}
 	return strconv.Atoi(g.Gid)
 }
@@ -172,7 +175,7 @@ func taskUser() func() int {
 		return func() int { return id }
 	}
 	return func() int { // runs for each connection, so it skips the slow getent
-		if u, err := user.Lookup(config.TaskUser); err == nil {
+		if u, found := linux.LocalUser(config.TaskUser); found {
 			if id, err := strconv.Atoi(u.Uid); err == nil {
 				return id
 			}

@@ -34,9 +34,42 @@ func ownAccount() Account { return Account{Env: userVariables()} }
 // lookUpAccount finds a user by name or number.
 func lookUpAccount(name string) Account {
 	u, err := linux.FindUser(name)
+	if errors.Is(err, linux.ErrNoAnswer) {
+		return Account{Err: linux.LookupError("user", name, err)}
+	}
 	if err != nil {
 		return Account{Err: fmt.Errorf("has no user %s: useradd --system %s", name, shellwords.Quote(name))}
 	}
+	return accountOf(name, u)
+}
+
+// lookUpAccounts looks up the users that are the keys of known, all at once. A user about whom
+// there is no answer keeps its known account, if it has one.
+func lookUpAccounts(known map[string]Account) map[string]Account {
+	names := slices.Sorted(maps.Keys(known))
+	found := make([]Account, len(names))
+	var lookups sync.WaitGroup
+	for i, name := range names {
+		lookups.Go(func() { found[i] = lookUpAccount(name).orElse(known[name]) })
+	}
+	lookups.Wait()
+	accounts := map[string]Account{}
+	for i, name := range names {
+		accounts[name] = found[i]
+	}
+	return accounts
+}
+
+// orElse returns a, or an earlier account of the same user if the lookup of a got no answer.
+func (a Account) orElse(earlier Account) Account {
+	if errors.Is(a.Err, linux.ErrNoAnswer) && earlier.User != nil {
+		return earlier
+	}
+	return a
+}
+
+// accountOf adds the groups to a user that was found under name.
+func accountOf(name string, u *user.User) Account {
 	if u.Uid == strconv.Itoa(os.Geteuid()) {
 		return Account{Env: variablesOf(u)}
 	}
@@ -107,8 +140,11 @@ type submitterAccount struct {
 
 func newSubmitters(log func(bool, string)) *submitters {
 	return &submitters{
-		isLocal: func(name string) bool { _, err := user.Lookup(name); return err == nil },
-		lookUp:  lookUpSubmitter, log: log, missed: make(chan struct{}, 1), byName: map[string]*submitterAccount{},
+		isLocal: func(name string) bool {
+			_, found := linux.LocalUser(name)
+			return found
+		},
+		lookUp: lookUpSubmitter, log: log, missed: make(chan struct{}, 1), byName: map[string]*submitterAccount{},
 	}
 }
 
@@ -116,13 +152,16 @@ func newSubmitters(log func(bool, string)) *submitters {
 // name for it has a number instead, which may be somebody else's here.
 func lookUpSubmitter(name string) (as Account, system bool) {
 	u, err := linux.FindUser(name)
+	if errors.Is(err, linux.ErrNoAnswer) {
+		return Account{Err: fmt.Errorf("%w, and %w", ErrNoSubmitter, linux.LookupError("user", name, err))}, false
+	}
 	if err != nil || u.Username != name {
 		return Account{Err: fmt.Errorf("%w, and has no user %s", ErrNoSubmitter, name)}, false
 	}
 	if id, err := strconv.Atoi(u.Uid); err != nil || id < firstUserID || id == service.Nobody {
 		return Account{}, true
 	}
-	if as = lookUpAccount(name); as.Err != nil {
+	if as = accountOf(name, u); as.Err != nil {
 		as.Err = fmt.Errorf("%w, and %w", ErrNoSubmitter, as.Err)
 	}
 	return as, false
@@ -180,6 +219,7 @@ func (s *submitters) refresh(name string) <-chan struct{} {
 		as, system := s.lookUp(name)
 		s.mu.Lock()
 		defer s.mu.Unlock()
+		as = as.orElse(entry.as)
 		if as.Err != nil && entry.as.Err == nil {
 			s.log(true, "this node "+as.Err.Error())
 			select {

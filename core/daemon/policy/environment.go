@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/linux"
 	"hb/core/linux/allocation"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
@@ -21,7 +22,7 @@ const cleanPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 // userVariables returns the variables of this process's user.
 func userVariables() []string {
-	u, err := user.Current()
+	u, err := linux.CurrentUser()
 	if err != nil {
 		u = &user.User{HomeDir: "/", Username: strconv.Itoa(os.Getuid())}
 	}

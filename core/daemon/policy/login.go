@@ -2,6 +2,7 @@ package policy
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"os/user"
@@ -54,6 +55,9 @@ func (p *Policy) applyLogin(e *wire.RunnerExec, spec *wire.Spec) Account {
 func lookUpLogin(name string) Account {
 	own := strconv.Itoa(os.Geteuid())
 	u, err := linux.FindUser(cmp.Or(name, own))
+	if errors.Is(err, linux.ErrNoAnswer) {
+		return Account{Err: linux.LookupError("user", cmp.Or(name, own), err)}
+	}
 	if err != nil && name != "" {
 		return Account{Err: fmt.Errorf("cannot find the user %s: --user names another", name)}
 	}
@@ -62,7 +66,7 @@ func lookUpLogin(name string) Account {
 	}
 	var as Account
 	if name != "" {
-		as = lookUpAccount(name)
+		as = accountOf(name, u)
 	}
 	if as.Err != nil {
 		return as
@@ -70,17 +74,22 @@ func lookUpLogin(name string) Account {
 	as.Env = append(login.Environment(os.DirFS("/"), u), variablesOf(u)...)
 	as.session = &session{name: u.Username, home: cmp.Or(u.HomeDir, "/")}
 	if os.Geteuid() == 0 {
-		as.session.rlimits = changedLimits(login.Limits(os.DirFS("/"), limitsUser(u.Username, as.User)))
+		who := limitsUser(u.Username, as.User, func(err error) { as.Err = err })
+		as.session.rlimits = changedLimits(login.Limits(os.DirFS("/"), who))
 	}
 	return as
 }
 
-// limitsUser describes a user for limits.conf. Ids is nil for root.
-func limitsUser(name string, ids *wire.RunnerUser) login.User {
+// limitsUser describes a user for limits.conf. Ids is nil for root. It calls unanswered for a group
+// that cannot be looked up.
+func limitsUser(name string, ids *wire.RunnerUser, unanswered func(error)) login.User {
 	known := map[string]bool{} // a lookup may take seconds, and many lines name the same group
 	inGroup := func(word string) bool {
-		if _, asked := known[word]; !asked {
+		if _, asked := known[word]; !asked && ids != nil {
 			group, err := linux.FindGroup(word)
+			if errors.Is(err, linux.ErrNoAnswer) {
+				unanswered(linux.LookupError("group", word, err))
+			}
 			known[word] = err == nil && slices.ContainsFunc(ids.GetGroups(), func(id uint32) bool { return fmt.Sprint(id) == group.Gid })
 		}
 		return known[word]

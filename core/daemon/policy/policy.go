@@ -48,6 +48,7 @@ type Policy struct {
 	defaultUser    string   // of tasks that name none; empty means the node's user
 	owner          string   // the name of the user who runs the node
 	defaultAccount Account
+	own            Account // of the node itself
 	byName         map[string]*definition
 	has            []*wire.Amount // what tasks can reserve
 	once           bool           // no task of the cluster is run a second time by itself
@@ -107,24 +108,26 @@ func New(o *Options, log func(bool, string)) Policy {
 // Refreshed returns a copy of the policy with all users looked up again.
 func (p *Policy) Refreshed() Policy {
 	now := *p
-	now.defaultAccount, now.byName = ownAccount(), map[string]*definition{}
+	now.own = ownAccount()
+	now.defaultAccount, now.byName = now.own, map[string]*definition{}
 	if p.socket != "" {
 		now.defaultAccount.Env = append(now.defaultAccount.Env, "HB_SOCKET="+p.socket)
 	}
-	if p.defaultUser != "" {
-		now.defaultAccount = lookUpAccount(p.defaultUser)
+	known := map[string]Account{p.defaultUser: p.defaultAccount}
+	for _, def := range p.byName { // in any order
+		known[def.User] = def.as
 	}
+	delete(known, "")
+	accounts := lookUpAccounts(known)
+	if p.defaultUser != "" {
+		now.defaultAccount = accounts[p.defaultUser]
+	}
+	accounts[""] = now.defaultAccount
 	if p.submitters != nil {
 		now.unknownUsers = p.submitters.unknown()
 	}
-	accounts := map[string]Account{"": now.defaultAccount}
 	for name, def := range p.byName { // in any order
-		as, found := accounts[def.User]
-		if !found {
-			as = lookUpAccount(def.User)
-			accounts[def.User] = as
-		}
-		now.byName[name] = &definition{Task: def.Task, as: as}
+		now.byName[name] = &definition{Task: def.Task, as: accounts[def.User]}
 	}
 	return now
 }
@@ -232,7 +235,7 @@ func (p *Policy) applyCopy(e *wire.RunnerExec, spec *wire.Spec) (Account, error)
 		e.Warning = "a copy takes no variables, so they were ignored"
 	}
 	e.Argv = ByteSlices(runnerd.PlaceCommand(spec.Place, below))
-	return ownAccount(), nil
+	return p.own, nil
 }
 
 // copyRoot returns the allowed directory that contains the destination of a copy.
@@ -387,5 +390,5 @@ func (p *Policy) applyReboot(e *wire.RunnerExec) (Account, error) {
 		return Account{}, errors.New("hb must not reboot this member: reboot, under [node] in its hb.toml, names no command")
 	}
 	e.Argv = ByteSlices(append([]string{"/bin/sh", "-c", rebootScript, "reboot"}, p.reboot...))
-	return ownAccount(), nil
+	return p.own, nil
 }

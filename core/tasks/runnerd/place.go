@@ -123,7 +123,7 @@ func (p *placing) findOwner(word string) error {
 	if user != "" {
 		u, err := linux.FindUser(user)
 		if err != nil {
-			return core.Faultf(core.CodeIO, "there is no user %s", user)
+			return core.Faultf(core.CodeIO, "%v", linux.LookupError("user", user, err))
 		}
 		p.uid, _ = strconv.Atoi(u.Uid)
 		p.gid, _ = strconv.Atoi(u.Gid)
@@ -131,7 +131,7 @@ func (p *placing) findOwner(word string) error {
 	if grouped {
 		g, err := linux.FindGroup(group)
 		if err != nil {
-			return core.Faultf(core.CodeIO, "there is no group %s", group)
+			return core.Faultf(core.CodeIO, "%v", linux.LookupError("group", group, err))
 		}
 		p.gid, _ = strconv.Atoi(g.Gid)
 	}
