@@ -2,7 +2,6 @@ package runnerd
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"runtime"
 	"syscall"
@@ -57,7 +56,7 @@ func fork(path string, argv []string, attr *syscall.ProcAttr, t inherited) (p *p
 
 // fork starts the process of an attempt, with no_new_privs unless its order allows setuid.
 func (a *attempt) fork(path string, argv []string, attr *syscall.ProcAttr) (p *process, err error) {
-	t := inherited{a.slack, a.exec.HasUmask, int(a.exec.Umask)}
+	t := inherited{a.slack, a.exec.HasUmask && threadsHaveUmask(), int(a.exec.Umask)}
 	a.oom.gate.Fork(func() {
 		if a.exec.AllowSetuid {
 			a.clean.do(func() { p, err = forkHere(path, argv, attr, t) })
@@ -68,15 +67,18 @@ func (a *attempt) fork(path string, argv []string, attr *syscall.ProcAttr) (p *p
 	return p, err
 }
 
+// threadsHaveUmask reports whether a thread can have its own umask. Containers forbid that.
+func threadsHaveUmask() bool { return unix.Unshare(unix.CLONE_FS) == nil }
+
 // forkHere forks on the calling thread, to which the goroutine must be locked.
 func forkHere(path string, argv []string, attr *syscall.ProcAttr, t inherited) (p *process, err error) {
 	linux.SetTimerSlack(t.slack)
-	switch {
-	case !t.hasUmask:
-	case unix.Unshare(unix.CLONE_FS) == nil: // otherwise all threads share the umask
+	if t.hasUmask {
+		err := unix.Unshare(unix.CLONE_FS) // otherwise all threads share the umask
+		if err != nil {
+			return nil, err
+		}
 		defer unix.Umask(unix.Umask(t.umask))
-	default: // containers forbid unshare
-		path, argv = "/bin/sh", append([]string{"sh", "-c", fmt.Sprintf(`umask %o; exec "$0" "$@"`, t.umask), path}, argv[1:]...)
 	}
 	pidfd := -1
 	attr.Sys.Pdeathsig, attr.Sys.PidFD = syscall.SIGKILL, &pidfd

@@ -21,6 +21,7 @@ import (
 
 // Go cannot set the resource limits of a child between fork and exec. So a command with such
 // limits begins as this program, the helper, which limits itself and then executes the command.
+// In a container, the helper also sets the umask.
 // Its threads and memory must not count against the task, so it and the runner take turns on a
 // socket:
 //
@@ -29,9 +30,11 @@ import (
 //	helper  executes the command, which closes the socket, or writes an errno
 //	runner  lowers a memory limit that is below helperMemory
 const (
-	// helperWord follows Word in the helper's arguments. Then come SOCKET FILES PROCESSES RLIMITS ARGV…
+	// helperWord follows Word in the helper's arguments. Then come SOCKET FILES PROCESSES UMASK RLIMITS ARGV…
 	helperWord   = "limited"
 	helperMemory = 32 << 20
+	// keepUmask, as UMASK, tells the helper to leave the umask as it is.
+	keepUmask = 0o1000
 )
 
 // self is this program, as hb.
@@ -42,8 +45,13 @@ const cpuPeriod = 100_000
 
 // forkLimited starts a command within the attempt's limits. The caller must call awaitExec.
 func (a *attempt) forkLimited(c *command, attr *syscall.ProcAttr) (p *process, err error) {
-	files, processes := a.cgroup.setLimits(a.exec.Limits)
-	if files == 0 && processes == 0 && len(a.exec.Rlimits) == 0 {
+	umask := uint32(keepUmask)
+	if a.exec.HasUmask && !threadsHaveUmask() {
+		umask = a.exec.Umask
+	}
+	needsHelper := umask != keepUmask || len(a.exec.Rlimits) > 0
+	files, processes := a.cgroup.setLimits(a.exec.Limits, needsHelper)
+	if files == 0 && processes == 0 && !needsHelper {
 		err = c.program.Exec(c.argv, func(path string, argv []string) (err error) {
 			p, err = a.fork(path, argv, attr)
 			return err
@@ -55,7 +63,7 @@ func (a *attempt) forkLimited(c *command, attr *syscall.ProcAttr) (p *process, e
 		return nil, err
 	}
 	defer func() { _ = unix.Close(pair[1]) }()
-	argv := append([]string{"hb", Word, helperWord, fmt.Sprint(len(attr.Files)), fmt.Sprint(files), fmt.Sprint(processes), formatRlimits(a.exec.Rlimits)}, c.argv...)
+	argv := append([]string{"hb", Word, helperWord, fmt.Sprint(len(attr.Files)), fmt.Sprint(files), fmt.Sprint(processes), fmt.Sprint(umask), formatRlimits(a.exec.Rlimits)}, c.argv...)
 	attr.Files = append(attr.Files, uintptr(pair[1]))
 	if p, err = a.fork(self, argv, attr); err != nil {
 		_ = unix.Close(pair[0])
@@ -66,21 +74,21 @@ func (a *attempt) forkLimited(c *command, attr *syscall.ProcAttr) (p *process, e
 }
 
 // setLimits sets the limits of a cgroup, which may be nil, and returns those that need the helper.
-// If there are any, it leaves room for the helper.
+// If there are any, or needsHelper is set, it leaves room for the helper.
 //
 // Without its controller, memory is not limited. RLIMIT_AS would be no substitute, because many
 // runtimes reserve far more address space than they use.
-func (g *cgroup) setLimits(l *wire.RunnerLimits) (files, processes uint32) {
+func (g *cgroup) setLimits(l *wire.RunnerLimits, needsHelper bool) (files, processes uint32) {
 	if l == nil {
 		return 0, 0
 	}
 	if l.Processes > 0 && !g.limit("pids.max", fmt.Sprint(l.Processes)) {
 		processes = l.Processes
-	} else if l.Processes > 0 && l.Files > 0 {
+	} else if l.Processes > 0 && (l.Files > 0 || needsHelper) {
 		g.limit("pids.max", "max")
 	}
 	memory := l.MemoryBytes
-	if l.Files > 0 || processes > 0 {
+	if l.Files > 0 || processes > 0 || needsHelper {
 		memory = max(memory, helperMemory)
 	}
 	if l.MemoryBytes > 0 && g.limit("memory.max", fmt.Sprint(memory)) {
@@ -128,7 +136,7 @@ func (a *attempt) awaitExec(p *process) error {
 
 // helperMain runs the helper. It returns only if the command cannot be executed.
 func helperMain(args []string) int {
-	var numbers [3]uint64
+	var numbers [4]uint64
 	if len(args) <= len(numbers)+1 {
 		return int(core.CodeUsage)
 	}
@@ -140,6 +148,9 @@ func helperMain(args []string) int {
 	}
 	socket, argv, env := int(numbers[0]), args[len(numbers)+1:], os.Environ()
 	unix.CloseOnExec(socket)
+	if numbers[3] != keepUmask {
+		unix.Umask(int(numbers[3]))
+	}
 	p, _ := program.Find(argv[0], "", env) // the runner has found it, and exec fails if it is gone
 
 	// With one processor, no collections and raw system calls, the runtime starts no more threads.

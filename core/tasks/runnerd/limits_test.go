@@ -121,7 +121,7 @@ func TestACgroupLimitsAllOfAnAttempt(t *testing.T) {
 	}
 	defer dir.Close()
 	g := &cgroup{dir: dir}
-	files, processes := g.setLimits(&wire.RunnerLimits{MemoryBytes: 64 << 20, Processes: 7, CpuPercent: 150})
+	files, processes := g.setLimits(&wire.RunnerLimits{MemoryBytes: 64 << 20, Processes: 7, CpuPercent: 150}, false)
 	if files != 0 || processes != 0 || !g.narrow || !g.capped {
 		t.Errorf("left to the helper: %d files, %d processes; %+v", files, processes, g)
 	}
@@ -133,13 +133,13 @@ func TestACgroupLimitsAllOfAnAttempt(t *testing.T) {
 	if err := os.Remove(filepath.Join(path, "memory.max")); err != nil {
 		t.Fatal(err)
 	}
-	if files, processes = g.setLimits(&wire.RunnerLimits{MemoryBytes: 64 << 20, Processes: 7, Files: 9}); files != 9 || processes != 0 {
+	if files, processes = g.setLimits(&wire.RunnerLimits{MemoryBytes: 64 << 20, Processes: 7, Files: 9}, false); files != 9 || processes != 0 {
 		t.Errorf("without a memory controller, the helper limits %d files and %d processes", files, processes)
 	}
 	if err := os.Remove(filepath.Join(path, "pids.max")); err != nil {
 		t.Fatal(err)
 	}
-	if files, processes = g.setLimits(&wire.RunnerLimits{Processes: 7, Files: 9}); files != 9 || processes != 7 {
+	if files, processes = g.setLimits(&wire.RunnerLimits{Processes: 7, Files: 9}, false); files != 9 || processes != 7 {
 		t.Errorf("without a pids controller, the helper limits %d files and %d processes", files, processes)
 	}
 }
