@@ -38,6 +38,7 @@ const (
 type Proxy struct {
 	url     *url.URL // has a port
 	noProxy string
+	logins  loginLimiter
 }
 
 // Parse returns the proxy at a URL of the form [http[s]://][USER[:PASSWORD]@]HOST[:PORT]. The
@@ -62,7 +63,7 @@ func Parse(text, noProxy string) (*Proxy, error) {
 	if again, err := url.Parse(u.String()); err != nil || again.Host != u.Host {
 		return nil, errors.New("its host is invalid")
 	}
-	return &Proxy{u, noProxy}, nil
+	return &Proxy{url: u, noProxy: noProxy}, nil
 }
 
 // FromEnvironment returns the proxy that HTTPS_PROXY and NO_PROXY describe, or nil.
@@ -86,7 +87,7 @@ func (p *Proxy) WithUserOf(other *Proxy) *Proxy {
 	if other == nil || p.HasUser() || other.String() != p.String() {
 		return p
 	}
-	return &Proxy{other.url, p.noProxy}
+	return &Proxy{url: other.url, noProxy: p.noProxy}
 }
 
 // Marshal returns the URL with its password on one line, and the exceptions on a second.
@@ -122,6 +123,9 @@ func (e *Error) Error() string { return "the proxy " + e.Proxy + " " + e.Reason 
 // Connect opens a connection to HOST:PORT through the proxy, which resolves the name. The host
 // must not speak first. The error is an *Error.
 func (p *Proxy) Connect(ctx context.Context, addr string) (net.Conn, error) {
+	if p.logins.isPaused(time.Now()) {
+		return nil, &Error{Proxy: p.String(), Reason: errPassword.Error(), Hint: passwordHint}
+	}
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	tcp, err := stream.Dial(ctx, p.url.Host)
@@ -131,7 +135,8 @@ func (p *Proxy) Connect(ctx context.Context, addr string) (net.Conn, error) {
 	stop := context.AfterFunc(ctx, func() { _ = tcp.Close() })
 	conn, hint, err := p.secure(tcp)
 	if err == nil {
-		err = p.request(conn, addr)
+		hint, err = p.request(conn, addr)
+		p.logins.record(time.Now(), err)
 	}
 	if !stop() {
 		err = errors.New("does not answer")
@@ -164,27 +169,31 @@ func (p *Proxy) secure(tcp net.Conn) (_ net.Conn, hint string, err error) {
 }
 
 // request asks for a tunnel. Its error continues a sentence about the proxy.
-func (p *Proxy) request(conn net.Conn, addr string) error {
+func (p *Proxy) request(conn net.Conn, addr string) (hint string, err error) {
 	req := &http.Request{Method: http.MethodConnect, URL: &url.URL{Opaque: addr}, Host: addr, Header: http.Header{"User-Agent": {"hb"}}}
 	if user := p.url.User; user != nil {
 		password, _ := user.Password()
 		req.Header.Set("Proxy-Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(user.Username()+":"+password)))
 	}
 	if err := req.Write(conn); err != nil {
-		return fmt.Errorf("takes no request: %w", err)
+		return "", fmt.Errorf("takes no request: %w", err)
 	}
-	resp, err := http.ReadResponse(bufio.NewReader(io.LimitReader(conn, maxAnswer)), req)
+	answers := bufio.NewReader(io.LimitReader(conn, maxAnswer))
+	resp, err := http.ReadResponse(answers, req)
+	for err == nil && resp.StatusCode/100 == 1 { // an interim response: RFC 9110, 15.2
+		resp, err = http.ReadResponse(answers, req)
+	}
 	switch {
 	case err != nil:
-		return fmt.Errorf("gives no valid answer: %.100q", err.Error())
-	case resp.StatusCode == http.StatusProxyAuthRequired && p.HasUser():
-		return errors.New("refuses the user or password")
+		return "", fmt.Errorf("gives no valid answer: %.100q", err.Error())
 	case resp.StatusCode == http.StatusProxyAuthRequired:
-		return fmt.Errorf("wants a password: set HTTPS_PROXY to %s://USER:PASSWORD@HOST:PORT", p.url.Scheme)
+		return p.loginError(resp.Header.Values("Proxy-Authenticate"))
+	case resp.StatusCode == http.StatusUnauthorized: // tinyproxy's answer to a wrong password
+		return p.loginError(resp.Header.Values("WWW-Authenticate"))
 	case resp.StatusCode/100 != 2:
-		return fmt.Errorf("does not connect to %s: %d %s", addr, resp.StatusCode, http.StatusText(resp.StatusCode))
+		return "", fmt.Errorf("does not connect to %s: %d %s", addr, resp.StatusCode, http.StatusText(resp.StatusCode))
 	}
-	return nil
+	return "", nil
 }
 
 // Dial opens a connection to HOST:PORT. If a direct one fails or is slow to come, it also tries
