@@ -29,6 +29,9 @@ const (
 	askLimit = 15 * time.Second
 	// clockDoubt is by how much two clocks may differ before it is worth a word.
 	clockDoubt = time.Minute
+	// silentRounds is how often an address is tried that accepts the connection, but gives no answer.
+	// A load balancer picks another member each time.
+	silentRounds = 3
 )
 
 // Application is what a machine says that wants in.
@@ -120,6 +123,8 @@ func Ask(ctx context.Context, addr string, a Application) (got *Admitted, final 
 	switch {
 	case mistrust != nil:
 		return nil, errors.Is(mistrust, errForeign), mistrust
+	case err != nil && ctx.Err() != nil: // the machine is not off: it has accepted the connection
+		return nil, false, noAnswer(net.ErrClosed)
 	case err != nil:
 		return nil, false, noAnswer(err)
 	}

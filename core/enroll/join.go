@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"net"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"hb/core/text/shellwords"
 	"hb/core/trust/pki"
 	"hb/core/wire"
+	"hb/netutil/stream"
 )
 
 // Joining says how a machine is to join.
@@ -190,7 +192,16 @@ func identityIn(data string) (*wire.Identity, error) {
 // that none will. Those who could not at the moment are asked again.
 func askAll(ctx context.Context, j Joining, a Application) (*Admitted, error) {
 	var before *core.Fault // of the last whole round
-	for {
+	dial, connected := a.Dial, false
+	if dial == nil {
+		dial = stream.Dial
+	}
+	a.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		conn, err := dial(ctx, addr)
+		connected = connected || err == nil
+		return conn, err
+	}
+	for round := 1; ; round++ {
 		got, final, err := askOnce(ctx, j, a)
 		// The cluster may not have noticed yet that the machine to be replaced has died.
 		dying := err != nil && j.Replace && j.Waiting != nil && asFault(err).Cause == core.CauseNameInUse
@@ -208,7 +219,8 @@ func askAll(ctx context.Context, j Joining, a Application) (*Admitted, error) {
 		if waits {
 			j.Waiting(why)
 		}
-		if !waits && !passing(why.Code) || !pause(ctx) {
+		mayBeBalancer := round < silentRounds && connected && why.Code == core.CodeNoNode
+		if !waits && !mayBeBalancer && !passing(why.Code) || !pause(ctx) {
 			return nil, why
 		}
 		before = why
