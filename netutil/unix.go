@@ -30,12 +30,20 @@ type Unix struct {
 	Given bool
 }
 
+// CheckUnixPath returns an error if a path is too long for a socket.
+func CheckUnixPath(path string) error {
+	if len(path) > maxUnixPath {
+		return fmt.Errorf("%s: the path of a socket may have %d bytes, but this one has %d", path, maxUnixPath, len(path))
+	}
+	return nil
+}
+
 // ListenUnix listens on a path. A socket left by a dead process is replaced; a
 // living one's is refused with ErrSocketHeld, and any other file too. Closing
 // the listener removes the socket.
 func ListenUnix(path string, who Unix) (*net.UnixListener, error) {
-	if len(path) > maxUnixPath {
-		return nil, fmt.Errorf("%s: the path of a socket may have %d bytes, but this one has %d", path, maxUnixPath, len(path))
+	if err := CheckUnixPath(path); err != nil {
+		return nil, err
 	}
 	if err := makeDir(filepath.Dir(path), who); err != nil {
 		return nil, err

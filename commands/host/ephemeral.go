@@ -24,6 +24,7 @@ import (
 	"hb/core/enroll"
 	"hb/core/linux"
 	"hb/core/trust/pki"
+	"hb/netutil"
 )
 
 const ephemeralHelp = `THROWAWAY WORKERS
@@ -114,9 +115,11 @@ func runEphemeral(c *call.Call) error {
 	defer func() { cleanUp(c, dir, onlyHere) }()
 	conf.Node.Data = dir
 	o := nodeOptions(c, conf)
-	if c.String("socket") == "" { // any other may be that of another worker
-		o.Config.Node.Socket = filepath.Join(dir, "hb.sock")
+	removeSocket, err := placeSocket(c, &o.Config.Node)
+	if err != nil {
+		return core.Faultf(core.CodeConfig, "%v", err).WithHint("name a shorter path with --socket")
 	}
+	defer removeSocket()
 	warnOfPlanted(c, &o.Config.Node)
 	o.Ephemeral, o.Linger = true, -1
 	o.Stopped = func(n int) { onlyHere = n }
@@ -139,6 +142,27 @@ func runEphemeral(c *call.Call) error {
 			return err
 		}
 	}
+}
+
+// placeSocket chooses the socket of an ephemeral worker. Only --socket counts, because any other
+// setting may be that of another worker. If the data directory's path is too long for a socket, the
+// socket gets a directory of its own, which remove deletes.
+func placeSocket(c *call.Call, node *config.Node) (remove func(), err error) {
+	remove = func() {}
+	if c.String("socket") != "" {
+		return remove, netutil.CheckUnixPath(node.Socket)
+	}
+	node.Socket = filepath.Join(node.Data, "hb.sock")
+	tooLong := netutil.CheckUnixPath(node.Socket)
+	if tooLong == nil {
+		return remove, nil
+	}
+	dir, err := os.MkdirTemp("/tmp", "hb-socket-")
+	if err != nil {
+		return remove, tooLong
+	}
+	node.Socket = filepath.Join(dir, "hb.sock")
+	return func() { _ = os.RemoveAll(dir) }, nil
 }
 
 // ephemeralToken returns the token in the environment, if that is for workers.

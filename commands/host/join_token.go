@@ -12,7 +12,13 @@ import (
 
 // joinToken reads the token from the source that the command line names.
 func joinToken(c *call.Call) (pki.Token, error) {
-	word := os.Getenv("HB_JOIN_TOKEN")
+	word, isSet := os.LookupEnv("HB_JOIN_TOKEN")
+	if isSet && word == "" && len(c.Words) == 1 && !isTokenArg(c.Words[0]) {
+		_, err := pki.ParseToken(c.Words[0])
+		if err != nil {
+			return pki.Token{}, errEmptyToken()
+		}
+	}
 	if len(c.Words) > 0 && !(word != "" && len(c.Words) == 1 && !isTokenArg(c.Words[0])) {
 		word, c.Words = c.Words[0], c.Words[1:]
 	}
@@ -37,7 +43,14 @@ func ReadToken(c *call.Call, word string) (pki.Token, error) {
 			return pki.Token{}, core.Faultf(core.CodeIO, "cannot read the token in %s: %v", file, err)
 		}
 	}
+	if strings.HasSuffix(strings.TrimRight(word, "\"' \t\r\n"), "HB_JOIN_TOKEN=") {
+		return pki.Token{}, errEmptyToken()
+	}
 	return pki.ParseToken(word)
+}
+
+func errEmptyToken() error {
+	return core.Faultf(core.CodeBadInput, "HB_JOIN_TOKEN is empty").WithHint("hb token create, on a member, prints a token")
 }
 
 // maxTokenFile limits the size of a file that contains a token.
