@@ -41,6 +41,7 @@ func Environment(g *wire.Grant, own, user []string, name string, id core.NodeID)
 	if devices, limited := allocation.GPUs(); limited {
 		env = append(env, allocation.GPUVariable+"="+strings.Join(devices, ","))
 	}
+	env = append(env, allocation.GPUSettings()...)
 	for _, has := range g.Has {
 		if g.Spec.GetHere() && has.Name == wire.Processors { // in thousandths
 			env = append(env, "OMP_NUM_THREADS="+strconv.FormatUint((has.Amount+999)/1000, 10))
