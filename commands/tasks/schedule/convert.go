@@ -30,6 +30,7 @@ type conversion struct {
 
 	machineEnv []string // what PAM gives to cron's jobs on this machine
 
+	accounts         map[string]account
 	names            namer
 	schedules, tasks strings.Builder
 	private          bool // other users must not read the tasks
@@ -93,7 +94,7 @@ func (conv *conversion) add(e *cron.Entry) {
 	env := slices.DeleteFunc(slices.Clone(e.Env), func(kv string) bool { return strings.HasPrefix(kv, "CRON_TZ=") })
 	if user == "" || conv.keepUsers {
 		s.text("user", user)
-		s.text("command", jobScript(e, nil, false))
+		s.text("command", jobScript(e, nil, false, conv.account(user).hasHome))
 		s.text("stdin", e.Input)
 		s.list("env", env)
 	} else {
@@ -126,7 +127,7 @@ func (conv *conversion) addTask(e *cron.Entry, name, user string, env []string) 
 	s.text("user", user)
 	s.flag("allow_setuid", true)
 	s.flag("keep_children", true)
-	s.list("command", []string{"/bin/sh", "-c", jobScript(e, public, true)})
+	s.list("command", []string{"/bin/sh", "-c", jobScript(e, public, true, conv.account(user).hasHome)})
 	s.list("env", private)
 	conv.private = conv.private || len(private) > 0
 	fmt.Fprintf(&conv.tasks, "\n%s%s\n[tasks.%s]\n%s\n", lineMarker, conv.lineSum(e), name, strings.Join(s.lines, "\n"))

@@ -19,6 +19,9 @@ import (
 // remark notes where a job will not behave as it did under cron.
 func (conv *conversion) remark(e *cron.Entry, user string) {
 	conv.remarkOnMail(e, user)
+	if conv.account(user).expired {
+		conv.noteAt(e, "the account %s has expired, so cron does not run this job; hb runs it, unless you delete the line", user)
+	}
 	if _, set := e.Getenv("RANDOM_DELAY"); set {
 		conv.noteAt(e, "RANDOM_DELAY has no effect: the job starts on time, unless you add a line like jitter = \"30m\" to its schedule")
 	}
@@ -93,7 +96,7 @@ func debianRefuses(e *cron.Entry) string {
 		return fmt.Sprintf("a command of more than %d characters", maxCommand)
 	case regexp.MustCompile(`\?|(^|[ ,])\w+/`).MatchString(e.When):
 		return "a ?, or a step without a range"
-	case slices.ContainsFunc(e.Env, func(kv string) bool { return strings.Index(kv, "=") == len(kv)-1 }):
+	case e.AfterBareName:
 		return `an empty variable unless it is written NAME=""`
 	}
 	return ""

@@ -57,15 +57,20 @@ func startsBackground(e *cron.Entry) bool {
 }
 
 // jobScript returns a script for /bin/sh that exports env and does what cron does for an entry.
-// isTask says that it is for a defined task, whose children outlive it.
-func jobScript(e *cron.Entry, env []string, isTask bool) string {
+// isTask says that it is for a defined task, whose children outlive it. With needsHome, the script
+// fails where the home directory is missing, because relative paths would mean other files.
+func jobScript(e *cron.Entry, env []string, isTask, needsHome bool) string {
 	quote := shellwords.SingleQuote
 	var lines []string
 	for _, kv := range env {
 		variable, value, _ := strings.Cut(kv, "=")
 		lines = append(lines, "export "+variable+"="+quote(value))
 	}
-	lines = append(lines, "cd 2>/dev/null")
+	if needsHome {
+		lines = append(lines, "cd || exit")
+	} else {
+		lines = append(lines, "cd 2>/dev/null")
+	}
 	shell, _ := e.Getenv("SHELL")
 	to, _ := e.Getenv("MAILTO")
 	background, piped := startsBackground(e), isTask && e.Input != ""

@@ -20,6 +20,8 @@ type Entry struct {
 	Command string   // for the shell, up to the first unescaped %
 	Input   string   // what follows that %, with a newline for each further one
 	Env     []string // the variables set so far, as NAME=VALUE
+	// AfterBareName reports that an earlier line is NAME= with no value, not even a pair of quotes.
+	AfterBareName bool
 }
 
 // Getenv returns the value of a variable at the entry's line, and whether it is set.
@@ -37,6 +39,7 @@ func (e *Entry) Getenv(name string) (string, bool) {
 // variable becomes an entry. The comments after the last entry are returned apart.
 func ParseTable(text string, system bool) (entries []Entry, trailing []string) {
 	var env []string
+	bareName := false
 	for i, line := range strings.Split(text, "\n") {
 		line = strings.TrimRight(strings.TrimLeft(line, " \t"), "\r")
 		joined := strings.Contains(line, "\r") // perhaps several lines, even behind a comment
@@ -47,13 +50,14 @@ func ParseTable(text string, system bool) (entries []Entry, trailing []string) {
 		if strings.TrimSpace(line) == "" {
 			continue
 		}
-		e := Entry{Line: i + 1, Text: line, Comments: trailing, Env: env}
+		e := Entry{Line: i + 1, Text: line, Comments: trailing, Env: env, AfterBareName: bareName}
 		if name, value, is := cutVariable(line); !utf8.ValidString(line) || strings.ContainsRune(line, 0) {
 			e.Err = errors.New("it has bytes that are not text in UTF-8")
 		} else if joined {
 			e.Err = errors.New("it has a carriage return inside; lines must end with a newline")
 		} else if is {
 			env = setVariable(env, name, value)
+			bareName = bareName || value == "" && strings.HasSuffix(strings.TrimSpace(line), "=")
 			continue
 		} else {
 			e.Err = e.parse(system)
