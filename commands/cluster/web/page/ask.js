@@ -19,9 +19,16 @@ async function exchange(path, options) {
     if (error.name === 'AbortError') throw error
     throw new Refusal(ended, 0)
   }
-  if (!response.ok) throw new Refusal(await response.json(), response.status)
-  return response
+  if (response.ok) return response
+  const fault = await response.json().catch(() => null)
+  throw fault?.message ? new Refusal(fault, response.status) : foreign(response)
 }
+
+// foreign explains an answer that is not from hb web, such as the error or login page of a proxy.
+const foreign = (response) => new Refusal({
+  message: `a proxy answers in the place of hb web, with status ${response.status}`,
+  hint: 'check that hb web runs, and reload this page',
+}, 0)
 
 // enter exchanges the secret of the link for the cookie, and takes it out of sight.
 export async function enter() {
@@ -38,7 +45,14 @@ const query = (values) => {
 }
 
 // ask gives one answer.
-export const ask = async (what, values = {}) => (await exchange(`data/${what}?${query(values)}`)).json()
+export async function ask(what, values = {}) {
+  const response = await exchange(`data/${what}?${query(values)}`)
+  try {
+    return await response.json()
+  } catch (error) {
+    throw error instanceof SyntaxError ? foreign(response) : new Refusal(ended, 0)
+  }
+}
 
 // follow hands on each line of an answer that goes on.
 export async function follow(what, values, signal, each) {
