@@ -76,7 +76,7 @@ func (e *Executor) buildExec(start node.StartAttempt) *wire.RunnerExec {
 	env := policy.Environment(policy.WithinLimits(grant, exec.Limits), spec.GetEnv(), as.Env, e.name, e.id)
 	for _, kv := range start.Env {
 		key, _, _ := strings.Cut(kv, "=")
-		env = policy.SetVariable(env, key, kv)
+		env = policy.SetVariable(env, key, policy.WithinAllocation(kv))
 	}
 	if keys := e.policy.Secrets(spec); len(keys) > 0 {
 		dir, fault := e.secrets.write(core.Fence(fence), keys, exec.User)

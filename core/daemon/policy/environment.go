@@ -112,6 +112,22 @@ func pieceNames(has *wire.Share) (names []string) {
 	return names
 }
 
+// WithinAllocation translates a variable that lists GPUs by the runner's numbers, which count within
+// those that this process may use. It returns other variables as they are.
+func WithinAllocation(kv string) string {
+	list, isGPUs := strings.CutPrefix(kv, allocation.GPUVariable+"=")
+	if !isGPUs {
+		return kv
+	}
+	free := &wire.Share{Name: "gpu"}
+	for word := range strings.SplitSeq(list, ",") {
+		if n, err := strconv.ParseUint(word, 10, 32); err == nil {
+			free.Pieces = append(free.Pieces, uint32(n))
+		}
+	}
+	return allocation.GPUVariable + "=" + strings.Join(pieceNames(free), ",")
+}
+
 // SetVariable replaces the entry for key in env by kv, or appends kv.
 func SetVariable(env []string, key, kv string) []string {
 	for i, old := range env {

@@ -86,3 +86,12 @@ func TestATaskSeesOnlyGPUsThatItsNodeWasGiven(t *testing.T) {
 		}
 	}
 }
+
+func TestATaskWithoutAGPUSeesOnlyThoseOfTheAllocation(t *testing.T) {
+	t.Setenv("CUDA_VISIBLE_DEVICES", "4,6,7")
+	for free, want := range map[string]string{"0,2": "4,7", "": ""} {
+		if got := WithinAllocation("CUDA_VISIBLE_DEVICES=" + free); got != "CUDA_VISIBLE_DEVICES="+want {
+			t.Errorf("the GPUs %q are free: got %s, want %s", free, got, want)
+		}
+	}
+}
