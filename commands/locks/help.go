@@ -100,7 +100,8 @@ standby command, hb ignores them.
 
 With Type=notify, hb tells systemd that the unit has started as soon as hb holds
 the lock or has queued for it. systemctl status shows whether hb holds the lock.
-CMD gets no NOTIFY_SOCKET.
+With --service, CMD gets no NOTIFY_SOCKET. Without it, hb still notifies systemd
+if you give --address, --check, --ready or --prefer.
 
 A SHARED ADDRESS (VIRTUAL IP)
 

@@ -94,7 +94,30 @@ func addService(c *call.Call, cfg *holdd.Config) (err error) {
 	o.Service = cfg.Unit != nil || o.Address != "" || o.Prefer != "" || o.Checks.Health != "" || o.Checks.Ready != ""
 	cfg.Request.Service, cfg.Request.NeedsReady = o.Service || o.Standby != "", o.Checks.Ready != ""
 	cfg.Request.Patient = o.Service && o.Wait
+	if o.Service && cfg.Unit == nil {
+		cfg.Unit = unitWithoutFlag(c)
+	}
 	return nil
+}
+
+// unitWithoutFlag returns the unit of a service that lacks --service, or nil if no service manager
+// waits for this process. The manager would otherwise kill the holder when the start times out.
+func unitWithoutFlag(c *call.Call) *holdd.Unit {
+	main := os.Getenv("SYSTEMD_EXEC_PID")
+	if main != "" && main != strconv.Itoa(os.Getpid()) {
+		return nil
+	}
+	manager, err := linux.NewNotifier()
+	if err != nil {
+		c.Warn(err.Error(), "")
+	}
+	if manager == nil {
+		return nil
+	}
+	if len(c.Rest) > 0 {
+		manager.Watchdog = 0 // the command has the socket too, and may be the one to reset it
+	}
+	return &holdd.Unit{Manager: manager, NotifyOnly: true}
 }
 
 func addAddresses(c *call.Call, cfg *holdd.Config) error {

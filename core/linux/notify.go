@@ -25,10 +25,16 @@ const notifyTimeout = 5 * time.Second
 // TakeNotifier returns the Notifier, or nil without a service manager. It unsets the manager's
 // environment variables, so that children do not inherit them.
 func TakeNotifier() (*Notifier, error) {
-	path, usec, pid := os.Getenv("NOTIFY_SOCKET"), os.Getenv("WATCHDOG_USEC"), os.Getenv("WATCHDOG_PID")
+	n, err := NewNotifier()
 	for _, name := range []string{"NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"} {
 		_ = os.Unsetenv(name)
 	}
+	return n, err
+}
+
+// NewNotifier is like TakeNotifier, but leaves the variables for children.
+func NewNotifier() (*Notifier, error) {
+	path, usec, pid := os.Getenv("NOTIFY_SOCKET"), os.Getenv("WATCHDOG_USEC"), os.Getenv("WATCHDOG_PID")
 	if path == "" {
 		return nil, nil
 	}

@@ -34,7 +34,7 @@ type Config struct {
 	Programs  [hold.Roles]Program
 	Env       []string // added to the environment of the programs
 	Addresses []*address.Shared
-	Unit      *Unit // nil without --service
+	Unit      *Unit // nil outside a service
 
 	// Notify is signal.Notify for the signals that the user has not ignored.
 	Notify func(chan<- os.Signal, ...syscall.Signal)

@@ -29,7 +29,7 @@ type processes struct {
 
 func (h *holder) start(f hold.Start) {
 	p := h.Programs[f.Role]
-	c := proc.Command{Service: h.Unit != nil, Env: environ(h.Env), Stdio: [3]int{0, 1, 2}, OwnGroup: !console.HasTerminal()}
+	c := proc.Command{Service: h.Unit.reloads(), Env: environ(h.Env), Stdio: [3]int{0, 1, 2}, OwnGroup: !console.HasTerminal()}
 	switch f.Role {
 	case hold.Check, hold.Ready:
 		if err := h.startCheck(f.Role, c); err != nil {
@@ -201,7 +201,7 @@ func (h *holder) signaled(sig syscall.Signal) {
 	byKey := sig == syscall.SIGINT || sig == syscall.SIGQUIT
 	w := h.processes.running[hold.Command]
 	switch {
-	case h.Unit != nil && proc.IsReload(sig):
+	case h.Unit.reloads() && proc.IsReload(sig):
 		h.reload(sig)
 		return
 	case sig == syscall.SIGWINCH && (w == nil || console.InForeground()):

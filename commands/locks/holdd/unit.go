@@ -13,11 +13,16 @@ import (
 type Unit struct {
 	// Manager is nil unless a service manager wants notifications.
 	Manager *linux.Notifier
+	// NotifyOnly leaves the handling of signals as it is without --service.
+	NotifyOnly bool
 
 	status string // the last that was sent
 	ready  bool
 	fed    time.Time // when the manager's watchdog was last reset
 }
+
+// reloads reports whether reload signals go to the main process only. The unit may be nil.
+func (u *Unit) reloads() bool { return u != nil && !u.NotifyOnly }
 
 // notifyManager sends the service manager what has changed. It does not block, since the lease
 // needs this goroutine; the next call repeats what could not be sent.
