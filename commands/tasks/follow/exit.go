@@ -97,6 +97,7 @@ func exitError(t *api.Task) error {
 		return core.Faultf(core.Code(*t.Exit), "task %s reached its time limit before it started: %s", t.ID, *t.Result.Error)
 	case t.Status == "timed-out":
 		fault := core.Faultf(core.Code(*t.Exit), "task %s reached its time limit and was ended", t.ID)
+		fault.Hint = failuresOf(t).definitionHint(t)
 		if line, changes := failuresOf(t).retryLine(t); changes {
 			fault.Hint = line
 		}

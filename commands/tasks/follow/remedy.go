@@ -2,7 +2,9 @@ package follow
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -40,13 +42,14 @@ func (f *failures) addTask(t *api.Task) {
 }
 
 // retryLine returns the command that runs the failed parts of t again, with twice the limits that
-// they have reached. changes reports whether it has any such option.
+// they have reached. changes reports whether it has any such option. It leaves out a limit that the
+// member would lower again.
 func (f failures) retryLine(t *api.Task) (line string, changes bool) {
 	flags := ""
-	if f.timedOut && t.TimeLimit != nil {
+	if f.timedOut && t.TimeLimit != nil && t.AskedTimeLimit == 0 {
 		flags += " --time-limit " + core.FormatDuration(time.Duration(2**t.TimeLimit*float64(time.Second)))
 	}
-	if f.outOfMemory {
+	if f.outOfMemory && !memoryWasLowered(t) {
 		need := wire.Memory + "=SIZE"
 		for _, word := range t.Need {
 			if a, err := wire.ParseAmount(word); err == nil && a.Name == wire.Memory {
@@ -67,6 +70,30 @@ func (f failures) retryLine(t *api.Task) (line string, changes bool) {
 	return line + flags + " " + id, flags != ""
 }
 
+// memoryWasLowered reports whether the task's definition allows less memory than was asked for.
+func memoryWasLowered(t *api.Task) bool {
+	return slices.ContainsFunc(t.AskedNeed, func(word string) bool {
+		return strings.HasPrefix(word, wire.Memory+"=") && !slices.Contains(t.Need, word)
+	})
+}
+
+// definitionHint names the limit in hb.toml that t has reached, which no flag can raise. It returns
+// "" if there is none.
+func (f failures) definitionHint(t *api.Task) string {
+	var key string
+	switch {
+	case len(t.Argv) > 0:
+		return ""
+	case f.timedOut && (t.TimeLimit == nil || t.AskedTimeLimit > 0):
+		key = "time_limit"
+	case f.outOfMemory && memoryWasLowered(t):
+		key = "memory"
+	default:
+		return ""
+	}
+	return fmt.Sprintf("raise %s under [tasks.%s] in the members' hb.toml; no flag can exceed it", key, t.Name)
+}
+
 // note prints why a task has failed, and a remedy, where its exit code and output do not say it.
 func (f failures) note(c *console.Console, t *api.Task) {
 	if c.IsJSON() || t.Status != api.Failed {
@@ -77,6 +104,9 @@ func (f failures) note(c *console.Console, t *api.Task) {
 		c.Warn(*t.Reason, line)
 	} else if changes {
 		c.Notef("hint: %s", line)
+	}
+	if hint := f.definitionHint(t); hint != "" {
+		c.Notef("hint: %s", hint)
 	}
 	f.noteUser(c, t)
 }

@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"strings"
 	"testing"
 
 	"hb/core/api"
@@ -19,6 +20,19 @@ func TestTheRetryLineRaisesTheLimitsThatWereReached(t *testing.T) {
 		task.ID = "ID"
 		if got, _ := failuresOf(task).retryLine(task); got != "hb task retry "+want {
 			t.Errorf("got %q, want the arguments %q", got, want)
+		}
+	}
+}
+
+func TestNoHintAsksForMoreThanTheDefinitionAllows(t *testing.T) {
+	for key, task := range map[string]*api.Task{
+		"time_limit": {Status: api.TimedOut, TimeLimit: new(2.0), AskedTimeLimit: 3600},
+		"memory":     {Result: &api.Result{OutOfMemory: true}, Need: []string{"mem=1G"}, AskedNeed: []string{"mem=8G"}},
+	} {
+		f := failuresOf(task)
+		line, changes := f.retryLine(task)
+		if changes || !strings.Contains(f.definitionHint(task), key) {
+			t.Errorf("got %q and %q; want no flag, and a hint at %s", line, f.definitionHint(task), key)
 		}
 	}
 }
