@@ -37,6 +37,9 @@ Below that, hb prints the problems that this node knows, each with its code, its
 cause and what to do. hb-problems(7) lists all problems. The problems of jobs do
 not change HEALTH. The exit code is 0 whenever the node answers.
 
+If the page is too long for the terminal, hb leaves out details, and prints the
+state of the cluster below the problems. hb status | less shows the whole page.
+
 With --json, the key "pools" says how many workers and waiting tasks each pool
 has. An autoscaler can use these numbers; see hb-workers(7).
 
@@ -59,7 +62,8 @@ func runStatus(c *call.Call) error {
 	}
 	s := list.Status
 	if s.Problems = list.Problems; c.Format == "table" {
-		return render.Pairs(c.Stdout, statusPage(s), c.Width(), c.Color(), remedyLabel)
+		page := fitScreen(statusPage(s), c.Width(), c.Console().Height())
+		return render.Pairs(c.Stdout, page, c.Width(), c.Color(), remedyLabel)
 	}
 	return c.Print(s, []any{s}, &render.Table{Rows: [][]string{{
 		s.Name, s.ID, s.Health, s.Role, render.Text(s.Leader.Name), render.Text(s.Term), render.Text(s.Commit),
@@ -114,7 +118,7 @@ func statusPage(s *api.Status) [][2]string {
 	}
 	page = append(page, render.StateMachines(s.StateMachines)...)
 	if s.Unconfined != nil {
-		page = append(page, [2]string{"no cgroups", *s.Unconfined}, [2]string{"so", runnerd.Unconfined})
+		page = append(page, [2]string{"no cgroups", *s.Unconfined}, [2]string{effectLabel, runnerd.Unconfined})
 	}
 	if len(s.Unlimited) > 0 {
 		page = append(page, [2]string{"no limits", runnerd.NoLimits(s.Unlimited)})
@@ -130,6 +134,9 @@ func statusPage(s *api.Status) [][2]string {
 
 // remedyLabel begins each remedy on the status page.
 const remedyLabel = "  to do"
+
+// effectLabel begins the row that says what follows from the lack of cgroups.
+const effectLabel = "  effect"
 
 // roleRows returns the rows about the node's place in its cluster.
 func roleRows(s *api.Status, leader string) [][2]string {

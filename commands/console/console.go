@@ -56,6 +56,15 @@ func (c *Console) Width() int {
 	return 80 // a serial console reports no size
 }
 
+// Height returns the number of lines of the terminal, or 0 if that is unknown or there is no terminal.
+func (c *Console) Height() int {
+	if c.File == nil {
+		return 0
+	}
+	_, height, _ := term.GetSize(int(c.File.Fd()))
+	return max(0, height)
+}
+
 // Color reports whether the output may use colours.
 func (c *Console) Color() bool {
 	return c.Width() > 0 && !c.NoColor && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
