@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -33,25 +32,37 @@ type Advice struct {
 // task returns the task ?id= with at most ?limit= of the elements whose line or member contains
 // ?find=. Those that have failed come first, and then those that run.
 func (p *source) task(ctx context.Context, r *http.Request) (any, error) {
-	t, err := p.client.Task(ctx, r.FormValue("id"))
+	shared, err := p.records.get(ctx, r.FormValue("id"))
 	if err != nil {
 		return nil, err
 	}
+	t := new(*shared)
 	t.Changes, _ = p.client.ChangesIfFailed(ctx, t) // the task is shown without them, too
 	out := TaskView{Task: t, Command: render.Command(t.Name, t.Argv, t.Args), Counts: map[string]int{}}
 	out.Advice = adviceFor(t, p.parentOf(ctx, t))
 	for _, e := range t.Elements {
 		out.Counts[e.Status]++
 	}
-	find := r.FormValue("find")
-	t.Elements = slices.DeleteFunc(t.Elements, func(e api.Element) bool {
-		return !contains(render.Text(e.Item)+" "+render.Text(e.Node), find)
-	})
-	slices.SortStableFunc(t.Elements, func(a, b api.Element) int { return cmp.Compare(urgency(a.Status), urgency(b.Status)) })
 	limit, _ := strconv.Atoi(r.FormValue("limit"))
-	out.Matching = len(t.Elements)
-	t.Elements = t.Elements[:min(len(t.Elements), max(limit, elementsShown))]
+	t.Elements, out.Matching = selectElements(t.Elements, r.FormValue("find"), max(limit, elementsShown))
 	return out, nil
+}
+
+// selectElements returns the most urgent of the elements whose line or member contains find, and how
+// many match in all.
+func selectElements(all []api.Element, find string, limit int) (shown []api.Element, matching int) {
+	var byUrgency [4][]api.Element
+	for _, e := range all {
+		if find != "" && !contains(render.Text(e.Item)+" "+render.Text(e.Node), find) {
+			continue
+		}
+		matching++
+		if u := urgency(e.Status); len(byUrgency[u]) < limit {
+			byUrgency[u] = append(byUrgency[u], e)
+		}
+	}
+	shown = append([]api.Element{}, slices.Concat(byUrgency[:]...)...) // the page expects no null
+	return shown[:min(len(shown), limit)], matching
 }
 
 // urgency orders elements by their status, the lowest first.
@@ -73,7 +84,7 @@ func (p *source) parentOf(ctx context.Context, t *api.Task) *api.Task {
 	if !isElement || t.Ended == nil {
 		return nil
 	}
-	parent, _ := p.client.Task(ctx, id) // without it no retry is advised
+	parent, _ := p.records.get(ctx, id) // without it no retry is advised
 	return parent
 }
 

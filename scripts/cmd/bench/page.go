@@ -9,7 +9,9 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"os/exec"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"hb/core/api"
@@ -18,7 +20,7 @@ import (
 // pageGoal is how long hb web may take for the data of one page.
 const pageGoal = time.Second
 
-// page measures the pages of hb web on a node with 1,000 schedules, a list of 10,000 lines, and as
+// page measures the pages of hb web on a node with 1,000 schedules, a list of 100,000 lines, and as
 // many ended tasks as --ended says.
 func (b *bench) page(ctx context.Context) ([]row, error) {
 	nodes, end, err := b.started(ctx, b.hb, 1)
@@ -41,14 +43,16 @@ func (b *bench) page(ctx context.Context) ([]row, error) {
 	if err != nil {
 		return nil, err
 	}
-	var rows []row
+	rows, err := listRows(browser, root, list)
+	if err != nil {
+		return nil, err
+	}
 	for _, p := range []struct{ name, data string }{
 		{"the front page", "look work story load lists tasks?limit=400"},
 		{"a filter that matches nothing", "tasks?limit=400&find=nothing"},
 		{"the failed tasks", "tasks?limit=50&status=failed&status=timed-out&status=unknown"},
 		{"a schedule", "schedule?name=job-0"},
 		{"a failed run and what has changed", "task?id=" + failed},
-		{"a list of 10,000 lines", "task?id=" + list},
 		{"one of its lines", "task?id=" + list + ".5000"},
 		{"a member", "tasks?limit=20&node=" + i.name},
 	} {
@@ -59,6 +63,28 @@ func (b *bench) page(ctx context.Context) ([]row, error) {
 		rows = append(rows, row{"hb web: " + p.name + ", slowest of 3", fmt.Sprintf("%d ms", took.Milliseconds()), "≤ 1 s", took <= pageGoal})
 	}
 	return rows, nil
+}
+
+// listRows measures the page of a long list: its first load, and then five readers at once.
+func listRows(browser *http.Client, root, list string) ([]row, error) {
+	const goal = 200 * time.Millisecond
+	data := []string{"task?id=" + list}
+	first, err := slowestLoad(browser, root, data)
+	if err != nil {
+		return nil, err
+	}
+	var took [5]time.Duration
+	var errs [5]error
+	var readers sync.WaitGroup
+	for n := range took {
+		readers.Go(func() { took[n], errs[n] = slowestLoad(browser, root, data) })
+	}
+	readers.Wait()
+	later := slices.Max(took[:])
+	return []row{
+		{"hb web: a list of 100,000 lines, first load", fmt.Sprintf("%d ms", first.Milliseconds()), "≤ 0.2 s", first <= goal},
+		{"hb web: that list for five readers, slowest of 15", fmt.Sprintf("%d ms", later.Milliseconds()), "≤ 0.2 s", later <= goal},
+	}, errors.Join(errs[:]...)
 }
 
 // fillForPage makes the schedules and tasks. The only success of the schedule job-0 lies before all
@@ -81,7 +107,7 @@ func (i *instance) fillForPage(ctx context.Context, ended int) (list, failed str
 		_, err = run(batch.Set[n].Name)
 	}
 	var newest api.Tasks
-	err = errors.Join(err, i.each(ctx, 10_000, "--", "true"), i.ask(ctx, "GET", "/v1/tasks?newest=true&limit=1", nil, &newest))
+	err = errors.Join(err, i.each(ctx, 100_000, "--", "true"), i.ask(ctx, "GET", "/v1/tasks?newest=true&limit=1", nil, &newest))
 	for left := ended; left > 0 && err == nil; left -= 10_000 {
 		err = i.endMany(ctx, min(left, 10_000))
 	}
