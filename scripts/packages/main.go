@@ -87,6 +87,12 @@ func pack(tree, scripts, version, arch string, at time.Time, dir string) error {
 				RPM: nfpm.RPM{BuildHost: "hb"},
 			},
 		})
+		if kind == "rpm" { // dpkg needs neither
+			info.Depends = []string{"/bin/sh"} // for the scripts
+			for _, dir := range []string{"/usr/share/hb", "/usr/share/hb/monitoring"} {
+				info.Contents = append(info.Contents, directory(dir, at))
+			}
+		}
 		packager, err := nfpm.Get(kind)
 		if err != nil {
 			return err
@@ -115,10 +121,14 @@ func contentsOf(tree string, at time.Time) (contents files.Contents, err error) 
 		return err
 	})
 	// hb copy needs a directory that exists, to roll out definitions.
-	definitions := &files.Content{Destination: "/etc/hb/hb.d", Type: files.TypeDir, FileInfo: &files.ContentFileInfo{
+	return append(contents, directory("/etc/hb/hb.d", at)), err
+}
+
+// directory returns the entry of a directory that the package owns.
+func directory(path string, at time.Time) *files.Content {
+	return &files.Content{Destination: path, Type: files.TypeDir, FileInfo: &files.ContentFileInfo{
 		Mode: 0o755, Owner: "root", Group: "root", MTime: at,
 	}}
-	return append(contents, definitions), err
 }
 
 func write(packager nfpm.Packager, info *nfpm.Info, path string) error {
