@@ -53,9 +53,9 @@ user with --user.
 
 A job's variables and input may contain passwords. For a named task, hb writes
 the variables and input to the --tasks file, which only its owner can read. For
-a plain command, hb stores them in the schedule, where other users can read
-them. A job becomes a plain command if it has no user, or with --keep-users. To
-hide the variables from other users, set owners_only = true in hb.toml(5).
+other jobs, hb stores them in the schedule. With --keep-users, only
+administrators can read them there. If a job has no user, other users can too.
+To hide its variables from them, set owners_only = true in hb.toml(5).
 Whoever may read a task's output may also read its input. The key "output" under
 [socket] lists those users.
 
