@@ -117,6 +117,20 @@ groups:
         annotations:
           summary: "{{ $value }} tasks or more have waited for half an hour"
           action: "hb tasks --status queued; hb task show ID says why one waits."
+      - alert: HbPoolWithoutWorkers
+        expr: max by (pool) (hb_pool_tasks_waiting{job="hb"}) > 0 and max by (pool) (hb_pool_workers{job="hb"}) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Tasks have waited for a quarter of an hour, and the pool {{ $labels.pool }} has no worker"
+          action: "Check what starts the pool's machines, and that their token is valid: hb token list."
+      - alert: HbTokenExpires
+        expr: max(hb_problems{job="hb",code="token-expires"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A join token that machines still use will expire soon"
+          action: "hb status names it. Create a new one, and give it to whatever starts the machines."
       - alert: HbTasksLost
         expr: max(increase(hb_tasks_ended_total{job="hb",status="unknown"}[15m])) > 0
         labels: {severity: warning}

@@ -145,3 +145,17 @@ tests:
               action: "hb schedule show says whether it is paused, still runs or fails; hb status whether the cluster has a leader."
       - {eval_time: 30m, alertname: HbScheduleFailing}
       - {eval_time: 30m, alertname: HbScheduleOverdue}
+  - name: one of two pools gets no workers, and a token expires
+    interval: 15s
+    input_series:
+      - {series: 'hb_pool_tasks_waiting{job="hb",instance="a",pool="spot"}', values: '3x100'}
+      - {series: 'hb_pool_workers{job="hb",instance="a",pool="spot"}', values: '0x100'}
+      - {series: 'hb_pool_tasks_waiting{job="hb",instance="a",pool="gpu"}', values: '3x100'}
+      - {series: 'hb_pool_workers{job="hb",instance="a",pool="gpu"}', values: '0x20 1x80'}
+      - {series: 'hb_problems{job="hb",instance="a",code="token-expires"}', values: '1x100'}
+    promql_expr_test:
+      - expr: count by (alertname, pool) (ALERTS{alertname=~"HbPool.*|HbToken.*",alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="HbPoolWithoutWorkers",pool="spot"}', value: 1}
+          - {labels: '{alertname="HbTokenExpires"}', value: 1}
