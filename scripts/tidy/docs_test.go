@@ -102,6 +102,10 @@ var sleepRule = rule{
 	name: "no sleep in tests",
 	why:  "a test that sleeps is too slow on a fast machine and wrong on a slow one; use virtual time, or wait for the condition with a generous deadline",
 	check: func(t *tree) (found []finding) {
+		virtual := map[string]bool{} // the directories with tests in virtual time
+		for _, f := range t.pick(func(f *file) bool { return f.imported()["synctest"] != "" }) {
+			virtual[f.dir] = true
+		}
 		for _, f := range t.pick(func(f *file) bool { return f.test }) {
 			f.selected(func(pkg string, sel *ast.SelectorExpr) {
 				if pkg == "time" && sel.Sel.Name == "Sleep" {
@@ -109,7 +113,7 @@ var sleepRule = rule{
 				}
 			})
 			// The soaks below scripts let faults last for a while, and virtual time costs nothing.
-			if strings.HasPrefix(f.dir, "scripts/") || f.imported()["synctest"] != "" {
+			if strings.HasPrefix(f.dir, "scripts/") || virtual[f.dir] {
 				continue
 			}
 			for n := range ast.Preorder(f.ast) {
