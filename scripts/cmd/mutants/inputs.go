@@ -77,8 +77,8 @@ var inputBugs = []bug{
 	}}}, combinations},
 	{mutant{"input: queued runs overlap", []change{{
 		"core/consensus/ledger/overlap.go",
-		"	return first.task, first != e\n",
-		"	return first.task, false\n",
+		"	return earlier.task, true\n",
+		"	return earlier.task, false\n",
 	}}}, combinations},
 	{mutant{"input: a task that is deleted as it ends keeps its slot", []change{{
 		"core/tasks/dispatch/machine.go",
