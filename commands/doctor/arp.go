@@ -1,6 +1,8 @@
 package doctor
 
 import (
+	"errors"
+	"io/fs"
 	"maps"
 	"net/netip"
 	"slices"
@@ -30,8 +32,10 @@ func (g *gathering) askARP() {
 		if link.Loopback || !link.Up || len(near) == 0 {
 			continue
 		}
-		if owners, err := address.ARPOwners(link.Name, near); err == nil {
+		owners, err := address.ARPOwners(link.Name, near)
+		if err == nil {
 			maps.Copy(g.facts.ARP, owners)
 		}
+		g.facts.ARPDenied = errors.Is(err, fs.ErrPermission)
 	}
 }

@@ -72,6 +72,10 @@ func (f *Facts) duplicates() (found []Finding) {
 	if !f.answers() || f.Node.Members == nil {
 		return nil
 	}
+	if f.ARPDenied {
+		skipped := Finding{ID: "address-unchecked", Severity: Note, What: "only root can check whether another machine has a member's address"}
+		found = append(found, skipped.mend("run hb doctor as root"))
+	}
 	const wrongMachine = "packets for that address reach only one machine, so the others cannot work as members"
 	sharers := f.sharers()
 	for _, addr := range slices.Sorted(maps.Keys(sharers)) {

@@ -52,6 +52,8 @@ type Facts struct {
 	Node       *Node
 	// ARP has the hardware addresses of the other machines that answer for members' addresses.
 	ARP map[netip.Addr][]string
+	// ARPDenied reports that this user may not ask.
+	ARPDenied bool
 	// Unable are tasks that the configuration has, and that no user is there for.
 	Unable  []api.Unable
 	Sharing Sharing
