@@ -201,7 +201,7 @@ func printElements(c *call.Call, t *api.Task) error {
 	well, crowd := 0, c.Console().Crowded(len(t.Elements))
 	unrun := 0
 	for _, e := range elements {
-		if len(elements) > console.ManyRows && e.Status == api.Cancelled && e.Node == nil && c.Command.Name == "cancel" {
+		if len(elements) > console.ManyRows && e.Status == api.Cancelled && e.Node == nil && (crowd || c.Command.Name == "cancel") {
 			unrun++
 			continue
 		}
