@@ -34,6 +34,9 @@ func (c *Command) List(toml bool) error {
 			sc.Name, whenOf(sc), nextOf(c, sc), c.ListTime(sc.Last), strconv.FormatUint(sc.Fired, 10), strconv.FormatUint(sc.Skipped, 10),
 			render.Text(sc.Task), render.Command(sc.Spec.Name, sc.Spec.Argv, sc.Spec.Args),
 		}
+		if job := importedJob(sc.Spec.Argv); people && job != "" {
+			row[len(row)-1] = job
+		}
 		if people {
 			row = slices.Insert(row, ended, stateOf(sc))
 		}
