@@ -115,6 +115,18 @@ func (p provenance) judgeKeys(c *wire.Command, spec *wire.Spec) *wire.Verdict {
 	if !p.byOrdinaryUser(c) {
 		return nil
 	}
+	return p.judgeKeysOf(spec)
+}
+
+// judgeRunKeys is judgeKeys for a run of a schedule, which may be older than the one that has the key.
+func (p provenance) judgeRunKeys(sc *wire.Schedule) *wire.Verdict {
+	if !p.enabled() || sc.Spec.By == "" || ByAdmin(sc.Spec) {
+		return nil
+	}
+	return p.judgeKeysOf(sc.Spec)
+}
+
+func (p provenance) judgeKeysOf(spec *wire.Spec) *wire.Verdict {
 	keys := []string{spec.GetExclusive()}
 	for _, key := range spec.GetAtMost() {
 		keys = append(keys, key.Name)

@@ -150,3 +150,12 @@ func TestOtherUsersSchedulesDoNotCrowdOutAnAlert(t *testing.T) {
 	b.runs(b.yes(byRoot(submit(1, ofRoot("job", "")))).Task, exit(1))
 	b.wantCounts("page", 1, 0)
 }
+
+func TestAnOlderScheduleLosesTheKeyOfANewOneWithUser(t *testing.T) {
+	b := chained(t)
+	squatter := spec("x")
+	squatter.By, squatter.Exclusive = "sam", "schedule/closed"
+	b.yes(bySam(setSchedule(schedule("sams", squatter), false)))
+	b.yes(byRoot(setSchedule(schedule("closed", ofRoot("x", "root")), false)))
+	b.no(core.CodeNo, bySam(fireByHand("sams", 1)))
+}

@@ -435,6 +435,9 @@ func (s *State) objection(sc *wire.Schedule, v overlap) (why string, missed bool
 	if v.whole {
 		return fmt.Sprintf("its previous run, %v, has not finished", core.TaskID(v.run)), false
 	}
+	if refusal := (provenance{s}).judgeRunKeys(sc); refusal != nil {
+		return refusal.Message, true
+	}
 	if s.hasDeparted(sc.Spec.On) {
 		return sc.Spec.On + " has left the cluster", true
 	}
