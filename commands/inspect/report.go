@@ -26,6 +26,7 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/config"
+	"hb/core/files/planted"
 )
 
 // ReportCommand returns the command hb report.
@@ -394,6 +395,9 @@ func (b *report) pack(name string) ([]byte, error) {
 
 // writeNew writes a file, and fails if it exists.
 func writeNew(name string, text []byte) error {
+	if link := planted.Examine(name).Link; link != nil {
+		return core.Faultf(core.CodeDenied, "hb does not follow this link: %v", link)
+	}
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err == nil {
 		_, err = f.Write(text)

@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"hb/core"
+	"hb/core/files/planted"
 )
 
 // maxLinks bounds the depth of symbolic links that lead to other links.
@@ -17,6 +18,7 @@ const maxLinks = 8
 // resolve returns the path without symbolic links that path names from dir, which has none.
 // A link that belongs to neither root nor this process's user is followed only to something
 // that the link's owner owns, so that no user can direct root's writes to other users' files.
+// In a directory like /tmp, such a link is not followed at all.
 func resolve(dir, path string, depth int) (string, error) {
 	if filepath.IsAbs(path) {
 		dir = "/"
@@ -47,6 +49,10 @@ func followLink(link string, owner, depth int) (string, error) {
 	target, err = resolve(filepath.Dir(link), target, depth-1)
 	if err != nil || owner == 0 || owner == os.Geteuid() {
 		return target, err
+	}
+	if shared := planted.Examine(link).Link; shared != nil {
+		return "", core.Faultf(core.CodeDenied, "hb does not follow this link: %v", shared).
+			WithHint("if you mean that directory, name it without the link")
 	}
 	info, err := os.Lstat(target)
 	if err != nil {
