@@ -76,7 +76,7 @@ func (c *Command) Apply(path string, dryRun bool) error {
 	done, err := c.carryOut(changes, wanted, atomic)
 	for _, change := range done {
 		if change.Change == removed {
-			c.tellDelayed(&change.Schedule, "cancelled")
+			c.tellCancelled(&change.Schedule)
 		}
 	}
 	if err == nil {

@@ -3,6 +3,7 @@ package schedule
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -44,12 +45,36 @@ func (c *Command) tellDelayed(sc *api.Schedule, fate string) {
 	}
 }
 
+// tellCancelled says what has become of the delayed runs of a removed schedule. A run is spared if it
+// has started meanwhile, or if this user may not cancel it.
+func (c *Command) tellCancelled(sc *api.Schedule) {
+	cancelled, spared := api.Schedule{Name: sc.Name}, api.Schedule{Name: sc.Name}
+	for i, id := range sc.Delayed {
+		if i < maxNamedRuns && c.isSpared(id) {
+			spared.Delayed = append(spared.Delayed, id)
+		} else {
+			cancelled.Delayed = append(cancelled.Delayed, id)
+		}
+	}
+	c.tellDelayed(&cancelled, "cancelled")
+	c.tellDelayed(&spared, "not cancelled, because they have started or you may not cancel them")
+}
+
+// isSpared reports whether neither a run nor any of its elements is cancelled.
+func (c *Command) isSpared(id string) bool {
+	run, err := ask(c, func(ctx context.Context) (*api.Task, error) { return c.Client.Task(ctx, id) })
+	if err != nil || run.Status == api.Cancelled {
+		return false
+	}
+	return !slices.ContainsFunc(run.Elements, func(e api.Element) bool { return e.Status == api.Cancelled })
+}
+
 // Remove removes a schedule.
 func (c *Command) Remove(name string) error {
 	before := c.peek(name)
 	err := c.Change(name, "remove")
 	if err == nil {
-		c.tellDelayed(before, "cancelled")
+		c.tellCancelled(before)
 	}
 	return err
 }
