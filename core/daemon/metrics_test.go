@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"hb/core/api"
 	"hb/core/metric"
 	"hb/netutil/nettest"
 )
@@ -36,6 +37,10 @@ func scraped(t *testing.T) string {
 		t.Fatal(err)
 	}
 	if _, err := r.client.Append(ctx, []byte("a note")); err != nil {
+		t.Fatal(err)
+	}
+	pool := api.NewToken{ID: "0123456789", Hash: strings.Repeat("ab", 32), TTL: 3600, Worker: &api.WorkerRights{Pool: "spot"}}
+	if _, err := r.client.AddToken(ctx, pool); err != nil { // only a pool has the figures of pools
 		t.Fatal(err)
 	}
 	for range 2 * mostScrapers { // another host must not crowd the scraper out
