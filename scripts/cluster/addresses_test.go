@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"hb/netutil/nettest"
 )
 
 // address takes a host's address away and gives it another; 0: none.
@@ -23,7 +25,7 @@ func (l *lan) address(host, last int) {
 // foundAt waits until a member is alive for another at an address.
 func (c *cluster) foundAt(n, seenBy *node, last int) {
 	c.t.Helper()
-	untilTrue(c.t, fmt.Sprintf("%s is alive at 10.77.0.%d for %s", n.Name, last, seenBy.Name), func() bool {
+	nettest.Eventually(c.t, fmt.Sprintf("%s is alive at 10.77.0.%d for %s", n.Name, last, seenBy.Name), func() bool {
 		row := c.must(seenBy, "members", n.Name, "-o", "plain")
 		return strings.Contains(row, fmt.Sprintf("\t10.77.0.%d:7117\t", last)) && strings.Contains(row, "\talive\t")
 	})
@@ -59,7 +61,7 @@ func TestAMemberIsFoundWhereverItsMachineIs(t *testing.T) {
 	c.kill(moving)
 	l.address(host, 0)
 	c.start(moving)
-	untilTrue(t, "it says what it waits for", func() bool {
+	nettest.Eventually(t, "it says what it waits for", func() bool {
 		r := c.hb(moving, "status")
 		return r.code == 69 && strings.Contains(r.err, "the node cannot start yet, and keeps trying: no interface that is up has an address")
 	})
@@ -97,7 +99,7 @@ func TestAMemberReturnsFromItsFallbackAddressAfterARestart(t *testing.T) {
 	}
 	l.on(2, "route add default dev pub")
 	stored := func(addr string) {
-		untilTrue(t, "it has stored "+addr, func() bool {
+		nettest.Eventually(t, "it has stored "+addr, func() bool {
 			text, _ := os.ReadFile(filepath.Join(moving.Data(), "address"))
 			return strings.HasPrefix(string(text), addr+"\n")
 		})
@@ -105,13 +107,13 @@ func TestAMemberReturnsFromItsFallbackAddressAfterARestart(t *testing.T) {
 	warns := func() bool { return strings.Contains(c.hb(first, "check").out, "fallback address 198.51.100.3") }
 	stored("10.77.0.3")
 	l.address(2, 0)
-	untilTrue(t, "hb check warns", warns)
+	nettest.Eventually(t, "hb check warns", warns)
 	stored("198.51.100.3")
 	c.kill(moving)
 	l.address(2, 3)
 	c.start(moving)
 	c.foundAt(moving, first, 3)
-	untilTrue(t, "both moves are events, and the warning is gone", func() bool {
+	nettest.Eventually(t, "both moves are events, and the warning is gone", func() bool {
 		return strings.Count(c.must(first, "events", "--since", "0", "--kind", "address-moved"), "advertise") == 2 && !warns()
 	})
 }
@@ -150,16 +152,16 @@ func (c *cluster) allAt(format string) {
 	for i, n := range c.nodes {
 		want := netip.AddrPortFrom(netip.MustParseAddr(fmt.Sprintf(format, i+1)), 7117)
 		for _, by := range c.nodes {
-			untilTrue(c.t, fmt.Sprintf("%s is alive at %v for %s", n.Name, want, by.Name), func() bool {
+			nettest.Eventually(c.t, fmt.Sprintf("%s is alive at %v for %s", n.Name, want, by.Name), func() bool {
 				row := c.hb(by, "members", n.Name, "-o", "plain").out
 				return strings.Contains(row, fmt.Sprintf("\t%v\t", want)) && strings.Contains(row, "\talive\t")
 			})
 		}
-		untilTrue(c.t, n.Name+" has stored its address", func() bool {
+		nettest.Eventually(c.t, n.Name+" has stored its address", func() bool {
 			text, _ := os.ReadFile(filepath.Join(n.Data(), "address"))
 			return strings.HasPrefix(string(text), want.Addr().String()+"\n")
 		})
-		untilTrue(c.t, n.Name+" can write", func() bool { return c.hb(n, "set", "k", "v").code == 0 })
+		nettest.Eventually(c.t, n.Name+" can write", func() bool { return c.hb(n, "set", "k", "v").code == 0 })
 	}
 }
 
@@ -210,7 +212,7 @@ func TestMembersLeaveTheirNATCards(t *testing.T) {
 			// All fall back on their NAT cards, and then get addresses that no seed names.
 			for i, n := range c.nodes {
 				l.address(i, 0)
-				untilTrue(t, n.Name+" is on its NAT card", func() bool {
+				nettest.Eventually(t, n.Name+" is on its NAT card", func() bool {
 					return strings.Contains(c.must(n, "members", n.Name, "-o", "plain"), "\t10.0.2.15:7117\t")
 				})
 			}

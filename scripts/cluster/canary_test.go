@@ -22,6 +22,7 @@ import (
 	"hb/core/consensus/store"
 	"hb/core/trust/pki"
 	"hb/core/wire"
+	"hb/netutil/nettest"
 	"hb/scripts/nodes"
 )
 
@@ -66,7 +67,7 @@ func (e *evidence) hb(n *node, args ...string) {
 func (e *evidence) processes(words ...string) {
 	e.t.Helper()
 	var all []byte
-	untilTrue(e.t, fmt.Sprintf("some process has %q in its arguments or environment", words), func() bool {
+	nettest.Eventually(e.t, fmt.Sprintf("some process has %q in its arguments or environment", words), func() bool {
 		all = nil
 		for _, pattern := range []string{"/proc/[0-9]*/cmdline", "/proc/[0-9]*/environ"} {
 			paths, _ := filepath.Glob(pattern)
@@ -224,7 +225,7 @@ func overhear(t *testing.T, bridge string) (file string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
-	untilTrue(t, "packets are written down", func() bool { _, err := os.Stat(file); return err == nil })
+	nettest.Eventually(t, "packets are written down", func() bool { _, err := os.Stat(file); return err == nil })
 	return file
 }
 
@@ -358,7 +359,7 @@ func (e *evidence) live(gone *node) {
 	t.Helper()
 	first, second := c.nodes[0], c.nodes[1]
 	id := ""
-	untilTrue(t, "the task is known", func() bool {
+	nettest.Eventually(t, "the task is known", func() bool {
 		r := c.hb(second, "submit", "patient")
 		e.ran("hb submit", r, false)
 		id = strings.TrimSpace(r.out)
@@ -401,5 +402,5 @@ func (e *evidence) live(gone *node) {
 	e.keep("hb forget", []byte(c.must(second, "forget", "--yes", "--force", gone.Name)))
 	gone.Wait()
 	c.must(second, "wait", "gone="+gone.Name, "--timeout", "60s")
-	untilTrue(t, "the key is changed", func() bool { return strings.Contains(c.must(second, "keys", "-o", "plain"), "6\t") })
+	nettest.Eventually(t, "the key is changed", func() bool { return strings.Contains(c.must(second, "keys", "-o", "plain"), "6\t") })
 }

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"hb/netutil/nettest"
 )
 
 // As behind a firewall that was opened for UDP alone: hb doctor names it, and the member is of use.
@@ -41,8 +43,8 @@ func TestFilesComeFromAMemberThatLetsNoConnectionsIn(t *testing.T) {
 		args := append([]string{"run", "--on", on, "--send", here + ":words", "--timeout", "10s"}, more...)
 		return c.hb(from, append(args, "hello")...).code == 0
 	}
-	untilTrue(t, "what it sends arrives", func() bool { return sends(c.nodes[3], "n2") })
-	untilTrue(t, "what its task leaves is fetched", func() bool { return sends(c.nodes[1], "n4", "--fetch", "words:"+back) })
+	nettest.Eventually(t, "what it sends arrives", func() bool { return sends(c.nodes[3], "n2") })
+	nettest.Eventually(t, "what its task leaves is fetched", func() bool { return sends(c.nodes[1], "n4", "--fetch", "words:"+back) })
 	if got, err := os.ReadFile(back); err != nil || string(got) != "a word\n" {
 		t.Errorf("%q, %v", got, err)
 	}
@@ -76,7 +78,7 @@ func TestALeaderThatLetsNoConnectionsInStillLeads(t *testing.T) {
 	writers.Wait()
 	for _, from := range c.nodes {
 		inARow := 0
-		untilTrue(t, from.Name+" writes through "+leader.Name+" without waiting for a dial", func() bool {
+		nettest.Eventually(t, from.Name+" writes through "+leader.Name+" without waiting for a dial", func() bool {
 			began := time.Now()
 			prompt := write(from) && time.Since(began) < time.Second
 			if inARow++; !prompt {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"hb/netutil/nettest"
 )
 
 // mountResults runs mount for the directory of a member's copies, in the mount namespace of its node.
@@ -30,7 +32,7 @@ func giveResultsADisk(t *testing.T, n *node) {
 func setResultsDiskFull(t *testing.T, n *node, full bool) {
 	t.Helper()
 	dir := fmt.Sprintf("/proc/%d/root%s/results", n.Cmd.Process.Pid, n.Data())
-	untilTrue(t, "the disk changes its size", func() bool { // it fails if a copy arrives meanwhile
+	nettest.Eventually(t, "the disk changes its size", func() bool { // it fails if a copy arrives meanwhile
 		var st syscall.Statfs_t
 		err := syscall.Statfs(dir, &st)
 		inodes := uint64(1 << 20)

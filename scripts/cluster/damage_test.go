@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"hb/netutil/nettest"
 )
 
 var wholeMatrix = flag.Bool("damage", false, "run every cell of the damage matrix, not only a sample")
@@ -171,7 +173,7 @@ func newCell(t *testing.T, kind fileKind, h harm, three bool) *cell {
 	}
 	c.start(c.victim)
 	c.settle()
-	untilTrue(t, "the victim votes", func() bool {
+	nettest.Eventually(t, "the victim votes", func() bool {
 		_, settled := c.voters(c.victim)
 		return settled && slices.Contains([]string{"voter", "leader"}, c.status(c.victim).Role)
 	})
@@ -180,7 +182,7 @@ func newCell(t *testing.T, kind fileKind, h harm, three bool) *cell {
 	}
 	c.work()
 	if h.name == "older" && (kind.name == "mark" || kind.name == "history") {
-		untilTrue(t, "the history is flushed after the restart", func() bool {
+		nettest.Eventually(t, "the history is flushed after the restart", func() bool {
 			now, _ := os.ReadFile(filepath.Join(c.victim.Data(), "history.mark"))
 			older, _ := os.ReadFile(filepath.Join(c.older, "history.mark"))
 			return !bytes.Equal(now, older)
@@ -234,10 +236,10 @@ func (c *cell) work() {
 	var id string
 	var r result
 	c.check(os.WriteFile(filepath.Join(c.victim.Dir, "round"), fmt.Append(nil, len(c.tasks)), 0o600)) // for a new blob
-	untilTrue(c.t, "a task runs before the damage", func() bool { id, r = c.runTask(); return r.code == 0 })
+	nettest.Eventually(c.t, "a task runs before the damage", func() bool { id, r = c.runTask(); return r.code == 0 })
 	c.tasks = append(c.tasks, id)
 	for range 3 {
-		untilTrue(c.t, "a key is written before the damage", c.write)
+		nettest.Eventually(c.t, "a key is written before the damage", c.write)
 	}
 }
 
@@ -296,7 +298,7 @@ func (c *cell) damage() {
 // harmRunning damages a leader, and kills it once it has had the time to notice.
 func (c *cell) harmRunning() {
 	if c.leader(c.victim) != c.victim {
-		untilTrue(c.t, "the victim leads", func() bool {
+		nettest.Eventually(c.t, "the victim leads", func() bool {
 			c.hb(c.victim, "leader", "transfer", c.victim.Name)
 			return c.leader(c.victim) == c.victim
 		})
@@ -310,7 +312,7 @@ func (c *cell) harmRunning() {
 		if _, r := c.runTask(); r.code == 124 {
 			c.t.Errorf("a task hangs: %s", r.err)
 		}
-		within(10*time.Second, func() bool {
+		nettest.Within(10*time.Second, func() bool {
 			return c.kind.named == "" || c.ended() || c.names(c.victim.Log.String()+c.hb(c.victim, "status", "--json").out)
 		})
 		if c.kind.named != "" && !c.names(c.victim.Log.String()) {
@@ -335,7 +337,7 @@ func (c *cell) harmStopped() {
 	}
 	holder, behind := c.nodes[1], c.nodes[2]
 	c.halt(behind)
-	untilTrue(c.t, "two of three write", c.write)
+	nettest.Eventually(c.t, "two of three write", c.write)
 	c.kill(holder)
 	c.halt(c.victim)
 	c.damage()
@@ -375,7 +377,7 @@ func (c *cell) silent() string {
 // verdict says how the cell has ended, or fails the test.
 func (c *cell) verdict() string {
 	works := false
-	within(60*time.Second, func() bool {
+	nettest.Within(60*time.Second, func() bool {
 		works = c.hb(c.victim, "wait", "ready", "leader", "--timeout", "3s").code == 0
 		return works || c.ended() || len(c.nodes) == 1 && c.silent() == ""
 	})
@@ -416,7 +418,7 @@ func (c *cell) lost() string {
 	for _, n := range c.nodes {
 		for _, key := range c.keys {
 			var r result
-			untilTrue(c.t, "a read is answered", func() bool { r = c.hb(n, "get", "--agreed", key); return r.code != 106 && r.code != 124 })
+			nettest.Eventually(c.t, "a read is answered", func() bool { r = c.hb(n, "get", "--agreed", key); return r.code != 106 && r.code != 124 })
 			if strings.TrimSpace(r.out) != key {
 				return "the key " + key + " is lost"
 			}
@@ -445,7 +447,7 @@ func (c *cell) reported(flags ...string) string {
 	}
 	c.halt(c.victim)
 	c.start(c.victim)
-	if !within(30*time.Second, func() bool { return c.silent() == "" }) {
+	if !nettest.Within(30*time.Second, func() bool { return c.silent() == "" }) {
 		c.t.Fatalf("after another start %s", c.silent())
 	}
 	c.halt(c.victim)
@@ -471,18 +473,4 @@ func (c *cell) reported(flags ...string) string {
 		c.t.Fatalf("after hb recover a task exits %d with %d bytes: %s", r.code, len(r.out), r.err)
 	}
 	return "reported: hb recover helps"
-}
-
-// within reports whether something becomes true in time.
-func within(limit time.Duration, ok func() bool) bool {
-	late, again := time.After(limit), time.NewTicker(200*time.Millisecond)
-	defer again.Stop()
-	for !ok() {
-		select {
-		case <-again.C:
-		case <-late:
-			return false
-		}
-	}
-	return true
 }

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"hb/netutil/nettest"
 )
 
 // How long and how fast the neighbour goes at each member; scripts/soak lets it
@@ -101,7 +103,7 @@ func TestANeighbourWithDatagramsGetsNothing(t *testing.T) {
 		}
 	})
 	for _, n := range c.nodes {
-		untilTrue(t, n.Name+" has nothing open for it", func() bool { return n.files(t) <= files[n]+spare })
+		nettest.Eventually(t, n.Name+" has nothing open for it", func() bool { return n.files(t) <= files[n]+spare })
 	}
 	c.must(last, "log", "append", "after all")
 	if now := c.goroutines(last); now > calm+spare {

@@ -3,6 +3,8 @@ package cluster
 import (
 	"strings"
 	"testing"
+
+	"hb/netutil/nettest"
 )
 
 // findings are what hb doctor finds wrong on a node's host, by their IDs, each as
@@ -35,7 +37,7 @@ func (n *node) finds(t *testing.T, id, words string, args ...string) {
 			t.Logf("hb doctor %q found %q", args, found)
 		}
 	}()
-	untilTrue(t, id+" is found, with "+words, func() bool {
+	nettest.Eventually(t, id+" is found, with "+words, func() bool {
 		found = n.findings(t, args...)
 		return strings.Contains(found[id], words)
 	})
@@ -50,7 +52,7 @@ func (n *node) well(t *testing.T, args ...string) {
 			t.Logf("hb doctor %q found %q", args, found)
 		}
 	}()
-	untilTrue(t, "nothing is wrong", func() bool {
+	nettest.Eventually(t, "nothing is wrong", func() bool {
 		found = n.findings(t, args...)
 		return len(found) == 0
 	})
@@ -65,7 +67,7 @@ func TestDoctorTellsBeforeJoiningWhatStandsInTheWay(t *testing.T) {
 	}
 	revoked, expired := create(), create("--ttl", "1s")
 	c.must(first, "token", "revoke", revoked)
-	untilTrue(t, "the token expires", func() bool { return strings.Contains(c.must(first, "token", "list"), "expired") })
+	nettest.Eventually(t, "the token expires", func() bool { return strings.Contains(c.must(first, "token", "list"), "expired") })
 	foreign := (&cluster{t: t}).set(l, 1, "other")
 	stranger := strings.TrimSpace(foreign.run(t, "init", "--data", foreign.Data()).out)
 
@@ -106,7 +108,7 @@ func TestDoctorTellsAMemberWhereItsPacketsAreLost(t *testing.T) {
 	check := func(code int, words string) {
 		t.Helper()
 		var r result
-		untilTrue(t, "hb check says "+words, func() bool {
+		nettest.Eventually(t, "hb check says "+words, func() bool {
 			r = here.run(t, "check", "--warning", "certificate=60:")
 			return r.code == code && strings.HasPrefix(r.out, words) && strings.Count(r.out, "\n") == 1
 		})
@@ -129,7 +131,7 @@ func TestDoctorTellsAMemberWhereItsPacketsAreLost(t *testing.T) {
 	check(1, "HB WARNING - dead: n2; hb: 2 of 3 members alive, leader n")
 	other.finds(t, "node-down", "its socket is still there")
 	c.kill(c.nodes[2])
-	untilTrue(t, "that there is no leader is told", func() bool {
+	nettest.Eventually(t, "that there is no leader is told", func() bool {
 		found := here.findings(t)
 		return strings.Contains(found["isolated"], "gets no answer from any of the other 2 members") || strings.Contains(found["no-quorum"], "needs 2 of the 3 voters")
 	})

@@ -8,6 +8,7 @@ import (
 
 	"hb/core/api"
 	"hb/core/client"
+	"hb/netutil/nettest"
 )
 
 // compareEvents fails the test if a running member lacks an event of the log that another has,
@@ -16,7 +17,7 @@ func (c *cluster) compareEvents() {
 	c.t.Helper()
 	running := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n.Cmd == nil })
 	var end uint64
-	untilTrue(c.t, "a note is written", func() bool {
+	nettest.Eventually(c.t, "a note is written", func() bool {
 		note, err := running[0].client().Append(c.t.Context(), []byte("events"))
 		if err == nil {
 			end, err = strconv.ParseUint(note.Index, 10, 64)

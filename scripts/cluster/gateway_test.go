@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"hb/core/trust/pki"
+	"hb/netutil/nettest"
 	"hb/scripts/nodes"
 )
 
@@ -55,7 +56,7 @@ func (c *cluster) serve(l *lan, port int, config string, argv ...string) *node {
 	argv[slices.Index(argv, "CONFIG")] = n.Config
 	n.Instead, n.Addr = argv, strings.Replace(n.Addr, "7117", fmt.Sprint(port), 1)
 	c.start(n)
-	untilTrue(c.t, argv[0]+" listens", func() bool {
+	nettest.Eventually(c.t, argv[0]+" listens", func() bool {
 		return strings.Contains(output(c.t, nodes.Command(n.Netns, "ss", "-Hltn")).out, fmt.Sprintf(":%d ", port))
 	})
 	return n
@@ -109,7 +110,7 @@ func (c *cluster) hold(member, worker *node) heldTask {
 	h := heldTask{dir: c.t.TempDir()}
 	script := `cd "$0"; echo >>starts; until test -e release; do sleep 0.1; done`
 	h.id = strings.TrimSpace(c.must(member, "submit", "--pool", "spot", "--on", worker.Name, "--exclusive", worker.Name, "env", "--", "sh", "-c", script, h.dir))
-	untilTrue(c.t, "the task runs", func() bool { return h.starts() > 0 })
+	nettest.Eventually(c.t, "the task runs", func() bool { return h.starts() > 0 })
 	return h
 }
 
@@ -202,7 +203,7 @@ func TestAWorkerWorksThroughOneMemberThatDoesNotVote(t *testing.T) {
 	c.kill(w)
 	w.until(t, authority, time.Now().Add(24*time.Hour))
 	c.start(w)
-	untilTrue(t, "the leader renews its certificate", func() bool {
+	nettest.Eventually(t, "the leader renews its certificate", func() bool {
 		own, err := pki.Load(w.Data())
 		return err == nil && time.Until(own.Identity.Expiry) > pki.RenewBefore
 	})

@@ -14,6 +14,7 @@ import (
 
 	"hb/core/api"
 	"hb/core/files/space"
+	"hb/netutil/nettest"
 )
 
 // script runs a shell script with an hb that asks n, and returns what it has printed.
@@ -82,9 +83,9 @@ func TestResultsOutliveTheirWorkerAndAMember(t *testing.T) {
 	survivor := c.other(leader)
 	c.must(survivor, "forget", "--force", "--yes", leader.Name)
 	survivors := slices.DeleteFunc(slices.Clone(members), func(n *node) bool { return n == leader })
-	untilTrue(t, "both members have all copies", func() bool { return c.countCopies(survivors) == 2*6 })
+	nettest.Eventually(t, "both members have all copies", func() bool { return c.countCopies(survivors) == 2*6 })
 	c.must(survivor, "task", "delete", list)
-	untilTrue(t, "the copies are deleted with their task", func() bool { return c.countCopies(survivors) == 0 })
+	nettest.Eventually(t, "the copies are deleted with their task", func() bool { return c.countCopies(survivors) == 0 })
 }
 
 func TestReplicateLetsOutputBeReadWhileItsMemberIsDown(t *testing.T) {
@@ -100,7 +101,7 @@ func TestReplicateLetsOutputBeReadWhileItsMemberIsDown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	untilTrue(t, "the member defines the task", func() bool { return strings.Contains(c.must(leader, "tasks", "defined"), "env") })
+	nettest.Eventually(t, "the member defines the task", func() bool { return strings.Contains(c.must(leader, "tasks", "defined"), "env") })
 	c.must(leader, "schedule", "add", "nightly", "@daily", "--replicate", "--on", member.Name, "env", "--", "seq", "50000")
 	c.script(leader, `hb task wait $(hb schedule run nightly)`)
 	plain := c.script(leader, `id=$(hb submit --on `+member.Name+` env -- seq 50000); hb task wait $id; echo $id`)
@@ -170,7 +171,7 @@ func TestADrainAndAStopWaitForAFetchFromTheWorker(t *testing.T) {
 	if err := w.Cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	untilTrue(t, "the worker has said that it stops", func() bool {
+	nettest.Eventually(t, "the worker has said that it stops", func() bool {
 		return !strings.Contains(c.must(member, "members", "--workers", "-o", "plain"), "alive")
 	})
 	n, err := io.Copy(io.Discard, big)
@@ -197,7 +198,7 @@ func TestAWorkerDeletesWhatWasDeletedWhileItWasDown(t *testing.T) {
 	c.kill(member)
 	c.start(member)
 	c.start(w)
-	untilTrue(t, "the worker has deleted the output", func() bool { return spools() == 0 })
+	nettest.Eventually(t, "the worker has deleted the output", func() bool { return spools() == 0 })
 }
 
 func TestAWorkerWithAFullDiskStartsNoTask(t *testing.T) {
@@ -222,7 +223,7 @@ func TestAWorkerWithAFullDiskStartsNoTask(t *testing.T) {
 		t.Fatal(err)
 	}
 	id := c.script(member, `hb submit --pool spot env -- seq 20000`)
-	untilTrue(t, "the worker takes no tasks", func() bool { return strings.Contains(c.must(member, "task", "show", id), "takes no tasks") })
+	nettest.Eventually(t, "the worker takes no tasks", func() bool { return strings.Contains(c.must(member, "task", "show", id), "takes no tasks") })
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)
 	}

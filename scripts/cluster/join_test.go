@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"hb/netutil/nettest"
 	"hb/scripts/nodes"
 )
 
@@ -80,25 +80,11 @@ func founded(t *testing.T, count int) (*lan, *cluster) {
 	return l, c
 }
 
-// untilTrue waits for what is to become so.
-func untilTrue(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	late, again := time.After(time.Minute), time.NewTicker(100*time.Millisecond)
-	defer again.Stop()
-	for !ok() {
-		select {
-		case <-again.C:
-		case <-late:
-			t.Fatalf("never: %s", what)
-		}
-	}
-}
-
 func TestMachinesJoinByATokenAndRunATask(t *testing.T) {
 	t.Parallel()
 	_, c := founded(t, 3)
 	var r result // what a member runs reaches the others a moment after itself
-	untilTrue(t, "the task is known", func() bool {
+	nettest.Eventually(t, "the task is known", func() bool {
 		r = c.hb(c.nodes[2], "run", "--timeout", "60s", "hello")
 		return !strings.Contains(r.err, "defines")
 	})
@@ -146,7 +132,7 @@ func TestWhoseTokenIsNotGoodStaysOutAndIsToldWhy(t *testing.T) {
 	guest := c.set(l, 1, "n2")
 	c.join(guest, once)
 	c.must(guest, "wait", "ready", "members=2", "--timeout", "60s")
-	untilTrue(t, "the token expires", func() bool { return strings.Contains(c.must(first, "token", "list"), "expired") })
+	nettest.Eventually(t, "the token expires", func() bool { return strings.Contains(c.must(first, "token", "list"), "expired") })
 
 	foreign := &cluster{t: t}
 	other := foreign.set(l, 1, "other")
@@ -200,7 +186,7 @@ func TestAForgottenMemberWithItsFilesIntactStaysOut(t *testing.T) {
 	c.kill(gone)
 	c.everywhere(gone, "dead")
 	var forgot result
-	untilTrue(t, "it is forgotten", func() bool {
+	nettest.Eventually(t, "it is forgotten", func() bool {
 		forgot = c.hb(rest, "forget", gone.Name, "--yes")
 		return forgot.code == 0
 	})
@@ -218,7 +204,7 @@ func TestAForgottenMemberWithItsFilesIntactStaysOut(t *testing.T) {
 			continue
 		}
 		c.must(n, "wait", "gone="+gone.Name, "--timeout", "60s")
-		untilTrue(t, n.Name+" shows it no more", func() bool { return !strings.Contains(c.must(n, "members", "-o", "plain"), gone.Name+"\t") })
+		nettest.Eventually(t, n.Name+" shows it no more", func() bool { return !strings.Contains(c.must(n, "members", "-o", "plain"), gone.Name+"\t") })
 	}
 	r := gone.run(t, "node")
 	if r.code != 65 || !strings.Contains(r.err, "forgotten") {

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"testing"
 
+	"hb/netutil/nettest"
 	"hb/scripts/nodes"
 )
 
@@ -79,7 +80,7 @@ func (k *keeper) leads() bool { return false }
 
 // settled waits until the machines have agreed again.
 func (k *keeper) settled() {
-	untilTrue(k.t, "one machine alone has the address", func() bool {
+	nettest.Eventually(k.t, "one machine alone has the address", func() bool {
 		have := 0
 		for i := range k.l.count {
 			out, err := exec.Command("ip", "-n", k.l.host(i), "addr", "show", "dev", "eth1", "to", sharedAddress).Output()

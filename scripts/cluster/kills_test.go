@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"hb/core/control"
+	"hb/netutil/nettest"
 )
 
 // How much is killed; scripts/soak kills does more.
@@ -95,7 +96,7 @@ func (k *killer) end() {
 			syscall.Kill(pid, syscall.SIGTERM)
 		}
 	}
-	untilTrue(k.t, "the runner processes have ended", func() bool {
+	nettest.Eventually(k.t, "the runner processes have ended", func() bool {
 		return !slices.ContainsFunc(k.nodes, func(n *node) bool { return len(find("runner", "-data", n.Data())) > 0 })
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hb/core/control"
+	"hb/netutil/nettest"
 )
 
 // probed returns what hb probe finds out about the link from one node to another.
@@ -21,7 +22,7 @@ func (c *cluster) probed(from, to *node) control.Probe {
 // findsOnly waits until hb doctor finds one fault of the network, and no other.
 func (n *node) findsOnly(t *testing.T, id, words string) {
 	t.Helper()
-	untilTrue(t, "only "+id+" is found, with "+words, func() bool {
+	nettest.Eventually(t, "only "+id+" is found, with "+words, func() bool {
 		found := n.findings(t)
 		t.Logf("hb doctor found %q", found)
 		for _, other := range []string{"loss", "mtu", "one-way", "address-duplicate", "address-shared", "udp", "tcp", "tcp-all", "cut", "silent"} {
@@ -40,7 +41,7 @@ func TestProbeAndDoctorTellTheFaultsOfALinkApart(t *testing.T) {
 	healed := func() {
 		t.Helper()
 		c.must(a, "wait", "ready", "members=3", "--timeout", "60s")
-		untilTrue(t, "all answer", func() bool { return c.hb(a, "probe").code == 0 })
+		nettest.Eventually(t, "all answer", func() bool { return c.hb(a, "probe").code == 0 })
 	}
 	healed()
 

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"hb/netutil/nettest"
 	"hb/scripts/nodes"
 )
 
@@ -84,7 +85,7 @@ func TestANeighbourWithoutCredentialsGetsNothing(t *testing.T) {
 	}
 	for _, n := range c.nodes {
 		c.must(n, "wait", "ready", "members=3", "voters=3", "leader", "--timeout", "60s")
-		untilTrue(t, n.Name+" has closed all that the neighbour had opened", func() bool { return n.files(t) <= calm[n]+spare })
+		nettest.Eventually(t, n.Name+" has closed all that the neighbour had opened", func() bool { return n.files(t) <= calm[n]+spare })
 		if notes := c.notes(n); !strings.Contains(notes, "before") || strings.Contains(notes, "neighbour") {
 			t.Errorf("%s has the notes %q", n.Name, notes)
 		}
@@ -112,7 +113,7 @@ func TestAForgottenMemberWithItsFilesCanDoNothing(t *testing.T) {
 	gone.Cmd, c.nodes = nil, rest
 	for _, n := range rest {
 		c.must(n, "wait", "gone="+gone.Name, "--timeout", "60s")
-		untilTrue(t, n.Name+" votes, and holds the authority's key", func() bool {
+		nettest.Eventually(t, n.Name+" votes, and holds the authority's key", func() bool {
 			return n.Name == "n1" || strings.Contains(c.must(rest[0], "log", "-o", "plain"), "authority's key sealed for "+n.Name)
 		})
 	}
@@ -176,7 +177,7 @@ func TestHalfOpenConnectionsLeaveTheLeaderAndItsClientsAlone(t *testing.T) {
 	})
 	t.Logf("%d connections were opened, %d held at a time: %d appends answered, the slowest in %v; %s led at %d of %d looks, and had at most %d of %d files open (%d before)",
 		a.Opened, *halfOpen, answers, slowest.Round(time.Millisecond), leader.Name, led, answers, most, mayOpen, calm)
-	untilTrue(t, "all are closed", func() bool { return leader.files(t) <= calm+spare })
+	nettest.Eventually(t, "all are closed", func() bool { return leader.files(t) <= calm+spare })
 	if most >= mayOpen {
 		t.Errorf("%d files were open", most)
 	}

@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hb/netutil/nettest"
 	"hb/scripts/nodes"
 )
 
@@ -127,7 +128,7 @@ func (s *sightings) awaitHolder(t *testing.T) {
 	s.mutex.Lock()
 	underWay := s.rounds + 1
 	s.mutex.Unlock()
-	untilTrue(t, "one machine has the address", func() bool {
+	nettest.Eventually(t, "one machine has the address", func() bool {
 		s.mutex.Lock()
 		defer s.mutex.Unlock()
 		return s.rounds > underWay && len(s.answered) == 1
@@ -330,7 +331,7 @@ func loseMachines(t *testing.T, l *lan, all []contender) *sightings {
 		}
 		began := time.Now()
 		back := loss.lose(at)
-		untilTrue(t, "another machine has the address of one that is "+loss.name, func() bool { _, _, now := seen.now(); return now > moves })
+		nettest.Eventually(t, "another machine has the address of one that is "+loss.name, func() bool { _, _, now := seen.now(); return now > moves })
 		_, since, _ := seen.now()
 		took[name] = append(took[name], since.Sub(began))
 		t.Logf("machine %d was %s: another has the address after %v", at+1, name, since.Sub(began).Round(time.Millisecond))

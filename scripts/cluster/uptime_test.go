@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/netutil/nettest"
 )
 
 // A client with --via counts its lease on its own clock, whichever machine was started first:
@@ -69,9 +70,9 @@ func TestALockThroughViaHoldsWhateverTheUptimes(t *testing.T) {
 				return cmd
 			}
 			remote := hold(with(clientClock, binary(t), "--via", "web1"))
-			untilTrue(t, "the remote command starts", func() bool { lines, _ := k.lines(t); return lines > 0 })
+			nettest.Eventually(t, "the remote command starts", func() bool { lines, _ := k.lines(t); return lines > 0 })
 			firstEnd := time.Now().Add(core.Lease)
-			untilTrue(t, "the remote command outlives its first lease", func() bool {
+			nettest.Eventually(t, "the remote command outlives its first lease", func() bool {
 				info, err := os.Stat(k.file)
 				return err == nil && info.ModTime().After(firstEnd)
 			})
@@ -82,7 +83,7 @@ func TestALockThroughViaHoldsWhateverTheUptimes(t *testing.T) {
 			}
 			t.Cleanup(func() { _ = exec.Command("sh", "-c", "kill -KILL $(cat "+dir+"/relays)").Run() }) // some have ended
 			hold(with(nodeClock, binary(t), "--socket", n.Socket))
-			untilTrue(t, "the next holder works", func() bool { _, fences := k.late(t); return fences == 2 })
+			nettest.Eventually(t, "the next holder works", func() bool { _, fences := k.late(t); return fences == 2 })
 			if err := remote.Wait(); remote.ProcessState.ExitCode() != 125 {
 				t.Errorf("the remote hb lock ended with %v, want exit status 125", err)
 			}

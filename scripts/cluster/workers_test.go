@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hb/core/trust/pki"
+	"hb/netutil/nettest"
 	"hb/scripts/nodes"
 )
 
@@ -175,7 +176,7 @@ func TestWorkersReturnEveryFileWhileTheLeaderIsLost(t *testing.T) {
 		for f in *.log; do gunzip <$f.gz | cmp - $f; done`)
 	go func() { results <- output(t, run) }()
 	count := func() int { text, _ := os.ReadFile(runs); return len(text) }
-	untilTrue(t, "some tasks run", func() bool { return count() >= 8 || len(results) > 0 })
+	nettest.Eventually(t, "some tasks run", func() bool { return count() >= 8 || len(results) > 0 })
 	l.plug(slices.Index(c.nodes, leader), false)
 	c.kill(leader)
 	if r := <-results; r.code != 0 || count() != 40 {
@@ -236,7 +237,7 @@ func TestWorkersRenewTheirCertificatesAndJoinAgain(t *testing.T) {
 		w.until(t, authority, time.Now().Add(left))
 		c.start(w)
 		c.must(w, "wait", "ready", "--timeout", "60s")
-		untilTrue(t, "it has a new certificate for a worker", func() bool {
+		nettest.Eventually(t, "it has a new certificate for a worker", func() bool {
 			own, err := pki.Load(w.Data())
 			return err == nil && own.IsWorker() && time.Until(own.Identity.Expiry) > pki.RenewBefore
 		})
@@ -244,7 +245,7 @@ func TestWorkersRenewTheirCertificatesAndJoinAgain(t *testing.T) {
 	c.must(w, "tag", "kept=yes")
 	old := c.id(w)
 	c.kill(w)
-	untilTrue(t, "it is forgotten", func() bool { return c.hb(member, "members", "--workers").code == 1 })
+	nettest.Eventually(t, "it is forgotten", func() bool { return c.hb(member, "members", "--workers").code == 1 })
 	c.start(w)
 	c.must(member, "wait", "workers=1", "--timeout", "60s")
 	c.must(member, "run", "--pool", "spot", "--where", "kept=yes", "--timeout", "60s", "env", "--", "true")
@@ -263,7 +264,7 @@ func TestWorkersRunTasksAfterARestore(t *testing.T) {
 	c.addWorker(l, "known", token)
 	c.must(member, "snapshot", "save", backup)
 	c.must(member, "submit", "--pool", "spot", "env", "--", "flock", lock, "sleep", "600")
-	untilTrue(t, "the task runs", func() bool { _, err := os.Stat(lock); return err == nil })
+	nettest.Eventually(t, "the task runs", func() bool { _, err := os.Stat(lock); return err == nil })
 	c.addWorker(l, "later", token)
 	c.halt(member)
 	if r := c.offline("snapshot", "restore", "--yes", "--data", member.Data(), backup); r.code != 0 {
