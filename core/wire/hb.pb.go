@@ -14485,6 +14485,7 @@ type Task struct {
 	NotBeforeNanos int64          `protobuf:"varint,1800,opt,name=not_before_nanos,json=notBeforeNanos,proto3" json:"not_before_nanos,omitempty"` // Unix time at which its jitter or retry delay ends; 0 once it is assigned
 	ByNonAdmin     bool           `protobuf:"varint,1801,opt,name=by_non_admin,json=byNonAdmin,proto3" json:"by_non_admin,omitempty"`             // it has an administrator's spec, but another user has caused it
 	Circumstances  *Circumstances `protobuf:"bytes,1802,opt,name=circumstances,proto3" json:"circumstances,omitempty"`                            // of a run of a schedule, or of a named task
+	CutShort       string         `protobuf:"bytes,1910,opt,name=cut_short,json=cutShort,proto3" json:"cut_short,omitempty"`                      // why a run ends as cancelled once its other elements have ended; since feature level 11
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -14755,6 +14756,13 @@ func (x *Task) GetCircumstances() *Circumstances {
 		return x.Circumstances
 	}
 	return nil
+}
+
+func (x *Task) GetCutShort() string {
+	if x != nil {
+		return x.CutShort
+	}
+	return ""
 }
 
 // Circumstances are what may differ between two runs of a job. All but the schedule's are of the
@@ -17697,7 +17705,7 @@ const file_hb_proto_rawDesc = "" +
 	"\fkeep_drained\x18\x01 \x01(\bR\vkeepDrained\x12\x1c\n" +
 	"\trebooting\x18\x02 \x01(\bR\trebooting\x12!\n" +
 	"\fcheck_paused\x18\x03 \x01(\bR\vcheckPaused\x12*\n" +
-	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\xdb\a\n" +
+	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\xf9\a\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x16\n" +
@@ -17738,7 +17746,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x10not_before_nanos\x18\x88\x0e \x01(\x03R\x0enotBeforeNanos\x12!\n" +
 	"\fby_non_admin\x18\x89\x0e \x01(\bR\n" +
 	"byNonAdmin\x128\n" +
-	"\rcircumstances\x18\x8a\x0e \x01(\v2\x11.hb.CircumstancesR\rcircumstancesJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"\xcb\x01\n" +
+	"\rcircumstances\x18\x8a\x0e \x01(\v2\x11.hb.CircumstancesR\rcircumstances\x12\x1c\n" +
+	"\tcut_short\x18\xf6\x0e \x01(\tR\bcutShortJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"\xcb\x01\n" +
 	"\rCircumstances\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x12\x1e\n" +
 	"\n" +
