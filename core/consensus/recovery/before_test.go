@@ -205,3 +205,24 @@ func TestASecondRecoveryGoesBackIntoTheLogThatTheFirstHasKept(t *testing.T) {
 		t.Errorf("got epoch %v at entry %d, want one after epoch %v at entry %d", second.Epoch(), second.Applied(), first.Epoch(), first.Applied())
 	}
 }
+
+func TestTheLogThatARejoinHasSetAsideCanBeRead(t *testing.T) {
+	m := poisoned(t, 1, 101)
+	want, err := Look(m.files())
+	if err != nil {
+		t.Fatal(err)
+	}
+	st, _, err := store.Open(m.files())
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = st.SetAside()
+	if err != nil {
+		t.Fatal(err)
+	}
+	aside := &machine{t, filepath.Join(m.files().Path(""), "aside-1"), 1}
+	got, err := Look(aside.files())
+	if err != nil || got.Void || got.Snapshot != want.Snapshot || got.Index != want.Index {
+		t.Errorf("got %+v, %v; want the entries %d to %d", got, err, want.Snapshot, want.Index)
+	}
+}

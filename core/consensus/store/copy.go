@@ -10,6 +10,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -87,7 +88,36 @@ func Copy(from FS) (FS, error) {
 		}
 		m.files[name] = &memoryFile{data}
 	}
+	if m.files[instanceName] == nil {
+		return m, m.addAside()
+	}
 	return m, nil
+}
+
+// addAside adds the files that setAside has moved into the copied directory, under their former names.
+// The counter of starts stays with the node, so the copy gets one of its own.
+func (m *memory) addAside() error {
+	names, err := m.of.List("")
+	if err != nil {
+		return fault(m.of.Path(""), err)
+	}
+	isAside := false
+	for _, name := range names {
+		dir, base, found := strings.Cut(name, "-")
+		if !found || dir != walDir && dir != snapDir {
+			continue
+		}
+		data, err := readFile(m.of, name)
+		if err != nil {
+			return fault(m.of.Path(name), err)
+		}
+		m.files[dir+"/"+base] = &memoryFile{data}
+		isAside = true
+	}
+	if !isAside {
+		return nil
+	}
+	return (&Store{fs: m}).writeInstance(1)
 }
 
 // Backup copies what makes a directory a member's to before-N/ in it, durably,
