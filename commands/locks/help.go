@@ -143,7 +143,8 @@ hb asks for the lock only while the check succeeds. With -n and no CMD, hb gives
 up after two failed checks, and exits 125.
 
 If no machine has been able to run the service for half a minute, hb status and
-hb check report the problem lock-vacant, with the reason of each machine.
+hb check report the problem lock-vacant, with the reason of each machine. A node
+that has restarted begins to count that time again.
 
 Normally hb splits the check into words at spaces, and runs it without a shell.
 It uses sh -c only if one of the words is a shell operator: | || & && ; < > >>

@@ -94,6 +94,8 @@ func (m *Machine) checked(ev Exited, killed bool) {
 	} else if m.now >= c.graceUntil {
 		c.failures++
 		m.checkFailed(ev, c.failures, fmt.Sprintf("the check %s failed: %s", name, ev.Failure))
+	} else {
+		m.unfit.commandFails = true
 	}
 }
 

@@ -12,8 +12,8 @@ const unfitEvery = 2 * time.Second
 // unfitness is the state of those reports.
 type unfitness struct {
 	reportAt core.Instant
-	// commandFails is set once the holder has given the lock up because of its command's check, and
-	// until that check passes again.
+	// commandFails is set if the command's check fails from the start, or has made the holder give the
+	// lock up. It stays set until that check passes.
 	commandFails bool
 }
 

@@ -106,7 +106,11 @@ func (t *Table) Prune(now core.Instant) {
 func (t *Table) List(now core.Instant) (list []Vacancy) {
 	for _, name := range slices.Sorted(maps.Keys(t.locks)) {
 		v := Vacancy{Name: name, For: now.Sub(t.locks[name].since)}
-		if v.For < ReportAfter {
+		certain := v.For
+		if holder := t.holder(name); holder != nil { // its command may have begun to work since it last spoke
+			certain = t.locks[name].wants[holder.Node].at.Sub(t.locks[name].since)
+		}
+		if certain < ReportAfter {
 			continue
 		}
 		for _, w := range t.locks[name].wants { // in any order
