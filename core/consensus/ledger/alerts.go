@@ -60,6 +60,7 @@ func heeds(sc *wire.Schedule, t *wire.Task) bool {
 func (a alerts) ended(t *wire.Task) {
 	s := a.state
 	if i, known := s.findSchedule(t.Schedule); known && t.Status != Succeeded {
+		a.withdrawOldReports(i, t)
 		a.setAccount(i, accountOf(s.schedules[i]).Withdraw(t.Id))
 	}
 	for i, sc := range s.schedules {
@@ -69,7 +70,7 @@ func (a alerts) ended(t *wire.Task) {
 		account, job := accountOf(sc), incident.JobOf(t.Schedule, t.Spec.Name)
 		switch {
 		case !account.Has(job):
-		case isWell(t):
+		case isWell(t) && !isPartial(t):
 			a.setAccount(i, account.CloseJob(job))
 		default:
 			_, succeeded := a.machines(t)
@@ -81,9 +82,23 @@ func (a alerts) ended(t *wire.Task) {
 // isWell reports whether the end of a task shows that its job works everywhere.
 func isWell(t *wire.Task) bool { return t.Status == Succeeded && !skippedBusy(t) }
 
+// isPartial reports whether a named task says nothing about the other machines on which the same
+// name may have failed with --all.
+func isPartial(t *wire.Task) bool { return t.Schedule == "" && (!t.Spec.All || t.Spec.On != "") }
+
+// isOpen reports whether an alert with the same owner as sc has an open incident of a job.
+func (a alerts) isOpen(sc *wire.Schedule, job incident.Job) bool {
+	return slices.ContainsFunc(a.state.schedules, func(alert *wire.Schedule) bool {
+		return WaitsForFailing(alert) && alert.Spec.By == sc.Spec.By && Closed(alert.Spec) == Closed(sc.Spec) && accountOf(alert).Has(job)
+	})
+}
+
 // machines returns where a task that has ended has failed, and where it has succeeded.
 func (a alerts) machines(t *wire.Task) (failed []uint64, succeeded map[uint64]bool) {
-	succeeded = map[uint64]bool{}
+	succeeded = map[uint64]bool{incident.WholeJob: t.Status == Succeeded}
+	if n := len(t.Attempts); n > 0 && t.Status == Succeeded {
+		succeeded[t.Attempts[n-1].Node] = true
+	}
 	if t.Spec.All {
 		for _, e := range a.state.Elements(core.TaskID(t.Id)) {
 			succeeded[e.Target] = e.Status == Succeeded // of several steps, the last decides
@@ -121,13 +136,14 @@ func (a alerts) failed(o *Outcome, t *wire.Task) {
 		var alert []byte
 		switch {
 		case len(fresh) == 0:
-		case isReported(sc, ev): // before the upgrade
+		case isReported(sc, ev) && len(fresh) == 1: // before the upgrade, which recorded no machines
 			s.forgetReport(i, ev)
 		default:
 			alert = a.fire(o, sc, t, fresh)
 			if alert == nil {
 				continue
 			}
+			s.forgetReport(i, ev)
 		}
 		if removed {
 			continue
@@ -189,7 +205,10 @@ func (a alerts) succeeded(o *Outcome, t *wire.Task, before *wire.Schedule) {
 			continue
 		}
 		ev := endEvent(JobRecovered, t)
-		expected := accountOf(sc).Has(ev.job())
+		expected := accountOf(sc).Has(ev.job()) || a.hasOldReport(sc, t)
+		if expected && isPartial(t) && a.isOpen(sc, ev.job()) {
+			continue
+		}
 		if !expected {
 			ev.task = "" // the state of a schedule is known only by the schedule's name
 		}

@@ -65,3 +65,28 @@ func (s *State) forgetReport(i int, ev jobEvent) {
 		s.schedules[i] = sc
 	}
 }
+
+// withdrawOldReports handles a failed alert of the schedule at an index. If the alert is from before
+// the upgrade, nobody knows its job, so all reports of that time count as not given.
+func (a alerts) withdrawOldReports(i int, alert *wire.Task) {
+	old := a.state.schedules[i]
+	isNew := slices.ContainsFunc(alert.Spec.Env, func(kv string) bool { return strings.HasPrefix(kv, EnvEventNodes+"=") })
+	if !a.enabled() || isNew || !WaitsForFailing(old) || isByHand(alert) {
+		return
+	}
+	sc := proto.CloneOf(old)
+	sc.Incidents = nil
+	sc.Reports = accountOf(old).Withdraw(nil) // those that were taken over have no alert
+	a.state.schedules[i] = sc
+}
+
+// hasOldReport reports whether an alert with the same owner as sc has reported a failure of a named
+// task before the upgrade.
+func (a alerts) hasOldReport(sc *wire.Schedule, t *wire.Task) bool {
+	if _, shared := a.state.Schedule(t.Spec.Name); shared || !a.enabled() || t.Schedule != "" {
+		return false // a schedule remembers by itself that it has failed
+	}
+	return slices.ContainsFunc(a.state.schedules, func(alert *wire.Schedule) bool {
+		return len(alert.Incidents) > 0 && alert.Spec.By == sc.Spec.By && heeds(alert, t) && isReported(alert, endEvent(JobFailing, t))
+	})
+}

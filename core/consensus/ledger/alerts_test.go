@@ -111,3 +111,36 @@ func TestForgettingAMachineClosesItsIncidents(t *testing.T) {
 		t.Errorf("the reports are %v, want none", sc.Reports)
 	}
 }
+
+func TestTheUpgradeLosesNoAlert(t *testing.T) {
+	for alertExit := range int32(2) {
+		b := bookAt(t, core.FeaturesIncidents)
+		b.onEvent("alert", "failing:job")
+		b.onEvent("clear", "recovered:job")
+		b.runs(b.yes(submit(1, spec("job"))).Task, exit(1))
+		b.yes(raise(uint32(core.FeaturesNow)))
+		alert, _ := b.Task(core.TaskID(b.wantCounts("alert", 1, 0).Task))
+		b.runs(alert, exit(alertExit))
+		if alertExit != 0 {
+			b.runs(b.yes(submit(2, spec("job"))).Task, exit(1))
+			b.wantCounts("alert", 2, 0)
+		}
+		b.runs(b.yes(submit(3, spec("job"))).Task, exit(0))
+		b.wantCounts("clear", 1, 0)
+	}
+}
+
+func TestSuccessOnOneMachineIsNoRecoveryOfAnother(t *testing.T) {
+	b := chained(t)
+	b.yes(up(database()))
+	b.downDatabase()
+	b.onEvent("alert", "failing:job")
+	b.onEvent("clear", "recovered:job")
+	everywhere := spec("job")
+	everywhere.All = true
+	b.yes(submit(1, everywhere))
+	b.runs(b.kid(1, 1), exit(1))
+	b.runs(b.yes(submit(9, spec("job"))).Task, exit(0))
+	b.wantCounts("alert", 1, 0)
+	b.wantCounts("clear", 0, 0)
+}
