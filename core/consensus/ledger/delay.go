@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
@@ -56,15 +57,29 @@ func (s *State) elementJitter(parent, element *wire.Task) int64 {
 // delayRetry starts the delay of a task that a command has queued again after a failure.
 func (s *State) delayRetry(o *Outcome) {
 	t := o.Task
-	if o.Command.GetFinish() == nil || t.GetSpec().GetRetryDelayNanos() == 0 || t.Status != Queued || t.NotBeforeNanos != 0 {
+	if o.Command.GetFinish() == nil || t.GetStatus() != Queued || t.NotBeforeNanos != 0 || !s.recordsRetryDelay(t) {
 		return
 	}
 	if len(t.Attempts) == 0 || t.Attempts[len(t.Attempts)-1].Outcome != Ended || StepName(t) == "check" {
 		return
 	}
 	t = revise(t)
-	t.NotBeforeNanos = plus(s.wall, t.Spec.RetryDelayNanos)
+	t.NotBeforeNanos = plus(s.wall, DelayLength(t))
 	s.replace(o, s.lookup(o.Command.GetFinish().Task), t)
+}
+
+// recordsRetryDelay reports whether the delay of a task's retry is in its record. The default delay is
+// there only for the runs of a schedule, which a pause must hold.
+func (s *State) recordsRetryDelay(t *wire.Task) bool {
+	if t.Spec.GetRetryDelayNanos() != 0 {
+		return true
+	}
+	return Runs{s}.enabled() && t.Failures > 0 && t.Spec.Retries > 0 && s.tasks.taskOf(t).task.GetSchedule() != ""
+}
+
+// DefaultRetryDelay returns the pause after a number of failures. It doubles from a second to a minute.
+func DefaultRetryDelay(failures uint32) time.Duration {
+	return min(time.Minute, time.Second<<min(failures, 10)/2)
 }
 
 // hasDelay reports whether a queued task is an element for one member, with a delay that may be over.
@@ -80,7 +95,7 @@ func DelayLength(t *wire.Task) int64 {
 	if len(t.Attempts) == 0 {
 		return t.NotBeforeNanos - t.SubmittedNanos
 	}
-	return t.Spec.RetryDelayNanos
+	return cmp.Or(t.Spec.RetryDelayNanos, int64(DefaultRetryDelay(t.Failures)))
 }
 
 // delayEnd returns when a task's delay ends. If the log's clock has been set back to before the

@@ -214,6 +214,8 @@ func (s *State) endParent(o *Outcome, e *entry, p *wire.Task) {
 		switch {
 		case p.Status == Cancelling:
 			status, reason = Cancelled, p.Reason
+		case p.CutShort != "":
+			status, reason = Cancelled, p.CutShort
 		case p.Failed > 0:
 			status, reason = Failed, failureSummary(p, s.features)
 		case unreached:

@@ -71,7 +71,7 @@ func (r Runs) isDelayed(e *entry) bool {
 
 // hasDelayed reports whether a run, or one of its elements, is delayed.
 func (r Runs) hasDelayed(run *entry) bool {
-	mayBe := run.task.NotBeforeNanos != 0 || run.task.Spec.RetryDelayNanos != 0
+	mayBe := run.task.NotBeforeNanos != 0 || run.task.Spec.Retries != 0
 	return mayBe && slices.ContainsFunc(r.queued(run), r.isDelayed)
 }
 
@@ -157,6 +157,7 @@ func (r Runs) orphanedBy(c *wire.Command) []*entry {
 }
 
 // cancel cancels delayed tasks and elements. A run of which nothing is active is cancelled as a whole.
+// Any other run lets its remaining elements finish, and then ends as cancelled.
 func (r Runs) cancel(o *Outcome, delayed []*entry, why string) {
 	s, subject := r.Of, o.Task
 	why = cancelledBy(o.By) + ": " + why
@@ -176,6 +177,7 @@ func (r Runs) cancel(o *Outcome, delayed []*entry, why string) {
 			s.cancelElements(o, run, why)
 		default:
 			parent := revise(run.task)
+			parent.CutShort = why
 			s.cancelQueued(o, e, parent, why)
 			if gaveUp(parent) {
 				s.giveUpQueued(o, run, parent)

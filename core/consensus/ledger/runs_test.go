@@ -55,3 +55,24 @@ func TestElementsOneAtATimeWaitForARetry(t *testing.T) {
 	b.run(1, 1, 1, exit(0))
 	b.runs(b.kid(1, 2), exit(0))
 }
+
+func TestARunThatARemovalCutsShortEndsAsCancelled(t *testing.T) {
+	b := chained(t)
+	job := spec("x")
+	job.Array, job.Retries = 2, 9 // with the default delay
+	b.scheduled(schedule("job", job))
+	b.onEvent("alert", "failed:job")
+	run := b.yes(fireByHand("job", 1)).Task
+	running := b.yes(assignTask(b.kid(1, 2)))
+	for range 7 {
+		b.run(1, 1, 1, exit(1))
+	}
+	b.yes(dropSchedule("job"))
+	finish := &wire.Finish{Task: b.kid(1, 2).Id, Fence: uint64(running.Fence), Result: exit(0)}
+	b.yes(&wire.Command{Body: &wire.Command_Finish{Finish: finish}})
+	run, _ = b.Task(core.TaskID(run.Id))
+	if run.Status != Cancelled || b.kid(1, 2).Status != Succeeded {
+		t.Errorf("the run is %s, and the element that was running is %s", run.Status, b.kid(1, 2).Status)
+	}
+	b.wantCounts("alert", 0, 0)
+}

@@ -355,6 +355,6 @@ func revise(t *wire.Task) *wire.Task {
 		Done: t.Done, Failed: t.Failed, Skipped: t.Skipped, Withdrawn: t.Withdrawn, Worst: t.Worst, Missing: t.Missing, Cause: t.Cause,
 		Schedule: t.Schedule, DueNanos: t.DueNanos, Held: t.Held, Chain: t.Chain, ReleasedNanos: t.ReleasedNanos, By: t.By,
 		KeepNanos: t.KeepNanos, Origin: t.Origin,
-		NotBeforeNanos: t.NotBeforeNanos, ByNonAdmin: t.ByNonAdmin, Circumstances: t.Circumstances,
+		NotBeforeNanos: t.NotBeforeNanos, CutShort: t.CutShort, ByNonAdmin: t.ByNonAdmin, Circumstances: t.Circumstances,
 	}
 }

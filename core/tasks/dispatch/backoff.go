@@ -28,7 +28,7 @@ func backOff(t *wire.Task, wall int64) time.Duration {
 	}
 	doubled := func(n int) time.Duration { return RetryFirst << min(n-1, 10) }
 	if inRow == 0 && t.Failures > 0 {
-		return min(RetryMost, doubled(int(t.Failures)))
+		return ledger.DefaultRetryDelay(t.Failures)
 	}
 	if inRow < 2 {
 		return 0
