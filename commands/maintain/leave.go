@@ -38,11 +38,13 @@ for other machines. If it has the only copy of a result and no member takes it,
 hb leave names the tasks and exits with status 1, and the node stays. With
 --force, the node tries for ten seconds and then leaves, and hb names what is
 lost. If a command such as hb run is still reading results from the node, the
-node waits for that command.
+node waits for that command. The node also stays if it has the only copy of a
+file that was sent with an open task or a schedule.
 
 If a task runs hb leave, the command returns once the other tasks have ended and
 the node has handed over its roles. The node leaves when that task has ended,
-too, or when the task stops the node.
+too, or when the task stops the node. The task's own results get only one try at
+a hand-over. So with --replicate, or with --fetch on a worker, it needs --force.
 
 The last voter can leave only if another member can take its vote. To dissolve
 the whole cluster, stop the last voter's node and move its data directory away.

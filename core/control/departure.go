@@ -88,7 +88,7 @@ func (s server) leave(r *http.Request) (any, error) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel() // which undoes a leave that is not confirmed
 	_, keepsResults := s.backend.(Results)
-	replies := s.backend.Ask(ctx, lifecycle.Leave{Caller: callerOf(ctx).attempt(), Confirm: keepsResults})
+	replies := s.backend.Ask(ctx, lifecycle.Leave{Caller: callerOf(ctx).attempt(), Confirm: keepsResults, Force: want.Force})
 	if !keepsResults {
 		return api.Departure{}, awaitReply(ctx, replies)
 	}

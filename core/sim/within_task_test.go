@@ -61,3 +61,16 @@ func TestTwoTasksThatDrainTheirMemberDoNotBlockEachOther(t *testing.T) {
 	two := w.Ask(1, drain)
 	until(t, w, 5*time.Second, func() bool { return one.Done || two.Done })
 }
+
+func TestATaskWhoseResultsNeedCopiesCannotMakeItsMemberLeave(t *testing.T) {
+	w := startCluster(t, 1, 3)
+	id := w.mintTask()
+	spec := &wire.Spec{Name: "job", Argv: []string{Work, "40s"}, On: w.hosts[1].name, Once: true, Replicate: true}
+	answer[tasks.Submitted](t, w, w.Ask(0, tasks.Submit{Task: id, Spec: spec}))
+	pass(t, w, time.Second)
+	call := w.Ask(1, lifecycle.Leave{Caller: core.Fence(ledger.OpenAttempt(w.Task(id)).Fence)})
+	until(t, w, 20*time.Second, func() bool { return call.Done })
+	if f := call.Fault(); f == nil || f.Code != core.CodeNo {
+		t.Errorf("the leave returned %v, want a refusal", f)
+	}
+}

@@ -32,6 +32,19 @@ type Leave struct {
 	// Confirm makes the node answer TasksEnded first, and go on only after a ConfirmLeave. The client
 	// passes the node's results on meanwhile.
 	Confirm bool
+	// Force lets the node leave although that may lose the results of Caller.
+	Force bool
+}
+
+// CheckCaller refuses a leave from a task with this spec, which may be nil, if the task has asked for
+// copies of its results. They are made after the answer, when the leave can no longer fail.
+func (q Leave) CheckCaller(spec *wire.Spec) *core.Fault {
+	wantsCopies := spec.GetReplicate() || spec.GetPool() != "" && spec.GetFetch() != nil
+	if q.Force || !wantsCopies {
+		return nil
+	}
+	return core.Faultf(core.CodeNo, "the results of the task that runs hb leave could be lost with this machine").
+		WithHint("run hb leave in a task without --replicate and --fetch, or add --force")
 }
 
 // TasksEnded says that a Leave waits for no more tasks.
@@ -82,7 +95,10 @@ const (
 
 // leave begins a departure, or refuses it.
 func (p *Part) leave(id uint64, q Leave) {
-	switch {
+	caller, _ := p.view.Ledger().OpenGrant(q.Caller)
+	switch refusal := q.CheckCaller(caller.GetSpec()); {
+	case refusal != nil:
+		p.clients.Reply(id, refusal)
 	case !p.view.Self().Joined:
 		p.clients.Reply(id, core.Faultf(core.CodeNo, "this node is not in a cluster"))
 	case p.leaving != nil:

@@ -67,6 +67,10 @@ func (w *Worker) expel(f *core.Fault) {
 // leave asks the leader to remove the worker, once its tasks have ended and their results
 // are no longer being read. Without an answer in time, the worker stays.
 func (w *Worker) leave(client uint64, q lifecycle.Leave) {
+	if refusal := q.CheckCaller(w.work.runner.SpecOf(q.Caller)); refusal != nil {
+		w.clients.Reply(client, refusal)
+		return
+	}
 	w.end.confirmed = !q.Confirm
 	announced := !q.Confirm
 	w.end.leaving = append(w.end.leaving, client)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hb/core"
+	"hb/core/wire"
 )
 
 // find gives the live attempt with a fence.
@@ -42,4 +43,13 @@ func (m *Machine) move(a *attempt, to phase) {
 	m.census[a.phase]--
 	m.census[to]++
 	a.phase = to
+}
+
+// SpecOf returns the spec of a live attempt, or nil.
+func (m *Machine) SpecOf(f core.Fence) *wire.Spec {
+	a, live := m.find(f)
+	if !live {
+		return nil
+	}
+	return a.spec
 }
