@@ -121,7 +121,7 @@ func (p *packer) addFiles(path, pattern string) (present bool, err error) {
 	query := control.FileQuery{Path: path, Filter: bundle.Filter{Pattern: pattern, Exclude: p.exclude}, Skip: true}
 	err = p.files.WriteResults(p.archive, p.fence, query, p.noteUnreadable)
 	p.present[key] = err == nil
-	if errors.Is(err, taskfiles.ErrAbsent) {
+	if errors.Is(err, taskfiles.ErrAbsent) || errors.Is(err, taskfiles.ErrGone) { // a task may remove its own directory
 		return false, nil
 	}
 	return err == nil, err
