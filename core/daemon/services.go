@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"path/filepath"
 
 	"hb/core"
@@ -63,11 +64,16 @@ func (d *daemon) Release(ctx context.Context, q control.Release) (api.ResultSet,
 	if !q.Leaving || err != nil {
 		return sole, keepResults, err
 	}
-	keepBlobs := d.PassOn(ctx)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(q.Limit, math.MaxInt64))
+	defer cancel()
+	keepBlobs, err := d.PassOn(ctx)
+	if err != nil && sole.Count > 0 { // the caller names those results
+		sole.Why, err = sole.Why+"; also, "+err.Error(), nil
+	}
 	return sole, func() {
 		keepResults()
 		keepBlobs()
-	}, nil
+	}, err
 }
 
 // LostWith implements control.Results.

@@ -22,8 +22,6 @@ import (
 const (
 	// maxAhead is how many members get the files of a task for all members before it is submitted.
 	maxAhead = 256
-	// handOverLimit is how long PassOn delays a member that leaves.
-	handOverLimit = 3 * time.Second
 	// maxSearches is how many missing blobs a member looks for at a time.
 	maxSearches = 4
 )
@@ -179,20 +177,19 @@ func (m *Manager) keep(id blobs.ID, p Peer) error {
 	return fs.ErrNotExist
 }
 
-// PassOn copies the files of open tasks and schedules to other members before this one leaves, as far
-// as a few seconds allow. The caller calls stay if the member does not leave after all.
-func (m *Manager) PassOn(ctx context.Context) (stay func()) {
+// PassOn copies the files of open tasks and schedules to other members before this one leaves. It
+// fails if some are still only here. The caller calls stay if the member does not leave after all.
+func (m *Manager) PassOn(ctx context.Context) (stay func(), err error) {
 	if m.store.Empty() || m.o.Worker {
-		return func() {}
+		return func() {}, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, handOverLimit)
-	defer cancel()
 	released, stay, err := m.copier.Release(ctx, true)
 	if err != nil {
-		released.Why = err.Error()
+		released.Why = "the hand-over has not finished"
 	}
-	if released.Why != "" {
-		m.o.Warn("this node could not copy all files of tasks to other members before it leaves: " + released.Why)
+	if released.Why == "" {
+		return stay, nil
 	}
-	return stay
+	return stay, core.Faultf(core.CodeNo, "files that were sent with tasks or schedules are only on this machine: %s", released.Why).
+		WithHint("it stays in the cluster; try again later, or give the files up with hb leave --force")
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"hb/core/control"
 	"hb/core/files/blobs"
@@ -159,7 +160,10 @@ func TestMembersThatLeaveInARowHandTheirFilesOver(t *testing.T) {
 		id, _ := s.submit(contents)
 		for range 6 {
 			leaving := holders(s.all, id, contents)[0]
-			leaving.node.PassOn(t.Context())
+			_, err := leaving.node.PassOn(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
 			leaving.stop()
 			if len(holders(s.all, id, contents)) == 0 {
 				t.Fatal("the last copy has left")
@@ -364,6 +368,25 @@ func TestAFileThatIsSentAgainReplacesADamagedCopy(t *testing.T) {
 		s.submit(contents)
 		if !store.Verify(t.Context(), id) {
 			t.Error("the submit was acknowledged without an intact copy")
+		}
+	})
+}
+
+func TestAMemberWithTheOnlyCopyOfASentFileCannotLeave(t *testing.T) {
+	withSites(t, 4, 1, func(t *testing.T, s *sites) {
+		contents := noise(1, blobs.MaxSmall+1)
+		id, _ := s.submit(contents)
+		pass(time.Minute)
+		have := holders(s.all, id, contents)
+		for _, site := range s.all {
+			site.disk.fill(site != have[0])
+		}
+		for _, other := range have[1:] {
+			other.stop()
+		}
+		_, err := have[0].node.PassOn(t.Context())
+		if err == nil {
+			t.Error("it may leave, although no other member has room")
 		}
 	})
 }

@@ -13,6 +13,8 @@ const (
 	// leaveLimit is how long a member that leaves works on the full number of copies. After that one
 	// copy of each file is enough, from which the members that stay make the rest.
 	leaveLimit = 30 * time.Second
+	// blobLeaveLimit is the same for blobs, which the others also fetch by themselves.
+	blobLeaveLimit = 3 * time.Second
 	// releaseRounds is how many rounds a Release gives a file. The first may meet a stale connection.
 	releaseRounds = 2
 )
@@ -39,7 +41,9 @@ func (m *Machine) Leaving() bool {
 
 func (m *Machine) release(ev Release) {
 	r := &release{Release: ev, hurryAt: m.now}
-	if ev.Leaving {
+	if ev.Leaving && m.opt.Kind == Blobs {
+		r.hurryAt = m.now.Add(blobLeaveLimit)
+	} else if ev.Leaving {
 		r.hurryAt = m.now.Add(leaveLimit)
 	}
 	m.releases = append(m.releases, r)

@@ -149,6 +149,7 @@ func (m *Machine) listed(ev Listed) {
 			it.forget(func(l link) bool { return l.peer.Up })
 		}
 		if f.Absent {
+			m.noteGone(it) // no release can pass it on
 			m.search(it)
 		} else {
 			m.beginRound(it)
