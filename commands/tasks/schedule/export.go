@@ -12,6 +12,8 @@ import (
 	"hb/commands/tasks/taskopt"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/bundle"
+	"hb/core/client"
 )
 
 // Format writes schedules as a file that hb schedule apply reads to the same. The group
@@ -132,8 +134,22 @@ func (s *settingList) command(sc *api.Schedule) {
 	}
 }
 
-// sendsFiles reports whether a task has more than the empty directory that --fetch gives it.
-func sendsFiles(t *api.Spec) bool { return t.Files != nil && (t.Files.ID != "" || t.Fetch == nil) }
+// sendsFiles reports whether a task has more than the empty directories that --fetch gives it.
+func sendsFiles(t *api.Spec) bool {
+	if t.Files == nil || t.Fetch == nil {
+		return t.Files != nil
+	}
+	if t.Files.ID == "" {
+		return false
+	}
+	plan, err := taskopt.ParsePlan(t.Fetch.Paths, nil)
+	bare := client.Job{Fetch: plan}
+	if err != nil || bare.Prepare() != nil {
+		return true
+	}
+	size, err := bundle.Size(bare.Send)
+	return err != nil || size != int64(t.Files.Size)
+}
 
 // task adds the options of the task.
 func (s *settingList) task(t api.Spec) {
