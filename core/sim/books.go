@@ -216,7 +216,7 @@ func (b *runBook) execute(k *child) error {
 		}
 		b.exclusive[key] = k
 	}
-	if k.Spec.GetOnce() {
+	if k.Spec.GetOnce() && !k.fileless { // without its files, no process has run
 		b.once[k.Task] = k
 	}
 	if other, ok := b.runs[k.Fence]; ok {
