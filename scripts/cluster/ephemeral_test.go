@@ -327,7 +327,7 @@ func TestFilesThatAWorkerMayNotReadDoNotKeepItUp(t *testing.T) {
 	f.check("find "+f.dir+"/tmp -name b -perm 200", "out/b")
 
 	f.eventually("the worker has left", 2*time.Minute, func() bool {
-		return strings.Contains(f.must(f.member, "task", "show", list), "1 of 3 handed over; 2 only on machines that have left\n")
+		return strings.Contains(f.must(f.member, "task", "show", list), "1 of 3 handed over; 2 lost\n")
 	})
 	f.check("hb fetch "+list+".2 out/best/model --to -", "2\n")
 	f.check("hb fetch "+list+".1 out/best --to got; cat $(find got -name model)", "1\n")
