@@ -30,7 +30,7 @@ func TestTheServiceOfTheManualRunsWithItsAddress(t *testing.T) {
 	newLAN(t).plug("web1", m)
 	m.sh("systemd-sysusers")
 	m.sh("printf '#!/bin/sh\\nid -un >/tmp/web-user\\nexec sleep 600\\n' >/usr/local/bin/web && chmod 755 /usr/local/bin/web")
-	if n := m.layUnits(string(page)); n != 3 {
+	if n := m.layUnits(string(page)); n != 4 {
 		t.Fatalf("hb-jobs(7) prints %d units", n)
 	}
 	m.sh("hb init --name n1 && systemctl enable --now web")
