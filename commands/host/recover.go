@@ -156,6 +156,9 @@ func runRejoin(c *call.Call, dir string) error {
 		return call.Usagef("hb recover --rejoin takes no further directory: %q", c.Words[0])
 	}
 	all, err := inspectDirs([]string{dir})
+	if err != nil && awaitsRejoin(dir) {
+		return core.Faultf(core.CodeBadInput, "%v", err).WithHint("its log is aside already, so nothing is left to do: start the node")
+	}
 	if err != nil {
 		return err
 	}
@@ -181,6 +184,25 @@ func runRejoin(c *call.Call, dir string) error {
 	_, err = fmt.Fprintf(c.Stdout, "node %v may join anew: start it; its old log is in %s\nif nobody finds it: cluster.seeds in its hb.toml (or --seed) is to name a member\n",
 		core.NodeID(id.Node), render.Safe(aside))
 	return err
+}
+
+// awaitsRejoin reports whether a data directory has had no log since an earlier --rejoin, as when the
+// recovered cluster has stopped again at once.
+func awaitsRejoin(dir string) bool {
+	files, err := store.ReadOnly(dir)
+	if err != nil || !store.IsAside(dir) {
+		return false
+	}
+	files, err = store.Copy(files)
+	if err != nil {
+		return false
+	}
+	st, found, err := store.Open(files)
+	if err != nil {
+		return false
+	}
+	_ = st.Close() // it is a copy in memory
+	return found.Identity != nil && found.Identity.Worker == nil && len(found.Identity.Cluster) == 0
 }
 
 // rejoin puts the log of an older epoch in a data directory aside.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"hb/core/consensus/store"
 	"hb/netutil/nettest"
 )
 
@@ -19,6 +20,9 @@ func (c *cluster) newestLog() *node {
 	positions := map[*node][]uint64{}
 	for _, n := range c.nodes {
 		r := output(c.t, exec.Command(n.Program, "recover", "--dry-run", "--data", n.Data()))
+		if r.code != 0 && !wayOut.MatchString(r.err) && store.IsAside(n.Data()) {
+			continue // the cluster has stopped again before this node had a new log
+		}
 		header, row, _ := strings.Cut(r.out, "\n")
 		for _, column := range []string{"TERM", "ENTRY"} {
 			at := slices.Index(strings.Fields(header), column)
@@ -62,10 +66,12 @@ func (c *cluster) rollBack(entry string) *node {
 	first := c.newestLog()
 	c.recoverOn(first, 0, "--before", entry)
 	c.start(first)
-	c.must(first, "wait", "ready", "leader", "--timeout", "60s")
 	for _, n := range c.nodes {
 		if n != first {
-			c.recoverOn(n, 0, "--rejoin")
+			r := output(c.t, exec.Command(n.Program, "recover", "--rejoin", "--yes", "--data", n.Data()))
+			if r.code != 0 && !strings.Contains(r.err, "start the node") {
+				c.t.Fatalf("hb recover --rejoin on %s: exit %d: %s", n.Name, r.code, r.err)
+			}
 			n.Args = []string{"--seed", first.Addr}
 			c.start(n)
 		}
@@ -128,6 +134,7 @@ func bugStopsEnd(t *testing.T, buggy string) {
 	first := c.rollBack(c.awaitBug())
 	c.hb(first, "wait", "members=3", "voters=3", "--timeout", "20s") // the task's result may stop the nodes before
 	c.hb(first, "task", "cancel", id, "--timeout", "5s")
+	c.hb(first, "resume", "--cluster", "--timeout", "5s")
 	c.awaitBug()
 	c.resumeAndWork(c.rollBack(task.Index))
 }
