@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/tasks/dispatch"
 	"hb/core/wire"
@@ -35,7 +36,7 @@ func (w *World) awaitIdle(limit time.Duration) bool {
 			open = w.referee.ledger.Open()
 			deadline += w.uncountedWork(counted)
 		}
-		waits := w.rollingWaits()
+		waits := w.rollingWaits() + w.execWait()
 		deadline += waits
 		if open >= fewest || w.now >= deadline {
 			return false
@@ -45,6 +46,21 @@ func (w *World) awaitIdle(limit time.Duration) bool {
 			return w.Err() == nil
 		}
 	}
+}
+
+// execWait returns how long a command of hb exec may stay open because its member is down, as one
+// that was reinstalled is for good.
+func (w *World) execWait() time.Duration {
+	if w.referee.ledger == nil {
+		return 0
+	}
+	for _, t := range w.referee.ledger.OpenGrants() {
+		m, _ := w.referee.ledger.Member(core.NodeID(ledger.OpenAttempt(t).Node))
+		if t.Spec.Exec && m.GetState() == ledger.Down {
+			return core.ExecOpenFor
+		}
+	}
+	return 0
 }
 
 // uncountedWork returns how long the open tasks may take that are not in counted, and adds them.
