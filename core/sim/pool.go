@@ -8,6 +8,8 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node"
+	"hb/core/node/lifecycle"
+	"hb/core/node/locks"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/node/values"
@@ -56,6 +58,7 @@ func runPoolDrill(w *World, o Options, r *Report) error {
 	checkPool(w, submits)
 	if w.Err() == nil {
 		checkLiarsEnd(w, hogs)
+		checkReports(w)
 	}
 	r.Hash ^= w.Hash()
 	if w.broken != nil {
@@ -231,5 +234,17 @@ func checkPool(w *World, submits []*Call) {
 	}
 	if n := len(state.DatagramKey().GetWraps()); n > poolMembers*lives || len(state.Members()) != poolMembers {
 		w.fail("no worker gets a key or a place among the members", "%d copies of the key; members %v", n, state.Members())
+	}
+}
+
+// checkReports checks that a member answers the requests that its daemon and its services make by themselves.
+func checkReports(w *World) {
+	for _, q := range []node.Request{
+		tasks.GetCopyNotes{}, tasks.ReportCopies{}, lifecycle.ConfirmLeave{}, locks.Want{Name: "web", Reason: "its check fails"},
+	} {
+		call := w.Ask(0, q)
+		if !w.advance(func() bool { return call.Done }, patience) {
+			w.fail("every client has its answer", "%T has none", q)
+		}
 	}
 }
