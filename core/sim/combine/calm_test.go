@@ -47,6 +47,22 @@ func (w *world) calm() {
 		}
 	}
 	w.checkSlotsAreFree()
+	w.reportCopies()
+}
+
+// reportCopies lets every machine report lost results, whatever has become of it. The usual checks
+// of an entry then cover the rows that hold such reports.
+func (w *world) reportCopies() {
+	var entry []*wire.Command
+	for _, m := range w.directory() {
+		set := &wire.ResultSet{Count: 1, Tasks: []string{"x"}, SinceNanos: w.Now, Why: "no room"}
+		report := &wire.CopyReport{
+			Node: m.Row.Id, FewCopies: set, LostResults: set,
+			Uncopied: []*wire.UncopiedChange{{Node: m.Row.Id, From: m.Uncopied}},
+		}
+		entry = append(entry, &wire.Command{Body: &wire.Command_ReportCopies{ReportCopies: report}})
+	}
+	w.apply(entry...)
 }
 
 // checkSlotsAreFree checks that the leader counts no slot as taken once all tasks have ended.
