@@ -5,7 +5,7 @@ import (
 	"regexp"
 )
 
-// ExitCodes returns each exit code with its meaning, as core/fault.go below root declares them.
+// ExitCodes returns each exit code with its meaning. It reads core/fault.go in the module at root.
 func ExitCodes(root string) (codes [][2]string) {
 	source, err := os.ReadFile(root + "/core/fault.go")
 	if err != nil {

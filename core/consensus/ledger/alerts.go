@@ -193,7 +193,7 @@ func (a alerts) expectRecovery(t *wire.Task, reporter *wire.Schedule) {
 	}
 }
 
-// succeeded fires the schedules for recovered:NAME after a run that shows its job to be well. Before is
+// succeeded fires the schedules for recovered:NAME after a run that shows that its job works. Before is
 // the record that the run's schedule had until then, or nil.
 func (a alerts) succeeded(o *Outcome, t *wire.Task, before *wire.Schedule) {
 	s := a.state

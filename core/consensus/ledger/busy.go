@@ -17,7 +17,7 @@ const StillBusy = "still busy with an earlier run"
 func isBusy(m *wire.Missing) bool { return m.Why == StillBusy }
 
 // skippedBusy reports whether a run has left out a busy machine. Its success then does not show that
-// the job is well.
+// the job works on all machines.
 func skippedBusy(t *wire.Task) bool { return slices.ContainsFunc(t.Missing, isBusy) }
 
 // independent reports whether each machine runs a task without regard to the others.

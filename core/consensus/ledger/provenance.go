@@ -48,7 +48,7 @@ func (p provenance) taintsWaiters(ended *wire.Task) bool {
 	return isTainted(ended)
 }
 
-// taintsMiss reports whether an ordinary user had a hand in a run that a schedule has missed: by
+// taintsMiss reports whether an ordinary user has helped to make a schedule miss a run: by
 // resuming the schedule, or by starting the run that is in the way.
 func (p provenance) taintsMiss(sc *wire.Schedule) bool {
 	last := p.state.lookup(sc.Task)

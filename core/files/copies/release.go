@@ -33,8 +33,9 @@ type release struct {
 	why        string       // why it has failed
 }
 
-// Leaving reports whether this machine counts as no copy. It must then accept none, and answer
-// no Ask, so that two members which leave together do not rely on each other.
+// Leaving reports whether this machine is leaving, so that its files no longer count as copies.
+// It must then accept no files, and answer no Ask. Otherwise two members that leave together
+// could rely on each other.
 func (m *Machine) Leaving() bool {
 	return slices.ContainsFunc(m.releases, func(r *release) bool { return r.Leaving })
 }
