@@ -1,6 +1,7 @@
 package manual_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -84,9 +85,9 @@ for 124, and 500 for all others. A wrong method on an existing path gets 405.
 Do not match the words of a message: they may change. Where the code says too little, a fixed
 word accompanies the message. An error about a file that a task has not written has the
 "cause" no-such-file, and a change whose condition does not hold has conflict. Forgetting a machine
-that has already gone gives token-valid if it could join again. A task has "waiting_cause" beside "waiting" (held, no-member, not-its-turn,
-backoff) and "reason_cause" beside "reason" (cancelled, not-started, skipped). Everything else is other,
-and later versions may add words. Nodes before 0.3 send none.
+that has already gone gives token-valid if it could join again. A task has "waiting_cause" beside "waiting",
+and "reason_cause" beside "reason"; the type Task lists their words.
+Later versions may add words. Nodes before 0.3 send none.
 
 # STREAMS
 Where an answer is *a stream of lines*, each line is a JSON document, sent as soon as it
@@ -117,6 +118,9 @@ type apiSchema struct {
 	Items, AdditionalProperties *apiSchema
 	Properties                  map[string]apiSchema
 	Required                    []string
+
+	// Descriptions has the descriptions of the properties that are a bare $ref.
+	Descriptions map[string]string `json:"x-hb-descriptions"`
 }
 
 // String names the type of a schema, and its format.
@@ -144,7 +148,12 @@ func apiTypes(schemas map[string]apiSchema) string {
 	b.WriteString(`# TYPES
 An integer has up to 64 bits, and a number is a double. A string of the format date-time is in RFC 3339,
 one of the format byte in base64, and one of the format uint64 is a decimal number. A map is an object
-with any keys. A field that is called optional may be absent.
+with any keys.
+
+A field that is called optional may be absent. Unless its description says otherwise, an absent field means
+the same as false, 0 or an empty value, and in a request each of these selects the default. An array that is
+null is empty. A text that is "in words" or "in a sentence" is for people, and its wording may change.
+"As in Spec" refers to the field with the same key in the type Spec. **hb-concepts**(7) defines the terms.
 
 `)
 	for _, name := range slices.Sorted(maps.Keys(schemas)) {
@@ -159,7 +168,7 @@ with any keys. A field that is called optional may be absent.
 			if !slices.Contains(s.Required, key) {
 				text += "; optional"
 			}
-			fmt.Fprintf(&b, "- **%s** %s\n", marked(key), marked(strings.TrimSuffix(text+": "+field.Description, ": ")))
+			fmt.Fprintf(&b, "- **%s** %s\n", marked(key), marked(text+": "+cmp.Or(field.Description, s.Descriptions[key])))
 		}
 		b.WriteString("\n")
 	}

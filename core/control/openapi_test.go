@@ -2,10 +2,6 @@ package control
 
 import (
 	"encoding/json"
-	"go/ast"
-	"go/parser"
-	"go/token"
-	"io/fs"
 	"net/http"
 	"os"
 	"reflect"
@@ -134,12 +130,11 @@ type object = map[string]any
 // sketch is a description in the making.
 type sketch struct {
 	schemas object
-	docs    map[string]string // of types, and of fields as TYPE.FIELD
-	asked   map[string]bool   // types that clients send: no field of them is required
+	asked   map[string]bool // types that clients send: no field of them is required
 }
 
 func TestTheDescriptionIsOfEveryRoute(t *testing.T) {
-	d := sketch{schemas: object{}, docs: comments(t), asked: map[string]bool{}}
+	d := sketch{schemas: object{}, asked: map[string]bool{}}
 	for _, op := range operations {
 		d.ask(reflect.TypeOf(op.body))
 	}
@@ -162,6 +157,7 @@ func TestTheDescriptionIsOfEveryRoute(t *testing.T) {
 		}
 	}
 	d.schema(reflect.TypeFor[api.ErrorBody]())
+	describeSchemas(t, d.schemas)
 	got, err := json.MarshalIndent(object{
 		"openapi": "3.0.3",
 		"info": object{
@@ -291,9 +287,6 @@ func (d *sketch) structure(t reflect.Type) object {
 	}
 	o := object{"type": "object"}
 	d.schemas[string(name)] = o
-	if doc := d.docs[t.Name()]; doc != "" {
-		o["description"] = doc
-	}
 	properties, required := object{}, []string{}
 	for i := range t.NumField() {
 		f := t.Field(i)
@@ -305,11 +298,8 @@ func (d *sketch) structure(t reflect.Type) object {
 		if option == "string" {
 			p = object{"type": "string", "format": "uint64"}
 		}
-		if doc := d.docs[t.Name()+"."+f.Name]; doc != "" {
-			if p["$ref"] != nil {
-				p = object{"allOf": []any{p}}
-			}
-			p["description"] = doc
+		if t == reflect.TypeFor[Turns]() && key == "spec" {
+			p = object{"allOf": []any{p}} // as released: generated clients may depend on the form
 		}
 		properties[key] = p
 		if !strings.Contains(option, "omit") {
@@ -321,49 +311,6 @@ func (d *sketch) structure(t reflect.Type) object {
 		o["required"] = required
 	}
 	return ref
-}
-
-// comments are those of the package's types and fields.
-func comments(t *testing.T) map[string]string {
-	t.Helper()
-	docs := map[string]string{}
-	own := func(f fs.FileInfo) bool { return !strings.HasSuffix(f.Name(), "_test.go") }
-	packages, err := parser.ParseDir(token.NewFileSet(), "../api", own, parser.ParseComments)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text := func(groups ...*ast.CommentGroup) string {
-		for _, g := range groups {
-			if g != nil {
-				return strings.Join(strings.Fields(g.Text()), " ")
-			}
-		}
-		return ""
-	}
-	for _, file := range packages["api"].Files {
-		ast.Inspect(file, func(n ast.Node) bool {
-			decl, is := n.(*ast.GenDecl)
-			if !is {
-				return true
-			}
-			for _, s := range decl.Specs {
-				spec, is := s.(*ast.TypeSpec)
-				if !is {
-					continue
-				}
-				docs[spec.Name.Name] = text(spec.Doc, decl.Doc)
-				if fields, is := spec.Type.(*ast.StructType); is {
-					for _, f := range fields.Fields.List {
-						for _, name := range f.Names {
-							docs[spec.Name.Name+"."+name.Name] = text(f.Doc, f.Comment)
-						}
-					}
-				}
-			}
-			return true
-		})
-	}
-	return docs
 }
 
 // TestTheDescriptionIsServed, as whoever generates a client gets it.
