@@ -53,7 +53,7 @@ func pausedFlag() cli.Flag {
 
 const pausedHelp = `With --paused, the cluster starts no task, accepts no new task and runs no
 schedule until you type hb resume --cluster. Meanwhile you can cancel tasks and
-pause schedules. --paused needs hb 0.3 or later on all members.`
+pause schedules.`
 
 // pausedParagraph reminds of the pause, if it was asked for.
 func pausedParagraph(c *call.Call) []string {

@@ -40,8 +40,8 @@ HOST[:PORT] of any node; the default port is 7117. The UDP test normally sends
                 hb needs 1280 bytes
     VIA         the round-trip time through other members
 
-hb can measure OUT, BACK and LARGE only if the target is a member with hb 0.3 or
-later. With --count, hb prints a summary at the end, even if you press Ctrl-C.
+hb can measure OUT, BACK and LARGE only if the target is a member.
+With --count, hb prints a summary at the end, even if you press Ctrl-C.
 The exit code is 0 if all targets answered over both UDP and TCP, else 1. If
 there are more than 50 targets, a terminal shows only the targets that have a
 problem. With -o plain the columns are TARGET, UDP, TCP and VIA; the JSON has

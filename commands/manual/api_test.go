@@ -87,7 +87,7 @@ word accompanies the message. An error about a file that a task has not written 
 "cause" no-such-file, and a change whose condition does not hold has conflict. Forgetting a machine
 that has already gone gives token-valid if it could join again. A task has "waiting_cause" beside "waiting",
 and "reason_cause" beside "reason"; the type Task lists their words.
-Later versions may add words. Nodes before 0.3 send none.
+Later versions may add words.
 
 # STREAMS
 Where an answer is *a stream of lines*, each line is a JSON document, sent as soon as it

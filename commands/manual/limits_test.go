@@ -128,6 +128,8 @@ func TestManLimitsHasEveryExportedLimit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// These apply only while a member runs hb 0.2, so the changelog has them.
+	obsolete := map[string]bool{"ledger.KeepRecords": true, "ledger.KeepBytes": true}
 	c, limit := constants{}, regexp.MustCompile(`^(Max|Keep)[A-Z]`)
 	for _, pkg := range []string{"api", "blobs", "events", "history", "items", "ledger"} {
 		p, err := c.Import(importPath(pkg))
@@ -135,6 +137,9 @@ func TestManLimitsHasEveryExportedLimit(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, name := range p.Scope().Names() {
+			if obsolete[pkg+"."+name] {
+				continue
+			}
 			_, isConst := p.Scope().Lookup(name).(*types.Const)
 			if isConst && limit.MatchString(name) && !strings.Contains(string(template), " "+pkg+"."+name+"}}") {
 				t.Errorf("%s lacks %s.%s", limitsTemplate, pkg, name)

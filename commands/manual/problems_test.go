@@ -61,8 +61,6 @@ updates before the node writes it to the journal. This keeps short elections out
 of the journal. If the cluster has more than 16 members, only the voters report
 problems of individual tasks in their journals and metrics.
 
-A node older than hb 0.5 does not report a faulty configuration, a slow disk or a lack of processor time.
-
 `
 
 // problemsPage returns hb-problems(7) in md2man's dialect.

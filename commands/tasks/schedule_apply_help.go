@@ -7,9 +7,8 @@ schedules, replaces the changed ones, and prints each change:
     hb schedule apply schedules.toml
 
 If FILE has an error, hb changes nothing and exits 65. Normally hb makes all
-changes in one atomic step. That is impossible if the changes exceed 768 KiB, or
-if a member runs an hb older than 0.4. In these cases hb warns, and makes the
-changes one by one.
+changes in one atomic step. That is impossible if the changes exceed 768 KiB.
+In that case hb warns, and makes the changes one by one.
 
 THE FILE
 
