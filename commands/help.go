@@ -32,7 +32,7 @@ WORDs. hb then prints the sections that have all these words in their heading.
 
 Examples:
 
-    hb help tasks show
+    hb help task show
     hb help jobs slack`,
 		Action: call.PlainAction(-1, help),
 	}

@@ -111,7 +111,7 @@ func (a *arranger) word(word string) error {
 // emptyWord returns the error for an empty argument, such as an unset "$NAME". If it were
 // ignored, hb drain would drain this machine.
 func (a *arranger) emptyWord() *core.Fault {
-	fault := core.Faultf(core.CodeUsage, "%s is given an empty word", strings.TrimSpace("hb "+a.name()))
+	fault := core.Faultf(core.CodeUsage, "%s is given an empty word", FullName(a.out.Path))
 	if a.name() == "set" && len(a.words) > 0 {
 		return fault.WithHint("an empty value comes from standard input: hb set %s - </dev/null", shellwords.Quote(a.words[0]))
 	}

@@ -54,7 +54,7 @@ func TestWhatCannotBeMeantIsAUsageErrorWithAGuess(t *testing.T) {
 		"memers":                         {`unknown command "memers"`, "did you mean hb members?"},
 		"lst":                            {`unknown command "lst"`, "did you mean hb logs?"},
 		"xyzzy":                          {`unknown command "xyzzy"`, "hb help lists the commands"},
-		"task shwo X":                    {`unknown command "tasks shwo"`, "did you mean hb tasks show?"},
+		"task shwo X":                    {`unknown command "tasks shwo"`, "did you mean hb task show?"},
 		"leader now":                     {`unknown command "leader now"`, "hb help leader lists the commands"},
 		"members --stauts x":             {"unknown flag --stauts", "did you mean --status?"},
 		"run --title x":                  {"unknown flag --title", "hb help run lists the flags"},

@@ -104,6 +104,10 @@ func (a *arranger) unknownCommand(word string, known []*cli.Command) error {
 		return fault.WithHint("%s", hint)
 	}
 	if near := core.Nearest(word, names); near != "" {
+		i := slices.IndexFunc(known, func(c *cli.Command) bool { return c.Name == near })
+		if i >= 0 {
+			return fault.WithHint("did you mean %s?", FullName(append(slices.Clone(a.out.Path), known[i])))
+		}
 		return fault.WithHint("did you mean hb %s?", strings.TrimSpace(a.name()+" "+near))
 	}
 	return fault.WithHint("%s lists the commands", strings.TrimSpace("hb help "+a.name()))
@@ -149,7 +153,7 @@ func (a *arranger) unknownFlag(shown string) *core.Fault {
 	if a.name() == "set" && len(a.words) == 1 {
 		return fault.WithHint("put a value that begins with a dash after --: hb set %s -- VALUE", shellwords.Quote(a.words[0]))
 	}
-	return fault.WithHint("%s lists the flags", strings.TrimSpace("hb help "+a.name()))
+	return fault.WithHint("hb help%s lists the flags", strings.TrimPrefix(FullName(a.out.Path), "hb"))
 }
 
 // singleDash corrects err if word is a long flag with one dash, as Go programs take it.

@@ -10,7 +10,11 @@ import (
 // This file outlines commands and flags, for both the help and the manual.
 
 // FullName returns the words that call the last command of a path, such as "hb schedule add".
+// A subcommand can choose another spelling with its HelpName.
 func FullName(path []*cli.Command) string {
+	if n := len(path); n > 1 && path[n-1].HelpName != "" {
+		return path[n-1].HelpName
+	}
 	words := []string{"hb"}
 	for _, c := range path {
 		words = append(words, c.Name)

@@ -163,7 +163,7 @@ func (d *demo) spread() error {
 	if err := d.waitFor(ids); err != nil {
 		return err
 	}
-	if err := d.hb("tasks", "list", "--name", "sleep"); err != nil {
+	if err := d.hb("task", "list", "--name", "sleep"); err != nil {
 		return err
 	}
 	rows, err := d.rows(ids)
@@ -270,7 +270,7 @@ func (d *demo) finish() error {
 	if err := d.waitFor(d.ids); err != nil {
 		return err
 	}
-	if err := d.hb("tasks", "list", "--name", "sh"); err != nil {
+	if err := d.hb("task", "list", "--name", "sh"); err != nil {
 		return err
 	}
 	again := 0

@@ -110,7 +110,7 @@ with the same identity.
 A task that was open at the time of the snapshot may have run since. hb lists
 these tasks on stderr before it asks for confirmation. Ordinary tasks simply run
 again. A task with --once must not run twice, so hb gives it the status unknown
-instead; use hb tasks retry to run it anyway. A task whose start time (--at or
+instead; use hb task retry to run it anyway. A task whose start time (--at or
 --in) is still in the future runs as planned, even with --once.
 
 Schedules catch up on the runs that have fallen due since the snapshot.

@@ -30,7 +30,7 @@ func exitStatus() string {
 	for _, c := range append([][2]string{{"0", "yes, or success"}}, apptest.ExitCodes("../..")...) {
 		text += "**" + c[0] + "**\n:   " + c[1] + "\n\n"
 	}
-	return text + "Commands that wait for a task (**run**, **submit --wait**, **tasks wait**) pass on the task's exit code. If a signal killed the task, the code is 128 plus the signal's number. If the result is unknown, the code is never 0.\n\n" +
+	return text + "Commands that wait for a task (**run**, **submit --wait**, **task wait**) pass on the task's exit code. If a signal killed the task, the code is 128 plus the signal's number. If the result is unknown, the code is never 0.\n\n" +
 		"If you press ^C, these commands end with the signal SIGINT, which a shell shows as exit code 130. A bash script that called them therefore stops too. If one of these commands writes to a closed pipe, as when you pipe its output into **head**, it exits 141.\n"
 }
 
@@ -156,7 +156,7 @@ func commandPage(c *cli.Command) string {
 		sub := path[len(path)-1]
 		description, examples, _ := strings.Cut(sub.Description, "\nExamples:\n")
 		fmt.Fprintf(&b, "# %s\n%s: %s.\n\n", strings.ToUpper(cmdline.FullName(path)), cmdline.FullName(path), marked(sub.Usage))
-		if strings.HasPrefix(c.Description, description) { // hb tasks list is hb tasks
+		if strings.HasPrefix(c.Description, description) { // hb task list is hb tasks
 			description = "Prints the same list as hb " + c.Name + " without a subcommand."
 		}
 		b.WriteString(prose(description) + "\n\n")

@@ -32,21 +32,21 @@ full disk. It starts at most once on each machine.
 
 If a machine cannot start CMD within about ten seconds of its turn, hb names the
 machine and the reason, and CMD never starts there. Without --parallel, it is
-every machine's turn at once. "hb tasks retry --failed ID" runs CMD on the
+every machine's turn at once. "hb task retry --failed ID" runs CMD on the
 machines where it has failed or not started.
 
 OUTAGES
 
 An outage does not end CMD. Neither does hb drain, or a stop, upgrade or removal
-of hb on that machine. To end CMD, use ^C, hb tasks cancel or --time-limit.
+of hb on that machine. To end CMD, use ^C, hb task cancel or --time-limit.
 
 If a machine is silent for 30 seconds, hb stops waiting for it. It prints the
 task's ID when the other machines are done, and exits 125. If silent machines
 hold all places of --parallel for that long, the remaining ones are left out.
 
 The task stays open until the machine is back, has rebooted or is forgotten.
-"hb tasks wait ID" waits for the result. After an hour of silence the result is
-unknown. Even then CMD goes on, and hb tasks cancel no longer reaches it.
+"hb task wait ID" waits for the result. After an hour of silence the result is
+unknown. Even then CMD goes on, and hb task cancel no longer reaches it.
 
 DIFFERENCES FROM SSH
 

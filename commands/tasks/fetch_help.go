@@ -87,5 +87,5 @@ other files. To avoid the error, leave the link out with --exclude.
 Examples:
 
     id=$(hb submit --send words.txt -- sort words.txt -o sorted.txt)
-    hb tasks wait $id
+    hb task wait $id
     hb fetch $id sorted.txt --to results`

@@ -53,7 +53,7 @@ beginning and the end. If any output is missing, hb logs exits 125.
 If a task ran on a worker or has --replicate, its output is also copied to other
 members. You can then read the output while the task's machine is down or gone.
 
-hb logs and hb tasks logs are the same.
+hb logs and hb task logs are the same.
 
 Examples:
 

@@ -73,7 +73,7 @@ A member can define a task in its hb.toml, under [tasks.NAME]. The definition
 sets the command, the user and the limits. "hb run NAME" runs that task on one
 of the members that define it. If the definition has args = true, hb appends
 your ARGs to the command. You cannot use --here, --env or --cwd with a named
-task. "hb tasks defined" lists the names.
+task. "hb task defined" lists the names.
 
 WHEN A TASK STARTS
 
@@ -115,7 +115,7 @@ others. hb numbers the GPUs as CUDA does. On a machine with different kinds of
 cards, nvidia-smi may show other numbers.
 
 hb refuses a task that needs more than any member has. --dry-run shows what is
-reserved on each member. "hb tasks show ID" says why a task is waiting.
+reserved on each member. "hb task show ID" says why a task is waiting.
 
 ONE COMMAND FOR EACH LINE OF A FILE
 
@@ -150,7 +150,7 @@ each line of the file.
 
 If one command fails, the others still run. To stop after some failures, use
 --max-failures. hb exits with the highest exit code of all the commands.
-"hb tasks retry --failed ID" repeats the commands that have failed. Afterwards,
+"hb task retry --failed ID" repeats the commands that have failed. Afterwards,
 get their files with hb fetch.
 
 SENDING FILES
@@ -259,4 +259,4 @@ Other signals do not cancel the task. After SIGTERM or SIGHUP, hb exits 125.
 Under nohup, hb ignores SIGHUP. If hb writes to a closed pipe, as in
 "hb run -- yes | head -1", it exits 141. ^Z suspends hb, but not the task. To
 end a task that is still running, look up its ID with "hb tasks", and then use
-"hb tasks cancel".`
+"hb task cancel".`

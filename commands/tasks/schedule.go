@@ -198,7 +198,7 @@ func runScheduleAdd(c *call.Call) error {
 	return withSchedules(func(c *call.Call, s *schedule.Command) error {
 		warnOfUnrunnableHook(c, s.Client, d.Spec.OnFailure)
 		warnOfUnknownTags(c, s.Client, d.Spec.Where)
-		return s.Add(d, cmp.Or(reloadHint(c, call.First(c.Words)), "hb tasks defined lists them; "+scheduleHint(d.NewSchedule, c.Words)))
+		return s.Add(d, cmp.Or(reloadHint(c, call.First(c.Words)), "hb task defined lists them; "+scheduleHint(d.NewSchedule, c.Words)))
 	})(c)
 }
 

@@ -26,7 +26,7 @@ func SubmitCommand() *cli.Command {
 		Description: `Stores a task in the replicated log, and prints its ID:
 
     id=$(hb submit -- uname -a)
-    hb tasks wait $id
+    hb task wait $id
     hb logs $id
 
 To do all three steps in one command, use hb run.

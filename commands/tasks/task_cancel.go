@@ -22,7 +22,7 @@ const cancelsAtOnce = 32
 // cancelByUser cancels the open tasks of a user, and prints those that it has cancelled.
 func cancelByUser(c *call.Call, user string) error {
 	if user == "" || len(c.Words) > 0 {
-		return call.Usagef("hb tasks cancel takes either IDs or --by with the name of a user")
+		return call.Usagef("hb task cancel takes either IDs or --by with the name of a user")
 	}
 	cl, err := c.Client()
 	if err != nil {

@@ -27,7 +27,7 @@ member.
 
 Examples:
 
-    hb tasks defined`,
+    hb task defined`,
 	}
 }
 

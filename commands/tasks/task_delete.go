@@ -29,7 +29,7 @@ has left the cluster.
 
 Examples:
 
-    hb tasks delete $id`,
+    hb task delete $id`,
 	}
 }
 

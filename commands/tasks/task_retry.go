@@ -71,7 +71,7 @@ their files are lost.
 The elements of a retry get new IDs, counted from 1. For example, if you retry
 only element 7, its new ID is NEWID.1. But HB_ARRAY_INDEX and {#} are still 7,
 and hb fetch still puts the element's files into 7/. With --each, the retried
-element gets the same input line as before. In "hb tasks show NEWID", the column
+element gets the same input line as before. In "hb task show NEWID", the column
 ITEM shows that line. For an array, ITEM shows the element's original number.
 
 If you retry a run of a schedule, the schedule records the retry's success or

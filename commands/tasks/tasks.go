@@ -20,13 +20,13 @@ import (
 // ListCommand returns the command hb tasks.
 func ListCommand() *cli.Command {
 	list := listFlags()
-	return &cli.Command{
+	command := &cli.Command{
 		Name:    "tasks",
 		Aliases: []string{"task"},
 		Usage:   "list, inspect and cancel tasks",
 		Description: listHelp + `
 
-hb tasks is the same as hb tasks list, and you can also type hb task. You can
+hb tasks is short for hb task list. Subcommands work after both words. You can
 shorten an ID, as long as the short form matches only one task. Six characters
 are the minimum, but you will usually need about twelve. That is because IDs
 begin with a timestamp, so recent IDs all start alike.
@@ -41,7 +41,7 @@ Examples:
 
 Examples:
 
-    hb tasks list --status failed --since 1d`, Flags: listFlags(), Action: call.PlainAction(0, runTaskList)},
+    hb task list --status failed --since 1d`, Flags: listFlags(), Action: call.PlainAction(0, runTaskList)},
 			{Name: "show", Usage: "show a task: its command, members, attempts and result", ArgsUsage: "ID", Action: call.PlainAction(1, runTaskShow),
 				Description: `Shows everything that the cluster knows about a task: its command, why it waits,
 which members ran it, and its result. hb checks with a majority of the voters
@@ -49,7 +49,7 @@ that this information is current. If no member knows the ID, hb exits 66.
 
 Examples:
 
-    hb tasks show $id`},
+    hb task show $id`},
 			LogsCommand(),
 			{Name: "wait", Usage: "wait for tasks, and exit with their exit code", ArgsUsage: "ID...", Action: call.PlainAction(-1, runTaskWait),
 				Description: `Waits until the task has ended, and exits with the same code as hb run would.
@@ -62,7 +62,7 @@ succeed. On a terminal, hb shows how many of a task's elements have ended.
 
 Examples:
 
-    hb tasks wait $id`},
+    hb task wait $id`},
 			{Name: "cancel", Usage: "cancel tasks", ArgsUsage: "ID... | --by USER", Action: call.PlainAction(-1, runTaskCancel),
 				Flags: []cli.Flag{&cli.StringFlag{Name: "by", Usage: "cancel all open tasks of `USER`; with USER@MEMBER, only those that USER submitted on that member"}},
 				Description: `Cancels tasks, and returns once the cancellation is in the replicated log. A
@@ -71,8 +71,8 @@ grace period, which is five seconds unless the task has --grace. If the task was
 submitted with --signal, hb sends that signal instead of SIGTERM, and only to
 the main process.
 
-To wait for the end of the task, use hb tasks wait. If the task had already
-ended without being cancelled, hb tasks cancel exits 1.
+To wait for the end of the task, use hb task wait. If the task had already
+ended without being cancelled, hb task cancel exits 1.
 
 --by USER cancels all open tasks of USER, and prints their IDs. If bob has
 retried a task of alice, both --by bob and --by alice cancel the retry.
@@ -82,8 +82,8 @@ keep submitting new runs. To stop a schedule, use hb schedule pause.
 
 Examples:
 
-    hb tasks cancel $id
-    hb tasks cancel --by alice`},
+    hb task cancel $id
+    hb task cancel --by alice`},
 			definedCommand(),
 			deleteCommand(),
 			{Name: "retry", Usage: "submit an ended task again", ArgsUsage: "ID", Action: call.PlainAction(1, runTaskRetry),
@@ -95,9 +95,13 @@ Examples:
 
 Examples:
 
-    hb tasks retry $id`},
+    hb task retry $id`},
 		},
 	}
+	for _, sub := range command.Subcommands {
+		sub.HelpName = "hb task " + sub.Name
+	}
+	return command
 }
 
 const listHelp = `Lists the tasks that this node knows, oldest first. STATUS is one of:

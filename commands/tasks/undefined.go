@@ -44,14 +44,14 @@ func hintAtUndefined(c *call.Call, cl *client.Client, o *taskopt.Options, err er
 		names = append(names, d.Name)
 	}
 	words := append([]string{o.Defined}, o.Command...)
-	hint := "hb tasks defined lists them; put the command after --: " + call.CommandLine(c.Context) + " -- " + render.AsCommand(words)
+	hint := "hb task defined lists them; put the command after --: " + call.CommandLine(c.Context) + " -- " + render.AsCommand(words)
 	_, notProgram := exec.LookPath(o.Defined)
 	switch near := core.Nearest(o.Defined, names); {
 	case call.HasMember(members, o.Defined) && o.On == "" && !o.All:
 		hint = o.Defined + " is a member: " + call.CommandLine(c.Context) + " --on " + shellwords.Quote(o.Defined) + " -- " + cmp.Or(render.AsCommand(o.Command), "CMD...")
 	case notProgram == nil || strings.ContainsAny(o.Defined, " /"):
 	case near != "":
-		hint = "did you mean " + near + "? hb tasks defined lists them"
+		hint = "did you mean " + near + "? hb task defined lists them"
 	default:
 		hint = "a task that is new in a member's hb.toml needs a reload there; " + hint
 	}

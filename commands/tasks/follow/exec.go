@@ -51,7 +51,7 @@ func (r *run) leaveSilent(ctx context.Context, id string, p *elementPrinter) err
 	slices.Sort(names)
 	who := cmp.Or(hostlist.Some(names), "the cluster")
 	return core.Faultf(core.CodeTaskLost, "stopped waiting for %s, %s for %s; hb does not end the command there", who, what, core.FormatDuration(core.ExecPatience)).
-		WithHint("hb tasks wait %s waits for the result, and hb logs %[1]s prints the output", id)
+		WithHint("hb task wait %s waits for the result, and hb logs %[1]s prints the output", id)
 }
 
 // mayExec reports whether the caller could run this command with hb exec instead.

@@ -1,4 +1,4 @@
-// Package follow prints what tasks do, for hb run, hb copy, hb logs and hb tasks wait.
+// Package follow prints what tasks do, for hb run, hb copy, hb logs and hb task wait.
 //
 // All of them range over the one stream of client.TaskHandle.FollowWith, in run.print. A
 // printer shows its events: unchanged for a single task, with a label on each line for

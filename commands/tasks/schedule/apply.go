@@ -177,7 +177,7 @@ func (f *File) compareOne(c *Command, name string) (*api.NewSchedule, *api.Sched
 	if errors.As(err, &fault) && fault.Code != core.CodeNoNode && fault.Code != core.CodeNoQuorum && fault.Code != core.CodeTimeout {
 		told := f.fault("schedules."+name, strings.TrimPrefix(fault.Message, "schedule "+name+": "))
 		if told.Code, told.Hint = max(fault.Code, core.CodeBadInput), fault.Hint; fault.Code == core.CodeUnheard {
-			told.Hint = "hb tasks defined lists them; for a program write command = [\"" + made.Spec.Name + "\"] instead of task"
+			told.Hint = "hb task defined lists them; for a program write command = [\"" + made.Spec.Name + "\"] instead of task"
 		}
 		return nil, nil, told
 	}
