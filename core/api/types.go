@@ -422,6 +422,8 @@ type Task struct {
 	KeptOn []string `json:"kept_on,omitempty"`
 	// ElementResults is absent unless an element has ended on a worker, or with Replicate.
 	ElementResults *ElementResults `json:"element_results,omitempty"`
+	// ElementPage is absent unless the request has limited the elements.
+	ElementPage *ElementPage `json:"element_page,omitempty"`
 }
 
 // Output is the shape hb.output/1: a piece of a task's output. The last line of the stream

@@ -15,11 +15,14 @@ import (
 const itemsLimit = 3 * time.Second
 
 // addItems puts the items of elements into the record of a task, or why they are not known.
-func (s server) addItems(ctx context.Context, t *Task) {
+func (s server) addItems(ctx context.Context, t *Task) { setItems(t, s.itemsOf(ctx, t)) }
+
+// itemsOf returns the items of a task, or nil. If they cannot be read, it notes the reason in t.
+func (s server) itemsOf(ctx context.Context, t *Task) *items.List {
 	f, is := s.backend.(Files)
 	blob, fault := blobFrom(t.Items)
 	if !is || fault != nil || len(blob.GetId()) == 0 { // it has none, or they belong to others
-		return
+		return nil
 	}
 	limited, cancel := context.WithTimeout(ctx, itemsLimit)
 	defer cancel()
@@ -30,6 +33,14 @@ func (s server) addItems(ctx context.Context, t *Task) {
 			why = fmt.Sprintf("no member has sent the lines within %v", itemsLimit)
 		}
 		t.ItemLost = &why
+		return nil
+	}
+	return all
+}
+
+// setItems puts items into the record of a task, unless all is nil.
+func setItems(t *Task, all *items.List) {
+	if all == nil {
 		return
 	}
 	first, _ := all.At(1)

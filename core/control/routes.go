@@ -188,12 +188,23 @@ func (s server) run(r *http.Request) (any, error) {
 }
 
 func (s server) task(r *http.Request) (any, error) {
-	out, err := s.aboutTask(r, func(id core.TaskID) node.Request { return tasks.Get{Task: id} })
+	limit, paged, err := count(r, "elements")
+	switch {
+	case err != nil:
+		return nil, err
+	case paged:
+		return s.taskWithPage(r, int(min(limit, ledger.MaxItems)))
+	case r.URL.Query().Has("find"):
+		return nil, core.Faultf(core.CodeUsage, "the parameter find needs the parameter elements")
+	}
+	out, err := s.aboutTask(r, getTask)
 	if err == nil {
 		s.addItems(r.Context(), out)
 	}
 	return out, err
 }
+
+func getTask(id core.TaskID) node.Request { return tasks.Get{Task: id} }
 
 func (s server) waitTask(r *http.Request) (any, error) {
 	return s.aboutTask(r, func(id core.TaskID) node.Request { return tasks.Wait{Task: id} })
@@ -204,17 +215,31 @@ func (s server) cancel(r *http.Request) (any, error) {
 }
 
 func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (*Task, error) {
-	id, err := pathTask(r)
-	if err != nil {
-		return nil, err
-	}
 	census, err := s.censusFor(r)
 	if err != nil {
 		return nil, err
 	}
+	t, out, err := s.withoutElements(r, ask, census)
+	if err != nil {
+		return nil, err
+	}
+	if t.Elements > 0 && !t.Held {
+		if err := s.addElements(r.Context(), t, out, census); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+// withoutElements returns the record of a task, both as stored and as the caller may see it.
+func (s server) withoutElements(r *http.Request, ask func(core.TaskID) node.Request, census Census) (*wire.Task, *Task, error) {
+	id, err := pathTask(r)
+	if err != nil {
+		return nil, nil, err
+	}
 	t, err := one[*wire.Task](r.Context(), s, ask(id))
 	if err != nil {
-		return nil, s.explainMissing(r, err)
+		return nil, nil, s.explainMissing(r, err)
 	}
 	out := taskOf(forCaller(r.Context(), s.withTails(r.Context(), t)), s.namesIn(r.Context(), t), s.running(r.Context(), t))
 	if shown := out.Result; shown != nil && shown.StdoutTail+shown.StderrTail == "" && len(t.Result.StdoutTail)+len(t.Result.StderrTail) > 0 {
@@ -222,18 +247,13 @@ func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (
 	}
 	found, err := census.of(r.Context(), t)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if c, ok := found[t]; ok && out.Result != nil {
 		showCopies(out.Result, c)
 	}
 	_ = addWaiting(r.Context(), s, t, out) // without a leader nobody knows why
-	if t.Elements > 0 && !t.Held {
-		if err := s.addElements(r.Context(), t, out, census); err != nil {
-			return nil, err
-		}
-	}
-	return out, nil
+	return t, out, nil
 }
 
 // addWaiting adds to out why t waits, if it does.

@@ -17,13 +17,12 @@ import (
 
 // source answers the requests of the page.
 type source struct {
-	client  *client.Client
-	records *records
+	client *client.Client
 }
 
 // New returns the site that shows the cluster of cl. timeout limits each request to the node.
 func New(cl *client.Client, timeout time.Duration) *Site {
-	p := &source{client: cl, records: newRecords(cl.Task)}
+	p := &source{client: cl}
 	site := &Site{Answers: map[string]Answer{}, Streams: map[string]http.HandlerFunc{"output": p.output}}
 	for name, answer := range map[string]func(context.Context, *http.Request) (any, error){
 		"look": p.look, "load": p.load, "mesh": p.mesh, "tasks": p.tasks, "task": p.task, "work": p.work, "story": p.story,

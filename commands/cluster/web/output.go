@@ -28,7 +28,7 @@ type OutputLine struct {
 
 // output streams what the task ?id= prints, until it ends.
 func (p *source) output(w http.ResponseWriter, r *http.Request) {
-	if _, err := p.records.get(r.Context(), r.FormValue("id")); err != nil {
+	if _, err := p.client.TaskWithElements(r.Context(), r.FormValue("id"), 0, ""); err != nil {
 		Refuse(w, err)
 		return
 	}

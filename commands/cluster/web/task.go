@@ -3,7 +3,6 @@ package web
 import (
 	"context"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -32,50 +31,15 @@ type Advice struct {
 // task returns the task ?id= with at most ?limit= of the elements whose line or member contains
 // ?find=. Those that have failed come first, and then those that run.
 func (p *source) task(ctx context.Context, r *http.Request) (any, error) {
-	shared, err := p.records.get(ctx, r.FormValue("id"))
+	limit, _ := strconv.Atoi(r.FormValue("limit"))
+	t, err := p.client.TaskWithElements(ctx, r.FormValue("id"), max(limit, elementsShown), r.FormValue("find"))
 	if err != nil {
 		return nil, err
 	}
-	t := new(*shared)
 	t.Changes, _ = p.client.ChangesIfFailed(ctx, t) // the task is shown without them, too
-	out := TaskView{Task: t, Command: render.Command(t.Name, t.Argv, t.Args), Counts: map[string]int{}}
+	out := TaskView{Task: t, Command: render.Command(t.Name, t.Argv, t.Args), Counts: t.ElementPage.Counts, Matching: t.ElementPage.Matching}
 	out.Advice = adviceFor(t, p.parentOf(ctx, t))
-	for _, e := range t.Elements {
-		out.Counts[e.Status]++
-	}
-	limit, _ := strconv.Atoi(r.FormValue("limit"))
-	t.Elements, out.Matching = selectElements(t.Elements, r.FormValue("find"), max(limit, elementsShown))
 	return out, nil
-}
-
-// selectElements returns the most urgent of the elements whose line or member contains find, and how
-// many match in all.
-func selectElements(all []api.Element, find string, limit int) (shown []api.Element, matching int) {
-	var byUrgency [4][]api.Element
-	for _, e := range all {
-		if find != "" && !contains(render.Text(e.Item)+" "+render.Text(e.Node), find) {
-			continue
-		}
-		matching++
-		if u := urgency(e.Status); len(byUrgency[u]) < limit {
-			byUrgency[u] = append(byUrgency[u], e)
-		}
-	}
-	shown = append([]api.Element{}, slices.Concat(byUrgency[:]...)...) // the page expects no null
-	return shown[:min(len(shown), limit)], matching
-}
-
-// urgency orders elements by their status, the lowest first.
-func urgency(status string) int {
-	switch status {
-	case api.Failed, api.TimedOut, api.Unknown:
-		return 0
-	case api.Running, api.Assigned, api.Cancelling:
-		return 1
-	case api.Succeeded:
-		return 3
-	}
-	return 2
 }
 
 // parentOf returns the task that t is an element of, or nil.
@@ -84,7 +48,7 @@ func (p *source) parentOf(ctx context.Context, t *api.Task) *api.Task {
 	if !isElement || t.Ended == nil {
 		return nil
 	}
-	parent, _ := p.records.get(ctx, id) // without it no retry is advised
+	parent, _ := p.client.TaskWithElements(ctx, id, 0, "") // without it no retry is advised
 	return parent
 }
 
@@ -101,7 +65,7 @@ func adviceFor(t, parent *api.Task) []Advice {
 		advice = append(advice, Advice{"hb task retry --only " + n + " " + id, "runs this element again"})
 	case canRetryFailed(t):
 		advice = append(advice, Advice{"hb task retry --failed " + id, "runs again what has not succeeded"})
-	case len(t.Elements) == 0 || t.Elements[0].Step == nil: // a rolling run cannot start over
+	case !mayBeRolling(t): // a rolling run cannot start over
 		advice = append(advice, Advice{"hb task retry " + id, "runs it again"})
 	}
 	return advice
@@ -109,7 +73,18 @@ func adviceFor(t, parent *api.Task) []Advice {
 
 // canRetryFailed reports whether a task has elements that are known not to have succeeded.
 func canRetryFailed(t *api.Task) bool {
-	return len(t.Missing) > 0 || slices.ContainsFunc(t.Elements, func(e api.Element) bool {
-		return e.Status != api.Succeeded && e.Status != api.Unknown
-	})
+	for status := range t.ElementPage.Counts {
+		if status != api.Succeeded && status != api.Unknown {
+			return true
+		}
+	}
+	return len(t.Missing) > 0
+}
+
+// mayBeRolling reports whether a task is a rolling run, or a search hides the elements that would tell.
+func mayBeRolling(t *api.Task) bool {
+	if len(t.Elements) == 0 {
+		return t.All && len(t.ElementPage.Counts) > 0
+	}
+	return t.Elements[0].Step != nil
 }

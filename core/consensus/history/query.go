@@ -206,6 +206,23 @@ func (h *Tasks) Elements(id core.TaskID, skip, most int) (list []*wire.Task, err
 	return list, nil
 }
 
+// Outlines calls visit for each element of a task, in order.
+func (h *Tasks) Outlines(id core.TaskID, visit func(ledger.Outline)) error {
+	t, err := h.whole(id)
+	if t == nil {
+		return err
+	}
+	r := elementReader{db: h.db, of: t}
+	for n := 1; n <= int(t.Elements); n++ {
+		record, err := r.encoded(n)
+		if err != nil {
+			return err
+		}
+		visit(ledger.ParseOutline(record))
+	}
+	return nil
+}
+
 // Ended is like Elements, but orders them by when they ended.
 func (h *Tasks) Ended(id core.TaskID, skip, most int) (list []*wire.Task, err error) {
 	t, err := h.whole(id)
@@ -278,7 +295,7 @@ func (r *elementReader) encoded(n int) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		for r.number, r.records = number, nil; len(part) > 0; {
+		for r.number, r.records = number, r.records[:0]; len(part) > 0; {
 			record, length := protowire.ConsumeBytes(part)
 			if length < 0 {
 				return nil, protowire.ParseError(length)

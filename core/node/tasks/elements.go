@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/node/requests"
 	"hb/core/wire"
 )
@@ -24,9 +25,37 @@ type ListElements struct {
 	request
 	Task         core.TaskID
 	After, Limit int
+	// Outlines asks for the [Outlines] of all elements instead.
+	Outlines bool
+}
+
+// Outlines calls visit for each element of a task, in order. It may read the disk, so it must not
+// run on the node's goroutine.
+type Outlines func(visit func(ledger.Outline)) error
+
+func (p *Part) outlines(task core.TaskID) Outlines {
+	_, _, inLedger := p.view.Ledger().Ended(task)
+	recent := ledger.Outlines(p.view.Ledger(), task)
+	h := p.History()
+	return func(visit func(ledger.Outline)) error {
+		if inLedger || h == nil {
+			for o := range recent {
+				visit(o)
+			}
+			return nil
+		}
+		if err := h.Outlines(task, visit); err != nil {
+			return unreadableHistory(err)
+		}
+		return nil
+	}
 }
 
 func (p *Part) handleListElements(id uint64, q ListElements) {
+	if q.Outlines {
+		p.clients.Reply(id, p.outlines(q.Task))
+		return
+	}
 	limit := cmp.Or(q.Limit, math.MaxInt32)
 	_, _, inLedger := p.view.Ledger().Ended(q.Task)
 	list := p.view.Ledger().ElementsLater(q.Task, q.After, limit)

@@ -23,6 +23,8 @@ type History interface {
 	Elements(id core.TaskID, skip, limit int) ([]*wire.Task, error)
 	// Ended is like Elements, but in the order in which the elements ended.
 	Ended(id core.TaskID, skip, limit int) ([]*wire.Task, error)
+	// Outlines calls visit for each element of a task, in order.
+	Outlines(id core.TaskID, visit func(ledger.Outline)) error
 	// Fetching reports whether records are still to come from other members.
 	Fetching() bool
 	// Lacks describes the records that have not expired and will not come, or returns "".

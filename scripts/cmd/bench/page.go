@@ -31,10 +31,6 @@ func (b *bench) page(ctx context.Context) ([]row, error) {
 		return nil, err
 	}
 	i := nodes[0]
-	list, failed, err := i.fillForPage(ctx, b.ended)
-	if err != nil {
-		return nil, err
-	}
 	web := exec.CommandContext(ctx, b.hb, "web", "--no-browser", "--socket", i.socket())
 	browser, root, err := enterPage(web)
 	if web.Process != nil {
@@ -43,7 +39,17 @@ func (b *bench) page(ctx context.Context) ([]row, error) {
 	if err != nil {
 		return nil, err
 	}
-	rows, err := listRows(browser, root, list)
+	var rows []row
+	measure := func(name, query string) error {
+		more, err := listRows(browser, root, name, query)
+		rows = append(rows, more...)
+		return err
+	}
+	list, failed, err := i.fillForPage(ctx, b.ended, func(list string) error { return measure("a running list", list) })
+	if err != nil {
+		return nil, err
+	}
+	err = errors.Join(measure("an ended list", list), measure("a search in a list", list+"&find=9999"))
 	if err != nil {
 		return nil, err
 	}
@@ -66,9 +72,9 @@ func (b *bench) page(ctx context.Context) ([]row, error) {
 }
 
 // listRows measures the page of a long list: its first load, and then five readers at once.
-func listRows(browser *http.Client, root, list string) ([]row, error) {
+func listRows(browser *http.Client, root, name, query string) ([]row, error) {
 	const goal = 200 * time.Millisecond
-	data := []string{"task?id=" + list}
+	data := []string{"task?id=" + query}
 	first, err := slowestLoad(browser, root, data)
 	if err != nil {
 		return nil, err
@@ -82,14 +88,14 @@ func listRows(browser *http.Client, root, list string) ([]row, error) {
 	readers.Wait()
 	later := slices.Max(took[:])
 	return []row{
-		{"hb web: a list of 100,000 lines, first load", fmt.Sprintf("%d ms", first.Milliseconds()), "≤ 0.2 s", first <= goal},
-		{"hb web: that list for five readers, slowest of 15", fmt.Sprintf("%d ms", later.Milliseconds()), "≤ 0.2 s", later <= goal},
+		{"hb web: " + name + " of 100,000 lines, slowest of the first 3", fmt.Sprintf("%d ms", first.Milliseconds()), "≤ 0.2 s", first <= goal},
+		{"hb web: " + name + " for five readers, slowest of 15", fmt.Sprintf("%d ms", later.Milliseconds()), "≤ 0.2 s", later <= goal},
 	}, errors.Join(errs[:]...)
 }
 
 // fillForPage makes the schedules and tasks. The only success of the schedule job-0 lies before all
-// other tasks, and its failed run after them.
-func (i *instance) fillForPage(ctx context.Context, ended int) (list, failed string, err error) {
+// other tasks, and its failed run after them. It passes running to runList.
+func (i *instance) fillForPage(ctx context.Context, ended int, running func(list string) error) (list, failed string, err error) {
 	schedule := func(n int, program string) api.NewSchedule {
 		return api.NewSchedule{Name: fmt.Sprint("job-", n), Cron: "30 2 1 1 *", Replace: true, Spec: api.Spec{Argv: []string{program}}}
 	}
@@ -106,8 +112,9 @@ func (i *instance) fillForPage(ctx context.Context, ended int) (list, failed str
 	for n := 0; n < len(batch.Set) && err == nil; n++ {
 		_, err = run(batch.Set[n].Name)
 	}
-	var newest api.Tasks
-	err = errors.Join(err, i.each(ctx, 100_000, "--", "true"), i.ask(ctx, "GET", "/v1/tasks?newest=true&limit=1", nil, &newest))
+	if err == nil {
+		list, err = i.runList(ctx, running)
+	}
 	for left := ended; left > 0 && err == nil; left -= 10_000 {
 		err = i.endMany(ctx, min(left, 10_000))
 	}
@@ -119,7 +126,30 @@ func (i *instance) fillForPage(ctx context.Context, ended int) (list, failed str
 		return "", "", err
 	}
 	failed, err = run("job-0")
-	return newest.Tasks[0].ID, failed, err
+	return list, failed, err
+}
+
+// runList runs a list of 100,000 lines, of which the last does not succeed. It calls running while
+// only that line is left.
+func (i *instance) runList(ctx context.Context, running func(list string) error) (string, error) {
+	const lines = 100_000
+	var input strings.Builder
+	for n := range lines - 1 {
+		fmt.Fprintf(&input, "0.0000000%d\n", n)
+	}
+	submit := exec.CommandContext(ctx, i.hb, "submit", "--socket", i.socket(), "--each", "-", "--", "sleep", "{}")
+	submit.Stdin = strings.NewReader(input.String() + "3600\n")
+	out, err := submit.Output()
+	if err != nil {
+		return "", err
+	}
+	list := strings.TrimSpace(string(out))
+	path := "/v1/tasks/" + list
+	err = i.discard(ctx, fmt.Sprint(path, "/ended?after=", lines-2))
+	if err != nil {
+		return "", err
+	}
+	return list, errors.Join(running(list), i.ask(ctx, "POST", fmt.Sprint(path, ".", lines, "/cancel"), nil, new(api.Task)), i.discard(ctx, path+"/wait"))
 }
 
 // enterPage starts hb web, and returns a client that has used its link, and the URL of the page.

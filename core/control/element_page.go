@@ -1,0 +1,140 @@
+package control
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"hb/core"
+	"hb/core/api"
+	"hb/core/consensus/ledger"
+	"hb/core/items"
+	"hb/core/node/status"
+	"hb/core/node/tasks"
+	"hb/core/wire"
+)
+
+// taskWithPage answers with the record of a task and at most limit of its elements.
+func (s server) taskWithPage(r *http.Request, limit int) (*Task, error) {
+	ctx := r.Context()
+	if r.URL.Query().Has("copies") {
+		return nil, core.Faultf(core.CodeUsage, "the parameters copies and elements exclude each other")
+	}
+	t, out, err := s.withoutElements(r, getTask, nil)
+	if err != nil || limit == 0 {
+		return out, err
+	}
+	lines := s.itemsOf(ctx, out)
+	page := elementPage{spec: t.Spec, limit: limit, ElementPage: api.ElementPage{Counts: map[string]int{}}}
+	if t.Elements > 0 && !t.Held {
+		scan, err := one[tasks.Outlines](ctx, s, tasks.ListElements{Task: core.TaskID(t.Id), Outlines: true})
+		if err != nil {
+			return nil, err
+		}
+		err = page.read(scan, s.matcher(ctx, lines, r.URL.Query().Get("find")))
+		if err != nil {
+			return nil, err
+		}
+	}
+	err = s.showPage(ctx, &page, out)
+	setItems(out, lines)
+	return out, err
+}
+
+// A matcher reports whether a search finds element n, which ran on a node.
+type matcher func(n uint32, node core.NodeID) bool
+
+// matcher returns the search for a part of an element's line or machine. Lines may be nil.
+func (s server) matcher(ctx context.Context, lines *items.List, find string) matcher {
+	find = strings.ToLower(find)
+	nodes := map[core.NodeID]bool{0: false}
+	return func(n uint32, node core.NodeID) bool {
+		if find == "" {
+			return true
+		}
+		found, known := nodes[node]
+		if !known {
+			view, _ := one[status.MembersView](ctx, s, status.GetMembers{Of: []core.NodeID{node}}) // without a name, the ID counts
+			found = strings.Contains(strings.ToLower(namesOf(view).of(node)), find)
+			nodes[node] = found
+		}
+		if found || lines == nil {
+			return found
+		}
+		line, _ := itemText(lines, n)
+		return line != nil && strings.Contains(strings.ToLower(*line), find)
+	}
+}
+
+// An elementPage counts the elements of a task, and keeps those that may be shown.
+type elementPage struct {
+	api.ElementPage
+	spec  *wire.Spec
+	limit int
+
+	byRank   [api.ElementRanks][]ledger.Outline // at most limit matches each
+	assigned []ledger.Outline                   // only the leader knows which of them run
+	maxRSS   int64
+}
+
+func (p *elementPage) read(scan tasks.Outlines, matches matcher) error {
+	var n uint32
+	return scan(func(o ledger.Outline) {
+		n++
+		p.maxRSS = max(p.maxRSS, o.MaxRSS)
+		if o.Status == ledger.Assigned {
+			p.assigned = append(p.assigned, o)
+		} else {
+			p.Counts[o.Status]++
+		}
+		if !matches(n, o.Node) {
+			return
+		}
+		p.Matching++
+		if rank := api.ElementRank(o.Status); len(p.byRank[rank]) < p.limit {
+			p.byRank[rank] = append(p.byRank[rank], o)
+		}
+	})
+}
+
+func (p *elementPage) decode(outlines []ledger.Outline) ([]*wire.Task, error) {
+	var records []*wire.Task
+	for _, o := range outlines {
+		t, err := o.Record(p.spec)
+		if err != nil {
+			return nil, err
+		}
+		records = append(records, t)
+	}
+	return records, nil
+}
+
+// showPage puts the elements and counts of a page into the record of their task.
+func (s server) showPage(ctx context.Context, p *elementPage, out *Task) error {
+	assigned, err := p.decode(p.assigned)
+	if err != nil {
+		return err
+	}
+	runs := s.running(ctx, assigned...)
+	for _, t := range assigned {
+		p.Counts[wordOf(t, runs)]++
+	}
+	out.ElementPage = &p.ElementPage
+	if out.Result != nil && p.maxRSS > 0 {
+		out.Result.MaxRSS = &p.maxRSS
+	}
+	shown := slices.Concat(p.byRank[:]...)
+	for some := range slices.Chunk(shown[:min(len(shown), p.limit)], pageSize(ctx)) {
+		records, err := p.decode(some)
+		if err != nil {
+			return err
+		}
+		for i, e := range elementsOf(tasks.ListView{Tasks: records}, s.namesIn(ctx, records...), runs) {
+			showLimitsInForce(out, records[i])
+			e.Uncopied = new(resultTally).add(p.spec, records[i])
+			out.Elements = append(out.Elements, e)
+		}
+	}
+	return nil
+}
