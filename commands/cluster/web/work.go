@@ -94,6 +94,8 @@ type scheduleRow struct {
 	Runs    []api.ScheduleRun `json:"runs"`
 	Failing bool              `json:"failing"`
 	Overdue bool              `json:"overdue"`
+	// LastLine is the end of the output of the run that has failed, if any.
+	LastLine string `json:"last_line"`
 }
 
 func (p *source) work(ctx context.Context, _ *http.Request) (any, error) {
@@ -114,5 +116,6 @@ func (p *source) work(ctx context.Context, _ *http.Request) (any, error) {
 		}
 		out.Schedules = append(out.Schedules, row)
 	}
+	p.addLastLines(ctx, out.Schedules)
 	return out, nil
 }

@@ -17,8 +17,8 @@ function run(r) {
 }
 
 function scheduleRow() {
-  const parts = { last: el('a', { class: 'status' }), name: el('a', { class: 'name' }), strip: el('span', { class: 'strip' }), when: el('span', { class: 'when' }) }
-  return [el('li', {}, parts.last, parts.name, parts.strip, parts.when), (s) => {
+  const parts = { last: el('a', { class: 'status' }), name: el('a', { class: 'name' }), strip: el('span', { class: 'strip' }), when: el('span', { class: 'when' }), line: el('bdi', { class: 'command' }) }
+  return [el('li', {}, parts.last, parts.name, parts.strip, parts.when, parts.line), (s) => {
     const open = s.task && s.ended?.task !== s.task && !s.runs.some((r) => r.task === s.task)
     set(parts.last, 'href', s.task ? `#task=${trouble(s) && s.ended ? s.ended.task : s.task}` : undefined)
     set(parts.last, 'class', `status ${trouble(s) ? 'bad' : open ? 'on' : ''}`)
@@ -27,6 +27,8 @@ function scheduleRow() {
     set(parts.name, 'href', `#schedule=${s.name}`)
     set(parts.name, 'title', `${s.when}: ${s.command}`)
     say(parts.when, s.paused ? 'paused' : s.next ? until(s.next) : 'on event')
+    say(parts.line, s.last_line)
+    set(parts.line, 'hidden', !s.last_line)
     const ids = s.runs.map((r) => r.task).join()
     if (parts.ids !== ids) parts.strip.replaceChildren(...s.runs.map(run))
     parts.ids = ids
