@@ -2455,6 +2455,7 @@ type Position struct {
 	Asked         int64                  `protobuf:"varint,800,opt,name=asked,proto3" json:"asked,omitempty"`                          // as in the question
 	WallNanos     int64                  `protobuf:"varint,801,opt,name=wall_nanos,json=wallNanos,proto3" json:"wall_nanos,omitempty"` // its wall clock (Unix time); 0: it does not tell
 	Digest        *Digest                `protobuf:"bytes,802,opt,name=digest,proto3" json:"digest,omitempty"`                         // as far as both have applied; absent: unknown
+	Obstacle      string                 `protobuf:"bytes,1920,opt,name=obstacle,proto3" json:"obstacle,omitempty"`                    // why it cannot start tasks; empty if it can, or does not tell
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2578,6 +2579,13 @@ func (x *Position) GetDigest() *Digest {
 		return x.Digest
 	}
 	return nil
+}
+
+func (x *Position) GetObstacle() string {
+	if x != nil {
+		return x.Obstacle
+	}
+	return ""
 }
 
 // Standing is what the leader knows of one member's part in the log, and what
@@ -16592,7 +16600,7 @@ const file_hb_proto_rawDesc = "" +
 	"\aapplied\x18\xa1\x06 \x01(\x04R\aapplied\"0\n" +
 	"\x06Digest\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x10\n" +
-	"\x03sum\x18\x02 \x01(\x06R\x03sum\"\xe2\x02\n" +
+	"\x03sum\x18\x02 \x01(\x06R\x03sum\"\xff\x02\n" +
 	"\bPosition\x12\x14\n" +
 	"\x05nonce\x18\x01 \x01(\x04R\x05nonce\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x16\n" +
@@ -16609,7 +16617,8 @@ const file_hb_proto_rawDesc = "" +
 	"\n" +
 	"wall_nanos\x18\xa1\x06 \x01(\x03R\twallNanos\x12#\n" +
 	"\x06digest\x18\xa2\x06 \x01(\v2\n" +
-	".hb.DigestR\x06digest\"F\n" +
+	".hb.DigestR\x06digest\x12\x1b\n" +
+	"\bobstacle\x18\x80\x0f \x01(\tR\bobstacle\"F\n" +
 	"\bStanding\x12\x12\n" +
 	"\x04raft\x18\x01 \x01(\x06R\x04raft\x12\x14\n" +
 	"\x05match\x18\x02 \x01(\x04R\x05match\x12\x10\n" +
