@@ -66,6 +66,8 @@ type Member struct {
 	FewCopies *ResultSet `json:"few_copies,omitempty"`
 	// LostResults are the cluster's results that no machine has. Only the member that found them lists them.
 	LostResults *ResultSet `json:"lost_results,omitempty"`
+	// Rebooting reports that a rolling run reboots the machine, and still expects it back.
+	Rebooting bool `json:"rebooting,omitempty"`
 }
 
 // ScaledIn reports whether m is a worker with --forget-after whose node was shut down in order. That is

@@ -6,9 +6,11 @@ import (
 	"net/url"
 	"time"
 
+	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/consensus/ledger"
+	"hb/core/node/status"
 	"hb/core/node/tasks"
 	"hb/core/problems"
 	"hb/core/problems/gather"
@@ -29,10 +31,43 @@ func (l local) problems(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	f.Obstacles = l.obstacles(r.Context(), f)
 	if j, is := l.s.backend.(Judge); is {
 		return j.Judge(f), nil
 	}
 	return problems.Judge(f), nil
+}
+
+const (
+	// maxObstacles is how many members are asked why they take no tasks.
+	maxObstacles = 8
+	// obstacleTimeout is how long they may take to answer, besides obstacleTrips round trips.
+	obstacleTimeout = 300 * time.Millisecond
+	obstacleTrips   = 6 // both ends may have to connect first
+)
+
+// obstacles returns the value of [problems.Facts.Obstacles].
+func (l local) obstacles(ctx context.Context, f *problems.Facts) map[string]string {
+	var unfit []core.NodeID
+	for _, m := range f.Members {
+		id, err := core.ParseNodeID(m.ID)
+		if err == nil && !m.Self && problems.IsUnfit(&m) {
+			unfit = append(unfit, id)
+		}
+	}
+	if len(unfit) == 0 || f.Status.Role == api.RoleWorker {
+		return nil
+	}
+	roundTrip := time.Duration(f.Status.RoundTrip * float64(time.Second))
+	ctx, cancel := context.WithTimeout(ctx, obstacleTimeout+obstacleTrips*roundTrip)
+	defer cancel()
+	ask := status.GetMembers{Of: unfit[:min(len(unfit), maxObstacles)], Obstacles: true}
+	view, _ := one[status.MembersView](ctx, l.s, ask) // without it, the problem lists the possible causes
+	found := map[string]string{}
+	for _, m := range view.Members {
+		found[m.ID.String()] = m.Obstacle
+	}
+	return found
 }
 
 // taskProblems lists the members that fail a job, and the tasks that are lost again and again.

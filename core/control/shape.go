@@ -129,6 +129,7 @@ func memberOf(v *status.MemberView) Member {
 
 		DefinitionsRefused: ledger.WasRefused(v.Offer),
 		Ephemeral:          v.Ephemeral,
+		Rebooting:          v.Rebooting,
 		Copy:               workerCloneOf(v.Record.GetRow().GetCopy()),
 		Uncopied:           uncopiedOf(v.Record.GetUncopied()),
 		FewCopies:          resultSetOf(v.Record.GetFewCopies()),

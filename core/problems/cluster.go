@@ -109,6 +109,9 @@ func (j *judge) onlyCutOff() bool {
 
 // start returns how to start another member's node, which is probably run like this one.
 func (j *judge) start(name string) string {
+	if slices.ContainsFunc(j.Members, func(m api.Member) bool { return m.Name == name && m.Rebooting }) {
+		return "wait until " + name + " is back from its reboot"
+	}
 	if j.Machine.Service {
 		return "start its node, on " + name + ": systemctl start hb.service"
 	}
@@ -180,12 +183,20 @@ func (j *judge) fixDead(p *problem, m *api.Member) {
 	}
 }
 
+// rebooting adds a problem of a member that hb itself reboots.
+func (j *judge) rebooting(m *api.Member, code string) *problem {
+	return j.about(m, code, "rebooting: %s", m.Name).because("it has its turn in a rolling run; %s", j.margin(m)).fix("%s", j.start(m.Name))
+}
+
 // absence reports a member that does not answer, or that the log has as down.
 func (j *judge) absence(m *api.Member) {
 	blame, down := text(m.Blame), cmp.Or(m.Down, &api.Down{Since: m.Since})
+	dead := m.Status == "dead" || m.Status == "left" && text(m.Agreed) == "down"
 	switch {
 	case m.ScaledIn():
-	case m.Status == "dead", m.Status == "left" && text(m.Agreed) == "down":
+	case dead && m.Rebooting:
+		j.rebooting(m, "member-dead").Since = down.Since
+	case dead:
 		if shutDown(m) {
 			blame = "its node was shut down"
 		}
@@ -199,7 +210,10 @@ func (j *judge) absence(m *api.Member) {
 	}):
 		j.about(m, "member-name", "the member at %s has the name of another: %s", cmp.Or(text(m.Address), m.ID), m.Name)
 	}
-	if (m.Status == "alive" || m.Status == "suspect") && text(m.Agreed) == "down" {
+	markedDown := (m.Status == "alive" || m.Status == "suspect") && text(m.Agreed) == "down"
+	if markedDown && m.Rebooting {
+		j.rebooting(m, "member-down").Since = down.Since
+	} else if markedDown {
 		cause := map[string]string{
 			ledger.Unsteady:    "it often answered too late, so either its node stalls or its network loses packets",
 			ledger.Unreachable: "the leader could not connect to it",
@@ -227,14 +241,18 @@ func (j *judge) fitness(m *api.Member) {
 	s := j.Status
 	if m.Self && s.Unfit != "" {
 		j.about(m, "member-unfit", "%s takes no new tasks", m.Name).because("%s", s.Unfit).follows("disk-full")
-	} else if unfit(m) && (m.Self || text(m.Agreed) == ledger.Left) { // it would know of any other cause
+	} else if IsUnfit(m) && (m.Self || text(m.Agreed) == ledger.Left) { // it would know of any other cause
 		j.about(m, "member-leaving", "%s is leaving or stopping", m.Name)
-	} else if unfit(m) {
+	} else if why := j.Obstacles[m.ID]; why != "" {
+		j.about(m, "member-unfit", "%s takes no new tasks", m.Name).because("%s; %s", why, j.margin(m))
+	} else if IsUnfit(m) && m.Rebooting {
+		j.rebooting(m, "member-unfit")
+	} else if IsUnfit(m) {
 		j.about(m, "member-unfit", "%s takes no new tasks", m.Name).
 			because("its disk is full, read-only or hangs, it cannot start processes, or it is leaving; %s", j.margin(m)).fix("see which, on %s: hb status", m.Name)
 	}
 	if m.Flapping > 0 {
-		j.about(m, "member-flapping", "%s was lost %d times in a row", m.Name, m.Flapping).because("its network loses packets, or its node stalls").
+		j.about(m, "member-flapping", "%s was lost %d times in a row", m.Name, m.Flapping).because("its network loses packets, a firewall drops UDP, or its node stalls").
 			fix("find the cause, on %s: hb doctor", m.Name)
 	}
 	if i := slices.IndexFunc(s.Impaired, func(i api.Impaired) bool { return i.ID == m.ID }); i >= 0 {
@@ -246,7 +264,8 @@ func (j *judge) fitness(m *api.Member) {
 	}
 }
 
-func unfit(m *api.Member) bool {
+// IsUnfit reports whether a member is alive, but offers no slots.
+func IsUnfit(m *api.Member) bool {
 	return m.Status == "alive" && m.Tasks.Slots != nil && *m.Tasks.Slots == 0
 }
 
@@ -256,7 +275,7 @@ func stressed(m *api.Member) bool {
 
 // Rank orders members by how much they need attention. It is positive for those that do.
 func Rank(m api.Member) int {
-	if m.Status == "alive" && (text(m.Agreed) == "down" || m.Drained || unfit(&m) || stressed(&m)) {
+	if m.Status == "alive" && (text(m.Agreed) == "down" || m.Drained || IsUnfit(&m) || stressed(&m)) {
 		return 1
 	}
 	return map[string]int{"left": -1, "pending": 1, "unreachable": 2, "suspect": 3, "dead": 4}[m.Status]
@@ -300,18 +319,33 @@ func (j *judge) isCut(m *api.Member) bool {
 
 // doubted reports whether a member that has not shut down is suspected now, or again and again.
 func doubted(m *api.Member) bool {
-	return !shutDown(m) && m.Status != "left" && (m.Status != "alive" || m.Blame != nil || m.Down != nil)
+	return !shutDown(m) && m.Status != "left" && (m.Status != "alive" || m.Blame != nil || m.Down != nil || m.Flapping > 0)
 }
 
 func shutDown(m *api.Member) bool {
 	return m.Down != nil && slices.Contains([]string{ledger.Shutdown, ledger.Restart, ledger.Overdue}, m.Down.Reason)
 }
 
+// UDPMemory is the longest time for which an entry of Facts.NoUDP matters.
+const UDPMemory = 3 * time.Minute
+
+// udpMemory returns for how long a link without UDP explains the trouble of a member. The log has
+// such a link only now and then, but the cluster distrusts the member all the time. The memory is
+// short for a dead member, which may have crashed since.
+func udpMemory(m *api.Member) time.Duration {
+	distrusted := m.Down != nil || m.Flapping > 0
+	if distrusted && m.Status != "dead" {
+		return UDPMemory
+	}
+	return 30 * time.Second
+}
+
 func (j *judge) cut(m *api.Member) {
 	if !j.isCut(m) {
 		// A link is measured anew whenever a member returns from the dead, as one without UDP keeps doing.
-		if at := j.NoUDP[m.ID]; j.Now.Sub(at) < 30*time.Second && doubted(m) {
-			j.about(m, "member-cut", "no UDP passed to %s at %s", m.Name, stamp(at)).fix("find out where, on %s: hb doctor", m.Name)
+		if at := j.NoUDP[m.ID]; j.Now.Sub(at) < udpMemory(m) && doubted(m) {
+			j.about(m, "member-cut", "no UDP passed to %s at %s", m.Name, stamp(at)).
+				because("TCP did, so a firewall or a route probably drops the packets").fix("find out where, on %s: hb doctor", m.Name)
 		}
 		return
 	}

@@ -111,6 +111,9 @@ func (j *judge) schedules() {
 			add("schedule-skipped", "is skipped on "+s.BusyOn).because("task %s has not ended", s.BusyRun).
 				fix("if it hangs: hb task cancel %s", s.BusyRun).fix("see whether it runs, or why it waits: hb task show %s", s.BusyRun)
 		}
+		if s.Overlap == "skip" && HasOpenTask(&s) && len(s.Delayed) == 0 { // hb schedule run would be refused
+			run = "a run has not ended yet: hb task show " + *s.Task
+		}
 		switch e := s.Ended; {
 		case s.Paused:
 			run = "it is paused: hb schedule resume " + s.Name + " && hb schedule run " + s.Name

@@ -27,6 +27,8 @@ type Facts struct {
 	Members []api.Member
 	Machine Machine
 	NoUDP   map[string]time.Time // when a link of a member, by its ID, last passed only TCP
+	// Obstacles holds why other members, by their IDs, say that they cannot start tasks.
+	Obstacles map[string]string
 
 	Schedules []api.Schedule
 	Locks     []api.LockRecord

@@ -89,11 +89,37 @@ var incidents = []struct {
 	{"member-dead", "was shut down; 2 of 3 voters work", func(f *Facts) { f.down(2, "dead", "shutdown"); f.Members[2].Blame = new("refused") }},
 	{"member-dead", "hb forget c", func(f *Facts) { f.down(2, "dead", "crash"); f.breakLinks(false, "ac") }},
 	{"member-dead", "[another member named b runs; if it replaces this one: hb forget c]", func(f *Facts) { f.down(2, "dead", "crash"); f.Members[2].Name = "b" }},
+	{"member-dead", "[wait until c is back from its reboot]", func(f *Facts) {
+		f.down(2, "dead", "shutdown")
+		f.Members[2].Rebooting = true
+	}},
+	{"member-down", "rebooting: c", func(f *Facts) {
+		f.down(2, "suspect", "crash")
+		f.Members[2].Rebooting = true
+	}},
+	{"member-unfit", "tasks the disk of /data is full; ", func(f *Facts) {
+		f.Members[2].Tasks.Slots, f.Obstacles = new(0), map[string]string{"c": "the disk of /data is full"}
+	}},
+	{"schedule-failed", "[a run has not ended yet: hb task show t2]", func(f *Facts) {
+		f.Schedules = []api.Schedule{{Task: new("t2"), Overlap: "skip", Failing: true}}
+	}},
 	{"member-unreachable", "c", func(f *Facts) { f.Members[2].Status = "unreachable" }},
 	{"member-cut", "no TCP passes between c and a, b, so c gets no tasks", func(f *Facts) { f.down(2, "alive", "unreachable"); f.breakLinks(false, "ac", "bc") }},
 	{"member-cut", "no UDP passes between c and a, b", func(f *Facts) { f.Members[2].Status = "dead"; f.breakLinks(true, "ac", "bc") }},
 	{"member-cut", "no UDP passed to c at", func(f *Facts) { f.down(2, "dead", "unsteady"); f.NoUDP = map[string]time.Time{"c": f.Now} }},
 	{"member-cut", "between c and b", func(f *Facts) { f.Members[2].Blame = new("suspected again and again"); f.breakLinks(true, "bc") }},
+	{"member-cut", "firewall", func(f *Facts) {
+		f.Members[2].Flapping = 2
+		f.breakLinks(true, "bc")
+	}},
+	{"member-cut", "firewall", func(f *Facts) {
+		f.down(2, "alive", "unsteady")
+		f.NoUDP = map[string]time.Time{"c": f.Now.Add(-time.Minute)}
+	}},
+	{"member-dead", "dead: c", func(f *Facts) {
+		f.down(2, "dead", "unsteady")
+		f.NoUDP = map[string]time.Time{"c": f.Now.Add(-time.Minute)}
+	}},
 	{"member-dead", "shut down", func(f *Facts) { f.down(2, "dead", "shutdown"); f.NoUDP = map[string]time.Time{"c": f.Now} }},
 	{"member-dead", "it has no vote", func(f *Facts) { f.Members[2].Status, f.Members[2].Role = "dead", "member" }},
 	{"config", "is gone", func(f *Facts) { f.Machine = Machine{ConfigPath: "hb.toml", ConfigFault: "hb.toml"} }},

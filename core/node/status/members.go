@@ -27,6 +27,8 @@ type GetMembers struct {
 	Called string
 	// Workers adds the workers to the list of all. Of and Called always find them.
 	Workers bool
+	// Obstacles has the members in Of asked why they cannot start tasks.
+	Obstacles bool
 }
 
 // A MembersView describes members, sorted by name.
@@ -75,6 +77,10 @@ type MemberView struct {
 	Blame string
 	// LastContact is when a datagram last came from it, in Unix nanoseconds; 0: never.
 	LastContact int64
+	// Rebooting reports that a rolling run reboots it, and still expects it back.
+	Rebooting bool
+	// Obstacle is its answer to GetMembers.Obstacles, or "".
+	Obstacle string
 }
 
 // Find returns the member with the ID or the unique name word. A member that has left is
@@ -103,6 +109,10 @@ func (v *MembersView) Find(word string) (core.NodeID, *core.Fault) {
 
 func (p *Part) handleGetMembers(id uint64, q GetMembers) {
 	answer := func() {
+		if q.Obstacles {
+			p.startSurvey(id, q.Of, func(answers positions) any { return p.withObstacles(q.Of, answers) })
+			return
+		}
 		if len(q.Of) > 0 {
 			p.clients.Reply(id, p.Members(q.Of))
 			return
@@ -129,6 +139,18 @@ func (p *Part) handleGetMembers(id uint64, q GetMembers) {
 		}
 		answer()
 	})
+}
+
+// maxObstacle limits the length of what another member gives as its obstacle.
+const maxObstacle = 300
+
+// withObstacles is like Members, and adds the obstacles that a survey has found.
+func (p *Part) withObstacles(ids []core.NodeID, answers positions) MembersView {
+	v := p.Members(ids)
+	for i, m := range v.Members {
+		v.Members[i].Obstacle = core.Shorten(answers[m.ID].GetObstacle(), maxObstacle)
+	}
+	return v
 }
 
 // openTokens returns the IDs of the valid tokens of those machines that have departed.
@@ -185,7 +207,20 @@ func (p *Part) Member(id core.NodeID) (MemberView, bool) {
 		return v, false
 	}
 	v.Ephemeral = ledger.Ephemeral(p.view.Ledger(), id)
+	v.Rebooting = p.isRebooting(v.Record)
 	return v, true
+}
+
+// isRebooting reports whether a rolling run reboots a member, and still expects it back. M may be nil.
+func (p *Part) isRebooting(m *wire.Agreed) bool {
+	if !m.GetTurnState().GetRebooting() || len(m.Turn) != len(core.TaskID{}) {
+		return false
+	}
+	run, known := p.view.Ledger().Task(core.TaskID(m.Turn))
+	if !known || ledger.IsFinal(run.Status) {
+		return false
+	}
+	return m.State == ledger.Up || time.Duration(p.view.ClusterWall()-m.SinceNanos) < ledger.ReturnWithin(run.Spec)
 }
 
 // memberView describes a member of the table, and adds what the ledger knows of it.

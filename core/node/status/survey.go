@@ -67,7 +67,7 @@ func (p *Part) OwnPosition(nonce uint64) *wire.Position {
 	pos := &wire.Position{
 		Nonce: nonce, Term: p.view.Log().Term(), Commit: p.view.Log().Commit(), Applied: p.view.Ledger().Applied(),
 		First: p.host.Log().FirstIndex(), Last: p.host.Log().LastIndex(), Snapshot: p.host.Log().SnapshotIndex(),
-		Role: p.view.Role(p.view.ID()), Settled: p.host.Log().Settled(),
+		Role: p.view.Role(p.view.ID()), Settled: p.host.Log().Settled(), Obstacle: p.host.Obstacle(),
 	}
 	for _, s := range p.host.Log().Standings() {
 		pos.Standings = append(pos.Standings, &wire.Standing{Raft: uint64(s.Raft), Match: s.Match, Why: s.Why})

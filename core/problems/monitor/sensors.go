@@ -71,12 +71,12 @@ func (s *Sensors) sample(now time.Time) {
 	s.state.Paused, s.state.Slack = slices.Sorted(slices.Values(s.paused[:]))[rounds-2], slices.Sorted(slices.Values(s.slack[:]))[rounds-2]
 }
 
-// noteLinks records the ends of the links that pass no UDP, and returns those of the last minute.
+// noteLinks records the ends of the links that pass no UDP, and returns the recent ones.
 func (s *Sensors) noteLinks(now time.Time, links []api.BrokenLink) map[string]time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.noUDP = maps.Collect(maps.All(s.noUDP)) // earlier results are still being read
-	maps.DeleteFunc(s.noUDP, func(_ string, at time.Time) bool { return now.Sub(at) > time.Minute })
+	maps.DeleteFunc(s.noUDP, func(_ string, at time.Time) bool { return now.Sub(at) > problems.UDPMemory })
 	for _, l := range links {
 		if l.UDPOnly {
 			s.noUDP[*l.Between[0].ID], s.noUDP[*l.Between[1].ID] = now, now
