@@ -146,7 +146,7 @@ func newSetup(c *call.Call) (*setup, error) {
 				keys = append(keys, d.Key)
 			}
 			return nil, core.Faultf(core.CodeBadInput, "%s exists, and differs from the flags in %s", s.path, strings.Join(keys, ", ")).
-				WithHint("change the file, or move it away, or name another with --config")
+				WithHint("%s", s.editHint(differing))
 		}
 	}
 	s.data = s.conf.Node.Data
@@ -165,6 +165,19 @@ func newSetup(c *call.Call) (*setup, error) {
 	s.warnOfSecondNode()
 	s.local = newLocalNode(s.data, s.conf)
 	return s, s.defaultToIPv6()
+}
+
+// editHint says how to put into force the flags that differ from hb.toml.
+func (s *setup) editHint(changes []config.Change) string {
+	var settings []string
+	apply := "type hb config reload"
+	for _, change := range changes {
+		settings = append(settings, s.conf.Setting(change.Key))
+		if !change.Live {
+			apply = "restart it"
+		}
+	}
+	return fmt.Sprintf("in that file, set %s, and repeat this command; if the node already runs, also %s", strings.Join(settings, " and "), apply)
 }
 
 // defaultToIPv6 makes the node listen on IPv6 if the machine has no other addresses and none is

@@ -39,6 +39,17 @@ type Change struct {
 	Live bool
 }
 
+// Setting returns the line of hb.toml for a Change's key, and its section, like "slots = 4 under [node]".
+// For a task it returns the key.
+func (c *Config) Setting(path string) string {
+	section, name, _ := strings.Cut(path, ".")
+	k, found := find(section, name)
+	if !found || section == tasksSection {
+		return path
+	}
+	return name + " = " + k.toml(c) + " under [" + section + "]"
+}
+
 // Changes lists what differs between two configurations.
 func Changes(from, to *Config) (changes []Change) {
 	for _, k := range keys() {
