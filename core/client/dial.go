@@ -1,13 +1,10 @@
 package client
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
-	"os/user"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -133,19 +130,4 @@ func (c *Client) dial() (net.Conn, error) {
 		u.paths, u.errs = append(u.paths, path), append(u.errs, err)
 	}
 	return nil, &u
-}
-
-// groupName returns the name of a group, or else its number. A static program reads only
-// /etc/group, so getent is asked for groups from LDAP and the like.
-func groupName(gid string) string {
-	if g, err := user.LookupGroupId(gid); err == nil {
-		return g.Name
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), opensWithin)
-	defer cancel()
-	entry, err := exec.CommandContext(ctx, "getent", "group", gid).Output()
-	if name, _, ok := strings.Cut(string(entry), ":"); err == nil && ok {
-		return name
-	}
-	return gid
 }

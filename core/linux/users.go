@@ -93,13 +93,16 @@ func CurrentUser() (*user.User, error) {
 }
 
 // HasExpired reports whether shadow(5) says that an account has expired. Only root can tell.
-func HasExpired(name string, now time.Time) bool {
+func HasExpired(name string, now time.Time) (bool, error) {
 	fields, err := getentFields(context.Background(), "shadow", name, 8)
+	if errors.Is(err, ErrNoEntry) {
+		return false, nil
+	}
 	if err != nil {
-		return false
+		return false, err
 	}
 	day, err := strconv.ParseInt(fields[7], 10, 64)
-	return err == nil && day >= 0 && now.Unix()/(24*60*60) >= day
+	return err == nil && day >= 0 && now.Unix()/(24*60*60) >= day, nil
 }
 
 // FindUser finds a user by name or number. It may take some seconds.

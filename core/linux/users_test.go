@@ -95,8 +95,8 @@ func TestHasExpired(t *testing.T) {
 	now := time.Date(1970, 1, 11, 12, 0, 0, 0, time.UTC)
 	for day, want := range map[string]bool{"": false, "-1": false, "11": false, "10": true, "1": true} {
 		directory(t, "echo 'sam:!:19000:0:99999:7::"+day+":'")
-		if got := HasExpired("sam", now); got != want {
-			t.Errorf("expiry on day %q: got %t", day, got)
+		if got, err := HasExpired("sam", now); err != nil || got != want {
+			t.Errorf("expiry on day %q: got %t, %v", day, got, err)
 		}
 	}
 }

@@ -1,9 +1,11 @@
 package schedule
 
 import (
+	"errors"
 	"os"
 	"time"
 
+	"hb/core"
 	"hb/core/linux"
 )
 
@@ -13,7 +15,8 @@ type account struct {
 	expired bool
 }
 
-// account looks up a user once. It returns the zero account for a user that it cannot find.
+// account looks up a user once. It returns the zero account for a user that does not exist.
+// If there is no answer, it sets conv.lookupErr.
 func (conv *conversion) account(name string) account {
 	a, known := conv.accounts[name]
 	if known || name == "" {
@@ -22,11 +25,20 @@ func (conv *conversion) account(name string) account {
 	u, err := linux.FindUser(name)
 	if err == nil {
 		_, err = os.Stat(u.HomeDir)
-		a = account{hasHome: err == nil, expired: linux.HasExpired(name, time.Now())}
+		a.hasHome = err == nil
+		a.expired, err = linux.HasExpired(name, time.Now())
+	}
+	if errors.Is(err, linux.ErrNoAnswer) {
+		conv.lookupErr = lookupFault(name, err)
 	}
 	if conv.accounts == nil {
 		conv.accounts = map[string]account{}
 	}
 	conv.accounts[name] = a
 	return a
+}
+
+// lookupFault returns the error of an import for which a user could not be looked up.
+func lookupFault(name string, err error) *core.Fault {
+	return core.Faultf(core.CodeIO, "%v", linux.LookupError("user", name, err))
 }

@@ -31,6 +31,7 @@ type conversion struct {
 	machineEnv []string // what PAM gives to cron's jobs on this machine
 
 	accounts         map[string]account
+	lookupErr        error // of a user about whom there is no answer
 	names            namer
 	schedules, tasks strings.Builder
 	private          bool // other users must not read the tasks

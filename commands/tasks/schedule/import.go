@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -52,6 +53,9 @@ func Import(c *console.Console, path string, o ImportOptions) error {
 	}
 	for i := range entries {
 		conv.add(&entries[i])
+		if conv.lookupErr != nil {
+			return conv.lookupErr
+		}
 	}
 	conv.remarkOnSlots(entries, time.Now())
 	if conv.prefix+conv.group == "" {
@@ -128,9 +132,10 @@ func newConversion(o ImportOptions, path, text string) (*conversion, error) {
 		conv.system = o.System
 	case filepath.Base(dir) == "cron.d" || strings.HasSuffix(path, "/etc/crontab"):
 		conv.system = true
-	case namesUsers(text):
-		conv.system = true
-		conv.note("%s names users, so it is read like a file of /etc/cron.d; --system=false prevents that", conv.source)
+	default:
+		if err := conv.guessFormat(text); err != nil {
+			return nil, err
+		}
 	}
 	if o.KeepUsers && !conv.system && conv.user == "" {
 		return nil, usage("--keep-users: the lines of %s name no user", conv.source).WithHint("--user NAME gives them one; --system reads the sixth field as the user")
@@ -172,9 +177,9 @@ func machineEnvironment() []string {
 	return cron.ParseEnvironment(string(text))
 }
 
-// namesUsers reports whether more jobs begin with a user of this machine than with a program. One
+// guessFormat sets conv.system if more jobs begin with a user of this machine than with a program. One
 // job is not enough: mail, backup and news are users as well as commands.
-func namesUsers(text string) bool {
+func (conv *conversion) guessFormat(text string) error {
 	entries, _ := cron.ParseTable(text, true)
 	lead := 0
 	for _, e := range entries {
@@ -182,13 +187,19 @@ func namesUsers(text string) bool {
 		_, missing := exec.LookPath(e.User)
 		program := missing == nil || strings.Contains(e.User, "/") || slices.Contains(shellWords, e.User)
 		switch {
+		case errors.Is(unknown, linux.ErrNoAnswer) && !program:
+			return lookupFault(e.User, unknown).WithHint("if the lines name no users, add --system=false")
 		case unknown == nil && !program && e.Err == nil:
 			lead++
 		case unknown != nil && program:
 			lead--
 		}
 	}
-	return lead > 0
+	if lead > 0 {
+		conv.system = true
+		conv.note("%s names users, so it is read like a file of /etc/cron.d; --system=false prevents that", conv.source)
+	}
+	return nil
 }
 
 // localZone returns the name of the time zone in which this machine's cron runs, or "".

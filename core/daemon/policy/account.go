@@ -28,8 +28,20 @@ type Account struct {
 	session *session // only for hb exec
 }
 
-// ownAccount is the user of this process.
-func ownAccount() Account { return Account{Env: userVariables()} }
+// ownAccount returns the user of this process. If the lookup gets no answer, an earlier result stands.
+func ownAccount(earlier Account) Account {
+	id := strconv.Itoa(os.Getuid())
+	u, err := linux.CurrentUser()
+	switch {
+	case errors.Is(err, linux.ErrNoAnswer) && earlier.Env != nil:
+		return earlier
+	case errors.Is(err, linux.ErrNoAnswer):
+		return Account{Err: linux.LookupError("user", id, err)}
+	case err != nil: // as in a container
+		u = &user.User{HomeDir: "/", Username: id}
+	}
+	return Account{Env: variablesOf(u)}
+}
 
 // lookUpAccount finds a user by name or number.
 func lookUpAccount(name string) Account {

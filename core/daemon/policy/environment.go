@@ -1,7 +1,6 @@
 package policy
 
 import (
-	"os"
 	"os/user"
 	"slices"
 	"strconv"
@@ -10,7 +9,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
-	"hb/core/linux"
 	"hb/core/linux/allocation"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
@@ -19,15 +17,6 @@ import (
 // cleanPath is where a task's command is looked for unless its spec says
 // otherwise: a task must not depend on how the daemon was started.
 const cleanPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-
-// userVariables returns the variables of this process's user.
-func userVariables() []string {
-	u, err := linux.CurrentUser()
-	if err != nil {
-		u = &user.User{HomeDir: "/", Username: strconv.Itoa(os.Getuid())}
-	}
-	return variablesOf(u)
-}
 
 // variablesOf returns HOME, USER and LOGNAME.
 func variablesOf(u *user.User) []string {

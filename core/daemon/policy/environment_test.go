@@ -17,7 +17,7 @@ func TestATaskFindsACleanEnvironment(t *testing.T) {
 	g := &wire.Grant{Fence: uint64(fence), Task: task[:], Attempt: 3, Spec: &wire.Spec{
 		Env: []string{"COLOUR=blue", "LANG=de_DE.UTF-8", "HB_FENCE=forged"},
 	}}
-	got := Environment(g, g.Spec.Env, userVariables(), "here", 0x1234)
+	got := Environment(g, g.Spec.Env, ownAccount(Account{}).Env, "here", 0x1234)
 	for _, want := range []string{"COLOUR=blue", "LANG=de_DE.UTF-8", "HB_ATTEMPT=3", "HB_FENCE=" + fence.String(), "HB_NODE=here",
 		"HB_NODE_ID=" + core.NodeID(0x1234).String(), "HB_TASK_ID=" + core.TaskID{1}.String(), "PATH=" + cleanPath, "SHELL=/bin/sh"} {
 		if !slices.Contains(got, want) {

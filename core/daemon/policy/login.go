@@ -71,7 +71,11 @@ func lookUpLogin(name string) Account {
 	if as.Err != nil {
 		return as
 	}
-	as.Env = append(login.Environment(os.DirFS("/"), u), variablesOf(u)...)
+	env, err := login.Environment(os.DirFS("/"), u)
+	if err != nil {
+		return Account{Err: err}
+	}
+	as.Env = append(env, variablesOf(u)...)
 	as.session = &session{name: u.Username, home: cmp.Or(u.HomeDir, "/")}
 	if os.Geteuid() == 0 {
 		who := limitsUser(u.Username, as.User, func(err error) { as.Err = err })

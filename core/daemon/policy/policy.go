@@ -108,7 +108,7 @@ func New(o *Options, log func(bool, string)) Policy {
 // Refreshed returns a copy of the policy with all users looked up again.
 func (p *Policy) Refreshed() Policy {
 	now := *p
-	now.own = ownAccount()
+	now.own = ownAccount(p.own)
 	now.defaultAccount, now.byName = now.own, map[string]*definition{}
 	if p.socket != "" {
 		now.defaultAccount.Env = append(now.defaultAccount.Env, "HB_SOCKET="+p.socket)

@@ -5,6 +5,7 @@ package login
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io/fs"
 	"os/user"
 	"strings"
@@ -15,8 +16,12 @@ import (
 
 // Environment returns the variables of a login besides HOME, USER and LOGNAME, as K=V. Later ones take
 // precedence. Root is the machine's file system.
-func Environment(root fs.FS, u *user.User) []string {
-	env := []string{"SHELL=" + cmp.Or(shell(root, u.Username), "/bin/sh")}
+func Environment(root fs.FS, u *user.User) ([]string, error) {
+	loginShell, err := shell(root, u.Username)
+	if err != nil {
+		return nil, err
+	}
+	env := []string{"SHELL=" + cmp.Or(loginShell, "/bin/sh")}
 	for _, path := range []string{"etc/environment", "etc/default/locale"} {
 		env = append(env, cron.ParseEnvironment(read(root, path))...)
 	}
@@ -27,17 +32,20 @@ func Environment(root fs.FS, u *user.User) []string {
 	if _, err := fs.Stat(root, dir+"/bus"); err == nil {
 		env = append(env, "DBUS_SESSION_BUS_ADDRESS=unix:path=/"+dir+"/bus")
 	}
-	return env
+	return env, nil
 }
 
 // shell returns the login shell of a user, or "". It may ask a directory server.
-func shell(root fs.FS, name string) string {
+func shell(root fs.FS, name string) (string, error) {
 	path, found := shellIn(strings.Split(read(root, "etc/passwd"), "\n"), name)
 	if !found {
-		entries, _ := linux.Getent(context.Background(), "passwd", name) // without an entry, the default applies
+		entries, err := linux.Getent(context.Background(), "passwd", name)
+		if errors.Is(err, linux.ErrNoAnswer) {
+			return "", linux.LookupError("user", name, err)
+		}
 		path, _ = shellIn(entries, name)
 	}
-	return path
+	return path, nil
 }
 
 // shellIn finds the shell of a user in lines of passwd(5).

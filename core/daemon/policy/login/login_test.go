@@ -18,10 +18,10 @@ func TestEnvironment(t *testing.T) {
 		"etc/environment":     file("# the site\nSITE=\"north pole\"\n"),
 		"run/user/1000/other": file(""),
 	}
-	got := Environment(root, &user.User{Username: "alice", Uid: "1000"})
+	got, err := Environment(root, &user.User{Username: "alice", Uid: "1000"})
 	want := []string{"SHELL=/bin/zsh", "SITE=north pole", "XDG_RUNTIME_DIR=/run/user/1000"}
-	if !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 }
 
