@@ -35,7 +35,7 @@ func (s server) onlyFailed(ctx context.Context, t *wire.Task, want api.RetryBody
 	}
 	if spec.Array == 0 && !spec.All {
 		if hasSucceeded(t) || mayRun(t) {
-			return nil, nothingFailed(id, hasSucceeded(t))
+			return nil, nothingFailed(t, hasSucceeded(t))
 		}
 		spec.Avoid = s.toAvoid(ctx, t, nil)
 		return spec, nil
@@ -61,7 +61,7 @@ func (s server) onlyFailed(ctx context.Context, t *wire.Task, want api.RetryBody
 			}
 		}
 		if len(spec.Among) == 0 {
-			return nil, nothingFailed(id, !slices.ContainsFunc(v.Tasks, mayRun))
+			return nil, nothingFailed(t, !slices.ContainsFunc(v.Tasks, mayRun))
 		}
 		return spec, nil
 	}
@@ -70,7 +70,7 @@ func (s server) onlyFailed(ctx context.Context, t *wire.Task, want api.RetryBody
 		begun = spec.Array
 	}
 	if len(again) == 0 && begun == spec.Array {
-		return nil, nothingFailed(id, !slices.ContainsFunc(v.Tasks, mayRun))
+		return nil, nothingFailed(t, !slices.ContainsFunc(v.Tasks, mayRun))
 	}
 	if want.Failed {
 		spec.Avoid = s.toAvoid(ctx, t, v.Tasks)
@@ -79,12 +79,16 @@ func (s server) onlyFailed(ctx context.Context, t *wire.Task, want api.RetryBody
 }
 
 // nothingFailed says of a task why none of it is run again.
-func nothingFailed(id core.TaskID, succeeded bool) *core.Fault {
+func nothingFailed(t *wire.Task, succeeded bool) *core.Fault {
+	id := core.TaskID(t.Id)
 	if succeeded {
 		return core.Faultf(core.CodeNo, "no part of task %v has failed, so there is nothing to repeat", id)
 	}
-	return core.Faultf(core.CodeNo, "the unfinished parts of task %v may still run on a lost member", id).
-		WithHint("hb task retry %v runs all of it again", id)
+	fault := core.Faultf(core.CodeNo, "the unfinished parts of task %v may still run on a lost member", id)
+	if t.Spec.GetTurns() != nil { // a rolling run cannot start over
+		return fault.WithHint("hb task show %v names that member", id)
+	}
+	return fault.WithHint("hb task retry %v runs all of it again", id)
 }
 
 // mayRun reports whether nobody knows that a task runs no more: it must not run twice, and was

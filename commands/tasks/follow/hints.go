@@ -1,14 +1,29 @@
 package follow
 
 import (
+	"cmp"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
 
+	"hb/commands/render"
+	"hb/core"
 	"hb/core/api"
 	"hb/core/text/shellwords"
 )
+
+// startHint returns the hint for a task whose command could not start, or "". The hints help only
+// if the command was not found, and not with a missing user, directory or permission.
+func startHint(t *api.Task) string {
+	switch {
+	case core.Code(*t.Exit) != core.CodeNotFound:
+		return ""
+	case t.Files != nil: // the command may be among them, and lack its interpreter
+		return render.ShellHint(t.Argv)
+	}
+	return cmp.Or(render.ShellHint(t.Argv), LocalFileHint(t.Argv))
+}
 
 // LocalFileHint says how to send a command that is a local file, as users of sbatch and at
 // expect. Otherwise it returns "".

@@ -51,7 +51,7 @@ func (r *run) followLines(ctx context.Context, task *client.TaskHandle) error {
 	if p.failed > 0 || p.repeated {
 		r.noteProblems(ctx, end.Task)
 	}
-	p.summarize(end.Task)
+	p.summarize(p.failures.withLimitsInForce(ctx, r.client, end.Task))
 	result := r.exitErrorWithOutput(end.Task, !end.Incomplete || c.IsJSON())
 	if result == nil {
 		return OwnFailure(unfetched)
@@ -167,5 +167,8 @@ func (p *linePrinter) summarize(task *api.Task) {
 		hint = p.fetcher.Hint(hint)
 	}
 	p.c.Notef("hb: %s%s\nhint: %s", render.Safe(render.Text(task.Reason)), unstarted, render.Safe(hint))
+	if hint := p.failures.definitionHint(task); hint != "" {
+		p.c.Notef("hint: first %s", render.Safe(hint))
+	}
 	p.failures.noteUser(p.c, task)
 }

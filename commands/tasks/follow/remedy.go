@@ -2,6 +2,7 @@ package follow
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"regexp"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"hb/commands/console"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/client"
 	"hb/core/wire"
 )
 
@@ -49,7 +51,7 @@ func (f failures) retryLine(t *api.Task) (line string, changes bool) {
 	if f.timedOut && t.TimeLimit != nil && t.AskedTimeLimit == 0 {
 		flags += " --time-limit " + core.FormatDuration(time.Duration(2**t.TimeLimit*float64(time.Second)))
 	}
-	if f.outOfMemory && !memoryWasLowered(t) {
+	if f.outOfMemory && canRaiseMemory(t) {
 		need := wire.Memory + "=SIZE"
 		for _, word := range t.Need {
 			if a, err := wire.ParseAmount(word); err == nil && a.Name == wire.Memory {
@@ -59,7 +61,7 @@ func (f failures) retryLine(t *api.Task) (line string, changes bool) {
 		}
 		flags += " --need " + need
 	}
-	if p := t.Progress; p != nil && p.Done < p.Total && t.Status == api.Failed && !t.All {
+	if stoppedByFailures(t) && !t.All {
 		flags += " --max-failures all"
 	}
 	line = "hb task retry"
@@ -68,6 +70,37 @@ func (f failures) retryLine(t *api.Task) (line string, changes bool) {
 	}
 	id, _, _ := strings.Cut(t.ID, ".")
 	return line + flags + " " + id, flags != ""
+}
+
+// stoppedByFailures reports whether a task has left elements out, and has a limit on failures. Without
+// one, they were cancelled singly.
+func stoppedByFailures(t *api.Task) bool {
+	hasLimit := t.MaxFailures > 0 || t.MaxFailures == 0 && t.Parallel > 0 && t.Items == nil
+	leftOut := t.Progress != nil && t.Progress.Done < t.Progress.Total
+	return hasLimit && leftOut && t.Status == api.Failed
+}
+
+// canRaiseMemory reports whether --need may give a task more memory. A named task that has asked for
+// none has the limit of its definition, and hb exec reserves nothing.
+func canRaiseMemory(t *api.Task) bool {
+	if len(t.Argv) > 0 {
+		return !t.Exec
+	}
+	asked := slices.ContainsFunc(t.Need, func(word string) bool { return strings.HasPrefix(word, wire.Memory+"=") })
+	return asked && !memoryWasLowered(t)
+}
+
+// withLimitsInForce returns t, or its whole record if a definition may have lowered a limit that its
+// elements have reached. The end of a list comes without those limits.
+func (f failures) withLimitsInForce(ctx context.Context, cl *client.Client, t *api.Task) *api.Task {
+	reached := f.timedOut || f.outOfMemory
+	if !reached || len(t.Argv) > 0 || len(t.Elements) > 0 {
+		return t
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	whole, _ := cl.Task(ctx, t.ID) // it only improves a hint
+	return cmp.Or(whole, t)
 }
 
 // memoryWasLowered reports whether the task's definition allows less memory than was asked for.
@@ -88,6 +121,8 @@ func (f failures) definitionHint(t *api.Task) string {
 		key = "time_limit"
 	case f.outOfMemory && memoryWasLowered(t):
 		key = "memory"
+	case f.outOfMemory && !canRaiseMemory(t):
+		return fmt.Sprintf("raise memory under [tasks.%s] in the members' hb.toml; if there is no such limit, use --need mem=SIZE", t.Name)
 	default:
 		return ""
 	}

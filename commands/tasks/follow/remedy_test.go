@@ -12,7 +12,7 @@ func TestTheRetryLineRaisesTheLimitsThatWereReached(t *testing.T) {
 	for want, task := range map[string]*api.Task{
 		"ID":                 {Status: api.TimedOut}, // the limit is in hb.toml
 		"--need mem=1G ID":   {Result: killed, Need: []string{"gpu=1", "mem=512M"}},
-		"--need mem=SIZE ID": {Result: killed},
+		"--need mem=SIZE ID": {Result: killed, Argv: []string{"sort"}},
 		"--failed --time-limit 3h --need mem=4G ID": {
 			Array: 2, TimeLimit: new(5400.0), Need: []string{"mem=2G"}, Elements: []api.Element{{Status: api.TimedOut}, {OutOfMemory: true}},
 		},
@@ -33,6 +33,28 @@ func TestNoHintAsksForMoreThanTheDefinitionAllows(t *testing.T) {
 		line, changes := f.retryLine(task)
 		if changes || !strings.Contains(f.definitionHint(task), key) {
 			t.Errorf("got %q and %q; want no flag, and a hint at %s", line, f.definitionHint(task), key)
+		}
+	}
+}
+
+func TestNoHintAdvisesWhatTheRecordRulesOut(t *testing.T) {
+	killed := &api.Result{OutOfMemory: true}
+	for name, task := range map[string]*api.Task{
+		"the limit of a definition": {Result: killed},
+		"hb exec":                   {Result: killed, Argv: []string{"sort"}, Exec: true},
+		"no limit on failures":      {Status: api.Failed, Array: 3, Progress: &api.Progress{Total: 3, Done: 2}},
+	} {
+		if line, changes := failuresOf(task).retryLine(task); changes {
+			t.Errorf("%s: got %q, want no option", name, line)
+		}
+	}
+	for name, task := range map[string]*api.Task{
+		"a missing user":      {Exit: new(126)},
+		"a file already sent": {Exit: new(127), Files: &api.Blob{}},
+	} {
+		task.Argv = []string{"/bin/sh"}
+		if hint := startHint(task); hint != "" {
+			t.Errorf("%s: got %q, want no hint", name, hint)
 		}
 	}
 }
