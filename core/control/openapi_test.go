@@ -49,7 +49,7 @@ var operations = map[string]operation{
 	"POST /v1/tasks":            {id: "submitTask", summary: "submit a task; the answer comes once a majority of the voters has it on disk", body: Spec{}, answer: Submitted{}},
 	"POST /v1/run":              {id: "runTask", summary: "submit a task, wait until it has ended, and show it; if the answer is lost, the same request finds the task by the ID in task", body: Spec{}, answer: Task{}},
 	"GET /v1/tasks/defined":     {id: "definedTasks", summary: "list the tasks that can be run by name, and the members that define them", answer: Definitions{}},
-	"GET /v1/tasks/{id}":        {id: "task", summary: "show one task", query: []string{"copies boolean: ask the machines which of its results they have now"}, answer: Task{}},
+	"GET /v1/tasks/{id}":        {id: "task", summary: "show one task", query: []string{"copies boolean: ask the machines which of its results they have now", "elements integer: list at most so many elements, first those that have failed and then those that run; not together with copies", "find string: with elements, list only those whose line or machine contains this text, in upper or lower case"}, answer: Task{}},
 	"GET /v1/tasks/{id}/wait":   {id: "waitTask", summary: "wait until a task has ended, and show it", answer: Task{}},
 	"GET /v1/tasks/{id}/output": {id: "taskOutput", summary: "print what a task has printed; the last line is the task itself", query: []string{followQuery, "from integer: skip this many bytes of the output", "raw boolean: instead of data in base64, each line has raw_bytes, and that many bytes follow its newline"}, answer: Output{}, stream: true},
 
