@@ -1,10 +1,13 @@
 package control
 
 import (
+	"bytes"
 	"context"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"hb/core"
 	"hb/core/api"
@@ -48,6 +51,8 @@ type matcher func(n uint32, node core.NodeID) bool
 // matcher returns the search for a part of an element's line or machine. Lines may be nil.
 func (s server) matcher(ctx context.Context, lines *items.List, find string) matcher {
 	find = strings.ToLower(find)
+	part := []byte(find)
+	var lower []byte // reused for each line
 	nodes := map[core.NodeID]bool{0: false}
 	return func(n uint32, node core.NodeID) bool {
 		if find == "" {
@@ -62,9 +67,27 @@ func (s server) matcher(ctx context.Context, lines *items.List, find string) mat
 		if found || lines == nil {
 			return found
 		}
-		line, _ := itemText(lines, n)
-		return line != nil && strings.Contains(strings.ToLower(*line), find)
+		item, _ := lines.At(n)
+		lower = appendLower(lower[:0], item)
+		return bytes.Contains(lower, part)
 	}
+}
+
+// appendLower appends the line of an item in lower case, or its number if it has no line.
+func appendLower(dst []byte, item items.Item) []byte {
+	if item.Line == nil {
+		return strconv.AppendUint(dst, uint64(item.N), 10)
+	}
+	for i, c := range item.Line {
+		if c >= utf8.RuneSelf {
+			return append(dst, bytes.ToLower(item.Line[i:])...)
+		}
+		if 'A' <= c && c <= 'Z' {
+			c += 'a' - 'A'
+		}
+		dst = append(dst, c)
+	}
+	return dst
 }
 
 // An elementPage counts the elements of a task, and keeps those that may be shown.

@@ -9,16 +9,20 @@ import (
 
 func TestOutlinesLeadToTheRecordsOfTheLedger(t *testing.T) {
 	m := newMember(t)
-	id := m.run(batch(200), 0)
+	id := m.run(batch(longList), 0)
 	want := m.state.Elements(id)
 	m.flood()
 	m.restart()
-	var got []*wire.Task
-	err := m.records.Outlines(id, func(o ledger.Outline) {
-		record, _ := o.Record(want[0].Spec) // compared below
-		got = append(got, record)
-	})
-	if err != nil || !same(got, want) {
-		t.Errorf("got %d records, %v; want the %d of the ledger", len(got), err, len(want))
+	for range 2 { // the second time from the kept index
+		var got []*wire.Task
+		err := m.records.Outlines(id, func(o ledger.Outline) {
+			record, _ := o.Record(want[0].Spec) // compared below
+			if short := ledger.OutlineOf(record); o.Status == short.Status && o.Node == short.Node {
+				got = append(got, record)
+			}
+		})
+		if err != nil || !same(got, want) {
+			t.Errorf("got %d records, %v; want the %d of the ledger", len(got), err, len(want))
+		}
 	}
 }

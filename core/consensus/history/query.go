@@ -206,23 +206,6 @@ func (h *Tasks) Elements(id core.TaskID, skip, most int) (list []*wire.Task, err
 	return list, nil
 }
 
-// Outlines calls visit for each element of a task, in order.
-func (h *Tasks) Outlines(id core.TaskID, visit func(ledger.Outline)) error {
-	t, err := h.whole(id)
-	if t == nil {
-		return err
-	}
-	r := elementReader{db: h.db, of: t}
-	for n := 1; n <= int(t.Elements); n++ {
-		record, err := r.encoded(n)
-		if err != nil {
-			return err
-		}
-		visit(ledger.ParseOutline(record))
-	}
-	return nil
-}
-
 // Ended is like Elements, but orders them by when they ended.
 func (h *Tasks) Ended(id core.TaskID, skip, most int) (list []*wire.Task, err error) {
 	t, err := h.whole(id)

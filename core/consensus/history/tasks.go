@@ -63,6 +63,7 @@ type Tasks struct {
 	expired   atomic.Int64 // the time of the last Expire
 	searching sync.Mutex   // held by Find
 	shrinking sync.Mutex   // held by Shrink
+	lists     listIndexes
 }
 
 // Summary describes the stored records.

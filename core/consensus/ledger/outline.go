@@ -14,10 +14,19 @@ import (
 type Outline struct {
 	Status string
 	Node   core.NodeID // of the last attempt, or else the element's target, or 0
-	MaxRSS int64       // of the result, in bytes
+	MaxRSS int64       // of the result, in bytes; may be 0 until the whole task has ended
 
-	decoded *wire.Task // nil if only encoded is at hand
+	// The record is decoded, or encoded, or the result of read(n).
+	decoded *wire.Task
 	encoded []byte
+	read    func(n int) (*wire.Task, error)
+	n       int
+}
+
+// Stored returns o as the outline of the record that read(n) returns.
+func (o Outline) Stored(read func(n int) (*wire.Task, error), n int) Outline {
+	o.read, o.n = read, n
+	return o
 }
 
 // The numbers of the fields that an Outline is read from.
@@ -32,13 +41,19 @@ const (
 
 // ParseOutline returns the outline of an element's encoded record, to which it keeps a reference.
 // It stops at the first malformed field; Record reports the error.
-func ParseOutline(encoded []byte) Outline {
+func ParseOutline(encoded []byte) Outline { return parseOutline(encoded, taskResultField) }
+
+// parseOutline reads the fields up to last, and later ones only for the target. Records are encoded
+// in the order of their fields' numbers.
+func parseOutline(encoded []byte, last protowire.Number) Outline {
 	o := Outline{encoded: encoded}
 	for rest := encoded; len(rest) > 0; {
 		var number protowire.Number
 		var value []byte
 		number, value, rest = nextField(rest)
 		switch {
+		case number > last && o.Node != 0:
+			return o
 		case number == taskStatusField:
 			o.Status = Succeeded // saves the allocation for most elements
 			if string(value) != Succeeded {
@@ -47,7 +62,7 @@ func ParseOutline(encoded []byte) Outline {
 		case number == taskAttemptsField:
 			node, _ := protowire.ConsumeFixed64(findField(value, attemptNodeField))
 			o.Node = core.NodeID(node)
-		case number == taskTargetField && o.Node == 0:
+		case number == taskTargetField:
 			node, _ := protowire.ConsumeFixed64(value)
 			o.Node = core.NodeID(node)
 		case number == taskResultField:
@@ -104,6 +119,9 @@ func (o Outline) Record(spec *wire.Spec) (*wire.Task, error) {
 	if o.decoded != nil {
 		return o.decoded, nil
 	}
+	if o.read != nil {
+		return o.read(o.n)
+	}
 	t := &wire.Task{}
 	err := wire.UnmarshalLong(o.encoded, t)
 	t.Spec = spec
@@ -138,7 +156,7 @@ func (v View) outlines(yield func(Outline) bool) {
 
 func (k kept) outline() Outline {
 	if k.past != nil {
-		return ParseOutline(unframed(k.past.packed))
+		return parseOutline(unframed(k.past.packed), taskAttemptsField)
 	}
 	return OutlineOf(k.task)
 }
