@@ -9,12 +9,12 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -32,9 +32,11 @@ import (
 	"hb/core/node/tasks"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
+	"hb/netutil/nettest"
 )
 
-// A fixture is a cluster of three voters and a worker, whose services talk plain HTTP.
+// A fixture is a cluster of three voters and a worker, whose services talk plain HTTP in memory.
+// It must be used within synctest.Test.
 type fixture struct {
 	*testing.T
 	members []*machine
@@ -45,9 +47,10 @@ type fixture struct {
 
 type machine struct {
 	*Service
-	id     core.NodeID
-	addr   netip.AddrPort
-	events <-chan node.Event
+	id       core.NodeID
+	addr     netip.AddrPort
+	events   <-chan node.Event
+	listener *nettest.MemoryListener
 
 	down      atomic.Bool
 	free      atomic.Int64 // bytes on its disk
@@ -72,16 +75,13 @@ func newFixture(t *testing.T) *fixture {
 }
 
 func (f *fixture) newMachine(id core.NodeID, worker bool) *machine {
-	m, dir := &machine{id: id}, f.TempDir()
+	m, dir := &machine{id: id, listener: nettest.ListenInMemory()}, f.TempDir()
+	m.addr = nettest.Loopback(uint16(id))
 	env, events := servicetest.NewEnv(f.T, func(q node.Request) any { return f.answer(m, q) })
 	files := taskfiles.New(taskfiles.Options{
 		DataDir: dir, Store: blobs.Open(filepath.Join(dir, "blobs")), Worker: worker, Ask: env.Ask, Spawn: env.Go, Context: env.Context,
-		DialWorker: func(ctx context.Context, _ core.NodeID) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", f.worker.addr.String())
-		},
-		Dial: func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", to.String())
-		},
+		DialWorker: func(context.Context, core.NodeID) (net.Conn, error) { return f.worker.listener.Dial() },
+		Dial:       f.dial,
 	})
 	f.Cleanup(files.Fetcher.Close)
 	m.free.Store(diskSize)
@@ -99,7 +99,7 @@ func (f *fixture) newMachine(id core.NodeID, worker bool) *machine {
 
 	mux := http.NewServeMux()
 	m.Routes(mux)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Has("task") {
 			r.URL.RawQuery = "pool=spot" // as the hub does
 		}
@@ -108,10 +108,23 @@ func (f *fixture) newMachine(id core.NodeID, worker bool) *machine {
 			return
 		}
 		mux.ServeHTTP(w, r)
-	}))
-	f.Cleanup(server.Close)
-	m.addr = netip.MustParseAddrPort(server.Listener.Addr().String())
+	})}
+	go func() { _ = server.Serve(m.listener) }() // until Close
+	f.Cleanup(func() {
+		_ = server.Close()
+		<-time.After(time.Second) // net/http lingers after a body that it has not read
+	})
 	return m
+}
+
+// dial connects to the machine at an address.
+func (f *fixture) dial(_ context.Context, to netip.AddrPort) (net.Conn, error) {
+	for _, m := range append(f.members[:3:3], f.worker) {
+		if m.addr == to {
+			return m.listener.Dial()
+		}
+	}
+	return nil, syscall.ECONNREFUSED
 }
 
 // answer stands in for the node of a machine.

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 
 	"hb/core/control"
 	"hb/core/daemon/handover/archive"
@@ -47,74 +48,82 @@ func (f *fixture) signalCopies() <-chan struct{} {
 }
 
 func TestALongArchiveIsPassedOnWhileItArrives(t *testing.T) {
-	f := newFixture(t)
-	data, asked := longArchive(t), f.signalCopies()
-	body := io.MultiReader(bytes.NewReader(data[:1<<19]), gate(asked), bytes.NewReader(data[1<<19:]))
-	copies, err := f.members[0].takeUpload(t.Context(), arrival{fence: 1, pool: "spot"}, body, nil)
-	with, _ := f.holders(1)
-	if copies != 2 || err != nil || len(with) != 2 {
-		t.Fatalf("it reports %d copies, %v, and there are %d", copies, err, len(with))
-	}
-	for _, m := range with {
-		if !m.store.isIntact(1) {
-			t.Errorf("the copy on member %v is damaged", m.id)
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		data, asked := longArchive(t), f.signalCopies()
+		body := io.MultiReader(bytes.NewReader(data[:1<<19]), gate(asked), bytes.NewReader(data[1<<19:]))
+		copies, err := f.members[0].takeUpload(t.Context(), arrival{fence: 1, pool: "spot"}, body, nil)
+		with, _ := f.holders(1)
+		if copies != 2 || err != nil || len(with) != 2 {
+			t.Fatalf("it reports %d copies, %v, and there are %d", copies, err, len(with))
 		}
-	}
+		for _, m := range with {
+			if !m.store.isIntact(1) {
+				t.Errorf("the copy on member %v is damaged", m.id)
+			}
+		}
+	})
 }
 
 func TestAnArchiveThatBreaksOffBeforeItsEndIsStoredNowhere(t *testing.T) {
-	f := newFixture(t)
-	ended := make(chan struct{})
-	f.onRequest(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		next.ServeHTTP(w, r)
-		close(ended)
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		ended := make(chan struct{})
+		f.onRequest(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			next.ServeHTTP(w, r)
+			close(ended)
+		})
+		body := io.MultiReader(bytes.NewReader(longArchive(t)), iotest.ErrReader(io.ErrUnexpectedEOF))
+		if _, err := f.members[0].takeUpload(t.Context(), arrival{fence: 1, pool: "spot"}, body, nil); err == nil {
+			t.Error("the upload has succeeded")
+		}
+		<-ended
+		if with, _ := f.holders(1); len(with) != 0 {
+			t.Errorf("%d members have a copy", len(with))
+		}
 	})
-	body := io.MultiReader(bytes.NewReader(longArchive(t)), iotest.ErrReader(io.ErrUnexpectedEOF))
-	if _, err := f.members[0].takeUpload(t.Context(), arrival{fence: 1, pool: "spot"}, body, nil); err == nil {
-		t.Error("the upload has succeeded")
-	}
-	<-ended
-	if with, _ := f.holders(1); len(with) != 0 {
-		t.Errorf("%d members have a copy", len(with))
-	}
 }
 
 func TestAStalledUploadDelaysNoOther(t *testing.T) {
-	f := newFixture(t)
-	data, asked := longArchive(t), f.signalCopies()
-	resume, stalled := make(chan struct{}), make(chan error, 1)
-	go func() {
-		body := io.MultiReader(bytes.NewReader(data[:1<<19]), gate(resume), bytes.NewReader(data[1<<19:]))
-		_, err := f.members[0].takeUpload(t.Context(), arrival{fence: 1, pool: "spot"}, body, nil)
-		stalled <- err
-	}()
-	<-asked
-	copies, err := f.members[0].takeUpload(t.Context(), arrival{fence: 2, pool: "spot"}, bytes.NewReader(data), nil)
-	close(resume)
-	if err := errors.Join(err, <-stalled); copies != 2 || err != nil {
-		t.Errorf("got %d copies, %v", copies, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		data, asked := longArchive(t), f.signalCopies()
+		resume, stalled := make(chan struct{}), make(chan error, 1)
+		go func() {
+			body := io.MultiReader(bytes.NewReader(data[:1<<19]), gate(resume), bytes.NewReader(data[1<<19:]))
+			_, err := f.members[0].takeUpload(t.Context(), arrival{fence: 1, pool: "spot"}, body, nil)
+			stalled <- err
+		}()
+		<-asked
+		copies, err := f.members[0].takeUpload(t.Context(), arrival{fence: 2, pool: "spot"}, bytes.NewReader(data), nil)
+		close(resume)
+		if err := errors.Join(err, <-stalled); copies != 2 || err != nil {
+			t.Errorf("got %d copies, %v", copies, err)
+		}
+	})
 }
 
 func TestAnotherMemberGetsTheCopyWhenARelayFails(t *testing.T) {
-	f := newFixture(t)
-	var failed atomic.Bool
-	f.onRequest(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-		if strings.HasPrefix(r.URL.Path, "/copies/") && !failed.Swap(true) {
-			_, _ = io.CopyN(io.Discard, r.Body, 1<<20)
-			panic(http.ErrAbortHandler)
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		var failed atomic.Bool
+		f.onRequest(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+			if strings.HasPrefix(r.URL.Path, "/copies/") && !failed.Swap(true) {
+				_, _ = io.CopyN(io.Discard, r.Body, 1<<20)
+				panic(http.ErrAbortHandler)
+			}
+			next.ServeHTTP(w, r)
+		})
+		data := randomBytes(16 << 20)
+		task := f.handOver(f.leave(1, map[string][]byte{"a": data}, "a"))
+		with, _ := f.holders(1)
+		if task.Result.Copies != 2 || len(with) != 2 {
+			t.Fatalf("%d members have a copy: %v", len(with), task.Result)
 		}
-		next.ServeHTTP(w, r)
+		for _, m := range with {
+			if files, _, err := f.fetch(m, task, control.FileQuery{Path: "a"}); err != nil || files["a"] != string(data) {
+				t.Errorf("member %v gives %d bytes, %v", m.id, len(files["a"]), err)
+			}
+		}
 	})
-	data := randomBytes(16 << 20)
-	task := f.handOver(f.leave(1, map[string][]byte{"a": data}, "a"))
-	with, _ := f.holders(1)
-	if task.Result.Copies != 2 || len(with) != 2 {
-		t.Fatalf("%d members have a copy: %v", len(with), task.Result)
-	}
-	for _, m := range with {
-		if files, _, err := f.fetch(m, task, control.FileQuery{Path: "a"}); err != nil || files["a"] != string(data) {
-			t.Errorf("member %v gives %d bytes, %v", m.id, len(files["a"]), err)
-		}
-	}
 }
