@@ -10,16 +10,17 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"net/netip"
 	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hb/core"
+	"hb/netutil/nettest"
 )
 
 func someBytes(seed uint64, n int) []byte {
@@ -80,43 +81,45 @@ type failing struct{ err error }
 func (f failing) Read([]byte) (int, error) { return 0, f.err }
 
 func TestADamagedBlobIsNotReadButFetchedAgain(t *testing.T) {
-	l, b := newLab(t, 2), someBytes(3, 2*PieceSize)
-	id := mustPut(t, l.members[0].store, b)
-	s := l.members[1].store
-	path, flipped := s.Path(id), slices.Clone(b)
-	flipped[PieceSize+5] ^= 1
-	for _, c := range []struct {
-		name   string
-		damage func() error
-		seen   func() error
-	}{
-		{"a task reads a flipped bit", func() error { return os.WriteFile(path, flipped, 0o600) }, func() error { return holds(s, id, b) }},
-		{"another member asks for it", func() error { return os.WriteFile(path, flipped, 0o600) }, func() error {
-			_, err := s.piece(id, 1, make([]byte, PieceSize), nil)
-			return err
-		}},
-		{"the file is cut", func() error { return os.Truncate(path, PieceSize) }, func() error { return holds(s, id, b) }},
-		{"it and its sums are damaged", func() error {
-			return errors.Join(os.WriteFile(path+sumsOf, []byte("x"), 0o600), os.WriteFile(path, flipped, 0o600))
-		}, func() error { return holds(Open(s.dir), id, b) }},
-		{"it is cut, and its sums are gone", func() error { return errors.Join(os.Remove(path+sumsOf), os.Truncate(path, PieceSize)) }, func() error { return holds(Open(s.dir), id, b) }},
-	} {
-		if err := l.fetch(1, id, 0); err != nil {
-			t.Fatalf("%s: it is not fetched: %v", c.name, err)
+	synctest.Test(t, func(t *testing.T) {
+		l, b := newLab(t, 2), someBytes(3, 2*PieceSize)
+		id := mustPut(t, l.members[0].store, b)
+		s := l.members[1].store
+		path, flipped := s.Path(id), slices.Clone(b)
+		flipped[PieceSize+5] ^= 1
+		for _, c := range []struct {
+			name   string
+			damage func() error
+			seen   func() error
+		}{
+			{"a task reads a flipped bit", func() error { return os.WriteFile(path, flipped, 0o600) }, func() error { return holds(s, id, b) }},
+			{"another member asks for it", func() error { return os.WriteFile(path, flipped, 0o600) }, func() error {
+				_, err := s.piece(id, 1, make([]byte, PieceSize), nil)
+				return err
+			}},
+			{"the file is cut", func() error { return os.Truncate(path, PieceSize) }, func() error { return holds(s, id, b) }},
+			{"it and its sums are damaged", func() error {
+				return errors.Join(os.WriteFile(path+sumsOf, []byte("x"), 0o600), os.WriteFile(path, flipped, 0o600))
+			}, func() error { return holds(Open(s.dir), id, b) }},
+			{"it is cut, and its sums are gone", func() error { return errors.Join(os.Remove(path+sumsOf), os.Truncate(path, PieceSize)) }, func() error { return holds(Open(s.dir), id, b) }},
+		} {
+			if err := l.fetch(1, id, 0); err != nil {
+				t.Fatalf("%s: it is not fetched: %v", c.name, err)
+			}
+			if err := holds(s, id, b); err != nil {
+				t.Fatalf("%s: it is not whole before: %v", c.name, err)
+			}
+			if err := c.damage(); err != nil {
+				t.Fatal(err)
+			}
+			if c.seen() == nil {
+				t.Errorf("%s: nobody notices", c.name)
+			}
+			if s.Has(id) {
+				t.Errorf("%s: it still counts as here", c.name)
+			}
 		}
-		if err := holds(s, id, b); err != nil {
-			t.Fatalf("%s: it is not whole before: %v", c.name, err)
-		}
-		if err := c.damage(); err != nil {
-			t.Fatal(err)
-		}
-		if c.seen() == nil {
-			t.Errorf("%s: nobody notices", c.name)
-		}
-		if s.Has(id) {
-			t.Errorf("%s: it still counts as here", c.name)
-		}
-	}
+	})
 }
 
 func TestBlobsThatNothingRefersToAreDropped(t *testing.T) {
@@ -210,9 +213,10 @@ func TestTheSumsOfABlobAreReadOnceForAllItsPieces(t *testing.T) {
 	}
 }
 
-// lab is a number of members on loopback.
+// lab is a number of members that are connected in memory. It must be used within synctest.Test.
 type lab struct {
-	members []*labMember
+	members   []*labMember
+	listeners []*nettest.MemoryListener // by port, from 1
 	// cut says whether a stream between two members breaks now.
 	cut func(from int, to netip.AddrPort) bool
 }
@@ -225,24 +229,33 @@ type labMember struct {
 func newLab(t *testing.T, n int) *lab {
 	l := &lab{cut: func(int, netip.AddrPort) bool { return false }}
 	for i := range n {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		m := &labMember{at: listener.Addr().(*net.TCPAddr).AddrPort()}
-		m.Fetcher = NewFetcher(Open(t.TempDir()), func() netip.AddrPort { return m.at }, func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-			conn, err := new(net.Dialer).DialContext(ctx, "tcp", to.String())
+		m := &labMember{}
+		m.Fetcher = NewFetcher(Open(t.TempDir()), func() netip.AddrPort { return m.at }, func(_ context.Context, to netip.AddrPort) (net.Conn, error) {
+			conn, err := l.listeners[to.Port()-1].Dial()
 			if err != nil {
 				return nil, err
 			}
 			return &frail{Conn: conn, cut: func() bool { return l.cut(i, to) }}, nil
 		})
-		server := &http.Server{Handler: m.Handler()}
-		go server.Serve(listener)
-		t.Cleanup(func() { m.Close(); server.Close() })
+		t.Cleanup(m.Close)
+		m.at = l.serve(t, m.Handler())
 		l.members = append(l.members, m)
 	}
 	return l
+}
+
+// serve gives a handler an address that the members can dial.
+func (l *lab) serve(t *testing.T, h http.Handler) netip.AddrPort {
+	listener, server := nettest.ListenInMemory(), &http.Server{Handler: h}
+	go func() { _ = server.Serve(listener) }() // until Close
+	t.Cleanup(func() {
+		synctest.Wait() // for dials that are no longer needed
+		if err := server.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	l.listeners = append(l.listeners, listener)
+	return nettest.Loopback(uint16(len(l.listeners)))
 }
 
 // frail is a connection that may break at any read.
@@ -270,108 +283,112 @@ func (l *lab) fetch(to int, id ID, from ...int) error {
 
 // Streams break all the time, and members are asked again until they have all.
 func TestWhateverBreaksNoMemberEverHasAWrongByte(t *testing.T) {
-	const members = 5
-	for seed := range uint64(4) {
-		l, b := newLab(t, members), someBytes(seed, int(20+seed)*PieceSize+int(seed))
-		for _, m := range l.members {
-			m.store.wait = 50 * time.Millisecond // most of what is waited for here never comes
-		}
-		var mu sync.Mutex
-		chance := rand.New(rand.NewPCG(seed, 5))
-		l.cut = func(int, netip.AddrPort) bool {
-			mu.Lock()
-			defer mu.Unlock()
-			return chance.IntN(60) == 0
-		}
-		id := mustPut(t, l.members[0].store, b)
-		var group sync.WaitGroup
-		for i := 1; i < members; i++ {
-			group.Go(func() {
-				for try := 0; ; try++ {
-					err := l.fetch(i, id, 0, (i+1)%members)
-					if err == nil {
-						break
+	synctest.Test(t, func(t *testing.T) {
+		const members = 5
+		for seed := range uint64(4) {
+			l, b := newLab(t, members), someBytes(seed, int(20+seed)*PieceSize+int(seed))
+			var mu sync.Mutex
+			chance := rand.New(rand.NewPCG(seed, 5))
+			l.cut = func(int, netip.AddrPort) bool {
+				mu.Lock()
+				defer mu.Unlock()
+				return chance.IntN(60) == 0
+			}
+			id := mustPut(t, l.members[0].store, b)
+			var group sync.WaitGroup
+			for i := 1; i < members; i++ {
+				group.Go(func() {
+					for try := 0; ; try++ {
+						err := l.fetch(i, id, 0, (i+1)%members)
+						if err == nil {
+							break
+						}
+						if here := l.members[i].store.Has(id); here || try == 1000 {
+							t.Errorf("seed %d, member %d, try %d: %v, and yet it counts as here: %v", seed, i, try, err, here)
+							return
+						}
 					}
-					if here := l.members[i].store.Has(id); here || try == 1000 {
-						t.Errorf("seed %d, member %d, try %d: %v, and yet it counts as here: %v", seed, i, try, err, here)
-						return
+					if err := holds(l.members[i].store, id, b); err != nil {
+						t.Errorf("seed %d, member %d: %v", seed, i, err)
 					}
-				}
-				if err := holds(l.members[i].store, id, b); err != nil {
-					t.Errorf("seed %d, member %d: %v", seed, i, err)
-				}
-			})
+				})
+			}
+			group.Wait()
 		}
-		group.Wait()
-	}
+	})
 }
 
 func TestATransferGoesOnWithWhatIsThere(t *testing.T) {
-	const size = 30 * PieceSize
-	l, b := newLab(t, 2), someBytes(6, size)
-	id := mustPut(t, l.members[0].store, b)
-	all, err := l.members[0].store.sumsOf(id)
-	if err != nil {
-		t.Fatal(err)
-	}
-	half := slices.Clone(b[:size/2])
-	half[3*PieceSize] ^= 1 // one piece of it is wrong
-	to := l.members[1].store
-	if err := os.WriteFile(to.Path(id)+partOf, half, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := l.fetch(1, id, 0); err != nil {
-		t.Fatal(err)
-	}
-	if err := holds(to, id, b); err != nil {
-		t.Error(err)
-	}
-	if came, _ := l.members[1].Moved(); came != size/2+PieceSize {
-		t.Errorf("%d bytes came, of %d in %d pieces that were missing", came, size, pieces(all.size))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		const size = 30 * PieceSize
+		l, b := newLab(t, 2), someBytes(6, size)
+		id := mustPut(t, l.members[0].store, b)
+		all, err := l.members[0].store.sumsOf(id)
+		if err != nil {
+			t.Fatal(err)
+		}
+		half := slices.Clone(b[:size/2])
+		half[3*PieceSize] ^= 1 // one piece of it is wrong
+		to := l.members[1].store
+		if err := os.WriteFile(to.Path(id)+partOf, half, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := l.fetch(1, id, 0); err != nil {
+			t.Fatal(err)
+		}
+		if err := holds(to, id, b); err != nil {
+			t.Error(err)
+		}
+		if came, _ := l.members[1].Moved(); came != size/2+PieceSize {
+			t.Errorf("%d bytes came, of %d in %d pieces that were missing", came, size, pieces(all.size))
+		}
+	})
 }
 
 // A member that has the sums and then fails, as one does that loses its power, is not waited
 // for at each piece.
 func TestAMemberThatFailsIsNotAskedForEachPiece(t *testing.T) {
-	const size = 50 * PieceSize
-	l, b := newLab(t, 2), someBytes(10, size)
-	id := mustPut(t, l.members[0].store, b)
-	var asked atomic.Int64
-	handler := l.members[0].Handler()
-	failing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/blobs/"+id.String() {
-			asked.Add(1)
-			panic(http.ErrAbortHandler)
+	synctest.Test(t, func(t *testing.T) {
+		const size = 50 * PieceSize
+		l, b := newLab(t, 2), someBytes(10, size)
+		id := mustPut(t, l.members[0].store, b)
+		var asked atomic.Int64
+		handler := l.members[0].Handler()
+		failing := l.serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path != "/blobs/"+id.String() {
+				asked.Add(1)
+				panic(http.ErrAbortHandler)
+			}
+			handler.ServeHTTP(w, r)
+		}))
+		from := []netip.AddrPort{failing, l.members[0].at}
+		if err := l.members[1].Fetch(context.Background(), id, from); err != nil {
+			t.Fatal(err)
 		}
-		handler.ServeHTTP(w, r)
-	}))
-	defer failing.Close()
-	from := []netip.AddrPort{failing.Listener.Addr().(*net.TCPAddr).AddrPort(), l.members[0].at}
-	if err := l.members[1].Fetch(context.Background(), id, from); err != nil {
-		t.Fatal(err)
-	}
-	if n := asked.Load(); n == 0 || n > 2*workers { // net/http asks once more itself
-		t.Errorf("it was asked %d times for %d pieces", n, size/PieceSize)
-	}
+		if n := asked.Load(); n == 0 || n > 2*workers { // net/http asks once more itself
+			t.Errorf("it was asked %d times for %d pieces", n, size/PieceSize)
+		}
+	})
 }
 
 func TestAMemberKeepsWhatItIsAskedTo(t *testing.T) {
-	l, b := newLab(t, 2), someBytes(7, 3*PieceSize)
-	id := mustPut(t, l.members[0].store, b)
-	if err := l.members[0].Keep(context.Background(), id, l.members[1].at); err != nil {
-		t.Fatal(err)
-	}
-	if err := holds(l.members[1].store, id, b); err != nil {
-		t.Error(err)
-	}
-	if err := l.members[0].Keep(context.Background(), ID{1}, l.members[1].at); err == nil {
-		t.Error("what nobody has is kept")
-	}
-	absent := (*Absent)(nil)
-	if err := l.fetch(1, ID{1}, 0); !errors.As(err, &absent) {
-		t.Errorf("of what nobody has it says %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		l, b := newLab(t, 2), someBytes(7, 3*PieceSize)
+		id := mustPut(t, l.members[0].store, b)
+		if err := l.members[0].Keep(context.Background(), id, l.members[1].at); err != nil {
+			t.Fatal(err)
+		}
+		if err := holds(l.members[1].store, id, b); err != nil {
+			t.Error(err)
+		}
+		if err := l.members[0].Keep(context.Background(), ID{1}, l.members[1].at); err == nil {
+			t.Error("what nobody has is kept")
+		}
+		absent := (*Absent)(nil)
+		if err := l.fetch(1, ID{1}, 0); !errors.As(err, &absent) {
+			t.Errorf("of what nobody has it says %v", err)
+		}
+	})
 }
 
 func TestEachIsSentToSomebodyWhoAskedBefore(t *testing.T) {
