@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -96,42 +97,44 @@ func TestStoppedRunnerIsReportedAndContinued(t *testing.T) {
 // Whatever a node writes into a directory that is gone, its next start does not find; so it
 // must not go on confirming it.
 func TestANodeEndsWhenItsDataDirectoryIsGone(t *testing.T) {
-	for how, lose := range map[string]func(dir string) error{
-		"deleted": os.RemoveAll,
-		"moved":   func(dir string) error { return os.Rename(dir, dir+".old") },
-		"replaced, as by a mount": func(dir string) error {
-			return errors.Join(os.Rename(dir, dir+".old"), os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, store.LockName), nil, 0o600))
-		},
-	} {
-		dir := filepath.Join(t.TempDir(), "data")
-		files, err := store.OS(dir)
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		for how, lose := range map[string]func(dir string) error{
+			"deleted": os.RemoveAll,
+			"moved":   func(dir string) error { return os.Rename(dir, dir+".old") },
+			"replaced, as by a mount": func(dir string) error {
+				return errors.Join(os.Rename(dir, dir+".old"), os.Mkdir(dir, 0o700), os.WriteFile(filepath.Join(dir, store.LockName), nil, 0o600))
+			},
+		} {
+			dir := filepath.Join(t.TempDir(), "data")
+			files, err := store.OS(dir)
+			if err != nil {
+				t.Fatal(err)
+			}
+			release, err := files.Lock()
+			if err != nil {
+				t.Fatal(err)
+			}
+			f, why := fitness{dir: dir, every: time.Millisecond}, "there is no runner"
+			f.connectErr.Store(&why)
+			told, quit := make(chan node.Event, 10), make(chan struct{})
+			ended := make(chan struct{})
+			go func() {
+				f.run(quit, func(ev node.Event) bool { told <- ev; return true })
+				ended <- struct{}{}
+			}()
+			if unfit, is := nettest.Await(t, told, "something else").(node.Unfit); !is || unfit.Why != why {
+				t.Errorf("with its directory it tells %+v", unfit)
+			}
+			if err := lose(dir); err != nil {
+				t.Fatal(err)
+			}
+			failed, is := nettest.Await(t, told, "the loss").(node.DiskFailed)
+			if !is || !strings.Contains(failed.Err.Error(), dir+" was deleted, moved or covered by a mount") {
+				t.Errorf("%s: %+v", how, failed)
+			}
+			nettest.Await(t, ended, "its end")
+			close(quit)
+			_ = release()
 		}
-		release, err := files.Lock()
-		if err != nil {
-			t.Fatal(err)
-		}
-		f, why := fitness{dir: dir, every: time.Millisecond}, "there is no runner"
-		f.connectErr.Store(&why)
-		told, quit := make(chan node.Event, 10), make(chan struct{})
-		ended := make(chan struct{})
-		go func() {
-			f.run(quit, func(ev node.Event) bool { told <- ev; return true })
-			ended <- struct{}{}
-		}()
-		if unfit, is := nettest.Await(t, told, "something else").(node.Unfit); !is || unfit.Why != why {
-			t.Errorf("with its directory it tells %+v", unfit)
-		}
-		if err := lose(dir); err != nil {
-			t.Fatal(err)
-		}
-		failed, is := nettest.Await(t, told, "the loss").(node.DiskFailed)
-		if !is || !strings.Contains(failed.Err.Error(), dir+" was deleted, moved or covered by a mount") {
-			t.Errorf("%s: %+v", how, failed)
-		}
-		nettest.Await(t, ended, "its end")
-		close(quit)
-		_ = release()
-	}
+	})
 }
