@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"hb/core"
 	"hb/core/control"
@@ -49,58 +50,62 @@ func someFiles(t *testing.T, view func() status.MembersView, dial func(context.C
 
 // A member whose process hangs answers nothing, and its kernel keeps the stream open.
 func TestNobodyWaitsForEverForAMemberThatHangs(t *testing.T) {
-	var down atomic.Bool
-	hangs := status.MemberView{ID: 2, Addr: netip.MustParseAddrPort("127.0.0.1:1"), Status: core.Alive}
-	called := make(chan struct{}, 9)
-	f := someFiles(t, func() status.MembersView {
-		now := hangs
-		if down.Load() {
-			now.Status = core.Dead
+	synctest.Test(t, func(t *testing.T) {
+		var down atomic.Bool
+		hangs := status.MemberView{ID: 2, Addr: netip.MustParseAddrPort("127.0.0.1:1"), Status: core.Alive}
+		called := make(chan struct{}, 9)
+		f := someFiles(t, func() status.MembersView {
+			now := hangs
+			if down.Load() {
+				now.Status = core.Dead
+			}
+			return status.MembersView{Members: []status.MemberView{{ID: 1, Self: true}, now}}
+		}, func(context.Context, netip.AddrPort) (net.Conn, error) {
+			here, there := net.Pipe()
+			t.Cleanup(func() { _ = there.Close() })
+			called <- struct{}{}
+			return here, nil
+		})
+		id, _, err := f.store.Put(bytes.NewReader([]byte("x")), 1)
+		if err != nil {
+			t.Fatal(err)
 		}
-		return status.MembersView{Members: []status.MemberView{{ID: 1, Self: true}, now}}
-	}, func(context.Context, netip.AddrPort) (net.Conn, error) {
-		here, there := net.Pipe()
-		t.Cleanup(func() { _ = there.Close() })
-		called <- struct{}{}
-		return here, nil
+		kept, left := make(chan error, 1), make(chan error, 1)
+		go func() { kept <- f.keep(id, Peer{ID: hangs.ID, Addr: hangs.Addr}) }()
+		go func() {
+			_, err := f.openResults(t.Context(), hangs.ID, 1, control.FileQuery{})
+			left <- err
+		}()
+		<-called
+		<-called
+		down.Store(true)
+		if err := <-kept; err == nil {
+			t.Error("it counts as a copy")
+		}
+		if err := <-left; err == nil {
+			t.Error("what a task has left is there")
+		}
 	})
-	id, _, err := f.store.Put(bytes.NewReader([]byte("x")), 1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	kept, left := make(chan error, 1), make(chan error, 1)
-	go func() { kept <- f.keep(id, Peer{ID: hangs.ID, Addr: hangs.Addr}) }()
-	go func() {
-		_, err := f.openResults(t.Context(), hangs.ID, 1, control.FileQuery{})
-		left <- err
-	}()
-	<-called
-	<-called
-	down.Store(true)
-	if err := <-kept; err == nil {
-		t.Error("it counts as a copy")
-	}
-	if err := <-left; err == nil {
-		t.Error("what a task has left is there")
-	}
 }
 
 func TestATaskGetsNoDamagedInput(t *testing.T) {
-	f := someFiles(t, func() status.MembersView {
-		return status.MembersView{Members: []status.MemberView{{ID: 1, Self: true}}}
-	}, nil)
-	id, size, err := f.store.Put(bytes.NewReader([]byte("input")), 5)
-	if err != nil {
-		t.Fatal(err)
-	}
-	spec := &wire.Spec{Input: &wire.Blob{Id: id[:], Size: uint64(size)}}
-	if err := f.Prepare(t.Context(), Attempt{Fence: 1, Spec: spec}); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(f.store.Path(id), []byte("inpvt"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.Prepare(t.Context(), Attempt{Fence: 2, Spec: spec}); err == nil {
-		t.Error("it is given to the task as it is")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := someFiles(t, func() status.MembersView {
+			return status.MembersView{Members: []status.MemberView{{ID: 1, Self: true}}}
+		}, nil)
+		id, size, err := f.store.Put(bytes.NewReader([]byte("input")), 5)
+		if err != nil {
+			t.Fatal(err)
+		}
+		spec := &wire.Spec{Input: &wire.Blob{Id: id[:], Size: uint64(size)}}
+		if err := f.Prepare(t.Context(), Attempt{Fence: 1, Spec: spec}); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(f.store.Path(id), []byte("inpvt"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := f.Prepare(t.Context(), Attempt{Fence: 2, Spec: spec}); err == nil {
+			t.Error("it is given to the task as it is")
+		}
+	})
 }
