@@ -14,7 +14,6 @@ import (
 	"hb/core/node"
 	"hb/core/trust/pki"
 	"hb/core/wire"
-	"hb/netutil/datagram"
 	"hb/netutil/nettest"
 	"hb/netutil/stream"
 )
@@ -95,12 +94,7 @@ func TestDatagramsAndFramesCrossAndKnowTheirSender(t *testing.T) {
 
 func TestRefusedPacketsAreReported(t *testing.T) {
 	a, heard := listening(t, "127.0.0.1:0")
-	gone, err := datagram.ListenUDP(netip.MustParseAddrPort("127.0.0.1:0"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	nobody := gone.Addr()
-	_ = gone.Close()
+	nobody := netip.MustParseAddrPort(nettest.ReserveAddress(t))
 	a.SendDatagram(nobody, []byte("ping"))
 	if got := nettest.Await(t, heard, "news").ev; got != (node.Unreachable{To: nobody}) {
 		t.Fatalf("got %+v", got)
