@@ -12,6 +12,7 @@ import (
 	"hb/core/control"
 	"hb/core/enroll"
 	"hb/core/trust/pki"
+	"hb/netutil/nettest"
 )
 
 // lettingIn founds a cluster with credentials for a node that has run nowhere yet.
@@ -94,11 +95,10 @@ func TestANodeWaitsForItsAddressUntilItIsStopped(t *testing.T) {
 		go func() { ended <- Run(ctx, o) }()
 		client := control.NewClient(o.Config.Node.Socket)
 		var err error
-		for late := time.Now().Add(patience); time.Now().Before(late); {
-			if _, err = client.Status(ctx); err == nil || strings.Contains(err.Error(), "cannot start yet") {
-				break
-			}
-		}
+		nettest.Eventually(t, "the node answers", func() bool {
+			_, err = client.Status(ctx)
+			return err == nil || strings.Contains(err.Error(), "cannot start yet")
+		})
 		if err == nil || !strings.Contains(err.Error(), what) {
 			t.Errorf("it does not say that it waits for what %q means: %v", what, err)
 		}

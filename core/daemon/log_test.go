@@ -3,6 +3,7 @@ package daemon
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -29,23 +30,25 @@ func (s *stuckLog) Write(b []byte) (int, error) {
 }
 
 func TestALogThatNobodyReadsHoldsNobodyUp(t *testing.T) {
-	l, w := newLogger(), &stuckLog{release: make(chan struct{})}
-	ended := make(chan struct{})
-	go func() { defer close(ended); l.run(w) }()
-	for range 5 * maxLines {
-		l.line(true, "x")
-	}
-	if n := l.box.Len(); n > maxLines {
-		t.Fatalf("%d lines wait", n)
-	}
-	close(w.release)
-	l.box.Close()
-	select {
-	case <-ended:
-	case <-time.After(patience):
-		t.Fatal("the logger did not end")
-	}
-	if text := w.got.String(); !strings.HasPrefix(text, "warning: x\n") || !strings.Contains(text, "lines of this log are missing") {
-		t.Fatalf("the log has %.60q…", text)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		l, w := newLogger(), &stuckLog{release: make(chan struct{})}
+		ended := make(chan struct{})
+		go func() { defer close(ended); l.run(w) }()
+		for range 5 * maxLines {
+			l.line(true, "x")
+		}
+		if n := l.box.Len(); n > maxLines {
+			t.Fatalf("%d lines wait", n)
+		}
+		close(w.release)
+		l.box.Close()
+		select {
+		case <-ended:
+		case <-time.After(patience):
+			t.Fatal("the logger did not end")
+		}
+		if text := w.got.String(); !strings.HasPrefix(text, "warning: x\n") || !strings.Contains(text, "lines of this log are missing") {
+			t.Fatalf("the log has %.60q…", text)
+		}
+	})
 }

@@ -98,27 +98,19 @@ func TestALoopThatHangsStarvesTheWatchdog(t *testing.T) {
 	hear(t, told, "READY=1")
 	hear(t, told, "WATCHDOG=1")
 	letGo := hang(t, d)
-	for len(told) > 0 { // of before
-		<-told
+	// The socket keeps the order, so whatever comes between the two marks was sent during the hang.
+	mark := func() {
+		if err := n.Send("MARK"); err != nil {
+			t.Error(err)
+		}
 	}
+	mark()
+	hear(t, told, "MARK")
 	// Everything else in the process goes on: what it does must not look like life.
-	late := time.After(10 * watchdog)
-	for waits := true; waits; {
-		select {
-		case message := <-told:
-			// One may have been on its way when the loop began to hang.
-			for more := true; more; {
-				select {
-				case again := <-told:
-					if strings.Contains(again, "WATCHDOG=1") {
-						t.Fatalf("the loop hangs, and the watchdog is fed: %q, %q", message, again)
-					}
-				case <-late:
-					more, waits = false, false
-				}
-			}
-		case <-late:
-			waits = false
+	time.AfterFunc(10*watchdog, mark)
+	for message := ""; message != "MARK"; message = await(t, told, "the second mark") {
+		if strings.Contains(message, "WATCHDOG=1") {
+			t.Errorf("the loop hangs, and the watchdog is fed: %q", message)
 		}
 	}
 	letGo()

@@ -15,9 +15,9 @@ import (
 	"hb/core"
 	"hb/core/config"
 	"hb/core/control"
-	"hb/core/daemon/service"
 	"hb/core/linux/proc"
 	"hb/core/tasks/runnerd"
+	"hb/netutil/nettest"
 )
 
 // patience is how long a test waits for what must come.
@@ -243,15 +243,11 @@ func TestAnOrderlyEndLeavesNoProcessBehind(t *testing.T) {
 		t.Fatal(err)
 	}
 	var pid int
-	for deadline := service.Now().Add(patience); pid == 0 && service.Now() < deadline; {
-		n.wait("leader") // a question to the node takes its time
-		if b, err := os.ReadFile(pidfile); err == nil {
-			fmt.Sscan(string(b), &pid)
-		}
-	}
-	if pid == 0 {
-		t.Fatal("the task did not start")
-	}
+	nettest.Eventually(t, "the task starts", func() bool {
+		b, _ := os.ReadFile(pidfile) // empty until then
+		_, err := fmt.Sscan(string(b), &pid)
+		return err == nil
+	})
 	n.end()
 	if !proc.AwaitEnd(pid, patience) {
 		t.Fatalf("process %d lives on", pid)
