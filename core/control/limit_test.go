@@ -9,35 +9,31 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hb/core"
 	"hb/core/node"
 	"hb/core/node/status"
+	"hb/netutil/nettest"
 )
 
-// serveAtMost is serve with a limit.
-func serveAtMost(t *testing.T, most int, h http.Handler) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "s")
-	l, err := net.Listen("unix", path)
-	if err != nil {
-		t.Fatal(err)
-	}
+// serveAtMost serves a limited number of connections in memory.
+func serveAtMost(t *testing.T, most int, h http.Handler) *nettest.MemoryListener {
+	l := nettest.ListenInMemory()
 	s := &http.Server{Handler: h}
 	limited := Limit(s, l, most, nil)
 	go s.Serve(limited)
 	t.Cleanup(func() { s.Close() })
-	return path
+	return l
 }
 
 // request opens a connection, says something, and gives the status line.
-func request(t *testing.T, path, text string) (net.Conn, *bufio.Reader) {
+func request(t *testing.T, l *nettest.MemoryListener, text string) (net.Conn, *bufio.Reader) {
 	t.Helper()
-	conn, err := net.Dial("unix", path)
+	conn, err := l.Dial()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,48 +44,49 @@ func request(t *testing.T, path, text string) (net.Conn, *bufio.Reader) {
 }
 
 func TestOneClientTooManyIsToldToTryAgain(t *testing.T) {
-	const most = 3
-	b := backend(func(r node.Request) []node.Reply {
-		if _, is := r.(status.FollowEvents); is {
-			return []node.Reply{{}} // begins a stream, and breaks it off at its end
+	synctest.Test(t, func(t *testing.T) {
+		const most = 3
+		b := backend(func(r node.Request) []node.Reply {
+			if _, is := r.(status.FollowEvents); is {
+				return []node.Reply{{}} // begins a stream, and breaks it off at its end
+			}
+			return last(status.MembersView{})
+		})
+		hold := make(chan struct{})
+		l := serveAtMost(t, most, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/hold" {
+				fmt.Fprintln(w, "begun")
+				http.NewResponseController(w).Flush()
+				<-hold
+				return
+			}
+			adminServer(b).ServeHTTP(w, r)
+		}))
+		var first net.Conn
+		for range most {
+			conn, in := request(t, l, "GET /hold HTTP/1.1\r\nHost: hb\r\n\r\n")
+			if status, err := in.ReadString('\n'); err != nil || !strings.Contains(status, "200") {
+				t.Fatalf("%q, %v", status, err)
+			}
+			if first == nil {
+				first = conn
+			}
 		}
-		return last(status.MembersView{})
+		c := NewClient()
+		c.Dial = l.Dial
+		defer c.Close()
+		_, err := c.Members(context.Background())
+		var fault *core.Fault
+		if !errors.As(err, &fault) || fault.Code != core.CodeBusy {
+			t.Fatalf("the fourth client got %v", err)
+		}
+		close(hold)
+		first.Close()
+		synctest.Wait()
+		if _, err := c.Members(t.Context()); err != nil {
+			t.Fatalf("after the others had gone: %v", err)
+		}
 	})
-	hold := make(chan struct{})
-	path := serveAtMost(t, most, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/hold" {
-			fmt.Fprintln(w, "begun")
-			http.NewResponseController(w).Flush()
-			<-hold
-			return
-		}
-		adminServer(b).ServeHTTP(w, r)
-	}))
-	var first net.Conn
-	for range most {
-		conn, in := request(t, path, "GET /hold HTTP/1.1\r\nHost: hb\r\n\r\n")
-		if status, err := in.ReadString('\n'); err != nil || !strings.Contains(status, "200") {
-			t.Fatalf("%q, %v", status, err)
-		}
-		if first == nil {
-			first = conn
-		}
-	}
-	c := NewClient(path)
-	_, err := c.Members(context.Background())
-	var fault *core.Fault
-	if !errors.As(err, &fault) || fault.Code != core.CodeBusy {
-		t.Fatalf("the fourth client got %v", err)
-	}
-	close(hold)
-	first.Close()
-	deadline := time.Now().Add(10 * time.Second)
-	for err != nil && time.Now().Before(deadline) {
-		_, err = c.Members(context.Background())
-	}
-	if err != nil {
-		t.Fatalf("after the others had gone: %v", err)
-	}
 }
 
 // named is a connection of somebody with a right.
