@@ -2,15 +2,14 @@ package client
 
 import (
 	"fmt"
-	"net"
 	"net/http"
-	"net/http/httptest"
-	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hb/core"
 	"hb/core/api"
+	"hb/netutil/nettest"
 )
 
 // A node of an older version refuses the fields that it does not know.
@@ -29,29 +28,26 @@ func TestARequestLeavesOutWhatSaysNothing(t *testing.T) {
 }
 
 func TestWhoWaitsForANodeThatIsNotReadyIsToldOnce(t *testing.T) {
-	socket := filepath.Join(t.TempDir(), "s")
-	l, err := net.Listen("unix", socket)
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		http.Error(w, fmt.Sprintf(`{"error":{"code":%d,"message":"the node waits for its clock"}}`, core.CodeNoNode), http.StatusServiceUnavailable)
-	}))
-	_ = server.Listener.Close()
-	server.Listener = l
-	server.Start()
-	defer server.Close()
-	c := New(socket)
-	told := 0
-	c.Gone = func(error) { told++ }
-	for range 3 {
-		_, err := c.Members(t.Context())
-		if !c.away(err) {
-			t.Fatalf("a node that does not serve is not away: %v", err)
+	synctest.Test(t, func(t *testing.T) {
+		l := nettest.ListenInMemory()
+		server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, fmt.Sprintf(`{"error":{"code":%d,"message":"the node waits for its clock"}}`, core.CodeNoNode), http.StatusServiceUnavailable)
+		})}
+		go func() { _ = server.Serve(l) }() // until Close
+		defer func() { _ = server.Close() }()
+		c := New()
+		c.Dial = l.Dial
+		told := 0
+		c.Gone = func(error) { told++ }
+		for range 3 {
+			_, err := c.Members(t.Context())
+			if !c.away(err) {
+				t.Fatalf("a node that does not serve is not away: %v", err)
+			}
+			(&absence{client: c, since: time.Now().Add(-goneAfter)}).pause(t.Context(), err)
 		}
-		(&absence{client: c, since: time.Now().Add(-goneAfter)}).pause(t.Context(), err)
-	}
-	if told != 1 {
-		t.Errorf("told %d times, want 1", told)
-	}
+		if told != 1 {
+			t.Errorf("told %d times, want 1", told)
+		}
+	})
 }

@@ -7,21 +7,23 @@ import (
 	"io"
 	"testing"
 	"testing/iotest"
+	"testing/synctest"
 	"time"
 
 	"hb/core/client"
 )
 
 func TestADeadlineEndsASubmitThatWaitsForInput(t *testing.T) {
-	outer, c := open(t)
-	ctx, cancel := context.WithTimeout(outer, 50*time.Millisecond)
-	defer cancel()
-	r, w := io.Pipe()
-	context.AfterFunc(outer, func() { w.CloseWithError(io.ErrNoProgress) })
-	_, err := c.Submit(ctx, client.Job{Argv: []string{"cat"}, Stdin: r})
-	if !errors.Is(err, client.ErrTimeout) || !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("got %v, want a timeout", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		r, w := io.Pipe()
+		defer w.CloseWithError(io.ErrNoProgress)
+		_, err := client.New().Submit(ctx, client.Job{Argv: []string{"cat"}, Stdin: r})
+		if !errors.Is(err, client.ErrTimeout) || !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("got %v, want a timeout", err)
+		}
+	})
 }
 
 func TestTheErrorOfAnInputComesBack(t *testing.T) {

@@ -95,9 +95,14 @@ func TestTheContextEndsBeforeTheLeaseWhenTheNodeHangs(t *testing.T) {
 		if err := node.Process.Signal(syscall.SIGSTOP); err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(lease):
+		// A ticker drops the ticks that this process sleeps through, and the client sleeps with it.
+		const ticks = 30
+		tick := time.Tick(lease / ticks)
+		for range ticks {
+			select {
+			case <-ctx.Done():
+			case <-tick:
+			}
 		}
 		if cause := context.Cause(ctx); cause != client.ErrLockLost {
 			t.Errorf("a lease after the node stopped, the context has the cause %v", cause)

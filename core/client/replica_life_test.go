@@ -11,10 +11,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"hb/core/api"
 	"hb/core/client"
+	"hb/netutil/nettest"
 )
 
 func replicateWith(t *testing.T, m client.StateMachine, o client.ReplicaOptions) *client.Replica {
@@ -169,11 +169,7 @@ func TestAFailingSnapshotIsReportedAndTriedAgain(t *testing.T) {
 		t.Fatalf("the program gets %v, and the operator %+v", err, described(t))
 	}
 	m.failing.Store(false)
-	for pace, limit := time.Tick(20*time.Millisecond), time.Now().Add(time.Minute); described(t).Warning != ""; {
-		if (<-pace).After(limit) {
-			t.Fatalf("%+v", described(t))
-		}
-	}
+	nettest.Eventually(t, "the warning ends", func() bool { return described(t).Warning == "" })
 }
 
 func TestProgramsThatLiveBrieflyStoreCheckpoints(t *testing.T) {
