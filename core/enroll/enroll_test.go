@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hb/core"
@@ -152,6 +153,17 @@ func (d *door) joining(name string) Joining {
 	}
 }
 
+// joinWithoutPauses calls Join in virtual time, which stands still while Join waits for a socket.
+// The door stays outside, or its Accept would stop that clock for good.
+func joinWithoutPauses(t *testing.T, j Joining) (got *Admitted, err error) {
+	now := time.Now()
+	synctest.Test(t, func(t *testing.T) {
+		<-time.After(time.Until(now)) // certificates have the real date
+		got, err = Join(t.Context(), j)
+	})
+	return got, err
+}
+
 func refused(t *testing.T, err error, code core.Code, words string) {
 	t.Helper()
 	var f *core.Fault
@@ -164,7 +176,7 @@ func TestAMachineJoinsWithATokenAndIsCountedOnce(t *testing.T) {
 	d := newDoor(t)
 	d.lose = 2
 	j := d.joining("b")
-	got, err := Join(t.Context(), j)
+	got, err := joinWithoutPauses(t, j)
 	if err != nil {
 		t.Fatal(err)
 	}

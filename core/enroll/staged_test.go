@@ -121,7 +121,7 @@ func TestReplaceWaitsUntilTheOldMachineIsDown(t *testing.T) {
 	_, err := Join(t.Context(), j)
 	refused(t, err, core.CodeBadInput, "living member")
 	j.Waiting = func(*core.Fault) { d.crash(old) }
-	_, err = Join(t.Context(), j)
+	_, err = joinWithoutPauses(t, j)
 	d.must(err)
 }
 
