@@ -114,6 +114,7 @@ func TestARunnerProcessOfItsOwnIsStartedAndItsEndTakesItsTasks(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitGone(t, int(started.Pid))
+	awaitGone(t, int(hello.Pid)) // it holds the directory's lock until its last thread has ended
 	if err := Start(Options{DataDir: dir, Linger: time.Hour, Build: "test"}); err != nil {
 		t.Fatal(err)
 	}

@@ -29,6 +29,7 @@ func TestAnElderRunnerProcessKeepsItsTasksAndGetsNoOthers(t *testing.T) {
 	if s := w.started(); s.Pid != old.Pid {
 		t.Fatalf("%v is adopted as %v", old, s)
 	}
+	w.until(core.Fence(old.Fence), func(text string) bool { return text != "" })
 	if r := w.as(nil, nil, "sh", "-c", "exit 3"); r.Exit != 3 {
 		t.Fatalf("a new task: %v", r)
 	}

@@ -18,15 +18,17 @@ import (
 	"hb/core/linux"
 	"hb/core/linux/proc"
 	"hb/core/wire"
+	"hb/netutil/nettest"
 )
 
-// hidden are ways for a child to get away from its parent.
+// hidden are ways for a child to get away from its parent. Each script prints the child's ID once
+// it has got away.
 var hidden = map[string]string{
 	"in the background":            `sleep 1000 & echo $!`,
 	"with its own output":          `sleep 1000 >/dev/null 2>&1 & echo $!`,
-	"in a session of its own":      `setsid sleep 1000 >/dev/null 2>&1 & sleep 0.2; echo $!`,
-	"forked twice":                 `(setsid sh -c 'echo $$; exec sleep 1000' 2>&1 &)`,
-	"forked twice, without a name": `env -i setsid sh -c 'sh -c "echo \$\$; exec sleep 1000" & exit'`,
+	"in a session of its own":      `setsid sleep 1000 >/dev/null 2>&1 & until grep -qx sleep /proc/$!/comm; do sleep 0.01; done; echo $!`,
+	"forked twice":                 `exec 3>&1; echo $(setsid sh -c 'echo $$; exec sleep 1000 >&3' 2>&3 &)`,
+	"forked twice, without a name": `exec 3>&1; echo $(env -i setsid sh -c 'sh -c "echo \$\$; exec sleep 1000 >&3" & exit')`,
 }
 
 // both tries something with cgroups, where there are any, and without.
@@ -69,13 +71,21 @@ func runs(pid int) bool {
 
 func TestWhatATaskLeavesBehindMayEndByItself(t *testing.T) {
 	both(t, "late", func(t *testing.T, w *workshop) {
-		file := filepath.Join(t.TempDir(), "written")
-		w.start(shell("{ sleep 0.05; echo all >" + file + "; } >/dev/null 2>&1 &"))
-		if r := w.result(); r.Exit != 0 || r.EndedChildren != 0 {
-			t.Fatalf("%v", r)
+		began := time.Now()
+		_, dir := w.startScript("{ sleep 0.05; echo all >written; } >/dev/null 2>&1 & echo $! >pid", func(*wire.RunnerExec) {})
+		var child int
+		nettest.Eventually(t, "the child starts", func() bool {
+			child, _ = strconv.Atoi(contentOf(dir, "pid"))
+			return child != 0
+		})
+		awaitGone(t, child)
+		lived := time.Since(began)
+		r := w.result()
+		if r.Exit == 0 && r.EndedChildren > 0 && lived >= 200*time.Millisecond {
+			return // the machine is so busy that the child has used up its time
 		}
-		if text, err := os.ReadFile(file); string(text) != "all\n" {
-			t.Errorf("it has written %q, %v", text, err)
+		if text := contentOf(dir, "written"); r.Exit != 0 || r.EndedChildren != 0 || text != "all" {
+			t.Errorf("after %v, the child has written %q: %v", lived, text, r)
 		}
 	})
 }
@@ -112,12 +122,15 @@ func TestKeptChildrenOutliveTheirTaskAndTheRunnerProcess(t *testing.T) {
 
 func TestKeptChildrenEndWithATaskThatIsCancelled(t *testing.T) {
 	both(t, "cancelled", func(t *testing.T, w *workshop) {
-		s := shell("trap 'exit 5' TERM; (trap '' TERM; sleep 1000 >/dev/null 2>&1) & echo $!; sleep 1000 & wait")
+		s := shell("trap 'exit 5' TERM; (trap '' TERM; exec sleep 1000 >/dev/null 2>&1) & echo $$ $!; wait")
 		s.keep = true
 		f := w.start(s)
-		var child int
-		fmt.Sscan(w.until(f, func(text string) bool { return text != "" }), &child)
-		w.terminate(f, 2*time.Second) // the child takes all of it
+		var command, child int
+		fmt.Sscan(w.until(f, func(text string) bool { return text != "" }), &command, &child)
+		awaitProgram(t, child, "sleep")
+		w.terminate(f, time.Hour)
+		awaitGone(t, command)
+		w.terminate(f, time.Millisecond) // the child would take the whole hour
 		if r := w.result(); r.Exit != 5 || !r.Cancelled || r.EndedChildren != 0 {
 			t.Fatalf("%v", r)
 		}
@@ -159,13 +172,7 @@ func TestTerminatingReachesEverythingOfATask(t *testing.T) {
 // the shell's signal handlers, and a signal that they catch is lost.
 func awaitProgram(t *testing.T, pid int, name string) {
 	t.Helper()
-	poll, deadline := time.Tick(time.Millisecond), time.Now().Add(patience)
-	for contentOf(fmt.Sprint("/proc/", pid), "comm") != name {
-		if time.Now().After(deadline) {
-			t.Fatalf("process %d has not executed %s", pid, name)
-		}
-		<-poll
-	}
+	nettest.Eventually(t, "the child executes "+name, func() bool { return contentOf(fmt.Sprint("/proc/", pid), "comm") == name })
 }
 
 func TestReapEndsTheOldProcessAndNoOther(t *testing.T) {

@@ -83,7 +83,7 @@ func TestALeftoverThatLingersDoesNotSpoilTheResult(t *testing.T) {
 func TestALoggerThatStillReadsDoesNotSpoilTheResult(t *testing.T) {
 	const script = `
 		mkfifo pipe
-		{ cat; sleep 1; echo reading >&2; until [ -e go ]; do sleep 0.05; done; sleep 0.3; echo end; } <pipe >log &
+		{ cat; echo reading >&2; until [ -e go ]; do sleep 0.05; done; sleep 0.3; echo end; } <pipe >log &
 		exec >pipe; echo line`
 	for name, c := range map[string]struct {
 		signal syscall.Signal
@@ -98,6 +98,7 @@ func TestALoggerThatStillReadsDoesNotSpoilTheResult(t *testing.T) {
 			w := newWorkshop(t)
 			f, dir := w.startScript(script, func(e *wire.RunnerExec) { e.Signal = int32(c.signal) })
 			w.until(f, func(text string) bool { return strings.Contains(text, "reading") })
+			w.letRun(f, time.Second) // it notices that the command has exited
 			w.terminate(f, c.grace)
 			complete := c.log == "line end"
 			if complete {
@@ -137,15 +138,19 @@ func TestMemoryLeavesOutMappedFiles(t *testing.T) {
 		t.Skip("SKIPPED: without python3, mapped files are NOT tested")
 	}
 	w := newWorkshop(t)
-	f, _ := w.startScript(`exec python3 -c 'import mmap, os, sys, time, zlib
+	f, dir := w.startScript(`exec python3 -c 'import mmap, os, sys, time, zlib
 f = open("data", "w+b"); f.truncate(200 << 20)
 data = mmap.mmap(f.fileno(), 0, prot=mmap.PROT_READ); zlib.crc32(data)
-print("RssFile" if "RssShmem:\t       0" in open("/proc/self/status").read() else "tmpfs", flush=True); time.sleep(3)'`, func(*wire.RunnerExec) {})
-	r := w.result()
+print("RssFile" if "RssShmem:\t       0" in open("/proc/self/status").read() else "tmpfs", flush=True)
+while not os.path.exists("go"): time.sleep(0.05)'`, func(*wire.RunnerExec) {})
 	if strings.Contains(w.until(f, func(text string) bool { return text != "" }), "tmpfs") {
 		t.Skip("SKIPPED: temporary files are in memory here, so mapped files are NOT tested")
 	}
-	if !r.Good() || r.MaxRssBytes == 0 || r.MaxRssBytes > 100<<20 {
+	w.letRun(f, 6*maxSamplePause)
+	if err := os.WriteFile(filepath.Join(dir, "go"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if r := w.result(); !r.Good() || r.MaxRssBytes == 0 || r.MaxRssBytes > 100<<20 {
 		t.Errorf("got %v", r)
 	}
 }

@@ -17,7 +17,8 @@ import (
 )
 
 func TestAnAttemptWithALeaseEndsWhateverHappensToTheRunner(t *testing.T) {
-	for _, sig := range []syscall.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
+	// The lease must outlast the start. Only beside a stopped runner does the watchdog wait for its end.
+	for sig, lease := range map[syscall.Signal]time.Duration{syscall.SIGKILL: time.Hour, syscall.SIGSTOP: 6 * time.Second} {
 		t.Run(sig.String(), func(t *testing.T) {
 			// The watchdog of a killed runner may outlive the test, so no other uses this fence.
 			w := &workshop{t: t, dir: t.TempDir(), fence: core.Fence(time.Now().UnixNano())}
@@ -26,7 +27,7 @@ func TestAnAttemptWithALeaseEndsWhateverHappensToTheRunner(t *testing.T) {
 			}
 			w.connect()
 			s := shell(`(setsid sh -c 'echo $$; exec sleep 1000' &); exec sleep 1000`)
-			s.until = now().Add(3 * time.Second)
+			s.until = now().Add(lease)
 			daemon, err := strconv.Atoi(strings.TrimSpace(w.until(w.start(s), func(text string) bool { return strings.HasSuffix(text, "\n") })))
 			if err == nil {
 				err = syscall.Kill(int(w.pid), sig)

@@ -221,4 +221,18 @@ func (w *workshop) until(f core.Fence, enough func(text string) bool) (text stri
 	return text
 }
 
+// letRun returns when the runner has been running for about d beside a silent attempt. It is for
+// steps of the runner that no message reports. It counts reads that time out in the runner, so
+// that a pause of the machine counts as one of them at most.
+func (w *workshop) letRun(f core.Fence, d time.Duration) {
+	w.t.Helper()
+	for from := uint64(0); d > 0; {
+		got := w.read(f, from)
+		from += uint64(len(got.Data))
+		if len(got.Data) == 0 {
+			d -= spoolWait
+		}
+	}
+}
+
 func shell(script string) spec { return spec{argv: []string{"sh", "-c", script}} }
