@@ -22,7 +22,7 @@ func walled(t *testing.T) netip.AddrPort {
 		err = unix.Bind(fd, &unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}})
 	}
 	if err == nil {
-		err = unix.Listen(fd, 0)
+		err = unix.Listen(fd, 1)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -34,13 +34,18 @@ func walled(t *testing.T) netip.AddrPort {
 		t.Fatal(err)
 	}
 	at := netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), uint16(name.(*unix.SockaddrInet4).Port))
-	for {
-		conn, err := net.DialTimeout("tcp", at.String(), 100*time.Millisecond)
+	for range 2 { // Linux queues one connection more than the backlog
+		conn, err := net.DialTimeout("tcp", at.String(), nettest.Timeout)
 		if err != nil {
-			return at
+			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = conn.Close() })
 	}
+	nettest.Eventually(t, "the listener's queue is full", func() bool {
+		info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+		return err == nil && info.Unacked > info.Sacked // for a listener, its queue and its backlog
+	})
+	return at
 }
 
 func TestFirewalledPeerIsAskedToDial(t *testing.T) {

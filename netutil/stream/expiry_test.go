@@ -9,6 +9,7 @@ import (
 	"os"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hb/netutil/nettest"
@@ -134,19 +135,19 @@ func TestAStreamIsReplacedBeforeItsCertificateEnds(t *testing.T) {
 
 // What is about to end for good is not dialled once a frame.
 func TestAStreamWithoutARenewalLastsForHalfOfWhatIsLeft(t *testing.T) {
-	a, clock := newAuthority(t), &hands{}
-	g := a.guard(t, 1)
-	g.now = clock.now
-	for left, want := range map[time.Duration]time.Duration{
-		40 * time.Minute: 40*time.Minute - renewBefore,
-		4 * time.Minute:  2 * time.Minute,
-		time.Second:      time.Second / 2,
-	} {
-		end := clock.now().Add(left)
-		if got := left - end.Sub(g.renewalTime(peer{id: 1, until: end})); (got - want).Abs() > time.Second/4 {
-			t.Errorf("with %v left it is replaced after %v, not %v", left, got, want)
+	synctest.Test(t, func(t *testing.T) {
+		g := newAuthority(t).guard(t, 1)
+		for left, want := range map[time.Duration]time.Duration{
+			40 * time.Minute: 40*time.Minute - renewBefore,
+			4 * time.Minute:  2 * time.Minute,
+			time.Second:      time.Second / 2,
+		} {
+			end := time.Now().Add(left)
+			if got := left - end.Sub(g.renewalTime(peer{id: 1, until: end})); got != want {
+				t.Errorf("with %v left it is replaced after %v, not %v", left, got, want)
+			}
 		}
-	}
+	})
 }
 
 func TestAStreamGetsFreshKeysEveryHourAndEveryGibibyte(t *testing.T) {

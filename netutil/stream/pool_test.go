@@ -122,8 +122,7 @@ func TestALargeFrameCrosses(t *testing.T) {
 }
 
 func TestARefusedDialIsReported(t *testing.T) {
-	to, _, stop := server(t, "127.0.0.1:0")
-	stop()
+	to := netip.MustParseAddrPort(nettest.ReserveAddress(t))
 	p, reports := pool(t)
 	p.Send(to, []byte("x"))
 	if r := nettest.Await(t, reports, "a report"); r != (lost{to, true}) {
@@ -132,7 +131,7 @@ func TestARefusedDialIsReported(t *testing.T) {
 }
 
 func TestTheEndOfThePeerIsReportedAtOnceAndItsReturnIsFound(t *testing.T) {
-	to, got, stop := server(t, "127.0.0.1:0")
+	to, got, stop := server(t, nettest.ReserveAddress(t))
 	p, reports := pool(t)
 	p.Send(to, []byte("first"))
 	nettest.Await(t, got, "the first frame")
@@ -273,10 +272,13 @@ func TestAnswersToStrangersAreBoundedAndSoonForgotten(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer nobody.Close()
-	p.Send(nobody.Addr().(*net.TCPAddr).AddrPort(), []byte("x"))
-	refusing := netip.MustParseAddrPort("127.0.0.1:1")
-	p.Send(refusing, []byte("x"))
-	p.Send(to, []byte("dropped")) // the third address
+	refusing := netip.MustParseAddrPort(nettest.ReserveAddress(t))
+	p.mu.Lock() // so that no address is forgotten before the third comes
+	p.queueLocked(nobody.Addr().(*net.TCPAddr).AddrPort(), queuedFrame{frame: []byte("x")})
+	p.queueLocked(refusing, queuedFrame{frame: []byte("x")})
+	p.queueLocked(to, queuedFrame{frame: []byte("dropped")})
+	p.mu.Unlock()
+	p.Flush()
 	if r := nettest.Await(t, reports, "a report"); r.to != refusing {
 		t.Fatalf("lost %v", r)
 	}

@@ -8,64 +8,64 @@ import (
 	"net/netip"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hb/netutil/nettest"
 )
 
 func TestSilentStreamsAreEvicted(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	const most = 4
-	ctx, stop := context.WithCancel(context.Background())
-	defer stop()
-	got, rejected := make(chan string, 16), make(chan error, 16)
-	go func() {
-		_ = Serve(ctx, l, Incoming{
-			MaxStreams: most,
-			Deliver:    func(a Arrival) bool { got <- string(a.Frame); return true },
-			Reject:     func(_ netip.AddrPort, why error) { rejected <- why },
-		})
-	}()
-	dial := func(text string) net.Conn {
-		conn, err := net.Dial("tcp", l.Addr().String())
-		if err != nil {
-			t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		l := nettest.ListenInMemory()
+		const most = 4
+		ctx, stop := context.WithCancel(context.Background())
+		defer stop()
+		got, rejected := make(chan string, 16), make(chan error, 16)
+		go func() {
+			_ = Serve(ctx, l, Incoming{
+				MaxStreams: most,
+				Deliver:    func(a Arrival) bool { got <- string(a.Frame); return true },
+				Reject:     func(_ netip.AddrPort, why error) { rejected <- why },
+			})
+		}()
+		dial := func(text string) net.Conn {
+			conn, err := l.Dial()
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _ = conn.Close() })
+			if text != "" {
+				_, _ = conn.Write(AppendFrame(nil, []byte(text)))
+			}
+			return conn
 		}
-		t.Cleanup(func() { _ = conn.Close() })
-		if text != "" {
-			_, _ = conn.Write(AppendFrame(nil, []byte(text)))
-		}
-		return conn
-	}
-	dial("first")
-	if s := nettest.Await(t, got, "a frame"); s != "first" {
-		t.Fatalf("got %q", s)
-	}
-	for range most {
-		dial("") // holds a place, the last one that of the first of them
-	}
-	if why := nettest.Await(t, rejected, "an eviction"); !errors.Is(why, errEvicted) {
-		t.Fatalf("ended because %v", why)
-	}
-	for range most - 1 {
-		dial("newcomer")
-		if s := nettest.Await(t, got, "a newcomer's frame"); s != "newcomer" {
+		dial("first")
+		if s := nettest.Await(t, got, "a frame"); s != "first" {
 			t.Fatalf("got %q", s)
 		}
-		_ = nettest.Await(t, rejected, "an eviction")
-	}
-	// Now every place belongs to a stream that is used.
-	late := dial("")
-	if why := nettest.Await(t, rejected, "a refusal"); errors.Is(why, errEvicted) {
-		t.Fatal("a stream that is used was ended")
-	}
-	_ = late.SetReadDeadline(time.Now().Add(nettest.Timeout))
-	if _, err := io.ReadAll(late); errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Fatal("the refused stream is open")
-	}
+		for range most {
+			dial("") // holds a place, the last one that of the first of them
+		}
+		if why := nettest.Await(t, rejected, "an eviction"); !errors.Is(why, errEvicted) {
+			t.Fatalf("ended because %v", why)
+		}
+		for range most - 1 {
+			dial("newcomer")
+			if s := nettest.Await(t, got, "a newcomer's frame"); s != "newcomer" {
+				t.Fatalf("got %q", s)
+			}
+			_ = nettest.Await(t, rejected, "an eviction")
+		}
+		// Now every place belongs to a stream that is used.
+		late := dial("")
+		if why := nettest.Await(t, rejected, "a refusal"); errors.Is(why, errEvicted) {
+			t.Fatal("a stream that is used was ended")
+		}
+		_ = late.SetReadDeadline(time.Now().Add(nettest.Timeout))
+		if _, err := io.ReadAll(late); errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Fatal("the refused stream is open")
+		}
+	})
 }
 
 func TestSlotIsFreedOnce(t *testing.T) {
