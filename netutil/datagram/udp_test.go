@@ -34,9 +34,7 @@ func TestADatagramArrivesWithItsSender(t *testing.T) {
 
 func TestARefusedDatagramIsReportedWithItsDestination(t *testing.T) {
 	a := listen(t, nettest.Loopback(0))
-	gone := listen(t, nettest.Loopback(0))
-	nobody := gone.Addr()
-	_ = gone.Close()
+	nobody := netip.MustParseAddrPort(nettest.ReserveAddress(t))
 	if err := a.Write([]byte("are you there"), nobody); err != nil {
 		t.Fatal(err)
 	}
@@ -48,9 +46,7 @@ func TestARefusedDatagramIsReportedWithItsDestination(t *testing.T) {
 
 func TestARefusalDoesNotHinderOtherDatagrams(t *testing.T) {
 	a, b := listen(t, nettest.Loopback(0)), listen(t, nettest.Loopback(0))
-	gone := listen(t, nettest.Loopback(0))
-	nobody := gone.Addr()
-	_ = gone.Close()
+	nobody := netip.MustParseAddrPort(nettest.ReserveAddress(t))
 	const rounds = 50
 	for range rounds {
 		for _, to := range []netip.AddrPort{nobody, b.Addr()} {
