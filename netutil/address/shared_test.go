@@ -106,7 +106,8 @@ func TestASharedAddressGoesByItself(t *testing.T) {
 	nettest.Cable(a, b, "eth0", "10.0.0.1/24", "10.0.0.2/24")
 	s := openShared(a, t, netip.MustParsePrefix("10.0.0.9/24"))
 	a.Do(func() {
-		if set(t, s, 1500*time.Millisecond); !present(t, s) {
+		began := time.Now()
+		if set(t, s, 1500*time.Millisecond); !present(t, s) && time.Since(began) < time.Second { // later, it may have expired
 			t.Error("the address was not added")
 		}
 		awaitTrue(t, "the address expires", func() bool { return !present(t, s) })
