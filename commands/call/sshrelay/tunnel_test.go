@@ -45,7 +45,7 @@ esac
 		t.Fatal(err)
 	}
 	defer old.Close()
-	way := &Tunnel{host: "web1", limit: 2 * time.Second}
+	way := &Tunnel{host: "web1", limit: time.Minute} // the old connection gets only staleAfter
 	conn, err := way.Dial()
 	if err != nil {
 		t.Fatalf("it does not connect anew: %v", err)
