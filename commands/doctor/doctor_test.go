@@ -18,6 +18,7 @@ import (
 	"hb/core/config"
 	"hb/core/wire"
 	"hb/netutil/datagram"
+	"hb/netutil/nettest"
 	"hb/netutil/stream"
 )
 
@@ -177,7 +178,7 @@ func TestACallByUDPIsAnsweredSilentOrRefused(t *testing.T) {
 	if got := g.callAt(t.Context(), "127.0.0.1:7117"); got != "answers" {
 		t.Errorf("got %q", got)
 	}
-	answering.Close()
+	g.Config.Discover.Port = int(netip.MustParseAddrPort(nettest.ReserveAddress(t)).Port())
 	if got := g.callAt(t.Context(), "127.0.0.1:7117"); got != "" {
 		t.Errorf("of a port that nobody has: %q", got)
 	}
