@@ -126,7 +126,8 @@ func TestWhoWaitsIsToldThatTheNodeIsGone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := apptest.StartChild(t, socket, "run", "--timeout", "5s", "--", "forever")
+	// hb reports the absence after 3 s. The rest of the timeout is for a busy machine.
+	c := apptest.StartChild(t, socket, "run", "--timeout", "10s", "--", "forever")
 	if !f.WaitAsked("FollowOutput", 1) {
 		t.Fatal("hb run did not wait for its task")
 	}
