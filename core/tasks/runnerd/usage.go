@@ -14,13 +14,21 @@ import (
 )
 
 // Memory is sampled, because a cgroup's memory.peak includes cached files and earlier attempts.
-// The pause is a tenth of the attempt's age, within these bounds, and at least sampleCostFactor
-// times the processor time of the last sample.
 const (
 	minSamplePause   = 20 * time.Millisecond
 	maxSamplePause   = 500 * time.Millisecond
 	sampleCostFactor = 100
+	sampleCredit     = time.Second
 )
+
+// samplePause returns the time until the next sample of an attempt, given the processor time of the
+// last sample and that of all samples. The pause grows with the attempt's age and with the cost. It
+// exceeds maxSamplePause only when sampling has used sampleCredit and 1 % of that age: samples cost
+// most while memory grows, and a long pause would then miss the peak.
+func samplePause(age, last, total time.Duration) time.Duration {
+	usual := min(max(minSamplePause, age/10, sampleCostFactor*last), maxSamplePause)
+	return max(usual, sampleCostFactor*(total-sampleCredit)-age)
+}
 
 // A meter records what the processes of an attempt have used.
 type meter struct {
@@ -75,6 +83,7 @@ func (a *attempt) sampleMemory() (stop func()) {
 	done, began := make(chan struct{}), time.Now()
 	go func() {
 		var peak, mapped int64
+		var total time.Duration
 		for pause := minSamplePause; ; {
 			select {
 			case <-done:
@@ -89,7 +98,8 @@ func (a *attempt) sampleMemory() (stop func()) {
 				a.usage.peak, a.usage.mapped, a.usage.sampled = peak, mapped, peak > 0
 			}
 			a.usage.mu.Unlock()
-			pause = max(minSamplePause, min(time.Since(began)/10, maxSamplePause), sampleCostFactor*cost)
+			total += cost
+			pause = samplePause(time.Since(began), cost, total)
 		}
 	}()
 	return func() { close(done) }

@@ -9,7 +9,7 @@ import (
 func TestMemoryIsThatOfAllProcesses(t *testing.T) {
 	both(t, "four buffers of 50 MiB", func(t *testing.T, w *workshop) {
 		const hold = `dd if=/dev/zero bs=50M count=1 iflag=fullblock | { head -c 1 >/dev/null; echo; exec sleep 1000; } &`
-		w.start(shell(`{ ` + strings.Repeat(hold, 4) + ` } | head -n 4; sleep 1.5; kill 0`))
+		w.start(shell(`{ ` + strings.Repeat(hold, 4) + ` } | head -n 4; sleep 3; kill 0`)) // six sampling periods
 		if r := w.result(); r.MaxRssBytes < 200<<20 || r.MaxRssBytes > 220<<20 || !r.MemoryComplete {
 			t.Error(r)
 		}
@@ -18,6 +18,22 @@ func TestMemoryIsThatOfAllProcesses(t *testing.T) {
 			t.Errorf("the next task has memory that is not its own: %v", r)
 		}
 	})
+}
+
+func TestCostlySamplesStayFrequentUntilTheyExceedTheirBudget(t *testing.T) {
+	const cost = 40 * time.Millisecond
+	var age, total time.Duration
+	for age < time.Hour {
+		total += cost
+		pause := samplePause(age, cost, total)
+		if age < 10*time.Second && pause > 500*time.Millisecond {
+			t.Fatalf("the pause after %v is %v, want two samples a second", age, pause)
+		}
+		age += pause
+	}
+	if total < 36*time.Second || total > 38*time.Second {
+		t.Errorf("the samples of an hour took %v, want 1 %% of it", total)
+	}
 }
 
 func TestProcessorTimeIncludesKilledChildren(t *testing.T) {
