@@ -17,6 +17,7 @@ import (
 // A newerOption is a field of wire.Spec that the first workers did not know.
 type newerOption struct {
 	field protoreflect.Name
+	set   bool // in the spec at hand; reflection would be too slow for each machine and task
 	since core.Features
 	// objection says why an older worker does not get the task. It is empty if only the leader
 	// obeys the option.
@@ -26,30 +27,23 @@ type newerOption struct {
 	logged bool
 }
 
-// newerOptions is the table of those fields.
-func newerOptions() [8]newerOption {
+// newerOptions returns the table of those fields for a spec, which may be nil.
+func newerOptions(s *wire.Spec) [8]newerOption {
 	return [...]newerOption{
-		{"exec", core.FeaturesExec, tooOldForExec, true},
-		{"user", core.FeaturesUser, tooOld, true},
-		{"signal", core.FeaturesCheckpoints, "needs hb 0.7 for --signal", true},
-		{"environment", core.FeaturesCheckpoints, "needs hb 0.7 for --all-env", true},
-		{"replicate", core.FeaturesResultCopies, "needs hb 0.7 for --replicate", false},
-		{field: "retry_delay_nanos", since: core.FeaturesDelays},
-		{field: "avoid", since: core.FeaturesCheckpoints},
-		{field: "closed", since: core.FeaturesUser},
+		{"exec", s.GetExec(), core.FeaturesExec, tooOldForExec, true},
+		{"user", s.GetUser() != "", core.FeaturesUser, tooOld, true},
+		{"signal", s.GetSignal() != "", core.FeaturesCheckpoints, "needs hb 0.7 for --signal", true},
+		{"environment", s.GetEnvironment() != nil, core.FeaturesCheckpoints, "needs hb 0.7 for --all-env", true},
+		{"replicate", s.GetReplicate(), core.FeaturesResultCopies, "needs hb 0.7 for --replicate", false},
+		{field: "retry_delay_nanos", set: s.GetRetryDelayNanos() != 0, since: core.FeaturesDelays},
+		{field: "avoid", set: len(s.GetAvoid()) > 0, since: core.FeaturesCheckpoints},
+		{field: "closed", set: s.GetClosed(), since: core.FeaturesUser},
 	}
 }
 
-// unknownIn returns the option's field if a spec has it and a machine does not know it, and otherwise nil.
-func (n newerOption) unknownIn(spec *wire.Spec, row *wire.Row) protoreflect.FieldDescriptor {
-	if row.GetFeatures() >= uint32(n.since) {
-		return nil
-	}
-	m := spec.ProtoReflect()
-	if field := m.Descriptor().Fields().ByName(n.field); m.Has(field) {
-		return field
-	}
-	return nil
+// unknownTo reports whether the option is set, and a machine does not know it.
+func (n newerOption) unknownTo(row *wire.Row) bool {
+	return n.set && row.GetFeatures() < uint32(n.since)
 }
 
 // Outdated returns why a machine's hb is too old for an option of a task, or "".
@@ -59,9 +53,9 @@ func outdated(spec *wire.Spec, row *wire.Row, onlyLogged bool) string {
 	if row.Features >= uint32(core.FeaturesNow) {
 		return ""
 	}
-	for _, option := range newerOptions() {
+	for _, option := range newerOptions(spec) {
 		counts := option.objection != "" && (option.logged || !onlyLogged)
-		if counts && option.unknownIn(spec, row) != nil {
+		if counts && option.unknownTo(row) {
 			return option.objection
 		}
 	}
@@ -74,9 +68,10 @@ func SpecFor(spec *wire.Spec, row *wire.Row) *wire.Spec {
 		return spec
 	}
 	spec = proto.CloneOf(spec)
-	for _, option := range newerOptions() {
-		if field := option.unknownIn(spec, row); field != nil && option.objection == "" {
-			spec.ProtoReflect().Clear(field)
+	for _, option := range newerOptions(spec) {
+		if option.unknownTo(row) && option.objection == "" {
+			m := spec.ProtoReflect()
+			m.Clear(m.Descriptor().Fields().ByName(option.field))
 		}
 	}
 	if spec.Named() && row.Features < uint32(core.FeaturesAlertAccounts) {

@@ -30,7 +30,7 @@ func releasedSpecFields(t *testing.T, release string) (names []string) {
 }
 
 func TestEveryOptionThatAReleasedWorkerLacksIsInTheTable(t *testing.T) {
-	fields, table := (&wire.Spec{}).ProtoReflect().Descriptor().Fields(), newerOptions()
+	fields, table := (&wire.Spec{}).ProtoReflect().Descriptor().Fields(), newerOptions(nil)
 	for release, level := range map[string]core.Features{"ab88b79f": 9, "733c5b66": 10} {
 		known := releasedSpecFields(t, release)
 		for i := range fields.Len() {
@@ -51,5 +51,22 @@ func TestAnOlderWorkerGetsWhatItNeedNotObeyWithoutIt(t *testing.T) {
 	}
 	if Outdated(&wire.Spec{Replicate: true}, worker) == "" {
 		t.Error("a worker that hands nothing over may run a task with --replicate")
+	}
+}
+
+func TestTheTableSeesEachOptionThatIsSet(t *testing.T) {
+	all := &wire.Spec{
+		Exec: true, User: "alice", Signal: "USR1", Environment: &wire.Blob{}, Replicate: true,
+		RetryDelayNanos: 1, Avoid: []uint64{1}, Closed: true,
+	}
+	for _, cleared := range newerOptions(nil) {
+		spec := proto.CloneOf(all)
+		m := spec.ProtoReflect()
+		m.Clear(m.Descriptor().Fields().ByName(cleared.field))
+		for _, option := range newerOptions(spec) {
+			if want := option.field != cleared.field; option.set != want {
+				t.Errorf("without %s, %s is set: %t, want %t", cleared.field, option.field, option.set, want)
+			}
+		}
 	}
 }
