@@ -67,7 +67,7 @@ func (s *State) miss(o *Outcome, name string, at int64, chain []string, why stri
 	sc := proto.CloneOf(old)
 	before := o.byNonAdmin
 	defer func() { o.byNonAdmin = before }()
-	o.byNonAdmin = before || provenance{s}.taintsMiss(sc)
+	o.byNonAdmin = before || provenance{s}.userCausedMiss(sc)
 	provenance{s}.noteFailure(sc, o.byNonAdmin || !ByAdmin(sc.Spec))
 	sc.MissedNanos, sc.Failing = at, true
 	s.keepSchedule(sc)

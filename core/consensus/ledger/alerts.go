@@ -70,7 +70,7 @@ func (a alerts) ended(t *wire.Task) {
 		account, job := accountOf(sc), incident.JobOf(t.Schedule, t.Spec.Name)
 		switch {
 		case !account.Has(job):
-		case isWell(t) && !isPartial(t):
+		case succeededEverywhere(t) && !isPartial(t):
 			a.setAccount(i, account.CloseJob(job))
 		default:
 			_, succeeded := a.machines(t)
@@ -79,8 +79,8 @@ func (a alerts) ended(t *wire.Task) {
 	}
 }
 
-// isWell reports whether the end of a task shows that its job works everywhere.
-func isWell(t *wire.Task) bool { return t.Status == Succeeded && !skippedBusy(t) }
+// succeededEverywhere reports whether the end of a task shows that its job works everywhere.
+func succeededEverywhere(t *wire.Task) bool { return t.Status == Succeeded && !skippedBusy(t) }
 
 // isPartial reports whether a named task says nothing about the other machines on which the same
 // name may have failed with --all.

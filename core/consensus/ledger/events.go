@@ -157,7 +157,7 @@ func (s *State) answerEnd(o *Outcome, t *wire.Task) {
 	s.noteRun(o, t)
 	alerts{s}.ended(t)
 	if t.Status == Succeeded {
-		if isWell(t) {
+		if succeededEverywhere(t) {
 			alerts{s}.succeeded(o, t, before)
 			s.closeIncident(endEvent(EndSucceeded, t), provenance{s}.enabled() && isTainted(t))
 		}

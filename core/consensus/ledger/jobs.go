@@ -143,7 +143,7 @@ func (s *State) noteRun(o *Outcome, t *wire.Task) {
 	if slices.Equal(sc.BusyRun, t.Id) {
 		sc.BusyRun, sc.BusyOn = nil, ""
 	}
-	well := isWell(t)
+	well := succeededEverywhere(t)
 	switch {
 	case well:
 		sc.SucceededNanos, sc.Failing, sc.Overdue = s.wall, false, false

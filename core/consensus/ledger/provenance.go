@@ -48,9 +48,9 @@ func (p provenance) taintsWaiters(ended *wire.Task) bool {
 	return isTainted(ended)
 }
 
-// taintsMiss reports whether an ordinary user has helped to make a schedule miss a run: by
+// userCausedMiss reports whether an ordinary user has helped to make a schedule miss a run: by
 // resuming the schedule, or by starting the run that is in the way.
-func (p provenance) taintsMiss(sc *wire.Schedule) bool {
+func (p provenance) userCausedMiss(sc *wire.Schedule) bool {
 	last := p.state.lookup(sc.Task)
 	blocked := last != nil && last.task != nil && last.task.ByNonAdmin
 	return sc.ResumedBy != "" || p.enabled() && blocked
