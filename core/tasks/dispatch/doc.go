@@ -100,6 +100,7 @@
 // runner says that it holds the attempt, or the ledger that it has ended. A
 // proposal that has not come back within ReplanAfter is forgotten, and made
 // anew if it is still wanted: Apply refuses whichever copy comes second.
+// Among many hosts, only some assignments are proposed at a time (window.go).
 // A task that failed or was lost waits before its next attempt (backoff.go), and then goes to a
 // member that has not had it, if one is free soon. A member that fails a job's tasks in a row is
 // held back from that job (avoid.go, core/tasks/exclude), and one that is lost again and again from

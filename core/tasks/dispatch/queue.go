@@ -296,6 +296,9 @@ func (q *queue) next() core.Instant {
 // for a member without a free slot lets the next one go ahead.
 func (m *Machine) fill(now core.Instant) {
 	m.again = core.Never
+	if m.windowFull() {
+		return
+	}
 	emptySince := m.emptySince
 	if len(emptySince) > 0 {
 		m.emptySince = map[*host]core.Instant{}
@@ -316,7 +319,7 @@ func (m *Machine) fill(now core.Instant) {
 		}
 	}
 	var rest []deferred
-	for l := jobs.next(now); l != nil; l = jobs.next(now) {
+	for l := jobs.next(now); l != nil && !m.windowFull(); l = jobs.next(now) {
 		open := &l.job.open
 		// A task that was assigned just now may have taken its key.
 		goesOn := m.blocked(l.place.spec, l.place.parent) || m.serve(now, l, &rest)
@@ -332,7 +335,9 @@ func (m *Machine) fill(now core.Instant) {
 	jobs.end()
 	m.fillRest(now, rest, emptySince)
 	for _, p := range m.pools {
-		m.keepRoom(now, p)
+		if !m.windowFull() { // or else a task may wait although there is room
+			m.keepRoom(now, p)
+		}
 	}
 	m.free = nil
 	m.forgetEstimates()
