@@ -10,6 +10,9 @@
 // lasts, so a change of leader ends no task. The driver finds a way to each member that the worker
 // names, if need be through another, and replaces connections that have fallen silent.
 //
+// A whole fleet searches at the same moment, and could keep slow members from catching up. So a
+// worker asks less often while it gets no answers, and waits longer for a leader that has been slow.
+//
 // # Whom it believes
 //
 // A certificate does not show that its holder is still a member. So a worker believes the members

@@ -62,6 +62,9 @@ func (w *Worker) handleRedirect(from peer, leader *wire.Contact) {
 		w.dropLeader()
 		l.hinted = false
 	}
+	if leader == nil {
+		l.pending = 0
+	}
 	if leader == nil || l.hinted || core.NodeID(leader.Node) == l.leader.id && l.peerOf(leader).addr == l.leader.addr {
 		return
 	}
@@ -81,7 +84,8 @@ func (w *Worker) handleStatus(from peer, epoch uint64, st *wire.WorkerStatus) {
 	if st.Drained && !l.status.GetDrained() {
 		w.logf(false, "this worker is drained, and gets no new tasks until hb resume")
 	}
-	l.leader, l.status, l.heard, l.asked, l.refusal = from, st, w.now, 0, nil
+	w.noteAnswer(from)
+	l.status, l.refusal = st, nil
 	if st.Pool != "" {
 		l.roster = st
 		w.setMembers(st.Members)

@@ -16,8 +16,8 @@ const (
 	// busyPeriod and idlePeriod are the times between heartbeats, with and without attempts.
 	busyPeriod = time.Second
 	idlePeriod = 2 * time.Second
-	// searchPause is the mean time between two questions for the leader. After abandonAfter it is
-	// idlePeriod.
+	// searchPause is the mean time between two questions for the leader at first. It grows to
+	// idlePeriod, so that a fleet adds little to the load of members that are slow.
 	searchPause = 300 * time.Millisecond
 	// lostAfter is how long a leader may be silent before the worker reports that it has none.
 	lostAfter = 5 * time.Second
@@ -39,7 +39,9 @@ type link struct {
 	status  *wire.WorkerStatus // its last; nil if there is none
 	heard   core.Instant       // when that came, or the worker started
 	asked   core.Instant       // when the oldest unanswered heartbeat was sent, or 0
+	lag     time.Duration      // how long the leader has lately taken to answer
 	due     core.Instant       // of the next heartbeat
+	pending int                // questions for the leader since a member last said that it knows none
 	next    int                // counts the questions for the leader
 	hinted  bool               // a redirect was followed since the last of them
 	refusal *core.Fault        // why the last leader that answered is of no use
@@ -115,13 +117,9 @@ func (w *Worker) advanceLink() {
 	if w.work.HasAttempts() || w.clients.Len() > 0 || !w.ready() || w.idle.withdrawn != 0 {
 		pause = busyPeriod
 	}
-	if l.status == nil || l.asked != 0 && w.now.Sub(l.asked) >= busyPeriod {
+	if l.status == nil || l.asked != 0 && w.now.Sub(l.asked) >= max(busyPeriod, 2*l.lag) {
 		w.search()
-		pause = searchPause
-		if w.leaderless() >= abandonAfter {
-			pause = idlePeriod
-		}
-		pause = w.jitter(pause)
+		pause = w.jitter(w.nextSearch())
 	} else if w.end.goodbye != "" {
 		pause = searchPause
 	}
@@ -133,6 +131,25 @@ func (w *Worker) advanceLink() {
 		f := w.noLeader()
 		w.logChange(true, f.Message+" ("+f.Hint+")")
 	}
+}
+
+// nextSearch returns the mean time until the next question for the leader. It stays short during an
+// election, when the members answer at once that they know no leader.
+func (w *Worker) nextSearch() time.Duration {
+	if w.leaderless() >= abandonAfter {
+		return idlePeriod
+	}
+	return min(max(searchPause, searchPause*time.Duration(w.link.pending), w.link.lag), idlePeriod)
+}
+
+// noteAnswer records that a leader has answered.
+func (w *Worker) noteAnswer(from peer) {
+	l := &w.link
+	if l.asked != 0 && from == l.leader {
+		l.lag = max(l.lag/2, w.now.Sub(l.asked))
+	}
+	l.leader, l.heard = from, w.now
+	l.asked, l.pending = 0, 0
 }
 
 // jitter returns a random time between half of d and one and a half.
@@ -162,6 +179,7 @@ func (w *Worker) search() {
 	if len(addrs)+len(gateways) == 0 {
 		return
 	}
+	l.pending++
 	l.next, l.hinted = cmp.Or(l.next, w.opts.Rand.IntN(len(addrs)+len(gateways)))+1, false
 	for _, list := range [][]netip.AddrPort{addrs, gateways} {
 		if len(list) > 0 {

@@ -102,7 +102,6 @@ func TestSecretsStayOutOfTheJournal(t *testing.T) {
 	}
 }
 
-// FuzzFrames checks that a worker survives any frame of its leader, and goes on sending heartbeats.
 func TestAQuestionThatTheLeaderCannotReadIsRefusedAtOnce(t *testing.T) {
 	w := started()
 	get := values.Get{Keys: []string{strings.Repeat("x", 600<<10)}}
@@ -117,6 +116,7 @@ func TestAQuestionThatTheLeaderCannotReadIsRefusedAtOnce(t *testing.T) {
 	}
 }
 
+// FuzzFrames checks that a worker survives any frame of its leader, and goes on sending heartbeats.
 func FuzzFrames(f *testing.F) {
 	for _, m := range wiretest.EachBody(&wire.Envelope{}) {
 		e := m.(*wire.Envelope)
