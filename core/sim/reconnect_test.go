@@ -57,3 +57,19 @@ func TestArrivalsDelayTheVerdictOnAWorkerByAtMostTwoMinutes(t *testing.T) {
 		t.Errorf("the failed worker is %s, want down", got)
 	}
 }
+
+func TestWorkersThatMustFindTheNewLeaderTwiceKeepTheirTasks(t *testing.T) {
+	p, ids := reconnectSlowly(t, 4)
+	p.pass(25 * time.Second)
+	for k, h := range p.hosts[poolMembers:][:3] {
+		p.Lose(h.i, 1)
+		p.after(time.Duration(k+1)*6*time.Second, func() { p.Lose(h.i, 0) })
+	}
+	p.pass(17 * time.Second)
+	if got := p.state(poolMembers + 2); got != ledger.Up {
+		t.Errorf("a second before it arrives again, a worker is %s, want up", got)
+	}
+	for _, id := range ids[:3] {
+		p.wantOneAttempt(id)
+	}
+}

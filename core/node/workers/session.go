@@ -114,6 +114,9 @@ func (p *Part) handleHello(from Peer, e *wire.Envelope, h *wire.WorkerHello) {
 
 // update takes in a heartbeat.
 func (p *Part) update(s *session, h *wire.WorkerHello) {
+	if s.suspected && p.isUp(s) {
+		p.arrived = p.view.Now() // it had to find this leader a second time
+	}
 	s.heard, s.load, s.goodbye = p.view.Now(), h.Load.Load(), ""
 	if h.Goodbye == ledger.Shutdown || h.Goodbye == ledger.Restart || h.Goodbye == ledger.Left {
 		s.goodbye = h.Goodbye

@@ -34,6 +34,22 @@ var failoverBugs = []bug{
 		"core/node/work/load.go",
 		"accused := listed", "accused := false && listed",
 	}}}, "TestAChangeOfItsRowGetsASuspectNoWork"},
+	{mutant{"failover: a worker's second arrival does not count", []change{{
+		"core/node/workers/session.go",
+		"if s.suspected && p.isUp(s) {", "if false {",
+	}}}, "TestWorkersThatMustFindTheNewLeaderTwiceKeepTheirTasks"},
+	{mutant{"failover: the leader fills a fleet in one step", []change{{
+		"core/tasks/dispatch/window.go",
+		"windowLooks = 1 << 16", "windowLooks = 1 << 30",
+	}}}, "core/tasks/dispatch.TestALargeFleetIsFilledInManyShortSteps"},
+	{mutant{"failover: a fleet presses silent members", []change{{
+		"core/node/worker/link.go",
+		"l.pending++", "",
+	}}}, "core/node/worker.TestASearchSlowsDownOnlyIfMembersDoNotAnswer"},
+	{mutant{"failover: a fleet searches beside a slow leader", []change{{
+		"core/node/worker/link.go",
+		"max(busyPeriod, 2*l.lag)", "busyPeriod",
+	}}}, "core/node/worker.TestALeaderThatIsKnownToBeSlowCausesNoSearch"},
 	{mutant{"failover: late workers are called down", []change{{
 		"core/node/workers/session.go",
 		"if p.reconnecting() {", "if false {",
