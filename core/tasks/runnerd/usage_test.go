@@ -9,7 +9,10 @@ import (
 func TestMemoryIsThatOfAllProcesses(t *testing.T) {
 	both(t, "four buffers of 50 MiB", func(t *testing.T, w *workshop) {
 		const hold = `dd if=/dev/zero bs=50M count=1 iflag=fullblock | { head -c 1 >/dev/null; echo; exec sleep 1000; } &`
-		w.start(shell(`{ ` + strings.Repeat(hold, 4) + ` } | head -n 4; sleep 3; kill 0`)) // six sampling periods
+		f := w.start(shell(`{ ` + strings.Repeat(hold, 4) + ` } | head -n 4 >/dev/null; echo ready; exec sleep 1000`))
+		w.until(f, isReady)
+		w.letRun(f, 6*maxSamplePause)
+		w.terminate(f, time.Second)
 		if r := w.result(); r.MaxRssBytes < 200<<20 || r.MaxRssBytes > 220<<20 || !r.MemoryComplete {
 			t.Error(r)
 		}
