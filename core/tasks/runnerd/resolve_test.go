@@ -22,7 +22,7 @@ func TestACopyFollowsNoLinkThatAStrangerHasLeftInTmp(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if path, err := resolve("/", link, 0); !errors.Is(err, core.CodeError(core.CodeDenied)) {
+	if path, err := resolve("/", link, maxLinks); !errors.Is(err, core.CodeError(core.CodeDenied)) {
 		t.Errorf("resolve = %q, %v; want a refusal", path, err)
 	}
 }
