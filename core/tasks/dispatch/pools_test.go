@@ -143,7 +143,9 @@ func TestLargeNeedsOfAPoolsOpenAttemptsAreBounded(t *testing.T) {
 	for id := uint64(2); id < 300; id++ {
 		d.join(id, 1, greedyNeed(), &wire.Definition{Name: "job", Need: things(t, greedyNeed())})
 	}
-	planned := len(d.submit(1, &wire.Spec{Name: "job", Pool: "spot", Array: 300}))
+	d.submit(1, &wire.Spec{Name: "job", Pool: "spot", Array: 300})
+	d.settle()
+	planned := len(d.state.OpenGrants())
 	if want := maxLargeNeeds/largeSize(things(t, greedyNeed())) + 1; planned != want {
 		t.Errorf("%d attempts are planned, want %d", planned, want)
 	}
