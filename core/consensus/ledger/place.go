@@ -189,7 +189,7 @@ func (s *State) Hopeless(spec *wire.Spec) *wire.Verdict {
 		return v
 	case !s.defines(spec.Name):
 		v := refuse(core.CodeUnheard, "no member defines a task named %q", spec.Name)
-		v.Hint = fmt.Sprintf("hb tasks defined lists them; put the command after --: hb run -- %s", shellwords.Quote(spec.Name))
+		v.Hint = fmt.Sprintf("hb task defined lists them; put the command after --: hb run -- %s", shellwords.Quote(spec.Name))
 		return v
 	}
 	if v := s.judgeFailureHook(spec); v != nil {

@@ -128,7 +128,7 @@ func (s *State) room(spec *wire.Spec, origin string, scheduled bool, elements in
 	}
 	v.Hint = "try again when some have ended"
 	if user, open := s.Busiest(); t != noTier && user != "" {
-		v.Hint += fmt.Sprintf("; %d are %s's, and hb tasks cancel --by %s cancels those", open, user, shellwords.Quote(user))
+		v.Hint += fmt.Sprintf("; %d are %s's, and hb task cancel --by %s cancels those", open, user, shellwords.Quote(user))
 	}
 	return v
 }
