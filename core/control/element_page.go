@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,7 +22,14 @@ import (
 // taskWithPage answers with the record of a task and at most limit of its elements.
 func (s server) taskWithPage(r *http.Request, limit int) (*Task, error) {
 	ctx := r.Context()
-	if r.URL.Query().Has("copies") {
+	copies, err := yesNo(r, "copies")
+	if err != nil {
+		return nil, err
+	}
+	if _, err := url.ParseQuery(r.URL.RawQuery); err != nil { // or else a search would be ignored
+		return nil, core.Faultf(core.CodeUsage, "the query is malformed: %v", err)
+	}
+	if copies {
 		return nil, core.Faultf(core.CodeUsage, "the parameters copies and elements exclude each other")
 	}
 	t, out, err := s.withoutElements(r, getTask, nil)
@@ -30,16 +38,17 @@ func (s server) taskWithPage(r *http.Request, limit int) (*Task, error) {
 	}
 	lines := s.itemsOf(ctx, out)
 	page := elementPage{spec: t.Spec, limit: limit, ElementPage: api.ElementPage{Counts: map[string]int{}}}
+	page.matches = s.matcher(ctx, lines, r.URL.Query().Get("find"))
 	if t.Elements > 0 && !t.Held {
 		scan, err := one[tasks.Outlines](ctx, s, tasks.ListElements{Task: core.TaskID(t.Id), Outlines: true})
 		if err != nil {
 			return nil, err
 		}
-		err = page.read(scan, s.matcher(ctx, lines, r.URL.Query().Get("find")))
-		if err != nil {
+		if err := scan(page.add); err != nil {
 			return nil, err
 		}
 	}
+	page.addUnrecorded(t)
 	err = s.showPage(ctx, &page, out)
 	setItems(out, lines)
 	return out, err
@@ -93,32 +102,49 @@ func appendLower(dst []byte, item items.Item) []byte {
 // An elementPage counts the elements of a task, and keeps those that may be shown.
 type elementPage struct {
 	api.ElementPage
-	spec  *wire.Spec
-	limit int
+	spec    *wire.Spec
+	limit   int
+	matches matcher
 
+	n        uint32                             // the number of the last element that was added
 	byRank   [api.ElementRanks][]ledger.Outline // at most limit matches each
 	assigned []ledger.Outline                   // only the leader knows which of them run
 	maxRSS   int64
 }
 
-func (p *elementPage) read(scan tasks.Outlines, matches matcher) error {
-	var n uint32
-	return scan(func(o ledger.Outline) {
-		n++
-		p.maxRSS = max(p.maxRSS, o.MaxRSS)
-		if o.Status == ledger.Assigned {
-			p.assigned = append(p.assigned, o)
-		} else {
-			p.Counts[o.Status]++
-		}
-		if !matches(n, o.Node) {
-			return
-		}
-		p.Matching++
-		if rank := api.ElementRank(o.Status); len(p.byRank[rank]) < p.limit {
-			p.byRank[rank] = append(p.byRank[rank], o)
-		}
-	})
+// add counts the next element.
+func (p *elementPage) add(o ledger.Outline) {
+	p.n++
+	p.maxRSS = max(p.maxRSS, o.MaxRSS)
+	if o.Status == ledger.Assigned {
+		p.assigned = append(p.assigned, o)
+	} else {
+		p.Counts[o.Status]++
+	}
+	if !p.matches(p.n, o.Node) {
+		return
+	}
+	p.Matching++
+	if rank := api.ElementRank(o.Status); len(p.byRank[rank]) < p.limit {
+		p.byRank[rank] = append(p.byRank[rank], o)
+	}
+}
+
+// addUnrecorded adds the rest of a list. The ledger records an element only when its turn is near.
+func (p *elementPage) addUnrecorded(t *wire.Task) {
+	status := api.Queued
+	switch {
+	case ledger.IsFinal(t.Status), t.Status == ledger.Cancelling:
+		status = api.Cancelled
+	case t.Held:
+		status = api.Held
+	}
+	record := func(n int) (*wire.Task, error) {
+		return &wire.Task{Id: t.Id, Parent: t.Id, N: uint32(n), Spec: t.Spec, Status: status}, nil
+	}
+	for p.n < t.Spec.GetArray() {
+		p.add(ledger.Outline{Status: status}.Stored(record, int(p.n)+1))
+	}
 }
 
 func (p *elementPage) decode(outlines []ledger.Outline) ([]*wire.Task, error) {

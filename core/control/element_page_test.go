@@ -77,3 +77,24 @@ func TestAPageOfElementsBeginsWithTheFailures(t *testing.T) {
 		}
 	}
 }
+
+func TestAPageHasTheLinesWhoseTurnHasNotCome(t *testing.T) {
+	id, spec := MintTask(), &wire.Spec{Array: 5000}
+	for want, task := range map[string]*wire.Task{
+		"queued":    {Status: ledger.Assigned},
+		"held":      {Status: ledger.Queued, Held: true},
+		"cancelled": {Status: ledger.Cancelled, Held: true},
+	} {
+		task.Id, task.Spec = id[:], spec
+		page := elementPage{spec: spec, limit: 9, matches: func(n uint32, _ core.NodeID) bool { return n == 4999 }}
+		page.Counts = map[string]int{}
+		page.addUnrecorded(task)
+		var out Task
+		if err := (server{backend: listNode(id)}).showPage(t.Context(), &page, &out); err != nil {
+			t.Fatal(err)
+		}
+		if page.Counts[want] != 5000 || len(out.Elements) != 1 || out.Elements[0].N != 4999 || out.Elements[0].Status != want {
+			t.Errorf("got %v and %+v, want 5000 %s elements, and number 4999", page.Counts, out.Elements, want)
+		}
+	}
+}
