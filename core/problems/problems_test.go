@@ -280,3 +280,12 @@ func TestAScheduleThatOverlapsStillCountsAsFailed(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestTheWarningAboutAnOnlyCopyOutlastsItsMachine(t *testing.T) {
+	f := healthy()
+	f.Status.Features.Cluster = 11
+	f.Members = append(f.Members, api.Member{Name: "w", Status: "left", Uncopied: &api.Uncopied{Tasks: 1, Last: f.Now}})
+	if got := Judge(f).Problems; len(got) == 0 || got[0].Code != "results-not-copied" || got[0].Severity != api.Warning {
+		t.Errorf("got %v, want the warning results-not-copied", got)
+	}
+}

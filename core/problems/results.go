@@ -23,7 +23,10 @@ func (j *judge) uncopied(m *api.Member) {
 	if m.Status == "left" {
 		p := j.add("results-not-copied", m.Name, "%s were only on %s, which has left", what, m.Name)
 		p.because("%s", u.Why).fix("submit those tasks again if you still need their results; the last was %s", u.LastTask)
-		p.Severity, p.Since = api.Note, &u.Last
+		p.Since = &u.Last
+		if !audited { // otherwise results-lost soon takes its place, and hb check must not say OK in between
+			p.Severity = api.Note
+		}
 		return
 	}
 	p := j.add("results-not-copied", m.Name, "%s are only on %s", what, m.Name)
