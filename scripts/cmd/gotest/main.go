@@ -52,8 +52,8 @@ func main() {
 	}
 	for kind, names := range all {
 		args := append([]string{"go", "test", "-json"}, flags...)
-		if kind == pure && short {
-			args = append([]string{"env", "GOGC=400"}, args...) // small heaps and much garbage
+		if kind == pure {
+			args = append([]string{"env", "GOGC=400", "GOMEMLIMIT=2GiB"}, args...) // small heaps and much garbage
 		}
 		if kind == pure {
 			args = append([]string{"nice", "-n", "10"}, args...) // tests with real clocks go first
