@@ -122,6 +122,9 @@ func (p *Part) handleGetMembers(id uint64, q GetMembers) {
 			ids = p.view.Machines()
 		}
 		v := p.Members(ids)
+		if q.Workers && q.Called == "" {
+			v.Members = append(v.Members, p.awaitingAudit()...)
+		}
 		v.Pending = p.pending()
 		if q.Called != "" {
 			v.OpenTokens = p.openTokens(ids)
@@ -139,6 +142,24 @@ func (p *Part) handleGetMembers(id uint64, q GetMembers) {
 		}
 		answer()
 	})
+}
+
+// awaitingAudit returns the forgotten workers that had the only copy of some results. They stay
+// listed, and so does the warning, for the seconds until the leader has reported the loss.
+func (p *Part) awaitingAudit() (workers []MemberView) {
+	state := p.view.Ledger()
+	if state.Features() < core.FeaturesCopyReport {
+		return nil
+	}
+	for _, m := range p.view.Workers().Rows() {
+		if m.Uncopied.GetTasks() == 0 {
+			continue
+		}
+		if _, forgotten := state.Forgotten(core.NodeID(m.Row.Id)); forgotten {
+			workers = append(workers, p.ledgerMemberView(m))
+		}
+	}
+	return workers
 }
 
 // maxObstacle limits the length of what another member gives as its obstacle.
