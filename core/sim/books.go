@@ -271,6 +271,7 @@ func (b *runBook) confirm(t *wire.Task) error {
 		}
 		k := b.runs[core.Fence(a.Fence)]
 		switch {
+		case r.Lost && t.Spec.GetExec(): // its result is unknown, and hb leaves its processes alone
 		case k != nil && k.alive:
 			return fmt.Errorf("task %s: attempt %d is recorded as ended (%v) and runs", core.TaskID(t.Id), a.N, r)
 		case r.Lost || r.Cancelled || r.TimedOut:
