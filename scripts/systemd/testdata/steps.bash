@@ -106,6 +106,7 @@ prepare_machine() {
 		DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends "$files"/debian/*.deb
 	fi
 	nginx -t # creates its directories
+	install -d -o prometheus /var/lib/prometheus # missing if the package is the host's
 	useradd --create-home --shell /bin/bash --password '*' alice
 }
 
