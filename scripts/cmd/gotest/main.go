@@ -41,8 +41,10 @@ func main() {
 		os.Exit(1)
 	}
 	short := slices.Contains(flags, "-short")
+	niceness := "10"
 	if short {
 		skipTools(all)
+		niceness = "2" // or else a run beside other programs would take ten times as long
 	}
 	var runs sync.WaitGroup // side by side: those with real nodes wait for most of their time
 	var failed atomic.Bool
@@ -54,9 +56,7 @@ func main() {
 		args := append([]string{"go", "test", "-json"}, flags...)
 		if kind == pure {
 			args = append([]string{"env", "GOGC=400", "GOMEMLIMIT=2GiB"}, args...) // small heaps and much garbage
-		}
-		if kind == pure {
-			args = append([]string{"nice", "-n", "10"}, args...) // tests with real clocks go first
+			args = append([]string{"nice", "-n", niceness}, args...)               // tests with real clocks go first
 		} else {
 			args = append(args, "-count=1")
 		}
