@@ -190,8 +190,6 @@ func (u *Uplink) continueTo(ctx context.Context, tcp net.Conn, t target, secure 
 
 // handshake begins TLS with a member, and records how long that has taken.
 func (u *Uplink) handshake(ctx context.Context, conn net.Conn) (stream.Guest, error) {
-	u.handshakes.Add(1)
-	defer u.handshakes.Add(-1)
 	began := time.Now()
 	g, err := u.guard.HandshakeAsGuest(ctx, conn)
 	if err == nil {

@@ -110,7 +110,9 @@ func (l *line) current(ctx context.Context, fail context.CancelFunc) *lineConn {
 	if since == 0 && !searching && now.Sub(l.conn.opened) >= calmAfter {
 		u.lastHandshake.Store(0)
 	}
-	silent, fruitless := l.judge(now)
+	patience := u.stretch(l.patience)
+	silent := since != 0 && now.Sub(max(since, l.conn.opened)) >= patience
+	fruitless := searching && l.isFruitless(now, max(patience, fruitlessAfter))
 	if l.route.kind != forSession || l.redialing || !silent && !fruitless {
 		return l.conn
 	}
@@ -129,24 +131,11 @@ func (l *line) current(ctx context.Context, fail context.CancelFunc) *lineConn {
 	return l.conn
 }
 
-// judge returns the reasons to replace the current connection. The caller holds Uplink.mu.
-func (l *line) judge(now core.Instant) (silent, fruitless bool) {
-	u, since := l.uplink, core.Instant(l.unanswered.Load())
-	patience := u.stretch(l.patience)
-	if u.handshakes.Load() > 0 {
-		patience = max(patience, 2*firstPatience) // that handshake will show whether the members are only slow
-	}
-	silent = since != 0 && now.Sub(max(since, l.conn.opened)) >= patience
-	fruitless = l.route.key == [32]byte{} && l.isFruitless(now, max(patience, fruitlessAfter))
-	return silent, fruitless
-}
-
 // isFruitless reports whether a search has long had answers that lead nowhere. The member that a
 // balancer has chosen may be cut off from the leader. The caller holds Uplink.mu.
 func (l *line) isFruitless(now core.Instant, patience time.Duration) bool {
 	first := core.Instant(l.conn.answered.Load())
-	led := core.Instant(l.uplink.led.Load())
-	return first != 0 && now.Sub(max(first, led)) >= patience && l.uplink.atlas.isShared(l.route.to)
+	return first != 0 && now.Sub(first) >= patience && l.uplink.atlas.isShared(l.route.to)
 }
 
 func (l *line) isCurrent(c *lineConn) bool {
@@ -173,7 +162,7 @@ func (l *line) dial(ctx context.Context, fail context.CancelFunc) bool {
 	}
 	stop := context.AfterFunc(ctx, func() { _ = g.Close() })
 	u.env.Go(func() {
-		l.read(r, c)
+		l.read(r.to, c)
 		stop()
 		_ = g.Close()
 		if l.isCurrent(c) {
@@ -199,7 +188,7 @@ func (l *line) install(c *lineConn, r route) bool {
 	return true
 }
 
-func (l *line) read(from route, c *lineConn) {
+func (l *line) read(from netip.AddrPort, c *lineConn) {
 	for r := stream.NewFrameReader(c); ; {
 		data, err := r.Next()
 		if err != nil {
@@ -207,11 +196,8 @@ func (l *line) read(from route, c *lineConn) {
 		}
 		l.unanswered.Store(0)
 		c.answered.CompareAndSwap(0, int64(service.Now()))
-		if from.key != [32]byte{} {
-			l.uplink.led.Store(int64(service.Now()))
-		}
 		l.uplink.bytesIn.Add(uint64(len(data)))
-		if !l.uplink.deliver(node.Frame{From: from.to, Peer: core.NodeID(c.Peer), Key: c.Key, Data: data}, nil) {
+		if !l.uplink.deliver(node.Frame{From: from, Peer: core.NodeID(c.Peer), Key: c.Key, Data: data}, nil) {
 			return
 		}
 	}

@@ -33,8 +33,6 @@ type Uplink struct {
 
 	bytesIn, bytesOut atomic.Uint64
 	lastHandshake     atomic.Int64 // a time.Duration
-	handshakes        atomic.Int32 // under way
-	led               atomic.Int64 // the core.Instant of the last frame from a member that was named as the leader
 
 	mu     sync.Mutex // taken before that of the atlas
 	lines  map[route]*line

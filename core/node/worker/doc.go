@@ -12,6 +12,7 @@
 //
 // A whole fleet searches at the same moment, and could keep slow members from catching up. So a
 // worker asks less often while it gets no answers, and waits longer for a leader that has been slow.
+// A worker with a lease does neither.
 //
 // # Whom it believes
 //

@@ -117,7 +117,7 @@ func (w *Worker) advanceLink() {
 	if w.work.HasAttempts() || w.clients.Len() > 0 || !w.ready() || w.idle.withdrawn != 0 {
 		pause = busyPeriod
 	}
-	if l.status == nil || l.asked != 0 && w.now.Sub(l.asked) >= max(busyPeriod, 2*l.lag) {
+	if l.status == nil || l.asked != 0 && w.now.Sub(l.asked) >= w.patience() {
 		w.search()
 		pause = w.jitter(w.nextSearch())
 	} else if w.end.goodbye != "" {
@@ -133,11 +133,29 @@ func (w *Worker) advanceLink() {
 	}
 }
 
+// hasLease reports whether an attempt ends unless the worker soon reaches a leader. Such a worker
+// has no time to back off.
+func (w *Worker) hasLease() bool {
+	r := w.work.runner
+	return slices.ContainsFunc(r.Fences(), func(f core.Fence) bool { return r.SpecOf(f).Leased() })
+}
+
+// patience returns how long a heartbeat may be unanswered before the worker looks for another leader.
+func (w *Worker) patience() time.Duration {
+	if w.hasLease() {
+		return busyPeriod
+	}
+	return max(busyPeriod, 2*w.link.lag)
+}
+
 // nextSearch returns the mean time until the next question for the leader. It stays short during an
 // election, when the members answer at once that they know no leader.
 func (w *Worker) nextSearch() time.Duration {
 	if w.leaderless() >= abandonAfter {
 		return idlePeriod
+	}
+	if w.hasLease() {
+		return searchPause
 	}
 	return min(max(searchPause, searchPause*time.Duration(w.link.pending), w.link.lag), idlePeriod)
 }

@@ -56,3 +56,13 @@ func TestALeaderThatIsKnownToBeSlowCausesNoSearch(t *testing.T) {
 		t.Error("after five quick answers, a late one has caused no search")
 	}
 }
+
+func TestAWorkerWithALeaseDoesNotBackOff(t *testing.T) {
+	w, exclusive := started(), grant(nil)
+	exclusive.GetGrant().Spec.Exclusive = "db"
+	hear(w, seed, exclusive)
+	w.Step(w.now, node.StreamLost{To: seed.addr})
+	if n := searches(w, 6*time.Second, nil); n < 14 {
+		t.Errorf("silent members got %d questions in 6 s, want at least 14", n)
+	}
+}

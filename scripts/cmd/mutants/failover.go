@@ -48,7 +48,7 @@ var failoverBugs = []bug{
 	}}}, "core/node/worker.TestASearchSlowsDownOnlyIfMembersDoNotAnswer"},
 	{mutant{"failover: a fleet searches beside a slow leader", []change{{
 		"core/node/worker/link.go",
-		"max(busyPeriod, 2*l.lag)", "busyPeriod",
+		"max(busyPeriod, 2*w.link.lag)", "busyPeriod",
 	}}}, "core/node/worker.TestALeaderThatIsKnownToBeSlowCausesNoSearch"},
 	{mutant{"failover: late workers are called down", []change{{
 		"core/node/workers/session.go",
