@@ -107,6 +107,10 @@ prepare_machine() {
 	fi
 	nginx -t # creates its directories
 	install -d -o prometheus /var/lib/prometheus # missing if the package is the host's
+	# A test machine is a chroot, in which Linux creates no user namespaces.
+	mkdir -p /etc/systemd/system/prometheus.service.d
+	printf '[Service]\nPrivateUsers=false\n' >/etc/systemd/system/prometheus.service.d/chroot.conf
+	systemctl daemon-reload
 	useradd --create-home --shell /bin/bash --password '*' alice
 }
 
