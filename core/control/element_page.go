@@ -57,7 +57,8 @@ func (s server) taskWithPage(r *http.Request, limit int) (*Task, error) {
 // A matcher reports whether a search finds element n, which ran on a node.
 type matcher func(n uint32, node core.NodeID) bool
 
-// matcher returns the search for a part of an element's line or machine. Lines may be nil.
+// matcher returns a function that reports whether an element's line or machine name contains find,
+// ignoring case. If lines is nil, only machine names are searched.
 func (s server) matcher(ctx context.Context, lines *items.List, find string) matcher {
 	find = strings.ToLower(find)
 	part := []byte(find)

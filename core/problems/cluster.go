@@ -183,7 +183,7 @@ func (j *judge) fixDead(p *problem, m *api.Member) {
 	}
 }
 
-// rebooting adds a problem of a member that hb itself reboots.
+// rebooting reports that a member is absent because a rolling run is rebooting it.
 func (j *judge) rebooting(m *api.Member, code string) *problem {
 	return j.about(m, code, "rebooting: %s", m.Name).because("it has its turn in a rolling run; %s", j.margin(m)).fix("%s", j.start(m.Name))
 }

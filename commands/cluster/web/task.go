@@ -81,7 +81,8 @@ func canRetryFailed(t *api.Task) bool {
 	return len(t.Missing) > 0
 }
 
-// mayBeRolling reports whether a task is a rolling run, or a search hides the elements that would tell.
+// mayBeRolling reports whether a task may be a rolling run. Only its elements show that, so it
+// returns true for any task with --all whose elements a search has filtered out.
 func mayBeRolling(t *api.Task) bool {
 	if len(t.Elements) == 0 {
 		return t.All && len(t.ElementPage.Counts) > 0

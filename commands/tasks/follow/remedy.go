@@ -90,8 +90,8 @@ func canRaiseMemory(t *api.Task) bool {
 	return asked && !memoryWasLowered(t)
 }
 
-// withLimitsInForce returns t, or its whole record if a definition may have lowered a limit that its
-// elements have reached. The end of a list comes without those limits.
+// withLimitsInForce fetches the whole record of a named task whose elements ran out of time or memory.
+// Only that record shows whether the task's definition has lowered the limit. Otherwise it returns t.
 func (f failures) withLimitsInForce(ctx context.Context, cl *client.Client, t *api.Task) *api.Task {
 	reached := f.timedOut || f.outOfMemory
 	if !reached || len(t.Argv) > 0 || len(t.Elements) > 0 {

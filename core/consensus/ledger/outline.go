@@ -43,8 +43,8 @@ const (
 // It stops at the first malformed field; Record reports the error.
 func ParseOutline(encoded []byte) Outline { return parseOutline(encoded, taskResultField) }
 
-// parseOutline reads the fields up to last, and later ones only for the target. Records are encoded
-// in the order of their fields' numbers.
+// parseOutline is like ParseOutline, but skips the fields numbered above last once it knows the
+// element's node. It relies on fields being encoded in the order of their numbers.
 func parseOutline(encoded []byte, last protowire.Number) Outline {
 	o := Outline{encoded: encoded}
 	for rest := encoded; len(rest) > 0; {
