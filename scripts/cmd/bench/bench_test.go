@@ -107,23 +107,25 @@ func TestAPredictionIsMetWithinItsTolerance(t *testing.T) {
 
 func TestAFigureStandsBesideThoseOfItsRivals(t *testing.T) {
 	rivals := []*rival{{name: "hb"}, {name: "etcd"}, {name: "another"}}
-	if got, want := beside(rivals, []float64{300, 200, 600}, whole), "300; 1.50 × etcd (200); 0.50 × another (600)"; got != want {
+	figures := []summary{summarizeRates([]float64{310, 290, 300}), summarizeCosts([]float64{200, 250, 100}), {600, 600}}
+	want := "300, worst 290; 1.50 × etcd (200, worst 250); 0.50 × another (600, worst 600)"
+	if got := beside(rivals, figures, whole); got != want {
 		t.Errorf("%q, wanted %q", got, want)
 	}
 	for _, r := range rivals {
 		r.loads = map[int][]load{64: {{done: 10 * len(r.name), took: []time.Duration{time.Duration(len(r.name)) * time.Millisecond}, over: time.Second}}}
 	}
 	rows := commitGoal{clients: 64, rate: 0.5}.rows(rivals, machine{})
-	if rows[0].measured != "20; 0.50 × etcd (40); 0.29 × another (70)" || !rows[0].met || rows[0].goal != "≥ 0.5 × etcd" {
+	if rows[0].measured != "20, worst 20; 0.50 × etcd (40, worst 40); 0.29 × another (70, worst 70)" || !rows[0].met || rows[0].goal != "≥ 0.5 × etcd" {
 		t.Errorf("%+v", rows[0])
 	}
-	if rows[1].measured != "2.00 ms; 0.50 × etcd (4.00 ms); 0.29 × another (7.00 ms)" || !rows[1].met {
+	if rows[1].measured != "2.00 ms, worst 2.00 ms; 0.50 × etcd (4.00 ms, worst 4.00 ms); 0.29 × another (7.00 ms, worst 7.00 ms)" || !rows[1].met {
 		t.Errorf("%+v", rows[1])
 	}
 	if rows = (commitGoal{clients: 64, rate: 0.6}).rows(rivals, machine{}); rows[0].met {
 		t.Errorf("a missed goal is met: %+v", rows)
 	}
-	if rows = (commitGoal{clients: 64, rate: 9}).rows(rivals[:1], machine{}); rows[0].goal != "" || rows[0].measured != "20" {
+	if rows = (commitGoal{clients: 64, rate: 9}).rows(rivals[:1], machine{}); rows[0].goal != "" || rows[0].measured != "20, worst 20" {
 		t.Errorf("alone: %+v", rows[0])
 	}
 }

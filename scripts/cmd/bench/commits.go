@@ -128,15 +128,13 @@ type commitGoal struct {
 var commitGoals = []commitGoal{{1, 2}, {64, 3}, {256, 3}}
 
 func (g commitGoal) rows(rivals []*rival, m machine) []row {
-	figure := func(of func(load) float64) (figures []float64) {
-		for _, r := range rivals {
-			figures = append(figures, median(r.loads[g.clients], of))
-		}
-		return figures
+	var rate, p99, cpu []summary
+	for _, r := range rivals {
+		loads := r.loads[g.clients]
+		rate = append(rate, summarizeRates(figuresOf(loads, load.rate)))
+		p99 = append(p99, summarizeCosts(figuresOf(loads, load.p99)))
+		cpu = append(cpu, summarizeCosts(figuresOf(loads, load.cpuPerRequest)))
 	}
-	rate := figure(load.rate)
-	p99 := figure(func(l load) float64 { return quantile(l.took, 0.99).Seconds() })
-	cpu := figure(func(l load) float64 { return l.cpu.Seconds() / float64(max(l.done, 1)) })
 	rows := []row{
 		{name: fmt.Sprintf("commits of %d bytes a second, clients: %d", entryBytes, g.clients), measured: beside(rivals, rate, whole), met: true},
 		{name: fmt.Sprintf("  p99 of that, clients: %d", g.clients), measured: beside(rivals, p99, inTime), met: true},
@@ -146,16 +144,16 @@ func (g commitGoal) rows(rivals []*rival, m machine) []row {
 		rows[0].measured += fmt.Sprintf(" (fdatasyncs: %.0f)", 1/m.fsync.Seconds())
 	}
 	if n := slices.IndexFunc(rivals, func(r *rival) bool { return r.name == "etcd" }); n > 0 {
-		rows[0].goal, rows[0].met = fmt.Sprintf("≥ %.1f × etcd", g.rate), rate[0] >= g.rate*rate[n]
+		rows[0].goal, rows[0].met = fmt.Sprintf("≥ %.1f × etcd", g.rate), rate[0].median >= g.rate*rate[n].median
 	}
 	return rows
 }
 
-// beside writes the first one's figure, and how many times each other's it is.
-func beside(rivals []*rival, figures []float64, write func(float64) string) string {
-	text := write(figures[0])
+// beside writes the figures of all rivals, and the ratio of the first one's median to each other's.
+func beside(rivals []*rival, figures []summary, write func(float64) string) string {
+	text := figures[0].format(write)
 	for i, r := range rivals[1:] {
-		text += fmt.Sprintf("; %.2f × %s (%s)", figures[0]/figures[i+1], r.name, write(figures[i+1]))
+		text += fmt.Sprintf("; %.2f × %s (%s)", figures[0].median/figures[i+1].median, r.name, figures[i+1].format(write))
 	}
 	return text
 }

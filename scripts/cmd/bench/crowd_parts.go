@@ -393,7 +393,7 @@ func (c *crowd) command(ctx context.Context) ([]row, error) {
 		}
 	}
 	r := within(fmt.Sprintf("hb run --all --fold -- uname -r (median of %d)", times), quantile(walls, 0.5), goal)
-	r.measured = c.besideSerf("command", r.measured)
+	r.measured = c.besideSerf("command", summarizeTimes(walls).format(inTime))
 	return []row{r, within("… the caller's processor time", quantile(cpus, 0.5), goalCPU)}, nil
 }
 

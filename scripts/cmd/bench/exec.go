@@ -34,11 +34,11 @@ func (b *bench) execOnBusy(ctx context.Context) ([]row, error) {
 		}
 		busy = append(busy, times...)
 	}
-	run, now := quantile(idle, 0.5), quantile(busy, 0.5)
-	ratio := now.Seconds() / run.Seconds()
+	run, now := summarizeTimes(idle), summarizeTimes(busy)
+	ratio := now.median / run.median
 	return []row{{
 		fmt.Sprintf("hb exec -- true on %d busy members (median of %d)", size, len(busy)),
-		fmt.Sprintf("%s; %.2f × hb run --all on idle ones (%s)", short(now), ratio, short(run)),
+		fmt.Sprintf("%s; %.2f × hb run --all on idle ones (%s)", now.format(inTime), ratio, run.format(inTime)),
 		fmt.Sprintf("≤ %.1f ×", goal), ratio <= goal,
 	}}, nil
 }

@@ -101,9 +101,10 @@ func toAll(ctx context.Context, client *control.Client) ([]row, error) {
 		}
 		file = append(file, time.Since(from).Seconds())
 	}
+	commands, files := summarizeCosts(command), summarizeCosts(file)
 	return []row{
-		{fmt.Sprintf("one command on %d members of this machine", fileMembers), fmt.Sprintf("%.2f s", middle(command)), "≤ 0.1 s", middle(command) <= 0.1},
-		{fmt.Sprintf("%d MiB on %d members of this machine, and a task run there", smallFile>>20, fileMembers), fmt.Sprintf("%.2f s", middle(file)), "≤ 0.5 s", middle(file) <= 0.5},
+		{fmt.Sprintf("one command on %d members of this machine", fileMembers), commands.format(inTime), "≤ 0.1 s", commands.median <= 0.1},
+		{fmt.Sprintf("%d MiB on %d members of this machine, and a task run there", smallFile>>20, fileMembers), files.format(inTime), "≤ 0.5 s", files.median <= 0.5},
 	}, nil
 }
 

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 )
@@ -19,6 +18,12 @@ type load struct {
 }
 
 func (l load) rate() float64 { return float64(l.done) / l.over.Seconds() }
+
+// p99 returns the 99th percentile of the latency, in seconds.
+func (l load) p99() float64 { return quantile(l.took, 0.99).Seconds() }
+
+// cpuPerRequest returns the servers' CPU time for one request, in seconds.
+func (l load) cpuPerRequest() float64 { return l.cpu.Seconds() / float64(max(l.done, 1)) }
 
 // drive lets so many clients work for a while, each with its own putter.
 func drive(ctx context.Context, clients int, d time.Duration, client func(n int) putter) (load, error) {
@@ -53,17 +58,13 @@ func drive(ctx context.Context, clients int, d time.Duration, client func(n int)
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-// median of one figure of several things; 0 of none.
-func median[T any](of []T, figure func(T) float64) float64 {
-	if len(of) == 0 {
-		return 0
-	}
+// figuresOf returns one figure of each load.
+func figuresOf(loads []load, figure func(load) float64) []float64 {
 	var values []float64
-	for _, v := range of {
-		values = append(values, figure(v))
+	for _, l := range loads {
+		values = append(values, figure(l))
 	}
-	slices.Sort(values)
-	return values[len(values)/2]
+	return values
 }
 
 // put writes entries of a size through one node.

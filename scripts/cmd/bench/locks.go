@@ -196,11 +196,13 @@ func (b *bench) handOvers(ctx context.Context) (row, error) {
 			loads[k] = append(loads[k], l)
 		}
 	}
-	rate := median(loads[0], load.rate)
-	r := row{fmt.Sprintf("hand-overs among %d contenders", contenders), whole(rate) + "/s", "", true}
+	rate := summarizeRates(figuresOf(loads[0], load.rate))
+	r := row{fmt.Sprintf("hand-overs a second among %d contenders", contenders), rate.format(whole), "", true}
 	if len(loads) > 1 {
-		goal := 2 * median(loads[1], load.rate)
-		r.goal, r.met = "≥ "+whole(goal)+"/s = 2 × etcd's concurrency.Mutex", rate >= goal
+		etcd := summarizeRates(figuresOf(loads[1], load.rate))
+		r.measured += "; etcd " + etcd.format(whole)
+		goal := 2 * etcd.median
+		r.goal, r.met = "≥ "+whole(goal)+"/s = 2 × etcd's concurrency.Mutex", rate.median >= goal
 	}
 	return r, nil
 }

@@ -88,8 +88,7 @@ func (b *bench) tasks(ctx context.Context) ([]row, error) {
 		}
 		rates, arrays = append(rates, rate), append(arrays, array)
 	}
-	same := func(v float64) float64 { return v }
-	one, array := median(rates, same), median(arrays, same)
+	one, array := middle(rates), middle(arrays)
 	from := time.Now()
 	if err := forkAndExec(ctx, spawned); err != nil {
 		return nil, err

@@ -109,21 +109,22 @@ func (b *bench) replicaSpeed(ctx context.Context) ([]row, error) {
 			loads[i] = append(loads[i], l)
 		}
 	}
-	var rate, p99 []float64
+	var rate, p99 []summary
 	for _, all := range loads { // the first turn only warms up
-		rate = append(rate, median(all[1:], load.rate))
-		p99 = append(p99, median(all[1:], func(l load) float64 { return quantile(l.took, 0.99).Seconds() }))
+		rate = append(rate, summarizeRates(figuresOf(all[1:], load.rate)))
+		p99 = append(p99, summarizeCosts(figuresOf(all[1:], load.p99)))
 	}
 	rows := []row{
 		{name: fmt.Sprintf("commands a second of a state machine, %d bytes, clients: %d", entryBytes, clients), measured: beside(rivals, rate, whole), met: true},
 		{name: "  p99 of that", measured: beside(rivals, p99, inTime), met: true},
 	}
 	if b.beside != "" {
-		rows = append(rows, row{"  commands, relative to the other hb", fmt.Sprintf("%.2f", rate[0]/rate[1]), "≥ 1", rate[0] >= rate[1]})
+		ratio := rate[0].median / rate[1].median
+		rows = append(rows, row{"  commands, relative to the other hb", fmt.Sprintf("%.2f", ratio), "≥ 1", ratio >= 1})
 	}
 	if b.etcdProgram() == nil {
 		return append(rows, row{"beside etcd", "SKIPPED: it is neither built nor installed; scripts/bench --only replicas builds it", "", true}), nil
 	}
-	rows[0].goal, rows[0].met = fmt.Sprintf("≥ %d × etcd", goal), rate[0] >= goal*rate[len(rate)-1]
+	rows[0].goal, rows[0].met = fmt.Sprintf("≥ %d × etcd", goal), rate[0].median >= goal*rate[len(rate)-1].median
 	return rows, nil
 }

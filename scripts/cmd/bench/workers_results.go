@@ -13,7 +13,7 @@ const (
 	// resultWorkers is how many workers the pool for results has, and resultTasks how many tasks leave a file.
 	resultWorkers = 10
 	resultTasks   = 1000
-	// resultRounds is how often each program is measured. The figures are medians.
+	// resultRounds is how often each program is measured.
 	resultRounds = 3
 )
 
@@ -42,13 +42,13 @@ func (b *bench) workerResults(ctx context.Context) ([]row, error) {
 	duration := func(s float64) string { return short(seconds(s)) }
 	size := func(bytes float64) string { return fmt.Sprintf("%.1f MiB", bytes/(1<<20)) }
 	compare := func(name string, format func(float64) string, goal float64, of func(resultFigures) []float64) row {
-		ours := medianTime(of(figures[0]))
+		ours := summarizeCosts(of(figures[0]))
 		if len(figures) == 1 {
-			return row{name, format(ours), "", true}
+			return row{name, ours.format(format), "", true}
 		}
-		theirs := medianTime(of(figures[1]))
-		measured := fmt.Sprintf("%s; %.2f × the hb beside (%s)", format(ours), ours/theirs, format(theirs))
-		return row{name, measured, fmt.Sprintf("≤ %g ×", goal), ours <= goal*theirs}
+		theirs := summarizeCosts(of(figures[1]))
+		measured := fmt.Sprintf("%s; %.2f × the hb beside (%s)", ours.format(format), ours.median/theirs.median, theirs.format(format))
+		return row{name, measured, fmt.Sprintf("≤ %g ×", goal), ours.median <= goal*theirs.median}
 	}
 	return []row{
 		compare(fmt.Sprintf("%d tasks with a small file each on %d workers, fetched", resultTasks, resultWorkers), duration, 1.25,
@@ -57,10 +57,6 @@ func (b *bench) workerResults(ctx context.Context) ([]row, error) {
 		compare("CPU of all nodes for a task without results", duration, 1.1, func(f resultFigures) []float64 { return f.cpu }),
 		compare("anonymous memory of an idle worker", size, 1.1, func(f resultFigures) []float64 { return f.memory }),
 	}, nil
-}
-
-func medianTime(values []float64) float64 {
-	return median(values, func(v float64) float64 { return v })
 }
 
 // measureResults adds one round to the figures of b.hb.
