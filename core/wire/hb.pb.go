@@ -8310,6 +8310,7 @@ type Schedule struct {
 	FailingByNonAdmin bool              `protobuf:"varint,1901,opt,name=failing_by_non_admin,json=failingByNonAdmin,proto3" json:"failing_by_non_admin,omitempty"` // an ordinary user had a hand in each failure since its last success
 	Reports           []*IncidentReport `protobuf:"bytes,1902,rep,name=reports,proto3" json:"reports,omitempty"`                                                   // its account (core/consensus/incident), in the place of incidents
 	PausedNanos       int64             `protobuf:"varint,1903,opt,name=paused_nanos,json=pausedNanos,proto3" json:"paused_nanos,omitempty"`                       // when its pause began
+	EarlierRewinds    []int64           `protobuf:"varint,1904,rep,packed,name=earlier_rewinds,json=earlierRewinds,proto3" json:"earlier_rewinds,omitempty"`       // earlier values of rewound_nanos that are higher than the present one, highest first
 	BusyRun           []byte            `protobuf:"bytes,1970,opt,name=busy_run,json=busyRun,proto3" json:"busy_run,omitempty"`                                    // the oldest open run because of which the last one skipped machines; since feature level 11
 	BusyOn            string            `protobuf:"bytes,1971,opt,name=busy_on,json=busyOn,proto3" json:"busy_on,omitempty"`                                       // those machines, for people; likewise
 	unknownFields     protoimpl.UnknownFields
@@ -8589,6 +8590,13 @@ func (x *Schedule) GetPausedNanos() int64 {
 		return x.PausedNanos
 	}
 	return 0
+}
+
+func (x *Schedule) GetEarlierRewinds() []int64 {
+	if x != nil {
+		return x.EarlierRewinds
+	}
+	return nil
 }
 
 func (x *Schedule) GetBusyRun() []byte {
@@ -17096,7 +17104,7 @@ const file_hb_proto_rawDesc = "" +
 	"\aoverdue\x18\x84\a \x01(\bR\aoverdue\x12\x17\n" +
 	"\x06missed\x18\xcc\b \x01(\bR\x06missed\"\t\n" +
 	"\aUnpause\"\t\n" +
-	"\aRelease\"\xf1\b\n" +
+	"\aRelease\"\x9b\t\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x12\n" +
@@ -17136,7 +17144,8 @@ const file_hb_proto_rawDesc = "" +
 	"resumed_by\x18\xec\x0e \x01(\tR\tresumedBy\x120\n" +
 	"\x14failing_by_non_admin\x18\xed\x0e \x01(\bR\x11failingByNonAdmin\x12-\n" +
 	"\areports\x18\xee\x0e \x03(\v2\x12.hb.IncidentReportR\areports\x12\"\n" +
-	"\fpaused_nanos\x18\xef\x0e \x01(\x03R\vpausedNanos\x12\x1a\n" +
+	"\fpaused_nanos\x18\xef\x0e \x01(\x03R\vpausedNanos\x12(\n" +
+	"\x0fearlier_rewinds\x18\xf0\x0e \x03(\x03R\x0eearlierRewinds\x12\x1a\n" +
 	"\bbusy_run\x18\xb2\x0f \x01(\fR\abusyRun\x12\x18\n" +
 	"\abusy_on\x18\xb3\x0f \x01(\tR\x06busyOnJ\x04\b(\x10/\"`\n" +
 	"\bWantLock\x12\x12\n" +
