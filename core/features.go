@@ -137,6 +137,7 @@ const (
 	FeaturesAlertAccounts Features = 11 // an incident belongs to one job and machine, and a failed alert is repeated
 	FeaturesDelayedRuns   Features = 11 // queued runs and elements keep their order, and pauses and removals apply to delayed runs
 	FeaturesVacancies     Features = 11 // members say why they do not run the service of a lock
+	FeaturesRewindAgain   Features = 11 // a schedule that is rewound again, or replaced, remembers its earlier rewinds
 )
 
 // What came with level 11 for tasks on all machines.

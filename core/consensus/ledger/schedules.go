@@ -180,6 +180,9 @@ func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
 	if known {
 		want.Task, want.FiredNanos, want.Fired, want.Skipped, want.Paused = old.Task, old.FiredNanos, old.Fired, old.Skipped, old.Paused
 		want.PausedNanos = old.PausedNanos
+		if s.features >= core.FeaturesRewindAgain {
+			inheritRewinds(want, old)
+		}
 		want.Ended, want.BusyRun, want.BusyOn = old.Ended, old.BusyRun, old.BusyOn
 		if every := interval(want); every > 0 && every == interval(old) && s.features >= core.FeaturesKeepGoing {
 			want.LastNanos = min(old.LastNanos, s.wall)
@@ -376,7 +379,7 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 		id, sc.LastNanos = made[:], c.AtNanos
 		sc.Skipped += c.Passed
 	}
-	if !byHand && sc.RewoundNanos >= c.AtNanos && (derivedIDs{s}).hasRun(sc, c.AtNanos) {
+	if !byHand && mayHaveRun(sc, c.AtNanos) && (derivedIDs{s}).hasRun(sc, c.AtNanos) {
 		why = "it has run for this time already, when a clock was ahead"
 	} else if s.lookup(id) != nil { // only below core.FeaturesDerivedIDs
 		why = "somebody has submitted a task under the ID of its own"

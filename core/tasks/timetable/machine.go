@@ -268,11 +268,8 @@ func (m *Machine) propose(now core.Instant, sc *wire.Schedule, fire *wire.Fire) 
 // due finds the time that a schedule is to be fired for now.
 func (m *Machine) due(sc *wire.Schedule, l cron.Line, wall int64) dueTime {
 	d := dueTime{schedule: sc, line: l}
-	since := sc.LastNanos
-	if wall >= sc.RewoundNanos {
-		// If it was the clock that rewound it that was wrong, the times up to here have run.
-		since = max(since, sc.RewoundNanos)
-	}
+	// If the clock that rewound the schedule was the wrong one, the times before the rewind have run.
+	since := max(sc.LastNanos, ledger.RewoundBefore(sc, wall))
 	d.since = since
 	if sc.CatchUp == ledger.CatchUpAll {
 		if tooLate := wall - sc.WithinNanos - 1; sc.WithinNanos > 0 && tooLate > since {

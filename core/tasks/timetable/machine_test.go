@@ -58,7 +58,7 @@ func (c *clerk) do(ev Event) {
 
 func (c *clerk) apply(cmd *wire.Command) {
 	out := c.state.Apply(c.state.Applied()+1, &wire.Entry{WallNanos: c.wall(), Commands: []*wire.Command{cmd}})
-	if f := cmd.GetFire(); f != nil && !f.Missed && out[0].Verdict == nil {
+	if f := cmd.GetFire(); f != nil && !f.Missed && !f.Rewind && out[0].Verdict == nil {
 		c.made = append(c.made, fmt.Sprintf("%d", (f.AtNanos-start)/60e9))
 	}
 	c.do(Changed{})

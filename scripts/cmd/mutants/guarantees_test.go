@@ -54,7 +54,7 @@ var guarantees = map[string][]string{
 	"As long as at least one voter":   {"no relay is tried", "timeouts ignore the round trip"},
 	"A broken link":                   {"a broken link is kept secret"},
 	"hb probe reports":                {"a probe puts loss"},
-	"A leader with a wrong clock":     {"a leader goes by", "a new leader does not wait", "an only voter deletes", "a schedule in the future"},
+	"A leader with a wrong clock":     {"a leader goes by", "a new leader does not wait", "an only voter deletes", "a schedule in the future", "a second rewind"},
 	"If a member's log contradicts":   {"a voter overlooks", "a member overlooks"},
 	"A --once task that may have run": {"a restore starts --once", "a disk that was put back"},
 	"No lock is granted":              {"a restore does not wait for leases"},

@@ -73,4 +73,9 @@ var scriptedBugs = []bug{
 		"		if m.mustRewind(now, sc) {\n",
 		"		if false {\n",
 	}}}, "TestAScheduleWhoseLastRunLiesInTheFutureRecovers"},
+	{mutant{"a second rewind makes a schedule forget the first", []change{{
+		"core/consensus/ledger/rewind.go",
+		"		if s.features >= core.FeaturesRewindAgain {\n",
+		"		if false {\n",
+	}}}, "core/tasks/timetable.TestNoTimeRunsTwiceHoweverOftenTheClockWasWrong"},
 }
