@@ -49,6 +49,9 @@ const (
 	// duration at the earliest.
 	auditPause = 10 * time.Second
 	auditRest  = 100
+	// startupPause is how long a node that has started waits before it audits, so that the log can
+	// learn which members are down.
+	startupPause = time.Minute
 	// restPerMember lengthens the pause in a large cluster, where all are asked for a lost result.
 	restPerMember = time.Second
 )
@@ -58,6 +61,8 @@ type AuditView struct {
 	Leading bool
 	// Members lists the members that are up, and those that have been down for less than DownWait.
 	Members []core.NodeID
+	// Rebooting says that some of Members are down, and may soon be back.
+	Rebooting bool
 	// Findings says that the log has reports of results that are lost, or were not handed over.
 	Findings bool
 }
@@ -68,6 +73,7 @@ type AuditView struct {
 type Auditor struct {
 	members []core.NodeID
 	owed    bool
+	first   core.Instant // when the first audit is due unless members reboot; Never after an audit
 	routine core.Instant // when an audit is due without a reason
 	rested  core.Instant
 }
@@ -78,8 +84,11 @@ func (a *Auditor) Suspect() { a.owed = true }
 // Step takes the present view, and reports whether to audit now. If so, the driver calls Done afterwards.
 func (a *Auditor) Step(now core.Instant, v AuditView) bool {
 	if a.routine == 0 {
-		a.routine = now.Add(DownWait) // the last run of this node may have owed one
+		// The last run of this node may have owed an audit.
+		a.first = now.Add(startupPause)
+		a.routine = now.Add(DownWait)
 	}
+	a.owed = a.owed || now >= a.first && !v.Rebooting
 	if !slices.Equal(a.members, v.Members) {
 		gone := func(id core.NodeID) bool { return !slices.Contains(v.Members, id) }
 		a.owed = a.owed || slices.ContainsFunc(a.members, gone)
@@ -99,6 +108,7 @@ func (a *Auditor) Step(now core.Instant, v AuditView) bool {
 // Done records the end of an audit, how long it has worked, and whether the log has its outcome.
 func (a *Auditor) Done(now core.Instant, took time.Duration, reported bool) {
 	a.owed = a.owed || !reported
+	a.first = core.Never
 	a.routine = now.Add(auditEvery)
 	a.rested = now.Add(max(auditPause, auditRest*took, time.Duration(len(a.members))*restPerMember))
 }

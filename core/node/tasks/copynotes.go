@@ -33,6 +33,7 @@ func (p *Part) handleGetCopyNotes(id uint64) {
 		awaited := m.State == ledger.Down && time.Duration(v.Now-m.SinceNanos) < copies.DownWait
 		if !ledger.IsWorker(m) && (m.State == ledger.Up || awaited) {
 			v.Members = append(v.Members, machine)
+			v.Rebooting = v.Rebooting || awaited
 		}
 		if machine == p.view.ID() {
 			v.FewCopies = m.FewCopies

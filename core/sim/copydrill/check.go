@@ -70,6 +70,7 @@ func (w *world) watch() {
 	for _, h := range members {
 		if h.up || w.now-h.changed < copies.DownWait {
 			view.Members = append(view.Members, h.id)
+			view.Rebooting = view.Rebooting || !h.up
 		}
 	}
 	for _, h := range members {
