@@ -43,7 +43,7 @@ func listLocks(c *call.Call) error {
 	if unconfirmed != nil {
 		holdNote(c, hold.Note{Warn: true, Text: "no quorum confirms this list, so it may be stale; without a quorum, holders stop within their lease"})
 	}
-	t := &render.Table{Header: []string{"NAME", "NODE", "FENCE", "SINCE", "WAITING", "ADDRESS", "USER", "WAITERS"}, Drop: []string{"USER", "FENCE"}}
+	t := newLockTable()
 	records := []any{}
 	for i := range list.Locks {
 		records = append(records, &list.Locks[i])
@@ -58,6 +58,14 @@ func listLocks(c *call.Call) error {
 		}
 	}
 	return c.Print(list, records, t)
+}
+
+// newLockTable returns an empty table for the rows of lockRows.
+func newLockTable() *render.Table {
+	return &render.Table{
+		Header: []string{"NAME", "NODE", "FENCE", "SINCE", "WAITING", "ADDRESS", "USER", "WAITERS"},
+		Drop:   []string{"USER", "FENCE", "SINCE", "WAITERS", "ADDRESS"},
+	}
 }
 
 // lockRows returns a row for each session that holds the lock, or one if none does.

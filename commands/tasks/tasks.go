@@ -239,6 +239,7 @@ func printTasks(c *call.Call, list *api.Tasks, goesOn bool) error {
 	if progress {
 		t.Header = append(t.Header, "DONE")
 	}
+	t.Drop = append(t.Drop, "SCHEDULE", "DONE")
 	when := c.Console().ListTime
 	var records []any
 	for _, task := range list.Tasks {

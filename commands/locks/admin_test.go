@@ -1,0 +1,26 @@
+package locks
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestTheListOfLocksFitsTheTerminal(t *testing.T) {
+	const name = "postgresql-primary-of-the-shop"
+	table := newLockTable()
+	table.Rows = [][]string{{name, "db1", "14680064", "2026-03-02 04:05:06", "2", "192.0.2.10/24", "root", "db2,db3"}}
+	for _, width := range []int{50, 60, 80} {
+		var out strings.Builder
+		if err := table.Write(&out, width, false); err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.SplitSeq(out.String(), "\n") {
+			if len(line) > width {
+				t.Errorf("got a line of %d characters on a terminal of %d: %q", len(line), width, line)
+			}
+		}
+		if !strings.Contains(out.String(), name+"  db1") {
+			t.Errorf("width %d: got %q, want the lock's whole name and its holder", width, out.String())
+		}
+	}
+}
