@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"fmt"
 	"hb/core/machinekit/mark"
@@ -15,21 +16,24 @@ import (
 
 // parallel spreads the seeds over worker processes and adds up their verdicts.
 func parallel(s settings) int {
+	t := collect(s, employ)
+	return t.close()
+}
+
+// collect calls worker in s.jobs goroutines, until all seeds have run or s.most have failed.
+func collect(s settings, worker func(settings, <-chan uint64, chan<- verdict) (died bool)) total {
 	seeds, verdicts := make(chan uint64), make(chan verdict)
-	quit := make(chan struct{})
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
 	go func() {
 		defer close(seeds)
-		for i := range s.seeds {
-			select {
-			case seeds <- s.from + i:
-			case <-quit:
-				return
-			}
+		for i := uint64(0); i < s.seeds && ctx.Err() == nil; i++ {
+			seeds <- s.from + i
 		}
 	}()
 	for range s.jobs {
 		go func() {
-			for employ(s, seeds, verdicts) {
+			for worker(s, seeds, verdicts) {
 			}
 			verdicts <- verdict{} // this job has ended
 		}()
@@ -41,12 +45,12 @@ func parallel(s settings) int {
 			ended++
 			continue
 		}
-		if t.add(v); t.failed == s.most && quit != nil {
-			close(quit)
-			quit = nil
+		t.add(v)
+		if t.failed == s.most {
+			stop()
 		}
 	}
-	return t.close()
+	return t
 }
 
 // employ starts one worker and gives it seeds while it lives; true says that it

@@ -71,3 +71,21 @@ func TestAMarkThatAllSeedsMissFailsTheWhole(t *testing.T) {
 		t.Error("a failure, though every mark was reached")
 	}
 }
+
+func TestSeedsStopAfterEnoughFailures(t *testing.T) {
+	fail := func(_ settings, seeds <-chan uint64, verdicts chan<- verdict) bool {
+		for seed := range seeds {
+			v := verdict{Seed: seed}
+			if seed == 1 {
+				v.Failure = "seed 1: no"
+			}
+			verdicts <- v
+		}
+		return false
+	}
+	// The worker may have begun seed 2, and seed 3 may be on its way.
+	got := collect(settings{from: 1, seeds: 1000, jobs: 1, most: 1}, fail)
+	if got.failed != 1 || got.done > 3 {
+		t.Errorf("%d seeds ran and %d failed, want at most 3 and 1", got.done, got.failed)
+	}
+}
