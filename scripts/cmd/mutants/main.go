@@ -105,7 +105,7 @@ func (m bug) hunt(dir string, seeds int) (string, error) {
 		return runTest(dir, m.test)
 	}
 	bin := filepath.Join(dir, "seeds.bin")
-	build := exec.Command("go", "build", "-o", bin, "./scripts/cmd/seeds")
+	build := exec.Command("go", "build", "-ldflags=-s", "-o", bin, "./scripts/cmd/seeds")
 	build.Dir = dir
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("does not build: %w\n%s", err, out)

@@ -29,7 +29,7 @@ func runTest(dir, name string) (string, error) {
 	if before, after, ok := strings.Cut(name, "."); ok {
 		pkg, name = before, after
 	}
-	test := exec.Command("go", "test", "./"+pkg, "-run", "^"+name+"$")
+	test := exec.Command("go", "test", "-vet=off", "./"+pkg, "-run", "^"+name+"$")
 	test.Dir = dir
 	out, err := test.CombinedOutput()
 	switch {
