@@ -65,10 +65,11 @@ type unrest struct {
 	unsteady bool
 }
 
-// watchUnrest counts the accusations of living members.
+// watchUnrest counts the accusations of living members. A restart or a new address clears the
+// count, because the accusations were about the old process or the old path.
 func (m *Machine) watchUnrest(now core.Instant, c member.Change) {
 	id := c.After.ID
-	if u := m.unrest[id]; u != nil && u.instance != c.After.Instance {
+	if u := m.unrest[id]; u != nil && (u.instance != c.After.Instance || c.Before.Addr != c.After.Addr) {
 		delete(m.unrest, id)
 	}
 	if c.Before.Status != core.Alive || c.After.Status != core.Suspect || c.After.Accuser == 0 || id == m.self ||

@@ -91,3 +91,25 @@ func TestARestartIsANewBeginning(t *testing.T) {
 		t.Errorf("restarted, it is %s", got)
 	}
 }
+
+func TestAMoveClearsTheAccusations(t *testing.T) {
+	l := cluster(t, 1, 12)
+	victim := l.nodes[5]
+	l.accuse(victim, 4, l.nodes[7:]...)
+	if got := l.steadiness(victim); got != membership.Unsteady {
+		t.Fatalf("before the move, it is %s", got)
+	}
+	victim.addr = address(100)
+	l.step(victim, membership.Move{Addr: victim.addr})
+	l.until(10*time.Second, "the new address is known", func() bool {
+		row, _ := l.nodes[0].m.Table().Get(victim.id)
+		return row.Addr == victim.addr
+	})
+	if got := l.steadiness(victim); got != membership.Steady {
+		t.Errorf("after the move, it is %s", got)
+	}
+	l.accuse(victim, 4, l.nodes[7:]...)
+	if got := l.steadiness(victim); got != membership.Unsteady {
+		t.Errorf("accused at the new address too, it is %s", got)
+	}
+}

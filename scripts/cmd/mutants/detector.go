@@ -130,6 +130,10 @@ var detectorRules = []bug{
 		"core/membership/steady.go",
 		"u.instance != c.After.Instance", "false",
 	}}}, "core/membership.TestARestartIsANewBeginning"},
+	{mutant{"detector: unrest outlives a move", []change{{
+		"core/membership/steady.go",
+		"c.Before.Addr != c.After.Addr", "false",
+	}}}, "core/membership.TestAMoveClearsTheAccusations"},
 	{mutant{"detector: no probation", []change{{
 		"core/membership/steady.go",
 		"const probation = 5", "const probation = 0",
