@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"hb/core/machinekit/mark"
 	"io"
@@ -20,20 +21,25 @@ func parallel(s settings) int {
 	return t.close()
 }
 
-// collect calls worker in s.jobs goroutines, until all seeds have run or s.most have failed.
-func collect(s settings, worker func(settings, <-chan uint64, chan<- verdict) (died bool)) total {
+// collect calls worker in s.jobs goroutines, until all seeds have run or s.most have failed. It then
+// cancels the seeds that still run, since a bug can make a seed very slow.
+func collect(s settings, worker func(context.Context, settings, <-chan uint64, chan<- verdict) (died bool)) total {
 	seeds, verdicts := make(chan uint64), make(chan verdict)
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	go func() {
 		defer close(seeds)
-		for i := uint64(0); i < s.seeds && ctx.Err() == nil; i++ {
-			seeds <- s.from + i
+		for i := range s.seeds {
+			select {
+			case seeds <- s.from + i:
+			case <-ctx.Done():
+				return
+			}
 		}
 	}()
 	for range s.jobs {
 		go func() {
-			for worker(s, seeds, verdicts) {
+			for ctx.Err() == nil && worker(ctx, s, seeds, verdicts) {
 			}
 			verdicts <- verdict{} // this job has ended
 		}()
@@ -45,8 +51,11 @@ func collect(s settings, worker func(settings, <-chan uint64, chan<- verdict) (d
 			ended++
 			continue
 		}
+		if ctx.Err() != nil {
+			continue
+		}
 		t.add(v)
-		if t.failed == s.most {
+		if v.Failure != "" && t.failed == s.most {
 			stop()
 		}
 	}
@@ -55,12 +64,12 @@ func collect(s settings, worker func(settings, <-chan uint64, chan<- verdict) (d
 
 // employ starts one worker and gives it seeds while it lives; true says that it
 // died of one, and another is needed.
-func employ(s settings, seeds <-chan uint64, verdicts chan<- verdict) bool {
+func employ(ctx context.Context, s settings, seeds <-chan uint64, verdicts chan<- verdict) bool {
 	self, err := os.Executable()
 	if err != nil {
 		panic(err)
 	}
-	cmd := exec.Command(self, "--worker", "--nodes", fmt.Sprint(s.nodes), "--time", s.time.String(),
+	cmd := exec.CommandContext(ctx, self, "--worker", "--nodes", fmt.Sprint(s.nodes), "--time", s.time.String(),
 		fmt.Sprintf("--calm=%t", s.calm), "--detector="+s.detector, "--spread="+s.spread, fmt.Sprintf("--once=%t", s.once))
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1")
 	cmd.Stderr = os.Stderr
@@ -72,7 +81,9 @@ func employ(s settings, seeds <-chan uint64, verdicts chan<- verdict) bool {
 	if err != nil {
 		panic(err)
 	}
-	if err := cmd.Start(); err != nil {
+	if err := cmd.Start(); errors.Is(err, context.Canceled) {
+		return false
+	} else if err != nil {
 		panic(err)
 	}
 	defer cmd.Wait()

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"hb/core/machinekit/mark"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -73,19 +75,22 @@ func TestAMarkThatAllSeedsMissFailsTheWhole(t *testing.T) {
 }
 
 func TestSeedsStopAfterEnoughFailures(t *testing.T) {
-	fail := func(_ settings, seeds <-chan uint64, verdicts chan<- verdict) bool {
+	// Seed 1 fails, and the others never end unless they are cancelled.
+	worker := func(ctx context.Context, _ settings, seeds <-chan uint64, verdicts chan<- verdict) bool {
 		for seed := range seeds {
-			v := verdict{Seed: seed}
-			if seed == 1 {
-				v.Failure = "seed 1: no"
+			if seed != 1 {
+				<-ctx.Done()
+				verdicts <- verdict{Seed: seed, Failure: "its process died"}
+				return true
 			}
-			verdicts <- v
+			verdicts <- verdict{Seed: seed, Failure: "seed 1: no"}
 		}
 		return false
 	}
-	// The worker may have begun seed 2, and seed 3 may be on its way.
-	got := collect(settings{from: 1, seeds: 1000, jobs: 1, most: 1}, fail)
-	if got.failed != 1 || got.done > 3 {
-		t.Errorf("%d seeds ran and %d failed, want at most 3 and 1", got.done, got.failed)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		got := collect(settings{from: 1, seeds: 1000, jobs: 4, most: 1}, worker)
+		if got.done != 1 || got.failed != 1 {
+			t.Errorf("%d seeds count and %d failed, want 1 and 1", got.done, got.failed)
+		}
+	})
 }
