@@ -229,11 +229,13 @@ func printElements(c *call.Call, t *api.Task) error {
 			return err
 		}
 	}
+	unrecorded := max(0, int(t.Array)-len(elements))
 	if unrun > 0 {
-		unrun += max(0, int(t.Array)-len(elements))
-		if _, err := fmt.Fprintf(c.Stdout, "\n%d elements were cancelled before they ran\n", unrun); err != nil {
+		if _, err := fmt.Fprintf(c.Stdout, "\n%d elements were cancelled before they ran\n", unrun+unrecorded); err != nil {
 			return err
 		}
+	} else if unrecorded > 0 && len(elements) > 0 && !crowd {
+		c.Console().Notef("the table has %d of %d elements; the others have not run", len(elements), t.Array)
 	}
 	if len(table.Rows) == 0 {
 		return nil
