@@ -20,7 +20,7 @@ var (
 	reference   = lazyRegexp(`\*\*(hb[-.a-z]*)\*\*\((\d)\)`)
 	pageLink    = lazyRegexp(`\[(\*\*hb[-.a-z]*\*\*\(\d\))\]\([^)]*\)`)
 	picture     = lazyRegexp(`(?m)^!\[.*\n`)
-	nameLine    = lazyRegexp(`(?m)^#+ NAME\n\S+ - (.*)$`)
+	nameLine    = lazyRegexp(`(?m)^#+ NAME\n\S+(?:, \S+)* - (.*)$`)
 )
 
 // lazyRegexp compiles on first use: this binary is also the hb of the tests, and must start fast.

@@ -138,7 +138,8 @@ func hbPage(app *cli.App) string {
 func commandPage(c *cli.Command) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "hb-%s 1 \"\" \"hb\" \"User Commands\"\n==================================================\n\n", c.Name)
-	fmt.Fprintf(&b, "# NAME\nhb-%s - %s\n\n# SYNOPSIS\n", c.Name, marked(c.Usage))
+	// mandb finds a page by each name in this line.
+	fmt.Fprintf(&b, "# NAME\nhb-%s - %s\n\n# SYNOPSIS\n", strings.Join(c.Names(), ", hb-"), marked(c.Usage))
 	for _, path := range cmdline.Paths(c) {
 		for line := range strings.SplitSeq(cmdline.Synopsis(path), "\n") {
 			fmt.Fprintf(&b, "%s\n\n", marked(line))
