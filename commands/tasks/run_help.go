@@ -134,7 +134,8 @@ You can use these placeholders in CMD, and in the paths of --send and --fetch:
     {#}    the line's number              1
 
 If CMD has no placeholder, hb adds the line as the last argument. The line is
-also in the variable HB_ARRAY_ITEM.
+also in the variable HB_ARRAY_ITEM. A named task gets the line only in that
+variable, unless you give it an argument with a placeholder.
 
 No shell interprets the line. If you need a shell, pass the line to it as an
 argument: write sh -c 'COMMAND' sh {} and use "$1" in COMMAND. hb replaces every
