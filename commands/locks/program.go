@@ -6,7 +6,6 @@ import (
 	"hb/commands/call"
 	"hb/commands/locks/holdd"
 	"hb/commands/render"
-	"hb/core"
 	"hb/core/linux/proc/program"
 )
 
@@ -22,7 +21,7 @@ func findProgram(argv []string) (holdd.Program, error) {
 	if fault == nil {
 		return holdd.Program{Program: p, Args: argv}, nil
 	}
-	if fault.Code == core.CodeNotFound {
+	if program.IsNotFound(fault.Message) {
 		fault = fault.WithHint("%s", render.ShellHint(argv))
 	}
 	return holdd.Program{}, fault

@@ -124,6 +124,9 @@ func (f *runFetcher) after(c *call.Call, end error) error {
 		case err != nil || task.Ended == nil:
 			f.note("nothing was fetched; when the task has ended: " + fetchLine(f.id, f.words))
 			return nil
+		case couldNotRun(task):
+			f.note("nothing was fetched, because the command did not start")
+			return nil
 		}
 		return f.download(ctx, f.client, task, f.options)
 	})
@@ -151,4 +154,13 @@ func warnOfUnstoredPlan(c *call.Call, cl *client.Client, job *client.Job) {
 		why = "some members run an older hb"
 	}
 	c.Console().Notef("hb: the cluster does not remember --fetch, because %s\nhint: %s", why, fetchLine("ID", planFlags(job.Fetch)))
+}
+
+// couldNotRun reports whether the command of a task without elements was missing or not executable.
+func couldNotRun(t *api.Task) bool {
+	if len(t.Elements) > 0 || t.Exit == nil || t.Result == nil || t.Result.Error == nil {
+		return false
+	}
+	code := core.Code(*t.Exit)
+	return code == core.CodeNotFound || code == core.CodeNotExec
 }

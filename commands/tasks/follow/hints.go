@@ -8,21 +8,21 @@ import (
 	"slices"
 
 	"hb/commands/render"
-	"hb/core"
 	"hb/core/api"
+	"hb/core/linux/proc/program"
 	"hb/core/text/shellwords"
 )
 
 // startHint returns the hint for a task whose command could not start, or "". The hints help only
-// if the command was not found, and not with a missing user, directory or permission.
+// if the command was not found, and not with a missing interpreter, user, directory or permission.
 func startHint(t *api.Task) string {
 	switch {
-	case core.Code(*t.Exit) != core.CodeNotFound:
+	case !program.IsNotFound(*t.Result.Error):
 		return ""
-	case t.Files != nil: // the command may be among them, and lack its interpreter
+	case t.Files != nil:
 		return render.ShellHint(t.Argv)
 	}
-	return cmp.Or(render.ShellHint(t.Argv), LocalFileHint(t.Argv))
+	return cmp.Or(LocalFileHint(t.Argv), render.ShellHint(t.Argv))
 }
 
 // LocalFileHint says how to send a command that is a local file, as users of sbatch and at

@@ -11,6 +11,7 @@ import (
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/linux/proc/program"
 	"hb/core/text/shellwords"
 )
 
@@ -24,9 +25,10 @@ type linePrinter struct {
 	kept     keptOutput // of the current line, for JSON
 
 	started   int
+	cannotRun int // of those, the lines whose command could not be executed
 	remarks   remarks
 	repeated  bool // some line had more than one attempt
-	cannotRun bool // the command of some line could not be executed
+	notFound  bool // the command of some line does not exist
 
 	failures failures
 	*progress
@@ -119,7 +121,10 @@ func (p *linePrinter) ended(ctx context.Context, e *api.EndedElement) error {
 	p.remarks.add(e.EndedChildren, e.Unlimited)
 	p.failures.add(e.Status, e.OutOfMemory, string(e.Stderr))
 	p.repeated = p.repeated || e.Attempt > 1
-	p.cannotRun = p.cannotRun || e.Error != nil
+	if e.Error != nil && e.Attempt > 0 {
+		p.cannotRun++
+		p.notFound = p.notFound || program.IsNotFound(*e.Error)
+	}
 	if p.running.IsZero() && e.Started != nil && e.Ended != nil {
 		p.running = time.Now().Add(-e.Ended.Sub(*e.Started))
 	}
@@ -160,11 +165,14 @@ func (p *linePrinter) summarize(task *api.Task) {
 		unstarted = fmt.Sprintf(", and %d never started", n)
 	}
 	hint, _ := p.failures.retryLine(task)
-	if p.cannotRun && render.IsShellLine(task.Argv) { // GNU parallel would have started a shell
+	if p.fetcher != nil {
+		hint = p.fetcher.Hint(hint)
+	}
+	if p.notFound && render.IsShellLine(task.Argv) { // GNU parallel would have started a shell
 		line := strings.NewReplacer(`"{}"`, `"$1"`, `'{}'`, `"$1"`, "{}", `"$1"`).Replace(task.Argv[0])
 		hint = "a line for a shell needs one: sh -c " + shellwords.Join(line, "sh", "{}")
-	} else if p.fetcher != nil {
-		hint = p.fetcher.Hint(hint)
+	} else if p.cannotRun == p.started {
+		hint = "when the command can run: " + hint
 	}
 	p.c.Notef("hb: %s%s\nhint: %s", render.Safe(render.Text(task.Reason)), unstarted, render.Safe(hint))
 	if hint := p.failures.definitionHint(task); hint != "" {

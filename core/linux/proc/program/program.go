@@ -38,7 +38,7 @@ func Find(name, dir string, env []string) (Program, *core.Fault) {
 	p := Program{Name: name, Path: path, File: join(dir, path)}
 	switch {
 	case err == unix.ENOENT:
-		return p, core.Faultf(core.CodeNotFound, "%s: command not found", name)
+		return p, core.Faultf(core.CodeNotFound, "%s%s", name, notFound)
 	case err == unix.EACCES && mountedNoexec(p.File):
 		return p, core.Faultf(core.CodeNotExec, "%s: %v: its file system is mounted with noexec", name, err)
 	case err != nil:
@@ -48,6 +48,13 @@ func Find(name, dir string, env []string) (Program, *core.Fault) {
 	p.Text = bytes.IndexByte(head, 0) < 0
 	return p, checkInterpreters(name, head, dir, env)
 }
+
+// notFound ends the message about a command that does not exist.
+const notFound = ": command not found"
+
+// IsNotFound reports whether the message of a fault says that the command itself does not exist.
+// A missing interpreter or loader has the same code, but needs another remedy.
+func IsNotFound(message string) bool { return strings.HasSuffix(message, notFound) }
 
 // Exec calls exec with the program. If that is a script without a #! line, it calls exec again
 // with a shell, as cron, xargs and env do.
