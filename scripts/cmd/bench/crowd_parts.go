@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"hb/core/api"
 	"hb/core/control"
 )
 
@@ -414,7 +415,7 @@ func (c *crowd) work(ctx context.Context) ([]row, error) {
 		}
 	})
 	from := time.Now()
-	took, failed := others[0].finishes(ctx, control.Spec{Argv: []string{"sh", "-c", "echo $HB_ARRAY_INDEX >>" + done}, Array: uint32(count), Once: true})
+	task, failed := others[0].finishes(ctx, control.Spec{Argv: []string{"sh", "-c", "echo $HB_ARRAY_INDEX >>" + done}, Array: uint32(count), Once: true})
 	leading.Wait()
 	if err = errors.Join(failed, err); err != nil {
 		return nil, fmt.Errorf("after %s, with %d done: %w", short(time.Since(from)), len(linesOf(done)), err)
@@ -424,37 +425,49 @@ func (c *crowd) work(ctx context.Context) ([]row, error) {
 			return nil, fmt.Errorf("%s does not catch up: %w", i.name, err)
 		}
 	}
+	took := task.Ended.Sub(from)
 	lost, doubled := tally(linesOf(done), count)
+	hidden := unreported(task.Elements, linesOf(done))
 	os.Remove(done)
 	return []row{
 		{fmt.Sprintf("%d tasks with --once, the leader killed meanwhile: lost", count), strconv.Itoa(lost), "0", lost == 0},
+		{"… of those, not reported as unknown", strconv.Itoa(hidden), "0", hidden == 0},
 		{"… run twice", strconv.Itoa(doubled), "0", doubled == 0},
 		{"… all done", fmt.Sprintf("%s, %.0f/s", short(took), float64(count)/took.Seconds()), "", true},
 		{"… applied by all members", short(time.Since(from)), "", true},
 	}, c.whole(ctx)
 }
 
-// finishes submits a task, and tells how long it took to end; meanwhile there may be no
-// leader who answers.
-func (i *instance) finishes(ctx context.Context, spec control.Spec) (time.Duration, error) {
-	var s control.Submitted
-	from := time.Now()
-	if err := i.ask(ctx, "POST", "/v1/tasks", spec, &s); err != nil {
-		return 0, err
+// unreported counts the elements whose number is not among the lines, although their status is not
+// unknown. A task with --once may end as unknown without having run, if its node is killed.
+func unreported(elements []api.Element, lines []string) (n int) {
+	for _, e := range elements {
+		if e.Status != api.Unknown && !slices.Contains(lines, fmt.Sprint(e.N)) {
+			n++
+		}
 	}
-	at, err := i.endOf(ctx, s.Task)
-	return at.Sub(from), err
+	return n
 }
 
-// endOf waits for the end of a task.
-func (i *instance) endOf(ctx context.Context, task string) (time.Time, error) {
+// finishes submits a task, and returns its record once it has ended. Meanwhile there may be no
+// leader who answers.
+func (i *instance) finishes(ctx context.Context, spec control.Spec) (*api.Task, error) {
+	var s control.Submitted
+	if err := i.ask(ctx, "POST", "/v1/tasks", spec, &s); err != nil {
+		return nil, err
+	}
+	return i.endOf(ctx, s.Task)
+}
+
+// endOf waits for the end of a task, and returns its record.
+func (i *instance) endOf(ctx context.Context, task string) (*api.Task, error) {
 	for {
-		var t control.Task
+		var t api.Task
 		if i.ask(ctx, "GET", "/v1/tasks/"+task, nil, &t) == nil && t.Ended != nil {
-			return *t.Ended, nil
+			return &t, nil
 		}
 		if err := sleep(ctx, time.Second); err != nil {
-			return time.Time{}, err
+			return nil, err
 		}
 	}
 }

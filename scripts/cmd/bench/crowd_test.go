@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"hb/core/api"
 	"hb/core/control"
 )
 
@@ -43,6 +44,14 @@ func TestWhatIsMissingAndWhatIsThereTwice(t *testing.T) {
 	t.Parallel()
 	if missing, again := tally([]string{"1", "3", "1", "1"}, 4); missing != 2 || again != 2 {
 		t.Errorf("%d missing, %d again", missing, again)
+	}
+}
+
+func TestOnlyAnUnknownElementMayNotHaveRun(t *testing.T) {
+	t.Parallel()
+	elements := []api.Element{{N: 1, Status: api.Succeeded}, {N: 2, Status: api.Unknown}, {N: 3, Status: api.Succeeded}}
+	if got := unreported(elements, []string{"1"}); got != 1 {
+		t.Errorf("unreported = %d, want 1", got)
 	}
 }
 
