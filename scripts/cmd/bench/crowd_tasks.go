@@ -28,9 +28,8 @@ func (c *crowd) work(ctx context.Context) ([]row, error) {
 	var leading sync.WaitGroup
 	leading.Go(func() {
 		if await(ctx, 20*time.Millisecond, "the first tasks", func() bool { return len(linesOf(done)) > count/10 }) == nil {
-			lead.kill()
-			sleep(ctx, time.Second) // as a service manager does
-			err = lead.start()
+			// A service manager waits a second, too.
+			err = errors.Join(lead.kill(), sleep(ctx, time.Second), lead.start())
 		}
 	})
 	from := time.Now()
@@ -47,7 +46,9 @@ func (c *crowd) work(ctx context.Context) ([]row, error) {
 	took := task.Ended.Sub(from)
 	lost, doubled := tally(linesOf(done), count)
 	hidden := unreported(task.Elements, linesOf(done))
-	os.Remove(done)
+	if err := os.Remove(done); err != nil {
+		return nil, err
+	}
 	return []row{
 		{fmt.Sprintf("%d tasks with --once, the leader killed meanwhile: lost", count), strconv.Itoa(lost), "0", lost == 0},
 		{"… of those, not reported as unknown", strconv.Itoa(hidden), "0", hidden == 0},
