@@ -68,7 +68,7 @@
 //
 //   - Unsteady takes several accusers, or one faulty node makes others unsteady.
 //   - Nobody is unsteady while many are accused, or a lossy network takes all members down.
-//   - A restart or a new address clears the count, or a repaired member stays down.
+//   - A restart or a new address clears the count. Otherwise a repaired member stays down.
 //   - A member that was accused repeatedly is up only after five periods alive, or a lossy link
 //     makes it flap in the log.
 //

@@ -17,8 +17,7 @@ import (
 	"hb/core/control"
 )
 
-// work gives the cluster fifty tasks a member, none of which may run twice, and kills the
-// leader while they run.
+// work submits 50 tasks with --once for each member, and kills the leader while they run.
 func (c *crowd) work(ctx context.Context) ([]row, error) {
 	others, lead, err := c.others(ctx)
 	if err != nil {
@@ -58,8 +57,8 @@ func (c *crowd) work(ctx context.Context) ([]row, error) {
 	}, c.whole(ctx)
 }
 
-// unreported counts the elements whose number is not among the lines, although their status is not
-// unknown. A task with --once may end as unknown without having run, if its node is killed.
+// unreported counts the elements that did not run and did not end as unknown. The lines hold the
+// numbers of the elements that ran.
 func unreported(elements []api.Element, lines []string) (n int) {
 	for _, e := range elements {
 		if e.Status != api.Unknown && !slices.Contains(lines, fmt.Sprint(e.N)) {
@@ -69,8 +68,8 @@ func unreported(elements []api.Element, lines []string) (n int) {
 	return n
 }
 
-// finishes submits a task, and returns its record once it has ended. Meanwhile there may be no
-// leader who answers.
+// finishes submits a task, and returns its record once it has ended. It keeps waiting while the
+// cluster has no leader.
 func (i *instance) finishes(ctx context.Context, spec control.Spec) (*api.Task, error) {
 	var s control.Submitted
 	if err := i.ask(ctx, "POST", "/v1/tasks", spec, &s); err != nil {
@@ -109,7 +108,8 @@ func linesOf(file string) []string {
 	return strings.Fields(string(text))
 }
 
-// tally counts of the numbers from 1 on which are missing, and which are there again.
+// tally reports how many of the numbers 1 to count are missing from lines, and how many lines
+// are duplicates.
 func tally(lines []string, count int) (missing, again int) {
 	seen := map[string]bool{}
 	for _, l := range lines {

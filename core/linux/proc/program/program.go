@@ -49,7 +49,7 @@ func Find(name, dir string, env []string) (Program, *core.Fault) {
 	return p, checkInterpreters(name, head, dir, env)
 }
 
-// notFound ends the message about a command that does not exist.
+// notFound is the suffix of the error message for a command that does not exist.
 const notFound = ": command not found"
 
 // IsNotFound reports whether the message of a fault says that the command itself does not exist.
