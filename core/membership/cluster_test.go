@@ -54,7 +54,7 @@ func TestASilentHostIsDeadEverywhereSoonButNotBeforeItHadTime(t *testing.T) {
 		}
 		slices.Sort(took)
 		t.Logf("n %d: dead everywhere after %s, median %s, at most %s", n, took[0], took[15], took[29])
-		if took[15] > 4700*time.Millisecond || took[29] > 8*time.Second {
+		if took[15] > 4700*time.Millisecond || took[29] > deadAfterSilence {
 			t.Errorf("n %d: too slow", n)
 		}
 	}

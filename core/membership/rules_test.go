@@ -26,7 +26,7 @@ func TestEachRuleHasAScenarioThatIsWorseWithoutIt(t *testing.T) {
 		detect.PauseGate:      "suspicions after pauses",
 		detect.SilenceGate:    "deaths of a member that is briefly deaf",
 		detect.Refusal:        "kill",
-		detect.Verification:   "crash",
+		detect.Verification:   "rack fails",
 		detect.Corroboration:  "deaths by a mute member",
 		detect.AntiEntropy:    "missed death",
 		detect.Healing:        "partition heals",

@@ -79,7 +79,6 @@ func (l *lab) allAlive() bool { return l.agree(core.Alive, l.nodes...) }
 // scenarios returns the scenarios by name.
 func scenarios() map[string]scenario {
 	return map[string]scenario{
-		"crash":      {16, func(l *lab) float64 { return l.crash(l.nodes[0]) }},
 		"rack fails": {24, func(l *lab) float64 { return l.crash(l.nodes[:8]...) }},
 		"kill": {5, func(l *lab) float64 {
 			l.silent = false

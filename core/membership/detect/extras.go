@@ -46,7 +46,7 @@ const (
 	Question
 	// Grace lets a member refute before its silence makes it dead (likewise).
 	Grace
-	// RingLane has every second ping go to the next member on a ring of hashed IDs,
+	// RingLane has five in nine pings go to the next member on a ring of hashed IDs,
 	// and a member ask the one before it when that ping fails to come.
 	RingLane
 	// Persistence asks a silent target and other helpers again while the period

@@ -99,13 +99,21 @@ func (r *Result) DetectionCurve() func(periods float64) float64 {
 
 // unpinged is the chance that nobody has begun to probe a member so many periods
 // after its crash, in SWIM as hb runs it. Two neighbours on the ring look every
-// second period, each at a phase of its own; the rounds of the others, to which
-// every second ping is left, are together nearly a Poisson process.
+// 1.8 periods, each at a phase of its own; the rounds of the others, to which
+// four in nine pings are left, are together nearly a Poisson process.
 func unpinged(periods float64) float64 {
-	t := max(0, periods) / 2
-	return math.Pow(max(0, 1-t), 2) * math.Exp(-t)
+	t := max(0, periods) / laneEvery
+	return math.Pow(max(0, 1-t), 2) * math.Exp(-roundPings*t)
 }
+
+const (
+	laneEvery  = 1.8           // periods between two looks of a neighbour
+	roundPings = laneEvery - 1 // pings of the rounds that a member gets in that time
+)
 
 // FirstPing is the mean time in periods from a crash to the first ping of the
 // crashed member in SWIM as hb runs it: the integral of unpinged.
-func FirstPing() float64 { return 2 * (1 - 2/math.E) }
+func FirstPing() float64 {
+	const r = roundPings
+	return laneEvery * (r*r - 2*r + 2 - 2*math.Exp(-r)) / (r * r * r)
+}

@@ -62,7 +62,7 @@ func TestRandomTargetsAreDrawnAnew(t *testing.T) {
 	b := tuned(t, 10, tuning, later)
 	hits := map[core.NodeID]int{}
 	for range 9000 {
-		id, ok := b.d.target()
+		id, ok := b.d.target(0)
 		if !ok || id == 1 {
 			t.Fatalf("it chose %d, %v", id, ok)
 		}

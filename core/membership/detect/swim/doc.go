@@ -50,7 +50,7 @@
 //
 // # Rules for speed
 //
-//   - Every second ping goes to the next member on a ring, which probes its predecessor if that
+//   - Five in nine pings go to the next member on a ring, which probes its predecessor if that
 //     ping is missing. Otherwise the last machine of a failed rack is found seconds later
 //     (RingLane, lane.go).
 //   - A voter is probed at once when Raft misses its heartbeats, which saves up to 1.5 periods.
@@ -85,6 +85,10 @@
 // everybody, within a fifth of a second (core/membership/spread). It grows a little above a
 // hundred members, as spreading does. Max is 6 Min as in Lifeguard's experiments. A
 // direct timeout is at most T/3, which leaves the helpers two thirds.
+//
+// A crash is followed by a probe within 1.82 T, so the verdict takes at most
+// 1.82 + 1 + 2.5 = 5.32 T. The rest of the 5.5 T that hb-guarantees(7) allows
+// is for spreading it, and for the longer suspicion of a large cluster.
 //
 // # In the laboratory
 //

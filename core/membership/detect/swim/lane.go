@@ -7,36 +7,47 @@ import (
 )
 
 // lane is this member's place on the ring of hashed IDs, among those alive: the
-// member after it, which it pings every second period, and the one before it,
+// member after it, which it pings every 1.8 periods, and the one before it,
 // by which it is pinged as often and which it therefore expects to hear.
 //
 // By the round alone a crashed member waits 2N−1 periods for its next ping if
-// luck is bad. On the lane it is missed by two members within two periods,
-// however many there are, at no packet more: the lane takes every second ping of
-// the round.
+// luck is bad. On the lane it is missed by two members within 1.8 periods,
+// however many there are, at no packet more: the lane takes five in nine pings.
 type lane struct {
 	next, prev core.NodeID // 0: nobody
 	// since is when prev became the one before.
 	since core.Instant
-	// turn says that the next ping is the lane's.
-	turn bool
+	// turn counts the pings of a cycle. The even ones are the lane's.
+	turn int
 }
 
 const (
-	// laneEvery is how many periods pass between two pings on the lane, laneSlack
-	// how much later, in periods, the one before may be heard: timers and
+	// laneEvery is how many periods pass between two pings on the lane. With two, a probe and the
+	// shortest suspicion would leave nothing of the 5.5 periods that hb-guarantees(7) allows.
+	laneEvery = 1.8
+	// laneSlack is how much later, in periods, the one before may be heard: timers and
 	// networks are not exact, and the price of a doubt is one ping.
-	laneEvery = 2
 	laneSlack = 0.02
+	// laneCycle is the number of pings, and of periods, after which the turns repeat. A ping of
+	// the round lies halfway between two of the lane, except between two cycles.
+	laneCycle = 9
 )
 
-// onLane gives the member after this one, if it is the lane's turn.
-func (s *swim) onLane() (core.NodeID, bool) {
+// takeTurn returns the member after this one if it is the lane's turn, and otherwise 0. It also
+// returns the number of periods until the next turn.
+func (s *swim) takeTurn() (next core.NodeID, periods float64) {
 	if s.without.Has(detect.RingLane) || s.lane.next == 0 {
-		return 0, false
+		return 0, 1
 	}
-	s.lane.turn = !s.lane.turn
-	return s.lane.next, s.lane.turn
+	turn := s.lane.turn
+	s.lane.turn = (turn + 1) % laneCycle
+	switch {
+	case turn%2 == 1:
+		return 0, laneEvery / 2
+	case turn == laneCycle-1:
+		return s.lane.next, laneEvery
+	}
+	return s.lane.next, laneEvery / 2
 }
 
 // nextDoubt is when the one before is overdue: never while nobody is heard.

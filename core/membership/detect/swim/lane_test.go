@@ -74,10 +74,10 @@ func TestNeighboursOnTheRingAreThoseOfEachOther(t *testing.T) {
 	})
 }
 
-func TestEverySecondPingGoesToTheNextOnTheRing(t *testing.T) {
+func TestFiveInNinePingsGoToTheNextOnTheRing(t *testing.T) {
 	b := whole(t, 1, 20)
 	next, prev := b.d.lane.next, b.d.lane.prev
-	pinged := b.answering(40*time.Second, 0, prev)
+	pinged := b.answering(45*time.Second, 0, prev)
 	lane := 0
 	for i, id := range pinged {
 		if id == next {
@@ -87,7 +87,7 @@ func TestEverySecondPingGoesToTheNextOnTheRing(t *testing.T) {
 			t.Errorf("two pings in a row pass it by: %v", pinged)
 		}
 	}
-	if len(pinged) < 39 || len(pinged) > 41 || lane < 19 || lane > 23 {
+	if len(pinged) < 44 || len(pinged) > 46 || lane < 24 || lane > 28 {
 		t.Errorf("%d of %d", lane, len(pinged))
 	}
 }
@@ -100,7 +100,7 @@ func TestTheOneBeforeIsAskedWhenItFallsSilent(t *testing.T) {
 	for b.d.probeOf(prev) == nil && b.now.Sub(silent) < 3*time.Second {
 		b.answering(50*time.Millisecond, prev, 7)
 	}
-	if after := b.now.Sub(silent); after > 2100*time.Millisecond {
+	if after := b.now.Sub(silent); after > 1900*time.Millisecond {
 		t.Errorf("asked after %s", after)
 	}
 	b.answering(1100*time.Millisecond, prev, 7)

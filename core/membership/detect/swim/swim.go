@@ -134,9 +134,13 @@ func (s *swim) tick(now core.Instant) {
 	}
 }
 
-// beginPeriod probes the next member in the round.
+// beginPeriod probes the next member on the lane or in the round.
 func (s *swim) beginPeriod(now core.Instant) {
-	length := s.probeLength()
+	onLane, periods := s.takeTurn()
+	if s.tuning.InStep {
+		periods = 1
+	}
+	length := time.Duration(periods * float64(s.probeLength()))
 	if s.tuning.Memoryless {
 		length = time.Duration(s.rand.ExpFloat64() * float64(length))
 	}
@@ -144,7 +148,7 @@ func (s *swim) beginPeriod(now core.Instant) {
 	if s.next <= now {
 		s.next = now.Add(length)
 	}
-	target, ok := s.target()
+	target, ok := s.target(onLane)
 	if !ok {
 		s.next = core.Never
 		return
@@ -154,10 +158,10 @@ func (s *swim) beginPeriod(now core.Instant) {
 	}
 }
 
-// target is the member to probe next.
-func (s *swim) target() (core.NodeID, bool) {
-	if next, turn := s.onLane(); turn {
-		return next, true
+// target returns the member to probe next, which is onLane unless that is 0.
+func (s *swim) target(onLane core.NodeID) (core.NodeID, bool) {
+	if onLane != 0 {
+		return onLane, true
 	}
 	if !s.tuning.RandomTargets {
 		return s.round.pick(s.rand)

@@ -1,0 +1,35 @@
+package membership_test
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"hb/core"
+)
+
+// deadAfterSilence is the bound of hb-guarantees(7).
+const deadAfterSilence = 5500 * time.Millisecond
+
+// crashAfterReturn cuts off one member for five seconds, and crashes one as soon as it is back.
+// It returns how long it takes until all call that one dead.
+func crashAfterReturn(l *lab, r *rand.Rand) time.Duration {
+	upTo := func(most time.Duration) time.Duration { return time.Duration(r.Int64N(int64(most))) }
+	l.run(upTo(9 * time.Second))
+	l.impair(l.nodes[r.IntN(len(l.nodes))], 1, 1, 4500*time.Millisecond+upTo(time.Second))
+	l.until(time.Minute, "all are alive", l.allAlive)
+	l.run(upTo(200 * time.Millisecond))
+	victim := l.nodes[r.IntN(len(l.nodes))]
+	l.silent = true
+	l.kill(victim)
+	return l.until(time.Minute, "it is dead", func() bool { return l.agree(core.Dead, victim) })
+}
+
+func TestACrashRightAfterAReturnIsKnownInTime(t *testing.T) {
+	for seed := range uint64(600) {
+		members := []int{3, 4, 5, 5, 6, 9}[seed%6]
+		if took := crashAfterReturn(cluster(t, seed, members), rand.New(rand.NewPCG(seed, 1))); took > deadAfterSilence {
+			t.Errorf("seed %d, %d members: dead after %v, want at most %v", seed, members, took, deadAfterSilence)
+		}
+	}
+}
