@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/machinekit/overload"
 )
 
 // deadAfterSilence is the bound of hb-guarantees(7).
@@ -30,6 +31,19 @@ func TestACrashRightAfterAReturnIsKnownInTime(t *testing.T) {
 		members := []int{3, 4, 5, 5, 6, 9}[seed%6]
 		if took := crashAfterReturn(cluster(t, seed, members), rand.New(rand.NewPCG(seed, 1))); took > deadAfterSilence {
 			t.Errorf("seed %d, %d members: dead after %v, want at most %v", seed, members, took, deadAfterSilence)
+		}
+	}
+}
+
+func TestLightOverloadDelaysAVerdictOnlyByItsSlack(t *testing.T) {
+	for seed := range uint64(100) {
+		l := newLab(t, seed)
+		l.overload = new(overload.Gauge)
+		l.found(5)
+		l.overload.ObserveQueue(l.now, 4)
+		limit := time.Duration(float64(deadAfterSilence) * (time.Second + l.overload.Slack()).Seconds())
+		if took := crashAfterReturn(l, rand.New(rand.NewPCG(seed, 1))); took > limit {
+			t.Errorf("seed %d: dead after %v, want at most %v", seed, took, limit)
 		}
 	}
 }

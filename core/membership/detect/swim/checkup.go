@@ -29,9 +29,10 @@ const (
 	checkupPings = 5
 )
 
-// nextCheckup returns when the next ping is due. An overloaded node sends none.
+// nextCheckup returns when the next ping is due. A node whose slack for overload exceeds a period
+// sends none, because its peers are likely to be as short of time.
 func (s *swim) nextCheckup() core.Instant {
-	if s.health == 0 || s.load.Slack() > 0 || s.table.Living() < 2 {
+	if s.health == 0 || s.load.Slack() > s.period || s.table.Living() < 2 {
 		return core.Never
 	}
 	return s.checkup.next
