@@ -33,6 +33,8 @@ type network struct {
 	tap func(from, to netip.AddrPort, data []byte)
 	// strayed counts what was sent to addresses that are no host's.
 	strayed map[netip.AddrPort]int
+	// icmpRefilled is when the first of a pair may again send the second a whole burst of ICMP errors.
+	icmpRefilled map[[2]int]moment
 }
 
 // behind a firewall is a host, perhaps, for another: since when, and when that dials again beside what
@@ -42,6 +44,7 @@ type behind struct{ since, again moment }
 func newNetwork(w *World, o Network) *network {
 	n := &network{w: w, luck: w.chance("network"), is: o, was: o, streams: map[[2]int]*stream{}, silent: map[int]bool{}, behind: map[[2]int]behind{}, strayed: map[netip.AddrPort]int{}, loss: make([]float64, w.options.Nodes)}
 	n.tunnels = map[[3]int]*tunnel{}
+	n.icmpRefilled = map[[2]int]moment{}
 	n.walls, n.cut = make([]int, w.options.Nodes), make([][]int, w.options.Nodes)
 	for i := range n.cut {
 		n.cut[i] = make([]int, w.options.Nodes)
@@ -105,10 +108,27 @@ func (n *network) packet(from, to *host, packet node.Datagram) {
 			to.deliver(to.life, packet)
 			return
 		}
-		if to.powered && !packet.Beacon && n.passes(to, from) && !n.links[to.i][from.i].NoUDP {
+		if to.powered && !packet.Beacon && n.passes(to, from) && !n.links[to.i][from.i].NoUDP && n.allowICMP(to, from) {
 			n.w.after(n.delay(), func() { from.deliver(life, node.Unreachable{To: to.addr}) })
 		}
 	})
+}
+
+// By default Linux sends another host a burst of six ICMP errors, and then one a second.
+const (
+	icmpBurst = 6
+	icmpEvery = time.Second
+)
+
+// allowICMP reports whether the rate limit lets one host send an error to another, and counts it.
+func (n *network) allowICMP(from, to *host) bool {
+	pair := [2]int{from.i, to.i}
+	refilled := max(n.icmpRefilled[pair], n.w.now) + icmpEvery
+	if refilled-n.w.now > icmpBurst*icmpEvery {
+		return false
+	}
+	n.icmpRefilled[pair] = refilled
+	return true
 }
 
 // block and unblock count the cuts of one direction.

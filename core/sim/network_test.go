@@ -110,6 +110,20 @@ func TestADatagramToAnEndedProcessComesBackRefused(t *testing.T) {
 	}
 }
 
+func TestAHostLimitsItsICMPErrorsAsLinuxDoes(t *testing.T) {
+	w, ms := toys(t, Options{Nodes: 2}, nil)
+	w.Kill(1)
+	for _, want := range []int{6, 7, 8} {
+		for range 10 {
+			tell(w, 0, node.SendDatagram{To: addrOf(w, 1), Data: []byte("ping")})
+		}
+		pass(t, w, 1100*time.Millisecond)
+		if got := len(of[node.Unreachable](ms[0])); got != want {
+			t.Fatalf("%d errors so far, want %d", got, want)
+		}
+	}
+}
+
 func TestACutStopsOneDirectionOnly(t *testing.T) {
 	w, ms := toys(t, Options{Nodes: 2}, nil)
 	w.Cut(0, 1)
