@@ -171,6 +171,9 @@ type (
 	// either.
 	Rolled struct{}
 
+	// Dial asks for a connection to a member. If its host refuses that, Refused must follow.
+	Dial struct{ ID core.NodeID }
+
 	// Note is a line for the operator.
 	Note struct {
 		Warn bool
@@ -191,6 +194,7 @@ func (Heard) effect()       {}
 func (Loaded) effect()      {}
 func (Reached) effect()     {}
 func (Rolled) effect()      {}
+func (Dial) effect()        {}
 func (Note) effect()        {}
 func (Left) effect()        {}
 

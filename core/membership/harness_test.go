@@ -62,6 +62,7 @@ type station struct {
 	pending []membership.Event // arrived while paused
 	tick    core.Instant       // the tick that is scheduled
 	sent    int
+	dials   int
 	last    core.Instant // when anybody last got a packet of it
 	notes   []string
 	changes []change
@@ -217,6 +218,8 @@ func (l *lab) perform(s *station, e membership.Effect) {
 	case membership.Unreachable:
 		l.log = append(l.log, fmt.Sprintf("%8.3f %s: %s again=%v %s",
 			time.Duration(l.now).Seconds()-3600, s.id, e.Row.Name, e.Again, e.Why))
+	case membership.Dial:
+		s.dials++
 	case membership.Note:
 		s.notes = append(s.notes, e.Text)
 	case membership.Left:

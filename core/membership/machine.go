@@ -70,6 +70,7 @@ type Machine struct {
 	heal      heal
 	leave     *leave // under way
 	reaches   []reach
+	dials     dials
 	roll      *roll // under way
 	// testimonies are those about members that are suspect or dead.
 	testimonies map[core.NodeID]testimony
@@ -236,6 +237,7 @@ func (m *Machine) tick(now core.Instant) {
 	if now >= m.detector.Next() {
 		m.detect(now, detect.Tick{})
 	}
+	m.dialDue(now)
 	m.checkView(now)
 	m.tryHealing(now)
 	m.goOnCalling(now)
@@ -256,6 +258,7 @@ func (m *Machine) Next() core.Instant {
 		return 0 // to wake, or to tell
 	}
 	next = core.Earlier(core.Earlier(next, m.detector.Next()), m.nextCall())
+	next = core.Earlier(next, m.dials.next())
 	if !m.without.Has(detect.Healing) {
 		next = core.Earlier(next, m.heal.next)
 	}
@@ -281,6 +284,7 @@ func (m *Machine) SetCluster(tag wire.Tag) {
 		last = tag
 	}
 	m.detector, m.leave, m.cluster, m.leader = nil, nil, tag, 0
+	m.dials = dials{}
 	m.reconcile = reconcile{fresh: true, last: last, check: core.Never}
 }
 

@@ -67,6 +67,7 @@ func (m *Machine) packet(now core.Instant, from netip.AddrPort, p *wire.Packet) 
 		m.reached(now, p)
 		m.leaveAcked(p)
 		m.present(now, p)
+		m.cancelDial(p.From)
 	}
 	if m.detector == nil {
 		return // that ack ended the leave
@@ -103,6 +104,7 @@ func (m *Machine) refused(now core.Instant, addr netip.AddrPort) {
 		return !found.Living()
 	})
 	if found.ID != 0 {
+		m.dials.noteRefusal(now, found.ID)
 		m.detect(now, detect.Refused{ID: found.ID})
 	}
 }
@@ -129,6 +131,9 @@ func (m *Machine) detect(now core.Instant, ev detect.Event) {
 		switch e := m.claims[i].(type) {
 		case detect.Send:
 			m.send(e.To, e.Addr, e.Packet)
+			if e.Packet.Kind == wire.KindPing {
+				m.planDial(now, e.To)
+			}
 		case detect.Claim:
 			m.learned(now, e.Evidence, true)
 		case detect.Repeat:

@@ -34,6 +34,7 @@ func (m *Machine) reach(now core.Instant, e Reach) {
 		return
 	}
 	m.send(e.Target, e.Addr, wire.Packet{Kind: wire.KindPing, Nonce: direct, Target: e.Target})
+	m.planDial(now, e.Target)
 	helpers := m.table.Pick(m.rand, e.Helpers, func(r member.Row) bool {
 		return r.Living() && r.ID != m.self && r.ID != e.Target
 	})

@@ -95,6 +95,8 @@ func (n *Node) carryView(f membership.Effect) {
 		}
 	case membership.Rolled:
 		n.rolled()
+	case membership.Dial:
+		n.tryConnection(f.ID)
 	case membership.Note:
 		n.log(f.Warn, f.Text)
 	case membership.Left:

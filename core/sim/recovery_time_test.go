@@ -64,6 +64,49 @@ func TestTheLeaderFailsRightAfterAMemberIsBack(t *testing.T) {
 	})
 }
 
+// The member that has restarted knows an old incarnation of the victim, so it must accuse twice.
+// By the second time, the victim's host may have used up its ICMP errors.
+func TestAKillIsNoticedByAMemberThatHasJustRestarted(t *testing.T) {
+	for outage := time.Duration(0); outage < 3*time.Second; outage += 400 * time.Millisecond {
+		onThreeVoters(t, func(d *failovers, _, a, b int) {
+			d.fail(a, failCable)
+			d.repair(a, failCable)
+			d.awaitReturn(a)
+			d.fail(b, failKill)
+			d.wait(outage)
+			d.repair(b, failKill)
+			d.awaitReturn(b)
+			d.fail(a, failKill)
+		})
+	}
+}
+
+func TestKillsAreNoticedWithoutICMP(t *testing.T) {
+	for seed := range uint64(40) {
+		w := New(Options{Seed: seed, Nodes: 3 + 2*int(seed%2), Voters: 3, Sealed: seed%4 < 2})
+		for from := range w.hosts {
+			for to := range w.hosts {
+				w.network.icmpRefilled[[2]int{from, to}] = time.Hour
+			}
+		}
+		d := startFailovers(w, w.chance("script"))
+		for k := range 6 {
+			victim, kind := d.luck.IntN(len(w.hosts)), failKill
+			if k%3 == 0 {
+				kind = failCable
+			}
+			d.fail(victim, kind)
+			d.wait(d.upTo(2 * time.Second))
+			d.repair(victim, kind)
+			d.awaitReturn(victim)
+		}
+		w.Close()
+		if v, ok := errors.AsType[*Violation](w.Err()); ok {
+			t.Errorf("seed %d: %s: %s", seed, v.Invariant, v.Detail)
+		}
+	}
+}
+
 func TestWritesGoOnWhenTheRelayFreezes(t *testing.T) {
 	onThreeVoters(t, func(d *failovers, leader, a, b int) {
 		leaveRelayed(d, leader, a)
