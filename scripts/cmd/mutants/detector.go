@@ -14,6 +14,26 @@ var detectorRules = []bug{
 		"core/membership/detect/swim/checkup.go",
 		"s.health == 0 ||", "true ||",
 	}}}, "core/membership.TestAMemberThatIsBackJudgesQuickly"},
+	{mutant{"detector: no checkup under light overload", []change{{
+		"core/membership/detect/swim/checkup.go",
+		"s.load.Slack() > s.period", "s.load.Slack() > 0",
+	}}}, "core/membership.TestLightOverloadDelaysAVerdictOnlyByItsSlack"},
+	{mutant{"detector: the lane takes two periods", []change{{
+		"core/membership/detect/swim/lane.go",
+		"laneEvery = 1.8", "laneEvery = 2.0",
+	}}}, "core/membership.TestACrashRightAfterAReturnIsKnownInTime"},
+	{mutant{"detector: a probe never dials", []change{{
+		"core/node/view.go",
+		"n.tryConnection(f.ID)", "",
+	}}}, "TestAKillIsNoticedByAMemberThatHasJustRestarted"},
+	{mutant{"detector: a dial waits for no ack", []change{{
+		"core/membership/packet.go",
+		"m.cancelDial(p.From)", "",
+	}}}, "core/membership.TestADialFollowsOnlyAPingThatShouldBeRefused"},
+	{mutant{"detector: only a node's own refusal causes a dial", []change{{
+		"core/membership/dial.go",
+		"return row.Why == wire.ReasonRefused", "return false && row.Why == wire.ReasonRefused",
+	}}}, "TestKillsAreNoticedWithoutICMP"},
 	{mutant{"detector: only three observers", []change{{
 		"core/membership/detect/swim/verify.go",
 		"waves     = 4", "waves     = 1",
