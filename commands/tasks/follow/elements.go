@@ -102,7 +102,7 @@ func (r *run) followElements(ctx context.Context, task *client.TaskHandle) error
 	} else if !r.console.IsJSON() {
 		p.failures.noteUser(r.console, end.Task)
 	}
-	r.hintAtShell(end.Task)
+	r.hintAtShell(end.Task, p.failures)
 	if !end.Task.All {
 		r.noteProblems(ctx, end.Task)
 	}

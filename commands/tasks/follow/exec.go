@@ -82,8 +82,8 @@ func (r *run) hintAtExec(cause core.Cause) {
 }
 
 // hintAtShell helps a user of hb exec who has quoted a whole line, as for ssh.
-func (r *run) hintAtShell(t *api.Task) {
-	if !t.Exec || t.Exit == nil || core.Code(*t.Exit) != core.CodeNotFound || r.console.IsJSON() {
+func (r *run) hintAtShell(t *api.Task, f failures) {
+	if !t.Exec || !f.notFound || r.console.IsJSON() {
 		return
 	}
 	hint := render.ShellHint(t.Argv)

@@ -13,11 +13,12 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/linux/proc/program"
 	"hb/core/wire"
 )
 
 // failures records why a task or its elements have failed, where an option can help.
-type failures struct{ timedOut, outOfMemory, denied, needsRoot bool }
+type failures struct{ timedOut, outOfMemory, denied, needsRoot, notFound bool }
 
 // asksForRoot matches what systemctl, apt, dnf, sudo and others say to a user who is not root.
 var asksForRoot = regexp.MustCompile(`(?i)interactive authentication required|are you root|must be (run as )?(root|superuser)|superuser privilege|"no new privileges" flag`)
@@ -41,6 +42,7 @@ func failuresOf(t *api.Task) (f failures) {
 func (f *failures) addTask(t *api.Task) {
 	r := cmp.Or(t.Result, &api.Result{})
 	f.add(t.Status, r.OutOfMemory, r.StderrTail)
+	f.notFound = f.notFound || r.Error != nil && program.IsNotFound(*r.Error)
 }
 
 // retryLine returns the command that runs the failed parts of t again, with twice the limits that
