@@ -1,6 +1,8 @@
 package membership
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -30,6 +32,10 @@ const (
 	rollPace   = 10 * time.Millisecond
 	// rollAgain is when those are asked again whose ping or ack may be lost.
 	rollAgain = 100 * time.Millisecond
+	// rollHelpers members that have answered ping the absent, too, if at most rollFew are left.
+	// One broken link would otherwise hold up every verdict until the end of the call.
+	rollHelpers = 3
+	rollFew     = 3
 )
 
 // callRoll begins a roll call, unless one is under way. A node whose slack for overload
@@ -90,6 +96,9 @@ func (m *Machine) askAbsent(now core.Instant) {
 		r.unasked--
 		if row, known := m.table.Get(r.absent[r.unasked]); known {
 			m.send(row.ID, row.Addr, wire.Packet{Kind: wire.KindPing, Nonce: r.nonce, Target: row.ID})
+			if r.sent > 0 && len(r.absent) <= rollFew {
+				m.askThroughHelpers(now, row)
+			}
 		}
 	}
 	if r.next = now.Add(rollPace); r.unasked > 0 {
@@ -102,13 +111,26 @@ func (m *Machine) askAbsent(now core.Instant) {
 	r.next, r.unasked = now.Add(rollAgain+m.overload.Slack()/4), len(r.absent)
 }
 
-// present takes an ack.
+// askThroughHelpers has some of the members that are present ping an absent one.
+func (m *Machine) askThroughHelpers(now core.Instant, absent member.Row) {
+	r := m.roll
+	helpers := m.table.Pick(m.rand, rollHelpers, func(h member.Row) bool {
+		return h.Status == core.Alive && h.ID != m.self && !slices.Contains(r.absent, h.ID)
+	})
+	budget := uint16(min(r.end.Sub(now).Milliseconds(), math.MaxUint16))
+	for _, h := range helpers {
+		m.send(h.ID, h.Addr, wire.Packet{Kind: wire.KindPingReq, Nonce: r.nonce, Target: absent.ID, Addr: absent.Addr, Budget: budget})
+	}
+}
+
+// present takes an ack, which a helper may have forwarded. Once the detector has been told, the
+// answers to its probes count, too.
 func (m *Machine) present(now core.Instant, ack *wire.Packet) {
 	r := m.roll
-	if r == nil || ack.Nonce != r.nonce {
+	if r == nil || ack.Kind != wire.KindAck || ack.Nonce != r.nonce && r.doubt != core.Never {
 		return
 	}
-	if i := slices.Index(r.absent, ack.From); i >= 0 {
+	if i := slices.Index(r.absent, cmp.Or(ack.Target, ack.From)); i >= 0 {
 		if i < r.unasked {
 			r.unasked--
 		}
