@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/machinekit/overload"
+	"hb/core/membership"
 )
 
 // deadAfterSilence is the bound of hb-guarantees(7).
@@ -44,6 +45,21 @@ func TestLightOverloadDelaysAVerdictOnlyByItsSlack(t *testing.T) {
 		limit := time.Duration(float64(deadAfterSilence) * (time.Second + l.overload.Slack()).Seconds())
 		if took := crashAfterReturn(l, rand.New(rand.NewPCG(seed, 1))); took > limit {
 			t.Errorf("seed %d: dead after %v, want at most %v", seed, took, limit)
+		}
+	}
+}
+
+func TestOneRefusalLeavesAStoppedProcessItsThreeSeconds(t *testing.T) {
+	for seed := range uint64(100) {
+		l := cluster(t, seed, 5)
+		l.run(time.Duration(seed) * 17 * time.Millisecond)
+		judge, stopped := l.nodes[0], l.nodes[1]
+		l.pause(stopped, 3*time.Second)
+		l.step(judge, membership.Refused{Addr: stopped.addr})
+		l.step(judge, membership.Refused{Addr: stopped.addr})
+		l.run(10 * time.Second)
+		if by := l.everCalled(core.Dead, stopped, 0); len(by) > 0 {
+			t.Errorf("seed %d: called dead by %v", seed, by)
 		}
 	}
 }

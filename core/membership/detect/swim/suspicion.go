@@ -50,6 +50,9 @@ const (
 func (s *swim) suspect(now core.Instant, row member.Row) {
 	members := s.table.Living()
 	least := s.periods(s.tuning.Min + growth*max(0, math.Log10(float64(members))-2))
+	if row.Why == wire.ReasonRefused { // no probe has waited for it, and a firewall may be the cause
+		least += s.periods(1)
+	}
 	c := &suspicion{
 		row: row, begun: now, said: now, min: least, max: time.Duration(s.tuning.MaxFactor * float64(least)),
 		enough: min(confirmers, max(1, members-2)), // a third member may yet return
