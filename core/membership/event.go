@@ -77,6 +77,10 @@ type (
 	// asked for during one, it is that one.
 	Roll struct{}
 
+	// Recheck tells the leader that a member is not dead here. If the leader knows that it
+	// was killed, it answers with that.
+	Recheck struct{ ID core.NodeID }
+
 	// Retag gives this node other tags, which must pass wire.CheckLabels.
 	Retag struct{ Tags map[string]string }
 
@@ -95,6 +99,7 @@ func (Report) event()  {}
 func (Notice) event()  {}
 func (Reach) event()   {}
 func (Roll) event()    {}
+func (Recheck) event() {}
 func (Retag) event()   {}
 func (Move) event()    {}
 func (Leave) event()   {}

@@ -40,6 +40,21 @@ func (m *Machine) learn(now core.Instant, e member.Evidence, by core.NodeID, fro
 		// Somebody, perhaps the subject, has not heard of the accusation.
 		m.tell(now, row.ID, row.Addr, row)
 	}
+	killed := row.Status == core.Dead && row.Why == wire.ReasonRefused
+	if stale && killed && m.leader == m.self && by != row.ID && from.IsValid() && !m.without.Has(detect.Correction) {
+		m.sendRow(by, from, row)
+	}
+}
+
+// recheck sends the leader the row of a member that is not dead here. The row leaves out any
+// suspicion, because this node may only have read that in another's table.
+func (m *Machine) recheck(id core.NodeID) {
+	row, _ := m.table.Get(id)
+	leader, known := m.table.Get(m.leader)
+	if row.Living() && known && leader.ID != m.self && m.detector != nil {
+		row.Status, row.Accuser, row.Why = core.Alive, 0, 0
+		m.sendRow(leader.ID, leader.Addr, row)
+	}
 }
 
 // maxLeap is how far the incarnation of a member may be ahead of what this node
@@ -132,6 +147,11 @@ func (m *Machine) tell(now core.Instant, to core.NodeID, addr netip.AddrPort, ro
 		return
 	}
 	m.heal.told[to] = now
+	m.sendRow(to, addr, row)
+}
+
+// sendRow sends one row to one member.
+func (m *Machine) sendRow(to core.NodeID, addr netip.AddrPort, row member.Row) {
 	m.emit(to, addr, wire.Packet{Kind: wire.KindBulletin, News: []wire.News{member.ToNews(row)}})
 }
 

@@ -150,6 +150,8 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		}
 	case Roll:
 		m.callRoll(now)
+	case Recheck:
+		m.recheck(e.ID)
 	case Retag:
 		m.relabel(now, func(own *member.Row) { own.Tags = e.Tags })
 	case Move:

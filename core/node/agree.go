@@ -319,6 +319,7 @@ func (n *Node) agreedChanged(m *wire.Agreed) {
 	}
 	n.hearsay(m)
 	n.sayLeft(m)
+	n.recheckCrashed(m)
 	if m.State == ledger.Up {
 		n.met(id, core.Instance(m.Row.Instance))
 	}

@@ -4,10 +4,13 @@ import (
 	"errors"
 	"flag"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
+	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/status"
 )
 
 var failoverSeeds = flag.Uint64("failovers", 100, "how many seeds TestEveryRecoveryIsQuick runs")
@@ -105,6 +108,48 @@ func TestKillsAreNoticedWithoutICMP(t *testing.T) {
 			t.Errorf("seed %d: %s: %s", seed, v.Invariant, v.Detail)
 		}
 	}
+}
+
+// onFiveMembers plays a script on several seeds. The first of the hosts leads, and the last two do not vote.
+func onFiveMembers(t *testing.T, script func(d *failovers, hosts []int)) {
+	t.Helper()
+	for seed := range uint64(8) {
+		w := New(Options{Seed: seed, Nodes: 5, Voters: 3, Sealed: seed%2 == 0})
+		d := startFailovers(w, w.chance("script"))
+		d.wait(d.upTo(2 * time.Second))
+		voters := voterHosts(w)
+		others := slices.DeleteFunc(d.hostsBut(-1), func(i int) bool { return slices.Contains(voters, i) })
+		script(d, append(voters, others...))
+		w.Close()
+		if v, ok := errors.AsType[*Violation](w.Err()); ok {
+			t.Errorf("seed %d: %s: %s", seed, v.Invariant, v.Detail)
+		}
+	}
+}
+
+// A machine whose link is back may need a second to resolve the address of each peer.
+func TestOneBrokenLinkDelaysNoVerdictInTheLog(t *testing.T) {
+	onFiveMembers(t, func(d *failovers, hosts []int) {
+		setBoth(d.w, hosts[0], hosts[4], Link{NoUDP: true, NoTCP: true})
+		d.fail(hosts[1], failKill)
+	})
+}
+
+func TestAMemberThatIsBackLearnsOfAKillFromTheLeader(t *testing.T) {
+	onFiveMembers(t, func(d *failovers, hosts []int) {
+		victim, away := hosts[3], hosts[4]
+		d.fail(away, failCable)
+		d.w.Kill(victim)
+		d.wait(2 * time.Second)
+		setBoth(d.w, victim, away, Link{NoUDP: true, NoTCP: true})
+		d.repair(away, failCable)
+		d.within("it takes writes", d.w.now, writeAfterReturn, d.writer([]int{away}))
+		d.within("it calls the victim dead", d.w.now, deadAfterKill, func() bool {
+			return d.allSee([]int{away}, func(m status.MemberView) bool {
+				return m.Name != d.w.hosts[victim].name || m.Status == core.Dead
+			})
+		})
+	})
 }
 
 func TestWritesGoOnWhenTheRelayFreezes(t *testing.T) {

@@ -68,6 +68,8 @@
 //     twice as long over the next crash (checkup.go).
 //   - A death that is learned from another's table is a suspicion of only Min, so that a member
 //     that was away soon catches up (suspicion.go).
+//   - A member that was away asks the leader about those that the log has down, and is told of a
+//     kill at once (learn.go in package membership).
 //   - News leaves in packets of its own, or a kill takes seconds to be known (Bulletins).
 //   - Views are compared, or a member never learns what it has missed (AntiEntropy). The dead are
 //     pinged, or a partition never heals (Healing). Both are in package membership.
@@ -83,7 +85,8 @@
 //
 // Min is 2.5 T: the probe that failed has taken T already, so nobody is called
 // dead before 3.5 T of silence, and a process stopped for 3 s at T = 1 s lives.
-// It is enough, since an accusation reaches its subject, and the refutation
+// A suspicion that begins with a refusal lasts T longer, as no probe has waited.
+// Min is enough, since an accusation reaches its subject, and the refutation
 // everybody, within a fifth of a second (core/membership/spread). It grows a little above a
 // hundred members, as spreading does. Max is 6 Min as in Lifeguard's experiments. A
 // direct timeout is at most T/3, which leaves the helpers two thirds.
