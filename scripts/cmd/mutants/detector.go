@@ -34,6 +34,18 @@ var detectorRules = []bug{
 		"core/membership/dial.go",
 		"return row.Why == wire.ReasonRefused", "return false && row.Why == wire.ReasonRefused",
 	}}}, "TestKillsAreNoticedWithoutICMP"},
+	{mutant{"detector: the roll call has no helpers", []change{{
+		"core/membership/roll.go",
+		"m.askThroughHelpers(now, row)", "",
+	}}}, "TestOneBrokenLinkDelaysNoVerdictInTheLog"},
+	{mutant{"detector: a member that is back rechecks nobody", []change{{
+		"core/node/agree.go",
+		"n.recheckCrashed(m)", "",
+	}}}, "TestAMemberThatIsBackLearnsOfAKillFromTheLeader"},
+	{mutant{"detector: one refusal saves a period", []change{{
+		"core/membership/detect/swim/suspicion.go",
+		"least += s.periods(1)", "",
+	}}}, "core/membership.TestOneRefusalLeavesAStoppedProcessItsThreeSeconds"},
 	{mutant{"detector: only three observers", []change{{
 		"core/membership/detect/swim/verify.go",
 		"waves     = 4", "waves     = 1",
