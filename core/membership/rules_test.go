@@ -65,7 +65,10 @@ func TestAMemberThatIsBackAccusesNobody(t *testing.T) { wantCost(t, "suspicions 
 
 func TestAMemberThatIsBackSoonLearnsOfADeath(t *testing.T) { wantCost(t, "missed death", 2.5) }
 
-func TestACrashIsConfirmedAlthoughItsObserversCrashToo(t *testing.T) { wantCost(t, "rack fails", 5.25) }
+func TestACrashIsConfirmedAlthoughItsObserversCrashToo(t *testing.T) {
+	wantCost(t, "rack fails", 5.25)
+	wantCost(t, "half fail", 6)
+}
 
 func TestAMemberThatIsBackSoonLearnsOfAnothersReturn(t *testing.T) {
 	for seed := range uint64(30) {

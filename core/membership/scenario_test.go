@@ -80,6 +80,7 @@ func (l *lab) allAlive() bool { return l.agree(core.Alive, l.nodes...) }
 func scenarios() map[string]scenario {
 	return map[string]scenario{
 		"rack fails": {24, func(l *lab) float64 { return l.crash(l.nodes[:8]...) }},
+		"half fail":  {24, func(l *lab) float64 { return l.crash(l.nodes[:12]...) }},
 		"kill": {5, func(l *lab) float64 {
 			l.silent = false
 			return l.crash(l.nodes[0])
@@ -134,7 +135,7 @@ func scenarios() map[string]scenario {
 			l.cutFor(time.Minute, func(from, to *station) bool { return from.id%2 != to.id%2 })
 			return l.secondsUntil(l.allAlive)
 		}},
-		"missed death": {16, func(l *lab) float64 {
+		"missed death": {40, func(l *lab) float64 {
 			l.kill(l.nodes[1])
 			l.impair(l.nodes[0], 1, 1, 20*time.Second)
 			return l.crash(l.nodes[1])
