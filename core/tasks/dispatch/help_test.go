@@ -13,6 +13,8 @@ import (
 
 // desk is a dispatcher beside a ledger whose log takes everything at once.
 type desk struct {
+	ahead time.Duration // of the clock in the log's entries
+
 	*testing.T
 	*Machine
 	state   *ledger.State
@@ -61,7 +63,7 @@ func (d *desk) hear(node uint64, slots, busy int) []Effect {
 // apply puts commands into the log as one entry and tells the machine.
 func (d *desk) apply(commands ...*wire.Command) []Effect {
 	d.Helper()
-	outcomes := d.state.Apply(d.state.Applied()+1, &wire.Entry{WallNanos: int64(d.now) + 1, Commands: commands})
+	outcomes := d.state.Apply(d.state.Applied()+1, &wire.Entry{WallNanos: int64(d.now.Add(d.ahead)) + 1, Commands: commands})
 	if d.state.Applied() < 100 { // it is linear in the ledger, and some are large
 		if err := ledger.Check(d.state); err != nil {
 			d.Fatal(err)

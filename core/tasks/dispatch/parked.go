@@ -14,7 +14,7 @@ import (
 // schedule's other runs. It returns when the run that it waits for changes, or when any schedule does.
 
 // gate reports whether a queued task waits for another run of its schedule, which it returns, or for
-// the end of a pause. Elements that wait for another run have a lane of their own, and stay there.
+// the end of a pause. Elements that wait for another run stay in their lane; but see gateIn.
 func (m *Machine) gate(t *wire.Task) (run core.TaskID, closed bool) {
 	l := m.opt.Ledger()
 	if (ledger.Runs{Of: l}).IsHeld(t) {
@@ -24,6 +24,20 @@ func (m *Machine) gate(t *wire.Task) (run core.TaskID, closed bool) {
 		return core.TaskID{}, false
 	}
 	earlier, waits := l.EarlierRun(core.TaskID(t.Id))
+	if !waits {
+		return core.TaskID{}, false
+	}
+	return core.TaskID(earlier.Id), true
+}
+
+// gateIn is gate for the first task of a lane. A user with more than maxJobs jobs has a lane with the
+// elements of several runs. One that waits there could stand before the run that it waits for.
+func (m *Machine) gateIn(l *lane, t *wire.Task) (run core.TaskID, closed bool) {
+	parent := l.tasks.first().parent
+	if run, closed = m.gate(t); closed || parent.IsZero() || parent == l.key.job.parent {
+		return run, closed
+	}
+	earlier, waits := m.opt.Ledger().EarlierRun(parent)
 	if !waits {
 		return core.TaskID{}, false
 	}

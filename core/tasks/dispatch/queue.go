@@ -402,7 +402,7 @@ func (m *Machine) live(l *lane) bool {
 		first := l.tasks.first().ticket()
 		t, ok := m.opt.Ledger().Task(first.id)
 		if _, planned := m.plans[first.id]; ok && !planned && t.Status == ledger.Queued && t.Order == first.order {
-			run, closed := m.gate(t)
+			run, closed := m.gateIn(l, t)
 			if !closed {
 				return true
 			}
