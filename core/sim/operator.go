@@ -30,6 +30,8 @@ const (
 	leaderWatchInterval = 5 * time.Millisecond
 	// adminLimit is how long a request may take in a healthy cluster.
 	adminLimit = 30 * time.Second
+	// steadyAfter is how long a new leader watches an unsteady member before it has it up again.
+	steadyAfter = 30 * time.Second
 )
 
 // An operator makes the kinds of requests that the crowd and the lockers do not, so
@@ -211,7 +213,12 @@ func (o *operator) awaitVoters(at int) {
 	missing := func(raft core.RaftID) bool {
 		return !slices.ContainsFunc(w.hosts, func(h *host) bool { return h.up() && w.Node(h.i).Part().Raft == raft })
 	}
-	for end := w.now + adminLimit; w.broken == nil; _ = w.For(100 * time.Millisecond) {
+	limit := adminLimit
+	unsteady := func(m *wire.Agreed) bool { return m.State == ledger.Down && m.Reason == ledger.Unsteady }
+	if slices.ContainsFunc(w.referee.ledger.Members(), unsteady) {
+		limit += steadyAfter
+	}
+	for end := w.now + limit; w.broken == nil; _ = w.For(100 * time.Millisecond) {
 		part := w.Node(at).Part()
 		if !part.Joint && len(part.Voters) >= 3 && !slices.ContainsFunc(part.Voters, missing) {
 			return
