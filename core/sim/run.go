@@ -108,7 +108,8 @@ func (w *World) calm() {
 		w.SlowDisk(i, 1)
 		w.FreeDisk(i)
 		w.JumpClock(i, -h.wall) // or tasks that wait for a time might wait for hours
-		if h.paused { // a disk error may be waiting for it, at which it stops
+		if h.paused {
+			// A disk error may be waiting for it, at which it stops.
 			w.after(time.Millisecond, func() { w.Restart(i) })
 		}
 		h.resume()
