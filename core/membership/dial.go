@@ -9,11 +9,12 @@ import (
 	"hb/core/wire"
 )
 
-// dials are the connections that follow pings whose refusal is expected.
+// dials schedules a TCP dial after each ping to a member whose process may have been killed.
 //
-// A host refuses a ping with an ICMP error. Linux sends each peer six of those, and then only one
-// a second, and the news for a killed member uses them up. Refusals of connections have no such
-// limit. Without them a probe, a helper or the leader would wait until its time is over.
+// The host of such a member answers a ping with an ICMP error. Linux sends each peer a burst of
+// six such errors and then one a second, and gossip to the killed member uses up the burst.
+// TCP resets have no rate limit. Without the dial, the sender of the ping would have to wait
+// for its timeout.
 type dials struct {
 	planned []memberTime // when to dial
 	refused []memberTime // when the host last refused, within refusalMemory
@@ -43,7 +44,8 @@ func (d *dials) noteRefusal(now core.Instant, id core.NodeID) {
 	d.refused = append(d.refused, memberTime{id, now})
 }
 
-// expectsRefusal reports whether a member's host has refused this node lately, or its accuser.
+// expectsRefusal reports whether a member's host has refused this node within refusalMemory, or
+// the member is suspect or dead because its host has refused another node.
 func (m *Machine) expectsRefusal(now core.Instant, id core.NodeID) bool {
 	if i := slices.IndexFunc(m.dials.refused, isOf(id)); i >= 0 && now.Sub(m.dials.refused[i].at) <= refusalMemory {
 		return true
@@ -66,7 +68,7 @@ func (m *Machine) cancelDial(id core.NodeID) {
 	m.dials.planned = slices.DeleteFunc(m.dials.planned, isOf(id))
 }
 
-// dialDue asks for the connections whose time has come.
+// dialDue emits a Dial for each planned dial that is due, and removes it from the plan.
 func (m *Machine) dialDue(now core.Instant) {
 	m.dials.planned = slices.DeleteFunc(m.dials.planned, func(e memberTime) bool {
 		if now >= e.at {

@@ -30,7 +30,7 @@
 //   - heal.go: the dead are pinged now and then, so that halves find each other.
 //   - leave.go: a departure is told until three members have acknowledged it.
 //   - reach.go: an operator's probe.
-//   - dial.go: the connection that follows a ping whose refusal is expected.
+//   - dial.go: the TCP dial that follows a ping to a member that may have been killed.
 //   - steady.go: who is accused so often, though it refutes, that it is of no use.
 //   - notes.go: two processes with one identity, two members with one name.
 //

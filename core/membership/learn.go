@@ -46,8 +46,9 @@ func (m *Machine) learn(now core.Instant, e member.Evidence, by core.NodeID, fro
 	}
 }
 
-// recheck sends the leader the row of a member that is not dead here. The row leaves out any
-// suspicion, because this node may only have read that in another's table.
+// recheck tells the leader that a member is alive, unless it is dead or gone in this node's table.
+// A leader that knows the member was killed replies with a correction. The leader corrects only
+// rows that are alive, so a suspect is reported as alive, too. The request is not retried.
 func (m *Machine) recheck(id core.NodeID) {
 	row, _ := m.table.Get(id)
 	leader, known := m.table.Get(m.leader)

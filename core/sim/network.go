@@ -120,7 +120,8 @@ const (
 	icmpEvery = time.Second
 )
 
-// allowICMP reports whether the rate limit lets one host send an error to another, and counts it.
+// allowICMP reports whether the rate limit lets one host send an ICMP error to another.
+// If so, it charges the error to the limit.
 func (n *network) allowICMP(from, to *host) bool {
 	pair := [2]int{from.i, to.i}
 	refilled := max(n.icmpRefilled[pair], n.w.now) + icmpEvery

@@ -62,8 +62,8 @@
 //   - A lone accuser repeats itself, or two whose news was lost wait for each other (verify.go).
 //   - Two members that a host has refused call its member dead at once, and so does one that hears
 //     no other. A kill is then known in milliseconds (Refusal, verify.go).
-//   - A dial follows a ping that should be refused. Otherwise a kill is known a second later when
-//     the host has reached its rate limit for ICMP errors (dial.go in package membership).
+//   - A TCP dial follows each ping to a member that may have been killed. Otherwise the kill is
+//     known a second later if its host is rate-limiting ICMP errors (dial.go in package membership).
 //   - Five prompt acks in a row restore local health. Otherwise a node that was cut off takes
 //     twice as long over the next crash (checkup.go).
 //   - A death that is learned from another's table is a suspicion of only Min, so that a member
