@@ -31,6 +31,7 @@
 //   - leave.go: a departure is told until three members have acknowledged it.
 //   - reach.go: an operator's probe.
 //   - dial.go: the TCP dial that follows a ping to a member that may have been killed.
+//   - recheck.go: the leader is asked about a kill that this node has missed.
 //   - steady.go: who is accused so often, though it refutes, that it is of no use.
 //   - notes.go: two processes with one identity, two members with one name.
 //

@@ -77,9 +77,12 @@ type (
 	// asked for during one, it is that one.
 	Roll struct{}
 
-	// Recheck tells the leader that a member is not dead here. If the leader knows that it
-	// was killed, it answers with that.
-	Recheck struct{ ID core.NodeID }
+	// Logged says that the log has a new entry about a member, and whether the member is now
+	// down after a crash.
+	Logged struct {
+		ID      core.NodeID
+		Crashed bool
+	}
 
 	// Retag gives this node other tags, which must pass wire.CheckLabels.
 	Retag struct{ Tags map[string]string }
@@ -99,7 +102,7 @@ func (Report) event()  {}
 func (Notice) event()  {}
 func (Reach) event()   {}
 func (Roll) event()    {}
-func (Recheck) event() {}
+func (Logged) event()  {}
 func (Retag) event()   {}
 func (Move) event()    {}
 func (Leave) event()   {}

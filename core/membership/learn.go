@@ -46,18 +46,6 @@ func (m *Machine) learn(now core.Instant, e member.Evidence, by core.NodeID, fro
 	}
 }
 
-// recheck tells the leader that a member is alive, unless it is dead or gone in this node's table.
-// A leader that knows the member was killed replies with a correction. The leader corrects only
-// rows that are alive, so a suspect is reported as alive, too. The request is not retried.
-func (m *Machine) recheck(id core.NodeID) {
-	row, _ := m.table.Get(id)
-	leader, known := m.table.Get(m.leader)
-	if row.Living() && known && leader.ID != m.self && m.detector != nil {
-		row.Status, row.Accuser, row.Why = core.Alive, 0, 0
-		m.sendRow(leader.ID, leader.Addr, row)
-	}
-}
-
 // maxLeap is how far the incarnation of a member may be ahead of what this node
 // knows: a refutation every second that it missed, for twelve days.
 const maxLeap = 1 << 20

@@ -71,6 +71,7 @@ type Machine struct {
 	leave     *leave // under way
 	reaches   []reach
 	dials     dials
+	rechecks  []recheck
 	roll      *roll // under way
 	// testimonies are those about members that are suspect or dead.
 	testimonies map[core.NodeID]testimony
@@ -150,8 +151,8 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		}
 	case Roll:
 		m.callRoll(now)
-	case Recheck:
-		m.recheck(e.ID)
+	case Logged:
+		m.planRecheck(now, e)
 	case Retag:
 		m.relabel(now, func(own *member.Row) { own.Tags = e.Tags })
 	case Move:
@@ -240,6 +241,7 @@ func (m *Machine) tick(now core.Instant) {
 		m.detect(now, detect.Tick{})
 	}
 	m.dialDue(now)
+	m.recheckDue(now)
 	m.checkView(now)
 	m.tryHealing(now)
 	m.goOnCalling(now)
@@ -261,6 +263,7 @@ func (m *Machine) Next() core.Instant {
 	}
 	next = core.Earlier(core.Earlier(next, m.detector.Next()), m.nextCall())
 	next = core.Earlier(next, m.dials.next())
+	next = core.Earlier(next, m.nextRecheck())
 	if !m.without.Has(detect.Healing) {
 		next = core.Earlier(next, m.heal.next)
 	}
@@ -286,7 +289,7 @@ func (m *Machine) SetCluster(tag wire.Tag) {
 		last = tag
 	}
 	m.detector, m.leave, m.cluster, m.leader = nil, nil, tag, 0
-	m.dials = dials{}
+	m.dials, m.rechecks = dials{}, nil
 	m.reconcile = reconcile{fresh: true, last: last, check: core.Never}
 }
 

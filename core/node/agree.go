@@ -319,7 +319,7 @@ func (n *Node) agreedChanged(m *wire.Agreed) {
 	}
 	n.hearsay(m)
 	n.sayLeft(m)
-	n.recheckCrashed(m)
+	n.memberships.Do(n.now, membership.Logged{ID: id, Crashed: m.State == ledger.Down && m.Reason == reasonCrash})
 	if m.State == ledger.Up {
 		n.met(id, core.Instance(m.Row.Instance))
 	}

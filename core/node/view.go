@@ -133,18 +133,6 @@ func (n *Node) hearsay(m *wire.Agreed) {
 	n.memberships.Do(n.now, membership.Rows{Rows: []*wire.Row{&row}})
 }
 
-// recheckCrashed asks the leader about a member that the log has down after a crash, if this node
-// was down at the time. The others then held this node dead, and sent it no news.
-func (n *Node) recheckCrashed(m *wire.Agreed) {
-	id := core.NodeID(m.Row.Id)
-	if m.State != ledger.Down || m.Reason != reasonCrash || id == n.self.ID {
-		return
-	}
-	if own, _ := n.ledger.Member(n.self.ID); own.GetState() == ledger.Down || own.GetSinceNanos() >= m.SinceNanos {
-		n.memberships.Do(n.now, membership.Recheck{ID: id})
-	}
-}
-
 // copyRow copies what a row says of a member, not what is believed of it.
 func copyRow(to, from *wire.Row) {
 	to.Id, to.Name, to.Addr, to.Instance, to.Incarnation = from.Id, from.Name, from.Addr, from.Instance, from.Incarnation

@@ -143,11 +143,34 @@ func TestAMemberThatIsBackLearnsOfAKillFromTheLeader(t *testing.T) {
 		d.wait(2 * time.Second)
 		setBoth(d.w, victim, away, Link{NoUDP: true, NoTCP: true})
 		d.repair(away, failCable)
-		d.within("it takes writes", d.w.now, writeAfterReturn, d.writer([]int{away}))
-		d.within("it calls the victim dead", d.w.now, deadAfterKill, func() bool {
-			return d.allSee([]int{away}, func(m status.MemberView) bool {
-				return m.Name != d.w.hosts[victim].name || m.Status == core.Dead
+		awaitVerdict(d, away, victim)
+	})
+}
+
+// The news of a kill is spread for less than a second, so even a cut that is too short for
+// anybody to notice can hide it.
+func TestAMemberLearnsOfAKillDuringACutOfAnyLength(t *testing.T) {
+	for _, length := range []time.Duration{800 * time.Millisecond, 2 * time.Second, 3 * time.Second, 4 * time.Second, 7 * time.Second} {
+		t.Run(length.String(), func(t *testing.T) {
+			onFiveMembers(t, func(d *failovers, hosts []int) {
+				victim, away := hosts[3], hosts[4]
+				d.w.Partition([]int{away}, d.hostsBut(away))
+				d.wait(length / 4)
+				d.w.Kill(victim)
+				d.wait(length * 3 / 4)
+				d.repair(away, failCable)
+				awaitVerdict(d, away, victim)
 			})
+		})
+	}
+}
+
+// awaitVerdict checks how soon a member that is back calls a killed one dead.
+func awaitVerdict(d *failovers, back, victim int) {
+	d.within("it takes writes", d.w.now, writeAfterReturn, d.writer([]int{back}))
+	d.within("it calls the victim dead", d.w.now, deadAfterKill, func() bool {
+		return d.allSee([]int{back}, func(m status.MemberView) bool {
+			return m.Name != d.w.hosts[victim].name || m.Status == core.Dead
 		})
 	})
 }

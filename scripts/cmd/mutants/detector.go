@@ -39,9 +39,9 @@ var detectorRules = []bug{
 		"m.askThroughHelpers(now, row)", "",
 	}}}, "TestOneBrokenLinkDelaysNoVerdictInTheLog"},
 	{mutant{"detector: a member that is back rechecks nobody", []change{{
-		"core/node/agree.go",
-		"n.recheckCrashed(m)", "",
-	}}}, "TestAMemberThatIsBackLearnsOfAKillFromTheLeader"},
+		"core/membership/recheck.go",
+		"m.askLeader(r.id)", "",
+	}}}, "TestAMemberLearnsOfAKillDuringACutOfAnyLength"},
 	{mutant{"detector: one refusal saves a period", []change{{
 		"core/membership/detect/swim/suspicion.go",
 		"least += s.periods(1)", "",

@@ -68,8 +68,8 @@
 //     twice as long over the next crash (checkup.go).
 //   - A death that is learned from another's table is a suspicion of only Min, so that a member
 //     that was away soon catches up (suspicion.go).
-//   - A member that was away asks the leader about those that the log has down, and is told of a
-//     kill at once (learn.go in package membership).
+//   - A member that has missed the news of a kill asks the leader as soon as the log has the
+//     victim down (recheck.go in package membership).
 //   - News leaves in packets of its own, or a kill takes seconds to be known (Bulletins).
 //   - Views are compared, or a member never learns what it has missed (AntiEntropy). The dead are
 //     pinged, or a partition never heals (Healing). Both are in package membership.
