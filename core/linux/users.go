@@ -21,6 +21,10 @@ import (
 // answers from its cache.
 var getentLimit = 10 * time.Second
 
+// maxGetentCode is the highest exit code by which getent says that it has no such entry or database.
+// A higher one comes from elsewhere, such as the loader's 127.
+const maxGetentCode = 3
+
 // nameLimit is how long UserName waits. A request waits with it, and the ID is as good a name.
 const nameLimit = 3 * time.Second
 
@@ -49,7 +53,7 @@ func Getent(ctx context.Context, database, key string) ([]string, error) {
 		return lines, nil
 	case cmd.Err != nil: // a machine without getent has only its files
 		return nil, ErrNoEntry
-	case cmd.ProcessState != nil && cmd.ProcessState.Exited():
+	case cmd.ProcessState != nil && cmd.ProcessState.Exited() && cmd.ProcessState.ExitCode() <= maxGetentCode:
 		return nil, ErrNoEntry
 	case ctx.Err() != nil:
 		return nil, fmt.Errorf("%w in time", ErrNoAnswer)

@@ -61,7 +61,7 @@ func TestALocalUserHasTheGroupsOfADirectoryServer(t *testing.T) {
 func TestNoAnswerIsNotTakenForNoEntry(t *testing.T) {
 	defer func(limit time.Duration) { getentLimit = limit }(getentLimit)
 	getentLimit = 50 * time.Millisecond
-	for _, script := range []string{"exec sleep 600", "kill -KILL $$"} {
+	for _, script := range []string{"exec sleep 600", "kill -KILL $$", "exit 127"} {
 		directory(t, script)
 		_, userErr := FindUser("alice@lab")
 		_, groupErr := FindGroup("staff@lab")

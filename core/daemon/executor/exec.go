@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/daemon/policy"
+	"hb/core/linux"
 	"hb/core/node"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
@@ -64,6 +65,10 @@ func (e *Executor) buildExec(start node.StartAttempt) *wire.RunnerExec {
 	}
 	as, err := e.policy.Apply(exec, spec) // chooses the command and the user
 	mayRunElsewhere := spec.On == "" && !spec.All
+	if as.Pending != nil && spec.Exec {
+		e.env.Go(func() { e.awaitExecUser(fence, as) })
+		return nil
+	}
 	if as.Pending != nil || errors.Is(err, policy.ErrNoSubmitter) && mayRunElsewhere {
 		e.giveBack(fence, as)
 		return nil
@@ -132,4 +137,26 @@ func (e *Executor) giveBack(fence uint64, as policy.Account) {
 		}
 		e.env.Tell(node.RunnerAnswer{Body: &wire.FromRunner_Unbegun{Unbegun: fence}})
 	})
+}
+
+// execLookUpWait is how long hb exec waits for its user. It leaves the leader time to permit the
+// start again, and is more than the six seconds after which SSSD answers from its cache.
+const execLookUpWait = core.ExecStartWithin - 2*time.Second
+
+// awaitExecUser gives an attempt of hb exec back once its user is known. If that takes too long for
+// the command to start, it ends the attempt with the reason, which the leader could not tell.
+func (e *Executor) awaitExecUser(fence uint64, pending policy.Account) {
+	found := make(chan policy.Account, 1)
+	e.env.Go(func() { found <- pending.Pending() })
+	select {
+	case as := <-found:
+		if errors.Is(as.Err, linux.ErrNoAnswer) {
+			e.refuse(fence, fmt.Errorf("this member %w", as.Err))
+			return
+		}
+		e.giveBack(fence, as)
+	case <-time.After(execLookUpWait):
+		e.refuse(fence, fmt.Errorf("this member %w: %w in time", pending.Err, linux.ErrNoAnswer))
+	case <-e.env.Context.Done():
+	}
 }
