@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -53,6 +54,9 @@ func unableOf(member string, list []*wire.Unable) []Unable {
 	out := []Unable{}
 	for _, u := range list {
 		_, remedy := ledger.SplitUnable(u)
+		if !strings.HasPrefix(remedy, "useradd ") && !strings.HasPrefix(remedy, "hb ") {
+			remedy = "" // the cause of an error, which is no command
+		}
 		out = append(out, Unable{Member: member, Free: u.Free, Tasks: append([]string{}, u.Tasks...), Why: u.Why, Remedy: remedy})
 	}
 	return out

@@ -49,6 +49,9 @@ func lookUpAccount(name string) Account {
 	if errors.Is(err, linux.ErrNoAnswer) {
 		return Account{Err: linux.LookupError("user", name, err)}
 	}
+	if _, notNumber := strconv.Atoi(name); err != nil && notNumber == nil {
+		return Account{Err: fmt.Errorf("has no user with the ID %s", name)}
+	}
 	if err != nil {
 		return Account{Err: fmt.Errorf("has no user %s: useradd --system %s", name, shellwords.Quote(name))}
 	}
