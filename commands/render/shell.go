@@ -3,6 +3,7 @@ package render
 import (
 	"strings"
 
+	"hb/core/items"
 	"hb/core/text/shellwords"
 )
 
@@ -21,6 +22,20 @@ func ShellHint(argv []string) string {
 		}
 	}
 	return ""
+}
+
+// ListShellHint is ShellHint for the command of a list, which GNU parallel would give to a shell.
+// The shell that it suggests gets each line as an argument, and not as code.
+func ListShellHint(argv []string) string {
+	appended := len(argv) == 2 && argv[1] == "{}" // hb adds that to a command without a place for the line
+	if !IsShellLine(argv) && !(appended && IsShellLine(argv[:1])) {
+		return ShellHint(argv)
+	}
+	code := strings.NewReplacer(`"{}"`, `"$1"`, `'{}'`, `"$1"`, "{}", `"$1"`).Replace(argv[0])
+	if !items.Marked(argv[0]) {
+		code += ` "$1"`
+	}
+	return "a line for a shell needs one: sh -c " + shellwords.Join(code, "sh", "{}")
 }
 
 // IsShellLine reports whether a command is a single word that only a shell would split.

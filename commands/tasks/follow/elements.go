@@ -98,7 +98,7 @@ func (r *run) followElements(ctx context.Context, task *client.TaskHandle) error
 		return waitError(ctx, task.ID, err)
 	}
 	if !p.rolling {
-		p.failures.note(r.console, end.Task)
+		p.failures.note(r.console, p.failures.withLimitsInForce(ctx, r.client, end.Task))
 	} else if !r.console.IsJSON() {
 		p.failures.noteUser(r.console, end.Task)
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"hb/commands/render"
 	"hb/core/api"
@@ -13,10 +14,13 @@ import (
 	"hb/core/text/shellwords"
 )
 
-// startHint returns the hint for a task whose command could not start, or "". The hints help only
+// startHint returns the hint for a task whose command could not start, or "". Most hints help only
 // if the command was not found, and not with a missing interpreter, user, directory or permission.
 func startHint(t *api.Task) string {
+	_, closed, _ := strings.Cut(*t.Result.Error, "the task's user may not enter ")
 	switch {
+	case closed != "" && t.User == "" && !t.Exec && len(t.Argv) > 0 && !strings.Contains(closed, "run_as"): // as hb 0.7 says itself
+		return "run_as in the members' hb.toml chooses that user"
 	case !program.IsNotFound(*t.Result.Error):
 		return ""
 	case t.Files != nil:
@@ -25,13 +29,30 @@ func startHint(t *api.Task) string {
 	return cmp.Or(LocalFileHint(t.Argv), render.ShellHint(t.Argv))
 }
 
+// listStartHint returns the hint for a list whose command cannot start for a reason that a retry would
+// keep. Otherwise it returns "". notFound says that the command of some line does not exist, and
+// noneRan that no line's command could start.
+func listStartHint(t *api.Task, notFound, noneRan bool) string {
+	switch hint := render.ListShellHint(t.Argv); {
+	case len(t.Argv) == 0:
+	case notFound && hint != "":
+		return hint
+	case notFound && noneRan && slices.Equal(t.Argv, []string{"{}"}):
+		return "each line names one program; if the lines are for a shell: sh -c 'eval \"$1\"' sh {}"
+	case noneRan && t.Files != nil && strings.HasPrefix(t.Argv[0], "./"):
+		return "a retry would get the same files; once " + shellwords.Quote(t.Argv[0]) + " is among them and can run, submit the list again"
+	}
+	return ""
+}
+
 // LocalFileHint says how to send a command that is a local file, as users of sbatch and at
 // expect. Otherwise it returns "".
 func LocalFileHint(argv []string) string {
 	if len(argv) == 0 || slices.Contains(argv, api.ScriptPath) { // the shell of --script is not the user's
 		return ""
 	}
-	if info, err := os.Stat(argv[0]); err != nil || !info.Mode().IsRegular() {
+	info, err := os.Stat(argv[0])
+	if err != nil || !info.Mode().IsRegular() {
 		return ""
 	}
 	file := shellwords.Quote(argv[0])
@@ -42,7 +63,11 @@ func LocalFileHint(argv []string) string {
 		}
 		return "to run this machine's " + file + " there: --script " + file + args
 	}
-	return "to run this machine's " + file + " there: --send " + file + " -- ./" + shellwords.Join(append([]string{SentName(argv[0])}, argv[1:]...)...)
+	first := ""
+	if info.Mode()&0o111 == 0 {
+		first = "chmod +x " + file + ", and then "
+	}
+	return "to run this machine's " + file + " there: " + first + "--send " + file + " -- ./" + shellwords.Join(append([]string{SentName(argv[0])}, argv[1:]...)...)
 }
 
 // SentName returns the name that a sent file has in the task's directory: its relative path if

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"hb/commands/console"
@@ -12,7 +11,6 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/linux/proc/program"
-	"hb/core/text/shellwords"
 )
 
 // linePrinter prints the output of each line of --each in one piece, and a progress bar.
@@ -168,9 +166,8 @@ func (p *linePrinter) summarize(task *api.Task) {
 	if p.fetcher != nil {
 		hint = p.fetcher.Hint(hint)
 	}
-	if p.notFound && render.IsShellLine(task.Argv) { // GNU parallel would have started a shell
-		line := strings.NewReplacer(`"{}"`, `"$1"`, `'{}'`, `"$1"`, "{}", `"$1"`).Replace(task.Argv[0])
-		hint = "a line for a shell needs one: sh -c " + shellwords.Join(line, "sh", "{}")
+	if mistake := listStartHint(task, p.notFound, p.cannotRun == p.started); mistake != "" {
+		hint = mistake
 	} else if p.cannotRun == p.started {
 		hint = "when the command can run: " + hint
 	}

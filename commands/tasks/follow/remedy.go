@@ -92,17 +92,34 @@ func canRaiseMemory(t *api.Task) bool {
 	return asked && !memoryWasLowered(t)
 }
 
-// withLimitsInForce fetches the whole record of a named task whose elements ran out of time or memory.
-// Only that record shows whether the task's definition has lowered the limit. Otherwise it returns t.
+// withLimitsInForce returns the record on which to base the hints for a named task that ran out of time or
+// memory. Otherwise it returns t. Only the whole record shows whether the task's definition has lowered a
+// limit of its elements. If the definition would lower the time limit of a retry, the record says that, too.
 func (f failures) withLimitsInForce(ctx context.Context, cl *client.Client, t *api.Task) *api.Task {
 	reached := f.timedOut || f.outOfMemory
-	if !reached || len(t.Argv) > 0 || len(t.Elements) > 0 {
+	if !reached || len(t.Argv) > 0 {
 		return t
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	whole, _ := cl.Task(ctx, t.ID) // it only improves a hint
-	return cmp.Or(whole, t)
+	if len(t.Elements) == 0 && t.Progress != nil {
+		whole, _ := cl.Task(ctx, t.ID) // it only improves a hint
+		t = cmp.Or(whole, t)
+	}
+	if !f.timedOut || t.TimeLimit == nil || t.AskedTimeLimit > 0 {
+		return t
+	}
+	retry := api.Spec{Name: t.Name, Pool: t.Pool, TimeLimit: 2 * *t.TimeLimit}
+	if t.On != nil {
+		retry.On = *t.On
+	}
+	plan, err := cl.Explain(ctx, retry)
+	if err != nil || !slices.ContainsFunc(plan.Warnings, func(w string) bool { return strings.HasPrefix(w, "--time-limit ") }) {
+		return t
+	}
+	capped := *t
+	capped.AskedTimeLimit = retry.TimeLimit
+	return &capped
 }
 
 // memoryWasLowered reports whether the task's definition allows less memory than was asked for.

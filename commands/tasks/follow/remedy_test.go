@@ -59,3 +59,38 @@ func TestNoHintAdvisesWhatTheRecordRulesOut(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheSharedUserIsBlamedOnRunAs(t *testing.T) {
+	closed := &api.Result{Error: new("cannot change to /x: the task's user may not enter /x")}
+	for name, c := range map[string]struct {
+		task api.Task
+		want bool
+	}{
+		"a command":    {api.Task{Argv: []string{"pwd"}}, true},
+		"--user":       {api.Task{Argv: []string{"pwd"}, User: "alice"}, false},
+		"hb exec":      {api.Task{Argv: []string{"pwd"}, Exec: true}, false},
+		"a named task": {api.Task{Name: "backup"}, false},
+	} {
+		c.task.Result = closed
+		if hint := startHint(&c.task); strings.Contains(hint, "run_as") != c.want {
+			t.Errorf("%s: got %q", name, hint)
+		}
+	}
+}
+
+func TestAListIsNotToldToRetryACommandThatCannotStart(t *testing.T) {
+	for want, task := range map[string]*api.Task{
+		`sh -c 'echo "$1"' sh`:    {Argv: []string{"echo {}"}},
+		`sh -c 'ls | wc "$1"' sh`: {Argv: []string{"ls | wc", "{}"}},
+		"a variable needs env":    {Argv: []string{"FOO={}", "env"}},
+		`sh -c 'eval "$1"' sh {}`: {Argv: []string{"{}"}},
+		"submit the list again":   {Argv: []string{"./job", "{}"}, Files: &api.Blob{}},
+	} {
+		if got := listStartHint(task, true, true); !strings.Contains(got, want) {
+			t.Errorf("%q: got %q, want %q in it", task.Argv, got, want)
+		}
+	}
+	if got := listStartHint(&api.Task{Argv: []string{"convert", "{}"}}, true, true); got != "" {
+		t.Errorf("a program that can be installed: got %q, want no hint", got)
+	}
+}

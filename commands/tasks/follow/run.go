@@ -253,7 +253,9 @@ func (r *run) finishSingle(ctx context.Context, task *client.TaskHandle, end cli
 		notes.print(r.console, r.mayExec)
 	}
 	noteKilled(r.console, end.Task)
-	failuresOf(end.Task).note(r.console, end.Task)
+	failed := failuresOf(end.Task)
+	end.Task = failed.withLimitsInForce(ctx, r.client, end.Task)
+	failed.note(r.console, end.Task)
 	if end.Task.Status != api.Succeeded || len(end.Task.Attempts) > 1 {
 		r.noteProblems(ctx, end.Task)
 	}

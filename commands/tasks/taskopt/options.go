@@ -108,7 +108,7 @@ func (o *Options) readCommand(job *client.Job) error {
 		return call.Usagef("--user has no name").WithHint("leave the flag out, or name a user")
 	case spec.User != "" && o.Defined != "":
 		return call.Usagef("--user is for a command or a script: a task that hb.toml defines has its user").
-			WithHint("put the command after --: %s --user %s -- %s", o.CommandName, shellwords.Quote(spec.User), shellwords.Join(append([]string{o.Defined}, o.Command...)...))
+			WithHint("leave out --user, or if you mean a program, put it after --: %s --user %s -- %s", o.CommandName, shellwords.Quote(spec.User), shellwords.Join(append([]string{o.Defined}, o.Command...)...))
 	case o.Script == "-" && o.Stdin:
 		return call.Usagef("--stdin is for the task, and --script - takes the same input")
 	case o.Script != "" && o.Defined != "":

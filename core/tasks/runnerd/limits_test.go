@@ -63,7 +63,7 @@ func TestADirectoryThatTheUserMayNotEnterIsNamed(t *testing.T) {
 	w.send(&wire.ToRunner{Body: &wire.ToRunner_Exec{Exec: &wire.RunnerExec{
 		Fence: 1 << 20, User: &wire.RunnerUser{Uid: 54331, Gid: 54321}, Cwd: dir, Argv: [][]byte{[]byte("/bin/true")},
 	}}})
-	if r := w.result(); r.Exit != 125 || r.Error != "cannot change to "+dir+": the task's user may not enter "+dir+"; run_as in hb.toml chooses that user" {
+	if r := w.result(); r.Exit != 125 || r.Error != "cannot change to "+dir+": the task's user may not enter "+dir {
 		t.Errorf("%v", r)
 	}
 }
