@@ -17,9 +17,8 @@ import (
 // startHint returns the hint for a task whose command could not start, or "". Most hints help only
 // if the command was not found, and not with a missing interpreter, user, directory or permission.
 func startHint(t *api.Task) string {
-	_, closed, _ := strings.Cut(*t.Result.Error, "the task's user may not enter ")
 	switch {
-	case closed != "" && t.User == "" && !t.Exec && len(t.Argv) > 0 && !strings.Contains(closed, "run_as"): // as hb 0.7 says itself
+	case program.IsClosedDirectory(*t.Result.Error) && t.User == "" && !t.Exec && len(t.Argv) > 0:
 		return "run_as in the members' hb.toml chooses that user"
 	case !program.IsNotFound(*t.Result.Error):
 		return ""

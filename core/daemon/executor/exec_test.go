@@ -32,7 +32,7 @@ func TestExecNamesADirectoryServiceThatIsTooSlow(t *testing.T) {
 			e.awaitExecUser(1, policy.Account{
 				Err: errors.New("is still looking up the user sam"),
 				Pending: func() policy.Account {
-					time.Sleep(c.takes)
+					<-time.After(c.takes)
 					return policy.Account{Err: c.result}
 				},
 			})
@@ -44,7 +44,7 @@ func TestExecNamesADirectoryServiceThatIsTooSlow(t *testing.T) {
 			if failed != c.fails || failed && !strings.Contains(end.Ended.Result.Error, "directory service") {
 				t.Errorf("%s: got %+v", name, answer)
 			}
-			time.Sleep(c.takes)
+			<-time.After(c.takes)
 		})
 	}
 }

@@ -164,7 +164,7 @@ func checkDir(dir string) *core.Fault {
 		for parent := filepath.Dir(dir); parent != closed && enter(parent) == unix.EACCES; parent = filepath.Dir(parent) {
 			closed = parent
 		}
-		return startFault("cannot change to %s: the task's user may not enter %s", dir, closed)
+		return startFault("cannot change to %s: %s %s", dir, program.MayNotEnter, closed)
 	default:
 		return startFault("cannot change to %s: %v", dir, err)
 	}

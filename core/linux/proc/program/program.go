@@ -56,6 +56,12 @@ const notFound = ": command not found"
 // A missing interpreter or loader has the same code, but needs another remedy.
 func IsNotFound(message string) bool { return strings.HasSuffix(message, notFound) }
 
+// MayNotEnter is part of the error message for a working directory that is closed to the user.
+const MayNotEnter = "the task's user may not enter"
+
+// IsClosedDirectory reports whether the message of a fault contains MayNotEnter.
+func IsClosedDirectory(message string) bool { return strings.Contains(message, MayNotEnter) }
+
 // Exec calls exec with the program. If that is a script without a #! line, it calls exec again
 // with a shell, as cron, xargs and env do.
 func (p Program) Exec(argv []string, exec func(path string, argv []string) error) error {
