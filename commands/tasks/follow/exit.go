@@ -105,7 +105,7 @@ func exitError(t *api.Task) error {
 	case t.Status == "cancelled":
 		return core.Faultf(core.Code(*t.Exit), "task %s was cancelled%s", t.ID, whyCancelled(t))
 	case t.Result != nil && t.Result.Error != nil && core.Code(*t.Exit) == core.CodeTaskLost: // not the command's fault
-		return core.Faultf(core.CodeTaskLost, "task %s cannot run: %s", t.ID, *t.Result.Error)
+		return core.Faultf(core.CodeTaskLost, "task %s cannot run: %s", t.ID, *t.Result.Error).WithHint("%s", startHint(t))
 	case t.Result != nil && t.Result.Error != nil:
 		return core.Faultf(core.Code(*t.Exit), "task %s cannot run: %s", t.ID, *t.Result.Error).WithHint("%s", startHint(t))
 	case *t.Exit == 0:

@@ -14,12 +14,15 @@ import (
 	"hb/core/text/shellwords"
 )
 
+// runAsHint is for a command without --user that may not enter its directory.
+const runAsHint = "run_as in the members' hb.toml chooses that user"
+
 // startHint returns the hint for a task whose command could not start, or "". Most hints help only
 // if the command was not found, and not with a missing interpreter, user, directory or permission.
 func startHint(t *api.Task) string {
 	switch {
 	case program.IsClosedDirectory(*t.Result.Error) && t.User == "" && !t.Exec && len(t.Argv) > 0:
-		return "run_as in the members' hb.toml chooses that user"
+		return runAsHint
 	case !program.IsNotFound(*t.Result.Error):
 		return ""
 	case t.Files != nil:

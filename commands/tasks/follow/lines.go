@@ -122,6 +122,7 @@ func (p *linePrinter) ended(ctx context.Context, e *api.EndedElement) error {
 	if e.Error != nil && e.Attempt > 0 {
 		p.cannotRun++
 		p.notFound = p.notFound || program.IsNotFound(*e.Error)
+		p.failures.closedDir = p.failures.closedDir || program.IsClosedDirectory(*e.Error)
 	}
 	if p.running.IsZero() && e.Started != nil && e.Ended != nil {
 		p.running = time.Now().Add(-e.Ended.Sub(*e.Started))

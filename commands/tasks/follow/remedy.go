@@ -18,7 +18,7 @@ import (
 )
 
 // failures records why a task or its elements have failed, where an option can help.
-type failures struct{ timedOut, outOfMemory, denied, needsRoot, notFound bool }
+type failures struct{ timedOut, outOfMemory, denied, needsRoot, notFound, closedDir bool }
 
 // asksForRoot matches what systemctl, apt, dnf, sudo and others say to a user who is not root.
 var asksForRoot = regexp.MustCompile(`(?i)interactive authentication required|are you root|must be (run as )?(root|superuser)|superuser privilege|"no new privileges" flag`)
@@ -43,6 +43,7 @@ func (f *failures) addTask(t *api.Task) {
 	r := cmp.Or(t.Result, &api.Result{})
 	f.add(t.Status, r.OutOfMemory, r.StderrTail)
 	f.notFound = f.notFound || r.Error != nil && program.IsNotFound(*r.Error)
+	f.closedDir = f.closedDir || r.Error != nil && program.IsClosedDirectory(*r.Error)
 }
 
 // retryLine returns the command that runs the failed parts of t again, with twice the limits that
@@ -165,13 +166,15 @@ func (f failures) note(c *console.Console, t *api.Task) {
 	f.noteUser(c, t)
 }
 
-// noteUser explains a command that has asked for root, or a "Permission denied" in the
-// submitter's own directory.
+// noteUser explains a command that has asked for root, a closed working directory, or a
+// "Permission denied" in the submitter's own directory.
 func (f failures) noteUser(c *console.Console, t *api.Task) {
 	switch {
 	case t.User != "" || t.Exec:
 	case f.needsRoot && len(t.Argv) > 0:
 		c.Notef("hint: the command does not run as root; an administrator can add --user root")
+	case f.closedDir && len(t.Argv) > 0 && t.Progress != nil: // a single task's error has this hint
+		c.Notef("hint: %s", runAsHint)
 	case f.denied && t.Here:
 		c.Notef(`hint: tasks have your rights only on members with run_as = "submitter" under [node] in hb.toml`)
 	}

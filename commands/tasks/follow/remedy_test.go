@@ -1,9 +1,11 @@
 package follow
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
+	"hb/core"
 	"hb/core/api"
 )
 
@@ -71,8 +73,9 @@ func TestOnlyTheSharedUserIsBlamedOnRunAs(t *testing.T) {
 		"hb exec":      {api.Task{Argv: []string{"pwd"}, Exec: true}, false},
 		"a named task": {api.Task{Name: "backup"}, false},
 	} {
-		c.task.Result = closed
-		if hint := startHint(&c.task); strings.Contains(hint, "run_as") != c.want {
+		c.task.Result, c.task.Exit = closed, new(125)
+		fault, _ := errors.AsType[*core.Fault](exitError(&c.task))
+		if hint := fault.Hint; strings.Contains(hint, "run_as") != c.want {
 			t.Errorf("%s: got %q", name, hint)
 		}
 	}
