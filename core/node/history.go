@@ -15,6 +15,7 @@ type Archive ledger.Moved
 type Recall struct {
 	Ticket uint64
 	Tasks  []core.TaskID
+	Now    int64 // the cluster's Unix time, in nanoseconds
 }
 
 // Read looks the tasks up. It may be called from any goroutine.
@@ -26,7 +27,7 @@ func (f Recall) Read(h tasks.History) Recalled {
 		}
 	}
 	ev.Fetching, ev.Lacks = ev.Fetching || h.Fetching(), h.Lacks() // a lookup may have found damage
-	ev.Never = !ev.Fetching && h.Never(f.Tasks[0])
+	ev.Never = !ev.Fetching && h.Never(f.Tasks[0], f.Now)
 	return ev
 }
 

@@ -104,7 +104,7 @@ func (h locksHost) AskLease(ask *wire.LeaseAsk) { h.n.askLease(ask) }
 type tasksHost struct{ n *Node }
 
 func (h tasksHost) Recall(ticket uint64, ids []core.TaskID) {
-	h.n.put(Recall{Ticket: ticket, Tasks: ids})
+	h.n.put(Recall{Ticket: ticket, Tasks: ids, Now: h.n.view.ClusterWall()})
 }
 func (h tasksHost) Explain(q *wire.Explain) *wire.Explained { return h.n.work.Explain(q) }
 func (h tasksHost) PathRTT(id core.NodeID) time.Duration    { return h.n.paths.RTT(id) }

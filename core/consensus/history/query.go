@@ -8,6 +8,7 @@ import (
 	"math"
 	"runtime"
 	"slices"
+	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -72,10 +73,22 @@ func (h *Tasks) headOf(id core.TaskID) (r head, err error) {
 	return r, err
 }
 
-// Never reports whether a task that is not here has certainly never left the ledger.
-func (h *Tasks) Never(id core.TaskID) bool {
+// freshID is how close to the present a new task's ID was minted.
+const freshID = time.Minute
+
+// Never reports whether a task that is not here has certainly never left the ledger. Now is the Unix
+// time in nanoseconds.
+//
+// If a record from the future is gone, a clock was wrong, and every ID looks too old until that time has
+// come. A fresh ID then counts as unused, because the cluster could otherwise take no task at all.
+func (h *Tasks) Never(id core.TaskID, now int64) bool {
 	s, err := h.Summary()
-	return err == nil && !h.Fetching() && ledger.Minted(id, math.MaxInt64) > s.Gone
+	if err != nil || h.Fetching() {
+		return false
+	}
+	minted := ledger.Minted(id, math.MaxInt64)
+	fresh := time.UnixMilli(minted).Sub(time.Unix(0, now)).Abs() <= freshID
+	return minted > s.Gone || fresh && s.Gone > now/1e6
 }
 
 // Summary returns what is stored.

@@ -107,7 +107,7 @@ func TestRecordAndOutputExpireTogether(t *testing.T) {
 			fence := core.Fence(m.task(ids[i]).Attempts[0].Fence)
 			m.now = began + int64(keep+time.Minute)
 			v := m.sweep(math.MaxInt64, false)
-			if m.task(ids[i]) != nil || !slices.ContainsFunc(v.Expired, func(o Output) bool { return o.Fence == fence }) || m.records.Never(ids[i]) {
+			if m.task(ids[i]) != nil || !slices.ContainsFunc(v.Expired, func(o Output) bool { return o.Fence == fence }) || m.records.Never(ids[i], m.now) {
 				t.Fatalf("moved %t: what is kept for %v is there a minute after, or said never to have been", moved, keep)
 			}
 		}
@@ -180,6 +180,28 @@ func TestTheRecordsOfTheLargestJobGiveWayFirst(t *testing.T) {
 	}
 }
 
+func TestALostRecordFromTheFutureDoesNotMakeNewIDsTooOld(t *testing.T) {
+	m := newMember(t)
+	now := m.now
+	m.now += int64(5 * day) // the leader's clock is ahead
+	future := m.run(job("early"), 0)
+	m.flood()
+	restored := newMember(t)
+	restored.state = m.state
+	restored.restart()
+	after, upTo, err := restored.records.Missing()
+	m.check(err)
+	m.check(restored.records.GiveUp(after, upTo))
+
+	mintedAgo := func(d time.Duration) core.TaskID { return core.MintTaskID((now-int64(d))/1e6, [10]byte{1}) }
+	if !restored.records.Never(mintedAgo(time.Second), now) {
+		t.Error("a new ID counts as one that may have been used")
+	}
+	if restored.records.Never(mintedAgo(time.Hour), now) || restored.records.Never(future, now) {
+		t.Error("an ID whose record may be lost counts as unused")
+	}
+}
+
 func TestAMemberImportsWhatItHasMissed(t *testing.T) {
 	m := newMember(t)
 	ids := []core.TaskID{m.run(job("small"), 0), ledger.ElementID(m.run(batch(300), 0), 200)}
@@ -188,7 +210,7 @@ func TestAMemberImportsWhatItHasMissed(t *testing.T) {
 	other.state = m.state
 	other.restart()
 	after, upTo, err := other.records.Missing()
-	if err != nil || after != 0 || upTo == 0 || other.records.Never(ids[0]) {
+	if err != nil || after != 0 || upTo == 0 || other.records.Never(ids[0], m.now) {
 		t.Fatalf("it misses %d to %d, %v", after, upTo, err)
 	}
 	var export bytes.Buffer

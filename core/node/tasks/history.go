@@ -15,8 +15,8 @@ type History interface {
 	// Task returns the record of a task or an element, or nil.
 	Task(id core.TaskID) (*wire.Task, error)
 	// Never reports whether a task that the history lacks has certainly never been archived:
-	// the history is complete, and no task of that age has expired.
-	Never(id core.TaskID) bool
+	// the history is complete, and no task of that age has expired. Now is in Unix nanoseconds.
+	Never(id core.TaskID, now int64) bool
 	// Find returns the tasks that match a query.
 	Find(q ledger.Query) ([]*wire.Task, error)
 	// Elements returns up to limit elements of a task, after the first skip.
