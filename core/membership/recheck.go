@@ -27,7 +27,8 @@ const (
 	recheckAttempts = 3
 )
 
-// planRecheck follows a change of a member's state in the log.
+// planRecheck schedules a recheck of a member that the log has down after a crash. Any later
+// entry about the member cancels or replaces it.
 func (m *Machine) planRecheck(now core.Instant, e Logged) {
 	m.rechecks = slices.DeleteFunc(m.rechecks, func(r recheck) bool { return r.id == e.ID })
 	if e.Crashed && m.needsRecheck(e.ID) {
@@ -63,9 +64,8 @@ func (m *Machine) recheckDue(now core.Instant) {
 	m.rechecks = pending
 }
 
-// askLeader tells the leader that a member is alive. A leader that knows the member was killed
-// replies with a correction. It corrects only rows that are alive, so a suspect is reported as
-// alive, too.
+// askLeader asks the leader whether a member was killed, by sending it the member's row. The leader
+// corrects only a row that says alive, so a suspect is sent as alive, too.
 func (m *Machine) askLeader(id core.NodeID) {
 	leader, known := m.table.Get(m.leader)
 	if !known || leader.ID == m.self {

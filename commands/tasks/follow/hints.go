@@ -14,7 +14,7 @@ import (
 	"hb/core/text/shellwords"
 )
 
-// runAsHint is for a command without --user that may not enter its directory.
+// runAsHint is the hint for a command without --user that may not enter its directory.
 const runAsHint = "run_as in the members' hb.toml chooses that user"
 
 // startHint returns the hint for a task whose command could not start, or "". Most hints help only

@@ -93,9 +93,11 @@ func canRaiseMemory(t *api.Task) bool {
 	return asked && !memoryWasLowered(t)
 }
 
-// withLimitsInForce returns the record on which to base the hints for a named task that ran out of time or
-// memory. Otherwise it returns t. Only the whole record shows whether the task's definition has lowered a
-// limit of its elements. If the definition would lower the time limit of a retry, the record says that, too.
+// withLimitsInForce returns t with the limits that its definition imposes, if t is a named task that
+// ran out of time or memory. Otherwise, or if the node does not answer, it returns t unchanged.
+//
+// For a task with elements it fetches the full record, which alone shows their limits. It sets
+// AskedTimeLimit if the definition would not allow a retry twice the time.
 func (f failures) withLimitsInForce(ctx context.Context, cl *client.Client, t *api.Task) *api.Task {
 	reached := f.timedOut || f.outOfMemory
 	if !reached || len(t.Argv) > 0 {
@@ -166,8 +168,7 @@ func (f failures) note(c *console.Console, t *api.Task) {
 	f.noteUser(c, t)
 }
 
-// noteUser explains a command that has asked for root, a closed working directory, or a
-// "Permission denied" in the submitter's own directory.
+// noteUser prints a hint if a task has failed because its user lacks a permission.
 func (f failures) noteUser(c *console.Console, t *api.Task) {
 	switch {
 	case t.User != "" || t.Exec:
