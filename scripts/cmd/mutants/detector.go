@@ -46,6 +46,10 @@ var detectorRules = []bug{
 		"core/membership/detect/swim/suspicion.go",
 		"least += s.periods(1)", "",
 	}}}, "core/membership.TestOneRefusalLeavesAStoppedProcessItsThreeSeconds"},
+	{mutant{"detector: a large cluster waits as on long links", []change{{
+		"core/membership/detect/swim/suspicion.go",
+		"4*s.typical.mean", "time.Second",
+	}}}, "core/sim/lab.TestALargeClusterKnowsOfACrashInTime"},
 	{mutant{"detector: only three observers", []change{{
 		"core/membership/detect/swim/verify.go",
 		"waves     = 4", "waves     = 1",

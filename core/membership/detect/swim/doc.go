@@ -87,13 +87,13 @@
 // dead before 3.5 T of silence, and a process stopped for 3 s at T = 1 s lives.
 // A suspicion that begins with a refusal lasts T longer, as no probe has waited.
 // Min is enough, since an accusation reaches its subject, and the refutation
-// everybody, within a fifth of a second (core/membership/spread). It grows a little above a
-// hundred members, as spreading does. Max is 6 Min as in Lifeguard's experiments. A
+// everybody, within a fifth of a second (core/membership/spread). Above a hundred members it
+// grows with the round trip, as spreading does. Max is 6 Min as in Lifeguard's experiments. A
 // direct timeout is at most T/3, which leaves the helpers two thirds.
 //
 // A crash is followed by a probe within 1.82 T, so the verdict takes at most
 // 1.82 + 1 + 2.5 = 5.32 T. The rest of the 5.5 T that hb-guarantees(7) allows
-// is for spreading it, and for the longer suspicion of a large cluster.
+// is for spreading it, which takes up to 0.11 s among 10,000 members.
 //
 // # In the laboratory
 //

@@ -31,6 +31,21 @@ func TestASuspicionShrinksFromMaxToMinWithConfirmations(t *testing.T) {
 	}
 }
 
+func TestALargeClusterSuspectsLongerOnLongLinks(t *testing.T) {
+	for roundTrip, want := range map[time.Duration]time.Duration{
+		time.Millisecond:       2504 * time.Millisecond,
+		40 * time.Millisecond:  2650 * time.Millisecond,
+		300 * time.Millisecond: 2650 * time.Millisecond,
+	} {
+		b := among(t, 1000)
+		b.d.typical.sample(roundTrip)
+		b.accusation(5, 2, wire.ReasonSilent)
+		if got := b.d.suspicionOf(5).min.Round(time.Millisecond); got != want {
+			t.Errorf("round trip %v: the shortest suspicion is %v, want %v", roundTrip, got, want)
+		}
+	}
+}
+
 func TestTheSameAccuserConfirmsNothing(t *testing.T) {
 	b := among(t, 10)
 	for range 5 {

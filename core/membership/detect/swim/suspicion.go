@@ -41,15 +41,23 @@ const (
 	// silence is how many periods a member must not have been heard by the
 	// judge, however long it has been suspected.
 	silence = 3.5
-	// growth is how many periods the shortest suspicion grows with each tenfold of
-	// a hundred members: news reaches ten times as many some 0.1 s later.
-	growth = 0.15
+	// maxGrowth is the most, in periods, that a tenfold of members adds to the shortest suspicion.
+	maxGrowth = 0.15
 )
+
+// spreadAllowance returns the extra time that a refutation gets to reach more than a hundred
+// members. Each tenfold takes a few more hops. They cost next to nothing on a local network,
+// where a fixed allowance would break the bound of hb-guarantees(7).
+func (s *swim) spreadAllowance(members int) time.Duration {
+	tenfolds := max(0, math.Log10(float64(members))-2)
+	each := min(s.periods(maxGrowth), 4*s.typical.mean+s.load.Slack())
+	return time.Duration(tenfolds * float64(each))
+}
 
 // suspect begins a suspicion, after the table took the accusation.
 func (s *swim) suspect(now core.Instant, row member.Row) {
 	members := s.table.Living()
-	least := s.periods(s.tuning.Min + growth*max(0, math.Log10(float64(members))-2))
+	least := s.periods(s.tuning.Min) + s.spreadAllowance(members)
 	if row.Why == wire.ReasonRefused { // no probe has waited for it, and a firewall may be the cause
 		least += s.periods(1)
 	}
