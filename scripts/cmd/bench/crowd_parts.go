@@ -165,18 +165,23 @@ func madeOf(ctx context.Context, i *instance) string {
 
 // loseOne kills one member after another, and brings each back.
 func (c *crowd) loseOne(ctx context.Context) ([]row, error) {
-	return c.failOne(ctx, "killed", killed, 200*time.Millisecond)
+	return c.failOne(ctx, "killed", killed, 200*time.Millisecond, time.Second)
 }
 
 // silenceOne is loseOne with machines that fall silent, which only timeouts can detect.
 func (c *crowd) silenceOne(ctx context.Context) ([]row, error) {
-	return c.failOne(ctx, "silent", silenced, 6*time.Second)
+	return c.failOne(ctx, "silent", silenced, 5500*time.Millisecond, 5500*time.Millisecond)
 }
 
-// failOne measures how long all members take to detect the failure of one.
-func (c *crowd) failOne(ctx context.Context, part string, fail failure, goal time.Duration) ([]row, error) {
-	const times = 3
+// failOne measures how long all members take to detect the failure of one. The goal is for the
+// median, and the bound of hb-guarantees(7) is for the slowest failure.
+func (c *crowd) failOne(ctx context.Context, part string, fail failure, goal, bound time.Duration) ([]row, error) {
+	times := 10
+	if len(c.nodes) < 20 || len(c.nodes) > 250 { // a quick run, or one whose restarts are slow
+		times = 3
+	}
 	var took []time.Duration
+	var slowest loss
 	wrong := 0
 	for range times {
 		others, _, err := c.others(ctx)
@@ -188,11 +193,35 @@ func (c *crowd) failOne(ctx context.Context, part string, fail failure, goal tim
 			return nil, err
 		}
 		took, wrong = append(took, l.took), wrong+l.wrong
+		if l.took > slowest.took {
+			slowest = l
+		}
 	}
 	r := within(fmt.Sprintf("one %s: dead in every view (median of %d)", part, times), quantile(took, 0.5), goal)
-	r.measured = c.besideSerf(part, fmt.Sprintf("%s, slowest %s, %d others called dead", r.measured, short(quantile(took, 1)), wrong))
+	r.measured = c.besideSerf(part, fmt.Sprintf("%s, %d others called dead", r.measured, wrong))
 	r.met = r.met && wrong == 0
-	return []row{r}, nil
+	worst := within("… the slowest", slowest.took, bound)
+	if slowest.slack > 0 {
+		worst.measured += "; overload lengthened timeouts by up to " + short(slowest.slack)
+	}
+	return []row{r, worst}, nil
+}
+
+// greatestSlack returns the most by which a running member has lengthened its timeouts. Members
+// that share a few processors overload them whenever they all pass on the same news.
+func (c *crowd) greatestSlack(ctx context.Context) (time.Duration, error) {
+	seconds := 0.0
+	for _, i := range c.nodes {
+		if !i.runs() {
+			continue
+		}
+		var status control.Status
+		if err := i.ask(ctx, "GET", "/v1/status", nil, &status); err != nil {
+			return 0, err
+		}
+		seconds = max(seconds, status.Slack)
+	}
+	return time.Duration(seconds * float64(time.Second)), nil
 }
 
 // loseMany kills a tenth of the members at once, none of whom votes.
@@ -222,6 +251,7 @@ func (c *crowd) loseMany(ctx context.Context) ([]row, error) {
 type loss struct {
 	took           time.Duration
 	wrong, entries int
+	slack          time.Duration // the greatest of any member, once all knew
 }
 
 // lose makes members fail at once, waits until all others and the log know, and starts them again.
@@ -274,6 +304,9 @@ func (c *crowd) lose(ctx context.Context, victims []*instance, fail failure) (l 
 		}
 	}
 	l.wrong, l.entries = len(wrong), len(entries)
+	if l.slack, err = c.greatestSlack(ctx); err != nil {
+		return l, err
+	}
 	for _, i := range victims {
 		if err := i.host.mute(false); err != nil {
 			return l, err
