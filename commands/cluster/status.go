@@ -37,8 +37,9 @@ Below that, hb prints the problems that this node knows, each with its code, its
 cause and what to do. hb-problems(7) lists all problems. The problems of jobs do
 not change HEALTH. The exit code is 0 whenever the node answers.
 
-If the page is too long for the terminal, hb leaves out details, and prints the
-state of the cluster below the problems. hb status | less shows the whole page.
+If the page is too long for the terminal, hb leaves out details and then notes,
+and prints the state of the cluster below the problems. hb status | less shows
+the whole page.
 
 With --json, the key "pools" says how many workers and waiting tasks each pool
 has. An autoscaler can use these numbers; see hb-workers(7).
@@ -94,7 +95,7 @@ func statusPage(s *api.Status) [][2]string {
 	}
 	for _, p := range problems.Fold(s.Problems) {
 		if page = append(page, [2]string{string(p.Severity), p.What + problemLabel(p)}); p.Cause != "" {
-			page = append(page, [2]string{"  why", p.Cause})
+			page = append(page, [2]string{causeLabel, p.Cause})
 		}
 		for _, remedy := range p.Remedy {
 			page = append(page, [2]string{remedyLabel, remedy})
@@ -131,6 +132,9 @@ func statusPage(s *api.Status) [][2]string {
 	}
 	return page
 }
+
+// causeLabel begins the cause of a problem on the status page.
+const causeLabel = "  why"
 
 // remedyLabel begins each remedy on the status page.
 const remedyLabel = "  to do"

@@ -6,17 +6,25 @@ import (
 	"unicode/utf8"
 
 	"hb/commands/render"
+	"hb/core/api"
 )
+
+// wholePage is the command that shows what a small screen leaves out.
+const wholePage = "hb status | less"
 
 var (
 	// detailRows are the rows of hb status that give way on a small screen, in this order.
-	detailRows = []string{effectLabel, "no cgroups", "no limits", "detector", "kept", "files", "stress", "log", "uptime", "role", "cluster"}
+	detailRows = []string{
+		effectLabel, "no cgroups", "no limits", "detector", "kept", "files", "stress", "log", "uptime", "role", "cluster",
+		"state machine", "pool", "run once", "features",
+	}
 	// stateRows are the rows that must stay visible.
 	stateRows = []string{"health", "members", "workers", "leader", "voters"}
 )
 
-// fitScreen shortens a page that would scroll off a terminal. No problem is left out: if there are
-// too many, they scroll, and the state of the cluster stays visible below them.
+// fitScreen shortens a page that would scroll off a terminal. It leaves out details first, and then
+// notes. No other problem is left out: if there are too many, they scroll, and the state of the
+// cluster stays visible below them.
 func fitScreen(page [][2]string, width, height int) [][2]string {
 	if width == 0 || height == 0 || screenLines(page, width) < height { // the prompt takes a line
 		return page
@@ -30,14 +38,35 @@ func fitScreen(page [][2]string, width, height int) [][2]string {
 		}
 	}
 	short = append(short, state...)
-	short = append(short, [2]string{"details", "hb status | less"})
+	short = append(short, [2]string{"details", wholePage})
 	for _, name := range detailRows {
 		if screenLines(short, width) < height {
 			break
 		}
 		short = slices.DeleteFunc(short, func(row [2]string) bool { return row[0] == name })
 	}
+	for hidden := 1; screenLines(short, width) >= height; hidden++ {
+		start, end := lastNote(short)
+		if start == end {
+			break
+		}
+		short = slices.Delete(short, start, end)
+		short[len(short)-1][1] = wholePage + " (" + render.Plural(hidden, "more note") + ")"
+	}
 	return short
+}
+
+// lastNote returns the range of rows that describe the last note. It is empty if there is none.
+func lastNote(page [][2]string) (start, end int) {
+	for i, row := range page {
+		switch {
+		case row[0] == string(api.Note):
+			start, end = i, i+1
+		case i == end && (row[0] == causeLabel || row[0] == remedyLabel):
+			end++
+		}
+	}
+	return start, end
 }
 
 // screenLines returns how many lines of a terminal a page takes.

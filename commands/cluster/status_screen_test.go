@@ -40,3 +40,28 @@ func TestStatusKeepsTheStateOnAScreenOf24Lines(t *testing.T) {
 		}
 	}
 }
+
+func TestNotesAndPoolsDoNotPushTwoProblemsOffTheScreen(t *testing.T) {
+	threeLines := strings.Repeat("word ", 30)
+	s := &api.Status{Health: "degraded"}
+	for n, severity := range []api.Severity{api.Critical, api.Warning, api.Note, api.Note, api.Note} {
+		s.Problems = append(s.Problems, api.Problem{
+			Code: fmt.Sprint("code-", n), Severity: severity, What: threeLines, Cause: "a cause", Remedy: []string{fmt.Sprint("remedy-", n)},
+		})
+		s.Pools = append(s.Pools, api.Pool{Name: fmt.Sprint("pool-", n), Running: 1})
+		s.StateMachines = append(s.StateMachines, api.StateMachine{Name: fmt.Sprint("state-", n)})
+	}
+	var out strings.Builder
+	if err := render.Pairs(&out, fitScreen(statusPage(s), 80, 24), 80, false); err != nil {
+		t.Fatal(err)
+	}
+	screen := out.String()
+	if lines := strings.Count(screen, "\n"); lines > 23 || strings.Count(screen, "remedy-") != 3 {
+		t.Errorf("got %d lines, want at most 23 with three remedies:\n%s", lines, screen)
+	}
+	for _, want := range []string{"remedy-0", "remedy-1", "remedy-2", "degraded", "(2 more notes)"} {
+		if !strings.Contains(screen, want) {
+			t.Errorf("the screen lacks %q:\n%s", want, screen)
+		}
+	}
+}
