@@ -1,6 +1,7 @@
 package render
 
 import (
+	"slices"
 	"strings"
 
 	"hb/core/items"
@@ -17,11 +18,32 @@ func ShellHint(argv []string) string {
 		if argv[0] == "-c" { // as with flock(1)
 			return "a line for a shell needs one: sh " + shellwords.Join(argv...)
 		}
-		if name, _, assigns := strings.Cut(argv[0], "="); assigns && !strings.ContainsAny(name, "/ ") {
+		if isAssignment(argv[0]) && envCanRun(argv) {
 			return "a variable needs env: " + shellwords.Join(append([]string{"env"}, argv...)...)
 		}
 	}
 	return ""
+}
+
+// isAssignment reports whether a word has the form NAME=VALUE.
+func isAssignment(word string) bool {
+	name, _, found := strings.Cut(word, "=")
+	return found && !strings.ContainsAny(name, "/ ")
+}
+
+// shellBuiltins are common commands that exist only inside a shell.
+var shellBuiltins = []string{
+	".", ":", "alias", "cd", "command", "eval", "exec", "exit", "export", "read", "set", "source", "trap", "type", "ulimit", "umask", "unset", "wait",
+}
+
+// envCanRun reports whether the assignments in argv are followed by a word that may name a program.
+func envCanRun(argv []string) bool {
+	for _, word := range argv {
+		if !isAssignment(word) {
+			return !slices.Contains(shellBuiltins, word)
+		}
+	}
+	return false
 }
 
 // ListShellHint is ShellHint for the command of a list, which GNU parallel would give to a shell.
