@@ -127,9 +127,13 @@ func (n *network) redial(from *host, addr netip.AddrPort) {
 		n.behind[pair] = behind{since: b.since}
 	}
 	switch s := n.streamTo(from, to); {
-	case s == nil || s.stalled == never:
+	case s == nil || s.stalled == never && s.there.stuck == 0:
 	case s.made:
-		if n.w.now-s.stalled >= 2*(resend+n.roundTrip(from, to)) {
+		since := s.stalled
+		if since == never { // the peer's frames have arrived, but this side still backs off
+			since = s.there.stuck
+		}
+		if n.w.now-since >= 2*(resend+n.roundTrip(from, to)) {
 			n.lose(s, 0, false)
 		}
 	case !s.redialled:
