@@ -36,6 +36,29 @@ func TestACrashRightAfterAReturnIsKnownInTime(t *testing.T) {
 	}
 }
 
+func TestOneOfTwoMembersKnowsOfACrashInTime(t *testing.T) {
+	for seed := range uint64(300) {
+		if took := crashAfterReturn(cluster(t, seed, 2), rand.New(rand.NewPCG(seed, 1))); took > deadAfterSilence {
+			t.Errorf("seed %d: dead after %v, want at most %v", seed, took, deadAfterSilence)
+		}
+	}
+}
+
+func TestTwoMembersSurviveShortStopsAndPacketLoss(t *testing.T) {
+	for seed := range uint64(30) {
+		l := cluster(t, seed, 2)
+		l.run(time.Duration(seed) * 97 * time.Millisecond)
+		l.pause(l.nodes[1], 3*time.Second)
+		l.run(10 * time.Second)
+		l.impair(l.nodes[1], 0.3, 0.3, 10*time.Minute)
+		for _, s := range l.nodes {
+			if by := l.everCalled(core.Dead, s, 0); len(by) > 0 {
+				t.Errorf("seed %d: %s was called dead by %v", seed, s.id, by)
+			}
+		}
+	}
+}
+
 func TestLightOverloadDelaysAVerdictOnlyByItsSlack(t *testing.T) {
 	for seed := range uint64(100) {
 		l := newLab(t, seed)

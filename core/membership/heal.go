@@ -29,7 +29,24 @@ const (
 
 func (m *Machine) healTime(now core.Instant) core.Instant {
 	mean := healPeriods * m.period
+	if m.lastAlive() {
+		mean = m.period * 4 / 5 // so that no pause exceeds a period
+	}
 	return now.Add(mean*3/4 + time.Duration(m.rand.Int64N(int64(mean/2))))
+}
+
+// lastAlive reports whether there are other members, and this node calls them all dead. They may
+// say the same of it, so it pings them in place of the probes that it no longer sends.
+func (m *Machine) lastAlive() bool {
+	if m.table.Living() > 1 {
+		return false
+	}
+	anyDead := false
+	m.table.Each(func(r member.Row) bool {
+		anyDead = r.Status == core.Dead
+		return !anyDead
+	})
+	return anyDead
 }
 
 func (m *Machine) tryHealing(now core.Instant) {
@@ -49,6 +66,15 @@ func (m *Machine) tryHealing(now core.Instant) {
 	dead := m.table.PickGone(m.rand, 1, func(r member.Row) bool { return r.Status == core.Dead })
 	for _, row := range dead {
 		m.send(row.ID, row.Addr, wire.Packet{Kind: wire.KindPing, Nonce: m.nonce(), Target: row.ID})
+	}
+}
+
+// pingLeader pings the leader after this node may have been cut off. A stream that has stalled
+// meanwhile is replaced only when its peer is heard again, and writes wait for that.
+func (m *Machine) pingLeader() {
+	leader, known := m.table.Get(m.leader)
+	if known && leader.ID != m.self && m.detector != nil {
+		m.send(leader.ID, leader.Addr, wire.Packet{Kind: wire.KindPing, Nonce: m.nonce(), Target: leader.ID})
 	}
 }
 

@@ -76,6 +76,9 @@ func (m *Machine) learnOfSelf(now core.Instant, e member.Evidence, by core.NodeI
 		}
 	case e.Outranks(own) && own.Status == core.Alive:
 		m.accused(now, e)
+		if by != m.leader {
+			m.pingLeader()
+		}
 		if e.Status == core.Dead {
 			m.heal.next = now // this node was away, and may have missed the return of another
 		}
@@ -109,6 +112,9 @@ func (m *Machine) follow(now core.Instant, c member.Change) {
 	}
 	if c.After.Accuser == m.self && m.news.mode == spread.Piggyback && !m.without.Has(detect.Buddy) {
 		m.news.haste.First(c.After.ID)
+	}
+	if c.Before.Living() && m.lastAlive() {
+		m.heal.next = min(m.heal.next, m.healTime(now))
 	}
 	m.watchName(c)
 	m.watchUnrest(now, c)

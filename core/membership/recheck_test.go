@@ -49,3 +49,20 @@ func TestAMissedKillIsRecheckedWithTheLeader(t *testing.T) {
 		}
 	}
 }
+
+func TestAMemberThatIsBackHearsTheLeaderAtOnce(t *testing.T) {
+	for seed := range uint64(20) {
+		l := cluster(t, seed, 20)
+		leader, away := l.nodes[0], l.nodes[1]
+		for _, s := range l.nodes {
+			s.m.SetLog(wire.LogHint{Leader: leader.id, Term: 1})
+		}
+		l.impair(away, 1, 1, 7*time.Second)
+		back := l.now
+		l.until(time.Minute, "it has refuted its death", func() bool { return away.m.Table().Self().Incarnation > 0 })
+		l.run(10 * time.Millisecond)
+		if heard, _ := away.m.Heard(leader.id); heard < back {
+			t.Errorf("seed %d: it has not heard the leader in the %v since its return", seed, l.now.Sub(back))
+		}
+	}
+}

@@ -83,13 +83,18 @@ func startFailovers(w *World, luck *rand.Rand) *failovers {
 	return d
 }
 
-// playRandom plays one failure, mostly of the leader. It returns at some moment during the
-// recovery or soon after it.
+// playRandom plays one failure, mostly of the leader.
 func (d *failovers) playRandom() {
 	victim := d.w.Leader()
 	if victim < 0 || d.luck.IntN(3) == 0 {
 		victim = d.luck.IntN(len(d.w.hosts))
 	}
+	d.play(victim)
+}
+
+// play fails a machine in a random way, and repairs it. It returns at some moment during the
+// recovery or soon after it.
+func (d *failovers) play(victim int) {
 	kind := []failure{failPower, failCable, failFreeze, failKill}[d.luck.IntN(4)]
 	d.fail(victim, kind)
 	d.wait(d.upTo(4 * time.Second))

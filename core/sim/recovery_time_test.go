@@ -34,6 +34,25 @@ func TestEveryRecoveryIsQuick(t *testing.T) {
 	}
 }
 
+func TestRecoveryIsQuickWithOneVoter(t *testing.T) {
+	seeds := *failoverSeeds
+	if testing.Short() {
+		seeds = 10
+	}
+	for seed := range seeds {
+		w := New(Options{Seed: seed, Nodes: 2 + int(seed%2), Voters: 1, Sealed: seed%3 == 0})
+		d := startFailovers(w, w.chance("script"))
+		others := d.hostsBut(w.Leader())
+		for range drillFailures {
+			d.play(others[d.luck.IntN(len(others))])
+		}
+		w.Close()
+		if v, ok := errors.AsType[*Violation](w.Err()); ok {
+			t.Errorf("seed %d: %s: %s", seed, v.Invariant, v.Detail)
+		}
+	}
+}
+
 // onThreeVoters plays a script on several seeds.
 func onThreeVoters(t *testing.T, script func(d *failovers, leader, a, b int)) {
 	t.Helper()

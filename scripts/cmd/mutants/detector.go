@@ -50,6 +50,26 @@ var detectorRules = []bug{
 		"core/membership/detect/swim/suspicion.go",
 		"4*s.typical.mean", "time.Second",
 	}}}, "core/sim/lab.TestALargeClusterKnowsOfACrashInTime"},
+	{mutant{"detector: a pair waits for a confirmation", []change{{
+		"core/membership/detect/swim/suspicion.go",
+		" || s.inPair()", "",
+	}}}, "TestRecoveryIsQuickWithOneVoter"},
+	{mutant{"detector: a pair has local health", []change{{
+		"core/membership/detect/swim/health.go",
+		" && !s.inPair()", "",
+	}}}, "core/membership.TestOneOfTwoMembersKnowsOfACrashInTime"},
+	{mutant{"detector: the last member alive seldom pings the dead", []change{{
+		"core/membership/heal.go",
+		"return anyDead", "return false",
+	}}}, "TestRecoveryIsQuickWithOneVoter"},
+	{mutant{"detector: a member that is back does not ping the leader", []change{{
+		"core/membership/learn.go",
+		"m.pingLeader()", "",
+	}}}, "core/membership.TestAMemberThatIsBackHearsTheLeaderAtOnce"},
+	{mutant{"detector: a stretched period outlasts poor health", []change{{
+		"core/membership/detect/swim/health.go",
+		"s.resumePace(now)", "",
+	}}}, "core/membership/detect/swim.TestAProbeThatRestoresHealthEndsAStretchedPeriod"},
 	{mutant{"detector: only three observers", []change{{
 		"core/membership/detect/swim/verify.go",
 		"waves     = 4", "waves     = 1",

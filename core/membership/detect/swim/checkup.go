@@ -59,8 +59,7 @@ func (s *swim) checkHealth(now core.Instant) {
 	s.send(target.ID, target.Addr, wire.Packet{Kind: wire.KindPing, Nonce: c.nonce, Target: target.ID})
 }
 
-// checkupAcked counts an ack that answers the checkup in time. The last one restores health, and
-// shortens the period and the probes that poor health has stretched.
+// checkupAcked counts an ack that answers the checkup in time. The last one restores health.
 func (s *swim) checkupAcked(now core.Instant, ack *wire.Packet) {
 	c := &s.checkup
 	if c.nonce == 0 || ack.Nonce != c.nonce || now > c.next {
@@ -72,6 +71,11 @@ func (s *swim) checkupAcked(now core.Instant, ack *wire.Packet) {
 		return
 	}
 	c.passed, s.health = 0, 0
+	s.resumePace(now)
+}
+
+// resumePace shortens the period and the probes that poor health has stretched, once it is over.
+func (s *swim) resumePace(now core.Instant) {
 	end := now.Add(s.probeLength())
 	s.next = min(s.next, end)
 	s.restartProbes(now, end)

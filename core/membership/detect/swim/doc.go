@@ -59,13 +59,20 @@
 //   - Three observers probe a suspect at once, or confirmations would wait for the round
 //     (Verification). The next three follow, since a rack may take the observers along. A probe
 //     of an older incarnation gives way, because its failure would not count (verify.go).
+//   - In a cluster of two, a suspicion lasts only Min, and local health is not used. Otherwise
+//     the verdict waits 15 periods for a confirmation that nobody can give (pair.go).
+//   - A node that calls all others dead pings one of them in every period. Otherwise a pair needs
+//     seconds to find each other after a cut (heal.go in package membership).
 //   - A lone accuser repeats itself, or two whose news was lost wait for each other (verify.go).
 //   - Two members that a host has refused call its member dead at once, and so does one that hears
 //     no other. A kill is then known in milliseconds (Refusal, verify.go).
 //   - A TCP dial follows each ping to a member that may have been killed. Otherwise the kill is
 //     known a second later if its host is rate-limiting ICMP errors (dial.go in package membership).
 //   - Five prompt acks in a row restore local health. Otherwise a node that was cut off takes
-//     twice as long over the next crash (checkup.go).
+//     twice as long over the next crash (checkup.go). However health is restored, the period
+//     that it has stretched is cut short.
+//   - A node that must refute pings the leader. Otherwise its stalled stream to the leader may
+//     hold up writes for two more seconds (heal.go in package membership).
 //   - A death that is learned from another's table is a suspicion of only Min, so that a member
 //     that was away soon catches up (suspicion.go).
 //   - A member that has missed the news of a kill asks the leader as soon as the log has the

@@ -3,6 +3,7 @@ package swim
 import (
 	"time"
 
+	"hb/core"
 	"hb/core/membership/detect"
 )
 
@@ -16,10 +17,16 @@ type health int
 const maxHealth = 8
 
 // faster and slower are how the events reach it.
-func (s *swim) faster() { s.health.better() }
+func (s *swim) faster(now core.Instant) {
+	restored := s.health == 1
+	s.health.better()
+	if restored {
+		s.resumePace(now)
+	}
+}
 
 func (s *swim) slower(by int) {
-	if !s.without.Has(detect.LocalHealth) {
+	if !s.without.Has(detect.LocalHealth) && !s.inPair() {
 		s.health.worse(by)
 	}
 }

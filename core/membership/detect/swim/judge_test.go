@@ -185,8 +185,11 @@ func TestWithNobodyElseHeardOneMembersRefusalsDecide(t *testing.T) {
 	}
 }
 
-func TestASilentSecondMemberIsDeadAfterTheLongestSuspicion(t *testing.T) {
-	b := among(t, 2)
+func TestTheSuspicionIsTheLongestWhileAThirdMemberMayReturn(t *testing.T) {
+	b := among(t, 3)
+	third := row(3)
+	third.Status = core.Dead
+	b.learn(member.Evidence{Row: third})
 	b.firstPing()
 	b.run(15 * time.Second)
 	if got := b.status(2); got != core.Suspect {

@@ -119,8 +119,8 @@ func (s *swim) acked(now core.Instant, ack *wire.Packet) {
 		if forwarded {
 			s.hear(now, ack.Target)
 		}
-		s.faster()
 		s.probes = slices.Delete(s.probes, i, i+1)
+		s.faster(now)
 		return
 	}
 }

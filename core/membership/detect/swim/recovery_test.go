@@ -71,6 +71,17 @@ func TestOnlyPromptAnswersInARowRestoreHealth(t *testing.T) {
 	}
 }
 
+func TestAProbeThatRestoresHealthEndsAStretchedPeriod(t *testing.T) {
+	b := among(t, 3)
+	b.d.health, b.d.checkup.next = 1, core.Never
+	b.ack(b.firstPing())
+	restored := b.now
+	b.firstPing()
+	if pause := b.now.Sub(restored); pause > time.Second {
+		t.Errorf("the next probe comes after %v, want at most a period", pause)
+	}
+}
+
 func TestANodeThatIsBackExpectsOneOldRefutation(t *testing.T) {
 	b := among(t, 3)
 	b.receive(3, wire.Packet{Kind: wire.KindPing, Nonce: 1, Target: 1})

@@ -65,7 +65,7 @@ func (s *swim) suspect(now core.Instant, row member.Row) {
 		row: row, begun: now, said: now, min: least, max: time.Duration(s.tuning.MaxFactor * float64(least)),
 		enough: min(confirmers, max(1, members-2)), // a third member may yet return
 	}
-	if s.without.Has(detect.Confirmation) {
+	if s.without.Has(detect.Confirmation) || s.inPair() {
 		c.max, c.enough = c.min, 0
 	}
 	if row.Why == wire.ReasonHearsay {
