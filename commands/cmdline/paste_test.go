@@ -22,7 +22,7 @@ func TestHintsCanBePasted(t *testing.T) {
 		want       string
 	}{
 		{"lock l -- NAME;", 0, "needs one: ", "", "sh -c NAME;"},
-		{"lock l -- A=1 NAME", 0, "needs env: ", "", "env A=1 NAME"},
+		{"lock l -- A=1 ls NAME", 0, "needs env: ", "", "env A=1 ls NAME"},
 		{"run --key NAME ls -l NAME", 0, "after --: ", "", "hb run --key=NAME -- ls -l NAME"},
 		{"run --script NAME other", 0, "after --: ", "", "--script NAME -- other"},
 		{"run --array 1-5%NAME -- true", 0, "hint: ", " runs so many", "--parallel NAME"},

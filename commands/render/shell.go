@@ -1,6 +1,7 @@
 package render
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -8,21 +9,57 @@ import (
 	"hb/core/text/shellwords"
 )
 
-// ShellHint suggests a shell if a command is a single word that only a shell would split, and
-// env if it begins with a variable. Otherwise it returns "".
+// needsShell begins the hint for a command that only a shell can run.
+const needsShell = "a line for a shell needs one: "
+
+// ShellHint suggests a shell if only a shell can run a command, and env if the command begins
+// with a variable. Otherwise it returns "".
 func ShellHint(argv []string) string {
-	if IsShellLine(argv) {
-		return "a line for a shell needs one: " + AsCommand(argv)
-	}
-	if len(argv) > 1 {
-		if argv[0] == "-c" { // as with flock(1)
-			return "a line for a shell needs one: sh " + shellwords.Join(argv...)
-		}
-		if isAssignment(argv[0]) && envCanRun(argv) {
-			return "a variable needs env: " + shellwords.Join(append([]string{"env"}, argv...)...)
-		}
+	env, command := cutAssignments(argv)
+	switch code := shellCode(command); {
+	case code != "":
+		return needsShell + shellwords.Join(append(env, "sh", "-c", code)...)
+	case len(argv) > 1 && argv[0] == "-c": // as with flock(1)
+		return needsShell + "sh " + shellwords.Join(argv...)
+	case len(env) > 0 && !isAssignment(command[0]):
+		return "a variable needs env: " + shellwords.Join(append(env, command...)...)
 	}
 	return ""
+}
+
+// endsCommand matches shell code after which a further word would not be an argument.
+var endsCommand = regexp.MustCompile(`([;&|)\n]|[;&\n]\s*(done|fi|esac|\}))\s*$`)
+
+// ListShellHint is ShellHint for the command of a list, which GNU parallel would give to a shell.
+// The shell that it suggests gets each line as an argument, and not as code.
+func ListShellHint(argv []string) string {
+	typed := argv
+	if n := len(argv) - 1; n > 0 && argv[n] == "{}" && !slices.ContainsFunc(argv[:n], items.Marked) {
+		typed = argv[:n] // hb adds that word to a command without a placeholder
+	}
+	env, command := cutAssignments(typed)
+	code := shellCode(command)
+	if code == "" {
+		return ShellHint(argv)
+	}
+	if !slices.ContainsFunc(typed, items.Marked) && !endsCommand.MatchString(code) {
+		code += " {}"
+	}
+	code, marks := items.ShellArguments(code)
+	return needsShell + shellwords.Join(slices.Concat(env, []string{"sh", "-c", code, "sh"}, marks)...)
+}
+
+// cutAssignments returns the leading assignments of argv as a call of env, if there are any, and
+// the command that follows them. The last word always belongs to the command.
+func cutAssignments(argv []string) (env, command []string) {
+	n := 0
+	for n < len(argv)-1 && isAssignment(argv[n]) {
+		n++
+	}
+	if n == 0 {
+		return nil, argv
+	}
+	return append([]string{"env"}, argv[:n]...), argv[n:]
 }
 
 // isAssignment reports whether a word has the form NAME=VALUE.
@@ -31,33 +68,22 @@ func isAssignment(word string) bool {
 	return found && !strings.ContainsAny(name, "/ ")
 }
 
-// shellBuiltins are common commands that exist only inside a shell.
+// shellBuiltins are common commands that exist only inside a POSIX shell.
 var shellBuiltins = []string{
-	".", ":", "alias", "cd", "command", "eval", "exec", "exit", "export", "read", "set", "source", "trap", "type", "ulimit", "umask", "unset", "wait",
+	".", ":", "alias", "cd", "command", "eval", "exec", "exit", "export", "read", "set", "trap", "type", "ulimit", "umask", "unset", "wait",
 }
 
-// envCanRun reports whether the assignments in argv are followed by a word that may name a program.
-func envCanRun(argv []string) bool {
-	for _, word := range argv {
-		if !isAssignment(word) {
-			return !slices.Contains(shellBuiltins, word)
-		}
+// shellCode returns a command as code for sh if only a shell can run it, and otherwise "".
+func shellCode(command []string) string {
+	switch {
+	case IsShellLine(command):
+		return command[0]
+	case len(command) > 0 && slices.Contains(shellBuiltins, command[0]):
+		return shellwords.Join(command...)
+	case len(command) > 1 && command[0] == "source": // bash's name for the dot
+		return ". " + shellwords.Join(command[1:]...)
 	}
-	return false
-}
-
-// ListShellHint is ShellHint for the command of a list, which GNU parallel would give to a shell.
-// The shell that it suggests gets each line as an argument, and not as code.
-func ListShellHint(argv []string) string {
-	appended := len(argv) == 2 && argv[1] == "{}" // hb adds that to a command without a place for the line
-	if !IsShellLine(argv) && !(appended && IsShellLine(argv[:1])) {
-		return ShellHint(argv)
-	}
-	code := strings.NewReplacer(`"{}"`, `"$1"`, `'{}'`, `"$1"`, "{}", `"$1"`).Replace(argv[0])
-	if !items.Marked(argv[0]) {
-		code += ` "$1"`
-	}
-	return "a line for a shell needs one: sh -c " + shellwords.Join(code, "sh", "{}")
+	return ""
 }
 
 // IsShellLine reports whether a command is a single word that only a shell would split.

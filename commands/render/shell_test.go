@@ -4,25 +4,69 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"hb/core/items"
 )
 
-func TestEnvIsSuggestedOnlyIfItRunsTheCommand(t *testing.T) {
-	for line, want := range map[string]bool{
-		"A=1 ls /":           true,
-		"A=1 B=2 printenv B": true,
-		"A=1 cd /":           false,
-		"A=1 B=2 export A":   false,
-		"A=1 B=2":            false,
+// runHint has a shell split the command in a hint, and runs it as hb would for one line of a list.
+func runHint(t *testing.T, hint, line string) string {
+	t.Helper()
+	_, command, _ := strings.Cut(hint, ": ")
+	split, err := exec.Command("sh", "-c", `printf '%s\0' `+command).Output()
+	if err != nil {
+		t.Fatalf("%q: %v", hint, err)
+	}
+	var argv []string
+	for word := range strings.SplitSeq(strings.TrimSuffix(string(split), "\x00"), "\x00") {
+		argv = append(argv, items.Item{N: 7, Line: []byte(line)}.Fill(word))
+	}
+	out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput()
+	if err != nil {
+		t.Errorf("%q: %v", hint, err)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+func TestShellHintsRun(t *testing.T) {
+	for want, argv := range map[string][]string{
+		"1":  {"A=1", "echo $A | cat"},
+		"2":  {"A=1", "B=2", "printenv", "B"},
+		"3":  {"A=3 printenv A"},
+		"cd": {"command", "-v", "cd"},
+		"":   {"A=1", "cd", "/"},
 	} {
-		_, command, got := strings.Cut(ShellHint(strings.Fields(line)), "needs env: ")
-		if got != want {
-			t.Errorf("%s: suggests env = %v, want %v", line, got, want)
+		if got := runHint(t, ShellHint(argv), ""); got != want {
+			t.Errorf("%q: got %q, want %q", argv, got, want)
 		}
-		if !got {
-			continue
+	}
+	for _, argv := range [][]string{nil, {"ls"}, {"A=1"}, {"A=1", "B=2"}} {
+		if hint := ShellHint(argv); hint != "" {
+			t.Errorf("%q: got %q, want no hint", argv, hint)
 		}
-		if out, err := exec.Command("sh", "-c", command).CombinedOutput(); err != nil {
-			t.Errorf("%s: %v: %s", command, err, out)
+	}
+}
+
+func TestShellHintsForListsKeepEachLineWhole(t *testing.T) {
+	const line = "a  $b;.c"
+	for _, c := range []struct {
+		argv []string
+		want string
+	}{
+		{[]string{`echo {}`}, line},
+		{[]string{`echo "{}.txt"`}, line + ".txt"},
+		{[]string{`echo '{}.txt'`}, line + ".txt"},
+		{[]string{`echo {.}.txt`}, "a  $b;.txt"},
+		{[]string{`echo $(({#}+1))`}, "8"},
+		{[]string{`echo done`, "{}"}, "done " + line},
+		{[]string{`A=1 echo x`, "{}"}, "x " + line},
+		{[]string{`echo x;`, "{}"}, "x"},
+		{[]string{`for i in 1; do echo $i; done`, "{}"}, "1"},
+		{[]string{"A={}", `echo "$A"`}, line},
+		{[]string{"exec", "echo", "{}"}, line},
+		{[]string{"exec", "echo", "{#}", "{}"}, "7 " + line},
+	} {
+		if got := runHint(t, ListShellHint(c.argv), line); got != c.want {
+			t.Errorf("%q: got %q, want %q", c.argv, got, c.want)
 		}
 	}
 }

@@ -81,9 +81,9 @@ func (r *run) hintAtExec(cause core.Cause) {
 	}
 }
 
-// hintAtShell helps a user of hb exec who has quoted a whole line, as for ssh.
+// hintAtShell helps a user who has quoted a whole line, as for ssh, in a task with elements.
 func (r *run) hintAtShell(t *api.Task, f failures) {
-	if !t.Exec || !f.notFound || r.console.IsJSON() {
+	if !f.notFound || r.console.IsJSON() {
 		return
 	}
 	hint := render.ShellHint(t.Argv)

@@ -14,29 +14,53 @@ import (
 	"hb/core/text/shellwords"
 )
 
-// runAsHint is the hint for a command without --user that may not enter its directory.
-const runAsHint = "run_as in the members' hb.toml chooses that user"
+// asRootHint is the hint for a command that lacks root's rights.
+const asRootHint = "the command does not run as root; an administrator can add --user root"
+
+// fromRoot reports whether root has submitted a task. The key run_as does not apply to it.
+func fromRoot(t *api.Task) bool { return t.By != nil && strings.HasPrefix(*t.By, "root@") }
+
+// closedDirHint returns the hint for a command without --user that may not enter its directory.
+func closedDirHint(t *api.Task) string {
+	if fromRoot(t) {
+		return asRootHint
+	}
+	return "run_as in the members' hb.toml chooses that user"
+}
 
 // startHint returns the hint for a task whose command could not start, or "". Most hints help only
 // if the command was not found, and not with a missing interpreter, user, directory or permission.
 func startHint(t *api.Task) string {
 	switch {
 	case program.IsClosedDirectory(*t.Result.Error) && t.User == "" && !t.Exec && len(t.Argv) > 0:
-		return runAsHint
+		return closedDirHint(t)
 	case !program.IsNotFound(*t.Result.Error):
 		return ""
-	case t.Files != nil:
-		return render.ShellHint(t.Argv)
 	}
-	return cmp.Or(LocalFileHint(t.Argv), render.ShellHint(t.Argv))
+	return cmp.Or(fileHint(t), render.ShellHint(t.Argv))
+}
+
+// fileHint returns the hint for a command that was not found although it is a local file, or "".
+func fileHint(t *api.Task) string {
+	hint := LocalFileHint(t.Argv)
+	switch {
+	case hint == "" || t.Files == nil:
+		return hint
+	case strings.Contains(t.Argv[0], "/"):
+		return ""
+	}
+	return "a file that was sent is not on the PATH; name it as " + shellwords.Quote("./"+t.Argv[0])
 }
 
 // listStartHint returns the hint for a list whose command cannot start for a reason that a retry would
 // keep. Otherwise it returns "". notFound says that the command of some line does not exist, and
 // noneRan that no line's command could start.
 func listStartHint(t *api.Task, notFound, noneRan bool) string {
+	file := fileHint(t)
 	switch hint := render.ListShellHint(t.Argv); {
 	case len(t.Argv) == 0:
+	case notFound && noneRan && file != "":
+		return file
 	case notFound && hint != "":
 		return hint
 	case notFound && noneRan && slices.Equal(t.Argv, []string{"{}"}):

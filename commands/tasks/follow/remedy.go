@@ -139,7 +139,10 @@ func (f failures) definitionHint(t *api.Task) string {
 	switch {
 	case len(t.Argv) > 0:
 		return ""
-	case f.timedOut && (t.TimeLimit == nil || t.AskedTimeLimit > 0):
+	case f.timedOut && t.AskedTimeLimit > 0:
+		asked := core.FormatDuration(time.Duration(t.AskedTimeLimit * float64(time.Second)))
+		return fmt.Sprintf("raise time_limit under [tasks.%s] in the members' hb.toml, and then ask for %s; no flag can exceed that key", t.Name, asked)
+	case f.timedOut && t.TimeLimit == nil:
 		key = "time_limit"
 	case f.outOfMemory && memoryWasLowered(t):
 		key = "memory"
@@ -172,10 +175,10 @@ func (f failures) note(c *console.Console, t *api.Task) {
 func (f failures) noteUser(c *console.Console, t *api.Task) {
 	switch {
 	case t.User != "" || t.Exec:
-	case f.needsRoot && len(t.Argv) > 0:
-		c.Notef("hint: the command does not run as root; an administrator can add --user root")
+	case f.needsRoot && len(t.Argv) > 0, f.denied && t.Here && fromRoot(t):
+		c.Notef("hint: %s", asRootHint)
 	case f.closedDir && len(t.Argv) > 0 && t.Progress != nil: // a single task's error has this hint
-		c.Notef("hint: %s", runAsHint)
+		c.Notef("hint: %s", closedDirHint(t))
 	case f.denied && t.Here:
 		c.Notef(`hint: tasks have your rights only on members with run_as = "submitter" under [node] in hb.toml`)
 	}

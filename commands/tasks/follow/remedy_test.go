@@ -39,6 +39,13 @@ func TestNoHintAsksForMoreThanTheDefinitionAllows(t *testing.T) {
 	}
 }
 
+func TestTheHintAtADefinitionNamesTheTimeToAskFor(t *testing.T) {
+	task := &api.Task{Status: api.TimedOut, TimeLimit: new(1.5), AskedTimeLimit: 3}
+	if got := failuresOf(task).definitionHint(task); !strings.Contains(got, "ask for 3s") {
+		t.Errorf("got %q, want the advice to ask for 3s", got)
+	}
+}
+
 func TestNoHintAdvisesWhatTheRecordRulesOut(t *testing.T) {
 	killed := &api.Result{OutOfMemory: true}
 	for name, task := range map[string]*api.Task{
@@ -70,6 +77,7 @@ func TestOnlyTheSharedUserIsBlamedOnRunAs(t *testing.T) {
 	}{
 		"a command":    {api.Task{Argv: []string{"pwd"}}, true},
 		"--user":       {api.Task{Argv: []string{"pwd"}, User: "alice"}, false},
+		"from root":    {api.Task{Argv: []string{"pwd"}, By: new("root@web1")}, false},
 		"hb exec":      {api.Task{Argv: []string{"pwd"}, Exec: true}, false},
 		"a named task": {api.Task{Name: "backup"}, false},
 	} {
@@ -83,11 +91,11 @@ func TestOnlyTheSharedUserIsBlamedOnRunAs(t *testing.T) {
 
 func TestAListIsNotToldToRetryACommandThatCannotStart(t *testing.T) {
 	for want, task := range map[string]*api.Task{
-		`sh -c 'echo "$1"' sh`:    {Argv: []string{"echo {}"}},
-		`sh -c 'ls | wc "$1"' sh`: {Argv: []string{"ls | wc", "{}"}},
-		"a variable needs env":    {Argv: []string{"FOO={}", "env"}},
-		`sh -c 'eval "$1"' sh {}`: {Argv: []string{"{}"}},
-		"submit the list again":   {Argv: []string{"./job", "{}"}, Files: &api.Blob{}},
+		`sh -c 'echo "${1}"' sh`:    {Argv: []string{"echo {}"}},
+		`sh -c 'ls | wc "${1}"' sh`: {Argv: []string{"ls | wc", "{}"}},
+		"a variable needs env":      {Argv: []string{"FOO={}", "env"}},
+		`sh -c 'eval "$1"' sh {}`:   {Argv: []string{"{}"}},
+		"submit the list again":     {Argv: []string{"./job", "{}"}, Files: &api.Blob{}},
 	} {
 		if got := listStartHint(task, true, true); !strings.Contains(got, want) {
 			t.Errorf("%q: got %q, want %q in it", task.Argv, got, want)
