@@ -37,9 +37,9 @@ Below that, hb prints the problems that this node knows, each with its code, its
 cause and what to do. hb-problems(7) lists all problems. The problems of jobs do
 not change HEALTH. The exit code is 0 whenever the node answers.
 
-If the page is too long for the terminal, hb leaves out details and then notes,
-and prints the state of the cluster below the problems. hb status | less shows
-the whole page.
+If the page is too long for the terminal, hb leaves out details, then notes, and
+then the ends of long explanations. It prints the state of the cluster below the
+problems. hb status | less shows the whole page.
 
 With --json, the key "pools" says how many workers and waiting tasks each pool
 has. An autoscaler can use these numbers; see hb-workers(7).

@@ -22,9 +22,9 @@ var (
 	stateRows = []string{"health", "members", "workers", "leader", "voters"}
 )
 
-// fitScreen shortens a page that would scroll off a terminal. It leaves out details first, and then
-// notes. No other problem is left out: if there are too many, they scroll, and the state of the
-// cluster stays visible below them.
+// fitScreen shortens a page that would scroll off a terminal. It leaves out details, then notes,
+// and then the ends of long explanations. No other problem is left out: if there are too many, they
+// scroll, and the state of the cluster stays visible below them.
 func fitScreen(page [][2]string, width, height int) [][2]string {
 	if width == 0 || height == 0 || screenLines(page, width) < height { // the prompt takes a line
 		return page
@@ -53,8 +53,38 @@ func fitScreen(page [][2]string, width, height int) [][2]string {
 		short = slices.Delete(short, start, end)
 		short[len(short)-1][1] = wholePage + " (" + render.Plural(hidden, "more note") + ")"
 	}
+	if screenLines(short, width) >= height {
+		return fitExplanations(short, width, height)
+	}
 	return short
 }
+
+// fitExplanations leaves out the last remedies and causes of each problem, as few as it can. The
+// last row of the page says so. If the page does not fit even then, it is returned whole.
+func fitExplanations(page [][2]string, width, height int) [][2]string {
+	const mostKept = 4
+	for keep := mostKept; keep >= 0; keep-- {
+		var short [][2]string
+		below := 0 // rows since the problem's own
+		for _, row := range page {
+			below++
+			if !explains(row) {
+				below = 0
+			}
+			if below <= keep {
+				short = append(short, row)
+			}
+		}
+		short[len(short)-1][1] += " (more to do)"
+		if screenLines(short, width) < height {
+			return short
+		}
+	}
+	return page
+}
+
+// explains reports whether a row holds the cause or a remedy of the problem above it.
+func explains(row [2]string) bool { return row[0] == causeLabel || row[0] == remedyLabel }
 
 // lastNote returns the range of rows that describe the last note. It is empty if there is none.
 func lastNote(page [][2]string) (start, end int) {
@@ -62,7 +92,7 @@ func lastNote(page [][2]string) (start, end int) {
 		switch {
 		case row[0] == string(api.Note):
 			start, end = i, i+1
-		case i == end && (row[0] == causeLabel || row[0] == remedyLabel):
+		case i == end && explains(row):
 			end++
 		}
 	}

@@ -65,3 +65,22 @@ func TestNotesAndPoolsDoNotPushTwoProblemsOffTheScreen(t *testing.T) {
 		}
 	}
 }
+
+func TestTwoProblemsWithLongNamesFitTheScreen(t *testing.T) {
+	name := strings.Repeat("n", 63)
+	s := &api.Status{Health: "degraded"}
+	for _, subject := range []string{name, "m" + name[1:]} {
+		s.Problems = append(s.Problems, api.Problem{
+			Code: "member-dead", Severity: api.Warning, Subject: subject, What: "dead: " + subject, Cause: "called dead by " + name,
+			Remedy: append([]string{"first step on " + subject}, slices.Repeat([]string{"later step on " + subject}, 4)...),
+		})
+	}
+	var out strings.Builder
+	if err := render.Pairs(&out, fitScreen(statusPage(s), 80, 24), 80, false); err != nil {
+		t.Fatal(err)
+	}
+	screen := out.String()
+	if strings.Count(screen, "\n") > 23 || strings.Count(screen, "first step") != 2 || !strings.Contains(screen, "more to do") {
+		t.Errorf("want at most 23 lines, with both first steps and a pointer to the others:\n%s", screen)
+	}
+}
