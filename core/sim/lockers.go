@@ -10,6 +10,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/locks/hold"
 	"hb/core/node/locks"
+	"hb/core/wire"
 )
 
 const (
@@ -75,19 +76,22 @@ func (l *lockers) enter(n int) {
 }
 
 // forget has an administrator drop the record of the service's lock once the service has
-// ended for good.
+// ended for good. A client whose request was still on its way may bring the record back, so the
+// administrator keeps watching.
 func (l *lockers) forget() {
 	l.w.after(time.Second, func() {
-		if !l.closed {
+		if !l.closed || !l.serviceIsRecorded() {
 			l.forget()
 			return
 		}
-		l.w.ask(l.w.hosts[l.luck.IntN(len(l.w.hosts))], locks.Move{Name: serviceLock, Forget: true}, func(c *Call) {
-			if f := c.Fault(); f == nil || f.Code != core.CodeUnheard {
-				l.forget()
-			}
-		})
+		l.w.ask(l.w.hosts[l.luck.IntN(len(l.w.hosts))], locks.Move{Name: serviceLock, Forget: true}, func(*Call) { l.forget() })
 	})
+}
+
+// serviceIsRecorded reports whether the log has a record of the service's lock.
+func (l *lockers) serviceIsRecorded() bool {
+	state := l.w.referee.ledger
+	return state != nil && slices.ContainsFunc(state.Locks(), func(lock *wire.Lock) bool { return lock.Name == serviceLock })
 }
 
 // about draws a time with a mean.
