@@ -191,6 +191,14 @@ func (h pathsHost) SendDatagram(to netip.AddrPort, id core.NodeID, data []byte) 
 	h.n.sendDatagram(to, id, false, data)
 }
 
+// Returned repeats what may have been lost in the outage, without waiting for its timeout.
+func (h pathsHost) Returned(id core.NodeID) {
+	h.n.replogStep(replog.Returned{Node: id})
+	if id == h.n.leader().ID {
+		h.n.commit.Resend()
+	}
+}
+
 // Switched repeats what may have been lost on the old path.
 func (h pathsHost) Switched(id core.NodeID) {
 	n := h.n

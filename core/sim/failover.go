@@ -11,6 +11,8 @@ import (
 	"hb/core/consensus/replog"
 	"hb/core/node"
 	"hb/core/node/status"
+	"hb/core/node/values"
+	"hb/core/wire"
 )
 
 // The longest times of a recovery on a local network, as hb-guarantees(7) states them.
@@ -162,7 +164,9 @@ func (d *failovers) repair(victim int, kind failure) {
 // awaitReturn checks how soon a repaired member takes writes, and waits until all see each other.
 func (d *failovers) awaitReturn(victim int) {
 	since := d.w.now
+	set := d.setter(victim)
 	d.within("a member that is back takes writes", since, writeAfterReturn, d.writer([]int{victim}))
+	d.within("a single hb set on it succeeds", since, writeAfterReturn, set)
 	d.within("all see each other again", since, writeAfterReturn, func() bool {
 		return d.allSee(d.hostsBut(-1), func(m status.MemberView) bool { return m.Status == core.Alive })
 	})
@@ -198,6 +202,13 @@ func (d *failovers) writer(hosts []int) func() bool {
 		}
 		return written
 	}
+}
+
+// setter sets a value on a host, and returns a condition that holds once that has succeeded. Unlike
+// a writer it does not try again meanwhile, and its answer waits until the host has the entry.
+func (d *failovers) setter(host int) func() bool {
+	call := d.w.Ask(host, values.Set{Command: &wire.SetValue{Key: "drill", Value: []byte("x")}})
+	return func() bool { return call.Done && call.Fault() == nil }
 }
 
 // allSee reports whether each of the hosts lists all members, and only such as pass a test.

@@ -54,6 +54,7 @@ func (l *Log) streamLost(ev Lost) {
 	if to := l.follow.asked.to; to != 0 && to == l.peers.node(ev.Raft) {
 		l.giveUpPull()
 	}
+	l.repeatPage(l.peers.node(ev.Raft))
 	switch {
 	case l.Leading():
 		l.engine.ReportUnreachable(uint64(ev.Raft))

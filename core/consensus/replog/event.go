@@ -109,6 +109,9 @@ type (
 		Raft    core.RaftID
 		Refused bool
 	}
+
+	// Returned says that a member is heard again after an outage.
+	Returned struct{ Node core.NodeID }
 )
 
 func (Tick) event()         {}
@@ -125,6 +128,7 @@ func (SnapshotMade) event() {}
 func (Examined) event()     {}
 func (Saved) event()        {}
 func (Transfer) event()     {}
+func (Returned) event()     {}
 func (Lost) event()         {}
 
 // A Peer is a member of the agreed directory.

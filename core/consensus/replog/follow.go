@@ -369,6 +369,15 @@ func (l *Log) giveUpPull() {
 	l.pullFailed(to)
 }
 
+// peerReturned ends the back-off from a peer whose outage is over. A pull that the peer has not
+// answered was probably lost, and is given up.
+func (l *Log) peerReturned(node core.NodeID) {
+	if l.follow.asked.to == node {
+		l.giveUpPull()
+	}
+	delete(l.follow.shy, node)
+}
+
 // pullFailed keeps away from a peer, longer each time.
 func (l *Log) pullFailed(from core.NodeID) {
 	f := &l.follow

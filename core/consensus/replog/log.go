@@ -185,6 +185,8 @@ func (l *Log) take(ev Event) {
 		l.transfer(ev.To)
 	case RoundTrip:
 		l.clock.stretch = l.stretchFor(ev.Quorum)
+	case Returned:
+		l.peerReturned(ev.Node)
 	case Lost:
 		l.streamLost(ev)
 	default:

@@ -21,6 +21,7 @@ func (l *Log) setPeers(ev Peers) {
 	for _, p := range ev.List {
 		if p.Left {
 			l.follow.forget(p.Node)
+			delete(l.serve.answered, p.Node)
 		}
 	}
 	l.voters.SetMembers(l.now, ev.List, cmp.Or(ev.Voters, l.opt.Voters), l.Void())

@@ -23,6 +23,9 @@ type serve struct {
 	waiting []waiting // one for each member at most, in order of asking
 	upTo    uint64    // they have been looked at up to here
 
+	// answered holds each member's latest pull, from its answer until that was repeated.
+	answered map[core.NodeID]answered
+
 	// loans are what members far behind are pulling.
 	loans map[core.NodeID]*loan
 }
@@ -43,15 +46,45 @@ type waiting struct {
 	deadline core.Instant
 }
 
+// answered is a pull whose page may not have arrived.
+type answered struct {
+	pull *wire.Pull
+	at   core.Instant
+}
+
 func (l *Log) pullAsked(ev PullAsked) {
 	s := &l.serve
+	delete(s.answered, ev.From)
 	s.waiting = slices.DeleteFunc(s.waiting, func(w waiting) bool { return w.to == ev.From })
 	wait := min(time.Duration(ev.Pull.GetWaitMillis())*time.Millisecond, maxWait)
 	if ev.Pull.GetFrom() <= l.state.applied || wait == 0 || len(s.waiting) >= maxWaiting {
-		l.emit(Page{To: ev.From, Page: l.page(ev.From, ev.Pull)})
+		l.answerPull(ev.From, ev.Pull)
 		return
 	}
 	s.waiting = append(s.waiting, waiting{ev.From, ev.Pull, l.now.Add(wait)})
+}
+
+// answerPull sends a page, and keeps the pull if the page has entries.
+func (l *Log) answerPull(to core.NodeID, pull *wire.Pull) {
+	page := l.page(to, pull)
+	l.emit(Page{To: to, Page: page})
+	if len(page.Entries) == 0 {
+		return
+	}
+	if l.serve.answered == nil {
+		l.serve.answered = map[core.NodeID]answered{}
+	}
+	l.serve.answered[to] = answered{pull, l.now}
+}
+
+// repeatPage answers a member's latest pull once more, after the stream to that member has broken.
+// The member may not notice the loss: it knows nothing of a stream from before its reboot.
+func (l *Log) repeatPage(to core.NodeID) {
+	a, ok := l.serve.answered[to]
+	delete(l.serve.answered, to)
+	if ok && l.now.Sub(a.at) < liveWait+pullTimeout && a.pull.GetFrom() >= l.tail.first() {
+		l.emit(Page{To: to, Page: l.page(to, a.pull)})
+	}
 }
 
 // servePages answers those who waited for what has been applied since.
@@ -75,7 +108,7 @@ func (l *Log) tickServe() {
 func (l *Log) answerWhere(due func(waiting) bool) {
 	l.serve.waiting = slices.DeleteFunc(l.serve.waiting, func(w waiting) bool {
 		if due(w) {
-			l.emit(Page{To: w.to, Page: l.page(w.to, w.pull)})
+			l.answerPull(w.to, w.pull)
 			return true
 		}
 		return false

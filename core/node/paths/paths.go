@@ -63,6 +63,8 @@ type Host interface {
 
 	// Switched tells the node that the streams to a member take another path now.
 	Switched(core.NodeID)
+	// Returned tells the node that a member is heard again after an outage or a restart.
+	Returned(core.NodeID)
 	// LinksChanged tells the node that the result of BrokenLinks may have changed.
 	LinksChanged()
 	// Heard tells the node that an instance of a member has answered a probe.

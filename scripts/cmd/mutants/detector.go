@@ -70,6 +70,14 @@ var detectorRules = []bug{
 		"core/membership/detect/swim/health.go",
 		"s.resumePace(now)", "",
 	}}}, "core/membership/detect/swim.TestAProbeThatRestoresHealthEndsAStretchedPeriod"},
+	{mutant{"failover: a lost page is not repeated", []change{{
+		"core/consensus/replog/election.go",
+		"l.repeatPage(l.peers.node(ev.Raft))", "",
+	}}}, "TestRecoveryIsQuickWithOneVoter"},
+	{mutant{"failover: requests wait for their timeouts after an outage", []change{{
+		"core/node/paths/routes.go",
+		"p.host.Returned(f.Peer)", "",
+	}}}, "TestRecoveryIsQuickWithOneVoter"},
 	{mutant{"detector: only three observers", []change{{
 		"core/membership/detect/swim/verify.go",
 		"waves     = 4", "waves     = 1",
