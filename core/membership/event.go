@@ -84,6 +84,12 @@ type (
 		Crashed bool
 	}
 
+	// Streamed says that an instance of a member has been heard on a stream.
+	Streamed struct {
+		ID       core.NodeID
+		Instance core.Instance
+	}
+
 	// Retag gives this node other tags, which must pass wire.CheckLabels.
 	Retag struct{ Tags map[string]string }
 
@@ -94,18 +100,19 @@ type (
 	Leave struct{}
 )
 
-func (Tick) event()    {}
-func (Packet) event()  {}
-func (Rows) event()    {}
-func (Refused) event() {}
-func (Report) event()  {}
-func (Notice) event()  {}
-func (Reach) event()   {}
-func (Roll) event()    {}
-func (Logged) event()  {}
-func (Retag) event()   {}
-func (Move) event()    {}
-func (Leave) event()   {}
+func (Tick) event()     {}
+func (Packet) event()   {}
+func (Rows) event()     {}
+func (Refused) event()  {}
+func (Report) event()   {}
+func (Notice) event()   {}
+func (Reach) event()    {}
+func (Roll) event()     {}
+func (Logged) event()   {}
+func (Streamed) event() {}
+func (Retag) event()    {}
+func (Move) event()     {}
+func (Leave) event()    {}
 
 // Effect is what the machine wants done or known.
 type Effect interface{ effect() }

@@ -153,6 +153,8 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		m.callRoll(now)
 	case Logged:
 		m.planRecheck(now, e)
+	case Streamed:
+		m.compareInstance(now, e)
 	case Retag:
 		m.relabel(now, func(own *member.Row) { own.Tags = e.Tags })
 	case Move:

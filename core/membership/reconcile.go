@@ -100,12 +100,26 @@ func (m *Machine) compare(now core.Instant, from netip.AddrPort, p *wire.Packet)
 		return
 	}
 	m.reconcile.fresh = false
-	m.reconcile.wait = min(max(2*m.reconcile.wait, least), maxSyncWait)
-	m.reconcile.next = now.Add(m.reconcile.wait + m.overload.Slack())
 	if row, ok := m.table.Get(p.From); ok {
 		from = row.Addr
 	}
-	m.showTable(now, from)
+	m.syncWith(now, from, least)
+}
+
+// compareInstance exchanges tables with a member that has restarted unnoticed. Where only streams
+// get through, no view hash shows that, and the leader would keep granting tasks to the old instance.
+func (m *Machine) compareInstance(now core.Instant, e Streamed) {
+	row, known := m.table.Get(e.ID)
+	if known && e.Instance > row.Instance && now >= m.reconcile.next && m.detector != nil {
+		m.syncWith(now, row.Addr, m.period)
+	}
+}
+
+// syncWith begins an exchange of tables, and puts off the next by at least minWait.
+func (m *Machine) syncWith(now core.Instant, to netip.AddrPort, minWait time.Duration) {
+	m.reconcile.wait = min(max(2*m.reconcile.wait, minWait), maxSyncWait)
+	m.reconcile.next = now.Add(m.reconcile.wait + m.overload.Slack())
+	m.showTable(now, to)
 }
 
 // agrees notes that a member has the same view.

@@ -8,6 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/membership"
 	"hb/core/node/commit"
 	"hb/core/trust/seal"
 	"hb/core/wire"
@@ -137,6 +138,7 @@ func (n *Node) memberFrame(from core.NodeID, e *wire.Envelope) {
 	case *wire.Envelope_Watch: // that the stream is open is all
 	case *wire.Envelope_PathProbe:
 		n.paths.HandleProbe(from, body.PathProbe)
+		n.memberships.Do(n.now, membership.Streamed{ID: from, Instance: core.Instance(e.Instance)})
 	case *wire.Envelope_Raft:
 		n.raftCame(from, body.Raft)
 	case *wire.Envelope_Pull:

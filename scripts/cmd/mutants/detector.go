@@ -78,6 +78,10 @@ var detectorRules = []bug{
 		"core/node/paths/routes.go",
 		"p.host.Returned(f.Peer)", "",
 	}}}, "TestRecoveryIsQuickWithOneVoter"},
+	{mutant{"detector: only datagrams show a restart", []change{{
+		"core/membership/machine.go",
+		"m.compareInstance(now, e)", "",
+	}}}, "TestTheLeaderLearnsOfARestartBehindARelayWithoutUDP"},
 	{mutant{"detector: only three observers", []change{{
 		"core/membership/detect/swim/verify.go",
 		"waves     = 4", "waves     = 1",
