@@ -145,8 +145,13 @@ func (m *Machine) Via(peer core.NodeID) core.NodeID {
 // RTT returns the round trip of the path to a peer, or 0 if it is not known.
 func (m *Machine) RTT(peer core.NodeID) time.Duration {
 	rtt := m.opt.RTT(peer)
-	if p := m.paths[peer]; p != nil && p.samples.full() && (p.via != 0 || rtt == 0 || p.watched) {
+	switch p := m.paths[peer]; {
+	case p == nil:
+	case p.samples.full() && (p.via != 0 || rtt == 0 || p.watched):
 		return p.samples.least()
+	case p.watched && p.samples.count > 0:
+		// The last ping may have waited for a stopped peer, and would then slow down an election.
+		return min(rtt, slices.Min(p.samples.last[:p.samples.count]))
 	}
 	return rtt
 }

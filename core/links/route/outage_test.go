@@ -80,3 +80,14 @@ func TestARoundTripOfMoreThanASecondIsMeasured(t *testing.T) {
 		t.Errorf("the round trip is %v, want %v", got, trip)
 	}
 }
+
+func TestAPingThatWaitedForAStoppedPeerIsNoLongLink(t *testing.T) {
+	r := newRig(t)
+	r.m.opt.RTT = func(core.NodeID) time.Duration { return time.Second }
+	p := r.m.path(peer)
+	p.watched = true
+	p.samples.add(r.now, r.now.Add(time.Millisecond))
+	if got := r.m.RTT(peer); got != time.Millisecond {
+		t.Errorf("RTT = %v, want the %v of the stream", got, time.Millisecond)
+	}
+}
