@@ -66,6 +66,8 @@ type follow struct {
 	// rest is until when an overloaded member pulls nothing that nobody here waits for.
 	rest  core.Instant
 	began core.Instant
+	// Until unsettled, streams may still be stalled from an outage, so a pull is given up early.
+	unsettled core.Instant
 	// Until noticeDue, entries after wanted are not pulled unless somebody here waits for them.
 	noticeDue core.Instant
 	wanted    uint64
@@ -148,6 +150,9 @@ func (l *Log) pullMore() {
 		p.SnapshotIndex, p.SnapshotOffset = f.piece.GetMetadata().GetIndex(), uint64(len(f.piece.Data))
 	}
 	timeout := f.pace.timeout() + l.opt.Overload.Slack()
+	if l.now < f.unsettled && f.live && f.piece == nil {
+		timeout = lateNews + l.opt.Overload.Slack()
+	}
 	if to == f.lender && !f.pace.quick { // it would be asked again, and the same pull would wait in its queue twice
 		timeout = max(timeout, lenderTimeout)
 	}
@@ -376,6 +381,7 @@ func (l *Log) peerReturned(node core.NodeID) {
 		l.giveUpPull()
 	}
 	delete(l.follow.shy, node)
+	l.follow.unsettled = l.now.Add(lateNews)
 }
 
 // pullFailed keeps away from a peer, longer each time.

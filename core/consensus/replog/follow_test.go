@@ -72,6 +72,24 @@ func TestAPageThatComesTooLateIsTakenAllTheSame(t *testing.T) {
 	}
 }
 
+func TestTheFirstPullAfterAnOutageIsSoonSentElsewhere(t *testing.T) {
+	w := newWorld(t, 6)
+	w.cluster(4)
+	s := w.join()
+	w.until("it has all", time.Minute, w.level)
+	w.slow = time.Minute
+	w.step(s, Follow{On: true})
+	for _, other := range w.sites {
+		w.step(s, Heard{Node: other.node, Commit: s.log.Commit() + 1})
+	}
+	w.step(s, Returned{Node: s.log.follow.asked.to})
+	before := s.pulls
+	w.run(time.Second)
+	if s.pulls == before {
+		t.Error("the unanswered pull was not repeated within a second")
+	}
+}
+
 func TestALateJoinerGetsASnapshotInPiecesAndTheRest(t *testing.T) {
 	w := newWorld(t, 3)
 	w.loss = 0.1
