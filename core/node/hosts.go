@@ -173,6 +173,9 @@ func (h pathsHost) SetRoute(to, via netip.AddrPort) { h.n.put(SetRoute{To: to, V
 func (h pathsHost) Dial(to netip.AddrPort, call uint64) {
 	if call == 0 {
 		h.n.put(Redial{To: to})
+		if row, ok := h.n.paths.MemberAt(to); ok {
+			h.returned(row.ID)
+		}
 		return
 	}
 	h.n.put(ReturnCall{To: to, Call: call})
@@ -191,8 +194,8 @@ func (h pathsHost) SendDatagram(to netip.AddrPort, id core.NodeID, data []byte) 
 	h.n.sendDatagram(to, id, false, data)
 }
 
-// Returned repeats what may have been lost in the outage, without waiting for its timeout.
-func (h pathsHost) Returned(id core.NodeID) {
+// returned repeats what may have been lost while a member was away, without waiting for its timeout.
+func (h pathsHost) returned(id core.NodeID) {
 	h.n.replogStep(replog.Returned{Node: id})
 	if id == h.n.leader().ID {
 		h.n.commit.Resend()

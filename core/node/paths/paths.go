@@ -48,7 +48,7 @@ type Host interface {
 	// via is the zero value.
 	SetRoute(to, via netip.AddrPort)
 	// Dial opens a connection to a member that cannot open one for its call. If call is 0, it
-	// replaces the stream for frames, provided that this has stalled.
+	// replaces the stream for frames, provided that this has stalled, and repeats the open requests.
 	Dial(to netip.AddrPort, call uint64)
 
 	// DatagramRTT returns the round-trip time of datagrams to a member, or a negative
@@ -63,8 +63,6 @@ type Host interface {
 
 	// Switched tells the node that the streams to a member take another path now.
 	Switched(core.NodeID)
-	// Returned tells the node that a member is heard again after an outage or a restart.
-	Returned(core.NodeID)
 	// LinksChanged tells the node that the result of BrokenLinks may have changed.
 	LinksChanged()
 	// Heard tells the node that an instance of a member has answered a probe.

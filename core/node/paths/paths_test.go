@@ -64,7 +64,6 @@ func (f *fixture) IsMember(id core.NodeID) bool             { return id != f.out
 func (f *fixture) AwaitsLog() bool                          { return f.awaitsLog }
 func (f *fixture) Load() core.Load                          { return core.Load{Slots: 7} }
 func (f *fixture) Switched(id core.NodeID)                  { f.switched = append(f.switched, id) }
-func (f *fixture) Returned(core.NodeID)                     {}
 func (f *fixture) LinksChanged()                            {}
 func (f *fixture) Heard(core.NodeID, core.Instance)         {}
 

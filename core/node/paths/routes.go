@@ -49,7 +49,6 @@ func (p *Part) perform(f route.Effect) {
 	case route.Redial:
 		if to, ok := p.view.Addr(f.Peer); ok {
 			p.host.Dial(to, 0)
-			p.host.Returned(f.Peer)
 		}
 	case route.Switched:
 		p.switched(f)

@@ -75,8 +75,8 @@ var detectorRules = []bug{
 		"l.repeatPage(l.peers.node(ev.Raft))", "",
 	}}}, "TestRecoveryIsQuickWithOneVoter"},
 	{mutant{"failover: requests wait for their timeouts after an outage", []change{{
-		"core/node/paths/routes.go",
-		"p.host.Returned(f.Peer)", "",
+		"core/node/hosts.go",
+		"h.returned(row.ID)", "_ = row",
 	}}}, "TestRecoveryIsQuickWithOneVoter"},
 	{mutant{"detector: only datagrams show a restart", []change{{
 		"core/membership/machine.go",
