@@ -96,8 +96,8 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	case Undialled:
 		m.undialled(now, ev)
 	case Dialled:
-		if p := m.paths[ev.Peer]; p != nil && p.searching != 0 && !p.dialled {
-			p.dialled, p.spareRelays = true, now.Add(slowPeerPatience)
+		if p := m.paths[ev.Peer]; p != nil {
+			m.connected(now, p)
 		}
 	case DialledBack:
 		m.path(ev.Peer).dialBack = now.Add(dialBackQuiet)

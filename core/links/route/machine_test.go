@@ -199,6 +199,17 @@ func TestNoRelayIsTriedForASlowPeer(t *testing.T) {
 	r.want(Link{Peer: peer, Via: 1})
 }
 
+func TestAHandshakeThatFailedBeforeTheSearchEndsThePatience(t *testing.T) {
+	r := newRig(t, 1)
+	r.m.Use(r.now, peer)
+	r.step(Dialled{Peer: peer})
+	r.pass(5*time.Second, true)
+	r.breakLink()
+	r.step(Dialled{Peer: peer})
+	r.pass(time.Second, true)
+	r.want(Link{Peer: peer, Via: 1})
+}
+
 func TestTroubleEndsThePatienceWithASlowPeer(t *testing.T) {
 	r := newRig(t, 1)
 	r.breakLink()

@@ -13,7 +13,9 @@ type path struct {
 	via     core.NodeID  // the relay in use; 0: the direct link
 	used    core.Instant // when the last frame was sent
 	watched bool
-	due     core.Instant // of the next visit
+	// connected is when a dial last got through, before its handshake.
+	connected core.Instant
+	due       core.Instant // of the next visit
 
 	search
 	outage
@@ -103,6 +105,16 @@ func (m *Machine) trouble(now core.Instant, ev Trouble) {
 	if ev.Failed {
 		// Long enough for the failure detector to find that a process has died.
 		m.wake(p, now.Add(directPatience/5+m.opt.Overload.Slack()))
+	}
+}
+
+// connected gives a slow peer time for its handshake before relays are tried, once in a search. If
+// another handshake has just come to nothing, the link is more likely to drop large packets.
+func (m *Machine) connected(now core.Instant, p *path) {
+	retry := p.confirmed < p.connected && now.Sub(p.connected) < slowPeerPatience && m.opt.Overload.Slack() == 0
+	p.connected = now
+	if p.searching != 0 && !p.dialled && !retry {
+		p.dialled, p.spareRelays = true, now.Add(slowPeerPatience)
 	}
 }
 
