@@ -34,7 +34,7 @@ type sentSnapshot struct {
 // pulls reports whether this member fetches committed entries from its peers now. A voter does
 // not during a vote, which the restart of its engine would spoil.
 func (l *Log) pulls() bool {
-	return l.engine == nil || !l.Leading() && (l.Commit() < l.follow.target || l.leaderSilent()) &&
+	return l.engine == nil || !l.Leading() && (l.Commit() < l.follow.target || l.leaderSilent() || l.leftBehind()) &&
 		l.lead.soft.RaftState != raft.StateCandidate && !l.disk.writesVote()
 }
 
@@ -42,6 +42,15 @@ func (l *Log) pulls() bool {
 // voter may have been removed, which no leader would tell it.
 func (l *Log) leaderSilent() bool {
 	return l.now.Sub(l.lead.heard) >= min(2*l.electionTimeout(), maxSilenceTicks*l.opt.Tick)
+}
+
+// leftBehind reports whether a client here waits for entries that the leader has committed, but has
+// not sent for most of an election timeout. A voter that is removed while it lags gets no more.
+func (l *Log) leftBehind() bool {
+	if !l.follow.live || l.now.Sub(l.lead.heard) < l.electionTimeout()*3/4 {
+		return false
+	}
+	return l.follow.heard[l.peers.node(l.lead.told.Raft)] > l.tail.last()
 }
 
 // heardLeader records that there is a leader, perhaps this node.
