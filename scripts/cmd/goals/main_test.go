@@ -3,6 +3,7 @@ package main
 import (
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -78,14 +79,17 @@ func TestEachGateIsWorthItsWhile(t *testing.T) {
 		t.Skip("SKIPPED by -short: the effect of each gate is NOT tested in this run")
 	}
 	s := scale{seed: 1}
-	whole := detached(s, 0)
-	if whole.deaths != 0 {
-		t.Errorf("with all mechanisms who is half detached brings about %d deaths", whole.deaths)
-	}
-	for _, e := range []detect.Extras{detect.IsolationGate, detect.SilenceGate, detect.Corroboration} {
-		if less := detached(s, e); less.deaths == 0 {
-			t.Errorf("without %s as few", e)
+	// Without the silence gate, about three runs in eight have a false death. So twenty runs
+	// have none less than once in 10,000.
+	unproven := []detect.Extras{detect.IsolationGate, detect.SilenceGate, detect.Corroboration}
+	for run := s; run.seed <= 20 && len(unproven) > 0; run.seed++ {
+		if deaths := detached(run, 0).deaths; deaths != 0 {
+			t.Errorf("seed %d: with all gates, a half-detached member causes %d deaths", run.seed, deaths)
 		}
+		unproven = slices.DeleteFunc(unproven, func(gate detect.Extras) bool { return detached(run, gate).deaths > 0 })
+	}
+	if len(unproven) > 0 {
+		t.Errorf("no run had a false death without %v", unproven)
 	}
 	with, without := hardship(s, 0, pauses), hardship(s, detect.PauseGate, pauses)
 	if without.suspicions < 10*with.suspicions+100 {
