@@ -194,6 +194,25 @@ func awaitVerdict(d *failovers, back, victim int) {
 	})
 }
 
+func TestAWriteIsRepeatedAsSoonAsItsStreamIsReplaced(t *testing.T) {
+	for seed := range uint64(40) {
+		w := New(Options{Seed: seed, Nodes: 2, Voters: 1}) // without a relay, whose use repeats it, too
+		d := startFailovers(w, w.chance("script"))
+		leader := w.Leader()
+		away := d.hostsBut(leader)[0]
+		w.Partition([]int{away}, []int{leader})
+		set := d.setter(away)
+		d.wait(1700*time.Millisecond + d.upTo(time.Second))
+		w.Heal()
+		d.within("a new write succeeds", w.now, writeAfterReturn, d.writer([]int{away}))
+		d.within("the waiting write succeeds", w.now, 2*failoverPoll, set)
+		w.Close()
+		if v, ok := errors.AsType[*Violation](w.Err()); ok {
+			t.Errorf("seed %d: %s: %s", seed, v.Invariant, v.Detail)
+		}
+	}
+}
+
 func TestWritesGoOnWhenTheRelayFreezes(t *testing.T) {
 	onThreeVoters(t, func(d *failovers, leader, a, b int) {
 		leaveRelayed(d, leader, a)

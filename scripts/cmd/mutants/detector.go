@@ -77,7 +77,7 @@ var detectorRules = []bug{
 	{mutant{"failover: requests wait for their timeouts after an outage", []change{{
 		"core/node/hosts.go",
 		"h.returned(row.ID)", "_ = row",
-	}}}, "TestRecoveryIsQuickWithOneVoter"},
+	}}}, "TestAWriteIsRepeatedAsSoonAsItsStreamIsReplaced"},
 	{mutant{"detector: only datagrams show a restart", []change{{
 		"core/membership/machine.go",
 		"m.compareInstance(now, e)", "",
