@@ -42,7 +42,8 @@ func ListShellHint(argv []string) string {
 	if code == "" {
 		return ShellHint(argv)
 	}
-	if !slices.ContainsFunc(typed, items.Marked) && !endsCommand.MatchString(code) {
+	readsLine := slices.ContainsFunc(typed, items.Marked) || strings.Contains(code, "HB_ARRAY_ITEM")
+	if !readsLine && !endsCommand.MatchString(code) {
 		code += " {}"
 	}
 	code, marks := items.ShellArguments(code)
@@ -79,11 +80,25 @@ func shellCode(command []string) string {
 	case IsShellLine(command):
 		return command[0]
 	case len(command) > 0 && slices.Contains(shellBuiltins, command[0]):
-		return shellwords.Join(command...)
+		return joinCode(command)
 	case len(command) > 1 && command[0] == "source": // bash's name for the dot
-		return ". " + shellwords.Join(command[1:]...)
+		return ". " + joinCode(command[1:])
 	}
 	return ""
+}
+
+// shellOperators are the words that users quote to keep them from their own shell, as with ssh.
+var shellOperators = []string{"&&", "||", ";", "|", "<", ">", ">>", "2>", "2>&1"}
+
+// joinCode returns words as shell code in which only the operators have a special meaning.
+func joinCode(words []string) string {
+	code := slices.Clone(words)
+	for i, word := range words {
+		if !slices.Contains(shellOperators, word) {
+			code[i] = shellwords.Quote(word)
+		}
+	}
+	return strings.Join(code, " ")
 }
 
 // IsShellLine reports whether a command is a single word that only a shell would split.

@@ -20,7 +20,9 @@ func runHint(t *testing.T, hint, line string) string {
 	for word := range strings.SplitSeq(strings.TrimSuffix(string(split), "\x00"), "\x00") {
 		argv = append(argv, items.Item{N: 7, Line: []byte(line)}.Fill(word))
 	}
-	out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput()
+	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd.Env = append(cmd.Environ(), "HB_ARRAY_ITEM="+line)
+	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Errorf("%q: %v", hint, err)
 	}
@@ -33,6 +35,8 @@ func TestShellHintsRun(t *testing.T) {
 		"2":  {"A=1", "B=2", "printenv", "B"},
 		"3":  {"A=3 printenv A"},
 		"cd": {"command", "-v", "cd"},
+		"/":  {"cd", "/", "&&", "pwd"},
+		"$A": {"source", "/dev/null", ";", "echo", "$A", "|", "cat"},
 		"":   {"A=1", "cd", "/"},
 	} {
 		if got := runHint(t, ShellHint(argv), ""); got != want {
@@ -62,6 +66,8 @@ func TestShellHintsForListsKeepEachLineWhole(t *testing.T) {
 		{[]string{`echo x;`, "{}"}, "x"},
 		{[]string{`for i in 1; do echo $i; done`, "{}"}, "1"},
 		{[]string{"A={}", `echo "$A"`}, line},
+		{[]string{`echo "$HB_ARRAY_ITEM"`, "{}"}, line},
+		{[]string{"cd", "/", "&&", "echo", "{}"}, line},
 		{[]string{"exec", "echo", "{}"}, line},
 		{[]string{"exec", "echo", "{#}", "{}"}, "7 " + line},
 	} {
