@@ -85,7 +85,7 @@ func (e notFound) Unwrap() []error { return []error{e.Fault, ErrNotFound} }
 
 // exitError returns a task's exit code as an error. It has a message only if the task cannot
 // have printed the reason itself.
-func exitError(t *api.Task) error {
+func exitError(t *api.Task, job *client.Job) error {
 	switch {
 	case t.Exit == nil:
 		why := "its result is not known"
@@ -105,9 +105,9 @@ func exitError(t *api.Task) error {
 	case t.Status == "cancelled":
 		return core.Faultf(core.Code(*t.Exit), "task %s was cancelled%s", t.ID, whyCancelled(t))
 	case t.Result != nil && t.Result.Error != nil && core.Code(*t.Exit) == core.CodeTaskLost: // not the command's fault
-		return core.Faultf(core.CodeTaskLost, "task %s cannot run: %s", t.ID, *t.Result.Error).WithHint("%s", startHint(t))
+		return core.Faultf(core.CodeTaskLost, "task %s cannot run: %s", t.ID, *t.Result.Error).WithHint("%s", startHint(t, job))
 	case t.Result != nil && t.Result.Error != nil:
-		return core.Faultf(core.Code(*t.Exit), "task %s cannot run: %s", t.ID, *t.Result.Error).WithHint("%s", startHint(t))
+		return core.Faultf(core.Code(*t.Exit), "task %s cannot run: %s", t.ID, *t.Result.Error).WithHint("%s", startHint(t, job))
 	case *t.Exit == 0:
 		return nil
 	}
@@ -117,7 +117,7 @@ func exitError(t *api.Task) error {
 // exitErrorWithOutput is exitError, except that a task whose output is not whole does not
 // succeed: a pipeline must notice.
 func (r *run) exitErrorWithOutput(task *api.Task, whole bool) error {
-	if err := exitError(task); err != nil || whole {
+	if err := exitError(task, r.job); err != nil || whole {
 		return err
 	}
 	return core.Faultf(core.CodeTaskLost, "task %s succeeded, but some of its output is missing here", task.ID).

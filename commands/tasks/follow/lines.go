@@ -167,7 +167,7 @@ func (p *linePrinter) summarize(task *api.Task) {
 	if p.fetcher != nil {
 		hint = p.fetcher.Hint(hint)
 	}
-	if mistake := listStartHint(task, p.notFound, p.cannotRun == p.started); mistake != "" {
+	if mistake := listStartHint(task, p.job, p.notFound, p.cannotRun == p.started); mistake != "" {
 		hint = mistake
 	} else if p.cannotRun == p.started {
 		hint = "when the command can run: " + hint

@@ -63,7 +63,7 @@ func TestNoHintAdvisesWhatTheRecordRulesOut(t *testing.T) {
 		"a file already sent":   {Exit: new(127), Result: &api.Result{Error: new("/bin/sh: command not found")}, Files: &api.Blob{}},
 	} {
 		task.Argv = []string{"/bin/sh"}
-		if hint := startHint(task); hint != "" {
+		if hint := startHint(task, nil); hint != "" {
 			t.Errorf("%s: got %q, want no hint", name, hint)
 		}
 	}
@@ -82,7 +82,7 @@ func TestOnlyTheSharedUserIsBlamedOnRunAs(t *testing.T) {
 		"a named task": {api.Task{Name: "backup"}, false},
 	} {
 		c.task.Result, c.task.Exit = closed, new(125)
-		fault, _ := errors.AsType[*core.Fault](exitError(&c.task))
+		fault, _ := errors.AsType[*core.Fault](exitError(&c.task, nil))
 		if hint := fault.Hint; strings.Contains(hint, "run_as") != c.want {
 			t.Errorf("%s: got %q", name, hint)
 		}
@@ -97,11 +97,11 @@ func TestAListIsNotToldToRetryACommandThatCannotStart(t *testing.T) {
 		`sh -c 'eval "$1"' sh {}`:   {Argv: []string{"{}"}},
 		"submit the list again":     {Argv: []string{"./job", "{}"}, Files: &api.Blob{}},
 	} {
-		if got := listStartHint(task, true, true); !strings.Contains(got, want) {
+		if got := listStartHint(task, nil, true, true); !strings.Contains(got, want) {
 			t.Errorf("%q: got %q, want %q in it", task.Argv, got, want)
 		}
 	}
-	if got := listStartHint(&api.Task{Argv: []string{"convert", "{}"}}, true, true); got != "" {
+	if got := listStartHint(&api.Task{Argv: []string{"convert", "{}"}}, nil, true, true); got != "" {
 		t.Errorf("a program that can be installed: got %q, want no hint", got)
 	}
 }
