@@ -18,7 +18,7 @@ func ShellHint(argv []string) string {
 	env, command := cutAssignments(argv)
 	switch code := shellCode(command); {
 	case code != "":
-		return needsShell + shellwords.Join(append(env, "sh", "-c", code)...)
+		return needsShell + shellwords.Join(append(env, shellFor(code), "-c", code)...)
 	case len(argv) > 1 && argv[0] == "-c": // as with flock(1)
 		return needsShell + "sh " + shellwords.Join(argv...)
 	case len(env) > 0 && !isAssignment(command[0]):
@@ -47,7 +47,7 @@ func ListShellHint(argv []string) string {
 		code += " {}"
 	}
 	code, marks := items.ShellArguments(code)
-	return needsShell + shellwords.Join(slices.Concat(env, []string{"sh", "-c", code, "sh"}, marks)...)
+	return needsShell + shellwords.Join(slices.Concat(env, []string{shellFor(code), "-c", code, "sh"}, marks)...)
 }
 
 // cutAssignments returns the leading assignments of argv as a call of env, if there are any, and
@@ -69,22 +69,31 @@ func isAssignment(word string) bool {
 	return found && !strings.ContainsAny(name, "/ ")
 }
 
-// shellBuiltins are common commands that exist only inside a POSIX shell.
+// shellBuiltins are common commands that exist only inside a shell.
 var shellBuiltins = []string{
-	".", ":", "alias", "cd", "command", "eval", "exec", "exit", "export", "read", "set", "trap", "type", "ulimit", "umask", "unset", "wait",
+	".", ":", "alias", "cd", "command", "eval", "exec", "exit", "export", "read", "set", "source", "trap", "type", "ulimit", "umask", "unset", "wait",
 }
 
-// shellCode returns a command as code for sh if only a shell can run it, and otherwise "".
+// shellCode returns a command as shell code if only a shell can run it, and otherwise "".
 func shellCode(command []string) string {
 	switch {
 	case IsShellLine(command):
 		return command[0]
 	case len(command) > 0 && slices.Contains(shellBuiltins, command[0]):
 		return joinCode(command)
-	case len(command) > 1 && command[0] == "source": // bash's name for the dot
-		return ". " + joinCode(command[1:])
 	}
 	return ""
+}
+
+// bashCommand matches the builtins that a POSIX shell lacks, or has with fewer features than users know from bash.
+var bashCommand = regexp.MustCompile(`(^|[;&|(\n])\s*(source|\.|ulimit|\[\[)\s`)
+
+// shellFor returns the shell that code needs.
+func shellFor(code string) string {
+	if bashCommand.MatchString(code) {
+		return "bash"
+	}
+	return "sh"
 }
 
 // shellOperators are the words that users quote to keep them from their own shell, as with ssh.

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -30,10 +31,17 @@ func runHint(t *testing.T, hint, line string) string {
 }
 
 func TestShellHintsRun(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("lib.sh", []byte(`echo "$1"`), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	for want, argv := range map[string][]string{
 		"1":  {"A=1", "echo $A | cat"},
 		"2":  {"A=1", "B=2", "printenv", "B"},
 		"3":  {"A=3 printenv A"},
+		"4":  {"source", "lib.sh", "4"},
+		"5":  {"true && source ./lib.sh 5"},
+		"6":  {"ulimit -u >/dev/null && echo 6"},
 		"cd": {"command", "-v", "cd"},
 		"/":  {"cd", "/", "&&", "pwd"},
 		"$A": {"source", "/dev/null", ";", "echo", "$A", "|", "cat"},
