@@ -62,25 +62,35 @@ func fitScreen(page [][2]string, width, height int) [][2]string {
 // fitExplanations leaves out the last remedies and causes of each problem, as few as it can. The
 // last row of the page says so. If the page does not fit even then, it is returned whole.
 func fitExplanations(page [][2]string, width, height int) [][2]string {
-	const mostKept = 4
-	for keep := mostKept; keep >= 0; keep-- {
-		var short [][2]string
-		below := 0 // rows since the problem's own
-		for _, row := range page {
-			below++
-			if !explains(row) {
-				below = 0
-			}
-			if below <= keep {
-				short = append(short, row)
-			}
+	if screenLines(slices.DeleteFunc(slices.Clone(page), explains), width) >= height {
+		return page // without trying each row of what may be hundreds of problems
+	}
+	short := slices.Clone(page)
+	short[len(short)-1][1] += " (more to do)"
+	for screenLines(short, width) >= height {
+		i := lastExplanation(short)
+		if i < 0 {
+			return page
 		}
-		short[len(short)-1][1] += " (more to do)"
-		if screenLines(short, width) < height {
-			return short
+		short = slices.Delete(short, i, i+1)
+	}
+	return short
+}
+
+// lastExplanation returns the index of the last row of the longest explanation, or -1 if the page
+// has none. Of equally long ones, it takes that of the least urgent problem.
+func lastExplanation(page [][2]string) int {
+	last, longest, length := -1, 1, 0
+	for i, row := range page {
+		length++
+		if !explains(row) {
+			length = 0
+		}
+		if length >= longest {
+			last, longest = i, length
 		}
 	}
-	return page
+	return last
 }
 
 // explains reports whether a row holds the cause or a remedy of the problem above it.

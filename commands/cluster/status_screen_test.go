@@ -84,3 +84,15 @@ func TestTwoProblemsWithLongNamesFitTheScreen(t *testing.T) {
 		t.Errorf("want at most 23 lines, with both first steps and a pointer to the others:\n%s", screen)
 	}
 }
+
+func TestOneRemedyStaysIfThereIsNoRoomForTwo(t *testing.T) {
+	page := [][2]string{
+		{"warning", "a"}, {remedyLabel, "repair a"},
+		{"warning", "b"}, {remedyLabel, "repair b"},
+		{"details", wholePage},
+	}
+	want := [][2]string{page[0], page[1], page[2], {"details", wholePage + " (more to do)"}}
+	if got := fitExplanations(page, 80, 5); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
