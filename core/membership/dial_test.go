@@ -37,3 +37,22 @@ func TestADialFollowsOnlyAPingThatShouldBeRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestTheNewsOfARefusalMakesOthersDial(t *testing.T) {
+	l := cluster(t, 1, 5)
+	l.silent = true
+	judge, victim := l.nodes[0], l.nodes[1]
+	l.kill(victim)
+	for range 2 {
+		l.step(judge, membership.Refused{Addr: victim.addr})
+		l.run(100 * time.Millisecond)
+	}
+	l.run(300 * time.Millisecond)
+	dials := 0
+	for _, n := range l.nodes[2:] {
+		dials += n.dials
+	}
+	if dials == 0 {
+		t.Error("no other member has dialled, so none can confirm the refusal without an ICMP error")
+	}
+}

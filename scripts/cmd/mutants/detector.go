@@ -33,7 +33,7 @@ var detectorRules = []bug{
 	{mutant{"detector: only a node's own refusal causes a dial", []change{{
 		"core/membership/dial.go",
 		"return row.Why == wire.ReasonRefused", "return false && row.Why == wire.ReasonRefused",
-	}}}, "TestKillsAreNoticedWithoutICMP"},
+	}}}, "core/membership.TestTheNewsOfARefusalMakesOthersDial"},
 	{mutant{"detector: the roll call has no helpers", []change{{
 		"core/membership/roll.go",
 		"m.askThroughHelpers(now, row)", "",

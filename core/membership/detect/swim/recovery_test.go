@@ -98,9 +98,14 @@ func TestANodeThatIsBackExpectsOneOldRefutation(t *testing.T) {
 }
 
 func TestAMemberThatReturnsDuringASuspicionShortensIt(t *testing.T) {
-	b := among(t, 2)
+	b := among(t, 3)
+	third := row(3)
+	third.Status = core.Dead
+	b.learn(member.Evidence{Row: third})
 	b.accusation(2, 1, wire.ReasonSilent)
-	b.learn(member.Evidence{Row: row(3)})
+	third.Status = core.Alive
+	third.Incarnation++
+	b.learn(member.Evidence{Row: third})
 	b.accusation(2, 3, wire.ReasonSilent)
 	for range 3 {
 		b.receive(3, wire.Packet{Kind: wire.KindPing, Nonce: 1, Target: 1})
