@@ -97,10 +97,15 @@ func shellFor(code string) string {
 }
 
 // shellOperators are the words that users quote to keep them from their own shell, as with ssh.
-var shellOperators = []string{"&&", "||", ";", "|", "<", ">", ">>", "2>", "2>&1"}
+// Redirections are left out: taking the pattern in grep '>' FILE for one would truncate FILE.
+var shellOperators = []string{"&&", "||", ";", "|"}
 
-// joinCode returns words as shell code in which only the operators have a special meaning.
+// joinCode joins a builtin and its arguments into shell code, and quotes each word that is not in
+// shellOperators. After exec and command it quotes all words, because they belong to a program.
 func joinCode(words []string) string {
+	if words[0] == "exec" || words[0] == "command" {
+		return shellwords.Join(words...)
+	}
 	code := slices.Clone(words)
 	for i, word := range words {
 		if !slices.Contains(shellOperators, word) {

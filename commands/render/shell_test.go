@@ -84,3 +84,20 @@ func TestShellHintsForListsKeepEachLineWhole(t *testing.T) {
 		}
 	}
 }
+
+func TestShellHintsDoNotTakeAPatternForAnOperator(t *testing.T) {
+	const line = ">sp|P1"
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("seq.fa", []byte(line+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, argv := range [][]string{
+		{"exec", "grep", ">", "seq.fa"},
+		{"command", "grep", "|", "seq.fa"},
+		{"cd", ".", "&&", "grep", ">", "seq.fa"},
+	} {
+		if got := runHint(t, ShellHint(argv), ""); got != line {
+			t.Errorf("%q: got %q, want %q", argv, got, line)
+		}
+	}
+}
