@@ -49,4 +49,8 @@ func TestHintsForLocalFilesFollowWhatWasSent(t *testing.T) {
 			t.Errorf("%q, sending %v: got %q, want %q in it", c.task.Argv, c.send, got, c.want)
 		}
 	}
+	named := &api.Task{Argv: []string{"./s.sh"}, Files: &api.Blob{}}
+	if got := fileHint(named, &client.Job{Send: []client.File{{Path: "s.sh"}}}); got != "" {
+		t.Errorf("a file that was sent and is named correctly: got %q, want no hint", got)
+	}
 }

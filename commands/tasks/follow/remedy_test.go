@@ -60,7 +60,7 @@ func TestNoHintAdvisesWhatTheRecordRulesOut(t *testing.T) {
 	for name, task := range map[string]*api.Task{
 		"a missing user":        {Exit: new(126), Result: &api.Result{Error: new("there is no user nemo")}},
 		"a missing interpreter": {Exit: new(127), Result: &api.Result{Error: new("/bin/sh: its interpreter /x is missing")}},
-		"a file already sent":   {Exit: new(127), Result: &api.Result{Error: new("/bin/sh: command not found")}, Files: &api.Blob{}},
+		"unknown sent files":    {Exit: new(127), Result: &api.Result{Error: new("/bin/sh: command not found")}, Files: &api.Blob{}},
 	} {
 		task.Argv = []string{"/bin/sh"}
 		if hint := startHint(task, nil); hint != "" {
