@@ -63,7 +63,7 @@ func fitScreen(page [][2]string, width, height int) [][2]string {
 // last row of the page says so. If the page does not fit even then, it is returned whole.
 func fitExplanations(page [][2]string, width, height int) [][2]string {
 	if screenLines(slices.DeleteFunc(slices.Clone(page), explains), width) >= height {
-		return page // without trying each row of what may be hundreds of problems
+		return page // It cannot fit, and the loop below is quadratic.
 	}
 	short := slices.Clone(page)
 	short[len(short)-1][1] += " (more to do)"
@@ -78,7 +78,7 @@ func fitExplanations(page [][2]string, width, height int) [][2]string {
 }
 
 // lastExplanation returns the index of the last row of the longest explanation, or -1 if the page
-// has none. Of equally long ones, it takes that of the least urgent problem.
+// has none. A tie goes to the later problem, which is the less urgent one.
 func lastExplanation(page [][2]string) int {
 	last, longest, length := -1, 1, 0
 	for i, row := range page {

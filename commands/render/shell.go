@@ -88,7 +88,7 @@ func shellCode(command []string) string {
 // bashCommand matches the builtins that a POSIX shell lacks, or has with fewer features than users know from bash.
 var bashCommand = regexp.MustCompile(`(^|[;&|(\n])\s*(source|\.|ulimit|\[\[)\s`)
 
-// shellFor returns the shell that code needs.
+// shellFor returns "bash" if code uses a builtin that needs bash, and otherwise "sh".
 func shellFor(code string) string {
 	if bashCommand.MatchString(code) {
 		return "bash"

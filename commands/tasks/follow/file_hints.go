@@ -57,8 +57,8 @@ func sentPath(job *client.Job, command string) string {
 	return ""
 }
 
-// withUnsentProgram completes a hint that suggests a shell or env, if the program that these would
-// start is a local file that the task lacks.
+// withUnsentProgram adds --send to a hint that suggests a shell or env, if the program to be
+// started is a local file and the task has no files.
 func withUnsentProgram(hint string, t *api.Task) string {
 	if hint == "" || t.Files != nil || t.Cwd != nil {
 		return hint
@@ -72,8 +72,8 @@ func withUnsentProgram(hint string, t *api.Task) string {
 	return reason + ": --send " + shellwords.Quote(words[i]) + " -- " + command
 }
 
-// LocalFileHint says how to send a command that is a local file, as users of sbatch and at
-// expect. Otherwise it returns "".
+// LocalFileHint returns a hint on how to send argv[0] with the task, or "" if argv[0] is not a
+// local file. Users of sbatch(1) expect such a file to be sent automatically.
 func LocalFileHint(argv []string) string {
 	if len(argv) == 0 || slices.Contains(argv, api.ScriptPath) { // the shell of --script is not the user's
 		return ""
@@ -110,8 +110,8 @@ func SentName(file string) string {
 	return filepath.Clean(file)
 }
 
-// BaseName returns the last element of a path. It returns ".", which stands for the contents
-// of a directory, for "." and "..".
+// BaseName is like filepath.Base, but returns "." instead of "..". The name "." stands for the
+// contents of a directory.
 func BaseName(file string) string {
 	if last := filepath.Base(file); last != ".." {
 		return last
@@ -125,11 +125,10 @@ func isRegular(path string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// elfMagic begins a compiled program.
+// elfMagic is the magic number at the start of an ELF file.
 const elfMagic = "\x7fELF"
 
-// firstBytes returns as much of a file as tells a script from a compiled program, or "" if the file
-// cannot be read.
+// firstBytes returns up to len(elfMagic) bytes from the start of a file, or "" if it cannot be read.
 func firstBytes(path string) string {
 	f, err := os.Open(path)
 	if err != nil {

@@ -44,8 +44,9 @@ func (l *Log) leaderSilent() bool {
 	return l.now.Sub(l.lead.heard) >= min(2*l.electionTimeout(), maxSilenceTicks*l.opt.Tick)
 }
 
-// leftBehind reports whether a client here waits for entries that the leader has committed, but has
-// not sent for most of an election timeout. A voter that is removed while it lags gets no more.
+// leftBehind reports whether a local client is waiting, this node lacks committed entries, and the
+// leader has been silent for most of an election timeout. This happens to a voter that is removed
+// while it lags, because the leader stops replicating to it.
 func (l *Log) leftBehind() bool {
 	if !l.follow.live || l.now.Sub(l.lead.heard) < l.electionTimeout()*3/4 {
 		return false

@@ -40,8 +40,8 @@
 //     which is how it learns that it was removed. The leader repeats a lost snapshot message (catchup.go).
 //   - The commit index is written and sent with the next entries, and a follower ticks with the
 //     leader's heartbeat. That halves syncs, messages and wake-ups (disk.go, news.go, log.go).
-//   - A voter also pulls if a client waits for entries that its leader has stopped sending, as after
-//     its removal (catchup.go).
+//   - A voter also pulls if a client waits for entries that its leader has stopped sending. That happens
+//     when the voter is removed while it lags (catchup.go).
 //   - A page is repeated once if its stream breaks, and a pull as soon as its peer is back. A member
 //     that returns would otherwise wait two seconds to read its own write (serve.go, follow.go).
 //   - Members of a large cluster pull in rounds, which halves their syncs (package notice).

@@ -108,8 +108,9 @@ func (m *Machine) trouble(now core.Instant, ev Trouble) {
 	}
 }
 
-// connected gives a slow peer time for its handshake before relays are tried, once in a search. If
-// another handshake has just come to nothing, the link is more likely to drop large packets.
+// connected records a successful dial. Once per search, it delays the use of relays so that a slow
+// peer can finish its handshake. It does not if the previous handshake has just failed and this node
+// is not overloaded, because the link then probably drops large packets.
 func (m *Machine) connected(now core.Instant, p *path) {
 	retry := p.confirmed < p.connected && now.Sub(p.connected) < slowPeerPatience && m.opt.Overload.Slack() == 0
 	p.connected = now
