@@ -15,4 +15,6 @@
 //
 // An option that is added to wire.Spec, or a command that is added to the log, makes these tests
 // fail until it is drawn. "scripts/soak combine" runs ten million commands.
+//
+// With -record FILE, the tests write drawn logs for sim/replay.
 package combine

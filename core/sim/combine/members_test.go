@@ -178,7 +178,7 @@ func (w *world) drawAdministration() *wire.Command {
 		health := &wire.Health{Links: []*wire.BrokenLink{{A: founder, B: id}}, Members: []*wire.Impaired{{Node: id, Reason: "slow"}}}
 		c.Body = &wire.Command_SetHealth{SetHealth: OneOf(w.Generator, health, &wire.Health{})}
 	case 11:
-		if !w.Chance(15) {
+		if !w.Chance(15) || w.keepsLevel {
 			return nil
 		}
 		c = raiseCommand(core.FeaturesNow)

@@ -12,6 +12,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/sim/replay"
 	"hb/core/wire"
 )
 
@@ -33,8 +34,10 @@ type world struct {
 	leader  *leader
 	referee *referee
 	drawn   coverage
+	log     *replay.Log // if set, the steps are recorded, and the twin and its checks are left out
 
 	level      core.Features // at which the cluster begins
+	keepsLevel bool          // no command raises it
 	counted    int           // the chance, in percent, that a task has a counted ID
 	bulky      int           // how many bulky schedules are still to be added
 	longEvents bool          // those have long events, and not dense commands
@@ -120,7 +123,9 @@ func (w *world) play() {
 	for range entries {
 		w.step()
 	}
-	w.calm()
+	if !w.keepsLevel { // at older levels some tasks never end
+		w.calm()
+	}
 }
 
 // found creates the cluster.
@@ -130,6 +135,9 @@ func (w *world) found() {
 	credential := &wire.Credential{Node: founder, Name: "m1", SignKey: keyOf(founder), WrapKey: keyOf(founder)}
 	w.state.Trust([]byte("authority"), credential, &wire.JoinToken{Id: tokenID(0), Hash: keyOf(0)})
 	w.twin = w.decode(w.state.Encode())
+	if w.log != nil {
+		w.log.Start = w.state.Encode()
+	}
 	w.machines = []uint64{founder}
 	w.apply(upCommand(newRow(founder, "m1")), raiseCommand(w.level), w.offer(founder, true))
 	for range 1 + w.Rand.IntN(4) {
@@ -181,19 +189,21 @@ func (w *world) apply(commands ...*wire.Command) []ledger.Outcome {
 	}
 	w.referee.before(w.state)
 	outcomes := applyEncoded(w.state, data)
-	for i, other := range applyEncoded(w.twin, data) {
+	for i := range outcomes {
 		o := &outcomes[i]
 		if *trace {
 			fmt.Printf("  %d: %s %.600v\n", i, o.Verdict.GetMessage(), o.Events)
-		}
-		if !proto.Equal(o.Verdict, other.Verdict) || !slices.Equal(o.Events, other.Events) {
-			failf("command %d gives %v %v, but on a member that has restarted %v %v", i, o.Verdict, o.Events, other.Verdict, other.Events)
 		}
 		w.learn(o)
 	}
 	w.entries++
 	w.commands += len(commands)
-	w.checkState()
+	if w.log != nil {
+		w.log.Steps = append(w.log.Steps, replay.Step{Entry: data})
+	} else {
+		w.checkTwin(data, outcomes)
+		w.checkState()
+	}
 	w.referee.after(w.state, outcomes)
 	w.Members = w.Members[:0]
 	for _, m := range w.directory() {
@@ -243,6 +253,16 @@ func changedBy(o *ledger.Outcome) []*wire.Task {
 	return append(slices.Clone(o.Also), o.Task)
 }
 
+// checkTwin applies an entry to the twin, and checks that it has the same outcomes.
+func (w *world) checkTwin(data []byte, outcomes []ledger.Outcome) {
+	for i, other := range applyEncoded(w.twin, data) {
+		o := &outcomes[i]
+		if !proto.Equal(o.Verdict, other.Verdict) || !slices.Equal(o.Events, other.Events) {
+			failf("command %d gives %v %v, but on a member that has restarted %v %v", i, o.Verdict, o.Events, other.Verdict, other.Events)
+		}
+	}
+}
+
 // checkState checks the ledger and a restore of it, and decodes a new twin.
 func (w *world) checkState() {
 	if err := ledger.Check(w.state); err != nil {
@@ -252,7 +272,7 @@ func (w *world) checkState() {
 	if !bytes.Equal(w.twin.Encode(), data) {
 		failf("the state differs from that of a member that has restarted before this entry")
 	}
-	w.restore(w.twin)
+	w.restore(w.twin, false)
 	w.twin = w.decode(data)
 	if !bytes.Equal(w.twin.Encode(), data) {
 		failf("the state does not decode to itself")
@@ -270,17 +290,12 @@ func (w *world) decode(data []byte) *ledger.State {
 
 // restore does to s what hb snapshot restore does, or now and then hb recover --before. It returns the
 // state with which the node then starts.
-func (w *world) restore(s *ledger.State) *ledger.State {
-	goesBack := w.Chance(10)
-	s.Begin(s.Epoch().Next(1), s.Applied()+1000, founder, core.RaftID(1<<32+s.Applied()))
-	if goesBack {
-		s.PauseFully()
+func (w *world) restore(s *ledger.State, paused bool) *ledger.State {
+	r := replay.Restore{Now: w.Now, Leader: founder, Paused: paused, GoesBack: w.Chance(10)}
+	if w.log != nil {
+		w.log.Steps = append(w.log.Steps, replay.Step{Restore: &r})
 	}
-	ledger.Abandon(s)
-	s.EndMayHaveRun(w.Now)
-	if goesBack {
-		s.EndWhatCannotRun()
-	}
+	r.Apply(s)
 	return w.decode(s.Encode())
 }
 
@@ -289,10 +304,7 @@ func (w *world) restart() {
 	if *trace {
 		fmt.Println("restore")
 	}
-	if w.Chance(40) {
-		w.twin.Pause()
-	}
-	w.state = w.restore(w.twin)
+	w.state = w.restore(w.decode(w.state.Encode()), w.Chance(40))
 	w.twin = w.decode(w.state.Encode())
 	w.leader = newLeader(w)
 	var entry []*wire.Command
