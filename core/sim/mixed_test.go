@@ -10,29 +10,20 @@ import (
 	"hb/core"
 	"hb/core/node/status"
 	"hb/core/wire"
+	"hb/core/wire/released"
 )
 
 // A member of a release stops at an entry or a snapshot with a field that it does not know.
-func TestUnderFaultsAMixedClusterWritesOnlyWhat3efe48beReads(t *testing.T) {
-	skipIfShort(t)
-	writesOnlyWhatIsRead(t, "3efe48be", 5)
-}
-
-func TestUnderFaultsAMixedClusterWritesOnlyWhatC8919887Reads(t *testing.T) {
-	skipIfShort(t)
-	writesOnlyWhatIsRead(t, "c8919887", 7)
-}
-
-func TestUnderFaultsAMixedClusterWritesOnlyWhat0aac8054Reads(t *testing.T) {
-	writesOnlyWhatIsRead(t, "0aac8054", 8)
-}
-
-func TestUnderFaultsAMixedClusterWritesOnlyWhatAb88b79fReads(t *testing.T) {
-	writesOnlyWhatIsRead(t, "ab88b79f", 9)
-}
-
-func TestUnderFaultsAMixedClusterWritesOnlyWhat733c5b66Reads(t *testing.T) {
-	writesOnlyWhatIsRead(t, "733c5b66", 10)
+func TestUnderFaultsAMixedClusterWritesOnlyWhatEachReleaseReads(t *testing.T) {
+	releases := released.All(t)
+	for i, r := range releases {
+		t.Run(r.Version, func(t *testing.T) {
+			if i < len(releases)-3 {
+				skipIfShort(t)
+			}
+			writesOnlyWhatIsRead(t, r.Commit, core.Features(r.Level))
+		})
+	}
 }
 
 func writesOnlyWhatIsRead(t *testing.T, release string, level core.Features) {

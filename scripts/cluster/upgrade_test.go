@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"flag"
 	"os/exec"
 	"strconv"
@@ -8,6 +9,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"hb/core/wire/released"
 )
 
 // acknowledged is what a client was told that the cluster has.
@@ -49,7 +52,7 @@ func (a *acknowledged) ask(n *node) {
 }
 
 // upgradeFrom is the older commit; scripts/soak upgrade takes any.
-var upgradeFrom = flag.String("upgrade-from", "HEAD~1", "the commit that TestARollingUpgradeUnderLoadLosesNothing begins with")
+var upgradeFrom = flag.String("upgrade-from", "", "the commit that TestARollingUpgradeUnderLoadLosesNothing begins with; default: the last release")
 
 // older builds hb as it was at a commit.
 func older(t *testing.T, commit string) string {
@@ -74,7 +77,7 @@ func older(t *testing.T, commit string) string {
 func TestARollingUpgradeUnderLoadLosesNothing(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	old := older(t, *upgradeFrom)
+	old := older(t, cmp.Or(*upgradeFrom, released.Last(t).Commit))
 	c := loopback(t, 5)
 	for _, n := range c.nodes {
 		n.Program = old

@@ -10,12 +10,13 @@ import (
 
 	"hb/core"
 	"hb/core/wire"
+	"hb/core/wire/released"
 )
 
 // releasedSpecFields returns the names of the fields of wire.Spec that a release knows.
-func releasedSpecFields(t *testing.T, release string) (names []string) {
+func releasedSpecFields(t *testing.T, release released.Release) (names []string) {
 	var schema descriptorpb.FileDescriptorProto
-	data, err := os.ReadFile("../../../testdata/released/" + release + "/schema")
+	data, err := os.ReadFile(release.Dir + "/schema")
 	if err == nil {
 		err = proto.Unmarshal(data, &schema)
 	}
@@ -31,13 +32,17 @@ func releasedSpecFields(t *testing.T, release string) (names []string) {
 
 func TestEveryOptionThatAReleasedWorkerLacksIsInTheTable(t *testing.T) {
 	fields, table := (&wire.Spec{}).ProtoReflect().Descriptor().Fields(), newerOptions(nil)
-	for release, level := range map[string]core.Features{"ab88b79f": 9, "733c5b66": 10} {
+	for _, release := range released.All(t) {
+		level := core.Features(release.Level)
+		if level < core.FeaturesWorkers {
+			continue
+		}
 		known := releasedSpecFields(t, release)
 		for i := range fields.Len() {
 			name := fields.Get(i).Name()
 			listed := slices.ContainsFunc(table[:], func(o newerOption) bool { return o.field == name && o.since > level })
 			if lacks := !slices.Contains(known, string(name)); listed != lacks {
-				t.Errorf("%s lacks the field %s: %v, but newerOptions says %v", release, name, lacks, listed)
+				t.Errorf("%s lacks the field %s: %v, but newerOptions says %v", release.Version, name, lacks, listed)
 			}
 		}
 	}
