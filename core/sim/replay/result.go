@@ -107,7 +107,7 @@ func (r Result) Lines() ([]string, error) {
 	}
 	r.visitOutcomes(visit)
 	var state wire.Ledger
-	if err := proto.Unmarshal(r.state, &state); err != nil {
+	if err := wire.UnmarshalLong(r.state, &state); err != nil {
 		return nil, err
 	}
 	lines = appendValue(lines, "state", &state)
