@@ -8,6 +8,6 @@ import (
 )
 
 // version is that of this program; scripts/release sets it (-X main.version).
-var version = "0.8.0"
+var version = "0.9.0"
 
 func main() { os.Exit(commands.Main(version, os.Args)) }

@@ -33,7 +33,8 @@ type Features uint16
 //	9	hb 0.6: likewise
 //	10	hb 0.7: likewise
 //	11	hb 0.8: likewise
-const FeaturesNow Features = 11
+//	12	hb 0.9: likewise
+const FeaturesNow Features = 12
 
 // FeaturesWorkers is the level from which tokens admit workers, and tasks name their pools.
 const FeaturesWorkers Features = 9
