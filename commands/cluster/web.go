@@ -21,6 +21,7 @@ import (
 	"hb/core"
 	"hb/core/client"
 	"hb/core/text/shellwords"
+	"hb/netutil"
 )
 
 // webIdleTimeout is how long hb web runs without an open page. It allows for a phone that suspends
@@ -128,7 +129,7 @@ func runWeb(c *call.Call) error {
 func servePage(ctx context.Context, site *web.Site, listener net.Listener) error {
 	server := &http.Server{Handler: site, ReadHeaderTimeout: 10 * time.Second}
 	defer context.AfterFunc(ctx, func() { server.Close() })()
-	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+	if err := server.Serve(netutil.Persistent{Listener: listener}); !errors.Is(err, http.ErrServerClosed) {
 		return core.Faultf(core.CodeIO, "%v", err)
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {

@@ -12,6 +12,7 @@ import (
 
 	"hb/core"
 	"hb/core/api"
+	"hb/netutil"
 )
 
 const (
@@ -108,7 +109,7 @@ type Listener struct {
 // Accept waits for a connection for which there is room.
 func (l *Listener) Accept() (net.Conn, error) {
 	for {
-		conn, err := l.Listener.Accept()
+		conn, err := netutil.Accept(l.Listener)
 		if err != nil {
 			return nil, err
 		}

@@ -193,11 +193,11 @@ func (f destination) send(fd int, data []byte) error {
 }
 
 // Read waits for a packet on one of the chosen interfaces, the node's own
-// included. An error is final.
+// included. It returns net.ErrClosed after Close.
 func (b *Beacon) Read() (Received, error) {
 	var got Received
 	var fatal error
-	err := b.raw.Read(func(fd uintptr) bool {
+	err := readUntil(b.raw, func(fd uintptr) bool {
 		for {
 			n, oobn, _, from, err := unix.Recvmsg(int(fd), b.buf[:], b.oob[:], 0)
 			switch {

@@ -41,6 +41,7 @@ type Received struct {
 func ListenUDP(at netip.AddrPort) (*UDP, error) {
 	lc := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
 		return netutil.Control(c, func(fd int) error {
+			growSendBuffer(fd)
 			return setReceiveErrors(fd, at.Addr().Is4())
 		})
 	}}
@@ -55,6 +56,17 @@ func ListenUDP(at netip.AddrPort) (*UDP, error) {
 		return nil, err
 	}
 	return &UDP{conn: conn, raw: raw, v4: at.Addr().Is4()}, nil
+}
+
+// sendBuffer is the size of the send buffer. Datagrams for a machine that is off stay in it for
+// seconds, until ARP gives up, and must leave room for those to the other machines.
+const sendBuffer = 4 << 20
+
+// growSendBuffer gets as much of sendBuffer as this process may have.
+func growSendBuffer(fd int) {
+	if unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUFFORCE, sendBuffer) != nil {
+		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF, sendBuffer) // the default works, too
+	}
 }
 
 func setReceiveErrors(fd int, v4 bool) error {
@@ -78,9 +90,9 @@ func (u *UDP) Close() error { return u.conn.Close() }
 // this machine (no route, no room), never about the peer: that comes by Read.
 func (u *UDP) Write(b []byte, to netip.AddrPort) error {
 	err := u.write(b, to)
-	if errors.Is(err, unix.ECONNREFUSED) || errors.Is(err, unix.EHOSTUNREACH) {
-		// The socket's pending error was an earlier datagram's; it is queued
-		// for Read as well, and has now been taken off the socket.
+	if err != nil && !errors.Is(err, unix.EAGAIN) {
+		// Any ICMP error for an earlier datagram fails the next write once. That error
+		// is queued for Read as well.
 		err = u.write(b, to)
 	}
 	return err
@@ -104,12 +116,11 @@ func (u *UDP) sockaddr(to netip.AddrPort) unix.Sockaddr {
 	return &unix.SockaddrInet6{Port: int(to.Port()), Addr: to.Addr().As16(), ZoneId: uint32(zone)}
 }
 
-// Read waits for a datagram or a refusal. An error is final: net.ErrClosed
-// after Close.
+// Read waits for a datagram or a refusal. It returns net.ErrClosed after Close.
 func (u *UDP) Read() (Received, error) {
 	var got Received
 	var fatal error
-	err := u.raw.Read(func(fd uintptr) bool {
+	err := readUntil(u.raw, func(fd uintptr) bool {
 		var done bool
 		got, done, fatal = u.try(int(fd))
 		return done

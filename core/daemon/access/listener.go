@@ -8,6 +8,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"hb/netutil"
 )
 
 // recreateEvery is how often the file of the local socket is looked for.
@@ -64,7 +66,7 @@ func (s *recreatingListener) current() (l *net.UnixListener, closed bool) {
 func (s *recreatingListener) Accept() (net.Conn, error) {
 	for {
 		l, _ := s.current()
-		conn, err := l.Accept()
+		conn, err := netutil.Accept(l)
 		if next, closed := s.current(); err == nil || closed || next == l {
 			return conn, err
 		}

@@ -130,17 +130,23 @@ type refusedStream struct {
 	why  error
 }
 
+// readPause is the wait after a failed read of a datagram.
+const readPause = 20 * time.Millisecond
+
 // read passes datagrams to the loop. It drops those for which there is no room, as the kernel
-// would.
+// would. It returns only when the socket is closed.
 func (n *Network) read(next func() (datagram.Received, error), beacon bool) {
+	logged := service.LogOnce{}
 	for {
 		got, err := next()
 		switch {
 		case errors.Is(err, net.ErrClosed):
 			return
 		case err != nil:
-			n.env.Log(true, fmt.Sprintf("the node no longer receives UDP packets: %v", err))
-			return
+			if logged.First(err.Error()) {
+				n.env.Log(true, fmt.Sprintf("the node cannot read a UDP packet, and keeps trying: %v", err))
+			}
+			time.Sleep(readPause)
 		case got.Refused:
 			n.options.Offer(node.Unreachable{To: got.From})
 		default:
