@@ -103,7 +103,7 @@ func TestWhatIsLeftOutDoesNotHappen(t *testing.T) {
 			}
 			b.receive(5, wire.Packet{Kind: wire.KindPing, Nonce: 1, Target: 1})
 			c := b.d.suspicionOf(5)
-			c.begun -= core.Instant(time.Minute)
+			c.begun -= core.Instant(c.wait)
 			return b.d.verdict(c) > b.now
 		}},
 		{detect.Refusal, func(b *bench) bool {

@@ -38,8 +38,8 @@
 //     members is exempt, or the last of them would never be forgotten.
 //   - A pause of this process postpones all deadlines, or it would judge before it has read the
 //     acks that are waiting (PauseGate, gates.go).
-//   - A node does not call a member dead that it has heard within 3.5 periods. Otherwise one that
-//     is briefly deaf dies while all hear it (SilenceGate, suspicion.go).
+//   - A suspect that this node has heard within 3.5 periods gets up to three periods more. Otherwise
+//     one that is briefly deaf dies while all hear it (SilenceGate, suspicion.go).
 //   - A death takes two accusers, or a node that few can hear kills those whose refutations it
 //     misses (Corroboration, verify.go).
 //   - Refusals of a host are ignored once its member has refuted them, until it acks a ping.

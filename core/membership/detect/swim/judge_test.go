@@ -152,6 +152,20 @@ func TestNobodyIsCalledDeadWhomTheJudgeHasHeardLately(t *testing.T) {
 	}
 }
 
+func TestASuspectThatKeepsSendingAndNeverRefutesIsCalledDead(t *testing.T) {
+	b := among(t, 10)
+	for accuser := core.NodeID(6); accuser <= 9; accuser++ {
+		b.accusation(5, accuser, wire.ReasonSilent)
+	}
+	for range 12 {
+		b.receive(5, wire.Packet{Kind: wire.KindPing, Nonce: 1, Target: 1})
+		b.keepHearing(500 * time.Millisecond)
+	}
+	if got := b.status(5); got != core.Dead {
+		t.Errorf("after 6 s it is %s, want dead", got)
+	}
+}
+
 func TestOneRefusalIsNotBelievedAndTwoOfOneMemberAreNotEnough(t *testing.T) {
 	b := among(t, 10)
 	b.keepHearing(time.Second)

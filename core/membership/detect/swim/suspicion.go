@@ -39,8 +39,11 @@ type suspicion struct {
 const (
 	confirmers = 3
 	// silence is how many periods a member must not have been heard by the
-	// judge, however long it has been suspected.
+	// judge.
 	silence = 3.5
+	// maxReprieve is the most, in periods, by which that delays a verdict. A member that
+	// receives nothing keeps sending, and never refutes.
+	maxReprieve = 3
 	// maxGrowth is the most, in periods, that a tenfold of members adds to the shortest suspicion.
 	maxGrowth = 0.15
 )
@@ -126,8 +129,8 @@ func (c *suspicion) length() time.Duration {
 // ends is when the suspicion turns into death.
 func (c *suspicion) ends() core.Instant { return c.begun.Add(c.wait) }
 
-// verdict is when this node may call the member dead: not while it has heard
-// it itself within 3.5 periods, whatever others say, and not while it hears
+// verdict is when this node may call the member dead: a little later if it has
+// heard the member itself within 3.5 periods, and not while it hears
 // nobody at all. A host that refuses has been heard, and needs no waiting.
 func (s *swim) verdict(c *suspicion) core.Instant {
 	if c.refused != 0 {
@@ -141,7 +144,7 @@ func (s *swim) verdict(c *suspicion) core.Instant {
 		ends = max(ends, c.begun.Add(s.periods(s.tuning.Min)))
 	}
 	if p := s.peers[c.row.ID]; p != nil && p.heard != 0 && !s.without.Has(detect.SilenceGate) {
-		ends = max(ends, p.heard.Add(s.periods(silence)))
+		ends = max(ends, min(p.heard.Add(s.periods(silence)), c.ends().Add(s.periods(maxReprieve))))
 	}
 	return ends
 }
