@@ -109,6 +109,7 @@ func (n *Node) frame(ev Frame) {
 	if n.outdated(from, core.Instance(e.Instance)) {
 		return
 	}
+	n.presence.HeardFrame(from)
 	n.memberFrame(from, e)
 }
 

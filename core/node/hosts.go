@@ -289,7 +289,6 @@ func (h statusHost) Obstacle() string                         { return h.n.fitne
 func (h statusHost) DiskStalled() bool                        { return h.n.fitness.DiskStalled() }
 func (h statusHost) Load() core.Load                          { return h.n.work.Load() }
 func (h statusHost) OfferCommitted() bool                     { return h.n.work.OfferCommitted() }
-func (h statusHost) Unmet(id core.NodeID) bool                { return h.n.unmet[id] != nil }
 
 func (h statusHost) Certificate() (until int64, expired, hint string) {
 	expired, hint = h.n.admission.Expired()
@@ -299,4 +298,17 @@ func (h statusHost) Certificate() (until int64, expired, hint string) {
 func (h statusHost) Contact(row member.Row) (rtt time.Duration, last core.Instant, heard bool) {
 	last, heard = h.n.probe.LastContact(row.ID)
 	return h.n.probe.RTT(row), last, heard
+}
+
+func (h statusHost) Doubt(id core.NodeID) string {
+	_, reason := h.n.presence.Status(id)
+	return reason
+}
+
+type presenceHost struct{ n *Node }
+
+func (h presenceHost) Unmet(id core.NodeID) bool { return h.n.unmet[id] != nil }
+
+func (h presenceHost) Ping(row member.Row) {
+	h.n.memberships.Do(h.n.now, membership.Reach{Ticket: h.n.clients.Ticket(), Target: row.ID, Addr: row.Addr})
 }

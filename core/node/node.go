@@ -29,6 +29,7 @@
 //	workers     the machines that only run tasks
 //	turns       rolling runs
 //	paths       the path of the streams to each member
+//	presence    the status that users are shown for each member
 //	fitness     whether this node and the members can work
 //	lifecycle   stopping, leaving, draining, handing over
 //	status      views, events and log lines
@@ -71,6 +72,7 @@ import (
 	"hb/core/node/locks"
 	"hb/core/node/part"
 	"hb/core/node/paths"
+	"hb/core/node/presence"
 	"hb/core/node/probe"
 	"hb/core/node/replicas"
 	"hb/core/node/requests"
@@ -141,6 +143,7 @@ type Node struct {
 	workers   *workers.Part
 	turns     *turns.Part
 	paths     *paths.Part
+	presence  *presence.Part
 	fitness   *fitness.Part
 	lifecycle *lifecycle.Part
 	status    *status.Part
@@ -259,6 +262,7 @@ func (n *Node) makeMachines(from Restored) {
 // makeParts makes the parts that depend on the node's identity.
 func (n *Node) makeParts(env part.Env, from Restored) {
 	n.paths = paths.New(env, pathsHost{n})
+	n.presence = presence.New(env, presenceHost{n})
 	n.fitness = fitness.New(env, fitnessHost{n})
 	n.lifecycle = lifecycle.New(env, lifecycleHost{n})
 	n.work = work.New(env, workHost{n}, work.Options{

@@ -23,11 +23,15 @@ func (s state) Leading() bool                               { return s.n.leading
 func (s state) Log() cluster.Log                            { return s.n.replog }
 func (s state) Ledger() *ledger.State                       { return s.n.ledger }
 func (s state) Members() cluster.Members                    { return s.n.membership }
-func (s state) Status(id core.NodeID) core.Status           { return s.n.believed(id) }
 func (s state) Peer(id core.NodeID) cluster.Peer            { return s.n.peers[id] }
 func (s state) NodeOf(raft core.RaftID) (core.NodeID, bool) { return s.n.nodeOf(raft) }
 func (s state) PathDown(id core.NodeID) time.Duration       { return s.n.paths.Down(id) }
 func (s state) RoundTrip() time.Duration                    { return s.n.paths.RoundTrip() }
+
+func (s state) Status(id core.NodeID) core.Status {
+	status, _ := s.n.presence.Status(id)
+	return status
+}
 
 // outlet implements [cluster.Out].
 type outlet struct{ n *Node }
@@ -51,20 +55,6 @@ func (n *Node) leader() cluster.Leader {
 		return cluster.Leader{}
 	}
 	return n.hint
-}
-
-// believed is what people are shown of a member's status; 0: unknown.
-func (n *Node) believed(id core.NodeID) core.Status {
-	row, known := n.membership.Table().Get(id)
-	switch {
-	case !known:
-		return 0
-	case row.Living() && n.membership.Unreachable(id):
-		return core.Unreachable
-	case row.Status == core.Alive && n.unmet[id] != nil:
-		return core.Suspect
-	}
-	return row.Status
 }
 
 // nodeOf finds the node that owns a raft ID.

@@ -183,6 +183,7 @@ func (n *Node) settle() {
 
 	n.tellVoters()
 	n.noteAlone()
+	n.presence.Advance()
 	n.fitness.Advance()
 	n.status.Advance()
 	n.tellPeers() // after fitness, whose verdicts it passes on
@@ -237,7 +238,7 @@ func (n *Node) Next() core.Instant {
 	for _, t := range [...]core.Instant{
 		n.membership.Next(), n.probe.Next(), n.discovery.Next(), n.paths.Next(), n.replog.Next(), n.work.Next(), n.tasks.Next(), n.locks.Next(), n.turns.Next(),
 		n.commit.Next(), n.clients.Next(), n.lifecycle.Next(), n.nextAgree(), n.workers.Next(),
-		n.keys.Next(), n.nextClocks(), n.admission.Next(), n.fitness.Next(), n.voters.review, n.status.Next(), n.notices.Next(),
+		n.keys.Next(), n.nextClocks(), n.admission.Next(), n.fitness.Next(), n.voters.review, n.status.Next(), n.notices.Next(), n.presence.Next(),
 	} {
 		next = core.Earlier(next, t)
 	}

@@ -45,6 +45,7 @@ func (n *Node) datagram(ev Datagram) {
 		}
 		if !ev.Beacon && n.self.Joined && p.Cluster == n.self.Tag() {
 			n.paths.Heard(p.From)
+			n.presence.HeardDatagram(p.From)
 		}
 		if !ev.Beacon && n.probe.HandlePacket(p) { // a multicast does not show that its sender reaches this node
 			return
@@ -160,6 +161,9 @@ func (n *Node) rowChanged(f membership.Changed) {
 	}
 	if f.Before.ID == 0 && n.meetLater(row, f.Why) {
 		return
+	}
+	if row.Status == core.Left {
+		n.presence.Left(row.ID)
 	}
 	if !row.Living() {
 		delete(n.unmet, row.ID)

@@ -30,7 +30,7 @@ func allowedSideways() []sideways {
 		member    = "membership/member"
 		detectors = detect + "/central " + detect + "/ring " + detect + "/alltoall " + detect + "/gossip"
 		base      = "node/cluster node/requests node/commit"
-		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/workers node/turns node/paths node/fitness node/lifecycle node/status"
+		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/workers node/turns node/paths node/presence node/fitness node/lifecycle node/status"
 		subjects  = "commands/tasks commands/host commands/cluster commands/maintain commands/inspect commands/values commands/locks commands/demo"
 		services  = "daemon/access daemon/disk daemon/executor daemon/handover daemon/identity daemon/policy daemon/results daemon/transport daemon/workerlink"
 		output    = "commands/console commands/render"

@@ -34,6 +34,12 @@ func (v View) Workers() ledger.Workers { return ledger.Workers{Of: v.Ledger()} }
 // Table returns the member table.
 func (v View) Table() *member.Table { return v.Members().Table() }
 
+// SmallCluster is the greatest number of members at which a node can afford to ask each of them.
+const SmallCluster = 32
+
+// Small reports whether at most SmallCluster members live.
+func (v View) Small() bool { return v.Table().Living() <= SmallCluster }
+
 // Wall returns this machine's Unix time in nanoseconds.
 func (v View) Wall() int64 { return v.WallAt(v.Now()) }
 

@@ -84,7 +84,7 @@ func (p *Part) holds(a *awaitWaiter, c Condition) bool {
 		_, alive := p.counts()
 		return uint64(alive) >= c.N
 	case "workers":
-		up, _ := p.view.Workers().Count()
+		up, _ := p.workerCounts()
 		return uint64(up) >= c.N
 	case "voters":
 		return !p.view.Log().Joint() && uint64(len(p.view.Log().Voters())) >= c.N

@@ -57,7 +57,7 @@ func (p *Part) NoQuorum() *core.Fault {
 func (p *Part) leader() cluster.Leader {
 	voters, dead := p.view.Voters(), 0
 	for _, id := range voters {
-		if s := p.view.Status(id); (s == core.Dead || s == core.Left) && !p.bypassed(id) {
+		if s := p.view.Status(id); s == core.Unreachable && p.view.Members().Isolated() || (s == core.Dead || s == core.Left) && !p.bypassed(id) {
 			dead++
 		}
 	}

@@ -254,6 +254,9 @@ func (p *Part) memberView(row member.Row) MemberView {
 	if v.Role == "leader" && p.leader().ID == 0 {
 		v.Role = "voter"
 	}
+	if v.Status != row.Status {
+		v.Blame = cmp.Or(p.host.Doubt(row.ID), v.Blame)
+	}
 	v.Blame = cmp.Or(v.Blame, p.doubtAbout(row.ID))
 	if m, ok := p.view.Ledger().Member(row.ID); ok {
 		v.Record, v.Agreed, v.Drained, v.Offer, v.Taken = m, m.State, m.Drained, m.Offer, p.view.Ledger().Taken(row.ID)
@@ -287,9 +290,6 @@ func (p *Part) memberView(row member.Row) MemberView {
 
 // doubtAbout returns a reason to doubt a member that is not suspected now, or "".
 func (p *Part) doubtAbout(id core.NodeID) string {
-	if p.host.Unmet(id) {
-		return "other members list it, but this node has not heard from it yet"
-	}
 	if p.view.Members().Steadiness(p.view.Now(), id) != membership.Unsteady {
 		return ""
 	}
@@ -314,7 +314,9 @@ func (p *Part) ledgerMemberView(m *wire.Agreed) MemberView {
 	if ledger.IsWorker(m) {
 		v.Role = cluster.RoleWorker
 		if m.State == ledger.Up {
-			v.Status, v.Load.Running = core.Alive, uint16(len(p.view.Ledger().OpenOn(v.ID)))
+			v.Status = p.view.Status(v.ID)
+			v.Blame = p.host.Doubt(v.ID)
+			v.Load.Running = uint16(len(p.view.Ledger().OpenOn(v.ID)))
 		}
 		if run, stopped := p.view.Ledger().StoppedRun(m); stopped {
 			v.StoppedRun = run.String()
@@ -338,4 +340,19 @@ func (p *Part) counts() (all, alive int) {
 		return true
 	})
 	return all, alive
+}
+
+// workerCounts returns how many workers are known to be up, and how many others there are.
+func (p *Part) workerCounts() (up, others int) {
+	up, others = p.view.Workers().Count()
+	for _, m := range p.view.Workers().Rows() {
+		if m.State != ledger.Up {
+			continue
+		}
+		if p.view.Status(core.NodeID(m.Row.Id)) == core.Unreachable { // then all are
+			return 0, up + others
+		}
+		break
+	}
+	return up, others
 }

@@ -122,7 +122,7 @@ func (p *Part) statusView() View {
 	v.MajorityZone, v.MajorityVotes = p.zoneMajority()
 	v.StateMachines = ledger.StateMachines(p.view.Ledger()).Statuses(p.view.Wall())
 	v.Members, v.MembersAlive = p.counts()
-	v.WorkersUp, v.WorkersDown = p.view.Workers().Count()
+	v.WorkersUp, v.WorkersDown = p.workerCounts()
 	v.Drained, v.Wall = logged.GetDrained(), p.view.ClusterWall()
 	pools := ledger.Pools{Of: p.view.Ledger()}
 	v.Pools, v.ExpiringTokens = pools.Demands(v.Wall), pools.ExpiringTokens(v.Wall)

@@ -68,8 +68,8 @@ type Host interface {
 	// Contact returns the round-trip time to a member, or a negative one, and when its last
 	// datagram came, if one ever did.
 	Contact(member.Row) (rtt time.Duration, last core.Instant, heard bool)
-	// Unmet reports whether this node knows a member only from other members.
-	Unmet(core.NodeID) bool
+	// Doubt returns why a member's status differs from its row in the member table, or "".
+	Doubt(core.NodeID) string
 }
 
 // Log is what the part reads of the replicated log beyond cluster.Log; see [replog.Log].

@@ -45,7 +45,7 @@ func (f *fixture) DiskStalled() bool                        { return false }
 func (f *fixture) Load() core.Load                          { return core.Load{} }
 func (f *fixture) OfferCommitted() bool                     { return true }
 func (f *fixture) Certificate() (int64, string, string)     { return 0, "", "" }
-func (f *fixture) Unmet(core.NodeID) bool                   { return false }
+func (f *fixture) Doubt(core.NodeID) string                 { return "" }
 
 func (f *fixture) Contact(member.Row) (time.Duration, core.Instant, bool) { return -1, 0, false }
 

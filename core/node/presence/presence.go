@@ -1,0 +1,253 @@
+// Package presence decides which status users are shown for a member.
+//
+// The member table holds what nobody has contradicted. That includes rows from this node's disk,
+// and rows that nobody could contradict because this node is cut off. Users are told that a member
+// is alive only if there is evidence:
+//
+//   - This node has heard the member since its own start, or
+//   - this node has caught up with the log, and the log has the member up.
+//
+// Without evidence, and while this node is cut off, the member is unreachable. The part pings the
+// members of which it has no word, so that a start shows them alive within a round trip.
+//
+// The part has no requests. It changes no row, and no verdict of the cluster depends on it.
+package presence
+
+import (
+	"slices"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/membership/member"
+	"hb/core/node/cluster"
+	"hb/core/node/part"
+	"hb/core/wire"
+)
+
+const (
+	// verdictPeriods is how many periods the cluster needs to put a silent member down.
+	verdictPeriods = 7
+	// frameFresh is how long a frame shows that its sender lives. Links that matter are probed
+	// every five seconds.
+	frameFresh = 7 * time.Second
+	// longElection is how long the log stays current without a leader.
+	longElection = 5 * time.Second
+)
+
+// Host is what the part needs of its node.
+type Host interface {
+	// Ping sends a member a ping whose loss accuses nobody.
+	Ping(member.Row)
+	// Unmet reports whether a member is so new that only gossip lists it.
+	Unmet(core.NodeID) bool
+}
+
+// A Part holds what this node has heard since its start.
+type Part struct {
+	view cluster.View
+	host Host
+
+	heard        map[core.NodeID]core.Instant // the last datagram or frame of each member in the table
+	lastDatagram core.Instant                 // of any member
+	caughtUp     core.Instant                 // when the log first had this start up; 0: not yet
+	upIndex      uint64                       // of that entry
+	nextPing     core.Instant                 // Never until a member is heard, and after the last ping
+	lastPinged   core.NodeID                  // members are pinged in the order of their IDs
+}
+
+// New returns a Part that has heard nobody.
+func New(env part.Env, host Host) *Part {
+	return &Part{view: env.View, host: host, heard: map[core.NodeID]core.Instant{}, nextPing: core.Never}
+}
+
+// HeardDatagram records a datagram of a member.
+func (p *Part) HeardDatagram(id core.NodeID) {
+	if p.record(id) {
+		p.lastDatagram = p.view.Now()
+	}
+}
+
+// HeardFrame records a frame of a member, which may have come through a relay.
+func (p *Part) HeardFrame(id core.NodeID) { p.record(id) }
+
+// record notes that a node was heard, and reports whether it is another member.
+func (p *Part) record(id core.NodeID) bool {
+	if p.heard[id] == 0 {
+		if _, known := p.view.Table().Get(id); !known || id == p.view.ID() {
+			return false
+		}
+	}
+	if len(p.heard) == 0 { // the network works
+		p.nextPing = p.view.Now()
+		if !p.view.Small() { // the log is likely to come first
+			p.nextPing = p.nextPing.Add(p.periods(verdictPeriods))
+		}
+	}
+	p.heard[id] = p.view.Now()
+	return true
+}
+
+// Left forgets a member that has left.
+func (p *Part) Left(id core.NodeID) { delete(p.heard, id) }
+
+// Advance notes that this node has caught up, and sends the pings that are due.
+func (p *Part) Advance() {
+	if p.caughtUp == 0 && p.view.IsUp() {
+		own, _ := p.view.Ledger().Member(p.view.ID())
+		p.caughtUp = p.view.Now()
+		p.upIndex = own.Index
+	}
+	if p.view.Now() >= p.nextPing {
+		p.pingUnheard()
+	}
+}
+
+// Next returns when Advance must be called.
+func (p *Part) Next() core.Instant { return p.nextPing }
+
+// pingUnheard pings the next members of which there is no word.
+func (p *Part) pingUnheard() {
+	var unheard []member.Row
+	p.view.Table().Each(func(row member.Row) bool {
+		if row.ID != p.view.ID() && row.Living() && !p.hasWord(row.ID) {
+			unheard = append(unheard, row)
+		}
+		return true
+	})
+	p.nextPing = core.Never
+	if len(unheard) == 0 || p.isNewcomer() {
+		return
+	}
+	p.nextPing = p.view.Now().Add(p.periods(1))
+	first := max(0, slices.IndexFunc(unheard, func(row member.Row) bool { return row.ID > p.lastPinged }))
+	for i := range min(len(unheard), cluster.SmallCluster) {
+		row := unheard[(first+i)%len(unheard)]
+		p.lastPinged = row.ID
+		p.host.Ping(row)
+	}
+}
+
+// periods returns the length of n periods of the failure detector, with the slack for overload.
+func (p *Part) periods(n time.Duration) time.Duration {
+	return n * (p.view.Self().Period + p.view.Overload.Slack())
+}
+
+// isNewcomer reports whether this is the node's first start. Its rows then come from a running
+// member, and not from a disk.
+func (p *Part) isNewcomer() bool { return p.view.Self().Instance == 1 }
+
+// Status returns the status of a member or worker, or 0 if it is unknown. If that differs from the
+// member table, it also returns the reason.
+func (p *Part) Status(id core.NodeID) (status core.Status, reason string) {
+	row, known := p.view.Table().Get(id)
+	switch {
+	case !known:
+		return p.loggedStatus(id)
+	case id == p.view.ID() || row.Status == core.Left:
+		return row.Status, ""
+	case row.Status == core.Dead:
+		if p.isLoneVerdict(row) {
+			return core.Unreachable, noWord
+		}
+		return core.Dead, ""
+	case p.view.Members().Isolated() && !p.reachedWithoutUDP(id):
+		return p.withoutEvidence(id, "this node hears no member, so it cannot tell")
+	case p.view.Members().Unreachable(id):
+		return core.Unreachable, ""
+	case p.hasWord(id) && !p.host.Unmet(id):
+		return row.Status, ""
+	case p.heard[id] != 0 || p.isArriving(row):
+		return core.Suspect, "other members list it, but this node has not heard from it yet"
+	}
+	return p.withoutEvidence(id, noWord)
+}
+
+const noWord = "this node has not heard from it since its own start"
+
+// withoutEvidence returns the status of a member that lives only according to the table.
+func (p *Part) withoutEvidence(id core.NodeID, reason string) (core.Status, string) {
+	m, _ := p.view.Ledger().Member(id)
+	if p.isLogCurrent() && m.GetState() == ledger.Down && hasEnded(m) {
+		return core.Dead, "the majority has marked it as down"
+	}
+	return core.Unreachable, reason
+}
+
+// hasEnded reports whether a member is down because its node is not running.
+func hasEnded(m *wire.Agreed) bool { return m.Reason == ledger.Crash || cluster.Graceful(m.Reason) }
+
+// loggedStatus returns the status of a machine that only the log knows, as it does workers.
+func (p *Part) loggedStatus(id core.NodeID) (core.Status, string) {
+	m, known := p.view.Ledger().Member(id)
+	switch {
+	case !known:
+		return 0, ""
+	case m.State == ledger.Left:
+		return core.Left, ""
+	case m.State == ledger.Down || !ledger.IsWorker(m):
+		return core.Dead, ""
+	case !p.isLogCurrent():
+		return core.Unreachable, "only the leader knows whether a worker lives, and this node follows none"
+	}
+	return core.Alive, ""
+}
+
+// isArriving reports whether a row is a running member's report of a start that the log lacks.
+func (p *Part) isArriving(row member.Row) bool {
+	m, logged := p.view.Ledger().Member(row.ID)
+	if p.caughtUp == 0 {
+		return !logged || p.isNewcomer()
+	}
+	return !logged || row.Instance > core.Instance(m.Row.Instance)
+}
+
+// isLoneVerdict reports whether a member is dead only because this node has heard nobody at all
+// since its start. The detector of a pair has no other member to ask.
+func (p *Part) isLoneVerdict(row member.Row) bool {
+	return len(p.heard) == 0 && p.caughtUp == 0 && row.Why != wire.ReasonRefused
+}
+
+// hasWord reports whether there is evidence that a member has lived since this node's start.
+func (p *Part) hasWord(id core.NodeID) bool {
+	if p.heard[id] != 0 {
+		return true
+	}
+	m, _ := p.view.Ledger().Member(id)
+	switch {
+	case m.GetState() != ledger.Up:
+		return false
+	case p.isNewcomer():
+		return true
+	case p.caughtUp == 0:
+		return false
+	case m.Index >= p.upIndex:
+		return true
+	case len(p.heard) == 0: // an only voter catches up with nothing but its own disk
+		return false
+	}
+	// After an outage of all, the log has members up that are still off. A small cluster can afford
+	// to ask each of them until the leader has had the time to find out.
+	return !p.view.Small() || p.view.Now().Sub(p.caughtUp) >= p.periods(verdictPeriods)
+}
+
+// reachedWithoutUDP reports whether a node that gets no datagrams has evidence of a member: its
+// frames, or the verdict of a leader whose frames arrive.
+func (p *Part) reachedWithoutUDP(id core.NodeID) bool {
+	m, _ := p.view.Ledger().Member(id)
+	return p.streams(id) || m.GetState() == ledger.Up && p.streams(p.view.Leader().ID)
+}
+
+// streams reports whether a member's frames have kept coming after all datagrams had stopped.
+func (p *Part) streams(id core.NodeID) bool {
+	at := p.heard[id]
+	return at.Sub(p.lastDatagram) > p.view.Self().Period && p.view.Now().Sub(at) < frameFresh
+}
+
+// isLogCurrent reports whether this node has caught up with the log, and still follows it.
+func (p *Part) isLogCurrent() bool {
+	if p.caughtUp == 0 && !p.isNewcomer() || p.view.Leaderless() > longElection {
+		return false
+	}
+	return !p.view.Members().Isolated() || p.view.Leading() || p.streams(p.view.Leader().ID)
+}
