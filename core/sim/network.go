@@ -29,6 +29,8 @@ type network struct {
 	walls []int
 	// behind are the pairs of which the first cannot dial the other soon.
 	behind map[[2]int]behind
+	// noDiscovery drops all beacons, and resolves no seeds.
+	noDiscovery bool
 	// tap sees every datagram, as somebody on the wire does; nil: nobody is there.
 	tap func(from, to netip.AddrPort, data []byte)
 	// strayed counts what was sent to addresses that are no host's.
@@ -86,6 +88,9 @@ func (n *network) datagram(from *host, addr netip.AddrPort, data []byte) {
 
 // beacon reaches every host of the segment, the sender too.
 func (n *network) beacon(from *host, data []byte) {
+	if n.noDiscovery {
+		return
+	}
 	for _, to := range n.w.hosts {
 		source := netip.AddrPortFrom(from.addr.Addr(), beaconPort)
 		n.packet(from, to, node.Datagram{From: source, Data: append([]byte(nil), data...), Beacon: true})

@@ -82,7 +82,7 @@ func plainOf(e node.SendDatagram) []byte {
 func (h *host) resolve() {
 	var seeds node.Seeds
 	for _, other := range h.w.hosts[:min(3, len(h.w.hosts))] {
-		if other != h && !other.isWorker() {
+		if other != h && !other.isWorker() && !h.w.network.noDiscovery {
 			seeds.Addrs = append(seeds.Addrs, other.addr)
 		}
 	}
