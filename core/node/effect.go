@@ -48,8 +48,13 @@ type (
 		// Via is the member that relays the stream, which has TLS from end to end all
 		// the same. Invalid: the frame takes the direct link.
 		Via netip.AddrPort
-		// Bulk makes a worker use a second connection, so that its heartbeats do not wait.
+		// Bulk sends the frame on a second connection, so that others do not wait for it. It may
+		// then be overtaken, or lost without a StreamLost.
 		Bulk bool
+		// ID is the same for bulk frames of which only one needs to arrive.
+		ID uint64
+		// Urgent lets the frame overtake a backlog. It may then arrive twice.
+		Urgent bool
 	}
 
 	// SetRoute says through which member the driver's own calls to an address go

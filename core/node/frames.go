@@ -42,6 +42,7 @@ func (n *Node) sendVia(on netip.AddrPort, id, relay core.NodeID, e *wire.Envelop
 		copy(f.Key[:], c.SignKey)
 	}
 	e.To = uint64(id)
+	classify(&f, e)
 	n.envelope(f, e)
 }
 
@@ -134,7 +135,9 @@ var (
 
 // memberFrame hands on a frame of this node's own cluster.
 func (n *Node) memberFrame(from core.NodeID, e *wire.Envelope) {
-	n.questions.by[from] = n.questions.now
+	if e.GetOutputChunk() == nil { // a side stream takes no answers
+		n.questions.by[from] = n.questions.now
+	}
 	switch body := e.Body.(type) {
 	case *wire.Envelope_Watch: // that the stream is open is all
 	case *wire.Envelope_PathProbe:

@@ -13,6 +13,13 @@
 // backoff, and reports when frames may be lost. Resending is left to the protocols above. They
 // also know first when an outage has ended, and then cut the kernel's backoff short (Pool.Redial).
 //
+// # Side streams
+//
+// A frame waits for all that were sent before it. So a Pool opens up to two more streams to a peer
+// when it needs them: one for large frames that need no order (Pool.SendBulk), and one on which
+// urgent frames pass the large ones that do (Pool.Overtake). The peer takes them for ordinary
+// streams. All bulk frames share one, because many connections would crowd the main one off the link.
+//
 // # Firewalls
 //
 // A firewall may allow only a machine's outgoing connections. If a dial fails or gets no answer

@@ -27,8 +27,8 @@ func keyOf(leaf *x509.Certificate) (k PeerKey) {
 	return k
 }
 
-// maxPeerStreams limits the streams from one peer: one for frames, one for answers, and those
-// left by broken paths. The oldest is closed first.
+// maxPeerStreams limits the streams from one peer: one for frames, one for answers, two side
+// streams, and those left by broken paths. The oldest is closed first.
 const maxPeerStreams = 8
 
 // Credentials are what a handshake needs.

@@ -28,6 +28,7 @@ type outbound struct {
 	sent     int64         // bytes
 	received *countingConn // answers
 	ended    chan error    // closed connections are seen by reading them
+	recent   Recent        // of a side stream
 	dialState
 }
 
@@ -64,7 +65,8 @@ func (p *Pool) open(ctx context.Context, s *outbound, to netip.AddrPort, d *dial
 		} else { // the other side never sends: whatever ends this read ends the stream
 			_, err = io.ReadFull(conn, make([]byte, 1))
 		}
-		if p.guard != nil && heard.bytes.Load() == 0 && !errors.Is(err, net.ErrClosed) {
+		rejected := heard.bytes.Load() == 0 && !errors.Is(err, net.ErrClosed)
+		if rejected && p.guard != nil && p.main == nil {
 			p.guard.rejections.Add(1)
 		}
 		ended <- err
@@ -76,6 +78,9 @@ func (p *Pool) open(ctx context.Context, s *outbound, to netip.AddrPort, d *dial
 func (p *Pool) connect(ctx context.Context, to netip.AddrPort, d *dialer) (net.Conn, error) {
 	if p.via.IsValid() {
 		return p.guard.tunnel(ctx, p.via, to)
+	}
+	if p.main != nil {
+		return p.connectAside(ctx, to, d)
 	}
 	tcp, err := d.dial(ctx, to)
 	if err != nil {
@@ -147,9 +152,9 @@ func framesOf(batch []queuedFrame) (frames [][]byte) {
 	return frames
 }
 
-// write writes a batch of frames.
-func (s *outbound) write(batch [][]byte) error {
-	if err := s.tcp.SetWriteDeadline(time.Now().Add(stallLimit)); err != nil {
+// write writes a batch of frames within a time limit.
+func (s *outbound) write(batch [][]byte, limit time.Duration) error {
+	if err := s.tcp.SetWriteDeadline(time.Now().Add(limit)); err != nil {
 		return err
 	}
 	s.sent += sizeOf(batch)

@@ -46,6 +46,7 @@ type Pool struct {
 	stalled     func(to netip.AddrPort) // nil: streams are not watched
 	dialled     func(to netip.AddrPort) // may be nil
 	via         netip.AddrPort          // the relay of all its streams; invalid: none
+	main        *Pool                   // nil unless this is one of its side pools
 	ctx         context.Context
 	stop        context.CancelFunc
 	wg          sync.WaitGroup
@@ -54,12 +55,15 @@ type Pool struct {
 	peers   map[netip.AddrPort]*outgoing
 	queued  []*outgoing // have frames that wait for Flush
 	closing bool
+	// The side pools are nil until they are needed.
+	bulk, urgent *Pool
 }
 
 // queuedFrame is a frame for the peer with a key or, if that is zero, for any peer at the address.
 type queuedFrame struct {
 	key   PeerKey
 	frame []byte
+	id    uint64 // see SendBulk
 }
 
 // outgoing is the stream to one address. Below wake everything belongs to Pool.mu;
@@ -135,7 +139,7 @@ func (p *Pool) Send(to netip.AddrPort, frame []byte) {
 func (p *Pool) Queue(to netip.AddrPort, key PeerKey, frame []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.queueLocked(to, queuedFrame{key, frame})
+	p.queueLocked(to, queuedFrame{key: key, frame: frame})
 }
 
 func (p *Pool) queueLocked(to netip.AddrPort, next queuedFrame) {
@@ -189,6 +193,9 @@ func (p *Pool) Close(grace time.Duration) {
 	}
 	p.mu.Unlock()
 	late := time.AfterFunc(grace, p.stop)
+	for _, side := range p.sidePools() {
+		p.wg.Go(func() { side.Close(grace) })
+	}
 	p.wg.Wait()
 	late.Stop()
 	p.stop()
@@ -265,6 +272,9 @@ func (p *Pool) deliver(o *outgoing, s *outbound, batch []queuedFrame) (written b
 	if p.guard.needsRenewal(s) {
 		s.close(p.guard)
 	}
+	if p.main != nil {
+		return p.deliverAside(o, s, batch)
+	}
 	own, err := p.awaitStream(o, s, batch[0].key)
 	if own != nil {
 		p.watchReverse(own, o.to)
@@ -278,7 +288,7 @@ func (p *Pool) deliver(o *outgoing, s *outbound, batch []queuedFrame) (written b
 		if len(frames) < len(batch) {
 			p.lost(o.to, false)
 		}
-		err = s.write(frames)
+		err = s.write(frames, stallLimit)
 	}
 	if err == nil {
 		s.backoff = 0

@@ -11,6 +11,9 @@ import (
 // that is unanswered. Frames that are sent afterwards take the new connection. A stream that
 // works is left alone.
 func (p *Pool) Redial(to netip.AddrPort) {
+	for _, side := range p.sidePools() {
+		side.Redial(to)
+	}
 	p.mu.Lock()
 	o := p.peers[to]
 	p.mu.Unlock()

@@ -17,6 +17,7 @@ import (
 type relaying struct {
 	*guarded
 	guard *Guard
+	calls *Calls
 	peers []netip.AddrPort
 }
 
@@ -26,7 +27,7 @@ func newRelaying(t *testing.T, g *Guard, peers ...netip.AddrPort) *relaying {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	calls, ends := NewCalls(&net.TCPAddr{}), NewCalls(&net.TCPAddr{})
-	r := &relaying{guarded: serveGuarded(t, Incoming{Guard: g, Calls: calls}), guard: g, peers: peers}
+	r := &relaying{guarded: serveGuarded(t, Incoming{Guard: g, Calls: calls}), guard: g, calls: calls, peers: peers}
 	relay := &Relay{Guard: g, Ends: ends, Context: ctx, Member: func(_ context.Context, at netip.AddrPort) (netip.AddrPort, bool) {
 		return at, slices.Contains(r.peers, at)
 	}}

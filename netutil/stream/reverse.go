@@ -84,7 +84,7 @@ func (p *Pool) Answer(on, to netip.AddrPort, key PeerKey, frame []byte) {
 	defer p.mu.Unlock()
 	b := p.guard.reverseFrom(on, key)
 	if o := p.peers[to]; o != nil && o.open.Load() || b == nil || len(frame) > MaxFrame {
-		p.queueLocked(to, queuedFrame{key, frame})
+		p.queueLocked(to, queuedFrame{key: key, frame: frame})
 		return
 	}
 	if p.closing || b.waiting.Load() > queueLimit {

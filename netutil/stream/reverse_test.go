@@ -129,7 +129,7 @@ func TestFramesAreNotResentOnAReverseStream(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.conn = breaking{s.conn}
-	if asked.pool.deliver(&outgoing{to: asks.at}, &s, []queuedFrame{{q.Key, []byte("once")}}) {
+	if asked.pool.deliver(&outgoing{to: asks.at}, &s, []queuedFrame{{key: q.Key, frame: []byte("once")}}) {
 		t.Error("nobody noticed that the stream broke")
 	}
 	if got := nettest.Await(t, asks.got, "the frame"); string(got.Frame) != "once" {
@@ -149,7 +149,7 @@ func TestAnswersAreCountedAlikeOnBothSides(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.close(asks.guard)
-	if err := s.write([][]byte{[]byte("question")}); err != nil {
+	if err := s.write([][]byte{[]byte("question")}, stallLimit); err != nil {
 		t.Fatal(err)
 	}
 	q := nettest.Await(t, asked.got, "the question")

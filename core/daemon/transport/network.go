@@ -214,9 +214,16 @@ func (n *Network) SendFrame(f node.SendFrame) {
 	if f.Stranger {
 		pool = n.answers
 	}
-	switch {
-	case f.Via.IsValid():
+	if f.Via.IsValid() {
 		pool = n.relayPool(f.Via)
+	}
+	if f.Urgent {
+		pool.Overtake(f.To, f.Key, f.Data)
+	}
+	switch {
+	case f.Bulk:
+		pool.SendBulk(f.To, f.Key, f.ID, f.Data)
+	case f.Via.IsValid():
 		pool.Queue(f.To, f.Key, f.Data)
 		pool.Flush()
 	case f.On.IsValid():

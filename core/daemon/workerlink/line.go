@@ -34,6 +34,8 @@ const (
 	calmAfter = 30 * time.Second
 	// frameTimeout ends a connection whose member takes no frames.
 	frameTimeout = 10 * time.Second
+	// writeSize is how many bytes of frames are gathered for one write.
+	writeSize = 64 << 10
 )
 
 // A route names a line. With a zero key, it leads to whichever member answers at the address.
@@ -63,6 +65,7 @@ type line struct {
 // A lineConn is one connection of a line.
 type lineConn struct {
 	stream.Guest
+	recent   stream.Recent // only run uses it
 	opened   core.Instant
 	answered atomic.Int64 // the core.Instant of its first frame, or 0
 }
@@ -82,20 +85,39 @@ func (l *line) run() (failed bool) {
 		if !ok {
 			return ctx.Err() != nil
 		}
-		var data []byte
-		for _, f := range frames {
-			data = stream.AppendFrame(data, f.Data)
-		}
 		idle.Stop()
 		c := l.current(ctx, fail)
 		l.unanswered.CompareAndSwap(0, int64(service.Now()))
-		_ = c.SetWriteDeadline(time.Now().Add(frameTimeout))
-		if _, err := c.Write(data); err != nil && l.isCurrent(c) {
+		if err := l.write(c, frames); err != nil && l.isCurrent(c) {
 			return true
 		}
 		idle.Reset(idleTimeout)
-		l.uplink.bytesOut.Add(uint64(len(data)))
 	}
+}
+
+// write writes frames to c, except for copies of bulk frames. The time limit counts for each
+// write, so that a slow link still makes progress.
+func (l *line) write(c *lineConn, frames []node.SendFrame) error {
+	var data []byte
+	for i, f := range frames {
+		if c.recent.Add(f.ID) {
+			data = stream.AppendFrame(data, f.Data)
+		}
+		if len(data) < writeSize && i < len(frames)-1 {
+			continue
+		}
+		limit := frameTimeout
+		if f.Bulk {
+			limit = stream.BulkTimeout
+		}
+		_ = c.SetWriteDeadline(time.Now().Add(limit))
+		if _, err := c.Write(data); err != nil {
+			return err
+		}
+		l.uplink.bytesOut.Add(uint64(len(data)))
+		data = data[:0]
+	}
+	return nil
 }
 
 // current returns the connection to write to. If that is of no use, it begins to replace it.

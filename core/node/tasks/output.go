@@ -21,6 +21,8 @@ const (
 	// pullRetry is how long an unanswered pull waits before it is repeated. A runner answers
 	// after half a second even if the task is silent.
 	pullRetry = 2 * time.Second
+	// pullReorder is how much later than a pull another may be sent, and still be answered first.
+	pullReorder = time.Second
 	// pullPause is the wait before the next pull from a spool that does not exist yet, unless the
 	// task ends sooner.
 	pullPause = 50 * time.Millisecond
@@ -93,8 +95,24 @@ func (p *Part) HandleOutputChunk(from core.NodeID, c *wire.OutputChunk) {
 	for r := range requests.Waiting[*outputReader](p.clients) {
 		if r.pull != 0 && r.pull == c.Id && r.source == from {
 			r.pull = 0
+			if len(c.Data) > 0 {
+				p.postponeRetries(r)
+			}
 			r.deliver(c)
 			return
+		}
+	}
+}
+
+// postponeRetries restarts the timeouts of the pulls whose chunks may be queued behind the one that
+// a reader has just got. On a slow link they would otherwise be repeated, and their runner taken
+// for stuck. A pull that was lost is postponed only until the answers to later ones arrive.
+func (p *Part) postponeRetries(answered *outputReader) {
+	for r := range requests.Waiting[*outputReader](p.clients) {
+		open := r.pull != 0 && r.pull != pausedPull
+		if open && r.source == answered.source && answered.asked < r.asked.Add(pullReorder) {
+			r.due = max(r.due, p.view.Now().Add(pullRetry))
+			r.retries = 0
 		}
 	}
 }
@@ -138,6 +156,7 @@ type outputReader struct {
 
 	pull    uint64       // the ID of the open pull, 0 or pausedPull
 	source  core.NodeID  // to which it was sent
+	asked   core.Instant // when that was first done
 	retries int          // of the open pull, while there was a path
 	unsent  int          // and while there was none
 	due     core.Instant // of the next retry or keepalive, or the end of a pause
@@ -273,6 +292,7 @@ func (r *outputReader) advance() {
 	if out, whole := recordedOutput(t, r.attempt); r.attempt < len(t.Attempts) && (!whole || len(out.Data) > 0) {
 		a := t.Attempts[r.attempt]
 		p.lastOutputID++
+		r.asked = p.view.Now()
 		r.suspended, r.fromCopy = r.mayContinue(t), r.hasCopy(a)
 		r.pull, r.wasClosed, r.retries, r.unsent = p.lastOutputID, a.Outcome != "" && !r.suspended, 0, 0
 		r.sendPull(a)
@@ -296,7 +316,7 @@ func (r *outputReader) keepAlive(t *wire.Task) {
 }
 
 // sendPull sends the open pull. A retry keeps the ID, so that a late answer counts. Retries
-// back off, or a slow link would fill with copies of one chunk.
+// back off, because hb 0.8 and earlier answer each of them in full.
 func (r *outputReader) sendPull(a *wire.Attempt) {
 	p := r.part
 	r.due = p.view.Now().Add(pullRetry<<min(r.retries/3, 2) + cluster.TimeoutTrips*p.host.PathRTT(core.NodeID(a.Node)))

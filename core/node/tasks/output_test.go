@@ -271,3 +271,31 @@ func TestALostAttemptIsSkippedAtOnceIfItsMemberWasLongCutOff(t *testing.T) {
 		t.Errorf("it pulls fence %d, want %d", f.lastPull().Fence, next)
 	}
 }
+
+func TestAPullIsNotRepeatedWhileEarlierOnesAreAnswered(t *testing.T) {
+	const readers = 20
+	f := newFixture(t)
+	f.follow(2, spec(), false)
+	for range readers - 1 {
+		f.ask(tasks.FollowOutput{Task: taskID(1), Follow: true})
+	}
+	lost := f.lastPull().Id
+	repeats := func() int {
+		return len(slices.DeleteFunc(f.pulls(), func(p *wire.OutputPull) bool { return p.Id != lost })) - 1
+	}
+	answerSlowly := func(pulls []*wire.OutputPull) {
+		for _, pull := range pulls {
+			f.Pass(time.Second)
+			f.part.HandleOutputChunk(2, &wire.OutputChunk{Id: pull.Id, Data: record(1, "a")})
+			f.Settle()
+		}
+	}
+	answerSlowly(f.pulls()[:readers-1])
+	if n := repeats(); n != 0 {
+		t.Fatalf("a pull that waits for its turn was repeated %d times", n)
+	}
+	answerSlowly(f.pulls()[readers : readers+3])
+	if n := repeats(); n != 1 {
+		t.Errorf("a pull that later ones have overtaken was repeated %d times, want once", n)
+	}
+}

@@ -246,6 +246,7 @@ func (w *Worker) send(to peer, e *wire.Envelope) {
 	if to.addr.IsValid() {
 		e.From, e.Instance, e.Epoch = uint64(w.opts.ID), uint32(w.instance), w.identity.Epoch
 		e.Mark = w.mark
-		w.put(node.SendFrame{To: to.addr, Key: to.key, Data: wire.EncodeEnvelope(e), Bulk: e.GetOutputChunk() != nil})
+		chunk := e.GetOutputChunk()
+		w.put(node.SendFrame{To: to.addr, Key: to.key, Data: wire.EncodeEnvelope(e), Bulk: chunk != nil, ID: node.ChunkID(chunk)})
 	}
 }

@@ -1,0 +1,46 @@
+package node
+
+import (
+	"math/bits"
+
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"hb/core/wire"
+)
+
+// smallChunk is the most output that is not worth a connection of its own.
+const smallChunk = 4 << 10
+
+// classify marks the frame for an envelope as bulk or urgent, if it is either.
+func classify(f *SendFrame, e *wire.Envelope) {
+	switch body := e.Body.(type) {
+	case *wire.Envelope_OutputChunk:
+		f.Bulk = len(body.OutputChunk.Data) > smallChunk
+		f.ID = ChunkID(body.OutputChunk)
+	case *wire.Envelope_LeaseAsk:
+		f.Urgent = true
+	case *wire.Envelope_LeaseGiven:
+		f.Urgent = len(body.LeaseGiven.Locks) > 0 // that of a task must not overtake a Kill
+	case *wire.Envelope_Raft:
+		f.Urgent = isVoteOrHeartbeat(body.Raft)
+	}
+}
+
+// isVoteOrHeartbeat reports whether an encoded message of the engine is one of these, or answers one.
+func isVoteOrHeartbeat(data []byte) bool {
+	num, _, n := protowire.ConsumeTag(data)
+	if num != 1 { // the message's type, which is encoded first
+		return false
+	}
+	kind, _ := protowire.ConsumeVarint(data[n:])
+	switch raftpb.MessageType(kind) {
+	case raftpb.MsgPreVote, raftpb.MsgPreVoteResp, raftpb.MsgVote, raftpb.MsgVoteResp, raftpb.MsgHeartbeat, raftpb.MsgHeartbeatResp:
+		return true
+	}
+	return false
+}
+
+// ChunkID returns the SendFrame.ID that all answers to one pull share, or 0 for nil. It includes the
+// fence, because a member numbers its pulls anew after a restart.
+func ChunkID(c *wire.OutputChunk) uint64 { return c.GetId() ^ bits.Reverse64(c.GetFence()) }

@@ -1,0 +1,143 @@
+package stream
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"hb/netutil"
+)
+
+const (
+	// maxBacklog is how many bytes an urgent frame waits for: 50 ms of a link of 10 Mbit/s.
+	maxBacklog = 64 << 10
+	// BulkTimeout is how long the write of one bulk frame may take.
+	BulkTimeout = frameLimit
+)
+
+// SendBulk sends a large frame on a side stream, where it delays no other kind of frame. It is not
+// ordered with those, and its loss is not reported. Frames with the same id are copies of each
+// other, of which one is enough; see [Recent].
+func (p *Pool) SendBulk(to netip.AddrPort, key PeerKey, id uint64, frame []byte) {
+	p.sendAside(&p.bulk, to, queuedFrame{key: key, frame: frame, id: id})
+}
+
+// Overtake sends a copy of an urgent frame on a side stream, if the main stream to its peer has a
+// backlog. The caller sends the frame as usual, too, since the side stream may have to be opened.
+func (p *Pool) Overtake(to netip.AddrPort, key PeerKey, frame []byte) {
+	if p.backlog(to, key) > maxBacklog {
+		p.sendAside(&p.urgent, to, queuedFrame{key: key, frame: frame})
+	}
+}
+
+// sendAside sends a frame by one of p's side pools, which it creates at its first use.
+func (p *Pool) sendAside(pool **Pool, to netip.AddrPort, f queuedFrame) {
+	p.mu.Lock()
+	if *pool == nil && !p.closing {
+		side := NewPool(p.guard, func(netip.AddrPort, bool) {})
+		side.main = p
+		side.via = p.via
+		side.idle = p.idle
+		*pool = side
+	}
+	side := *pool
+	p.mu.Unlock()
+	if side == nil {
+		return
+	}
+	side.mu.Lock()
+	defer side.mu.Unlock()
+	if o := side.queue(to, f); o != nil {
+		o.signal()
+	}
+}
+
+// sidePools returns those that exist.
+func (p *Pool) sidePools() (pools []*Pool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, side := range []*Pool{p.bulk, p.urgent} {
+		if side != nil {
+			pools = append(pools, side)
+		}
+	}
+	return pools
+}
+
+// backlog returns how many bytes for a peer wait in this process, or unacknowledged in the kernel.
+func (p *Pool) backlog(to netip.AddrPort, key PeerKey) (bytes int) {
+	p.mu.Lock()
+	o := p.peers[to]
+	if o != nil {
+		bytes = o.bytes
+	}
+	p.mu.Unlock()
+	if o != nil && o.open.Load() {
+		return bytes + unacknowledged(o.socket.Load())
+	}
+	if b := p.guard.latestReverse(key, time.Now().Add(-idleLimit)); b != nil {
+		bytes += int(b.waiting.Load()) + unacknowledged(socketOf(b.tcp))
+	}
+	return bytes
+}
+
+// unacknowledged returns the length of a socket's send queue, or 0 if the socket is nil or closed.
+func unacknowledged(tcp *net.TCPConn) (bytes int) {
+	if tcp == nil {
+		return 0
+	}
+	raw, err := tcp.SyscallConn()
+	if err == nil {
+		err = netutil.Control(raw, func(fd int) (err error) {
+			bytes, err = unix.IoctlGetInt(fd, unix.SIOCOUTQ)
+			return err
+		})
+	}
+	if err != nil {
+		return 0
+	}
+	return bytes
+}
+
+// connectAside opens the connection of a side stream. If the peer does not answer soon, the stream
+// goes through a call, which a peer behind a firewall dials back. That costs a second layer of TLS.
+func (p *Pool) connectAside(ctx context.Context, to netip.AddrPort, d *dialer) (net.Conn, error) {
+	brief, cancel := context.WithTimeout(ctx, callAfter)
+	defer cancel()
+	if tcp, err := d.dial(brief, to); err == nil {
+		return tcp, nil
+	}
+	return p.guard.connect(ctx, to, to, true)
+}
+
+// deliverAside is deliver for a side pool. While it cannot open a stream, the main one has to do.
+func (p *Pool) deliverAside(o *outgoing, s *outbound, batch []queuedFrame) (written bool) {
+	if s.tcp == nil && time.Now().After(s.redialAt) {
+		if p.open(o.ctx, s, o.to, new(dialer)) == nil {
+			o.socket.Store(socketOf(s.tcp))
+		} else {
+			s.redialAt = time.Now().Add(lastRedial)
+		}
+	}
+	if s.tcp == nil {
+		for _, f := range batch {
+			p.main.Queue(o.to, f.key, f.frame)
+		}
+		p.main.Flush()
+		return false
+	}
+	for i, f := range batch {
+		frames := s.framesForPeer(batch[i : i+1])
+		if len(frames) == 0 || !s.recent.Add(f.id) {
+			continue
+		}
+		if s.write(frames, BulkTimeout) != nil {
+			s.close(p.guard)
+			return false
+		}
+	}
+	return true
+}
