@@ -72,9 +72,13 @@ func (p *pace) step(now core.Instant) {
 type sharedSlack struct {
 	gauge overload.Gauge
 	nanos atomic.Int64
+	delay atomic.Int64 // the gauge's Delay
 }
 
 // publish must be called by the loop.
-func (s *sharedSlack) publish() { s.nanos.Store(int64(s.gauge.Slack())) }
+func (s *sharedSlack) publish() {
+	s.nanos.Store(int64(s.gauge.Slack()))
+	s.delay.Store(int64(s.gauge.Delay()))
+}
 
 func (s *sharedSlack) get() time.Duration { return time.Duration(s.nanos.Load()) }

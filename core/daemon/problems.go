@@ -13,7 +13,9 @@ import (
 func (d *daemon) watchProblems() {
 	m, o := &d.problems, &d.options
 	m.Log, m.DataDir, m.Service, m.Syncs = d.logger.line, o.Config.Node.Data, o.Notify != nil, d.writer.LogSyncs()
-	m.Delays = func() (paused, slack time.Duration) { return time.Duration(d.figures.paused.Load()), d.slack.get() }
+	m.Delays = func() (paused, late time.Duration) {
+		return time.Duration(d.figures.paused.Load()), time.Duration(d.slack.delay.Load())
+	}
 	var filters runnerd.ServiceFilters
 	m.ServiceLimits = func() []string { return append(runnerd.ServiceLimits(), filters.Names()...) }
 	if o.Reload != nil {

@@ -118,6 +118,7 @@ func (n *Node) outer(ev Event) {
 	case Clock:
 		n.setClock(ev.Offset)
 	case Measured:
+		n.opts.Overload.SetMachines(n.clusterSize())
 		n.opts.Overload.ObserveQueue(n.now, ev.Waiting)
 		n.work.Measured(ev.Load)
 	case Asked:

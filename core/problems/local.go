@@ -32,15 +32,18 @@ type Machine struct {
 	// Sync is the mean of the recent syncs if most were slow, and Synced when the last one ended.
 	Sync   time.Duration
 	Synced time.Time
-	// Paused is the share of the recent time for which the node stood still, and Slack by how
-	// much it has lengthened its timeouts. Neither counts a single peak.
+	// Paused is the share of the recent time for which the node stood still, and Late by how
+	// much it runs late. Neither counts a single peak.
 	Paused float64
-	Slack  time.Duration
+	Late   time.Duration
 	// ConfigFault is the place of the first fault in the configuration at ConfigPath. Reload and
 	// Restart are the changed keys that wait for either.
 	ConfigPath, ConfigFault string
 	Reload, Restart         []string
 }
+
+// noticeablyLate is the delay from which a node counts as short of processor time.
+const noticeablyLate = 50 * time.Millisecond
 
 func (j *judge) processor() {
 	switch m, name := j.Machine, j.Status.Name; {
@@ -48,9 +51,9 @@ func (j *judge) processor() {
 		j.add("node-starved", name, "%s is short of processor time", name).
 			because("its node lately stood still for %.0f%% of the time", 100*m.Paused).explains(j.Status.ID).explains(starved)
 		j.explained["links "+j.Status.ID] = true
-	case m.Slack >= time.Second/2 && j.Status.Uptime > 60: // a start is a burst of work
+	case m.Late >= noticeablyLate && j.Status.Uptime > 60: // a start is a burst of work
 		j.add("node-starved", name, "%s is short of processor time", name).
-			because("its node runs late, and has lengthened its timeouts by %s", core.FormatDuration(m.Slack.Round(time.Second/10))).explains(starved).Severity = api.Note
+			because("its node runs %s late", core.FormatDuration(m.Late.Round(10*time.Millisecond))).explains(starved).Severity = api.Note
 	}
 }
 

@@ -151,7 +151,7 @@ var incidents = []struct {
 		f.down(0, "alive", "unsteady")
 		f.breakLinks(false, "ab")
 	}},
-	{"node-starved", "note", func(f *Facts) { f.Machine.Slack, f.Status.RoundTrip = time.Second, 0.5 }},
+	{"node-starved", "note", func(f *Facts) { f.Machine.Late, f.Status.RoundTrip = 100*time.Millisecond, 0.5 }},
 	{"disk-slow", "took 1s to sync, last at 2026-03-02", func(f *Facts) { f.Machine.Sync, f.Machine.Synced = time.Second, f.Now }},
 	{"disk-full", "critical", func(f *Facts) { f.Machine.Free = new(uint64(1 << 20)) }},
 	{"damage", "torn", func(f *Facts) { f.Status.Damage = "torn" }},

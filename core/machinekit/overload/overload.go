@@ -14,6 +14,11 @@
 // that wait for the node show that it takes in more than it can handle. There is no
 // slack on a machine that is merely busy, nor after a single pause, however long: the
 // estimate can only double with each late timer.
+//
+// A few nodes cannot overload each other. If they run late, the cause is a backup, a quota or
+// another program, and waiting for longer than the delay would only slow a failover down. So the
+// slack exceeds the delay only as far as the cluster's own work can explain it. That work grows
+// with the square of the cluster's size.
 package overload
 
 import (
@@ -32,6 +37,8 @@ const (
 	usualWaitShare = 20
 	// factor is the ratio of slack to delay.
 	factor = 10
+	// perPair is the processor time that one machine may cost another, about a TLS handshake.
+	perPair = time.Millisecond
 	// MaxSlack is the greatest slack.
 	MaxSlack = time.Minute
 	// minHalfLife and maxHalfLife bound how fast the estimate falls once timers are on time.
@@ -42,9 +49,14 @@ const (
 // A Gauge estimates how long a node waits for a processor. The zero Gauge is ready for use, and a
 // nil Gauge never has slack.
 type Gauge struct {
-	late time.Duration
-	at   core.Instant // of the last observation
+	late     time.Duration
+	slack    time.Duration
+	machines int          // 0 if unknown
+	at       core.Instant // of the last observation
 }
+
+// SetMachines sets the size of the cluster. With 0, the gauge assumes a large one.
+func (g *Gauge) SetMachines(n int) { g.machines = n }
 
 // Observe records that a timer that was due at one time has fired at another. Only the
 // first observation of an instant counts.
@@ -67,22 +79,41 @@ func (g *Gauge) ObserveBacklog(now core.Instant, waited time.Duration) {
 	}
 }
 
-// raise lets the estimate decay until now, and makes it at least delay.
+// raise lets the estimates decay until now, and makes them cover delay.
 func (g *Gauge) raise(now core.Instant, delay time.Duration) {
+	delay = min(delay, MaxSlack/factor)
 	elapsed := now.Sub(g.at)
 	half := min(max(minHalfLife, g.Slack()), maxHalfLife)
-	decayed := g.late >> (elapsed / half)
-	decayed -= time.Duration(float64(decayed) * float64(elapsed%half) / float64(2*half))
-	g.late, g.at = max(decayed, min(delay, MaxSlack/factor)), now
+	g.late = max(decay(g.late, elapsed, half), delay)
+	g.slack = max(decay(g.slack, elapsed, half), g.slackFor(delay))
+	g.at = now
+}
+
+// decay returns what is left of d after some time, with a given half-life.
+func decay(d, elapsed, half time.Duration) time.Duration {
+	d >>= elapsed / half
+	return d - time.Duration(float64(d)*float64(elapsed%half)/float64(2*half))
+}
+
+// slackFor returns the slack that a delay needs.
+func (g *Gauge) slackFor(delay time.Duration) time.Duration {
+	if g.machines == 0 {
+		return factor * delay
+	}
+	n := time.Duration(g.machines)
+	return max(delay, min(factor*delay, n*n*perPair))
 }
 
 // Slack returns how much longer timeouts and pauses must be now.
 func (g *Gauge) Slack() time.Duration {
-	if g == nil || g.late <= onTime {
+	if g == nil || g.slack <= factor*onTime {
 		return 0
 	}
-	return factor * g.late
+	return g.slack
 }
+
+// Delay returns how late the node has recently been, whether or not that needs any slack.
+func (g *Gauge) Delay() time.Duration { return g.late }
 
 // WaitRatio returns the ratio of waiting to running in an interval, without the usual waiting.
 // Under a fair scheduler it is the number of threads that compete for each core.

@@ -82,3 +82,23 @@ func TestOnlyUnusualWaitingCounts(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSlackOfFewMachinesIsOnlyTheirDelay(t *testing.T) {
+	for _, c := range []struct {
+		machines   int
+		late, want time.Duration
+	}{
+		{3, 80 * time.Millisecond, 0},
+		{3, time.Second, time.Second},
+		{30, time.Second, time.Second},
+		{50, time.Second, 2500 * time.Millisecond},
+		{200, time.Second, 10 * time.Second},
+	} {
+		var g Gauge
+		g.SetMachines(c.machines)
+		now := core.Instant(time.Hour)
+		if got := fire(&g, &now, 10, c.late); got != c.want || g.Delay() != c.late {
+			t.Errorf("%d machines, %v late: slack %v and delay %v, want a slack of %v", c.machines, c.late, got, g.Delay(), c.want)
+		}
+	}
+}

@@ -17,6 +17,7 @@ const (
 	slowSync   = 128 * time.Millisecond
 	slowSyncs  = 3               // so many make a disk slow
 	syncMemory = 5 * time.Minute // for so long, if nothing more is written
+	syncDelays = 10              // how often a sync may have to wait for a processor
 	rounds     = 4               // over which the lack of processor time is judged
 	// filePatience is how long a list waits for the file system, which may hang.
 	filePatience = 500 * time.Millisecond
@@ -28,8 +29,8 @@ type Sensors struct {
 	Service bool          // systemd runs the node
 	Config  *config.Watch // nil if the node has no configuration file
 	Syncs   *metric.Histogram
-	// Delays returns how long the node has stood still in all, and its present slack.
-	Delays func() (paused, slack time.Duration)
+	// Delays returns how long the node has stood still in all, and how late it runs now.
+	Delays func() (paused, late time.Duration)
 	// ServiceLimits, unless nil, returns the value for problems.Machine.
 	ServiceLimits func() []string
 
@@ -40,7 +41,7 @@ type Sensors struct {
 	slow    uint64        // slow syncs since the disk was last fast
 	noUDP   map[string]time.Time
 	paused  [rounds]float64
-	slack   [rounds]time.Duration
+	late    [rounds]time.Duration
 }
 
 type totals struct {
@@ -55,11 +56,11 @@ func (s *Sensors) sample(now time.Time) {
 	defer s.mu.Unlock()
 	old, t := s.totals, &s.totals
 	copy(s.paused[1:], s.paused[:])
-	copy(s.slack[1:], s.slack[:])
-	t.paused, s.slack[0] = s.Delays()
+	copy(s.late[1:], s.late[:])
+	t.paused, s.late[0] = s.Delays()
 	t.syncs, t.slow, t.syncing = s.Syncs.Totals(slowSync)
 	switch syncs, slow := t.syncs-old.syncs, t.slow-old.slow; {
-	case 2*slow > syncs && (t.syncing-old.syncing)/time.Duration(syncs) > s.slack[0]: // or else it waited for a processor
+	case 2*slow > syncs && (t.syncing-old.syncing)/time.Duration(syncs) > syncDelays*s.late[0]: // or else it waited for a processor
 		if s.slow, s.state.Synced = s.slow+slow, now; s.slow >= slowSyncs {
 			s.state.Sync = (t.syncing - old.syncing) / time.Duration(syncs)
 		}
@@ -68,7 +69,7 @@ func (s *Sensors) sample(now time.Time) {
 	}
 	t.at, s.paused[0] = now, min(1, float64(t.paused-old.paused)/float64(now.Sub(old.at)))
 	// The second highest value ignores a single peak.
-	s.state.Paused, s.state.Slack = slices.Sorted(slices.Values(s.paused[:]))[rounds-2], slices.Sorted(slices.Values(s.slack[:]))[rounds-2]
+	s.state.Paused, s.state.Late = slices.Sorted(slices.Values(s.paused[:]))[rounds-2], slices.Sorted(slices.Values(s.late[:]))[rounds-2]
 }
 
 // noteLinks records the ends of the links that pass no UDP, and returns the recent ones.

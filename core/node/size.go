@@ -1,0 +1,12 @@
+package node
+
+// clusterSize returns how many members and workers may soon want something of this node, or 0 if
+// it cannot know yet. While a cluster starts, the credentials or the gossip may be ahead of the
+// list of members.
+func (n *Node) clusterSize() int {
+	if _, listed := n.ledger.Member(n.self.ID); !listed {
+		return 0
+	}
+	up, down := n.view.Workers().Count()
+	return max(len(n.ledger.Credentials()), n.membership.Table().Living()) + up + down
+}
