@@ -21,6 +21,8 @@ const (
 	// announcements is how often a new address is announced, once a second: a neighbour
 	// that misses one hears the next.
 	announcements = 5
+	// announceEvery is the interval after that, for a neighbour that was cut off during the move.
+	announceEvery = 10 * time.Second
 )
 
 type addressState int
@@ -44,6 +46,7 @@ type address struct {
 	since     core.Instant // when the first probe began
 	at        core.Instant // when the next probe, poll or announcement is due
 	until     core.Instant // the end of the lease that the kernel knows
+	toppedUp  bool         // the kernel was given the last second of that lease
 	announced int
 }
 
@@ -90,10 +93,7 @@ func (m *Machine) keepAddress() bool {
 	switch {
 	case a.state == addressUp:
 		m.renewAddress()
-		if a.announced < announcements && m.every(&a.at, time.Second) {
-			a.announced++
-			m.put(Announce{})
-		}
+		m.announce()
 		return true
 	case m.due(m.bounded(a.since.Add(conflictWithin))):
 		m.fail("%s", cmp.Or(a.conflict, m.opt.Address+" is in use: a neighbour answers for it"))
@@ -135,9 +135,30 @@ func (m *Machine) addressSet(ev AddressSet) {
 	}
 }
 
+// announce tells the neighbours where the addresses are, if that is due.
+func (m *Machine) announce() {
+	a := &m.address
+	interval := time.Second
+	if a.announced+1 >= announcements {
+		interval = announceEvery
+	}
+	if m.every(&a.at, interval) {
+		a.announced++
+		m.put(Announce{})
+	}
+}
+
+// renewAddress passes each extension of the lease on to the kernel. The kernel takes whole
+// seconds, so the driver rounds down, and the addresses could expire while the work goes on. They
+// are therefore set once more, when one second reaches just beyond the moment of giving up.
 func (m *Machine) renewAddress() {
-	if a := &m.address; a.until != m.lease.until {
+	const overlap = 50 * time.Millisecond // the kernel may remove an address 20 ms early
+	a := &m.address
+	neededUntil := m.lease.until.Add(overlap - min(m.scaled(termBefore), killBefore))
+	lastSecond := m.due(neededUntil.Add(-time.Second))
+	if a.until != m.lease.until || lastSecond != a.toppedUp {
 		a.until = m.lease.until
+		a.toppedUp = lastSecond
 		m.put(SetAddress{Until: a.until})
 	}
 }

@@ -28,6 +28,8 @@ type Options struct {
 
 	// Lease is the length of the lease; 0 means core.Lease.
 	Lease time.Duration
+	// ExpiryAdvice is added to the message if the work ends because the lease does.
+	ExpiryAdvice string
 	// StandbyTimeout is how long the standby may take to exit after SIGTERM; 0 means 30 seconds.
 	StandbyTimeout time.Duration
 	// Leader says that the lock is the one that only the leader's clients get.
@@ -353,6 +355,9 @@ func (m *Machine) giveUp(reason string) {
 		text = m.opt.Address + " was given up: " + reason
 	case m.round.worked:
 		text = reason + "; " + m.opt.Command + " was ended"
+	}
+	if expired := m.round.worked && m.left() <= m.scaled(termBefore); expired && m.opt.ExpiryAdvice != "" {
+		text += "; " + m.opt.ExpiryAdvice
 	}
 	m.end(outcome{
 		exit:   Exit{Cause: Failed, Fault: core.Faultf(core.CodeTaskLost, "%s", text)},
