@@ -36,6 +36,9 @@ func holdConfig(c *call.Call, want api.NewLock) (cfg holdd.Config, err error) {
 		Lease: time.Duration(want.Lease * float64(time.Second)), Wait: want.Wait, Timeout: c.Duration("timeout"), Patience: lockPatience(c, want.Name),
 		Leader: want.Name == "",
 	}
+	if lease := cfg.Options.Lease; lease != 0 && lease < core.Lease {
+		cfg.Options.ExpiryAdvice = "on busy machines or slow links, use a --lease longer than " + core.FormatDuration(lease)
+	}
 	if c.Bool("service") {
 		cfg.Unit = &holdd.Unit{}
 		if cfg.Unit.Manager, err = linux.TakeNotifier(); err != nil {
@@ -93,6 +96,7 @@ func addService(c *call.Call, cfg *holdd.Config) (err error) {
 	}
 	o.Service = cfg.Unit != nil || o.Address != "" || o.Prefer != "" || o.Checks.Health != "" || o.Checks.Ready != ""
 	cfg.Request.Service, cfg.Request.NeedsReady = o.Service || o.Standby != "", o.Checks.Ready != ""
+	cfg.Request.Prefer = o.Prefer
 	cfg.Request.Patient = o.Service && o.Wait
 	if o.Service && cfg.Unit == nil {
 		cfg.Unit = unitWithoutFlag(c)
@@ -151,6 +155,9 @@ func holdLock(c *call.Call, cfg holdd.Config, conflict call.Exit) (err error) {
 	}
 	cfg.Options.Remote = cfg.Client.Dial != nil
 	cfg.Request.ClientRenews = cfg.Options.Remote
+	if cfg.Options.WaitLimit > 0 && !cfg.Options.Remote && !cfg.Request.Patient {
+		cfg.Options.WaitLimit -= awaitNode(cfg.Client, min(cfg.Options.WaitLimit, restartWithin))
+	}
 	if cfg.Options.Prefer != "" {
 		warnOfUnknownMember(c, cfg.Client, cfg.Options.Prefer)
 	}
@@ -200,6 +207,25 @@ func clientInTime(c *call.Call, o hold.Options) (*client.Client, error) {
 	case <-time.After(limit):
 		return nil, core.Faultf(core.CodeTaskLost, "no connection to the node within %v", core.FormatDuration(limit))
 	}
+}
+
+// restartWithin is how long hb lock -w waits at most for a node that may be restarting.
+const restartWithin = 10 * time.Second
+
+// awaitNode waits while no node listens, and returns for how long, which is less than limit.
+func awaitNode(cl *client.Client, limit time.Duration) (waited time.Duration) {
+	const pause = 100 * time.Millisecond
+	for ; waited+pause < limit; waited += pause {
+		conn, err := cl.Connect()
+		if err == nil {
+			_ = conn.Close()
+		}
+		if f, ok := errors.AsType[*core.Fault](err); !ok || f.Code != core.CodeNoNode {
+			break
+		}
+		time.Sleep(pause)
+	}
+	return waited
 }
 
 // warnOfUnknownMember warns, if the node answers at once, that --prefer names no member. That

@@ -129,6 +129,9 @@ type NewLock struct {
 	// Confirm promises to call POST /v1/locks/renew when a line asks for it. A waiter that is
 	// stopped then loses its turn after one lease. It is sent as ?confirm=true.
 	Confirm bool `json:"-"`
+	// Prefer names the member that gets the lock when this client releases it, provided that the
+	// member waits for it and is ready. It is sent as ?prefer=.
+	Prefer string `json:"-"`
 }
 
 // ForOlderNode returns the request without the fields that hb 0.2 does not know.

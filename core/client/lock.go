@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"hb/core"
@@ -23,8 +24,15 @@ func (c *Client) Lock(ctx context.Context, want api.NewLock, each func(*api.Lock
 	if want.Name == "" {
 		path = "/v1/leader/run"
 	}
+	query := url.Values{} // older nodes ignore a parameter, but refuse a field
 	if want.Confirm {
-		path += "?confirm=true" // older nodes ignore a parameter, but refuse a field
+		query.Set("confirm", "true")
+	}
+	if want.Prefer != "" {
+		query.Set("prefer", want.Prefer)
+	}
+	if len(query) > 0 {
+		path += "?" + query.Encode()
 	}
 	body, err := encode(want)
 	if err != nil {

@@ -62,6 +62,9 @@ func hold(r *http.Request, want NewLock, leader bool) (node.Request, func(any) a
 	if ask.Confirm, err = yesNo(r, "confirm"); err != nil {
 		return nil, nil, err
 	}
+	if !leader {
+		ask.Prefer = r.URL.Query().Get("prefer")
+	}
 	if ask.Remote = want.ClientRenews; want.Service || want.NeedsReady || len(want.Addresses) > 0 {
 		ask.Service = &wire.LockService{Addresses: want.Addresses, NeedsReady: want.NeedsReady}
 	}

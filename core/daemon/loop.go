@@ -179,8 +179,8 @@ func (l *loop) take(i input) {
 	switch ev := i.ev.(type) {
 	case node.Asked:
 		l.clients[ev.ID] = i.client
-	case node.Datagram:
-		l.at = l.now() // it may answer one that was sent at the time of this batch
+	case node.Datagram, node.Frame:
+		l.at = l.now() // round trips and leases need a time that is not before the message was sent
 	case node.Gone:
 		if !l.clients.drop(ev.ID) {
 			return // it had its last answer

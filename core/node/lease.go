@@ -2,14 +2,18 @@ package node
 
 import (
 	"hb/core"
-	"hb/core/node/cluster"
 	"hb/core/node/commit"
 	"hb/core/wire"
 )
 
 // askLease sends a question about leases to the leader.
 func (n *Node) askLease(ask *wire.LeaseAsk) {
-	cluster.ToLeader(n.view, n.out, &wire.Envelope{Body: &wire.Envelope_LeaseAsk{LeaseAsk: ask}}, func() { n.leaseAsked(n.self.ID, ask) })
+	switch leader := n.leader().ID; {
+	case n.replog.Leading():
+		n.leaseAsked(n.self.ID, ask)
+	case leader != 0 && leader != n.self.ID:
+		n.sendTo(leader, &wire.Envelope{Body: &wire.Envelope_LeaseAsk{LeaseAsk: ask}})
+	}
 }
 
 // leaseAsked answers a member which of its exclusive attempts may run on, or which
@@ -17,7 +21,7 @@ func (n *Node) askLease(ask *wire.LeaseAsk) {
 // the ledger, at a moment, after the question, at which a quorum confirmed that
 // this node leads. Without that there is no answer.
 func (n *Node) leaseAsked(from core.NodeID, ask *wire.LeaseAsk) {
-	if !n.leading {
+	if !n.replog.Leading() { // a leader that was just elected answers after its first entry
 		return
 	}
 	answer := func() {
@@ -29,7 +33,7 @@ func (n *Node) leaseAsked(from core.NodeID, ask *wire.LeaseAsk) {
 		}
 		n.sendTo(from, &wire.Envelope{Body: &wire.Envelope_LeaseGiven{LeaseGiven: given}})
 	}
-	if n.work.AsksOnlyToStart(ask) {
+	if n.leading && n.work.AsksOnlyToStart(ask) {
 		answer()
 		return
 	}

@@ -59,7 +59,7 @@ func (n *Node) carryLogNews(f replog.Effect) {
 	case replog.Dropped:
 		n.commit.Dropped(f.Busy)
 	case replog.Led:
-		n.led()
+		n.led(f.Predecessors)
 	case replog.Deposed:
 		n.deposed()
 	case replog.LeaderIs:
@@ -166,14 +166,14 @@ func (n *Node) outcomes(index uint64, wall int64, list []ledger.Outcome) {
 }
 
 // led begins what only a leader does.
-func (n *Node) led() {
+func (n *Node) led(before replog.Predecessors) {
 	n.leading = true
 	n.admission.Led()
 	n.lifecycle.Led()
 	n.status.Led()
 	n.beginAgreement()
 	n.keys.Led()
-	n.locks.Led()
+	n.locks.Led(before)
 	n.workers.Led()
 	if !n.ledger.Paused() {
 		n.startWork()

@@ -286,6 +286,7 @@ func (n *Node) leaderChanged() {
 func (n *Node) repeatToLeader() {
 	n.work.Resend()
 	n.commit.Resend()
+	n.locks.Resend()
 }
 
 // heardLoad takes a load report, a member's or this node's own.

@@ -34,11 +34,12 @@ func (l *Log) stretchFor(rtt time.Duration) time.Duration {
 // WantsRoundTrip reports whether a RoundTrip event would change anything.
 func (l *Log) WantsRoundTrip(rtt time.Duration) bool { return l.stretchFor(rtt) != l.clock.stretch }
 
-// engineTick returns the length of the engine's tick. A known leader gets all the slack for
-// overload, and an election some. A voter that has just started uses none, because its
-// pre-votes disturb nobody.
+// engineTick returns the length of the engine's tick. A known leader may be silent for as long
+// as the slack for overload, so a slack below the usual timeout changes nothing. An election gets
+// a part of that. A voter that has just started uses none, because its pre-votes disturb nobody.
 func (l *Log) engineTick() time.Duration {
-	tick, slack := l.opt.Tick+l.clock.stretch, l.opt.Overload.Slack()/electionTicks
+	tick := l.opt.Tick + l.clock.stretch
+	slack := max(0, l.opt.Overload.Slack()/electionTicks-l.opt.Tick)
 	switch {
 	case l.lead.told.Raft != 0:
 		return tick + slack
@@ -84,4 +85,5 @@ func (l *Log) tickEngine() {
 		_ = l.engine.ForgetLeader() // a learner's engine never would
 	}
 	l.reportSilentLeader()
+	l.campaignIfOverdue()
 }

@@ -1,6 +1,7 @@
 package replog
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,6 +37,7 @@ func (w *world) leader() *site {
 func (w *world) propose(s *site, data string) uint64 {
 	w.tickets++
 	s.mine[data] = true
+	w.terms.proposed[data] = cmp.Or(w.terms.proposed[data], w.now)
 	w.step(s, Propose{Ticket: w.tickets, Data: [][]byte{[]byte(data)}})
 	return w.tickets
 }
@@ -44,6 +46,7 @@ func (w *world) read(s *site) uint64 {
 	w.tickets++
 	w.reads[w.tickets] = w.highest
 	ticket := w.tickets
+	w.terms.reads[ticket] = w.now
 	w.step(s, Read{Ticket: ticket})
 	return ticket
 }

@@ -16,6 +16,7 @@
 //   - Reads wait for the leader's first entry, also on an only voter (reads.go).
 //   - A voter whose last write was torn, or that lacks what it has acknowledged, votes as if it
 //     had those entries, until it gets them or all voters have said that they lack them (doubt.go).
+//   - A vote never overstates how long its voter has heard no leader (predecessor.go).
 //   - A member stops if a leader's entries contradict its committed ones (diverged.go).
 //
 // # Rules for speed and liveness
@@ -26,6 +27,8 @@
 //   - When the leader's host refuses a connection, voters campaign at once, in the order of their
 //     IDs. They ignore its messages that were under way, and answer a pre-vote that came just
 //     before. Failover then takes milliseconds, not an election timeout (election.go).
+//   - A voter campaigns after six ticks of silence at the latest, and yields to a better rival that
+//     campaigns at the same time. Otherwise an election can outlast a short lease (rival.go).
 //   - After a split vote, the candidate with the best log campaigns again within a tick. Otherwise
 //     the election takes a second timeout (election.go).
 //   - Missing heartbeats are reported, so that the failure detector need not wait for its turn, and

@@ -76,7 +76,10 @@ type (
 
 	// Led says that this node leads and has applied all that earlier leaders
 	// committed: planning on the ledger may begin.
-	Led struct{ Term uint64 }
+	Led struct {
+		Term         uint64
+		Predecessors Predecessors
+	}
 
 	// Deposed ends what Led began.
 	Deposed struct{}

@@ -14,6 +14,10 @@ import (
 // may learn of the leader's death a moment later, and refuse until then.
 const fastCampaigns = 4
 
+// overdueTicks is the longest silence of its leader that a voter waits for. The engine alone would
+// wait up to nine ticks, which leaves too little of a short lease for the election.
+const overdueTicks = electionTicks + 1
+
 // An election holds what lets a voter campaign sooner than the engine's timeout when the leader
 // is known to be dead, and later when disks are slow.
 type election struct {
@@ -26,9 +30,14 @@ type election struct {
 	preVote   *raftpb.Message
 	preVoteAt core.Instant
 
+	yield yield
+
 	// These are the last terms in which a rival asked for this candidate's vote, in which such a
 	// rival had the better claim, and in which a voter refused this candidate.
 	rivalTerm, outrankedTerm, refusedTerm uint64
+
+	// votersHeard is the latest instant at which a voter had heard a leader before it voted for this one.
+	votersHeard core.Instant
 
 	// These are zero while there is a leader.
 	voted    core.Instant  // when this voter's last vote reached its disk
@@ -113,21 +122,21 @@ func (l *Log) preVoteAsked(m *raftpb.Message) {
 	}
 }
 
-// voteAsked notes a rival. The better claim is the longer log, and then the lower ID.
+// voteAsked notes a rival.
 func (l *Log) voteAsked(m *raftpb.Message) {
 	if l.lead.soft.RaftState != raft.StateCandidate || m.GetTerm() != l.Term() {
 		return
 	}
-	own, rival := l.tail.lastPosition(), position{m.GetLogTerm(), m.GetIndex()}
 	l.election.rivalTerm = l.Term()
-	if own.less(rival) || own == rival && core.RaftID(m.GetFrom()) < l.opt.Self {
+	if l.outranks(m) {
 		l.election.outrankedTerm = l.Term()
 	}
 	l.scheduleTieBreak()
 }
 
-// voteAnswered measures how long votes take, and notes a refusal.
+// voteAnswered measures how long votes take, and notes a refusal or the voter's silence.
 func (l *Log) voteAnswered(m *raftpb.Message) {
+	l.noteSilence(m)
 	e := &l.election
 	if e.voted != 0 {
 		e.voteTime = max(e.voteTime, l.now.Sub(e.voted))
@@ -152,7 +161,16 @@ func (l *Log) breaksTie() bool {
 	return e.rivalTerm == term && e.refusedTerm == term && e.outrankedTerm != term
 }
 
+// campaignIfOverdue cuts the engine's random timeout short after a leader has fallen silent.
+func (l *Log) campaignIfOverdue() {
+	follows := l.lead.soft.Lead != 0 && isVoter(l.state.conf, l.opt.Self)
+	if follows && l.lead.silent == overdueTicks && !l.doubts() {
+		_ = l.engine.Campaign()
+	}
+}
+
 func (l *Log) tickElection() {
+	l.tickYield()
 	if e := &l.election; e.countdown > 0 {
 		if e.countdown--; e.countdown == 0 {
 			l.campaignEarly()

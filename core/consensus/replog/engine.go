@@ -26,15 +26,16 @@ type lead struct {
 	told  LeaderIs
 	ready uint64 // the term of Led; 0: not leading, or not ready to plan
 
-	heard   core.Instant // when a leader last sent something
+	heard   core.Instant // when this node last heard a leader, led, or started; leases rely on it
 	silent  int          // the engine's ticks since then
 	unheard core.Instant // when this voter last pulled for want of a leader; 0 if long ago
 
 	// These belong to a leader.
-	snapshots  map[core.RaftID]sentSnapshot
-	unanswered map[core.RaftID]int // the engine's ticks since each voter's last answer
-	transfer   transfer
-	news       news
+	snapshots    map[core.RaftID]sentSnapshot
+	unanswered   map[core.RaftID]int // the engine's ticks since each voter's last answer
+	transfer     transfer
+	predecessors Predecessors
+	news         news
 }
 
 // switchEngine starts or stops the engine so that it runs on voters and learners, and reports
@@ -194,7 +195,11 @@ func (l *Log) noteLeader(id core.RaftID) {
 			l.endLeading()
 		}
 		l.lead.told = now
+		l.election.yield = yield{}
 		l.emit(now)
+		if l.Leading() {
+			l.notePredecessors()
+		}
 		if l.Leading() && l.Joint() {
 			l.opt.Marks.Hit(mark.JointElection)
 		}
@@ -205,11 +210,12 @@ func (l *Log) noteLeader(id core.RaftID) {
 	if term, ok := l.tail.term(l.state.applied); ok && term == now.Term {
 		l.lead.ready = now.Term
 		l.voters.begin(l.tail.last(), l.now)
-		l.emit(Led{Term: now.Term})
+		l.emit(Led{Term: now.Term, Predecessors: l.lead.predecessors})
 	}
 }
 
 func (l *Log) endLeading() {
+	l.lead.heard = l.now // a leader counts itself among those that confirm a read
 	l.failReads()
 	l.lead.transfer, l.disk.probe = transfer{}, diskProbe{}
 	clear(l.lead.snapshots)
@@ -278,6 +284,9 @@ func (l *Log) received(m *raftpb.Message) {
 	if current && l.mustPull(m) || l.doubtTakes(m) {
 		return
 	}
+	if l.yieldTakes(m) {
+		return
+	}
 	_ = l.engine.Step(m)
 	switch m.GetType() {
 	case raftpb.MsgAppResp, raftpb.MsgHeartbeatResp:
@@ -286,6 +295,7 @@ func (l *Log) received(m *raftpb.Message) {
 			l.voters.due = true
 		}
 	case raftpb.MsgPreVote:
+		l.yieldTo(m)
 		l.preVoteAsked(m)
 	case raftpb.MsgVote:
 		l.voteAsked(m)
@@ -342,6 +352,9 @@ func (l *Log) send(m *raftpb.Message) {
 	to := core.RaftID(m.GetTo())
 	if m.GetType() == raftpb.MsgSnap {
 		l.lead.snapshots[to] = sentSnapshot{index: cmp.Or(l.lead.snapshots[to].index, m.GetSnapshot().GetMetadata().GetIndex())}
+	}
+	if m.GetType() == raftpb.MsgVoteResp && !m.GetReject() {
+		l.addSilence(m)
 	}
 	if onlyNews(m) {
 		l.hold(m)

@@ -49,6 +49,7 @@ type world struct {
 	answers map[uint64]string // ticket → what became of it
 	dropped map[uint64]Dropped
 	tickets uint64
+	terms   termBook
 	notes   []string
 	trace   bool
 	silent  bool // who starts is told to nobody yet
@@ -65,6 +66,7 @@ type site struct {
 	wish  placement.Wish
 	zone  string
 	flaps bool
+	older bool // its votes are those of hb 0.8
 	data  []string
 	at    uint64 // applied
 	conf  Conf
@@ -109,6 +111,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 	return &world{
 		t: t, now: core.Instant(time.Hour), rng: rand.New(rand.NewPCG(seed, 1)),
 		delay: 2 * time.Millisecond, sync: 2 * time.Millisecond,
+		terms:   newTermBook(),
 		leaders: map[uint64]int{}, agreed: map[uint64]string{}, acked: map[string]uint64{},
 		reads: map[uint64]uint64{}, answers: map[uint64]string{}, dropped: map[uint64]Dropped{},
 	}
@@ -263,6 +266,9 @@ func (w *world) carryOut(s *site, e Effect) {
 		if e.Msg.GetType() == raftpb.MsgApp {
 			s.apps++
 		}
+		if s.older && e.Msg.GetType() == raftpb.MsgVoteResp {
+			e.Msg.Context = nil
+		}
 		b := marshal(e.Msg)
 		w.carry(s, w.byRaft(e.To), func(o *site) {
 			m := &raftpb.Message{}
@@ -311,6 +317,7 @@ func (w *world) carryOut(s *site, e Effect) {
 			w.t.Fatalf("site %d reads at %d what was acknowledged up to %d before it asked", s.n, e.Index, w.reads[e.Ticket])
 		}
 		w.answers[e.Ticket] = "ok"
+		w.readConfirmed(e)
 	case ReadFailed:
 		w.answers[e.Ticket] = "failed"
 	case Dropped:
@@ -324,6 +331,7 @@ func (w *world) carryOut(s *site, e Effect) {
 		}
 	case Led:
 		s.led = e.Term
+		w.termBegan(s, e)
 	case Deposed:
 		if s.led == 0 {
 			w.t.Fatalf("site %d was deposed without leading", s.n)

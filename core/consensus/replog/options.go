@@ -23,11 +23,9 @@ type Options struct {
 	Rand *rand.Rand  // required: whom to pull from, back-off
 
 	// Tick is the engine's unit of time: a heartbeat each tick, an election
-	// after five to nine without one. With the default, to lose four heartbeats
+	// after five or six without one. With the default, to lose four heartbeats
 	// in a row is no accident (and costs nothing where others still hear the
-	// leader, for a pre-vote is refused then), and after a leader of three
-	// voters froze the next commits within 0.8 s half of the time, in 99 of 100
-	// within 1.2 s (core/sim, BenchmarkLeaderFrozen).
+	// leader, for a pre-vote is refused then).
 	Tick time.Duration
 	// Voters is how many there should be: 1, 3 (default), 5 or 7.
 	Voters int

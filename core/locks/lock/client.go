@@ -17,6 +17,7 @@ type client struct {
 	leader  bool
 	lease   time.Duration // 0: core.Lease
 	service *wire.LockService
+	prefer  string
 	pulse   pulse
 
 	// asked is when its wish went to the log last; 0: not yet, as the node does
@@ -75,10 +76,18 @@ func (m *Machine) Told(id Session) bool {
 	return c != nil && c.told != 0
 }
 
+// Preferred returns the name of the member that the client of a session wants as its successor, or "".
+func (m *Machine) Preferred(id Session) string {
+	if c := m.sessions[id]; c != nil {
+		return c.prefer
+	}
+	return ""
+}
+
 // open takes in a client. One that comes back takes the place of the one that
 // had its session before.
 func (m *Machine) open(now core.Instant, ev Open) {
-	c := &client{id: ev.Client, session: ev.Session, name: ev.Name, wait: ev.Wait, leader: ev.Leader, lease: ev.Lease}
+	c := &client{id: ev.Client, session: ev.Session, name: ev.Name, wait: ev.Wait, leader: ev.Leader, lease: ev.Lease, prefer: ev.Prefer}
 	c.service, c.pulse = ev.Service, pulse{remote: ev.Remote, confirm: ev.Confirm && !ev.Remote, heard: now}
 	_, _, known := m.opt.Ledger().Lock(c.session)
 	c.returned = known || now < m.started.Add(core.Lease) // the ledger of a new run may lag

@@ -29,7 +29,8 @@
 // The leader renews (Renew) what is in its ledger, after a quorum has confirmed,
 // later than the question, that it leads. It ends a session that was not renewed
 // for core.Lease and core.LeaseGrace. A new leader does not know what its
-// predecessor renewed; that was before it led, so it counts from then.
+// predecessor renewed. It counts from the latest moment at which that can have been
+// asked for, which its voters have told it (Led).
 //
 // A restored ledger does not know the sessions that began after its last entry. One
 // session, in ledger.RestoreLock, stands for them all: until the leader has ended it,

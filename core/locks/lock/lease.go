@@ -26,6 +26,14 @@ func (m *Machine) renew(now core.Instant, c *client) {
 	m.wake(c.pulse.renewAt)
 }
 
+// renewAll makes the renewals of all clients due.
+func (m *Machine) renewAll(now core.Instant) {
+	for _, c := range m.clients {
+		c.pulse.renewAt = min(c.pulse.renewAt, now)
+		m.wake(now)
+	}
+}
+
 // leased takes the leader's answer.
 func (m *Machine) leased(ev Leased) {
 	until, ok := m.leases.Answered(ev.ID)
@@ -65,18 +73,19 @@ func (c *client) extend(fence core.Fence, until core.Instant) {
 
 // keeper is the leader's end.
 type keeper struct {
+	led    Led
 	leases map[Session]keptLease
 	ready  map[standby]readiness
 }
 
 // keptLease is the leader's record of one session.
 type keptLease struct {
-	renewed core.Instant // or when this leader saw it first
+	renewed core.Instant // or the result of leaseStart
 	ending  core.Instant // when its end was proposed, after which it is not renewed; 0: never
 }
 
-func newKeeper() keeper {
-	return keeper{leases: map[Session]keptLease{}, ready: map[standby]readiness{}}
+func newKeeper(led Led) keeper {
+	return keeper{led: led, leases: map[Session]keptLease{}, ready: map[standby]readiness{}}
 }
 
 // Renew says whether a client behind a node may go on, and counts its lease from
@@ -94,6 +103,18 @@ func (m *Machine) Renew(now core.Instant, node core.NodeID, id []byte) bool {
 	return true
 }
 
+// leaseStart returns from when the leader counts the lease of a session that it sees for the
+// first time. A waiter gets a whole lease, so that a long election does not cost it its place. So
+// does everybody after a restore, because the votes say nothing about the cluster before it.
+func (m *Machine) leaseStart(now core.Instant, x *wire.LockSession) core.Instant {
+	led := m.keeper.led
+	inherited := x.Fence != 0 && core.Fence(x.Fence).Index() <= led.Inherited
+	if inherited && !m.restored {
+		return led.Since
+	}
+	return now
+}
+
 // endSilent ends a session whose lease and grace are over. x is nil if the ledger does not have it.
 func (m *Machine) endSilent(now core.Instant, id Session, x *wire.LockSession) {
 	if x == nil {
@@ -102,7 +123,7 @@ func (m *Machine) endSilent(now core.Instant, id Session, x *wire.LockSession) {
 	}
 	k, seen := m.keeper.leases[id]
 	if !seen {
-		k.renewed = now
+		k.renewed = m.leaseStart(now, x)
 	}
 	end := k.renewed.Add(core.Scaled(core.Lease+core.LeaseGrace, time.Duration(x.LeaseNanos)))
 	if k.ending != 0 {

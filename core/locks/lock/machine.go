@@ -47,7 +47,15 @@ type (
 
 	// Led says that this node leads now, and that its ledger includes everything
 	// committed before its term.
-	Led struct{}
+	Led struct {
+		// No earlier leader has given a lease that counts from later than Since to
+		// a holder that got its lock at or before the index Inherited.
+		Since     core.Instant
+		Inherited uint64
+	}
+
+	// Resend reports a new leader or a new path to it, so that the last questions may be lost.
+	Resend struct{}
 
 	// Deposed says that it leads no more.
 	Deposed struct{}
@@ -74,6 +82,7 @@ type (
 		Remote  bool          // the client must renew, and may outlive its connection
 		Confirm bool          // the client must renew once, within a lease of the grant
 		Service *wire.LockService
+		Prefer  string // see Machine.Preferred
 	}
 
 	// Heard says that a client has renewed, and whether it is ready to take over.
@@ -107,6 +116,7 @@ type (
 
 func (Tick) event()     {}
 func (Led) event()      {}
+func (Resend) event()   {}
 func (Deposed) event()  {}
 func (Changed) event()  {}
 func (Began) event()    {}
@@ -203,8 +213,10 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	}
 	switch ev := ev.(type) {
 	case Led:
-		m.leading, m.keeper, m.next = true, newKeeper(), now
+		m.leading, m.keeper, m.next = true, newKeeper(ev), now
 		m.leadersBegin(now)
+	case Resend:
+		m.renewAll(now)
 	case Deposed:
 		m.leading, m.keeper = false, keeper{}
 		m.leadersLose(now)

@@ -23,6 +23,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/replog"
 	"hb/core/locks/lock"
 	"hb/core/locks/vacancy"
 	"hb/core/node/cluster"
@@ -117,7 +118,12 @@ func (p *Part) EntryApplied(outcomes []ledger.Outcome) {
 func (p *Part) LedgerReplaced() { p.step(lock.Changed{}) }
 
 // Led starts timing the leases of all members.
-func (p *Part) Led() { p.step(lock.Led{}) }
+func (p *Part) Led(before replog.Predecessors) {
+	p.step(lock.Led{Since: before.Until, Inherited: before.Index})
+}
+
+// Resend asks the leader at once to renew the leases of this node's clients.
+func (p *Part) Resend() { p.step(lock.Resend{}) }
 
 // Deposed stops timing those leases, and fails the clients that hold the leader lock.
 func (p *Part) Deposed() { p.step(lock.Deposed{}) }

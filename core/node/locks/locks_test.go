@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/replog"
 	"hb/core/membership/member"
 	"hb/core/node/locks"
 	"hb/core/node/part/parttest"
@@ -26,7 +27,7 @@ func newFixture(t *testing.T) *fixture {
 	f.part = locks.New(f.Env, f, "")
 	f.OnApplied = func(o *ledger.Outcome) { f.part.EntryApplied([]ledger.Outcome{*o}) }
 	f.OnAdvance = f.part.Advance
-	f.part.Led()
+	f.part.Led(replog.Predecessors{})
 	return f
 }
 
@@ -260,5 +261,32 @@ func TestCommandsOmitWhatOlderMembersDoNotSupport(t *testing.T) {
 	acquire, release := f.Committed[0].GetAcquireLock(), f.Committed[1].GetReleaseLock()
 	if acquire.LeaseNanos != 0 || acquire.Service != nil || release.Reason != "" {
 		t.Errorf("committed %v", f.Committed)
+	}
+}
+
+func TestAReleasedLockGoesStraightToThePreferredMember(t *testing.T) {
+	name := func(id core.NodeID) string { return parttest.Row(id).Name }
+	for _, c := range []struct {
+		prefer, moveTo string
+		want           uint64
+	}{
+		{name(3), "", 3},
+		{"absent", "", 2},
+		{name(1), "", 2},
+		{name(3), name(2), 2},
+	} {
+		f := newFixture(t)
+		q := hold(1)
+		q.Prefer = c.prefer
+		f.ask(q)
+		f.acquireOn(2, 2)
+		f.acquireOn(3, 3)
+		if c.moveTo != "" {
+			f.wantNil(f.ask(locks.Move{Name: "db", To: c.moveTo}))
+		}
+		f.wantNil(f.ask(locks.End{Session: session(1)}))
+		if got := ledger.HolderOf(f.Ledger, "db").GetNode(); got != c.want {
+			t.Errorf("%q is preferred, and the lock was moved to %q: member %d has it, want %d", c.prefer, c.moveTo, got, c.want)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package locks
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -22,8 +23,9 @@ type Hold struct {
 	Lease   time.Duration      // how long the lock outlives this machine; 0 is core.Lease
 	Session ledger.LockSession // a second Hold with the same session continues the first
 	Name    string
-	Wait    bool // queue for a lock that is taken, instead of failing with core.CodeNo
-	Leader  bool // ignore Name, and hold the lock while this node leads
+	Prefer  string // the member that gets the lock after an End, if it waits and is ready
+	Wait    bool   // queue for a lock that is taken, instead of failing with core.CodeNo
+	Leader  bool   // ignore Name, and hold the lock while this node leads
 }
 
 // A View is the state of a client's session.
@@ -46,7 +48,7 @@ func (p *Part) handleHold(id uint64, q Hold) {
 		return
 	}
 	p.clients.OnCancel(id, func() { p.step(lock.Close{Client: id}) })
-	open := lock.Open{Client: id, Session: q.Session, Name: q.Name, Wait: q.Wait, Leader: q.Leader, Lease: q.Lease, Remote: q.Remote, Confirm: q.Confirm}
+	open := lock.Open{Client: id, Session: q.Session, Name: q.Name, Wait: q.Wait, Leader: q.Leader, Lease: q.Lease, Remote: q.Remote, Confirm: q.Confirm, Prefer: q.Prefer}
 	level := p.view.Ledger().Features()
 	if level >= core.FeaturesServices {
 		open.Service = q.Service
@@ -79,7 +81,10 @@ func (p *Part) performAcquire(f lock.Acquire) {
 	p.withdrawReleases(f.Session)
 	p.commit.WithUser(f.Client, f.Command)
 	p.commit.Propose(f.Command, func(r commit.Result) {
-		p.step(lock.Answered{Session: f.Session, Fence: r.Fence, Fault: r.Err()})
+		// A later client of the session would count the first lease from its own request.
+		if p.clients.IsOpen(f.Client) {
+			p.step(lock.Answered{Session: f.Session, Fence: r.Fence, Fault: r.Err()})
+		}
 	})
 }
 
@@ -131,10 +136,33 @@ type End struct {
 }
 
 func (p *Part) handleEnd(id uint64, q End) {
+	p.nameSuccessor(q.Session)
 	p.step(lock.Ended{Session: q.Session})
 	c := lock.Release(q.Session, p.view.ID())
 	if p.view.Ledger().Features() >= core.FeaturesServices {
 		c.GetReleaseLock().Reason = q.Reason
 	}
 	p.proposeAndReply(id, c)
+}
+
+// nameSuccessor moves the member that a holder prefers to the front of the queue, unless an
+// administrator has chosen another. The ledger refuses that if the member is not ready.
+func (p *Part) nameSuccessor(holder lock.Session) {
+	preferred := p.machine.Preferred(holder)
+	state := p.view.Ledger()
+	if preferred == "" || state.Features() < core.FeaturesServices {
+		return
+	}
+	l, session, _ := state.Lock(holder)
+	if session.GetFence() == 0 || l.Move != nil {
+		return
+	}
+	place := slices.IndexFunc(l.Sessions, func(x *wire.LockSession) bool {
+		return p.view.Name(core.NodeID(x.Node)) == preferred
+	})
+	if place <= 1 { // it does not wait, or is next anyway
+		return
+	}
+	move := &wire.MoveLock{Name: l.Name, Node: l.Sessions[place].Node}
+	p.commit.Propose(&wire.Command{Body: &wire.Command_MoveLock{MoveLock: move}}, func(commit.Result) {}) // otherwise the queue decides
 }
