@@ -116,6 +116,9 @@ func (m *Machine) follow(now core.Instant, c member.Change) {
 	if c.Before.Living() && m.lastAlive() {
 		m.heal.next = min(m.heal.next, m.healTime(now))
 	}
+	if c.Before.Status == core.Dead && c.After.Living() && m.table.Living() == 2 {
+		m.heal.next = min(m.heal.next, now) // this node was alone, so more of its dead may live
+	}
 	m.watchName(c)
 	m.watchUnrest(now, c)
 	if why, visible := m.explain(c); visible {

@@ -15,7 +15,8 @@ import (
 // before the next leaves, the node is neither slow nor on a bad link, and its health is restored.
 type checkup struct {
 	target core.NodeID
-	nonce  uint64 // of the unanswered ping, or 0
+	hint   core.NodeID // a member that was heard while none answered, or 0
+	nonce  uint64      // of the unanswered ping, or 0
 	next   core.Instant
 	passed int // answers in a row
 }
@@ -54,6 +55,10 @@ func (s *swim) checkHealth(now core.Instant) {
 		if len(others) > 0 {
 			target = others[0]
 		}
+		if heard, _ := s.table.Get(c.hint); heard.Living() { // most others may be off
+			target = heard
+		}
+		c.hint = 0
 	}
 	c.target, c.nonce = target.ID, relay.Nonce(s.rand)
 	s.send(target.ID, target.Addr, wire.Packet{Kind: wire.KindPing, Nonce: c.nonce, Target: target.ID})

@@ -36,6 +36,8 @@
 //     its suspicions stand still, and its probes begin again when it is back. Otherwise it returns
 //     from each outage with accusations (IsolationGate, gates.go). An only voter among ephemeral
 //     members is exempt, or the last of them would never be forgotten.
+//   - A node is also isolated if nobody has answered it for six periods. Otherwise one whose own
+//     packets are dropped calls the healthy members dead (gates.go).
 //   - A pause of this process postpones all deadlines, or it would judge before it has read the
 //     acks that are waiting (PauseGate, gates.go).
 //   - A suspect that this node has heard within 3.5 periods gets up to three periods more. Otherwise
@@ -59,7 +61,7 @@
 //   - Three observers probe a suspect at once, or confirmations would wait for the round
 //     (Verification). The next three follow, since a rack may take the observers along. A probe
 //     of an older incarnation gives way, because its failure would not count (verify.go).
-//   - In a cluster of two, a suspicion lasts only Min, and local health is not used. Otherwise
+//   - If only two members live, a suspicion lasts only Min, and local health is not used. Otherwise
 //     the verdict waits 15 periods for a confirmation that nobody can give (pair.go).
 //   - A node that calls all others dead pings one of them in every period. Otherwise a pair needs
 //     seconds to find each other after a cut (heal.go in package membership).

@@ -12,10 +12,11 @@ import (
 // all false accusations come from members that are slow or deaf themselves
 // (Lifeguard §II).
 type gates struct {
-	heard core.Instant // when anybody was last heard
-	since core.Instant // when isolation began; 0: not isolated
-	back  core.Instant // when this node last started, or ended a pause or isolation
-	pause detect.PauseWatch
+	heard    core.Instant // when anybody was last heard
+	answered core.Instant // when anybody last answered a ping or a ping-req
+	since    core.Instant // when isolation began; 0: not isolated
+	back     core.Instant // when this node last started, or ended a pause or isolation
+	pause    detect.PauseWatch
 
 	deserted func() bool // see detect.Options
 }
@@ -41,6 +42,7 @@ func (s *swim) afterPause(now core.Instant) {
 	}
 	s.postpone(gap)
 	s.gates.heard = s.gates.heard.Add(gap)
+	s.gates.answered = s.gates.answered.Add(gap)
 	if s.gates.frozen() {
 		s.gates.since = s.gates.since.Add(gap)
 	}
@@ -65,11 +67,18 @@ func (s *swim) watchIsolation(now core.Instant) {
 		s.thaw(now)
 		return
 	}
-	limit := s.gates.heard.Add(s.periods(2))
+	limit := min(s.gates.heard.Add(s.periods(2)), s.muteAt())
 	if !s.gates.frozen() && now >= limit {
 		s.gates.since = limit
 	}
 }
+
+// mutePeriods is how long a node may get no answer before it counts as isolated, although it
+// hears others. Several probes and many pings of a checkup have failed by then.
+const mutePeriods = 6
+
+// muteAt returns when this node must assume that its packets reach nobody.
+func (s *swim) muteAt() core.Instant { return s.gates.answered.Add(s.periods(mutePeriods)) }
 
 // deafSince reports whether the isolation gate applies, and nobody was heard after an instant.
 func (s *swim) deafSince(at core.Instant) bool {

@@ -199,19 +199,19 @@ func TestWithNobodyElseHeardOneMembersRefusalsDecide(t *testing.T) {
 	}
 }
 
-func TestTheSuspicionIsTheLongestWhileAThirdMemberMayReturn(t *testing.T) {
+func TestADeadThirdMemberDelaysNoVerdict(t *testing.T) {
 	b := among(t, 3)
 	third := row(3)
 	third.Status = core.Dead
 	b.learn(member.Evidence{Row: third})
 	b.firstPing()
-	b.run(15 * time.Second)
-	if got := b.status(2); got != core.Suspect {
-		t.Errorf("after 15 s it is %s", got)
-	}
 	b.run(3 * time.Second)
+	if got := b.status(2); got != core.Suspect {
+		t.Errorf("after 3 s it is %s", got)
+	}
+	b.run(time.Second)
 	if got := b.status(2); got != core.Dead {
-		t.Errorf("after 18 s it is %s", got)
+		t.Errorf("after 4 s it is %s", got)
 	}
 }
 

@@ -66,7 +66,7 @@ func (s *swim) suspect(now core.Instant, row member.Row) {
 	}
 	c := &suspicion{
 		row: row, begun: now, said: now, min: least, max: time.Duration(s.tuning.MaxFactor * float64(least)),
-		enough: min(confirmers, max(1, members-2)), // a third member may yet return
+		enough: min(confirmers, members-2),
 	}
 	if s.without.Has(detect.Confirmation) || s.inPair() {
 		c.max, c.enough = c.min, 0

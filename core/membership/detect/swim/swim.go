@@ -56,7 +56,7 @@ func (t Tuning) New(o detect.Options) detect.Detector {
 		table: o.Table, period: o.Period, load: o.Overload, rand: o.Rand, self: o.Table.Self().ID,
 		tuning: t, without: o.Without, relay: relay.New(o.Table, o.Rand, o.Without),
 		peers: map[core.NodeID]*peer{}, next: core.Never,
-		gates: gates{deserted: o.Deserted, heard: o.Now, back: o.Now, pause: detect.NewPauseWatch(o)},
+		gates: gates{deserted: o.Deserted, heard: o.Now, answered: o.Now, back: o.Now, pause: detect.NewPauseWatch(o)},
 	}
 	s.meet(o.Now)
 	s.gates.pause.Expect(o.Now, s.due())
@@ -184,6 +184,9 @@ func (s *swim) begin(now core.Instant) core.Instant {
 
 // received handles a packet.
 func (s *swim) received(now core.Instant, from netip.AddrPort, p *wire.Packet) {
+	if p.Kind == wire.KindAck || p.Kind == wire.KindNack {
+		s.gates.answered = now
+	}
 	s.hear(now, p.From)
 	answers := s.relay.Received(now, from, p)
 	s.out = append(s.out, answers...)
@@ -214,6 +217,7 @@ func (s *swim) changed(now core.Instant, c member.Change) {
 			s.round.add(after.ID, s.rand)
 		}
 		s.gates.heard = max(s.gates.heard, now) // grant newcomers time to be heard
+		s.gates.answered = now
 		if s.next == core.Never {
 			s.next = s.begin(now)
 		}
@@ -290,7 +294,11 @@ func (s *swim) peer(id core.NodeID) *peer {
 
 // hear notes that a member was heard.
 func (s *swim) hear(now core.Instant, id core.NodeID) {
-	s.thaw(now)
+	if now < s.muteAt() {
+		s.thaw(now)
+	} else {
+		s.checkup.hint = id
+	}
 	s.gates.heard = now
 	if _, known := s.table.Get(id); known {
 		s.peer(id).heard = now
