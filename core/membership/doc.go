@@ -44,7 +44,8 @@
 //
 // What strangers send can make the machine keep at most 256 remarks and the
 // detector 256 relays. Members are trusted to be members: rows they send are
-// kept, at most 72 hours after the member's death.
+// kept for as long as the log lists the member, and otherwise for 72 hours after its
+// death. However many are dead, a node pings only one or two of them at a time.
 //
 // # Packages below this one
 //

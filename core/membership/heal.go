@@ -23,7 +23,7 @@ type heal struct {
 const (
 	// healPeriods is how many periods pass between two attempts, on average.
 	healPeriods = 5
-	// keepDead is how long the dead are remembered.
+	// keepDead is how long the dead are remembered that no longer belong to the cluster.
 	keepDead = 72 * time.Hour
 )
 
@@ -54,7 +54,7 @@ func (m *Machine) tryHealing(now core.Instant) {
 		return
 	}
 	m.heal.next = m.healTime(now)
-	m.table.Forget(now, keepDead)
+	m.table.Forget(now, keepDead, m.belongs)
 	for id, at := range m.heal.told { // no effect depends on the order
 		if now.Sub(at) > m.period {
 			delete(m.heal.told, id)
@@ -64,6 +64,10 @@ func (m *Machine) tryHealing(now core.Instant) {
 		return
 	}
 	dead := m.table.PickGone(m.rand, 1, func(r member.Row) bool { return r.Status == core.Dead })
+	if len(dead) > 0 && now.Sub(dead[0].Since) > keepDead { // they must not delay the search for the others
+		recent := func(r member.Row) bool { return r.Status == core.Dead && now.Sub(r.Since) <= keepDead }
+		dead = append(dead, m.table.PickGone(m.rand, 1, recent)...)
+	}
 	for _, row := range dead {
 		m.send(row.ID, row.Addr, wire.Packet{Kind: wire.KindPing, Nonce: m.nonce(), Target: row.ID})
 	}

@@ -34,6 +34,9 @@ type Options struct {
 	// Departed says whether it is known for certain that a start of a member has
 	// left; nil: whoever says so is believed.
 	Departed func(core.NodeID, core.Instance) bool
+	// Belongs reports whether the cluster still counts a member, however long it has been dead.
+	// It may be nil.
+	Belongs func(core.NodeID) bool
 	// Overload slows probes, news and anti-entropy; nil if there is no gauge.
 	Overload *overload.Gauge
 	// Gap is the time between two bulletins; default spread.Gap.
@@ -56,6 +59,7 @@ type Machine struct {
 	rand        *rand.Rand
 	without     detect.Extras
 	departed    func(core.NodeID, core.Instance) bool
+	belongs     func(core.NodeID) bool
 
 	cluster wire.Tag
 	table   *member.Table
@@ -105,7 +109,7 @@ func New(o Options) *Machine {
 	}
 	return &Machine{
 		self: o.Self.ID, newDetector: o.NewDetector, period: o.Period, overload: o.Overload, rand: o.Rand, without: o.Without, departed: o.Departed,
-		cluster: o.Cluster, table: table,
+		cluster: o.Cluster, table: table, belongs: o.Belongs,
 		news:  newNews(o),
 		notes: notes{said: map[string]bool{}}, testimonies: map[core.NodeID]testimony{}, unrest: map[core.NodeID]*unrest{},
 		reconcile: reconcile{fresh: true, last: o.Cluster, check: core.Never}, heal: heal{told: map[core.NodeID]core.Instant{}},
@@ -247,6 +251,7 @@ func (m *Machine) tick(now core.Instant) {
 	m.checkView(now)
 	m.tryHealing(now)
 	m.goOnCalling(now)
+	m.expireNotes(now)
 	m.lookAtNames(now)
 	m.goOnLeaving(now)
 }

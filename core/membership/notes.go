@@ -3,6 +3,7 @@ package membership
 import (
 	"fmt"
 	"net/netip"
+	"time"
 
 	"hb/core"
 	"hb/core/membership/member"
@@ -11,6 +12,8 @@ import (
 // notes remembers what has been said once.
 type notes struct {
 	said map[string]bool
+	// full is when said reached maxNotes; 0: it has not.
+	full core.Instant
 	// named says that there are new names; they are looked at from names on.
 	named bool
 	names core.Instant
@@ -30,6 +33,22 @@ func (m *Machine) once(subject string, warn bool, format string, args ...any) {
 	}
 	m.notes.said[subject] = true
 	m.note(warn, format, args...)
+}
+
+// notesPause is how long a node that has made maxNotes remarks makes no more.
+const notesPause = 10 * time.Minute
+
+// expireNotes says that remarks are held back, and later lets them begin again.
+func (m *Machine) expireNotes(now core.Instant) {
+	switch {
+	case len(m.notes.said) < maxNotes:
+	case m.notes.full == 0:
+		m.notes.full = now
+		m.note(true, "there are too many warnings about other nodes, so none is logged for the next %s", core.FormatDuration(notesPause))
+	case now.Sub(m.notes.full) >= notesPause:
+		m.notes.full = 0
+		clear(m.notes.said)
+	}
 }
 
 // double says that another process uses this node's identity.

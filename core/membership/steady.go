@@ -172,6 +172,10 @@ func (m *Machine) Unrest(now core.Instant, id core.NodeID) []core.NodeID {
 	return voices
 }
 
+// Pardon forgets the accusations of a member because their cause is known. Otherwise a member
+// that has worked without UDP would count as unsteady as soon as it is repaired.
+func (m *Machine) Pardon(id core.NodeID) { delete(m.unrest, id) }
+
 // Calm is how long nobody must have accused a member until it is steady again.
 func (m *Machine) Calm() time.Duration { return calm * m.period }
 

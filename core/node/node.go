@@ -236,7 +236,7 @@ func (n *Node) makeMachines(from Restored) {
 	}
 	n.membership = membership.New(membership.Options{
 		Self: row, Cluster: n.self.Tag(), NewDetector: withDeserted(factory, n), Period: n.self.Period, Rand: n.fork(),
-		Spread: mode, CanCast: n.opts.Beacons, Departed: n.departed(), Overload: n.opts.Overload,
+		Spread: mode, CanCast: n.opts.Beacons, Departed: n.departed(), Belongs: n.view.Belongs, Overload: n.opts.Overload,
 	})
 	n.discovery = discover.New(discover.Options{
 		ID: n.self.ID, Instance: n.self.Instance, Name: n.self.Name, Version: n.self.Version, Addr: n.self.Addr, Cluster: n.self.Tag(),

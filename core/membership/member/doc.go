@@ -24,7 +24,7 @@
 //
 // Rows of the dead and the left stay, so that late news of their life cannot
 // revive them and so that a healed network finds its other half again. Forget
-// drops them after some days. A tombstone that travels keeps its age, or every
+// drops them after some days, unless the cluster still counts the member. A tombstone that travels keeps its age, or every
 // join would renew it.
 //
 // # In memory

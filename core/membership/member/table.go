@@ -162,13 +162,15 @@ func (t *Table) Merge(now core.Instant, e Evidence) (Change, bool) {
 	return Change{Before: before, After: after}, true
 }
 
-// Forget drops the rows that have been dead or left for longer than keep.
-func (t *Table) Forget(now core.Instant, keep time.Duration) {
+// Forget drops the rows that have been dead or left for longer than keep, except those for
+// which belongs reports true. Belongs may be nil.
+func (t *Table) Forget(now core.Instant, keep time.Duration, belongs func(core.NodeID) bool) {
 	if t.living == t.Len() {
 		return
 	}
 	old := func(r *stored) bool {
-		return r.id != t.self && !r.living() && now.Sub(r.since) > keep && t.base.find(r.id) == nil
+		expired := r.id != t.self && !r.living() && now.Sub(r.since) > keep && t.base.find(r.id) == nil
+		return expired && (belongs == nil || !belongs(r.id))
 	}
 	if !slices.ContainsFunc(t.rows, func(r stored) bool { return old(&r) }) {
 		return

@@ -116,7 +116,7 @@ func TestCountHashAndOrderStayTrue(t *testing.T) {
 			now = now.Add(time.Hour)
 			table.Merge(now, drawEvidence(t))
 			if rapid.Bool().Draw(t, "forget") {
-				table.Forget(now, 3*time.Hour)
+				table.Forget(now, 3*time.Hour, nil)
 			}
 		}
 		living, hash := 0, uint64(0)
@@ -198,8 +198,8 @@ func TestTombstonesKeepTheirAgeWhenTheyTravel(t *testing.T) {
 		b.Merge(now, e)
 	}
 	now = now.Add(23 * time.Hour)
-	a.Forget(now, 72*time.Hour)
-	b.Forget(now, 72*time.Hour)
+	a.Forget(now, 72*time.Hour, nil)
+	b.Forget(now, 72*time.Hour, nil)
 	if _, ok := a.Get(2); ok {
 		t.Error("the first table still has the tombstone")
 	}

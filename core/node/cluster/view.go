@@ -154,6 +154,12 @@ func (v View) Pending() []*wire.Credential {
 	return list
 }
 
+// Belongs reports whether the log lists a member that has neither left nor been forgotten.
+func (v View) Belongs(id core.NodeID) bool {
+	m, known := v.Ledger().Member(id)
+	return known && m.State != ledger.Left
+}
+
 // IsUp reports whether the ledger lists this start of this node as up.
 func (v View) IsUp() bool {
 	m, ok := v.Ledger().Member(v.ID())
@@ -172,4 +178,13 @@ func (v View) HasLog() bool {
 // not understand, even if the ledger refuses it.
 func Unsupported(feature string) *core.Fault {
 	return core.Faultf(core.CodeBusy, "not all members support this yet: %s", feature).WithHint("hb status names the members that run an older hb")
+}
+
+// WorksWithoutUDP reports whether the log has a member up that the leader exchanges only TCP with,
+// or that is itself such a leader. The failure detector may call that member dead.
+func (v View) WorksWithoutUDP(id core.NodeID) bool {
+	m, _ := v.Ledger().Member(id)
+	return m.GetState() == ledger.Up && slices.ContainsFunc(v.Ledger().Health().GetLinks(), func(l *wire.BrokenLink) bool {
+		return l.UdpOnly && (l.A == m.Row.Id || l.B == m.Row.Id)
+	})
 }
