@@ -146,3 +146,9 @@ const (
 	FeaturesExec        Features = 11 // tasks may follow the rules of hb exec
 	FeaturesEachMachine Features = 11 // --all leaves out a machine that is still busy, or takes no tasks
 )
+
+// What came with level 12 for the health of members and services.
+const (
+	FeaturesProbeHints   Features = 12 // members learn from the leader's path probes who leads
+	FeaturesFailedStarts Features = 12 // a holder says that its service has exited soon after its start
+)

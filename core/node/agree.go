@@ -96,17 +96,23 @@ func (n *Node) agree() {
 		stands := known && m.State != ledger.Left && core.Instance(m.Row.Instance) <= row.Instance
 		// A suspicion that nobody confirms may last for as long as a link is broken.
 		alive := row.Status == core.Alive || row.Status == core.Suspect && n.membership.Unreachable(row.ID) && n.paths.Confirmed(row.ID)
+		alive = alive || row.Status == core.Dead && n.paths.Bypassed(row.ID)
 		switch {
 		case row.Status == core.Left && stands:
 			left.Ids, left.Instances = append(left.Ids, uint64(row.ID)), append(left.Instances, m.Row.Instance)
 		case row.Status == core.Alive && n.unmet[row.ID] != nil:
 			n.greet(row)
+		case alive && n.isUnheardReturn(m, row):
+			presenceHost{n}.Ping(row)
 		case alive && (!known || n.stale(m, row)):
 			// What would be refused, like a name that another has, is not proposed every second.
 			if r := member.ToWire(n.now, row); n.ledger.CheckRow(r) == nil {
 				up.Rows = append(up.Rows, r)
 			}
 		case n.paths.Bypassed(row.ID): // it answers, whatever gossip says
+			if n.paths.LacksUDP(row.ID) {
+				n.membership.Pardon(row.ID)
+			}
 			n.agreement.look = min(n.agreement.look, n.paths.BypassedUntil(row.ID))
 		case stands && m.State == ledger.Up && (row.Status != core.Alive || n.membership.Steadiness(n.now, row.ID) != membership.Steady):
 			silent = append(silent, row)
@@ -128,6 +134,13 @@ func (n *Node) agree() {
 	n.raiseFeatures(coming)
 	n.filterSilent(silent)
 	n.forgetLapsed()
+}
+
+// isUnheardReturn reports whether only the table says that a crashed member is back. After this
+// node's start, the table has what old entries of the log said.
+func (n *Node) isUnheardReturn(m *wire.Agreed, row member.Row) bool {
+	crashed := m.GetState() == ledger.Down && !cluster.Graceful(m.Reason) && core.Instance(m.Row.Instance) == row.Instance
+	return crashed && row.ID != n.self.ID && !n.presence.HasHeard(row.ID)
 }
 
 // maxUpBytes bounds the rows of one MemberUp, so that it fits into an entry of the log. Even

@@ -220,19 +220,24 @@ func (h pathsHost) LinksChanged() {
 	h.n.agreeSoon()
 }
 
-func (h pathsHost) Reported(from core.NodeID, load core.Load, applied uint64, broken []*wire.BrokenLink) {
-	h.n.loaded(membership.Loaded{Node: from, Load: load, Applied: applied})
+func (h pathsHost) Reported(from core.NodeID, report *wire.Packet, broken []*wire.BrokenLink) {
+	if report.Log.Leader == from {
+		h.n.heard(membership.Heard{Node: from, LogHint: report.Log})
+		return
+	}
+	h.n.loaded(membership.Loaded{Node: from, Load: report.Load, Applied: report.Applied})
 	h.n.fitness.ReportLinks(from, broken)
 }
 
 type fitnessHost struct{ n *Node }
 
-func (h fitnessHost) BrokenLinks() []*wire.BrokenLink     { return h.n.paths.BrokenLinks() }
-func (h fitnessHost) LinkMatters(l *wire.BrokenLink) bool { return h.n.paths.LinkMatters(l) }
-func (h fitnessHost) ExpectDatagram(id core.NodeID)       { h.n.paths.ExpectDatagram(id) }
-func (h fitnessHost) WatchLinks()                         { h.n.paths.WatchLinks(h.n.silentNewcomers()) }
-func (h fitnessHost) Matches() map[core.RaftID]uint64     { return h.n.replog.Matches() }
-func (h fitnessHost) LeadingSince() core.Instant          { return h.n.agreement.begun }
+func (h fitnessHost) BrokenLinks() []*wire.BrokenLink         { return h.n.paths.BrokenLinks() }
+func (h fitnessHost) LinkMatters(l *wire.BrokenLink) bool     { return h.n.paths.LinkMatters(l) }
+func (h fitnessHost) ExpectDatagram(id core.NodeID)           { h.n.paths.ExpectDatagram(id) }
+func (h fitnessHost) Unanswered(id core.NodeID) time.Duration { return h.n.paths.Unanswered(id) }
+func (h fitnessHost) WatchLinks()                             { h.n.paths.WatchLinks(h.n.silentNewcomers()) }
+func (h fitnessHost) Matches() map[core.RaftID]uint64         { return h.n.replog.Matches() }
+func (h fitnessHost) LeadingSince() core.Instant              { return h.n.agreement.begun }
 
 func (h fitnessHost) MeasureRoundTrip() {
 	if quorum := h.n.paths.MeasureRoundTrip(); h.n.view.Votes() && h.n.replog.WantsRoundTrip(quorum) {

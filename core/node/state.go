@@ -51,7 +51,7 @@ func (n *Node) leader() cluster.Leader {
 	if n.view.Votes() {
 		return cluster.Leader{}
 	}
-	if row, ok := n.membership.Table().Get(n.hint.ID); !ok || !row.Living() && !n.paths.Bypassed(n.hint.ID) {
+	if row, ok := n.membership.Table().Get(n.hint.ID); !ok || !row.Living() && !n.paths.Bypassed(n.hint.ID) && !n.view.WorksWithoutUDP(n.hint.ID) {
 		return cluster.Leader{}
 	}
 	return n.hint

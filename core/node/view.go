@@ -89,7 +89,7 @@ func (n *Node) carryView(f membership.Effect) {
 		n.heard(f)
 	case membership.Loaded:
 		n.loaded(f)
-		n.loadDatagramCame(f.Node)
+		n.loadDatagramCame(f.Node, f.Report)
 	case membership.Reached:
 		if !n.filterHeard(f) {
 			n.probe.Reached(f)
@@ -217,11 +217,15 @@ func (n *Node) loaded(f membership.Loaded) {
 }
 
 // loadDatagramCame notes that a member's datagrams arrive. Of one whose engine runs,
-// only the answers to heartbeats count, which show both directions.
-func (n *Node) loadDatagramCame(id core.NodeID) {
+// only the answers to heartbeats count, which show both directions. Of one in doubt,
+// only acks do.
+func (n *Node) loadDatagramCame(id core.NodeID, unasked bool) {
 	p := n.peers[id]
 	p.Datagram = n.now
 	n.peers[id] = p
+	if row, _ := n.membership.Table().Get(id); unasked && (row.Status != core.Alive || n.paths.LacksUDP(id)) {
+		return
+	}
 	if !n.leading || n.view.Role(id) == "member" {
 		n.paths.GotDatagram(id)
 	}

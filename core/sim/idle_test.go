@@ -67,9 +67,9 @@ func TestAnIdleClusterSendsHeartbeatsAsDatagramsAndLittleElse(t *testing.T) {
 		t.Errorf("%d other datagrams, more than 2.4 a member and second, which is %d", rest, most)
 	}
 	// A pull and its page each 10 s by each that does not vote, and each 5 s a
-	// probe and its reply between any two voters, and from each to the leader; and once in a minute, at
-	// most, a word to each of the three that a member watches.
-	if most := 2*(nodes-voters)*seconds/10 + (voters+2)*(voters-1)*seconds/5 + 3*nodes; sent.frames > most+voters {
+	// probe and its reply between any two voters, from each to the leader, and from the leader to each
+	// other member; and once in a minute, at most, a word to each of the three that a member watches.
+	if most := 2*(nodes-voters)*seconds/10 + ((voters+2)*(voters-1)+2*(nodes-voters))*seconds/5 + 3*nodes; sent.frames > most+voters {
 		t.Errorf("%d frames, expected at most %d", sent.frames, most)
 	}
 	t.Logf("a second: %.1f heartbeats, %.1f other datagrams, %.2f frames",

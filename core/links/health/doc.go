@@ -12,7 +12,8 @@
 //
 // Placement, the choice of voters and rolling runs read the Verdict. A member
 // without any path for downAfter is put down in the log, so that its tasks and
-// its vote move as they do after a crash. The leader writes broken links and
+// its vote move as they do after a crash. So is a suspect that has answered no probe
+// for silentPeriods, which bounds all rules that delay a verdict. The leader writes broken links and
 // impaired members to the log whenever they change, and so hb status and
 // hb check give the same answer on every member. A healthy cluster writes nothing.
 //

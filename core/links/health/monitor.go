@@ -15,6 +15,9 @@ const (
 	avoidAfter  = time.Second
 	downAfter   = 5 * time.Second
 	downPeriods = 5
+	// silentPeriods is after how many periods, of at least a second, a silent member is put down
+	// whatever the failure detector still waits for. The detector usually needs 5.5.
+	silentPeriods = 8
 	// behindAfter is how long a member's log may stand still while it lacks
 	// entries: more than the interval of an idle member's load reports.
 	behindAfter = 15 * time.Second
@@ -51,6 +54,9 @@ type Observation struct {
 	Instance core.Instance
 	// NoPath is for how long no path to the member has answered.
 	NoPath time.Duration
+	// Silent is for how long the member has answered no probe. It is 0 while the failure
+	// detector has evidence that the member lives.
+	Silent time.Duration
 	// Index is how far the member had the log at time At; At is 0 if that is not known.
 	Index uint64
 	At    core.Instant
@@ -199,7 +205,8 @@ func (m *Monitor) look(now core.Instant, ev Look) {
 		if s.verdict == Behind || s.verdict == NotStarting {
 			impaired = append(impaired, &wire.Impaired{Node: uint64(o.Node), Reason: s.verdict.String(), Votes: s.verdict.Votes()})
 		}
-		if o.NoPath >= max(downAfter, downPeriods*ev.Period)+downPeriods*ev.Slack {
+		silent := o.Silent >= silentPeriods*(max(ev.Period, time.Second)+ev.Slack)
+		if silent || o.NoPath >= max(downAfter, downPeriods*ev.Period)+downPeriods*ev.Slack {
 			down = append(down, o)
 		}
 	}

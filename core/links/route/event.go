@@ -46,8 +46,15 @@ type (
 	// Recheck asks for a probe of Peer's current path now.
 	Recheck struct{ Peer core.NodeID }
 
-	// Restarted reports that Peer has a new process or address.
-	Restarted struct{ Peer core.NodeID }
+	// Restarted reports that Peer has a new process or address or, with SameProcess, that it has
+	// refuted its death.
+	Restarted struct {
+		Peer        core.NodeID
+		SameProcess bool
+	}
+
+	// Suspected reports that Peer has not answered the failure detector's datagrams.
+	Suspected struct{ Peer core.NodeID }
 
 	// Returned reports that Peer is heard again on a link that has stalled; see [Machine.Hear].
 	Returned struct{ Peer core.NodeID }
@@ -69,6 +76,7 @@ func (Answered) event()    {}
 func (Watch) event()       {}
 func (Recheck) event()     {}
 func (Restarted) event()   {}
+func (Suspected) event()   {}
 func (Returned) event()    {}
 func (Silent) event()      {}
 func (Forget) event()      {}
@@ -78,11 +86,12 @@ type Effect interface{ effect() }
 
 type (
 	// Probe asks for a probe to Peer through Via (0: direct). A Large one fills
-	// a packet.
+	// a packet. With Ping, a datagram is to ask for an answer, too.
 	Probe struct {
 		Peer, Via core.NodeID
 		Nonce     uint64
 		Large     bool
+		Ping      bool
 	}
 
 	// DialBack asks Peer, by datagram, to open a stream to this member.

@@ -112,7 +112,9 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 			m.probe(now, p, p.via)
 		}
 	case Restarted:
-		m.restarted(now, ev.Peer)
+		m.restarted(now, ev)
+	case Suspected:
+		m.suspected(now, m.path(ev.Peer))
 	case Returned:
 		m.returned(now, m.path(ev.Peer))
 	case Silent:
@@ -169,6 +171,16 @@ func (m *Machine) Unreachable(now core.Instant, peer core.NodeID) time.Duration 
 		return max(1, now.Sub(p.searching)-handshakeTrips*cmp.Or(m.RTT(peer), p.relayRTT)-2*m.opt.Overload.Slack())
 	}
 	return 0
+}
+
+// Unanswered returns for how long a watched peer has answered no probe. Unlike Unreachable, it
+// also grows if the peer's kernel accepts the probes for a stopped process.
+func (m *Machine) Unanswered(now core.Instant, peer core.NodeID) time.Duration {
+	p := m.paths[peer]
+	if p == nil || !p.watched || p.asking == 0 {
+		return 0
+	}
+	return max(0, now.Sub(p.asking)-handshakeTrips*cmp.Or(m.RTT(peer), p.relayRTT))
 }
 
 // Changing reports whether a search for a path to a peer has begun so lately that
@@ -242,6 +254,23 @@ func (m *Machine) ExpectDatagram(now core.Instant, peer core.NodeID) (overdue bo
 	return true
 }
 
+// suspected finds out whether a suspect lacks only UDP, before the failure detector's verdict.
+// The probe that has failed counts as half of the usual wait for a datagram.
+func (m *Machine) suspected(now core.Instant, p *path) {
+	if p.expected == 0 {
+		p.expected = now.Add(-relayedEvery / 2)
+	}
+	if p.searching == 0 {
+		m.wake(p, now.Add(relayedEvery/2+directPatience+2*m.trip(p.peer)))
+	}
+}
+
+// LacksUDP reports whether a peer answers probes, and no datagrams.
+func (m *Machine) LacksUDP(peer core.NodeID) bool {
+	p := m.paths[peer]
+	return p != nil && p.noUDP
+}
+
 // GotDatagram records that a peer's datagram has arrived.
 func (m *Machine) GotDatagram(now core.Instant, peer core.NodeID) {
 	p := m.paths[peer]
@@ -298,6 +327,7 @@ func (m *Machine) watch(now core.Instant, peers []core.NodeID) {
 	for _, peer := range peers {
 		if p := m.path(peer); !p.watched {
 			p.watched = true
+			p.asking = 0 // an old probe may have been lost, and never repeated
 			m.wake(p, now.Add(searchFirst))
 		}
 	}

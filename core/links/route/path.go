@@ -21,6 +21,7 @@ type path struct {
 	outage
 	open      []sentProbe
 	confirmed core.Instant // when the path in use last answered
+	asking    core.Instant // when the first probe since the last answer left; 0: none has
 	direct    int          // answers in a row on the direct link while a relay is in use
 	samples   samples
 	dialBack  core.Instant // no request to dial back before this
@@ -84,8 +85,12 @@ func (m *Machine) probeLimit(p *path) time.Duration {
 
 func (m *Machine) probe(now core.Instant, p *path, via core.NodeID) {
 	m.nonce++
+	if p.asking == 0 {
+		p.asking = now
+	}
 	p.open = append(p.open[max(0, len(p.open)-openMost+1):], sentProbe{m.nonce, via, now})
-	m.put(Probe{Peer: p.peer, Via: via, Nonce: m.nonce, Large: p.searching != 0 || p.via != 0})
+	broken := p.searching != 0 || p.via != 0
+	m.put(Probe{Peer: p.peer, Via: via, Nonce: m.nonce, Large: broken, Ping: !broken && p.expected != 0})
 }
 
 // wanted reports whether a path was used within d, or must be tracked anyway.
@@ -151,12 +156,18 @@ func (m *Machine) asked(now core.Instant, ev Asked) {
 	p.hint = ev.Via
 }
 
-func (m *Machine) restarted(now core.Instant, peer core.NodeID) {
+func (m *Machine) restarted(now core.Instant, ev Restarted) {
+	peer := ev.Peer
 	p := m.paths[peer]
 	if p == nil {
 		return
 	}
-	p.expected, p.noUDP, p.dialBack = 0, false, 0
+	if !ev.SameProcess || !p.noUDP { // a member without UDP refutes by TCP, again and again
+		p.expected = 0
+		p.noUDP = false
+	}
+	p.dialBack = 0
+	p.asking = 0
 	m.redial(now, p)
 	switch {
 	case p.searching == 0:
@@ -262,6 +273,7 @@ func (m *Machine) answered(now core.Instant, ev Answered) {
 	if i < 0 {
 		return
 	}
+	p.asking = 0
 	sent := p.open[i]
 	p.open = slices.Delete(p.open, i, i+1)
 	switch {

@@ -16,11 +16,13 @@
 //   - A report is proposed only if it differs from the one in the log and the cluster has
 //     core.FeaturesHealth, and only one at a time.
 //   - A member that gossip suspects or calls dead is left to the failure detector, unless
-//     the detector calls it unreachable.
+//     the detector calls it unreachable or takes too long.
 //   - An idle disk is never stalled.
 package fitness
 
 import (
+	"time"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/links/health"
@@ -40,6 +42,8 @@ type Host interface {
 	BrokenLinks() []*wire.BrokenLink
 	// LinkMatters reports whether a broken link is between two living members.
 	LinkMatters(*wire.BrokenLink) bool
+	// Unanswered returns for how long a member has answered no probe of its link.
+	Unanswered(core.NodeID) time.Duration
 	// ExpectDatagram records that a member owes this node a datagram.
 	ExpectDatagram(core.NodeID)
 

@@ -191,3 +191,5 @@ func TestAVoterThatCannotWorkDoesNotCountForAQuorum(t *testing.T) {
 		t.Error("a voter without a path counts")
 	}
 }
+
+func (f *fixture) Unanswered(core.NodeID) time.Duration { return 0 }

@@ -64,9 +64,12 @@ func (p *Part) observations() (all []health.Observation) {
 		if row, ok := p.view.Table().Get(id); ok && (row.Status == core.Alive || row.Living() && p.view.Members().Unreachable(id)) {
 			o.NoPath = p.view.PathDown(id) // the failure detector judges the other members
 		}
+		if row, _ := p.view.Table().Get(id); row.Status != core.Alive || p.view.Members().Isolated() {
+			o.Silent = p.host.Unanswered(id)
+		}
 		if index, votes := match[core.RaftID(m.Row.Raft)]; votes {
 			o.Index, o.At = index, p.view.Now()
-		} else if id != p.view.ID() && p.view.Now().Sub(max(peer.Datagram, p.host.LeadingSince())) >= reportOverdue && p.view.Wall()-m.SinceNanos >= int64(reportOverdue) && p.view.Overload.Slack() == 0 {
+		} else if id != p.view.ID() && p.isReportOverdue(m) && p.view.Overload.Slack() == 0 {
 			p.host.ExpectDatagram(id)
 		}
 		all = append(all, o)
@@ -78,6 +81,15 @@ func (p *Part) observations() (all []health.Observation) {
 	}
 	slices.SortFunc(all, func(a, b health.Observation) int { return cmp.Compare(a.Node, b.Node) })
 	return all
+}
+
+// isReportOverdue reports whether a datagram of a non-voter should have come by now.
+func (p *Part) isReportOverdue(m *wire.Agreed) bool {
+	if p.view.Members().Isolated() {
+		return true
+	}
+	last := max(p.view.Peer(core.NodeID(m.Row.Id)).Datagram, p.host.LeadingSince())
+	return p.view.Now().Sub(last) >= reportOverdue && p.view.Wall()-m.SinceNanos >= int64(reportOverdue)
 }
 
 // perform executes one effect of the monitor.

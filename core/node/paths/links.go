@@ -2,6 +2,7 @@ package paths
 
 import (
 	"slices"
+	"time"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -22,9 +23,9 @@ func (p *Part) WatchLinks(newcomers []core.NodeID) {
 // linksToWatch returns the members whose links this node probes while they are idle.
 //
 // The leader and the other voters probe each other; of two following voters, the one with
-// the lower ID probes. The leader also probes the members about which gossip is
-// inconclusive. A member that does not vote probes the leader while it has broken links
-// to report.
+// the lower ID probes. The leader also probes the members that leaderWatches
+// names. A member that does not vote probes the leader while it misses the leader's probes, or
+// has broken links to report.
 func (p *Part) linksToWatch(newcomers []core.NodeID) (ids []core.NodeID) {
 	leader := p.view.Leader().ID
 	for _, id := range p.view.Voters() {
@@ -35,15 +36,45 @@ func (p *Part) linksToWatch(newcomers []core.NodeID) (ids []core.NodeID) {
 	if p.view.Leading() {
 		for _, m := range p.view.Ledger().Members() {
 			id := core.NodeID(m.Row.Id)
-			if m.State == ledger.Down && (m.Reason == ledger.Unreachable || m.Reason == ledger.Unsteady) || p.view.Members().Unreachable(id) {
+			if id != p.view.ID() && p.leaderWatches(m) && !slices.Contains(ids, id) {
 				ids = append(ids, id)
 			}
 		}
 		ids = append(ids, newcomers...)
-	} else if leader != 0 && leader != p.view.ID() && (len(p.BrokenLinks()) > 0 || p.view.Votes()) {
+	} else if leader != 0 && leader != p.view.ID() && (len(p.BrokenLinks()) > 0 || p.view.Votes() || p.missesProbes()) {
 		ids = append(ids, leader)
 	}
 	return ids
+}
+
+// probeOverdue is how long after a leader's probe the next one is missed.
+const probeOverdue = 6 * time.Second
+
+// missesProbes reports whether the leader should have probed this node, and has not.
+func (p *Part) missesProbes() bool {
+	return p.view.Small() && p.view.Now().Sub(max(p.probedAt, p.view.Self().Started)) > probeOverdue
+}
+
+// doubtPeriods is how long a suspicion must last before the leader of a large cluster dials.
+const doubtPeriods = 2
+
+// leaderWatches reports whether the leader probes its link to a member. In a large cluster it
+// probes only the members about which gossip is inconclusive.
+func (p *Part) leaderWatches(m *wire.Agreed) bool {
+	id := core.NodeID(m.Row.Id)
+	switch {
+	case p.view.Members().Unreachable(id):
+		return true
+	case m.State == ledger.Down:
+		return m.Reason == ledger.Unreachable || m.Reason == ledger.Unsteady
+	case m.State != ledger.Up:
+		return false
+	case p.view.Small() || p.view.Members().Isolated():
+		return true
+	}
+	row, _ := p.view.Table().Get(id)
+	patience := doubtPeriods * (p.view.Self().Period + p.view.Overload.Slack())
+	return row.Status == core.Dead || row.Status == core.Suspect && p.view.Now().Sub(row.Since) >= patience
 }
 
 // BrokenLinks returns this node's broken links to living members.

@@ -4,7 +4,7 @@
 // driver's reports on dials and streams, with changes of the member table, and with the
 // probes of other members. It sends the machine's probes, names the members that may relay,
 // and tells the node when a path has changed. A probe to the leader also carries this
-// node's load and broken links.
+// node's load and broken links, and one from the leader says who leads.
 //
 // A watch stream is an idle stream to one of the members that precede this node on the ring
 // of IDs. The peer's host closes it as soon as the peer's process dies, which speeds up
@@ -67,8 +67,9 @@ type Host interface {
 	LinksChanged()
 	// Heard tells the node that an instance of a member has answered a probe.
 	Heard(core.NodeID, core.Instance)
-	// Reported passes on what a member's probe has reported to this leader.
-	Reported(from core.NodeID, load core.Load, applied uint64, broken []*wire.BrokenLink)
+	// Reported passes on what a member's probe has reported to this leader, or a leader's probe
+	// about the log.
+	Reported(from core.NodeID, report *wire.Packet, broken []*wire.BrokenLink)
 }
 
 // A Part drives a node's route machine and its watch streams.
@@ -79,6 +80,7 @@ type Part struct {
 	routes    *route.Machine
 	stepper   part.Stepper[route.Event, route.Effect]
 	idleLinks []core.NodeID // the peers of the last route.Watch
+	probedAt  core.Instant  // when a leader last probed this node
 	roundTrip time.Duration
 	watches   watches
 }
@@ -120,11 +122,19 @@ func (p *Part) RowChanged(before, after member.Row) {
 		p.step(route.Forget{Peer: after.ID})
 		p.idleLinks = nil
 	case before.Instance != after.Instance || before.Status == core.Dead && after.Living():
-		p.step(route.Restarted{Peer: after.ID})
+		p.step(route.Restarted{Peer: after.ID, SameProcess: before.Instance == after.Instance})
 	}
 	if before.Status == core.Alive && after.Status != core.Alive {
 		p.Silent(after.ID)
 	}
+	if after.Status == core.Suspect && p.leadsByTCP(after) {
+		p.step(route.Suspected{Peer: after.ID})
+	}
+}
+
+// leadsByTCP reports whether this node leads, and its probes keep a member informed without UDP.
+func (p *Part) leadsByTCP(row member.Row) bool {
+	return p.view.Leading() && p.view.Small() && row.Features >= core.FeaturesProbeHints
 }
 
 // MemberAt returns the other member at an address, ignoring those that have left. Of

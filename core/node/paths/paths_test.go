@@ -53,7 +53,8 @@ func (f *fixture) SendDatagram(_ netip.AddrPort, _ core.NodeID, data []byte) {
 	f.datagrams = append(f.datagrams, data)
 }
 
-func (f *fixture) Reported(_ core.NodeID, load core.Load, _ uint64, _ []*wire.BrokenLink) {
+func (f *fixture) Reported(_ core.NodeID, report *wire.Packet, _ []*wire.BrokenLink) {
+	load := report.Load
 	f.reports = append(f.reports, load)
 }
 
@@ -191,13 +192,17 @@ func TestIdleLinksAreProbedByRole(t *testing.T) {
 		name   string
 		leader core.NodeID
 		voters []core.RaftID
+		size   int
 		want   []core.NodeID
 	}{
-		{"leader", 1, []core.RaftID{1, 2, 3}, []core.NodeID{2, 3, 9}},
-		{"voter", 2, []core.RaftID{1, 2, 3}, []core.NodeID{3, 2}},
-		{"member", 2, []core.RaftID{2, 3, 4}, nil},
+		{"leader", 1, []core.RaftID{1, 2, 3}, 33, []core.NodeID{2, 3, 9}},
+		{"voter", 2, []core.RaftID{1, 2, 3}, 33, []core.NodeID{3, 2}},
+		{"member", 2, []core.RaftID{2, 3, 4}, 33, nil},
+		{"leader of few", 1, []core.RaftID{1, 2, 3}, 4, []core.NodeID{2, 3, 4, 9}},
+		{"member among few", 2, []core.RaftID{2, 3, 4}, 4, []core.NodeID{2}},
 	} {
-		f := newFixture(4)
+		f := newFixture(test.size)
+		f.Now = f.Now.Add(time.Minute) // without a probe of the leader
 		f.Leader, f.Voters = test.leader, test.voters
 		if got := f.part.linksToWatch([]core.NodeID{9}); !slices.Equal(got, test.want) {
 			t.Errorf("a %s probes %v, want %v", test.name, got, test.want)

@@ -20,11 +20,23 @@ func (p *Part) sendProbe(to core.NodeID, probe *wire.PathProbe, large bool) {
 	if large {
 		probe.Padding = make([]byte, probePadding)
 	}
-	if to == p.view.Leader().ID {
+	if row, _ := p.view.Table().Get(to); p.leadsByTCP(row) { // a member without a vote and without UDP has no other way to know
+		hint := wire.LogHint{Commit: p.view.Log().Commit(), Leader: p.view.ID(), Term: p.view.Leader().Term}
+		probe.Load = wire.AppendPacket(nil, &wire.Packet{Kind: wire.KindBulletin, From: p.view.ID(), Log: hint})
+	} else if to == p.view.Leader().ID {
 		report := wire.Packet{Kind: wire.KindLoadReport, From: p.view.ID(), Load: p.host.Load(), Applied: p.view.Ledger().Applied()}
 		probe.Links, probe.Load = p.BrokenLinks(), wire.AppendPacket(nil, &report)
 	}
 	p.host.SendVia(to, core.NodeID(probe.Via), &wire.Envelope{Body: &wire.Envelope_PathProbe{PathProbe: probe}})
+}
+
+// ping asks a member for a datagram.
+func (p *Part) ping(id core.NodeID, nonce uint64) {
+	if to, known := p.view.Addr(id); known {
+		self := p.view.Self()
+		packet := wire.Packet{Kind: wire.KindPing, Cluster: self.Tag(), From: self.ID, Instance: self.Instance, Nonce: nonce, Target: id}
+		p.host.SendDatagram(to, id, wire.AppendPacket(nil, &packet))
+	}
 }
 
 // HandleProbe answers a member's probe, or passes its reply to the route machine.
@@ -33,8 +45,11 @@ func (p *Part) HandleProbe(from core.NodeID, probe *wire.PathProbe) {
 		p.Heard(from) // first, so that the reply does not take a stalled stream
 	}
 	var report wire.Packet
-	if p.view.Leading() && wire.DecodePacket(&report, probe.Load) == nil {
-		p.host.Reported(from, report.Load, report.Applied, probe.Links)
+	if wire.DecodePacket(&report, probe.Load) == nil && (p.view.Leading() || report.Log.Leader == from) {
+		p.host.Reported(from, &report, probe.Links)
+	}
+	if !probe.Reply && from == p.view.Leader().ID {
+		p.probedAt = p.view.Now()
 	}
 	if probe.Reply {
 		if row, known := p.view.Table().Get(from); known {

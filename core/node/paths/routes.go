@@ -36,6 +36,9 @@ func (p *Part) newRoutes() *route.Machine {
 func (p *Part) perform(f route.Effect) {
 	switch f := f.(type) {
 	case route.Probe:
+		if f.Ping {
+			p.ping(f.Peer, f.Nonce)
+		}
 		if !p.supportsRelays(f.Peer) {
 			p.host.SendVia(f.Peer, 0, &wire.Envelope{Body: &wire.Envelope_PositionAsk{PositionAsk: &wire.PositionAsk{Nonce: pathNonce | f.Nonce}}})
 			return
@@ -112,6 +115,9 @@ func (p *Part) Via(id core.NodeID) core.NodeID { return p.routes.Via(id) }
 // Down returns for how long no path has reached a member, or 0 if one does.
 func (p *Part) Down(id core.NodeID) time.Duration { return p.routes.Unreachable(p.view.Now(), id) }
 
+// Unanswered returns for how long a member whose link is watched has answered no probe.
+func (p *Part) Unanswered(id core.NodeID) time.Duration { return p.routes.Unanswered(p.view.Now(), id) }
+
 // Bypassed reports whether a member has lately answered on a path that the failure
 // detector's datagrams do not take.
 func (p *Part) Bypassed(id core.NodeID) bool { return p.routes.Bypassed(p.view.Now(), id) }
@@ -130,6 +136,9 @@ func (p *Part) Changing(id core.NodeID) bool { return p.routes.Changing(p.view.N
 // ExpectDatagram records that a member owes this node a datagram, and reports whether one
 // is already overdue.
 func (p *Part) ExpectDatagram(id core.NodeID) bool { return p.routes.ExpectDatagram(p.view.Now(), id) }
+
+// LacksUDP reports whether a member answers this leader only by TCP.
+func (p *Part) LacksUDP(id core.NodeID) bool { return p.routes.LacksUDP(id) }
 
 // GotDatagram records that a datagram has arrived from a member.
 func (p *Part) GotDatagram(id core.NodeID) { p.routes.GotDatagram(p.view.Now(), id) }

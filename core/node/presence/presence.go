@@ -10,7 +10,7 @@
 // Without evidence, and while this node is cut off, the member is unreachable. The part pings the
 // members of which it has no word, so that a start shows them alive within a round trip.
 //
-// The part has no requests. It changes no row, and no verdict of the cluster depends on it.
+// The part has no requests. It changes no row of the table.
 package presence
 
 import (
@@ -48,34 +48,40 @@ type Part struct {
 	view cluster.View
 	host Host
 
-	heard        map[core.NodeID]core.Instant // the last datagram or frame of each member in the table
-	lastDatagram core.Instant                 // of any member
-	caughtUp     core.Instant                 // when the log first had this start up; 0: not yet
-	upIndex      uint64                       // of that entry
-	nextPing     core.Instant                 // Never until a member is heard, and after the last ping
-	lastPinged   core.NodeID                  // members are pinged in the order of their IDs
+	heard      map[core.NodeID]contact // the members of the table that were heard
+	isolated   core.Instant            // since when the detector is isolated; 0: it is not
+	caughtUp   core.Instant            // when the log first had this start up; 0: not yet
+	upIndex    uint64                  // of that entry
+	nextPing   core.Instant            // Never until a member is heard, and after the last ping
+	lastPinged core.NodeID             // members are pinged in the order of their IDs
+}
+
+// A contact is what has come from one member.
+type contact struct {
+	ever  bool
+	frame core.Instant // the last one; 0: none
 }
 
 // New returns a Part that has heard nobody.
 func New(env part.Env, host Host) *Part {
-	return &Part{view: env.View, host: host, heard: map[core.NodeID]core.Instant{}, nextPing: core.Never}
+	return &Part{view: env.View, host: host, heard: map[core.NodeID]contact{}, nextPing: core.Never}
 }
 
 // HeardDatagram records a datagram of a member.
 func (p *Part) HeardDatagram(id core.NodeID) {
-	if p.record(id) {
-		p.lastDatagram = p.view.Now()
+	if !p.heard[id].ever {
+		p.record(id, contact{ever: true})
 	}
 }
 
 // HeardFrame records a frame of a member, which may have come through a relay.
-func (p *Part) HeardFrame(id core.NodeID) { p.record(id) }
+func (p *Part) HeardFrame(id core.NodeID) { p.record(id, contact{ever: true, frame: p.view.Now()}) }
 
-// record notes that a node was heard, and reports whether it is another member.
-func (p *Part) record(id core.NodeID) bool {
-	if p.heard[id] == 0 {
+// record stores a contact if it is with another member.
+func (p *Part) record(id core.NodeID, c contact) {
+	if !p.heard[id].ever {
 		if _, known := p.view.Table().Get(id); !known || id == p.view.ID() {
-			return false
+			return
 		}
 	}
 	if len(p.heard) == 0 { // the network works
@@ -84,19 +90,26 @@ func (p *Part) record(id core.NodeID) bool {
 			p.nextPing = p.nextPing.Add(p.periods(verdictPeriods))
 		}
 	}
-	p.heard[id] = p.view.Now()
-	return true
+	p.heard[id] = c
 }
+
+// HasHeard reports whether anything has come from a member since this node's start.
+func (p *Part) HasHeard(id core.NodeID) bool { return p.heard[id].ever }
 
 // Left forgets a member that has left.
 func (p *Part) Left(id core.NodeID) { delete(p.heard, id) }
 
-// Advance notes that this node has caught up, and sends the pings that are due.
+// Advance notes that this node has caught up or is cut off, and sends the pings that are due.
 func (p *Part) Advance() {
 	if p.caughtUp == 0 && p.view.IsUp() {
 		own, _ := p.view.Ledger().Member(p.view.ID())
 		p.caughtUp = p.view.Now()
 		p.upIndex = own.Index
+	}
+	if !p.view.Members().Isolated() {
+		p.isolated = 0
+	} else if p.isolated == 0 {
+		p.isolated = p.view.Now()
 	}
 	if p.view.Now() >= p.nextPing {
 		p.pingUnheard()
@@ -150,6 +163,9 @@ func (p *Part) Status(id core.NodeID) (status core.Status, reason string) {
 		if p.isLoneVerdict(row) {
 			return core.Unreachable, noWord
 		}
+		if p.worksWithoutUDP(row) {
+			return core.Unreachable, "it answers by TCP, but not by UDP"
+		}
 		return core.Dead, ""
 	case p.view.Members().Isolated() && !p.reachedWithoutUDP(id):
 		return p.withoutEvidence(id, "this node hears no member, so it cannot tell")
@@ -157,7 +173,7 @@ func (p *Part) Status(id core.NodeID) (status core.Status, reason string) {
 		return core.Unreachable, ""
 	case p.hasWord(id) && !p.host.Unmet(id):
 		return row.Status, ""
-	case p.heard[id] != 0 || p.isArriving(row):
+	case p.heard[id].ever || p.isArriving(row):
 		return core.Suspect, "other members list it, but this node has not heard from it yet"
 	}
 	return p.withoutEvidence(id, noWord)
@@ -210,7 +226,7 @@ func (p *Part) isLoneVerdict(row member.Row) bool {
 
 // hasWord reports whether there is evidence that a member has lived since this node's start.
 func (p *Part) hasWord(id core.NodeID) bool {
-	if p.heard[id] != 0 {
+	if p.heard[id].ever {
 		return true
 	}
 	m, _ := p.view.Ledger().Member(id)
@@ -240,8 +256,24 @@ func (p *Part) reachedWithoutUDP(id core.NodeID) bool {
 
 // streams reports whether a member's frames have kept coming after all datagrams had stopped.
 func (p *Part) streams(id core.NodeID) bool {
-	at := p.heard[id]
-	return at.Sub(p.lastDatagram) > p.view.Self().Period && p.view.Now().Sub(at) < frameFresh
+	return p.isolated != 0 && p.streamsSince(id, p.isolated)
+}
+
+// streamsSince reports whether a member's frames have outlasted a silence that was noticed at an
+// instant. To notice one takes at least two periods.
+func (p *Part) streamsSince(id core.NodeID, noticed core.Instant) bool {
+	at := p.heard[id].frame
+	return at > max(0, noticed.Add(-p.view.Self().Period)) && p.view.Now().Sub(at) < frameFresh
+}
+
+// worksWithoutUDP reports whether a member that the detector calls dead still answers this node or
+// the leader on a stream.
+func (p *Part) worksWithoutUDP(row member.Row) bool {
+	m, _ := p.view.Ledger().Member(row.ID)
+	if m.GetState() != ledger.Up || row.Why == wire.ReasonRefused {
+		return false
+	}
+	return p.streamsSince(row.ID, row.Since) || p.isLogCurrent() && p.view.WorksWithoutUDP(row.ID)
 }
 
 // isLogCurrent reports whether this node has caught up with the log, and still follows it.

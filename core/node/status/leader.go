@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"hb/core"
 	"hb/core/node/cluster"
@@ -52,19 +53,33 @@ func (p *Part) NoQuorum() *core.Fault {
 	return fault
 }
 
+// leaderLostAfter is how long no path may reach the leader before it is not shown any more. A
+// relay is found sooner.
+const leaderLostAfter = 3 * time.Second
+
 // leader returns the leader that users are shown. A member without a vote knows its leader only
-// from gossip, which never retracts one, so it shows none once a majority of the voters is dead.
+// from gossip, which never retracts one. So it shows none that it cannot reach, and none once a
+// majority of the voters is dead.
 func (p *Part) leader() cluster.Leader {
-	voters, dead := p.view.Voters(), 0
+	leader := p.view.Leader()
+	if p.view.Votes() {
+		return leader
+	}
+	cutOff := p.view.Members().Isolated() && p.view.Status(leader.ID) == core.Unreachable
+	if cutOff || p.view.PathDown(leader.ID) >= leaderLostAfter {
+		return cluster.Leader{}
+	}
+	voters := p.view.Voters()
+	dead := 0
 	for _, id := range voters {
-		if s := p.view.Status(id); s == core.Unreachable && p.view.Members().Isolated() || (s == core.Dead || s == core.Left) && !p.bypassed(id) {
+		if s := p.view.Status(id); (s == core.Dead || s == core.Left) && !p.bypassed(id) {
 			dead++
 		}
 	}
-	if !p.view.Votes() && dead > 0 && 2*dead >= len(voters) {
+	if dead > 0 && 2*dead >= len(voters) {
 		return cluster.Leader{}
 	}
-	return p.view.Leader()
+	return leader
 }
 
 // bypassed reports whether a member that seems dead is still reached, by TCP or through a relay.
