@@ -90,10 +90,26 @@ var detectorRules = []bug{
 		"core/membership/detect/swim/suspicion.go",
 		"row.Why == wire.ReasonHearsay", "false",
 	}}}, "core/membership.TestAMemberThatIsBackSoonLearnsOfADeath"},
-	{mutant{"detector: a third member confirms nothing", []change{{
+	{mutant{"detector: a suspect that sends is never dead", []change{{
 		"core/membership/detect/swim/suspicion.go",
-		"max(1, members-2)", "members-2",
-	}}}, "core/membership/detect/swim.TestAMemberThatReturnsDuringASuspicionShortensIt"},
+		"maxReprieve = 3", "maxReprieve = 1000",
+	}}}, "TestNodesTellTheTruth"},
+	{mutant{"detector: a mute node judges", []change{{
+		"core/membership/detect/swim/gates.go",
+		"mutePeriods = 6", "mutePeriods = 1000",
+	}}}, "TestNodesTellTheTruth"},
+	{mutant{"detector: alive needs no evidence", []change{{
+		"core/node/presence/presence.go",
+		"p.hasWord(id) && !p.host.Unmet(id)", "!p.host.Unmet(id)",
+	}}}, "TestNodesTellTheTruth"},
+	{mutant{"detector: dead members are dropped after three days", []change{{
+		"core/membership/heal.go",
+		"keepDead, m.belongs)", "keepDead, nil)",
+	}}}, "TestNodesTellTheTruth"},
+	{mutant{"detector: the leader waits for gossip without end", []change{{
+		"core/links/health/monitor.go",
+		"silentPeriods = 8", "silentPeriods = 1000",
+	}}}, "TestNodesTellTheTruth"},
 	{mutant{"detector: a firewall is believed again", []change{{
 		"core/membership/detect/swim/verify.go",
 		".firewalled = true", ".firewalled = false",

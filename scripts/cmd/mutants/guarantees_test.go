@@ -17,7 +17,7 @@ var guarantees = map[string][]string{
 	"Slow disks do not":               {"without applying ahead", "without waiting for slow votes"},
 	"A majority of the voters elects": {"without endorsements"},
 	"The cluster gets over":           {"failover: a stalled stream", "failover: without breaking", "failover: a relay hides", "detector: the dead wait"},
-	"A crashed member is called":      {"detector: no checkup", "detector: a third member"},
+	"A crashed member is called":      {"detector: no checkup", "detector: a suspect that sends"},
 	"A new leader takes no task":      {"failover: inherited grants", "failover: late workers"},
 	"hb events prints":                {"a lost event leaves no gap"},
 	"No input that hb accepts":        {"input: two hooks", "input: elements take", "input: the leader asks"},

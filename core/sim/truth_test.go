@@ -1,0 +1,221 @@
+package sim
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"hb/core"
+	"hb/core/api"
+	"hb/core/consensus/replog"
+	"hb/core/control"
+	"hb/core/node"
+	"hb/core/node/status"
+	"hb/core/problems"
+	collect "hb/core/problems/gather"
+	"hb/core/sim/truth"
+)
+
+var (
+	truthSeed = flag.Uint64("truth-seed", 1, "the seed of the first situation in the table of faults")
+	truthAll  = flag.Bool("truth-all", false, "play every situation of the table of faults")
+)
+
+// The whole table takes five minutes, so scripts/soak plays it. Other runs skip through it in strides
+// that share no factor with the number of values in a column. Without -short, they play each fault of
+// each target in each cluster at least twice.
+const (
+	truthStride      = 5
+	truthStrideShort = 53
+)
+
+func TestNodesTellTheTruth(t *testing.T) {
+	stride := truthStride
+	if *truthAll {
+		stride = 1
+	} else if testing.Short() {
+		stride = truthStrideShort
+	}
+	for i, s := range truth.Situations() {
+		if i%stride != 0 {
+			continue
+		}
+		t.Run(s.String(), func(t *testing.T) {
+			w := New(Options{Seed: *truthSeed + uint64(i), Nodes: s.Members, Voters: s.Voters, Sealed: true, Log: replog.Limits{SnapshotEntries: 10_000}})
+			defer w.Close()
+			trial := &truthTrial{t: t, w: w}
+			trial.play(s)
+		})
+	}
+}
+
+// A truthTrial plays one situation.
+type truthTrial struct {
+	t       *testing.T
+	w       *World
+	facts   truth.Facts
+	phase   string
+	began   time.Duration // the phase
+	started []int         // the hosts that have started in the phase, and under the fault
+}
+
+func (r *truthTrial) play(s truth.Situation) {
+	w := r.w
+	startFailovers(w, nil)
+	passes(r.t, w, 10*time.Second+time.Duration(w.chance("onset").Int64N(int64(5*time.Second))))
+	w.network.noDiscovery = !s.Discovery
+	var voters []int
+	for _, id := range statusOn(r.t, w, w.Leader()).Voters {
+		voters = append(voters, slices.IndexFunc(w.hosts, func(h *host) bool { return h.identity() == id }))
+	}
+	r.facts = s.Facts(w.Leader(), voters)
+
+	r.begin("the fault")
+	if s.Start == truth.AllRestart {
+		r.strike()
+		r.started = slices.DeleteFunc(others(w, -1), func(i int) bool { return !r.facts.Runs(i) })
+		w.PowerCut(r.started...)
+		passes(r.t, w, time.Second) // for the packets on their way
+	}
+	r.strike()
+	r.observe(truth.Bound, time.Minute)
+	if s.Long {
+		r.begin("100 days")
+		r.jump(100 * 24 * time.Hour)
+		r.observe(truth.Bound, 30*time.Second)
+	}
+	if s.Start == truth.OneRestarts {
+		r.begin("the restart")
+		spared := slices.DeleteFunc(others(w, -1), r.facts.Struck)
+		r.started = spared[len(spared)-1:]
+		w.PowerCut(r.started...)
+		r.strike()
+		r.observe(truth.Bound, 30*time.Second)
+	}
+
+	r.begin("the repair")
+	r.facts.Victims = nil
+	r.strike()
+	r.observe(truth.Bound, 20*time.Second)
+}
+
+func (r *truthTrial) begin(phase string) {
+	r.phase = phase
+	r.began = r.w.now
+	r.started = nil
+}
+
+// strike makes the world agree with the facts.
+func (r *truthTrial) strike() {
+	w := r.w
+	for from := range w.hosts {
+		for to := range w.hosts {
+			udp, tcp := r.facts.Passes(from, to)
+			w.SetLink(from, to, Link{NoUDP: !udp, NoTCP: !tcp})
+		}
+	}
+	for i, h := range w.hosts {
+		switch {
+		case r.facts.Runs(i):
+			h.resume()
+			w.Restart(i)
+		case r.facts.Fault == truth.Off:
+			w.PowerCut(i)
+		default:
+			w.Pause(i, time.Hour)
+		}
+	}
+}
+
+// jump moves both clocks of every host.
+func (r *truthTrial) jump(by time.Duration) {
+	for i, h := range r.w.hosts {
+		h.zero += core.Instant(by)
+		r.w.JumpClock(i, by)
+	}
+}
+
+// observe judges all nodes again and again. The times count from the beginning of the phase.
+func (r *truthTrial) observe(from, until time.Duration) {
+	w := r.w
+	for pause := 10 * time.Millisecond; w.now+pause < r.began+from; pause = min(2*pause, time.Second) {
+		passes(r.t, w, pause)
+		r.judge(r.started, r.facts.JudgeStart)
+	}
+	passes(r.t, w, r.began+from-w.now)
+	for w.now < r.began+until {
+		r.judge(others(w, -1), r.facts.Judge)
+		passes(r.t, w, 2300*time.Millisecond)
+	}
+}
+
+func (r *truthTrial) judge(hosts []int, oracle func(int, truth.Answer) error) {
+	for _, i := range hosts {
+		if !r.facts.Runs(i) {
+			continue
+		}
+		a, found := r.ask(i)
+		if err := oracle(i, a); err != nil {
+			r.t.Fatalf("%v after %s, machine %d says: %v\nfacts: %+v\nproblems: %q", (r.w.now - r.began).Round(time.Second/10), r.phase, i, err, r.facts, found)
+		}
+	}
+}
+
+// ask returns what the local API of a host says, and its problems. No time passes, so the
+// leader is not confirmed by a quorum, as it is not for the metrics.
+func (r *truthTrial) ask(i int) (truth.Answer, []string) {
+	f, err := collect.Facts(r.t.Context(), control.Local(instantBackend{r.w, i}), collect.Routine)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	f.Now = time.Unix(0, r.w.hosts[i].unix())
+	a := truth.Answer{
+		Status: make([]string, len(r.w.hosts)), Agreed: make([]string, len(r.w.hosts)),
+		Alive: f.Status.MembersAlive, Members: f.Status.Members, Leader: -1, Severity: "OK",
+	}
+	for _, m := range f.Members {
+		at := slices.IndexFunc(r.w.hosts, func(h *host) bool { return h.name == m.Name })
+		a.Status[at] = m.Status
+		if m.Agreed != nil {
+			a.Agreed[at] = *m.Agreed
+		}
+		if leader := f.Status.Leader.ID; leader != nil && *leader == m.ID {
+			a.Leader = at
+		}
+	}
+	var found []string
+	for _, p := range problems.Judge(f).All() {
+		found = append(found, fmt.Sprint(p.Code, ": ", p.What))
+		if p.Severity == api.Critical {
+			a.Severity = "CRITICAL"
+		} else if p.Severity == api.Warning && a.Severity == "OK" {
+			a.Severity = "WARNING"
+		}
+	}
+	return a, found
+}
+
+// An instantBackend gives the answers for which a node asks no other. So observing sends nothing
+// that could help the cluster to notice a fault.
+type instantBackend struct {
+	w    *World
+	host int
+}
+
+func (b instantBackend) Ask(_ context.Context, q node.Request) <-chan node.Reply {
+	reply := node.Reply{Body: core.Faultf(core.CodeUnheard, "not asked"), Last: true}
+	if _, is := q.(status.GetLeader); is {
+		q = status.GetLeader{Stale: true}
+	}
+	if _, local := q.(status.Request); local {
+		c := b.w.Ask(b.host, q)
+		b.w.advance(func() bool { return c.Done }, 0)
+		reply.Body = c.Answer()
+	}
+	replies := make(chan node.Reply, 1)
+	replies <- reply
+	return replies
+}
