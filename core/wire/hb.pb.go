@@ -8620,7 +8620,8 @@ type WantLock struct {
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Node          uint64                 `protobuf:"fixed64,2,opt,name=node,proto3" json:"node,omitempty"`
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	Tries         bool                   `protobuf:"varint,4,opt,name=tries,proto3" json:"tries,omitempty"` // it takes the lock all the same, because its check needs its command
+	Tries         bool                   `protobuf:"varint,4,opt,name=tries,proto3" json:"tries,omitempty"`   // it takes the lock all the same, because its check needs its command
+	Exited        bool                   `protobuf:"varint,5,opt,name=exited,proto3" json:"exited,omitempty"` // it holds the lock, and its command has exited soon after its start; since feature level 12
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -8679,6 +8680,13 @@ func (x *WantLock) GetReason() string {
 func (x *WantLock) GetTries() bool {
 	if x != nil {
 		return x.Tries
+	}
+	return false
+}
+
+func (x *WantLock) GetExited() bool {
+	if x != nil {
+		return x.Exited
 	}
 	return false
 }
@@ -17147,12 +17155,13 @@ const file_hb_proto_rawDesc = "" +
 	"\fpaused_nanos\x18\xef\x0e \x01(\x03R\vpausedNanos\x12(\n" +
 	"\x0fearlier_rewinds\x18\xf0\x0e \x03(\x03R\x0eearlierRewinds\x12\x1a\n" +
 	"\bbusy_run\x18\xb2\x0f \x01(\fR\abusyRun\x12\x18\n" +
-	"\abusy_on\x18\xb3\x0f \x01(\tR\x06busyOnJ\x04\b(\x10/\"`\n" +
+	"\abusy_on\x18\xb3\x0f \x01(\tR\x06busyOnJ\x04\b(\x10/\"x\n" +
 	"\bWantLock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\x06R\x04node\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x14\n" +
-	"\x05tries\x18\x04 \x01(\bR\x05tries\"T\n" +
+	"\x05tries\x18\x04 \x01(\bR\x05tries\x12\x16\n" +
+	"\x06exited\x18\x05 \x01(\bR\x06exited\"T\n" +
 	"\x0eIncidentReport\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\x06R\x03job\x12\x1a\n" +
 	"\bmachines\x18\x02 \x03(\x06R\bmachines\x12\x14\n" +
