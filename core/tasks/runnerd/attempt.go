@@ -26,6 +26,8 @@ type attempt struct {
 	oomKillsBefore int
 	stdin          string // the proc.Descriptor of its input, if it has any
 	usage          meter
+	targets        targets
+	late           bool // its permit expired before it could be forked
 	// unkillable is closed reapPatience after the first SIGKILL. A process that is still there hangs
 	// in the kernel, and will run none of its own code again.
 	unkillable chan struct{}
@@ -55,6 +57,7 @@ type surroundings struct {
 	cgroups *cgroups
 	started func(*wire.Started)
 	ended   func(supervise.Ended)
+	unable  func(core.Fence)
 }
 
 // signal sends a signal to everything of the attempt, while it has a number of
@@ -66,6 +69,7 @@ func (a *attempt) signal(sig syscall.Signal) {
 	if a.pid == 0 || a.reaped || a.finished && sig != syscall.SIGKILL {
 		return
 	}
+	a.family.chooseTargets(a)
 	a.family.signal(a, sig)
 	if a.sent == syscall.SIGKILL {
 		return
@@ -85,6 +89,7 @@ func (a *attempt) signalCommand(sig syscall.Signal) {
 		return
 	}
 	a.sent = sig
+	a.family.chooseTargets(a)
 	_ = unix.Kill(a.pid, sig)
 	a.family.signal(a, syscall.SIGCONT) // a stopped process handles no signal
 }
@@ -142,19 +147,26 @@ func (a *attempt) run() {
 		a.inputs.share(a.dataDir, a.fence)
 	}
 	printed := !a.spool.empty()
-	if printed && (result.Exit != 0 || result.Signal != 0) {
-		if mark, err := createFile(a.spool.path + failedMark); err == nil { // it is only a preference
-			mark.Close()
+	failed := result.Exit != 0 || result.Signal != 0
+	a.useDisk(func() {
+		if printed && failed {
+			if mark, err := createFile(a.spool.path + failedMark); err == nil { // it is only a preference
+				mark.Close()
+			}
 		}
-	}
-	a.lasted(printed)
+		a.lasted(printed)
+	})
 	truncated, why := a.spool.end()
 	result.Truncated = truncated
 	if why != nil {
 		result.OutputLost = linux.Errno(why).Error()
 	}
 	if a.spool.inMemory() > 0 {
-		result.NotCopied = "the disk had no room for the output"
+		result.NotCopied = "the disk was too full or too slow for the output"
+	}
+	if a.late {
+		a.unable(a.fence)
+		return
 	}
 	a.ended(supervise.Ended{Fence: a.fence, Result: result, Finished: a.finished})
 }
@@ -188,11 +200,8 @@ func (a *attempt) live(result *wire.Result) *core.Fault {
 		return fault
 	}
 	if c.script != nil {
-		defer c.script.remove()
-		err := a.writeScript(c)
-		if err != nil && a.exec.Detached && c.script.sent == "" {
-			err = c.keepScriptInMemory()
-		}
+		err := a.provideScript(c)
+		defer a.useDisk(c.script.remove)
 		if err != nil {
 			return startFault("cannot write the script to a file: %v", err)
 		}

@@ -24,7 +24,7 @@ func encodeSum(size int64, sum uint32) []byte {
 
 // closeFile stores the checksum of the present file, and closes it.
 func (s *spool) closeFile() {
-	_ = unix.Fsetxattr(int(s.file.Fd()), sumAttribute, encodeSum(s.size-s.start-int64(len(s.overflow)), s.sum), 0) // not every file system can
+	_ = unix.Fsetxattr(int(s.file.Fd()), sumAttribute, encodeSum(s.size-s.start, s.sum), 0) // not every file system can
 	_ = s.file.Close()
 }
 

@@ -15,6 +15,8 @@
 //	usage.go    the processor time and memory of them all
 //	outlet.go   what it writes
 //	family.go   everything that belongs to an attempt, however it hides
+//	targets.go  which of them a cancellation or a time limit ends
+//	keyring.go  its session keyring
 //	guard.go    the watchdog of an attempt that has a lease
 //	cgroup.go   the same, where the kernel keeps count
 //	controllers.go  what limits there are in them
@@ -23,7 +25,9 @@
 //	filters.go  what they do not inherit from its service
 //	elder.go    an earlier runner process that still has tasks
 //	spool.go    the output of one attempt, in files; segments.go
-//	overflow.go the same in memory, for hb exec on a full disk
+//	overflow.go the same in memory, for hb exec on a disk that is full or hangs
+//	hungdisk.go the other writes that hb exec does not wait for
+//	read.go     how the daemon reads output
 //	login.go    the home directory, limits and leftover processes of hb exec
 //	work.go     the directories of attempts that bring files, or leave some
 //	inputs.go   what was sent into them, kept once if it is unchanged
@@ -79,8 +83,8 @@
 // command: about two milliseconds more.
 //
 // To find what a task has left behind there are three ways. Where cgroup v2 can
-// be written, every attempt is born in a cgroup of its own, and nothing gets out
-// of it. Everywhere, this process is the subreaper: what loses its parent
+// be written, every attempt is born in a cgroup of its own, which only a privileged process
+// can leave. Everywhere, this process is the subreaper: what loses its parent
 // becomes its child, and is told apart by its session, or by its HB_FENCE; what
 // has neither is ended when all attempts are over that ran when it came.
 //

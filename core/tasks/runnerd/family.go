@@ -98,8 +98,9 @@ func (f *family) strays() []int {
 	})
 }
 
-// of are the living processes of an attempt beside its process group.
-func (f *family) of(a *attempt) []int {
+// contained returns the processes in an attempt's cgroup besides its leader. Without a cgroup, it
+// returns those that would be in one.
+func (f *family) contained(a *attempt) []int {
 	if a.cgroup != nil {
 		return slices.DeleteFunc(a.cgroup.pids(), func(pid int) bool { return pid == a.pid })
 	}
@@ -112,12 +113,17 @@ func (f *family) of(a *attempt) []int {
 	return append(withOffspring(pids), f.descendants(a.pid)...)
 }
 
-// withOffspring are processes, their children, and theirs.
-func withOffspring(pids []int) []int {
-	for i := 0; i < len(pids); i++ {
-		pids = append(pids, Offspring(pids[i])...)
+// withOffspring returns processes and then their descendants, each once.
+func withOffspring(pids []int) (all []int) {
+	seen := map[int]bool{}
+	for queue := slices.Clone(pids); len(queue) > 0; queue = queue[1:] {
+		if pid := queue[0]; !seen[pid] {
+			seen[pid] = true
+			all = append(all, pid)
+			queue = append(queue, Offspring(pid)...)
+		}
 	}
-	return pids
+	return all
 }
 
 // descendants are the children of a leader that lives, and theirs.
@@ -158,9 +164,10 @@ func (f *family) owns(a *attempt, pid int) bool {
 // that misses the signal.
 func (f *family) signal(a *attempt, sig syscall.Signal) {
 	before := f.descendants(a.pid) // they change parents once the leader dies, and may then be missed
+	a.targets.add(before)
 	_ = unix.Kill(-a.pid, sig)
 	if sig == syscall.SIGKILL {
-		a.cgroup.kill()
+		a.killCgroup()
 	}
 	signaled := map[int]bool{a.pid: true}
 	signalGroups := func(pids []int) {
@@ -188,12 +195,12 @@ func (f *family) kill(a *attempt, left []int) (empty bool) {
 		if len(left) == 0 || time.Now().After(deadline) {
 			return len(left) == 0
 		}
-		a.cgroup.kill()
+		a.killCgroup()
 		for _, pid := range left {
 			_ = unix.Kill(pid, unix.SIGKILL)
 		}
 		for _, pid := range left {
-			proc.AwaitEnd(pid, reapPatience)
+			proc.AwaitEnd(pid, time.Until(deadline))
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hb/core"
 	"hb/core/linux"
 )
 
@@ -30,10 +31,10 @@ type inherited struct {
 	umask    int
 }
 
-// fork makes a process that ends with this one: its
+// withoutNewPrivileges calls fork on a thread that has no_new_privs. The child ends with this process: its
 // parent-death signal comes when the thread that made it ends, and none of this process's
 // threads does before, since no goroutine ends while it is bound to one.
-func fork(path string, argv []string, attr *syscall.ProcAttr, t inherited) (p *process, err error) {
+func withoutNewPrivileges(fork func()) (err error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	if unix.Gettid() == os.Getpid() {
@@ -41,27 +42,38 @@ func fork(path string, argv []string, attr *syscall.ProcAttr, t inherited) (p *p
 		elsewhere := make(chan struct{})
 		go func() {
 			defer close(elsewhere)
-			p, err = fork(path, argv, attr, t)
+			err = withoutNewPrivileges(fork)
 		}()
 		<-elsewhere
-		return p, err
+		return err
 	}
 	// What a thread has given up, its children have, too: no program that they
 	// execute, sudo say, makes them more than they are.
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
-		return nil, err
+		return err
 	}
-	return forkHere(path, argv, attr, t)
+	fork()
+	return nil
 }
 
 // fork starts the process of an attempt, with no_new_privs unless its order allows setuid.
 func (a *attempt) fork(path string, argv []string, attr *syscall.ProcAttr) (p *process, err error) {
 	t := inherited{a.slack, a.exec.HasUmask && threadsHaveUmask(), int(a.exec.Umask)}
+	start := func() {
+		// Each step up to here may have waited: for a disk, a mount, or another attempt's fork.
+		a.late = a.exec.StartBy != 0 && now() >= core.Instant(a.exec.StartBy)
+		if a.late {
+			err = syscall.ETIME
+			return
+		}
+		defer a.isolateKeyring()()
+		p, err = forkHere(path, argv, attr, t)
+	}
 	a.oom.gate.Fork(func() {
 		if a.exec.AllowSetuid {
-			a.clean.do(func() { p, err = forkHere(path, argv, attr, t) })
-		} else {
-			p, err = fork(path, argv, attr, t)
+			a.clean.do(start)
+		} else if threadErr := withoutNewPrivileges(start); threadErr != nil {
+			err = threadErr
 		}
 	})
 	return p, err

@@ -231,9 +231,9 @@ func TestTasksAreAsPunctualAsTheyAreToldWhateverThreadMakesThem(t *testing.T) {
 			return
 		}
 		defer r.Close()
-		p, err := fork("/bin/cat", []string{"cat", "/proc/self/timerslack_ns"}, &syscall.ProcAttr{
+		p, err := (&attempt{exec: &wire.RunnerExec{}, surroundings: &surroundings{slack: 70 * time.Microsecond}}).fork("/bin/cat", []string{"cat", "/proc/self/timerslack_ns"}, &syscall.ProcAttr{
 			Files: []uintptr{0, w.Fd(), 2}, Sys: &syscall.SysProcAttr{},
-		}, inherited{slack: 70 * time.Microsecond})
+		})
 		w.Close()
 		if err != nil {
 			t.Error(err)

@@ -74,7 +74,8 @@ type runner struct {
 type input struct {
 	ev     supervise.Event
 	from   *Link
-	frame  *wire.ToRunner // nil with a from: that daemon is gone
+	frame  *wire.ToRunner   // nil with a from: that daemon is gone
+	found  *wire.RunnerRead // with a from: its request, whose spool is on the disk
 	came   *Link
 	note   string // for the operator
 	elder  *elder // who says something, or, with no answer, is gone
@@ -157,6 +158,7 @@ func open(o Options) (*runner, *core.Fault) {
 		boot:    boot, family: newFamily(), cgroups: places, nothing: nothing, clean: startCleanThread(),
 		started: func(s *wire.Started) { r.tell(supervise.Forked{Started: s}) },
 		ended:   func(ev supervise.Ended) { r.tell(ev) },
+		unable:  func(f core.Fence) { r.tell(supervise.Unable{Fence: f}) },
 	}
 	r.around.oom.open()
 	if r.elder == nil {
@@ -287,6 +289,8 @@ func (r *runner) take(i input) {
 		}
 		r.step(supervise.Came{})
 	case i.from != nil && i.from != r.daemon: // an earlier daemon's
+	case i.found != nil:
+		r.read(i.found, true)
 	case i.from != nil && i.frame == nil:
 		go r.daemon.Abort()
 		r.daemon = nil
@@ -308,7 +312,7 @@ func (r *runner) asked(o wire.RunnerOrder) {
 	}
 	switch o := o.(type) {
 	case *wire.ToRunner_Read:
-		r.read(o.Read)
+		r.read(o.Read, false)
 	case *wire.ToRunner_Drop:
 		r.inMemory = slices.DeleteFunc(r.inMemory, func(a *attempt) bool { return a.fence == core.Fence(o.Drop) })
 		go r.drop(core.Fence(o.Drop))
@@ -334,6 +338,9 @@ func (r *runner) step(ev supervise.Event) {
 		delete(r.attempts, ended.Fence)
 		r.orphans = true // perhaps
 	}
+	if unable, is := ev.(supervise.Unable); is {
+		delete(r.attempts, unable.Fence)
+	}
 	for _, f := range r.machine.Step(now(), ev) {
 		r.carry(f)
 	}
@@ -347,8 +354,9 @@ func (r *runner) carry(f supervise.Effect) {
 		a := &attempt{fence: fence, exec: f.Exec, spool: newSpool(spoolPath(r.spools, fence)), surroundings: &r.around, unkillable: make(chan struct{})}
 		if f.Exec.GetNoTruncate() {
 			a.spool.hold()
+		} else if f.Exec.GetDetached() {
+			a.spool.writeBehind()
 		}
-		a.spool.mayOverflow = f.Exec.GetDetached()
 		r.attempts[fence] = a
 		go a.run()
 	case supervise.Kill:
@@ -386,71 +394,6 @@ func (r *runner) reap(s *wire.Started) {
 		r.put(input{note: did})
 	}
 	r.tell(supervise.Reaped{Fence: core.Fence(s.GetFence())})
-}
-
-// silentMost is how many attempts without output are remembered. A reader of any other is told
-// errNoSpool, and takes that for the end once the log has it.
-const silentMost = 4096
-
-func (r *runner) noteSilent(f core.Fence) {
-	r.silent = append(r.silent[max(0, len(r.silent)+1-silentMost):], f)
-}
-
-// errNoSpool says that the attempt has not begun, or its output is deleted.
-var errNoSpool = errors.New("its output is not kept here")
-
-// read gives the daemon a piece of a spool, when there is one.
-func (r *runner) read(q *wire.RunnerRead) {
-	l, a, path := r.daemon, r.withSpool(core.Fence(q.GetFence())), spoolPath(r.spools, core.Fence(q.GetFence()))
-	out := &wire.RunnerOutput{Ticket: q.GetTicket()}
-	if a != nil {
-		a.spool.heard(q.GetReader(), int64(q.GetFrom()))
-	}
-	if q.GetTicket() == 0 {
-		return
-	}
-	answer := func() { l.Send(&wire.FromRunner{Body: &wire.FromRunner_Output{Output: out}}) }
-	if a == nil && slices.Contains(r.silent, core.Fence(q.GetFence())) {
-		out.Eof = true
-		answer()
-		return
-	}
-	if a == nil {
-		// What is not there now may begin before the file is opened, and
-		// would then look like the whole of an attempt that is over.
-		if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
-			out.Error = errNoSpool.Error()
-			answer()
-			return
-		}
-	}
-	go func() {
-		defer answer()
-		from, size, ended := int64(q.GetFrom()), int64(-1), true
-		if a != nil {
-			size, ended = a.spool.await(from, r.done)
-			if size <= from {
-				out.Eof = ended
-				return
-			}
-			start, records := a.spool.overflowed()
-			if len(records) > 0 && from >= start {
-				readOverflow(out, records[from-start:], int(q.GetMaxBytes()), ended)
-				return
-			}
-			ended = ended && len(records) == 0
-		}
-		p, err := readSpool(path, from, size, int(q.GetMaxBytes()))
-		if errors.Is(err, fs.ErrNotExist) {
-			err = errNoSpool
-		} else if errors.Is(err, errDamaged) {
-			r.put(input{note: err.Error()})
-		}
-		if err != nil {
-			out.Error = err.Error()
-		}
-		out.Data, out.Skipped, out.At, out.Eof = p.data, uint64(p.skipped), uint64(p.at), p.eof && ended
-	}()
 }
 
 // drop deletes the output and the directory of an attempt that has ended, or never began.

@@ -63,9 +63,11 @@ type spool struct {
 	changed  chan struct{} // closed at the next change
 	audience *audience     // for whom the task is held back; nil: for nobody
 
-	diskErr     error  // why the disk takes no more
-	mayOverflow bool   // see overflow.go
-	overflow    []byte // the records after those on the disk
+	// These are for hb exec; see overflow.go.
+	disk     *spool // writes the files in the place of this spool
+	overflow []byte // the records after those on the disk
+	flushing bool   // a goroutine is moving them to the disk
+	diskErr  error  // why the disk takes no more
 }
 
 func spoolPath(dir string, f core.Fence) string { return filepath.Join(dir, f.String()) }
@@ -111,16 +113,13 @@ func (s *spool) writeRecord(stream byte, data []byte) {
 	if s.failed != nil {
 		return
 	}
-	if s.diskErr == nil {
-		err := s.store(record)
-		s.diskErr = cmp.Or(s.diskErr, err) // the other stream may have failed while store waited
+	keep := s.store
+	if s.disk != nil {
+		keep = s.buffer
 	}
-	if s.diskErr != nil {
-		if !s.mayOverflow || len(s.overflow)+len(record) > maxOverflow {
-			s.failed = s.diskErr
-			return
-		}
-		s.overflow = append(s.overflow, record...)
+	if err := keep(record); err != nil {
+		s.failed = cmp.Or(s.failed, err) // the other stream may have failed while this one waited
+		return
 	}
 	s.size, s.bytes = s.size+int64(len(record)), s.bytes+int64(len(data))
 	s.wake()
@@ -209,6 +208,9 @@ func (s *spool) end() (truncated bool, why error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ended = true
+	if s.disk != nil {
+		s.finishFlushing()
+	}
 	if s.file != nil {
 		s.closeFile()
 	}

@@ -15,7 +15,7 @@ import (
 // An ending describes how the processes of an attempt have ended.
 type ending struct {
 	byItself bool // the leader exited before hb sent a signal
-	kept     bool // the others run on, because of keep_children
+	kept     bool // others run on: because of keep_children, or as daemons of hb exec
 	empty    bool // none is left
 	killed   int  // how many outlived the leader, and were ended
 }
@@ -59,6 +59,7 @@ func (a *attempt) endOthers(exited time.Time) (end ending) {
 		left = a.awaitOthers(nil, time.Now())
 	}
 	end.empty = a.family.kill(a, left)
+	end.kept = a.sparesDaemons()
 	return end
 }
 
