@@ -29,8 +29,8 @@ func CloseOnExec() {
 func MaxOpenFiles() int {
 	var limit unix.Rlimit
 	const usual = 1024
-	if unix.Getrlimit(unix.RLIMIT_NOFILE, &limit) != nil || limit.Cur > 1<<30 {
+	if unix.Getrlimit(unix.RLIMIT_NOFILE, &limit) != nil {
 		return usual
 	}
-	return int(limit.Cur)
+	return int(min(limit.Cur, 1<<30)) // it fits an int of 32 bits
 }

@@ -170,8 +170,8 @@ func newConversion(o ImportOptions, path, text string) (*conversion, error) {
 // machineEnvironment returns the variables that Debian's cron gets from PAM for each job.
 func machineEnvironment() []string {
 	var text []byte
-	for _, path := range []string{"/etc/environment", "/etc/default/locale"} {
-		data, _ := textfile.Read(path, maxCrontab) // both are optional
+	for _, path := range cron.EnvironmentFiles() {
+		data, _ := textfile.Read(path, maxCrontab) // all are optional
 		text = append(append(text, data...), '\n')
 	}
 	return cron.ParseEnvironment(string(text))

@@ -63,7 +63,7 @@ func (e *Executor) buildExec(start node.StartAttempt) *wire.RunnerExec {
 		LimitNanos: spec.GetTimeLimitNanos(),
 		NoTruncate: spec.GetNoTruncate(),
 	}
-	as, err := e.policy.Apply(exec, spec) // chooses the command and the user
+	as, err := e.policy.Apply(core.TaskID(grant.Task), exec, spec) // chooses the command and the user
 	mayRunElsewhere := spec.On == "" && !spec.All
 	if as.Pending != nil && spec.Exec {
 		e.env.Go(func() { e.awaitExecUser(fence, as) })

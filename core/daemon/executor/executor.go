@@ -122,7 +122,7 @@ func (e *Executor) FetchFiles(g *wire.Grant) {
 		return
 	}
 	e.live.set(core.Fence(g.Fence), 0)
-	as, _ := e.policy.Apply(&wire.RunnerExec{}, wire.PlainSpec(g.Spec)) // if it may not run here, exec says so
+	as, _ := e.policy.Apply(core.TaskID(g.Task), &wire.RunnerExec{}, wire.PlainSpec(g.Spec)) // if it may not run here, exec says so
 	e.files.fetch(g, as)
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"hb/core"
 	"hb/core/wire"
 )
 
@@ -26,7 +27,7 @@ func TestCommandsRunAsTheirSubmitter(t *testing.T) {
 	d := Policy{allowExec: true, submitters: s, defaultAccount: Account{User: &wire.RunnerUser{Uid: 990}}}
 	run := func(by string) (uint32, Account, error) {
 		e := &wire.RunnerExec{}
-		as, err := d.Apply(e, &wire.Spec{Argv: []string{"id"}, By: by})
+		as, err := d.Apply(core.TaskID{}, e, &wire.Spec{Argv: []string{"id"}, By: by})
 		return e.GetUser().GetUid(), as, err
 	}
 	for by, want := range map[string]uint32{"sue": 2000, "root": 990, "postgres": 990, "": 990} {

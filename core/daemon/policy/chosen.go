@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
@@ -28,57 +29,68 @@ func checkUser(spec *wire.Spec) error {
 type chosenUsers struct {
 	lookUp func(name string) Account
 
-	mu     sync.Mutex
-	byName map[string]*userLookUp
+	mu    sync.Mutex
+	byKey map[lookUpKey]*userLookUp
 }
 
-// A userLookUp is a query for a local account. Its other fields are valid once done is closed.
+// A lookUpKey says who shares a lookup.
+type lookUpKey struct {
+	user string
+	task core.TaskID // zero: all tasks
+}
+
+// A userLookUp is a query for a local account. The fields as and expires are valid once done is closed.
 type userLookUp struct {
-	done    chan struct{}
-	began   time.Time
-	as      Account
-	expires time.Time
+	done      chan struct{}
+	began     time.Time
+	waitUntil time.Time // when callers stop waiting for it
+	as        Account
+	expires   time.Time
 }
 
 func newChosenUsers() *chosenUsers {
-	return &chosenUsers{lookUp: lookUpAccount, byName: map[string]*userLookUp{}}
+	return &chosenUsers{lookUp: lookUpAccount, byKey: map[lookUpKey]*userLookUp{}}
 }
 
 // account returns the account of a user, or a pending one if the lookup takes longer than lookUpWait.
-func (c *chosenUsers) account(name string) Account {
-	l := c.current(name)
+func (c *chosenUsers) account(key lookUpKey) Account {
+	l := c.current(key)
 	select {
 	case <-l.done:
-	case <-time.After(lookUpWait - time.Since(l.began)):
+	case <-time.After(time.Until(l.waitUntil)):
 	}
 	if l.ended() {
 		return l.as
 	}
-	return Account{Err: fmt.Errorf("is still looking up the user %s", name), Pending: func() Account {
+	return Account{Err: fmt.Errorf("is still looking up the user %s", key.user), Pending: func() Account {
 		<-l.done
 		return l.as
 	}}
 }
 
 // current returns the lookup of a user that is valid or under way, and starts one if there is none.
-func (c *chosenUsers) current(name string) *userLookUp {
+func (c *chosenUsers) current(key lookUpKey) *userLookUp {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for other, l := range c.byName { // in any order
-		if l.ended() && !time.Now().Before(l.expires) {
-			delete(c.byName, other)
+	wait := lookUpWait
+	for other, l := range c.byKey { // in any order
+		switch {
+		case l.ended() && !time.Now().Before(l.expires):
+			delete(c.byKey, other)
+		case !l.ended() && other.user == key.user: // this user is slow, and the waits of many tasks would add up
+			wait = 0
 		}
 	}
-	if c.byName[name] != nil {
-		return c.byName[name]
+	if c.byKey[key] != nil {
+		return c.byKey[key]
 	}
-	l := &userLookUp{done: make(chan struct{}), began: time.Now()}
-	c.byName[name] = l
+	l := &userLookUp{done: make(chan struct{}), began: time.Now(), waitUntil: time.Now().Add(wait)}
+	c.byKey[key] = l
 	go func() {
 		defer close(l.done)
-		l.as = c.lookUp(name)
+		l.as = c.lookUp(key.user)
 		switch {
-		case time.Since(l.began) >= lookUpWait/2: // the attempt may have been given back, and comes again
+		case time.Since(l.began) >= wait/2: // the attempt may have been given back, and comes again
 			l.expires = time.Now().Add(accountTTL)
 		case l.as.Err == nil:
 			l.expires = time.Now().Add(chosenTTL)

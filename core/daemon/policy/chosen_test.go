@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"hb/core"
 	"hb/core/config"
 	"hb/core/wire"
 )
@@ -50,12 +51,30 @@ func TestAChosenUserNeverFallsBack(t *testing.T) {
 func TestASlowLookupOfAChosenUserDoesNotHoldUpTheLoop(t *testing.T) {
 	users, answer := newChosenUsers(), make(chan Account)
 	users.lookUp = func(string) Account { return <-answer }
-	first := users.account("ldap")
+	first := users.account(lookUpKey{user: "ldap"})
 	if first.Pending == nil || first.Err == nil {
 		t.Fatalf("before the answer: %+v", first)
 	}
 	answer <- Account{User: &wire.RunnerUser{Uid: 5000}}
-	if first.Pending().User.GetUid() != 5000 || users.account("ldap").User.GetUid() != 5000 {
+	if first.Pending().User.GetUid() != 5000 || users.account(lookUpKey{user: "ldap"}).User.GetUid() != 5000 {
 		t.Error("the attempt that comes again does not find the answer")
+	}
+}
+
+func TestEachCommandOfExecLooksItsUserUpAgain(t *testing.T) {
+	p := Policy{logins: newChosenUsers()}
+	var gid uint32
+	p.logins.lookUp = func(string) Account {
+		gid++
+		return Account{User: &wire.RunnerUser{Gid: gid}, session: &session{}}
+	}
+	for task := byte(1); task <= 3; task++ {
+		as := p.applyLogin(core.TaskID{task}, &wire.RunnerExec{}, &wire.Spec{User: "deploy"})
+		if as.Pending != nil {
+			as = as.Pending()
+		}
+		if as.User.Gid != uint32(task) {
+			t.Errorf("command %d got the result of lookup %d", task, as.User.Gid)
+		}
 	}
 }

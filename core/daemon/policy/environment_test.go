@@ -45,7 +45,7 @@ func TestNamedTaskGetsArrayVariables(t *testing.T) {
 		}
 	}
 	d := Policy{byName: map[string]*definition{"job": {Task: &config.Task{Command: []string{"/bin/true"}}}}}
-	if _, err := d.Apply(&wire.RunnerExec{}, &wire.Spec{Name: "job", Env: added}); err != nil {
+	if _, err := d.Apply(core.TaskID{}, &wire.RunnerExec{}, &wire.Spec{Name: "job", Env: added}); err != nil {
 		t.Error(err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hb/core"
 	"hb/core/daemon/policy/login"
 	"hb/core/linux"
 	"hb/core/wire"
@@ -30,13 +31,14 @@ func newLogins() *chosenUsers {
 }
 
 // applyLogin returns the account for a command of hb exec, and sets e to run it as after a login.
-func (p *Policy) applyLogin(e *wire.RunnerExec, spec *wire.Spec) Account {
+// Each task has its own lookup, because the command before it may have changed the account.
+func (p *Policy) applyLogin(task core.TaskID, e *wire.RunnerExec, spec *wire.Spec) Account {
 	name := spec.User
 	asCaller := name == "" && os.Geteuid() == 0
 	if asCaller {
 		name = spec.By
 	}
-	as := p.logins.account(name)
+	as := p.logins.account(lookUpKey{user: name, task: task})
 	if as.Err != nil {
 		return as
 	}

@@ -134,7 +134,7 @@ func (p *Policy) Refreshed() Policy {
 
 // Apply fills in the command, user and limits of e for a spec, or returns why the spec may not run
 // here.
-func (p *Policy) Apply(e *wire.RunnerExec, spec *wire.Spec) (Account, error) {
+func (p *Policy) Apply(task core.TaskID, e *wire.RunnerExec, spec *wire.Spec) (Account, error) {
 	if spec.GetUser() != "" || spec.GetExec() {
 		err := checkUser(spec)
 		if err != nil {
@@ -158,9 +158,9 @@ func (p *Policy) Apply(e *wire.RunnerExec, spec *wire.Spec) (Account, error) {
 		as := p.defaultAccount
 		switch {
 		case spec.Exec:
-			as = p.applyLogin(e, spec)
+			as = p.applyLogin(task, e, spec)
 		case spec.User != "":
-			as = p.chosen.account(spec.User)
+			as = p.chosen.account(lookUpKey{user: spec.User})
 		case p.submitters != nil:
 			as = p.submitters.account(spec.By, p.defaultAccount)
 		}

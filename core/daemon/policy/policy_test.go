@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"hb/core"
 	"hb/core/config"
 	"hb/core/consensus/ledger"
 	"hb/core/daemon/resources"
@@ -30,7 +31,7 @@ func backup() map[string]*config.Task {
 // ordered is what the runner process is told for a spec.
 func ordered(d *Policy, spec *wire.Spec) (*wire.RunnerExec, Account, error) {
 	e := &wire.RunnerExec{LimitNanos: spec.TimeLimitNanos}
-	as, err := d.Apply(e, spec)
+	as, err := d.Apply(core.TaskID{}, e, spec)
 	return e, as, err
 }
 

@@ -67,11 +67,27 @@ func ParseTable(text string, system bool) (entries []Entry, trailing []string) {
 	return entries, trailing
 }
 
+// EnvironmentFiles returns the files from which logins and cron jobs get variables. Later ones take
+// precedence.
+func EnvironmentFiles() []string {
+	return []string{"/etc/locale.conf", "/etc/environment", "/etc/default/locale"}
+}
+
 // ParseEnvironment reads a file like /etc/environment as pam_env does, and returns its variables
 // as NAME=VALUE. It leaves out those that cron sets itself.
 func ParseEnvironment(text string) (env []string) {
+	var begun strings.Builder // the lines before this one that end with a backslash
 	for line := range strings.Lines(text) {
-		line, _, _ = strings.Cut(line, "#")
+		line, _, hasComment := strings.Cut(line, "#")
+		if strings.TrimSpace(line) == "" {
+			continue
+		}
+		if start, continued := strings.CutSuffix(strings.TrimRight(line, " \t\r\n"), `\`); continued && !hasComment {
+			begun.WriteString(start)
+			continue
+		}
+		line = begun.String() + line
+		begun.Reset()
 		name, value, ok := cutVariable(strings.TrimPrefix(strings.TrimSpace(line), "export "))
 		if ok && utf8.ValidString(value) && !slices.Contains([]string{"HOME", "LOGNAME", "SHELL"}, name) {
 			env = setVariable(env, name, value)

@@ -2,6 +2,7 @@ package cron
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -76,5 +77,12 @@ func TestEnvironmentIsReadAsPAMReadsIt(t *testing.T) {
 	got := fmt.Sprintf("%q", ParseEnvironment("A=1\n# B=2\n export C=\"x y\"\nHOME=/\nnonsense\nA=$C#rest\n"))
 	if want := `["C=x y" "A=$C"]`; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestEnvironmentWithContinuedLines(t *testing.T) {
+	got := ParseEnvironment("A=one:\\\n# comment\ntwo:\\ \r\nthree\n# not continued \\\nB=b\n")
+	if want := []string{"A=one:two:three", "B=b"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

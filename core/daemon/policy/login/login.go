@@ -22,8 +22,8 @@ func Environment(root fs.FS, u *user.User) ([]string, error) {
 		return nil, err
 	}
 	env := []string{"SHELL=" + cmp.Or(loginShell, "/bin/sh")}
-	for _, path := range []string{"etc/environment", "etc/default/locale"} {
-		env = append(env, cron.ParseEnvironment(read(root, path))...)
+	for _, path := range cron.EnvironmentFiles() {
+		env = append(env, cron.ParseEnvironment(read(root, path[1:]))...)
 	}
 	dir := "run/user/" + u.Uid
 	if _, err := fs.Stat(root, dir); err == nil {
