@@ -19,6 +19,9 @@ type NewSchedule struct {
 	// Jitter delays each run, and each machine of an All, by a random part of so many seconds. It
 	// needs hb 0.7.
 	Jitter float64 `json:"jitter,omitempty"`
+	// Edits makes this an edit of the schedule whose Set is this time. The schedule keeps its owner, and
+	// the request fails if it has been replaced or removed since. It needs hb 0.9.
+	Edits *time.Time `json:"edits,omitempty"`
 }
 
 // Schedules is the shape hb.schedules/1: the schedules by name, from the part of the log

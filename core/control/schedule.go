@@ -151,7 +151,7 @@ func knownWords(sc *wire.Schedule) *core.Fault {
 }
 
 func (s server) addSchedule(r *http.Request) (any, error) {
-	c, err := definedSchedule(r)
+	c, err := s.definedSchedule(r)
 	if err != nil {
 		return nil, err
 	}
@@ -166,7 +166,7 @@ func (s server) addSchedule(r *http.Request) (any, error) {
 
 // checkSchedule says what a definition would change, and changes nothing.
 func (s server) checkSchedule(r *http.Request) (any, error) {
-	c, err := definedSchedule(r)
+	c, err := s.definedSchedule(r)
 	if err != nil {
 		return nil, err
 	}
@@ -193,16 +193,15 @@ func (s server) checkSchedule(r *http.Request) (any, error) {
 }
 
 // definedSchedule reads the definition that a client sends.
-func definedSchedule(r *http.Request) (*wire.Command, error) {
+func (s server) definedSchedule(r *http.Request) (*wire.Command, error) {
 	var want NewSchedule
 	if err := decode(r, &want); err != nil {
 		return nil, err
 	}
-	sc, err := scheduleOf(&want)
+	set, err := s.setScheduleOf(r, &want)
 	if err != nil {
 		return nil, err
 	}
-	set := &wire.SetSchedule{Schedule: sc, Replace: want.Replace}
 	return &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: set}}, nil
 }
 

@@ -89,14 +89,14 @@ func (s server) readBatch(r *http.Request) (_ *wire.ChangeSchedules, dryRun bool
 		if err := decodeFrom(bytes.NewReader(raw), &want, maxValues); err != nil {
 			return nil, false, err
 		}
-		sc, err := scheduleOf(&want)
+		set, err := s.setScheduleOf(r, &want)
 		if err != nil {
 			return nil, false, err
 		}
-		if err := s.sign(r.Context(), sc.Spec); err != nil {
+		if err := s.sign(r.Context(), set.Schedule.Spec); err != nil {
 			return nil, false, err
 		}
-		changes.Set = append(changes.Set, &wire.SetSchedule{Schedule: sc, Replace: want.Replace})
+		changes.Set = append(changes.Set, set)
 	}
 	return changes, batch.DryRun, nil
 }
