@@ -26,6 +26,7 @@ func execForEvent(ctx context.Context, c *call.Call, command string, e *api.Even
 	}
 	// A name from elsewhere may hold a zero byte, which an environment cannot.
 	env := []string{"HB_EVENT_KIND=" + e.Kind, "HB_EVENT_SUBJECT=" + strings.ReplaceAll(e.Subject, "\x00", "")}
+	env = append(env, "HB_EVENT_DETAIL="+strings.ReplaceAll(e.Detail, "\x00", ""))
 	return c.ExecUntilDone(ctx, command, e.Kind+" "+e.Subject, event.String(), env, func() bool { return false })
 }
 

@@ -89,8 +89,8 @@ journal also shows when a user drains or resumes a member.
 RUNNING A COMMAND FOR EACH EVENT
 
 --exec runs CMD with sh -c for each event, one event at a time. CMD gets the
-event on stdin as JSON, its kind in HB_EVENT_KIND, and its subject in
-HB_EVENT_SUBJECT. If CMD fails, hb runs it again after a second. The pause
+event on stdin as JSON, and its parts in HB_EVENT_KIND, HB_EVENT_SUBJECT and
+HB_EVENT_DETAIL. If CMD fails, hb runs it again after a second. The pause
 doubles with each further failure, up to a minute. Later events wait meanwhile.
 
 --cursor-file FILE lets you restart hb events without missing anything. hb

@@ -47,7 +47,7 @@ NAME, or read the list through a pipe (hb members | less).
               times are normal in a large cluster; not in -o plain
 
 Members that left more than an hour ago appear only if you name them or give
---status left.
+--status left. A shortened list has none that have left.
 
 Below the table, hb prints on stderr the problems of the cluster and its
 members. If you list only some members, the problems of the others are left out.
@@ -77,16 +77,37 @@ of the list. A note on stderr says how old the copy may be.
 hb members exits 1 if no member matches. If you give a NAME that no member has
 ever had, it exits 66.
 
+The fields of -o plain are NAME, ID, ADDRESS, STATUS, ROLE, STRESS, RTT, TASKS,
+APPLIED, VERSION and TAGS. HAS and POOL follow if any listed machine has them.
+
+SELECTING MACHINES
+
+The arguments of hb members and hb probe, and --on of hb exec, hb run, hb submit
+and hb copy, take these forms. Use hb members to see what a selection matches.
+
+    web1,db,@leader   names, IDs, and the member that leads now
+    'web[1-3,7]'      a range of numbers
+    'web*'            a pattern with *, ? or [a-c]
+    'web*,!web2'      the same without web2
+    '!web2'           all but web2
+
+Each part must match a machine. With --on, a pattern matches only members, or
+the workers of --pool. --where narrows a selection by tags.
+
+hb members and hb probe first try a whole argument as a pattern of the shell, in
+which web[12] means web1 and web2. They warn if --on would select others.
+
 Examples:
 
     hb members --status alive --tag disk=big`,
 		Flags: call.GroupFlags([][2]string{
-			{"Which members", "status tag workers all"},
+			{"Which members", "status where tag workers all"},
 			{"What the majority agrees on", "agreed stale"},
 			{"Watching", "watch count for no-reconnect"},
 		}, append([]cli.Flag{
 			&cli.StringSliceFlag{Name: "status", Usage: "only members of this `STATUS`; may be repeated, or a list"},
 			&cli.StringSliceFlag{Name: "tag", KeepSpace: true, Usage: "only members with this tag `K=V`; may be repeated"},
+			&cli.StringSliceFlag{Name: "where", Usage: "only members with the tag `TAG=VALUE`, or without it (TAG!=VALUE), as in hb exec; if repeated, all must be true"},
 			&cli.BoolFlag{Name: "workers", Usage: "only workers"},
 			&cli.BoolFlag{Name: "all", Usage: "on a terminal: list all members, however many there are"},
 			&cli.BoolFlag{Name: "agreed", Usage: "show what the majority agrees on instead of what this node observes"},
@@ -113,7 +134,7 @@ func runMembers(c *call.Call) error {
 	if err := call.CheckChoice(c, "status", statuses...); err != nil {
 		return err
 	}
-	if err := call.CheckTags(c, "tag"); err != nil {
+	if err := checkConditions(c); err != nil {
 		return err
 	}
 	if c.Bool("watch") && live.InPlace(c.Console()) {
@@ -126,7 +147,9 @@ func runMembers(c *call.Call) error {
 			if err != nil {
 				return "", nil, err
 			}
-			filterMembers(c, list)
+			if err := filterMembers(c, list); err != nil {
+				return "", nil, err
+			}
 			notes := memberNotes(ctx, c, cl, list)
 			return membersState(list), func() error { return printMembers(c, list, notes) }, nil
 		})
@@ -140,19 +163,10 @@ func runMembers(c *call.Call) error {
 	if err != nil {
 		return err
 	}
-	for _, word := range c.Words {
-		named := func(m api.Member) bool { return matches(word, &m) }
-		switch pending := slices.ContainsFunc(list.Pending, named); {
-		case !IsPattern(word) && slices.ContainsFunc(list.Workers, named) && !slices.ContainsFunc(list.Members, named) && hidesWorkers(c):
-			return core.Faultf(core.CodeUnheard, "%s is a worker", word).WithHint("add --workers")
-		case slices.ContainsFunc(list.All(), named), pending && wantsPending(c):
-		case pending:
-			return core.Faultf(core.CodeUnheard, "no member is named %.80q", word).WithHint("it was let in, but has not started: hb members --status pending")
-		default:
-			return core.Faultf(core.CodeUnheard, "no member is named %.80q", word).WithHint("hb members lists them")
-		}
+	c.WarnOfConditions(cl, c.StringSlice("where"))
+	if err := filterMembers(c, list); err != nil {
+		return err
 	}
-	filterMembers(c, list)
 	dropLeft(c, list, time.Now())
 	if err := printMembers(c, list, memberNotes(ctx, c, cl, list)); err != nil {
 		return err
@@ -198,43 +212,6 @@ func shownStatus(c *call.Call, m api.Member) string {
 	return m.Status
 }
 
-// filterMembers removes the members that the arguments do not select.
-func filterMembers(c *call.Call, list *api.Members) {
-	list.Members, list.Workers = list.All(), nil
-	if wantsPending(c) {
-		list.Members = append(list.Members, list.Pending...)
-	}
-	if c.IsSet("status") || c.IsSet("tag") || len(c.Words) > 0 {
-		list.Pending = nil
-	}
-	list.Members = slices.DeleteFunc(list.Members, func(m api.Member) bool {
-		status := shownStatus(c, m)
-		hidden := m.Pool != "" && !m.Self && hidesWorkers(c) || m.Pool == "" && c.Bool("workers")
-		return status == "" || hidden ||
-			len(c.Words) > 0 && !slices.ContainsFunc(c.Words, func(word string) bool { return matches(word, &m) }) ||
-			c.IsSet("status") && !slices.Contains(c.List("status"), status) ||
-			!hasTags(m.Tags, c.StringSlice("tag"))
-	})
-}
-
-func hasTags(tags map[string]string, wanted []string) bool {
-	for _, w := range wanted {
-		if !slices.ContainsFunc(sortedKeys(tags), func(k string) bool { return k+"="+tags[k] == w }) {
-			return false
-		}
-	}
-	return true
-}
-
-func sortedKeys(m map[string]string) []string {
-	var out []string
-	for k := range m {
-		out = append(out, k)
-	}
-	slices.Sort(out)
-	return out
-}
-
 // membersState returns the fields that --watch compares. It omits figures that change all the time.
 func membersState(list *api.Members) string {
 	still := slices.Clone(list.Members)
@@ -260,14 +237,17 @@ func workText(c *call.Call, m api.Member) string {
 // name asks for it.
 const leftShown = time.Hour
 
-// dropLeft removes from a table the members that left long ago, and says so.
+// dropLeft removes from a table the members that left long ago, and says so. On a crowded terminal, it
+// removes all that have left.
 func dropLeft(c *call.Call, list *api.Members, now time.Time) {
 	if c.Format != "table" || c.IsSet("status") || len(c.Words) > 0 {
 		return
 	}
 	before := len(list.Members)
+	crowded := c.Console().Crowded(before) && !c.Bool("all")
 	list.Members = slices.DeleteFunc(list.Members, func(m api.Member) bool {
-		return m.Status == "left" && m.Since != nil && now.Sub(*m.Since) > leftShown
+		longAgo := m.Since != nil && now.Sub(*m.Since) > leftShown
+		return m.Status == "left" && (longAgo || crowded)
 	})
 	if n := before - len(list.Members); n > 0 && !c.Quiet {
 		fmt.Fprintf(c.Stderr, "%d that left earlier: hb members --status left\n", n)
@@ -278,7 +258,7 @@ func dropLeft(c *call.Call, list *api.Members, now time.Time) {
 func membersTable(c *call.Call, list *api.Members) *render.Table {
 	t := &render.Table{
 		Header: []string{"NAME", "ID", "ADDRESS", "STATUS", "ROLE", "STRESS", "RTT", "TASKS", "APPLIED", "VERSION", "TAGS"},
-		Shrink: []string{"NAME", "VERSION", "TAGS"},
+		Shrink: []string{"VERSION", "TAGS"},
 		Drop:   []string{"VERSION", "APPLIED", "ID", "RTT", "STRESS", "TAGS", "TASKS", "ADDRESS", "ROLE"},
 		Paint:  "STATUS",
 	}
@@ -370,7 +350,7 @@ func memberNotes(ctx context.Context, c *call.Call, cl *client.Client, list *api
 	if err != nil {
 		return []string{"the node did not list its problems: " + err.Error()}
 	}
-	selected := c.IsSet("status") || c.IsSet("tag") || len(c.Words) > 0
+	selected := selectsSome(c)
 	for _, p := range problems.Fold(slices.DeleteFunc(found.Problems, func(p api.Problem) bool {
 		listed := slices.ContainsFunc(list.Members, func(m api.Member) bool { return m.Name == p.Subject })
 		ofJobs := problems.KindOf(p.Code).Scope == problems.Job && !listed && p.Severity != api.Critical

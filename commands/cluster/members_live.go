@@ -26,7 +26,9 @@ func (v *membersView) Fetch(ctx context.Context, cl *client.Client) (func(), err
 	if err != nil {
 		return nil, err
 	}
-	filterMembers(v.c, list)
+	if err := filterMembers(v.c, list); err != nil {
+		return nil, err
+	}
 	notes := memberNotes(ctx, v.c, cl, list)
 	return func() { v.list, v.notes, v.at = list, notes, time.Now() }, nil
 }

@@ -1,19 +1,13 @@
 package cluster
 
 import (
-	"context"
 	"fmt"
-	"net"
 	"slices"
-	"strings"
 
 	"hb/commands/call"
 	"hb/commands/console"
-	"hb/core"
 	"hb/core/api"
-	"hb/core/client"
 	"hb/core/problems"
-	"hb/core/text/glob"
 )
 
 // summarize keeps, for a large cluster on a terminal, only voters and unhealthy members. It also
@@ -47,51 +41,6 @@ func notableMembers(list *api.Members) (few []api.Member, unwell int) {
 		few = few[:console.ManyRows]
 	}
 	return few, unwell
-}
-
-// matches reports whether a word names a member: by name, by ID, or by a pattern for names.
-func matches(word string, m *api.Member) bool {
-	if IsPattern(word) {
-		is, err := glob.Match(word, m.Name)
-		return err == nil && is
-	}
-	return word == m.Name || word == m.ID
-}
-
-// ExpandPatterns replaces each pattern by the IDs of the matching members that have not left. Other
-// words stay unchanged.
-func ExpandPatterns(ctx context.Context, cl *client.Client, words []string) (names []string, err error) {
-	var list *api.Members
-	for _, word := range words {
-		if !IsPattern(word) {
-			names = append(names, word)
-			continue
-		}
-		if list == nil {
-			if list, err = cl.Members(ctx); err != nil {
-				return nil, err
-			}
-		}
-		found := false
-		for _, m := range list.Members {
-			if m.Status == "left" || !matches(word, &m) {
-				continue
-			}
-			if found = true; !slices.Contains(names, m.ID) {
-				names = append(names, m.ID)
-			}
-		}
-		if !found {
-			return nil, core.Faultf(core.CodeUnheard, "no member's name matches %q", word)
-		}
-	}
-	return names, nil
-}
-
-// IsPattern reports whether a word is a pattern for names, and not [::1]:7117.
-func IsPattern(word string) bool {
-	_, _, err := net.SplitHostPort(word)
-	return err != nil && strings.ContainsAny(word, "*?[")
 }
 
 // count returns 1 for true and 0 for false.

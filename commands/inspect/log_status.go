@@ -24,7 +24,6 @@ func runLogStatus(c *call.Call) error {
 	}
 	t := &render.Table{
 		Header: []string{"NAME", "ROLE", "STATUS", "TERM", "COMMITTED", "APPLIED", "LAG", "LOG", "SNAPSHOT"},
-		Shrink: []string{"NAME"},
 		Drop:   []string{"TERM", "SNAPSHOT", "LOG"},
 		Paint:  "STATUS",
 	}

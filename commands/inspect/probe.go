@@ -3,6 +3,7 @@ package inspect
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -11,12 +12,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/call"
-	"hb/commands/cluster"
 	"hb/commands/doctor/probe"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/config"
+	"hb/core/text/hostlist"
 	"hb/netutil"
 )
 
@@ -102,7 +103,7 @@ func runProbe(c *call.Call) error {
 		return runProbeLAN(c)
 	}
 	o := probe.Options{
-		ShowNames: len(c.Words) == 0 || slices.ContainsFunc(c.Words, cluster.IsPattern),
+		ShowNames: len(c.Words) == 0 || slices.ContainsFunc(c.Words, isSelection),
 		Count:     c.Int("count"), Summary: c.IsSet("count"), Interval: c.Duration("interval"),
 	}
 	ctx, cl, done, err := c.Connect()
@@ -170,15 +171,7 @@ func probeTargets(ctx context.Context, c *call.Call, cl *client.Client) ([]strin
 		return nil, err
 	}
 	if len(c.Words) > 0 {
-		words := slices.Clone(c.Words)
-		for i, word := range words {
-			if !call.HasMember(list, word) && call.HasMember(&api.Members{Members: list.Workers}, word) {
-				return nil, call.Usagef("%s is a worker, and has no port to probe", word).WithHint("run hb doctor there")
-			} else if !call.HasMember(list, word) {
-				words[i] = withDefaultPort(ctx, word)
-			}
-		}
-		return cluster.ExpandPatterns(ctx, cl, words)
+		return namedTargets(c, list, func(word string) string { return withDefaultPort(ctx, word) })
 	}
 	var ids []string
 	for _, m := range list.Members {
@@ -187,6 +180,56 @@ func probeTargets(ctx context.Context, c *call.Call, cl *client.Client) ([]strin
 		}
 	}
 	return ids, nil
+}
+
+// namedTargets returns the targets that the arguments name, in order. It passes each word that is not a
+// member through complete.
+func namedTargets(c *call.Call, list *api.Members, complete func(word string) string) (targets []string, _ error) {
+	present := slices.DeleteFunc(slices.Clone(list.Members), func(m api.Member) bool { return m.Status == "left" })
+	var words []string // of all selections
+	single := func(word string) ([]string, error) {
+		switch {
+		case call.HasMember(list, word):
+			return []string{word}, nil
+		case slices.Contains(words, "!"+word):
+			return nil, core.Faultf(core.CodeUnheard, "no member is named %.80q", word).WithHint("hb members lists them")
+		case call.HasMember(&api.Members{Members: list.Workers}, word):
+			return nil, call.Usagef("%s is a worker, and has no port to probe", word).WithHint("run hb doctor there")
+		}
+		return []string{complete(word)}, nil
+	}
+	selects := slices.ContainsFunc(c.Words, isSelection)
+	isSingle := func(word string) bool { return !selects || strings.Contains(word, ":") && !isSelection(word) }
+	// The selections are resolved together, in the place of the first, so that each exclusion covers all.
+	selections := slices.DeleteFunc(slices.Clone(c.Words), isSingle)
+	words, err := c.ExpandArguments(selections, present)
+	if err != nil {
+		return nil, err
+	}
+	for _, word := range c.Words {
+		var some []string
+		if isSingle(word) {
+			some, err = single(word)
+		} else if words != nil {
+			some, err = call.SelectMachines(words, present, single)
+			words = nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		targets = append(targets, some...)
+	}
+	if len(targets) == 0 {
+		return nil, core.Faultf(core.CodeUnheard, "the arguments leave out all the members that they select")
+	}
+	return targets, nil
+}
+
+// isSelection reports whether a word is more than one name, ID or address like [::1]:7117.
+func isSelection(word string) bool {
+	_, notIP := netip.ParseAddr(strings.Trim(word, "[]"))
+	_, _, notAddress := net.SplitHostPort(word)
+	return notIP != nil && notAddress != nil && (hostlist.IsList(word) || word == "@leader")
 }
 
 // lookupTime limits the search for a host, whose name may be only a mistyped member's.
@@ -198,7 +241,7 @@ func withDefaultPort(ctx context.Context, word string) string {
 	if addr, err := netip.ParseAddr(strings.Trim(word, "[]")); err == nil {
 		return netip.AddrPortFrom(addr, config.Port).String()
 	}
-	if cluster.IsPattern(word) || strings.Contains(word, ":") {
+	if strings.Contains(word, ":") {
 		return word
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
@@ -230,13 +273,13 @@ func lanConfig(c *call.Call) (*config.Config, error) {
 // meshMembers selects the members of a mesh: those named, all (an empty list), or a sample if there
 // are too many. Dead members are reported but not probed.
 func meshMembers(ctx context.Context, c *call.Call, cl *client.Client) (ids, dead []string, err error) {
-	if len(c.Words) > 0 {
-		ids, err = cluster.ExpandPatterns(ctx, cl, c.Words)
-		return ids, nil, err
-	}
 	list, err := cl.Members(ctx)
 	if err != nil {
 		return nil, nil, err
+	}
+	if len(c.Words) > 0 {
+		ids, err = namedTargets(c, list, func(word string) string { return word })
+		return ids, nil, err
 	}
 	for _, m := range list.Members {
 		if m.Status == "dead" {

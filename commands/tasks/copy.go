@@ -61,7 +61,7 @@ Examples:
 			&cli.StringFlag{Name: "owner", Usage: "make `USER[:GROUP]` the owner"},
 			&cli.StringFlag{Name: "mode", Usage: "set the permissions `MODE`, like 600 (default: those of your FILE)"},
 			&cli.BoolFlag{Name: "backup", Usage: "keep the file that is replaced, as NAME~"},
-			&cli.StringFlag{Name: "on", Usage: "copy only to `NODE` (a name, an ID, or @leader)"},
+			&cli.StringFlag{Name: "on", Usage: "copy only to `NODE` (a name, an ID, or @leader), or to a selection like web[1-3],db or 'web*,!web2'"},
 			&cli.StringFlag{Name: "pool", Usage: "copy to the workers of `POOL`, not to members"},
 			&cli.StringSliceFlag{Name: "where", Usage: "copy only to members with the tag `TAG=VALUE`, or without it (TAG!=VALUE); if repeated, all must be true"},
 			&cli.BoolFlag{Name: "skip-down", Usage: "skip members that are down or drained, and do not count them as failures; at least one member must remain"},
@@ -83,7 +83,7 @@ func runCopy(c *call.Call) error {
 	if err != nil {
 		return err
 	}
-	warnOfUnknownTags(c, cl, job.Spec.Where)
+	c.WarnOfConditions(cl, job.Spec.Where)
 	if err := upload(c, cl, job, true); err != nil {
 		return err
 	}
@@ -119,8 +119,9 @@ func copySpec(c *call.Call) (*client.Job, error) {
 	if len(job.Send) > 1 && !strings.HasSuffix(to, "/") {
 		to += "/" // it must be a directory
 	}
+	on := hostlist.Clean(c.String("on"))
 	job.Spec = api.Spec{
-		On: hostlist.Clean(c.String("on")), All: c.String("on") == "", Where: c.StringSlice("where"), SkipDown: c.Bool("skip-down"),
+		On: on, All: on == "" || hostlist.IsList(on), Where: c.StringSlice("where"), SkipDown: c.Bool("skip-down"),
 		Parallel: taskopt.LimitCount(c.Console(), "parallel", uint64(c.Uint("parallel"))), Rerun: true, Pool: c.String("pool"), Priority: c.String("priority"), Urgent: c.Bool("urgent"),
 		Place: &api.Target{To: to, Owner: c.String("owner"), Mode: uint32(mode), Backup: c.Bool("backup")},
 	}

@@ -37,7 +37,7 @@ func dryRun(c *call.Call, cl *client.Client, spec api.Spec, turns *api.Turns) er
 	return printExplanation(c, e, "")
 }
 
-// namedCandidates returns the candidates that a list of members names, by name, by ID or as @leader.
+// namedCandidates returns the candidates that a list of members selects.
 func namedCandidates(c *call.Call, cl *client.Client, list string, all []api.Candidate) ([]api.Candidate, error) {
 	words, err := hostlist.Expand(list)
 	if err != nil {
@@ -49,12 +49,18 @@ func namedCandidates(c *call.Call, cl *client.Client, list string, all []api.Can
 	if err != nil {
 		return nil, err
 	}
-	for _, m := range members.All() {
-		if slices.Contains(words, m.ID) || m.Role == "leader" && slices.Contains(words, "@leader") {
-			words = append(words, m.Name)
+	machines := slices.DeleteFunc(slices.Clone(members.All()), func(m api.Member) bool { return m.Pool != c.String("pool") })
+	ids, err := call.SelectMachines(words, machines, call.IgnoreUnknown)
+	if err != nil {
+		return nil, err
+	}
+	selected := map[string]bool{}
+	for _, m := range machines {
+		if slices.Contains(ids, m.ID) {
+			selected[m.Name] = true
 		}
 	}
-	return slices.DeleteFunc(all, func(m api.Candidate) bool { return !slices.Contains(words, m.Node) }), nil
+	return slices.DeleteFunc(all, func(m api.Candidate) bool { return !selected[m.Node] }), nil
 }
 
 // describeTargets describes the members on which a task with --all would run.
@@ -167,7 +173,7 @@ func bestCandidates(c *call.Call, e *api.Explanation) (few *api.Explanation, res
 }
 
 func candidateTable(e *api.Explanation) *render.Table {
-	t := &render.Table{Header: []string{"NODE", "SLOTS USED", "OTHER LOAD", "RELATIVE TIME", "FINISH IN", "RESULT", "STRESS", "FREE MEM", "LAST RUNS"}, Shrink: []string{"NODE", "RESULT"}}
+	t := &render.Table{Header: []string{"NODE", "SLOTS USED", "OTHER LOAD", "RELATIVE TIME", "FINISH IN", "RESULT", "STRESS", "FREE MEM", "LAST RUNS"}, Shrink: []string{"RESULT"}}
 	for _, candidate := range e.Candidates {
 		others, done, choice := "", "", render.Text(candidate.Why)
 		if candidate.Others != nil {

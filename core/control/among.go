@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"hb/core"
@@ -30,16 +31,43 @@ func (s server) specAmong(ctx context.Context, want Spec) (*wire.Spec, *core.Fau
 	if err != nil {
 		return nil, core.Faultf(core.CodeBusy, "cannot list the members: %v", err)
 	}
-	for _, name := range names {
-		id, fault := findListed(&view, name)
+	spec.Among, fault = selectListed(&view, names, spec.Pool)
+	if fault != nil {
+		return nil, fault
+	}
+	slices.Sort(spec.Among)
+	return spec, nil
+}
+
+// selectListed returns the machines that the words of a list select, in order. Patterns match only the
+// machines of the task's pool, because a worker chooses its own name.
+func selectListed(view *status.MembersView, words []string, pool string) (among []uint64, _ *core.Fault) {
+	var machines []hostlist.Machine
+	for i := range view.Members {
+		if m := &view.Members[i]; m.Pool == pool && m.Status != core.Left {
+			machines = append(machines, hostlist.Machine{ID: m.ID.String(), Name: m.Name})
+		}
+	}
+	ids, err := hostlist.Select(words, machines, func(word string) ([]string, error) {
+		id, fault := findListed(view, word)
 		if fault != nil {
 			return nil, fault
 		}
-		spec.Among = append(spec.Among, uint64(id))
+		return []string{id.String()}, nil
+	})
+	switch fault, isFault := errors.AsType[*core.Fault](err); {
+	case isFault:
+		return nil, fault
+	case err != nil:
+		return nil, core.Faultf(core.CodeUnheard, "%v", err).WithHint("hb members lists them")
+	case len(ids) == 0: // an empty Among would mean all
+		return nil, core.Faultf(core.CodeUnheard, "--on leaves out all the machines that it selects")
 	}
-	slices.Sort(spec.Among)
-	spec.Among = slices.Compact(spec.Among)
-	return spec, nil
+	for _, word := range ids {
+		id, _ := core.ParseNodeID(word) // String has made it
+		among = append(among, uint64(id))
+	}
+	return among, nil
 }
 
 // findListed returns the member that a word of a list names. The word @leader names the member

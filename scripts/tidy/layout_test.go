@@ -39,7 +39,7 @@ func allowedSideways() []sideways {
 		{"text/cron bundle delta files/replace links/quorum machinekit/overload wire", "core", "they use its IDs and faults"},
 		{"fetch files/replace", "files/planted", "they write where other users may, too"},
 		{"bundle fetch files/planted files/replace", "linux/platform", "they build for other systems, too"},
-		{"bundle", "text/glob", "its filters are patterns"},
+		{"bundle text/hostlist", "text/glob", "they select by patterns"},
 		{"bundle fetch", "text/shellwords", "their hints have words to paste"},
 		{"fetch", "core bundle items files/replace text/glob", "it writes what bundles bring, for each line"},
 
@@ -84,7 +84,7 @@ func allowedSideways() []sideways {
 		{subjects, output + " commands/call", "every command has a call, and prints"},
 		{"commands/maintain", "commands/host commands/locks", "it names the tokens and locks that a member leaves behind"},
 		{"commands/cluster", "commands/locks", "hb leader run holds a lock"},
-		{"commands/inspect", "commands/host commands/cluster commands/cmdline", "it takes the flags of a node, and patterns for members"},
+		{"commands/inspect", "commands/host commands/cmdline", "it takes the flags of a node"},
 		{"commands/call commands/maintain commands/host commands/inspect commands/cluster/web", "commands/doctor commands/doctor/judge commands/doctor/probe", "they examine this machine or its network"},
 		{"commands/call", output + " commands/cmdline", "it prints, and corrects command lines"},
 		{"commands/call commands/cluster commands/cluster/top", "commands/console/live", "they show live views"},

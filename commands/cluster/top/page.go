@@ -134,7 +134,7 @@ func rateText(f float64) string {
 func (v *View) table() *render.Table {
 	t := &render.Table{
 		Header: []string{"NAME", "ID", "ADDRESS", "STATUS", "SINCE", "ROLE", "STRESS", "RTT", "TASKS", "LAG", "VERSION", "TAGS"},
-		Shrink: []string{"NAME", "TAGS"},
+		Shrink: []string{"TAGS"},
 		Drop:   []string{"ID", "ADDRESS", "SINCE", "VERSION", "TAGS", "RTT", "LAG", "ROLE", "STRESS"},
 		Paint:  "STATUS",
 	}

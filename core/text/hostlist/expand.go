@@ -11,7 +11,7 @@ import (
 const mostExpanded = 10_000
 
 // IsList reports whether a word is written as a list, and not as one name.
-func IsList(word string) bool { return strings.ContainsAny(word, ",[\n") }
+func IsList(word string) bool { return strings.ContainsAny(word, ",[\n*?!") }
 
 // Clean returns what "$(cat FILE)" would have been if FILE had been saved on Unix: without a byte
 // order mark, and with line feeds for carriage returns. The shell has already dropped the zero
@@ -29,7 +29,7 @@ func Clean(word string) string {
 }
 
 // Expand returns the names of a list such as web[01-03,7].lan,db1, in order and
-// each once. A range keeps the width of its first number.
+// each once. A range keeps the width of its first number. Patterns and exclusions are left to Select.
 func Expand(list string) ([]string, error) {
 	list = Clean(list)
 	if strings.Contains(list, "\n") { // the contents of a file
@@ -79,7 +79,9 @@ func expandWord(word string, room int) ([]string, error) {
 		return nil, fmt.Errorf("a member of the list is empty")
 	case ranged != closed || strings.ContainsAny(prefix+suffix, "[],"):
 		return nil, fmt.Errorf("%q: expected one pair of brackets, as in web[1-3]", word)
-	case !ranged && room > 0:
+	case word == "!":
+		return nil, fmt.Errorf("a name must follow the !")
+	case (!ranged || isCharacterSet(ranges)) && room > 0:
 		return []string{word}, nil
 	}
 	var names []string

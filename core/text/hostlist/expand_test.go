@@ -17,7 +17,7 @@ func TestExpand(t *testing.T) {
 			t.Errorf("%s: %q, %v", list, got, err)
 		}
 	}
-	for _, list := range []string{"", "a,", ",a", "a,,b", "a[", "a]", "a[]", "a[3-1]", "a[x]", "a[1][2]", "a[1-99999]", "a[1-6000],b[1-6000]"} {
+	for _, list := range []string{"", "a,", ",a", "a,,b", "a[", "a]", "a[]", "a[3-1]", "a[1x]", "a[1][2]", "a[1-99999]", "a[1-6000],b[1-6000]"} {
 		if got, err := Expand(list); err == nil {
 			t.Errorf("%q gives %d names", list, len(got))
 		}
