@@ -84,7 +84,7 @@ func (a *arranger) word(word string) error {
 		return a.emptyWord()
 	}
 	if _, err := core.ParseTaskID(word); err == nil && taskCommands[a.name()] != "" && len(a.words) == 0 {
-		return core.Faultf(core.CodeUsage, "hb %s is not about one task", a.name()).WithHint("hb %s %s", taskCommands[a.name()], shellwords.Quote(word))
+		return core.Faultf(core.CodeUsage, "hb %s does not take the ID of a task", a.name()).WithHint("hb %s %s", taskCommands[a.name()], shellwords.Quote(word))
 	}
 	if !a.commandsClosed {
 		known := a.app.Commands
@@ -162,6 +162,9 @@ func (a *arranger) flags(word string, rest []string) ([]string, error) {
 // flag handles one flag. It takes its value from the next word if necessary.
 func (a *arranger) flag(shown, name, value string, has bool, rest []string) ([]string, error) {
 	if (name == "h" || name == "help" || name == "version") && a.inCommand() {
+		if a.name() == "exec" { // it has no argument that the help could be about
+			return nil, core.Faultf(core.CodeUsage, "nothing was run, because %s is a flag of hb", shown).WithHint("put the command after --: %s", a.withDashes)
+		}
 		a.out.Warnings = append(a.out.Warnings, fmt.Sprintf("nothing was run, because %s is a flag of hb; put a command and its own flags after --: %s", shown, a.withDashes))
 	}
 	switch name {
@@ -218,7 +221,7 @@ func (a *arranger) noteValue(f cli.Flag, shown, value string) {
 		return
 	}
 	if before, again := a.given[f]; again && PlainValue(f, before) != PlainValue(f, value) {
-		a.out.Warnings = append(a.out.Warnings, fmt.Sprintf("%s is given twice: %s counts, and %s does not", shown, shellwords.Quote(value), shellwords.Quote(before)))
+		a.out.Warnings = append(a.out.Warnings, fmt.Sprintf("%s is given twice, so hb uses %s and ignores %s", shown, shellwords.Quote(value), shellwords.Quote(before)))
 	}
 	a.given[f] = value
 }

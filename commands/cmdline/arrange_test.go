@@ -62,7 +62,7 @@ func TestWhatCannotBeMeantIsAUsageErrorWithAGuess(t *testing.T) {
 		"run --on -- x":                  {"--on is given no value in front of --", "is a variable empty?"},
 		"nodes":                          {`unknown command "nodes"`, "hb members lists the machines"},
 		"task stop 1":                    {`unknown command "tasks stop"`, "hb task cancel ID ends a task"},
-		"log 06dndmsic7o38pbb4v98uckg6k": {"hb log is not about one task", "hb logs 06dndmsic7o38pbb4v98uckg6k"},
+		"log 06dndmsic7o38pbb4v98uckg6k": {"hb log does not take the ID of a task", "hb logs 06dndmsic7o38pbb4v98uckg6k"},
 		"submit --after a,,b":            {"--after a,,b: a member of the list is empty", "is a variable empty?"},
 		"kill 1":                         {`unknown command "kill"`, "hb task cancel ID ends a task"},
 		"members --retries":              {"unknown flag --retries", "hb help members lists the flags"},

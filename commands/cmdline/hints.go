@@ -21,11 +21,11 @@ var commandHints = map[string]string{
 	"restart": "systemctl restart hb restarts this machine's node (without the service: stop hb node and start it again); tasks go on meanwhile",
 	"reload":  "hb config reload makes this machine's node read hb.toml again",
 	"remove":  "hb leave, on a running member, takes it out; hb forget NODE takes out one that is dead",
-	"exec":    "hb run -- CMD runs a command on a member, hb run --all -- CMD on each",
 	"kill":    "hb task cancel ID ends a task",
 	"ps":      "hb tasks lists the tasks, hb members the machines",
 	"jobs":    "hb tasks lists the tasks",
-	"ssh":     "hb run --on NODE -- CMD runs a command on a member",
+	"ssh":     "hb exec --on NODE -- CMD runs a command on a member",
+	"label":   "hb tag K=V gives this machine a tag",
 
 	"cancel":     "hb task cancel ID ends a task",
 	"cron":       "hb schedule runs tasks at the times of a cron line",
@@ -56,8 +56,11 @@ var commandHints = map[string]string{
 	"node join":   "hb join TOKEN joins a cluster",
 	"node logs":   "journalctl -u hb shows the node's log",
 
-	"schedule logs": "hb logs SCHEDULE prints the output of its last run",
-	"schedule edit": "hb schedule show SCHEDULE --toml prints a file to edit, which hb schedule apply FILE reads; or use hb schedule add --replace",
+	"schedule logs":    "hb logs SCHEDULE prints the output of its last run",
+	"schedule update":  "hb schedule edit SCHEDULE changes a schedule",
+	"schedule disable": "hb schedule pause SCHEDULE stops further runs",
+	"schedule enable":  "hb schedule resume SCHEDULE ends a pause",
+	"schedule kill":    "hb task cancel SCHEDULE ends its current run",
 }
 
 // sameHint maps further commands that users try to keys of commandHints.
@@ -67,7 +70,9 @@ var sameHint = map[string]string{
 	"job": "jobs", "queue": "jobs", "put": "kv", "uncordon": "undrain", "watch": "monitor", "force-leave": "remove",
 	"node info": "node status", "node show": "node status", "node inspect": "node status", "node health": "health",
 	"node start": "start", "node stop": "stop", "node restart": "restart", "node reload": "reload",
-	"node rm": "remove", "node remove": "remove", "node leave": "remove", "schedule log": "schedule logs", "schedule update": "schedule edit", "node add": "node join",
+	"node rm": "remove", "node remove": "remove", "node leave": "remove", "schedule log": "schedule logs", "node add": "node join",
+	"schedule stop": "schedule disable", "schedule suspend": "schedule disable", "schedule start": "schedule enable",
+	"schedule unpause": "schedule enable", "schedule cancel": "schedule kill", "labels": "label",
 }
 
 // commandHint returns the hint for a command that hb does not have, or "".

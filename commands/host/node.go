@@ -36,7 +36,7 @@ func NodeCommand() *cli.Command {
 			&cli.BoolFlag{Name: "dev", Usage: "try hb on loopback, without credentials"},
 			&cli.StringFlag{Name: "name", Usage: "the node's `NAME` (default: the host's name)"},
 			&cli.StringFlag{Name: "data", Usage: "keep credentials, log and output of tasks in `DIR` (default: /var/lib/hb for root, with --dev a temporary one)"},
-			&cli.StringSliceFlag{Name: "seed", Usage: "contact the node at `HOST:PORT` first, with --dev to join its cluster; may be repeated"},
+			&cli.StringSliceFlag{Name: "seed", Usage: "contact the node at `HOST[:PORT]` first, with --dev to join its cluster; may be repeated"},
 			&cli.BoolFlag{Name: "join", Usage: "with --dev: never create a cluster (--seed implies this); the node then needs --seed, or a data directory that already belongs to a cluster"},
 		}, addressFlags(), workerFlags())),
 		Action: call.PlainAction(0, runNode),
@@ -196,7 +196,7 @@ func ApplyFlags(c *call.Call, conf *config.Config) error {
 		if values == nil {
 			values = []string{fmt.Sprint(c.Value(flag))}
 		}
-		if flag == "seed" && c.Bool("ephemeral") {
+		if flag == "seed" {
 			values = WithPorts(values)
 		}
 		if flag == "data" {

@@ -6,7 +6,10 @@ cluster holds a lock at a time. Waiting clients get it in order of arrival. You
 need not create a lock before you use it.
 
     hb lock deploy -- ./deploy.sh
-    hb lock -n nightly -- ./backup.sh || echo "another machine does it"
+    hb lock -n nightly -- ./backup.sh || echo "busy or failed"
+
+A lock only keeps runs from overlapping. If each machine's cron starts a short
+job under it, each may run the job in turn. To run it once, use hb schedule.
 
 WAITING
 

@@ -280,7 +280,7 @@ const votersPollInterval = 100 * time.Millisecond
 func printVoters(c *call.Call, v *api.Voters) error {
 	t := &render.Table{
 		Header: []string{"NAME", "ROLE", "MATCH", "APPLIED", "AGREED", "SINCE", "ZONE", "SETTING", "WHY"},
-		Shrink: []string{"NAME", "ZONE", "WHY"},
+		Shrink: []string{"ZONE", "WHY"},
 		Drop:   []string{"SINCE", "ZONE", "APPLIED"},
 		Paint:  "AGREED",
 	}

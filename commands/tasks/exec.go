@@ -4,9 +4,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/call"
+	"hb/commands/render"
 	"hb/commands/tasks/taskopt"
 	"hb/core/api"
-	"hb/core/text/shellwords"
 )
 
 // ExecCommand returns the command hb exec.
@@ -18,7 +18,7 @@ func ExecCommand() *cli.Command {
 		UsageText:   "hb exec [FLAGS] -- CMD...",
 		Description: execHelp,
 		Flags: []cli.Flag{
-			taskopt.FlagWithUsage(where, "on", "run only on `NODE`, or on a list like web[1-3],db"),
+			taskopt.FlagWithUsage(where, "on", "run only on `NODE`, or on web[1-3],db or 'w*,!w2'"),
 			taskopt.FlagWithUsage(where, "where", "run only where `TAG=VALUE`, or TAG!=VALUE"),
 			taskopt.FlagWithUsage(where, "pool", "run on the workers of `POOL`, not on members"),
 			taskopt.FlagWithUsage(where, "skip-down", "do not fail for machines that were not reached"),
@@ -38,7 +38,7 @@ func ExecCommand() *cli.Command {
 
 func runExec(c *call.Call) error {
 	if len(c.Words) > 0 {
-		hint := "put the command after --: hb exec -- " + shellwords.Join(c.Words...)
+		hint := "put the command after --: hb exec -- " + render.AsCommand(c.Words)
 		if len(c.Words)+len(c.Rest) > 1 {
 			hint = "name machines with --on, and put the command after --: hb exec --on NODE -- CMD..."
 		}

@@ -5,7 +5,8 @@ const execHelp = `Runs CMD on all members, at once, as your own user. It is for 
     hb exec --fold -- uname -r
 
 Each machine needs allow_exec = true in its hb.toml. With --script, the words
-after -- are the arguments of the script.
+after -- are the arguments of the script. For the forms of --on, see hb help
+members.
 
 Each line of output begins with the name of its machine, also with --on. Output,
 JSON, exit codes and ^C are those of hb run --all. So hb exits with the highest
@@ -20,10 +21,17 @@ CMD runs as the user who has your name on that machine, in that user's home
 directory. Under sudo, your name is root. If the node there does not run as
 root, CMD runs as the node's user, and --user cannot name another.
 
-CMD gets the variables of /etc/environment and /etc/default/locale, and the
-user's login shell in SHELL. If the node runs as root, the resource limits of
-limits.conf(5) apply. Setuid programs such as sudo work. Processes that CMD
-leaves behind go on running.
+CMD gets the variables of /etc/locale.conf, /etc/environment and
+/etc/default/locale, and the user's login shell in SHELL. If the node runs as
+root, the resource limits of limits.conf(5) apply. hb reads these files and the
+user's groups anew for each command. Setuid programs such as sudo work.
+
+Processes that CMD leaves behind go on running. If hb ends CMD, it spares only
+daemons: processes that have their own session, and no longer descend from CMD.
+
+CMD gets hb's standard input only with --stdin. Without that flag, hb warns if
+the input holds data. If you have typed the redirection or pipe at the prompt of
+bash, zsh or sh, hb runs nothing and exits 64. </dev/null avoids both.
 
 WHEN IT STARTS
 
@@ -35,10 +43,14 @@ machine and the reason, and CMD never starts there. Without --parallel, it is
 every machine's turn at once. "hb task retry --failed ID" runs CMD on the
 machines where it has failed or not started.
 
+--parallel does not protect the majority, so "--parallel 1 -- systemctl reboot"
+can take two voters down together. Use hb run --all --drain --reboot instead.
+
 OUTAGES
 
 An outage does not end CMD. Neither does hb drain, or a stop, upgrade or removal
 of hb on that machine. To end CMD, use ^C, hb task cancel or --time-limit.
+If the reader of hb's output exits, as grep -m1 does, CMD goes on as well.
 
 If a machine is silent for 30 seconds, hb stops waiting for it. It prints the
 task's ID when the other machines are done, and exits 125. If silent machines
@@ -71,7 +83,11 @@ hb does not wait for processes that CMD leaves behind, and discards what they
 print later. They stay in the control group of hb's tasks. If the process
 "hb runner" is killed, CMD ends with it.
 
-On a full disk, a machine keeps 4 MiB of the output, in memory. If the disk has
-no free inode, CMD starts only if the node has run a task since its own start.
+CMD does not wait for a slow reader. If it prints more than its machine keeps
+(see hb help logs), such a reader loses output, and hb says so.
+
+If its disk is full or hangs, a machine keeps 4 MiB of the output, in memory. If
+the disk has no free inode, CMD starts only if the node has run a task since its
+own start. A node whose disk turns read-only ends, so hb exec cannot reach it.
 Type hb exec on another member than the full one, which cannot follow the log
 and so shows no results.`

@@ -13,10 +13,8 @@ import (
 	"hb/commands/console"
 	"hb/commands/render"
 	"hb/commands/tasks/follow"
-	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/text/shellwords"
 )
 
 // LogsCommand returns the command hb logs.
@@ -61,7 +59,7 @@ Examples:
     hb logs -f $id`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep printing until the task has ended"},
-			&cli.UintFlag{Name: "tail", Aliases: []string{"n"}, Usage: "print only the last `N` lines of stdout, and of stderr, for each element; not with --follow"},
+			&cli.UintFlag{Name: "tail", Aliases: []string{"n"}, Usage: "print only the last `N` lines of stdout, and of stderr, for each element; with --follow, also all later ones"},
 			&cli.BoolFlag{Name: "no-reconnect", Usage: "end when the node stops, instead of waiting for its restart"},
 		},
 		Action: call.PlainAction(1, runLogs),
@@ -69,9 +67,6 @@ Examples:
 }
 
 func runLogs(c *call.Call) error {
-	if c.IsSet("tail") && c.Bool("follow") {
-		return call.Usagef("--tail and --follow exclude each other")
-	}
 	id, err := taskArg(c)
 	if err != nil {
 		return err
@@ -85,10 +80,7 @@ func runLogs(c *call.Call) error {
 	defer cancel()
 	var run *api.Task // of a schedule or a name
 	resolve := func(ctx context.Context, cl *client.Client, name string, unheard error) (_ *api.Task, err error) {
-		run, err = lastRun(ctx, cl, name, unheard)
-		if errors.Is(err, client.ErrNotFound) {
-			run, err = lastNamed(ctx, cl, name, err)
-		}
+		run, err = findByName(ctx, cl, name, unheard)
 		return run, err
 	}
 	o := follow.LogOptions{Follow: c.Bool("follow"), LastAttempt: c.Bool("last-attempt"), Resolve: resolve}
@@ -129,37 +121,4 @@ func warnOfRun(c *call.Call, schedule string, run *api.Task) {
 		what = "failed (" + cmp.Or(render.Text(run.Reason), run.Status) + ")"
 	}
 	fmt.Fprintf(c.Stderr, "hb: the last run of %s, task %s, %s\n", render.Safe(schedule), run.ID, render.Safe(what))
-}
-
-// lastRun returns the last task of a schedule, if an argument that is no task's ID names one.
-func lastRun(ctx context.Context, cl *client.Client, name string, unheard error) (*api.Task, error) {
-	var fault *core.Fault
-	if !errors.As(unheard, &fault) || fault.Code != core.CodeUnheard {
-		return nil, unheard
-	}
-	schedule, err := cl.Schedule(ctx, name)
-	switch {
-	case err != nil && fault.Cause == core.CauseNoSuchTask:
-		return nil, core.Faultf(core.CodeUnheard, "there is no task ID or schedule %q", name).
-			WithHint("%s shows the IDs if tasks have that name; hb tasks and hb schedule list the names in use", shellwords.Join("hb", "tasks", "--name", name))
-	case err != nil:
-		return nil, unheard
-	case schedule.Task == nil:
-		return nil, core.Faultf(core.CodeUnheard, "the schedule %s has made no task yet", name)
-	}
-	return cl.Task(ctx, *schedule.Task)
-}
-
-// lastNamed returns the last task with a name, or else notFound. A schedule of that name that has
-// made no task yet is not passed over.
-func lastNamed(ctx context.Context, cl *client.Client, name string, notFound error) (*api.Task, error) {
-	_, err := cl.Schedule(ctx, name)
-	if err == nil || name == "" {
-		return nil, notFound
-	}
-	page, err := cl.TaskPage(ctx, client.TaskQuery{Name: name, Newest: 1})
-	if err != nil || len(page.Tasks) == 0 {
-		return nil, notFound
-	}
-	return cl.Task(ctx, page.Tasks[0].ID)
 }

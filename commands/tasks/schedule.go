@@ -38,6 +38,7 @@ Examples:
 		Action: call.PlainAction(0, withSchedules(runScheduleList)),
 		Subcommands: []*cli.Command{
 			scheduleAddCommand(),
+			name("edit", "change a schedule in your editor", scheduleEditHelp, runScheduleEdit),
 			scheduleApplyCommand(),
 			scheduleImportCommand(),
 			{Name: "list", Usage: "list the schedules, and when each is due next", Description: scheduleHelp + `
@@ -111,7 +112,7 @@ func scheduleAddCommand() *cli.Command {
 		&cli.DurationFlag{Name: "within", Usage: "make up only for times missed in the last `DURATION`, at least 1m (default: no limit)"},
 		&cli.DurationFlag{Name: "jitter", Usage: "start each run up to `DURATION` late, at random; with --all, each member has its own delay"},
 		&cli.DurationFlag{Name: "overdue-after", Usage: "report the schedule as overdue when it has not succeeded for `DURATION`, whatever the reason"},
-		&cli.BoolFlag{Name: "replace", Usage: "replace a schedule of this name that has another definition"},
+		&cli.BoolFlag{Name: "replace", Usage: "replace a schedule of this name that has another definition; options that you do not repeat are dropped"},
 	})
 	return &cli.Command{
 		Name:        "add",
@@ -197,10 +198,13 @@ func runScheduleAdd(c *call.Call) error {
 	}
 	return withSchedules(func(c *call.Call, s *schedule.Command) error {
 		warnOfUnrunnableHook(c, s.Client, d.Spec.OnFailure)
-		warnOfUnknownTags(c, s.Client, d.Spec.Where)
+		c.WarnOfConditions(s.Client, d.Spec.Where)
+		warnOfTimeout(c, &d.Spec)
 		return s.Add(d, cmp.Or(reloadHint(c, call.First(c.Words)), "hb task defined lists them; "+scheduleHint(d.NewSchedule, c.Words)))
 	})(c)
 }
+
+func runScheduleEdit(c *call.Call, s *schedule.Command) error { return s.Edit(c.Words[0]) }
 
 func runScheduleList(c *call.Call, s *schedule.Command) error { return s.List(c.Bool("toml")) }
 

@@ -52,6 +52,9 @@ file then belong to that group. When you apply the file, hb removes any schedule
 of the group that is no longer in the file. A schedule belongs to at most one
 group.
 
+A file with partial = true holds only a part of its group, so the rest stays.
+hb schedule show --toml writes that key if the group has other schedules.
+
 With owners_only = true in hb.toml, hb never removes the schedules of other
 users. hb refuses a file without any schedule, so you cannot empty a whole group
 by accident.

@@ -1,5 +1,21 @@
 package tasks
 
+const scheduleEditHelp = `Opens the schedule in $VISUAL or $EDITOR, like crontab -e. When the editor
+exits, hb applies your changes and prints them. The text has the format of
+hb schedule apply. Paths in it start at your current directory.
+
+All that you do not edit stays, including the owner, the group and a pause. Sent
+files, the lines of --each and large input appear as "(unchanged)". Leave that
+value to keep them. Only the owner and administrators may edit a schedule.
+
+If the text has a mistake, or the editor fails, hb changes nothing, and names a
+file with your text. So it does if somebody has replaced or removed the schedule
+meanwhile; then it exits 75.
+
+Examples:
+
+    VISUAL='sed -i s/1-5/1-6/' hb schedule edit disks`
+
 const scheduleAddHelp = `Adds the schedule SCHEDULE. On a terminal, hb says when it is due next. CRON is
 a cron line with five fields (minute, hour, day of the month, month, weekday),
 or @hourly, @daily, @weekly, @monthly, @yearly or @every DURATION:
@@ -12,7 +28,8 @@ or @hourly, @daily, @weekly, @monthly, @yearly or @every DURATION:
 
 If the schedule exists already with the same definition, hb changes nothing and
 exits 0. If it exists with a different definition, hb exits 65, unless you give
---replace.
+--replace. That drops the options which you do not repeat, and names them on
+stderr. To change only a part of a schedule, use hb schedule edit.
 
 TIMES
 

@@ -12,8 +12,8 @@ The jobs keep their times. The time zone is this machine's, unless CRON_TZ or
 --tz names another. The import also keeps the crontab's comments and variables
 (including SHELL). As in cron, the text after a % becomes the job's standard
 input. The jobs start in the home directory. As on Debian, they also get the
-variables in /etc/environment and /etc/default/locale. hb reads these two files
-once, during the import.
+variables in /etc/environment, /etc/default/locale and /etc/locale.conf. hb
+reads these files once, during the import.
 
 As under cron, a run may start while the previous one is still running. A run
 that fails or is interrupted is not retried. If a job is due while all members

@@ -93,6 +93,7 @@ func scheduleFromFlags(c *call.Call) (_ *schedule.Definition, err error) {
 	if err := o.Inherit(); err != nil {
 		return nil, err
 	}
+	warnOfUnreadInput(c, &o.Options)
 	return o.define(c.Console())
 }
 

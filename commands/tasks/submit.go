@@ -85,6 +85,9 @@ func submitWith(c *call.Call, o *taskopt.Options) (err error) {
 		c.Console().Notef("hb: the input has no lines, so there is nothing to run")
 		return nil
 	}
+	if err := refuseTypedInput(c, o); err != nil {
+		return err
+	}
 	if err := resolveIDs(c, job.Spec.After, job.Spec.AfterEnded); err != nil {
 		return err
 	}
@@ -100,7 +103,7 @@ func submitWith(c *call.Call, o *taskopt.Options) (err error) {
 	}
 	defer func() { hintAtUndefined(c, cl, o, err) }()
 	warnOfUnrunnableHook(c, cl, o.OnFailure)
-	warnOfUnknownTags(c, cl, o.Where)
+	c.WarnOfConditions(cl, o.Where)
 	if o.Wait || o.DryRun {
 		o.ReportStart(c.Console())
 	}
@@ -123,7 +126,9 @@ func submitWith(c *call.Call, o *taskopt.Options) (err error) {
 	if err := upload(c, cl, job, o.Wait); err != nil {
 		return err
 	}
-	defer warnOfUnreadInput(c, o) // by then a slow writer has written
+	if !warnOfUnreadInput(c, o) {
+		defer warnOfUnreadInput(c, o) // by then a slow writer has written
+	}
 	id := api.MintTask().String()
 	job.Spec.Task = &id
 	if !o.Drain {
@@ -165,8 +170,8 @@ func submitOnly(c *call.Call, cl *client.Client, spec api.Spec, o *taskopt.Optio
 	} else {
 		o.ReportStart(c.Console())
 	}
-	if c.IsSet("timeout") && o.TimeLimit == 0 && !block && !c.IsJSON() {
-		c.Console().Tipf("hb: --timeout limits only how long hb waits for the node; --time-limit limits how long the task runs")
+	if !block {
+		warnOfTimeout(c, &spec)
 	}
 	return printSubmitted(c, made)
 }

@@ -28,7 +28,7 @@ func cancelByUser(c *call.Call, user string) error {
 	if err != nil {
 		return err
 	}
-	open, err := openTasksOf(c, cl, user)
+	open, err := openTasks(c, cl, client.TaskQuery{By: user})
 	if err != nil {
 		return err
 	}
@@ -44,9 +44,9 @@ func cancelByUser(c *call.Call, user string) error {
 	return nil
 }
 
-// openTasksOf returns the IDs of a user's tasks that have not ended, oldest first.
-func openTasksOf(c *call.Call, cl *client.Client, user string) (ids []string, err error) {
-	q := client.TaskQuery{By: user, Status: []string{api.Held, api.Queued, api.Assigned, api.Running}}
+// openTasks returns the IDs of the tasks that match q and can be cancelled, oldest first.
+func openTasks(c *call.Call, cl *client.Client, q client.TaskQuery) (ids []string, err error) {
+	q.Status = []string{api.Held, api.Queued, api.Assigned, api.Running}
 	for {
 		page, err := call.Ask(c, func(ctx context.Context) (*api.Tasks, error) { return cl.TaskPage(ctx, q) })
 		if err != nil {
@@ -104,6 +104,9 @@ func runTaskCancel(c *call.Call) error {
 	}
 	for i, word := range c.Words {
 		id, err := resolveID(c, word)
+		if err == nil {
+			id, err = resolveOpenName(c, id)
+		}
 		if err == nil {
 			err = showTask(c, id, func(ctx context.Context, cl *client.Client, id string) (*api.Task, error) {
 				return cl.Cancel(ctx, id)

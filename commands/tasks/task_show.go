@@ -24,6 +24,9 @@ import (
 
 func runTaskShow(c *call.Call) error {
 	id, err := taskArg(c)
+	if err == nil {
+		id, err = resolveName(c, id)
+	}
 	if err != nil {
 		return err
 	}
@@ -156,7 +159,7 @@ func printAttempts(c *call.Call, t *api.Task) error {
 	if len(t.Attempts) == 0 {
 		return nil
 	}
-	table := &render.Table{Header: []string{"TRY", "NODE", "STARTED", "ENDED", "EXIT", "SIGNAL", "OUTCOME", "FENCE"}, Shrink: []string{"NODE"}, Drop: []string{"STARTED", "FENCE", "ENDED"}}
+	table := &render.Table{Header: []string{"TRY", "NODE", "STARTED", "ENDED", "EXIT", "SIGNAL", "OUTCOME", "FENCE"}, Drop: []string{"STARTED", "FENCE", "ENDED"}}
 	for _, a := range t.Attempts {
 		table.Rows = append(table.Rows, []string{
 			strconv.Itoa(int(a.N)), a.Node, c.FormatTime(a.Started), c.FormatTime(a.Ended),
@@ -187,13 +190,13 @@ func printCandidates(c *call.Call, t *api.Task) error {
 
 // printElements prints the status of each element, and the members that were not reached.
 func printElements(c *call.Call, t *api.Task) error {
-	table := &render.Table{Header: []string{"ELEMENT", "NODE", "STATUS", "EXIT"}, Shrink: []string{"NODE"}, Paint: "STATUS"}
+	table := &render.Table{Header: []string{"ELEMENT", "NODE", "STATUS", "EXIT"}, Paint: "STATUS"}
 	lines := slices.ContainsFunc(t.Elements, func(e api.Element) bool { return e.Item != nil })
 	steps := slices.ContainsFunc(t.Elements, func(e api.Element) bool { return e.Step != nil })
 	elements := t.Elements
 	switch {
 	case lines:
-		table.Header, table.Shrink = append(table.Header, "ITEM"), []string{"ITEM", "NODE"}
+		table.Header, table.Shrink = append(table.Header, "ITEM"), []string{"ITEM"}
 	case steps:
 		table.Header, table.Drop = append(table.Header, "STEP", "STARTED", "ENDED"), []string{"ENDED", "STARTED"}
 		elements = slices.SortedStableFunc(slices.Values(elements), compareStarts)

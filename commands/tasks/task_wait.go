@@ -20,6 +20,9 @@ func runTaskWait(c *call.Call) error {
 	for _, word := range c.Words {
 		id, err := resolveID(c, word)
 		if err == nil {
+			id, err = resolveName(c, id)
+		}
+		if err == nil {
 			err = waitForTask(ctx, c, id)
 		}
 		if first == nil {

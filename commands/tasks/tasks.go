@@ -42,10 +42,12 @@ Examples:
 Examples:
 
     hb task list --status failed --since 1d`, Flags: listFlags(), Action: call.PlainAction(0, runTaskList)},
-			{Name: "show", Usage: "show a task: its command, members, attempts and result", ArgsUsage: "ID", Action: call.PlainAction(1, runTaskShow),
+			{Name: "show", Usage: "show a task: its command, members, attempts and result", ArgsUsage: "ID|SCHEDULE|NAME", Action: call.PlainAction(1, runTaskShow),
 				Description: `Shows everything that the cluster knows about a task: its command, why it waits,
 which members ran it, and its result. hb checks with a majority of the voters
 that this information is current. If no member knows the ID, hb exits 66.
+
+` + nameHelp + `
 
 Examples:
 
@@ -60,6 +62,8 @@ If you give several tasks, hb waits for all of them. hb then goes through the
 IDs from left to right, and exits with the code of the first task that did not
 succeed. On a terminal, hb shows how many of a task's elements have ended.
 
+` + nameHelp + `
+
 Examples:
 
     hb task wait $id`},
@@ -73,6 +77,9 @@ the main process.
 
 To wait for the end of the task, use hb task wait. If the task had already
 ended without being cancelled, hb task cancel exits 1.
+
+Instead of an ID you can give the name of a schedule, or of a task of your own.
+It must match exactly one open task. Otherwise hb cancels nothing for that name.
 
 --by USER cancels all open tasks of USER, and prints their IDs. If bob has
 retried a task of alice, both --by bob and --by alice cancel the retry.
@@ -104,6 +111,12 @@ Examples:
 	return command
 }
 
+const nameHelp = `Instead of an ID you can give the name of a schedule, which stands for its last
+run. If no schedule has that name, it stands for the last task with that name.`
+
+// terminalTasks is how many tasks a terminal shows if no flag selects some.
+const terminalTasks = 200
+
 const listHelp = `Lists the tasks that this node knows, oldest first. STATUS is one of:
 
     queued       waits for a member with a free slot
@@ -120,7 +133,10 @@ all elements have ended. An extra column, DONE, shows how many elements have
 run. In JSON, look for the key "progress".
 
 If a task is a run of a schedule, the column SCHEDULE names that schedule. The
-format -o plain leaves out DONE and SCHEDULE.
+fields of -o plain are ID, NAME, STATUS, NODE, TRY, SUBMITTED, ENDED, EXIT and
+COMMAND. With --by, BY follows.
+
+Without flags, a terminal shows only the 200 newest tasks.
 
 ` + call.TimeHelp
 
@@ -163,6 +179,10 @@ func runTaskList(c *call.Call) error {
 	if err != nil {
 		return err
 	}
+	shortened := c.Console().Crowded(terminalTasks) && len(c.LocalFlagNames()) == 0
+	if shortened {
+		q.Newest = terminalTasks
+	}
 	whole := &api.Tasks{Schema: "hb.tasks/1", Tasks: []api.TaskRow{}}
 	for more := true; more; {
 		page, err := taskPage(c, cl, q)
@@ -189,6 +209,9 @@ func runTaskList(c *call.Call) error {
 			whole.Tasks = append(whole.Tasks, page.Tasks...)
 		} else if err := printTasks(c, page, q.After != ""); err != nil {
 			return err
+		}
+		if shortened && len(page.Tasks) == terminalTasks {
+			c.Warn(fmt.Sprintf("these are the %d newest tasks", terminalTasks), "to see all: hb tasks | less")
 		}
 		if more = page.Next != nil; more {
 			q.After = *page.Next
@@ -229,6 +252,9 @@ func printTasks(c *call.Call, list *api.Tasks, goesOn bool) error {
 		t.Header = slices.Insert(t.Header, 2, "SCHEDULE")
 		t.Shrink = append(t.Shrink, "SCHEDULE")
 		t.Drop = []string{"ENDED", "TRY", "NAME", "EXIT", "COMMAND", "SUBMITTED"}
+	}
+	if c.Console().Width() > 0 { // people type the names that they see
+		t.Shrink = []string{"COMMAND"}
 	}
 	labelled := func(t api.TaskRow) bool { return len(t.Argv) > 0 && t.Name != path.Base(t.Argv[0]) }
 	if slices.ContainsFunc(list.Tasks, labelled) { // the name says more than the start of the command

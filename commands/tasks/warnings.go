@@ -3,12 +3,8 @@ package tasks
 import (
 	"context"
 	"fmt"
-	"os"
-	"regexp"
 	"slices"
 	"strings"
-
-	"golang.org/x/sys/unix"
 
 	"hb/commands/call"
 	"hb/commands/render"
@@ -19,17 +15,6 @@ import (
 	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 )
-
-// warnOfUnreadInput warns if data waits in a pipe on stdin that the task did not get.
-func warnOfUnreadInput(c *call.Call, o *taskopt.Options) {
-	in, ok := c.App.Reader.(*os.File)
-	if !ok || o.Stdin || o.Each == "-" || o.Script == "-" || !call.IsPipe(in) {
-		return
-	}
-	if waiting, err := unix.IoctlGetInt(int(in.Fd()), unix.TIOCINQ); err == nil && waiting > 0 {
-		c.Warn("the task did not get the data on hb's standard input", "--stdin gives it to the task; </dev/null says that it is not meant for it")
-	}
-}
 
 // warnOfUnrunnableHook warns if no member may run an --on-failure command now.
 func warnOfUnrunnableHook(c *call.Call, cl *client.Client, command string) {
@@ -51,28 +36,6 @@ func warnOfUnrunnableHook(c *call.Call, cl *client.Client, command string) {
 	case !list.Has(command) && len(list.Free) == 0:
 		c.Warn(fmt.Sprintf("no member may run --on-failure %s, so it would wait for ever: none defines it, or runs any command", command),
 			"define it under [tasks.NAME] in hb.toml, with args = true, or set allow_exec = true under [node]")
-	}
-}
-
-// warnOfUnknownTags warns of each TAG!=VALUE that excludes nobody because no member has the tag.
-func warnOfUnknownTags(c *call.Call, cl *client.Client, where []string) {
-	if len(where) == 0 || c.Quiet {
-		return
-	}
-	for _, m := range regexp.MustCompile(`([^\s,=!]+)\s*!=\s*([^\s,]+)`).FindAllStringSubmatch(strings.Join(where, ","), -1) {
-		tag, value := m[1], m[2]
-		list, err := call.Ask(c, cl.Members)
-		if err != nil {
-			return // the request that follows reports it
-		}
-		if slices.ContainsFunc(list.All(), func(m api.Member) bool { return m.Tags[tag] != "" }) {
-			continue
-		}
-		hint := "hb members shows the tags"
-		if call.HasMember(list, value) {
-			hint = "--where compares tags, not names; on " + value + ", type " + shellwords.Join("hb", "tag", tag+"="+value)
-		}
-		c.Warn(fmt.Sprintf("--where %s excludes no member, because none has the tag %s", m[0], tag), hint)
 	}
 }
 
@@ -132,5 +95,12 @@ func printFilled(c *call.Call, job *client.Job) {
 			}
 		}
 		fmt.Fprintln(c.Stderr, shellwords.Join(render.CommandWords(spec.Name, argv, args)...))
+	}
+}
+
+// warnOfTimeout warns if --timeout seems to be meant as the task's time limit.
+func warnOfTimeout(c *call.Call, spec *api.Spec) {
+	if c.IsSet("timeout") && spec.TimeLimit == 0 && !c.IsJSON() {
+		c.Console().Tipf("hb: --timeout limits only how long hb waits for the node\nhint: --time-limit limits how long the task runs")
 	}
 }

@@ -49,7 +49,7 @@ type LANNode struct {
 // PrintLAN prints the result of a Census. It returns exit code 1 if that is empty.
 func PrintLAN(c *console.Console, nodes []LANNode) error {
 	found := lanNodes{Schema: "hb.lan/1", Nodes: nodes}
-	t := &render.Table{Header: []string{"NAME", "ID", "ADDRESS", "CLUSTER", "VERSION", "RTT"}, Shrink: []string{"NAME", "VERSION"}, Drop: []string{"ID", "RTT"}}
+	t := &render.Table{Header: []string{"NAME", "ID", "ADDRESS", "CLUSTER", "VERSION", "RTT"}, Shrink: []string{"VERSION"}, Drop: []string{"ID", "RTT"}}
 	var records []any
 	for _, n := range found.Nodes {
 		t.Rows = append(t.Rows, []string{n.Name, n.ID, n.Address, render.Text(n.Cluster), n.Version, render.RTT(&n.RTT)})

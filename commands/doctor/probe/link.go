@@ -110,7 +110,7 @@ func (t *probeTotal) healthy() bool {
 func printProbeSummary(c *console.Console, totals []probeTotal) error {
 	t := &render.Table{
 		Header: []string{"TARGET", "SENT", "LOSS", "BEST", "AVG", "WORST", "OUT", "BACK", "LARGE", "TCP"},
-		Shrink: []string{"TARGET"}, Drop: []string{"BEST", "WORST", "SENT"},
+		Drop:   []string{"BEST", "WORST", "SENT"},
 	}
 	for _, total := range totals {
 		if c.Crowded(len(totals)) && total.healthy() {

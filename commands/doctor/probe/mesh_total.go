@@ -58,7 +58,7 @@ func (t *meshTotal) addPair(i int, p api.MeshPair) {
 func (t *meshTotal) printSummary(c *console.Console) error {
 	table := &render.Table{
 		Header: []string{"FROM", "TO", "SENT", "LOSS", "BEST", "AVG", "WORST", "ONE WAY", "LARGE"},
-		Shrink: []string{"FROM", "TO"}, Drop: []string{"BEST", "WORST", "SENT"},
+		Drop:   []string{"BEST", "WORST", "SENT"},
 	}
 	for _, p := range t.mesh.Pairs {
 		if len(t.mesh.Members) <= widestMatrix || pairDamage(p) != "" {

@@ -165,15 +165,6 @@ func (p *elementPrinter) write(e *element, stream int, lines []byte) error {
 	return printLabelled(streamOf(p.c, stream), e.label, lines)
 }
 
-func printLabelled(into io.Writer, label string, lines []byte) error {
-	for line := range bytes.Lines(lines) {
-		if _, err := fmt.Fprintf(into, "%s: %s", render.Safe(label), line); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // endLines writes the unfinished lines of an element.
 func (p *elementPrinter) endLines(e *element) (err error) {
 	for stream, line := range e.partial {
@@ -301,4 +292,25 @@ func (p *elementPrinter) document(task *api.Task) any {
 		task.Result.TailTruncated = slices.ContainsFunc(doc.Elements, func(e withOutput) bool { return e.Truncated })
 	}
 	return doc
+}
+
+// pipeBuf is the longest write that a pipe keeps in one piece.
+const pipeBuf = 4096
+
+// printLabelled prints each line after a label. It writes many whole lines at a time, so that they do not
+// mix with those of other writers.
+func printLabelled(into io.Writer, label string, lines []byte) error {
+	prefix := render.Safe(label) + ": "
+	var batch bytes.Buffer
+	for line := range bytes.Lines(lines) {
+		if batch.Len()+len(prefix)+len(line) > pipeBuf {
+			if _, err := batch.WriteTo(into); err != nil {
+				return err
+			}
+		}
+		batch.WriteString(prefix)
+		batch.Write(line)
+	}
+	_, err := batch.WriteTo(into)
+	return err
 }

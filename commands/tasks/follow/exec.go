@@ -86,7 +86,7 @@ func (r *run) hintAtShell(t *api.Task, f failures) {
 	if !f.notFound || r.console.IsJSON() {
 		return
 	}
-	hint := render.ShellHint(t.Argv)
+	hint := cmp.Or(render.ShellHint(t.Argv), pathHint(t))
 	if hint != "" {
 		r.console.Notef("hint: %s", render.Safe(hint))
 	}

@@ -2,6 +2,7 @@ package follow
 
 import (
 	"cmp"
+	"os/exec"
 	"slices"
 	"strings"
 
@@ -36,7 +37,19 @@ func startHint(t *api.Task, job *client.Job) string {
 	case !program.IsNotFound(*t.Result.Error):
 		return ""
 	}
-	return cmp.Or(fileHint(t, job), withUnsentProgram(render.ShellHint(t.Argv), t))
+	return cmp.Or(fileHint(t, job), withUnsentProgram(render.ShellHint(t.Argv), t), pathHint(t))
+}
+
+// pathHint returns the hint for a command that the caller's PATH has and the task's lacks, or "".
+func pathHint(t *api.Task) string {
+	if len(t.Argv) == 0 || strings.Contains(t.Argv[0], "/") {
+		return ""
+	}
+	path, err := exec.LookPath(t.Argv[0])
+	if err != nil || t.Here {
+		return ""
+	}
+	return "a task does not get your PATH, so try the full path: " + shellwords.Quote(path)
 }
 
 // listStartHint returns the hint for a list whose command cannot start for a reason that a retry would

@@ -19,10 +19,10 @@ const requestTimeout = 10 * time.Second
 // task.
 const submitGrace = 2 * time.Second
 
-// followSignals closes interrupt at the first ^C, and calls detach at the second and at any
+// followSignals closes r.interrupt at the first ^C, and calls detach at the second and at any
 // other signal, until end is called. Shells make background jobs ignore SIGINT because of the
 // key; without a terminal the signal is meant for the job, so it is handled anyway.
-func followSignals(ctx context.Context, interrupt chan<- struct{}, detach context.CancelCauseFunc) (end func()) {
+func (r *run) followSignals(ctx context.Context, detach context.CancelCauseFunc) (end func()) {
 	signals := make(chan os.Signal, 4)
 	console.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	if !console.HasTerminal() {
@@ -33,16 +33,27 @@ func followSignals(ctx context.Context, interrupt chan<- struct{}, detach contex
 			select {
 			case sig := <-signals:
 				if sig != syscall.SIGINT || !first {
-					detach(detached{sig, !first})
+					detach(detached{sig, !first && r.awaitCancellation()})
 					return
 				}
-				close(interrupt)
+				close(r.interrupt)
 			case <-ctx.Done():
 				return
 			}
 		}
 	}()
 	return func() { signal.Stop(signals) }
+}
+
+// awaitCancellation reports whether the node confirms the cancellation soon. Exiting at once could lose
+// it, because timeout(1) sends its signal twice.
+func (r *run) awaitCancellation() bool {
+	select {
+	case <-r.cancelled:
+		return true
+	case <-time.After(submitGrace):
+		return false
+	}
 }
 
 // cancelOn calls cancel when interrupt is closed, unless ctx ends first.
@@ -56,12 +67,12 @@ func cancelOn(ctx context.Context, interrupt <-chan struct{}, cancel func()) {
 
 // cancelOnInterrupt cancels the task at ^C, until end is called. end waits for a cancellation
 // in progress, unless ctx has ended.
-func cancelOnInterrupt(ctx context.Context, c *console.Console, task *client.TaskHandle, interrupt <-chan struct{}) (end func()) {
+func (r *run) cancelOnInterrupt(ctx context.Context, task *client.TaskHandle) (end func()) {
 	runs, ended := context.WithCancel(ctx)
 	said := make(chan struct{})
 	go func() {
 		defer close(said)
-		cancelOn(runs, interrupt, func() { cancelTask(c, task) })
+		cancelOn(runs, r.interrupt, func() { r.cancelTask(task) })
 	}()
 	return func() {
 		ended()
@@ -74,11 +85,18 @@ func cancelOnInterrupt(ctx context.Context, c *console.Console, task *client.Tas
 
 // cancelTask cancels a task. It sends the request before it prints, because the reader of the
 // message may be stopped.
-func cancelTask(c *console.Console, task *client.TaskHandle) {
+func (r *run) cancelTask(task *client.TaskHandle) {
+	c := r.console
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	id, answer := task.Current(), make(chan error, 1)
-	go func() { answer <- task.Cancel(ctx) }()
+	go func() {
+		err := task.Cancel(ctx)
+		if err == nil {
+			close(r.cancelled)
+		}
+		answer <- err
+	}()
 	if !c.Quiet && id != "" {
 		fmt.Fprintf(c.Stderr, "hb: cancelling task %s; press ^C again to exit without waiting for it to end\n", id)
 	}

@@ -59,7 +59,11 @@ func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string,
 	} else if task.HasElements() {
 		p = &elementPrinter{c: c, logs: true}
 	}
-	if o.Tail != nil {
+	if o.Tail != nil && o.Follow {
+		if p, err = skipToTail(ctx, task, p, *o.Tail); err != nil {
+			return err
+		}
+	} else if o.Tail != nil {
 		p = &tailPrinter{printer: p, ctx: ctx, most: *o.Tail, kept: map[uint32]*[2]tail{}}
 	}
 	end, err := r.print(ctx, task, p)

@@ -65,6 +65,7 @@ type run struct {
 	client     *client.Client
 	job        *client.Job   // nil if the task was submitted earlier
 	interrupt  chan struct{} // closed at the first ^C
+	cancelled  chan struct{} // closed when the node has confirmed the cancellation
 	noOutput   bool
 	noWait     bool
 	hinted     bool // see hintAtExec
@@ -79,8 +80,8 @@ func Run(ctx context.Context, c *console.Console, cl *client.Client, job *client
 	ctx, detach := context.WithCancelCause(ctx)
 	defer detach(nil)
 	console.SurviveSIGPIPE()
-	r := &run{Options: o, console: c, client: cl, job: job, interrupt: make(chan struct{}), noOutput: c.Quiet}
-	defer followSignals(ctx, r.interrupt, detach)()
+	r := &run{Options: o, console: c, client: cl, job: job, interrupt: make(chan struct{}), cancelled: make(chan struct{}), noOutput: c.Quiet}
+	defer r.followSignals(ctx, detach)()
 	err := r.submitAndFollow(ctx)
 	select {
 	case <-r.interrupt:
@@ -120,7 +121,7 @@ func (r *run) submitAndFollow(ctx context.Context) error {
 
 // follow prints a task that was just submitted, and returns its exit code as an error.
 func (r *run) follow(ctx context.Context, task *client.TaskHandle) (err error) {
-	defer cancelOnInterrupt(ctx, r.console, task, r.interrupt)()
+	defer r.cancelOnInterrupt(ctx, task)()
 	switch {
 	case task.IsLocal():
 		return r.followSteps(ctx, task)

@@ -86,3 +86,63 @@ func (t *tail) add(piece api.Output, most int) {
 		}
 	}
 }
+
+// A streamKey names one stream of one element.
+type streamKey struct {
+	element uint32
+	stream  int
+}
+
+// A position is a place in the output of a task or an element.
+type position struct {
+	attempt uint32
+	offset  uint64
+}
+
+// skippingPrinter passes on each stream from a position on.
+type skippingPrinter struct {
+	printer
+	from map[streamKey]position
+}
+
+// skipToTail reads what a task has printed so far, and returns a printer that begins with the last lines
+// of that. A stream that is followed does not tell where its past ends.
+func skipToTail(ctx context.Context, task *client.TaskHandle, p printer, lines int) (printer, error) {
+	from := map[streamKey]position{}
+	tails := map[streamKey]tail{}
+	for e, err := range task.FollowWith(ctx, client.FollowOptions{NoWait: true, NoReasons: true}) {
+		if err != nil {
+			return nil, err
+		}
+		if e.Kind != client.Printed {
+			continue
+		}
+		key := streamKey{e.Element, streamIndex(e.Output)}
+		t := tails[key]
+		t.add(*e.Output, lines)
+		tails[key] = t
+		from[key] = position{e.Output.Attempt, e.Output.Offset + uint64(len(e.Output.Data))}
+		if len(t.pieces) > 0 {
+			from[key] = position{t.pieces[0].Attempt, t.pieces[0].Offset}
+		}
+	}
+	return skippingPrinter{p, from}, nil
+}
+
+func (p skippingPrinter) event(ctx context.Context, e client.TaskEvent) error {
+	if e.Kind != client.Printed {
+		return p.printer.event(ctx, e)
+	}
+	piece := *e.Output
+	from := p.from[streamKey{e.Element, streamIndex(&piece)}]
+	if piece.Attempt == from.attempt && piece.Offset < from.offset {
+		piece.Data = piece.Data[min(from.offset-piece.Offset, uint64(len(piece.Data))):]
+		piece.Offset = from.offset
+		piece.Gap = 0
+	}
+	if piece.Attempt < from.attempt || len(piece.Data) == 0 {
+		return nil
+	}
+	e.Output = &piece
+	return p.printer.event(ctx, e)
+}

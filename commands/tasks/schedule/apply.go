@@ -121,10 +121,13 @@ func (c *Command) checkBatch(b api.ScheduleBatch, before, after int) (atomic boo
 }
 
 // has reports whether a schedule belongs to the file: it is of its group, or is of none and one of
-// the file's schedules replaces it.
+// the file's schedules replaces it. A partial file has only those of its group that it replaces.
 func (f *File) has(sc api.Schedule) bool {
 	if sc.Group == nil {
 		return f.successors[sc.Name] != "" && !sc.Foreign
+	}
+	if f.partial && f.successors[sc.Name] == "" {
+		return false
 	}
 	return *sc.Group == f.group && !sc.Foreign
 }

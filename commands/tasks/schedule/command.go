@@ -12,6 +12,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/consensus/ledger"
 )
 
 // A Command is one run of a subcommand that needs a node.
@@ -52,6 +53,14 @@ func (c *Command) Add(d *Definition, unknownTask string) error {
 		return err
 	}
 	change := c.previewReplacement(d.NewSchedule)
+	var old *api.Schedule
+	if change != nil && change.Change == ledger.ScheduleReplaced {
+		var err error
+		old, err = ask(c, func(ctx context.Context) (*api.Schedule, error) { return c.Client.Schedule(ctx, d.Name) })
+		if err != nil && !errors.Is(err, client.ErrNotFound) {
+			return err
+		}
+	}
 	sc, err := ask(c, func(ctx context.Context) (*api.Schedule, error) { return c.Client.AddSchedule(ctx, *d.NewSchedule) })
 	if fault, ok := errors.AsType[*core.Fault](err); ok && fault.Code == core.CodeUnheard && d.Spec.Name != "" {
 		return core.Faultf(fault.Code, "%s", fault.Message).WithHint("%s", unknownTask)
@@ -60,6 +69,9 @@ func (c *Command) Add(d *Definition, unknownTask string) error {
 		return err
 	}
 	c.warnOfNewOwner(change)
+	if old != nil {
+		c.warnOfDropped(old, sc)
+	}
 	c.warnOfShortened(d.NewSchedule)
 	if c.IsJSON() {
 		return render.JSON(c.Stdout, sc)

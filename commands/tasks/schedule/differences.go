@@ -78,7 +78,9 @@ func (conv *conversion) remark(e *cron.Entry, user string) {
 
 // remarkOnCommand notes how a command with --user differs from a task of that user.
 func (conv *conversion) remarkOnCommand(e *cron.Entry, user string) {
-	conv.noteAt(e, "runs on members with allow_exec = true, and what it leaves running is ended; only an administrator can apply it")
+	conv.noteAt(e, "only an administrator can apply this job")
+	conv.noteAt(e, "the job runs only on members with allow_exec = true")
+	conv.noteAt(e, "hb ends the processes that the job leaves running")
 	if user != "root" {
 		conv.noteAt(e, "sudo, sendmail and other setuid programs need allow_setuid = true under [node] in the members' hb.toml")
 	}

@@ -27,21 +27,31 @@ func Format(schedules []api.Schedule) string {
 		}
 	}
 	for i := range schedules {
-		heading := schedules[i].Name
-		if strings.Contains(heading, ".") {
-			heading = quoted(heading)
-		}
 		if b.Len() > 0 {
 			b.WriteByte('\n')
 		}
-		fmt.Fprintf(&b, "[schedules.%s]\n%s\n", heading, strings.Join(settings(&schedules[i]), "\n"))
+		b.WriteString(formatTable(schedules[i].Name, settings(&schedules[i])))
 	}
 	return b.String()
+}
+
+// formatTable returns the TOML table of one schedule.
+func formatTable(name string, lines []string) string {
+	if strings.Contains(name, ".") {
+		name = quoted(name)
+	}
+	return fmt.Sprintf("[schedules.%s]\n%s\n", name, strings.Join(lines, "\n"))
 }
 
 // settings are the keys of a schedule, a line each.
 func settings(sc *api.Schedule) []string {
 	s := &settingList{}
+	s.schedule(sc)
+	return s.lines
+}
+
+// schedule adds all keys of a schedule.
+func (s *settingList) schedule(sc *api.Schedule) {
 	s.text("cron", render.Text(sc.Cron))
 	if sc.Zone != "UTC" {
 		s.text("tz", sc.Zone)
@@ -66,11 +76,23 @@ func settings(sc *api.Schedule) []string {
 	}
 	s.seconds("jitter", sc.Jitter)
 	s.task(sc.Spec)
-	return s.lines
 }
 
 // settingList collects keys that are not as they are without a word.
-type settingList struct{ lines []string }
+type settingList struct {
+	lines   []string
+	editing bool // the text is for hb schedule edit
+}
+
+// placeholder adds a key whose data the text cannot hold.
+func (s *settingList) placeholder(key, value, comment string) {
+	if s.editing {
+		s.text(key, unchanged)
+		return
+	}
+	s.lines = append(s.lines, "# "+comment)
+	s.add(key, value)
+}
 
 func (s *settingList) add(key, value string) { s.lines = append(s.lines, key+" = "+value) }
 
@@ -105,8 +127,7 @@ func (s *settingList) command(sc *api.Schedule) {
 	name := t.Name
 	switch {
 	case t.Escaped:
-		s.lines = append(s.lines, "# its command has words that are not in UTF-8, which no such file can hold")
-		s.add("command", "[]")
+		s.placeholder("command", "[]", "its command has words that are not in UTF-8, which no such file can hold")
 	case len(t.Argv) == 0:
 		s.text("task", t.Name)
 		s.list("args", t.Args)
@@ -122,13 +143,11 @@ func (s *settingList) command(sc *api.Schedule) {
 	}
 	s.text("name", name)
 	if sendsFiles(t) {
-		s.lines = append(s.lines, "# it brings along "+render.BlobSize(t.Files)+", which only the cluster has: name the files here")
-		s.add("send", `["FILE"]`)
+		s.placeholder("send", `["FILE"]`, "it brings along "+render.BlobSize(t.Files)+", which only the cluster has: name the files here")
 	}
 	switch {
 	case t.Input != nil, !utf8.Valid(t.Stdin):
-		s.lines = append(s.lines, "# its standard input only the cluster has: it belongs here")
-		s.add("stdin", `""`)
+		s.placeholder("stdin", `""`, "its standard input only the cluster has: it belongs here")
 	case len(t.Stdin) > 0:
 		s.text("stdin", string(t.Stdin))
 	}
@@ -160,8 +179,8 @@ func (s *settingList) task(t api.Spec) {
 	for _, setting := range taskopt.FileSettings(&t) {
 		switch setting.Name {
 		case "each":
-			s.lines = append(s.lines, fmt.Sprintf("# its %d lines (%s) only the cluster has: name a file with them here", t.Array, render.BlobSize(t.Items)))
-			setting.Value = "FILE"
+			s.placeholder("each", `"FILE"`, fmt.Sprintf("its %d lines (%s) only the cluster has: name a file with them here", t.Array, render.BlobSize(t.Items)))
+			continue
 		case "array":
 			setting.Value = fmt.Sprintf("1-%d", t.Array)
 		}
@@ -215,8 +234,8 @@ func quotedList(words []string) string {
 }
 
 // printExported prints schedules as a file. It fails, after printing, if Apply would not accept
-// the file as it is.
-func (c *Command) printExported(schedules []api.Schedule) error {
+// the file as it is. partial says that their group has other schedules, too.
+func (c *Command) printExported(schedules []api.Schedule, partial bool) error {
 	if c.IsJSON() || c.Form == "plain" {
 		return usage("--toml is a form of its own: without -o and --json").WithHint("--json alone prints the same for programs")
 	}
@@ -224,6 +243,9 @@ func (c *Command) printExported(schedules []api.Schedule) error {
 		return core.Faultf(core.CodeNo, "there is no schedule")
 	}
 	text := Format(schedules)
+	if partial {
+		text = "partial = true # applying this file keeps the other schedules of the group\n" + text
+	}
 	if _, err := io.WriteString(c.Stdout, text); err != nil {
 		return err
 	}
@@ -272,4 +294,14 @@ func unexportable(sc *api.Schedule) string {
 	add(t.Items != nil, "its lines")
 	add((sc.Foreign || t.User != "") && slices.ContainsFunc(slices.Concat(t.Env, t.Argv), isHidden), "what only its owner may see")
 	return strings.Join(parts, " and ")
+}
+
+// exportOne prints one schedule as a file that removes no other.
+func (c *Command) exportOne(sc *api.Schedule) error {
+	all, err := ask(c, c.Client.Schedules)
+	if err != nil {
+		return err
+	}
+	isSibling := func(other api.Schedule) bool { return other.Name != sc.Name && render.Text(other.Group) == *sc.Group }
+	return c.printExported([]api.Schedule{*sc}, sc.Group != nil && slices.ContainsFunc(all.Schedules, isSibling))
 }

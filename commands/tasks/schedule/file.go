@@ -33,6 +33,7 @@ type File struct {
 	name       string
 	dir        string // in which the files lie that it names
 	group      string
+	partial    bool // the group has other schedules, which stay
 	schedules  map[string]any
 	successors map[string]string // by each name under the key replaces: the schedule that has the key
 	line       func(path string) int
@@ -71,6 +72,10 @@ func (f *File) parse(data []byte) error {
 		case "group":
 			if f.group, is = tree[key].(string); !is || f.group == "" {
 				faults = append(faults, f.fault(key, `must be a name, like "nightly"`))
+			}
+		case "partial":
+			if f.partial, is = tree[key].(bool); !is {
+				faults = append(faults, f.fault(key, "must be true or false"))
 			}
 		case "schedules":
 			if f.schedules, is = tree[key].(map[string]any); !is {

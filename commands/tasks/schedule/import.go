@@ -68,6 +68,9 @@ func Import(c *console.Console, path string, o ImportOptions) error {
 	if _, err := io.WriteString(c.Stdout, conv.schedules.String()); err != nil {
 		return err
 	}
+	if o.On == "" && !o.All {
+		c.Warn("these jobs may now run on another machine, which hb chooses for each run", "to keep them on one machine, import them with --on NODE")
+	}
 	for _, n := range conv.notes {
 		if more := len(n.lines) - maxNotedLines; more > 0 {
 			n.text = fmt.Sprintf("%s:%s and %d more: %s", conv.source, strings.Join(n.lines[:maxNotedLines], ","), more, n.text)

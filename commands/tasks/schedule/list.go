@@ -16,11 +16,11 @@ func (c *Command) List(toml bool) error {
 		return err
 	}
 	if toml {
-		return c.printExported(list.Schedules)
+		return c.printExported(list.Schedules, false)
 	}
 	t := &render.Table{
 		Header: []string{"NAME", "WHEN", "NEXT", "LAST", "FIRED", "SKIPPED", "TASK", "COMMAND"},
-		Shrink: []string{"NAME", "COMMAND"}, Drop: []string{"TASK", "SKIPPED", "FIRED"},
+		Shrink: []string{"COMMAND"}, Drop: []string{"TASK", "SKIPPED", "FIRED"},
 	}
 	const ended = 4 // where people see how the last one ended; scripts know the columns without it
 	people := c.Form == "table"

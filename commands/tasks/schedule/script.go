@@ -24,7 +24,7 @@ func (conv *conversion) environment(e *cron.Entry) (env []string) {
 		}
 	}
 	if len(added) > 0 {
-		conv.noteAt(e, "%s: copied from this machine's /etc/environment or /etc/default/locale; cron would read them at each run", strings.Join(added, ", "))
+		conv.noteAt(e, "%s: copied from this machine's /etc/environment or its locale files; cron would read them at each run", strings.Join(added, ", "))
 	}
 	if slices.Contains(added, "PATH") {
 		conv.noteAt(e, "PATH is that of /etc/environment, as on Ubuntu; Debian's cron gives /usr/bin:/bin")

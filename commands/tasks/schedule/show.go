@@ -23,7 +23,7 @@ func (c *Command) Show(name string, toml bool) error {
 		return err
 	}
 	if toml {
-		return c.printExported([]api.Schedule{*sc})
+		return c.exportOne(sc)
 	}
 	if c.IsJSON() {
 		return render.JSON(c.Stdout, sc)
@@ -117,7 +117,7 @@ func (c *Command) printRuns(runs []api.ScheduleRun) error {
 	if len(runs) == 0 {
 		return nil
 	}
-	t := &render.Table{Header: []string{"TASK", "ENDED", "STATUS", "EXIT", "NODE", "TOOK"}, Shrink: []string{"NODE"}, Paint: "STATUS"}
+	t := &render.Table{Header: []string{"TASK", "ENDED", "STATUS", "EXIT", "NODE", "TOOK"}, Drop: []string{"TOOK", "EXIT", "ENDED"}, Paint: "STATUS"}
 	for _, r := range slices.Backward(runs) {
 		exit, took := "", time.Duration(r.Took*float64(time.Second))
 		if r.Exit != 0 && r.Reason == "" || r.Status == api.Succeeded {

@@ -12,8 +12,10 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/config"
 	"hb/core/consensus/ledger"
 	"hb/core/text/cron"
+	"hb/core/text/shellwords"
 )
 
 // tellNext says when a schedule that was just set is due, by the clocks that its line
@@ -233,4 +235,48 @@ func duplicates(change *api.ScheduleChange, old *api.Schedule) bool {
 		(other == program || len(old.Spec.Argv) > 0 && strings.HasSuffix(program, "-"+other)) && // now with its user
 		(old.Spec.On == sc.Spec.On || old.Spec.On == "" || sc.Spec.On == "") &&
 		(slices.Equal(script(old), script(sc)) || render.Text(old.Cron) == render.Text(sc.Cron))
+}
+
+// warnOfDropped warns of the options that a schedule has lost by being replaced.
+func (c *Command) warnOfDropped(old, now *api.Schedule) {
+	kept := optionsOf(now)
+	var dropped []string
+	for key, words := range optionsOf(old) {
+		if kept[key] == "" {
+			dropped = append(dropped, words)
+		}
+	}
+	if len(dropped) == 0 {
+		return
+	}
+	slices.Sort(dropped)
+	c.Warn(fmt.Sprintf("--replace has dropped these options of %s: %s", now.Name, strings.Join(dropped, " ")),
+		"to change a schedule and keep the rest: hb schedule edit "+now.Name)
+}
+
+// optionsOf returns the flags of a schedule with their values, by what they set. It omits the values of
+// variables and input, which may be secret.
+func optionsOf(sc *api.Schedule) map[string]string {
+	options := map[string]string{}
+	tree, _, _ := config.Tree(sc.Name, []byte(strings.Join(settings(sc), "\n")), maxScheduleFile)
+	for key, value := range tree { // in any order
+		words, _ := wordsOf(value)
+		switch {
+		case slices.Contains([]string{"cron", "event", "command", "task", "args", "name"}, key):
+		case key == "stdin" || len(words) == 0:
+			options[key] = "--" + key
+		default:
+			_, isList := value.([]any)
+			for _, word := range words {
+				name, _, _ := strings.Cut(word, "=")
+				if key == "env" {
+					word = name
+				} else if !isList {
+					name = ""
+				}
+				options[key+" "+name] = shellwords.Join("--"+key, word)
+			}
+		}
+	}
+	return options
 }

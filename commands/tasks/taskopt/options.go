@@ -101,7 +101,7 @@ func (o *Options) readCommand(job *client.Job) error {
 	case spec.Once && spec.Retries > 0:
 		return call.Usagef("--once and --retries contradict each other")
 	case (spec.On != "" || spec.All) && spec.Retries > 0 && !spec.Rerun:
-		return call.Usagef("--on and --all imply --once, which --retries contradicts").WithHint("--rerun lifts that")
+		return call.Usagef("--retries needs --rerun here, because a task with --on or --all runs at most once").WithHint("if the command can safely run twice, add --rerun")
 	case spec.RetryDelay > 0 && spec.Retries == 0:
 		return call.Usagef("--retry-delay needs --retries")
 	case o.Given["user"] && spec.User == "":

@@ -75,7 +75,7 @@ func (o *Options) table() []group {
 	return []group{
 		{"Where it runs", []option{
 			{name: "on", field: &o.On, in: common, shown: places{50, 10, 10},
-				usage: "run on `NODE` (a name, an ID, or @leader), or on every member of a list like web[1-3],db; implies --once"},
+				usage: "run on `NODE` (a name, an ID, or @leader), or on every member of a list like web[1-3],db or 'web*,!web2'; implies --once"},
 			{name: "pool", field: &o.Pool, in: common, shown: places{55, 15, 15},
 				usage: "run on the workers of `POOL`, not on members (see hb help token create)"},
 			{name: "where", field: &o.Where, in: common, shown: places{60, 20, 20},

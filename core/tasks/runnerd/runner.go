@@ -17,6 +17,7 @@ import (
 	"hb/core/linux"
 	"hb/core/tasks/supervise"
 	"hb/core/wire"
+	"hb/netutil"
 )
 
 // Options says for whom a runner process works.
@@ -193,11 +194,11 @@ func (r *runner) put(i input) {
 // accept takes the daemons that come; the newest counts.
 func (r *runner) accept() {
 	for {
-		conn, err := r.listener.AcceptUnix()
+		conn, err := netutil.Accept(r.listener)
 		if err != nil {
 			return
 		}
-		l := newLink(conn)
+		l := newLink(conn.(*net.UnixConn))
 		r.put(input{came: l})
 		go r.hear(l)
 	}

@@ -1,0 +1,141 @@
+package schedule
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"os/exec"
+	"os/signal"
+	"syscall"
+
+	"hb/commands/console"
+	"hb/commands/render"
+	"hb/core"
+	"hb/core/api"
+	"hb/core/consensus/ledger"
+	"hb/core/linux"
+	"hb/core/text/shellwords"
+	"hb/core/text/textfile"
+)
+
+// Edit lets the user change one schedule in an editor. If that fails, the edited text stays in a file.
+func (c *Command) Edit(name string) error {
+	old, err := ask(c, func(ctx context.Context) (*api.Schedule, error) { return c.Client.Schedule(ctx, name) })
+	if err != nil {
+		return err
+	}
+	editor, err := chooseEditor()
+	if err != nil {
+		return err
+	}
+	before := editableText(old)
+	path, err := writeTemp("hb-"+old.Name+"-*.toml", before)
+	if err != nil {
+		return err
+	}
+	err = c.runEditor(editor, path)
+	after, readErr := textfile.Read(path, maxScheduleFile)
+	switch {
+	case readErr != nil:
+		return core.Faultf(core.CodeIO, "cannot read %s: %v", path, linux.Errno(readErr))
+	case string(after) == before && err != nil:
+		_ = os.Remove(path) // it has none of the user's work
+		return err
+	case string(after) == before:
+		err = c.printUnchanged(name)
+	case err == nil:
+		err = c.applyEdit(old, path, after)
+	}
+	if err != nil {
+		return c.reportFailedEdit(old, path, err)
+	}
+	return os.Remove(path)
+}
+
+// chooseEditor returns the user's editor, as the start of a line for the shell.
+func chooseEditor() (string, error) {
+	if editor := cmp.Or(os.Getenv("VISUAL"), os.Getenv("EDITOR")); editor != "" {
+		return editor, nil
+	}
+	for _, editor := range []string{"editor", "vi", "nano"} {
+		if _, err := exec.LookPath(editor); err == nil && console.HasTerminal() {
+			return editor, nil
+		}
+	}
+	return "", usage("neither VISUAL nor EDITOR names an editor").WithHint("export EDITOR=nano")
+}
+
+// writeTemp writes text to a new file that only the user can read, and returns its path.
+func writeTemp(pattern, text string) (string, error) {
+	f, err := os.CreateTemp("", pattern)
+	if err == nil {
+		_, err = f.WriteString(text)
+		err = cmp.Or(err, f.Close())
+	}
+	if err != nil {
+		return "", core.Faultf(core.CodeIO, "cannot write a temporary file: %v", err).WithHint("set TMPDIR to another directory")
+	}
+	return f.Name(), nil
+}
+
+func (c *Command) runEditor(editor, path string) error {
+	// These keys are meant for the editor, so neither hb nor the shell may die of them.
+	keys := make(chan os.Signal, 1)
+	console.Notify(keys, syscall.SIGINT, syscall.SIGQUIT)
+	defer signal.Stop(keys)
+	cmd := exec.Command("/bin/sh", "-c", "trap : INT QUIT; "+editor+` "$1"`, "sh", path)
+	cmd.Stdin = os.Stdin
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
+	if c.IsJSON() {
+		cmd.Stdout = os.Stderr
+	}
+	if err := cmd.Run(); err != nil {
+		return core.Faultf(core.CodeNo, "the editor %s has failed: %v", editor, err)
+	}
+	return nil
+}
+
+// applyEdit replaces a schedule by the edited text, and prints what has changed.
+func (c *Command) applyEdit(old *api.Schedule, path string, text []byte) error {
+	want, err := c.readEdit(old, path, text)
+	if err != nil {
+		return err
+	}
+	sc, err := ask(c, func(ctx context.Context) (*api.Schedule, error) { return c.Client.AddSchedule(ctx, *want) })
+	if err != nil {
+		return err
+	}
+	change := api.ScheduleChange{Schema: "hb.schedule-change/1", Change: ledger.ScheduleReplaced, Schedule: *sc}
+	if sameVersion(sc, old) {
+		if render.Text(sc.Group) == render.Text(old.Group) {
+			return c.printUnchanged(sc.Name)
+		}
+		change.Change = ledger.ScheduleJoined
+	}
+	err = c.printChanges([]api.ScheduleChange{change}, []api.Schedule{*old})
+	c.warnOfShortened(want)
+	c.tellNext(sc)
+	c.tellUnknown(want)
+	return err
+}
+
+func sameVersion(a, b *api.Schedule) bool { return a.Set != nil && b.Set != nil && a.Set.Equal(*b.Set) }
+
+func (c *Command) printUnchanged(name string) error {
+	c.Notef("hb: schedule %s is unchanged", name)
+	return c.printChanges(nil, nil)
+}
+
+// reportFailedEdit prints why an edit has failed, and how to go on. It returns the exit code.
+func (c *Command) reportFailedEdit(old *api.Schedule, path string, why error) error {
+	code := console.Report(c.Stderr, why, c.Quiet)
+	again := "hb schedule edit " + old.Name
+	now, err := ask(c, func(ctx context.Context) (*api.Schedule, error) { return c.Client.Schedule(ctx, old.Name) })
+	if err == nil && sameVersion(now, old) {
+		c.Warn("your text is kept in "+path, "correct that file, then type: VISUAL="+shellwords.Quote(shellwords.Join("cp", path))+" "+again)
+	} else { // the file would undo another's change
+		c.Warn("your text is kept in "+path, "to start from the schedule as it is now: "+again)
+	}
+	return console.Exit(code)
+}

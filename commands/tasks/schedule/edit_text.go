@@ -1,0 +1,136 @@
+package schedule
+
+import (
+	"cmp"
+	"maps"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+)
+
+// unchanged is the value of a key whose data no text can hold, such as sent files.
+const unchanged = "(unchanged)"
+
+// editableText returns what the user edits.
+func editableText(sc *api.Schedule) string {
+	s := &settingList{editing: true}
+	s.schedule(sc)
+	return "# The keys are the flags of hb schedule add; see hb help schedule apply.\n" +
+		"# The schedule keeps its owner, its group and any pause.\n" + formatTable(sc.Name, s.lines)
+}
+
+// An edit has the keys of a schedule before and after the user's changes.
+type edit struct {
+	old           *api.Spec
+	before, after map[string]any
+}
+
+// changes reports whether the user has changed, added or deleted any of the keys.
+func (e *edit) changes(keys ...string) bool {
+	return slices.ContainsFunc(keys, func(key string) bool { return !reflect.DeepEqual(e.before[key], e.after[key]) })
+}
+
+func (e *edit) keepsFiles() bool { return sendsFiles(e.old) && !e.changes("send") }
+func (e *edit) keepsLines() bool { return e.old.Items != nil && !e.changes("each") }
+
+// readEdit returns the request for an edited text, and uploads the files that it names.
+func (c *Command) readEdit(old *api.Schedule, path string, text []byte) (*api.NewSchedule, error) {
+	original := &File{name: path, command: c}
+	file := &File{name: path, dir: ".", command: c, successors: map[string]string{}}
+	if err := cmp.Or(original.parse([]byte(editableText(old))), file.parse(text)); err != nil {
+		return nil, err
+	}
+	e := &edit{old: &old.Spec}
+	e.before, _ = original.schedules[old.Name].(map[string]any)
+	e.after, _ = file.schedules[old.Name].(map[string]any)
+	if e.after == nil || len(file.schedules) > 1 || e.changes("replaces") {
+		return nil, core.Faultf(core.CodeBadInput, "%s may describe only the schedule %s", path, old.Name).
+			WithHint("to add or rename schedules, use hb schedule apply")
+	}
+	keys := maps.Clone(e.after)
+	file.schedules[old.Name] = keys
+	if e.keepsFiles() {
+		delete(keys, "send")
+	}
+	if e.keepsLines() { // the other keys are checked as those of a list
+		list, err := writeTemp("hb-lines-*", "line\n")
+		if err != nil {
+			return nil, err
+		}
+		defer func() { _ = os.Remove(list) }()
+		keys["each"] = list
+	}
+	d, err := file.Define(old.Name)
+	if err != nil {
+		return nil, err
+	}
+	if problem := e.conflict(d.Job); problem != "" {
+		return nil, file.fault("schedules."+old.Name, problem)
+	}
+	if err := c.upload(d); err != nil {
+		return nil, err
+	}
+	e.restore(&d.Spec)
+	d.Edits = cmp.Or(old.Set, new(time.Unix(0, 0)))
+	return d.NewSchedule, nil
+}
+
+// conflict describes a change that does not fit the data which stays in the cluster, or returns "".
+func (e *edit) conflict(job *client.Job) string {
+	addsFiles := len(job.Send) > 0 && e.changes("script", "fetch")
+	switch {
+	case e.keepsFiles() && (addsFiles || e.changes("each", "cwd")):
+		return "this change affects the sent files, so send must name them again"
+	case e.keepsLines() && e.changes("send", "null"):
+		return "this change affects the lines, so each must name their file again"
+	case hasSentScript(e.old) && e.changes("send") && !e.changes("command"):
+		return `the script is among the sent files, so script = "FILE" must replace command`
+	case e.old.Escaped && e.changes("env", "cwd") && !e.changes("command"):
+		return "the command or its variables are not UTF-8, so command must be written out again"
+	}
+	return ""
+}
+
+// hasSentScript reports whether a task runs a script that was too long for its command line.
+func hasSentScript(t *api.Spec) bool {
+	return sendsFiles(t) && slices.Contains(t.Argv, api.ScriptPath) && len(t.Argv) > 2 && !strings.HasPrefix(t.Argv[2], api.ScriptPrefix)
+}
+
+// restore copies into spec what the user has not changed, and the text could not express exactly.
+func (e *edit) restore(spec *api.Spec) {
+	old := e.old
+	spec.NoTruncate = old.NoTruncate
+	if !e.changes("stdin") {
+		spec.Stdin = old.Stdin
+		spec.Input = old.Input
+	}
+	if e.keepsLines() {
+		spec.Items = old.Items
+		spec.Array = old.Array
+	}
+	if e.keepsFiles() || !e.changes("send", "fetch", "script", "each") {
+		spec.Files = old.Files
+	}
+	if !e.changes("fetch") {
+		spec.Fetch = old.Fetch
+	}
+	if e.changes("command", "task", "args", "script") {
+		return
+	}
+	spec.Place = old.Place
+	if old.Escaped || !e.changes("each") {
+		spec.Argv = old.Argv
+		spec.Args = old.Args
+	}
+	if old.Escaped {
+		spec.Escaped = true
+		spec.Env = old.Env
+		spec.Cwd = old.Cwd
+	}
+}
