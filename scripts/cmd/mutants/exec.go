@@ -1,7 +1,17 @@
 package main
 
-// execBugs break what hb promises for hb exec and --all.
+// execBugs break what hb promises for hb exec, --all, and the processes of tasks.
 var execBugs = []bug{
+	{mutant{"a process in another cgroup outlives its task", []change{{
+		"core/tasks/runnerd/targets.go",
+		"	if t.ending == nil {\n",
+		"	if true {\n",
+	}}}, "core/tasks/runnerd.TestCancellationReachesProcessesInOtherCgroups"},
+	{mutant{"tasks share a keyring", []change{{
+		"core/tasks/runnerd/keyring.go",
+		"	if os.Geteuid() != 0 {\n",
+		"	if os.Geteuid() >= 0 {\n",
+	}}}, "core/tasks/runnerd.TestEachTaskHasItsOwnSessionKeyring"},
 	{mutant{"exec: it starts after its permit has expired", []change{{
 		"core/tasks/supervise/machine.go",
 		"e.GetStartBy() != 0 &&",

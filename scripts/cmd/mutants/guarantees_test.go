@@ -28,6 +28,8 @@ var guarantees = map[string][]string{
 	"An acknowledged task ends":       {"a result with a stale fence", "a task waits for a member"},
 	"A task with --once":              {"a task that must not run twice", "a task moves as unstarted"},
 	"A command of hb exec":            {"exec: it starts", "exec: an outage", "exec: a stop"},
+	"A cancellation, a time limit":    {"a process in another cgroup"},
+	"On a node that runs as root":     {"tasks share a keyring"},
 	"With --all, one machine":         {"all: a busy machine", "all: a full disk"},
 	"A task that was reported as":     {"a cancelled task starts"},
 	"A task or schedule keeps":        {"small files miss the voters"},
