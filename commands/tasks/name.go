@@ -95,8 +95,8 @@ func lastRun(ctx context.Context, cl *client.Client, name string, unheard error)
 	schedule, err := cl.Schedule(ctx, name)
 	switch {
 	case err != nil && fault.Cause == core.CauseNoSuchTask:
-		return nil, core.Faultf(core.CodeUnheard, "there is no task or schedule %q", name).
-			WithHint("to see the names in use, type hb tasks or hb schedule list")
+		return nil, core.Faultf(core.CodeUnheard, "there is no task ID or schedule %q", name).
+			WithHint("%s lists the tasks with that name", shellwords.Join("hb", "tasks", "--name", name))
 	case err != nil:
 		return nil, unheard
 	case schedule.Task == nil:

@@ -3,6 +3,7 @@ package schedule
 import (
 	"cmp"
 	"context"
+	"errors"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -103,6 +104,9 @@ func (c *Command) applyEdit(old *api.Schedule, path string, text []byte) error {
 		return err
 	}
 	sc, err := ask(c, func(ctx context.Context) (*api.Schedule, error) { return c.Client.AddSchedule(ctx, *want) })
+	if fault, ok := errors.AsType[*core.Fault](err); ok && fault.Code == core.CodeUsage {
+		fault.Code = core.CodeBadInput // the mistake is in the text, as for Apply
+	}
 	if err != nil {
 		return err
 	}
