@@ -53,7 +53,9 @@ func openTasks(c *call.Call, cl *client.Client, q client.TaskQuery) (ids []strin
 			return nil, err
 		}
 		for _, t := range page.Tasks {
-			ids = append(ids, t.ID)
+			if q.Schedule == "" || render.Text(t.Schedule) == q.Schedule { // an old node ignores that filter
+				ids = append(ids, t.ID)
+			}
 		}
 		if page.Next == nil {
 			return ids, nil
