@@ -175,3 +175,19 @@ func TestAFailoverThatIsSlowerThanEtcdsMissesItsGoal(t *testing.T) {
 		}
 	}
 }
+
+func TestTheBusyScenesAreJudgedByTheirWorstTrial(t *testing.T) {
+	oneDrop := append(make([]outcome, 29), outcome{dropped: true})
+	got := ""
+	for _, r := range busyRows(map[cast][]outcome{
+		{sceneMove, "hb"}:         {{moved: time.Second}, {moved: time.Second}, {moved: 4 * time.Second}},
+		{sceneMove, "keepalived"}: {{moved: 3 * time.Second}},
+		{sceneLoad, "hb"}:         oneDrop,
+		{sceneFar, "hb"}:          oneDrop,
+	}) {
+		got += r.verdict() + " "
+	}
+	if want := "NO - yes NO "; got != want {
+		t.Errorf("the verdicts are %q, want %q", got, want)
+	}
+}

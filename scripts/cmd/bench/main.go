@@ -32,6 +32,7 @@ type bench struct {
 	kills, submits int
 	crashes        int
 	failures       int // of each cluster, for recovery
+	trials         int // of each scene, for busy
 	queued         int
 	length         time.Duration // of each load
 	peers          string        // the program of scripts/peers; empty: no peers
@@ -83,6 +84,7 @@ func figures() []figure {
 		{name: "view", measure: (*bench).fullView},
 		{name: "leader", measure: (*bench).nextLeader},
 		{name: "recovery", measure: (*bench).recovery, long: true},
+		{name: "busy", measure: (*bench).busy, long: true},
 		{name: "submit", measure: (*bench).submit},
 		{name: "commits", measure: (*bench).commits},
 		{name: "replicas", measure: (*bench).replicas},
@@ -126,6 +128,7 @@ func main() {
 	flag.StringVar(&b.hb, "hb", "", "measure this program instead of building one")
 	flag.IntVar(&b.kills, "kills", 10, "how often to kill the leader")
 	flag.IntVar(&b.failures, "failures", 50, "for the figure recovery, how many machines fail in each cluster")
+	flag.IntVar(&b.trials, "trials", 30, "for the figure busy, how often each scene is played")
 	flag.IntVar(&b.submits, "submits", 50, "how many tasks to submit")
 	flag.IntVar(&b.crashes, "crashes", 60, "for a prediction, how many nodes to kill at least, and how many fall silent")
 	flag.IntVar(&b.queued, "queued", 99_000, "how many tasks are to wait in the queue (the ledger takes 100,000)")
@@ -140,7 +143,7 @@ func main() {
 	idler := flag.String("idler", "", "internal: be a node whose tasks are nothing, as this `JSON` says")
 	kind := flag.String("appender", "", "internal: be a log of this `KIND` in the directory named, as told on standard input")
 	flag.StringVar(&b.serf, "serf", os.Getenv("SERF"), "put as many agents of serf, this `PROGRAM`, beside the crowd (default: $SERF)")
-	part := flag.String("part", ".", "take only the parts ("+partNames()+") of the crowd's table, or the workloads of balance, that match this `REGEXP`")
+	part := flag.String("part", ".", "take only the parts ("+partNames()+") of the crowd's table, the workloads of balance, or the scenes of busy, that match this `REGEXP`")
 	flag.StringVar(&b.plot, "plot", "", "draw the figure balance into this SVG `FILE`")
 	flag.Usage = tellUsage
 	flag.Parse()

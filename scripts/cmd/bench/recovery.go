@@ -68,11 +68,7 @@ func recoveryRows(trials []trial) []row {
 	}
 	var rows []row
 	add := func(name string, times []time.Duration, goal time.Duration) {
-		if len(times) > 0 {
-			r := within(fmt.Sprintf("%s (longest of %d)", name, len(times)), slices.Max(times), goal)
-			r.measured += ", median " + short(quantile(times, 0.5))
-			rows = append(rows, r)
-		}
+		rows = appendLongest(rows, name, times, goal)
 	}
 	const writeGoal = 1500 * time.Millisecond
 	etcdsLongest := cmp.Or(quantile(write[group{etcd: true}], 1), writeGoal)
@@ -88,4 +84,14 @@ func recoveryRows(trials []trial) []row {
 	add("a member that is back takes writes", back[group{}], 1500*time.Millisecond)
 	add("… etcd", back[group{etcd: true}], 0)
 	return rows
+}
+
+// appendLongest appends a row for the longest of some times, if there are any.
+func appendLongest(rows []row, name string, times []time.Duration, goal time.Duration) []row {
+	if len(times) == 0 {
+		return rows
+	}
+	r := within(fmt.Sprintf("%s (longest of %d)", name, len(times)), slices.Max(times), goal)
+	r.measured += ", median " + short(quantile(times, 0.5))
+	return append(rows, r)
 }
