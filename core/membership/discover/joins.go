@@ -14,6 +14,8 @@ const (
 	// asked beside it, as in RFC 8305. Their number doubles each time, up to maxPending.
 	stagger    = 250 * time.Millisecond
 	maxPending = 32
+	// silentAfter is when hosts that have not accepted a connection count as dead, and not as starting.
+	silentAfter = time.Second
 	// joinTimeout is how long a join may take. It is longer than a dial, whose failure
 	// says more.
 	joinTimeout = 3 * time.Second
@@ -29,6 +31,8 @@ type joins struct {
 	waiting  []netip.AddrPort // not yet asked
 	pending  []join
 	more     core.Instant // when more are asked beside those that are pending
+	batch    int          // how many were last asked together; 0 once a host has answered, or none is left
+	asked    core.Instant // when that was
 	timeouts int          // of joins that had reached a host
 }
 
@@ -63,6 +67,7 @@ func (j *joins) prefer(addr netip.AddrPort) {
 func (j *joins) connected(now core.Instant, addr netip.AddrPort, slack time.Duration, r *rand.Rand) {
 	if i := j.index(addr); i >= 0 && !j.pending[i].connected {
 		j.pending[i] = join{addr, now.Add(jitter(answerTimeout<<j.timeouts+slack, r)), true}
+		j.batch = 0
 		j.more = now.Add(jitter(joinTimeout+slack, r))
 	}
 }
@@ -106,12 +111,18 @@ func (j *joins) due(now core.Instant, slack time.Duration, r *rand.Rand) []netip
 		}
 		return now >= p.deadline
 	})
-	n := min(max(len(j.pending), 1), maxPending-len(j.pending), len(j.waiting))
+	n := max(len(j.pending), 1)
+	if now.Sub(j.asked) >= silentAfter { // under overload, dials time out before the next are due
+		n = max(n, 2*j.batch)
+	}
+	n = min(n, maxPending-len(j.pending), len(j.waiting))
 	if n == 0 || len(j.pending) > 0 && now < j.more {
 		return nil
 	}
 	ask := j.waiting[:n]
 	j.waiting, j.more = j.waiting[n:], now.Add(stagger+slack)
+	j.batch = min(n, len(j.waiting))
+	j.asked = now
 	for _, addr := range ask {
 		j.pending = append(j.pending, join{addr: addr, deadline: now.Add(jitter(joinTimeout+slack, r))})
 	}
