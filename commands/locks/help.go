@@ -20,7 +20,8 @@ nothing and exits 1. -E sets another exit code for this case. Even a very short
 If hb itself fails, it exits 125. It also exits 125 if the node or the cluster
 does not answer. With -n or -w 0, hb still waits up to 35 seconds for an answer.
 With any other -w time, hb allows five extra seconds for the answer: with -w 10,
-it waits up to 15 seconds.
+it waits up to 15 seconds. If the node is not running, -w waits up to ten of its
+seconds for it to start.
 
 If you wait for more than a second, hb says so and names the member that holds
 the lock. Without a terminal, this message comes after ten seconds.
@@ -109,7 +110,8 @@ if you give --address, --check, --ready or --prefer.
 A SHARED ADDRESS (VIRTUAL IP)
 
 With --address, the machine that holds the lock adds ADDRESS to its interface.
-It announces the address by ARP, or by neighbour advertisements for IPv6. If you
+It announces the address by ARP, or by neighbour advertisements for IPv6, five
+times in the first seconds and then every ten seconds. If you
 give --address several times, all the addresses move together. Normally, choose
 an address in the interface's own subnet. For an address outside that subnet,
 write ADDRESS/32 (ADDRESS/128 for IPv6), and make your network route the address
@@ -207,7 +209,7 @@ MOVING A LOCK
 --prefer NODE moves the lock to NODE whenever possible. Give the flag on every
 machine, because only the current holder acts on it. Every two seconds the
 holder checks whether NODE is waiting for the lock. If so, the holder ends CMD
-and releases the lock. With --ready, NODE must also be ready.
+and hands the lock to NODE. With --ready, NODE must also be ready.
 
 The service may fail on NODE, so that the old holder gets the lock back. If that
 happens within two minutes, the old holder waits 30 seconds, and then hands the
