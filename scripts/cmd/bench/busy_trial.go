@@ -118,7 +118,8 @@ func (l *lane) cutHolder(ctx context.Context) (o outcome, err error) {
 
 // cutDuringTrouble is a trial of sceneStalls, sceneFar or sceneLoad. A follower has the address.
 func (l *lane) cutDuringTrouble(ctx context.Context) (o outcome, err error) {
-	if near := l.nodes[0]; l.scene == sceneFar && l.leads(ctx, l.nodes[2]) {
+	if l.scene == sceneFar && l.leads(ctx, l.nodes[2]) {
+		near := l.nodes[0]
 		if _, err := l.words(ctx, near, "leader", "transfer", near.name, "--socket", near.socket()); err != nil {
 			return o, err
 		}
