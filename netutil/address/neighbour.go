@@ -23,7 +23,8 @@ func (s *Shared) Announce() error {
 	case s.Addr().Is4():
 		var fd int
 		if fd, err = n.arpSocket(); err == nil {
-			err = errors.Join(n.sendARP(fd, s.Addr()), unix.Close(fd))
+			err = n.sendARP(fd, s.Addr())
+			closeSocket(fd)
 		}
 	default:
 		err = n.advertise()
@@ -145,8 +146,11 @@ func (n neighbours) advertise() error {
 	return unix.Sendto(fd, packet, 0, &unix.SockaddrInet6{ZoneId: uint32(index), Addr: netip.MustParseAddr("ff02::1").As16()})
 }
 
-// closeSocket closes a datagram socket, which has nothing to flush.
-func closeSocket(fd int) { _ = unix.Close(fd) }
+// closeSocket closes a datagram socket, which has nothing to flush. It does not wait, because
+// closing a packet socket takes an RCU grace period, which is long on a busy machine.
+func closeSocket(fd int) {
+	go func() { _ = unix.Close(fd) }()
+}
 
 // ARPOwners sends ARP probes (RFC 5227) for IPv4 addresses on an interface, and returns the
 // hardware addresses of the other machines that answer for each. Probes change nobody's
