@@ -271,7 +271,7 @@ func (n *Node) stale(m *wire.Agreed, row member.Row) bool {
 	case m.State == ledger.Down && m.Reason == reasonUnsteady:
 		return n.steadyAgain(row.ID) && n.view.PathDown(row.ID) == 0
 	case m.State == ledger.Down && m.Reason == ledger.Unreachable:
-		return n.paths.Confirmed(row.ID)
+		return row.ID == n.self.ID || n.paths.Confirmed(row.ID)
 	case m.State == ledger.Down:
 		return !cluster.Graceful(m.Reason) && n.membership.Recovered(n.now, row)
 	case m.State == ledger.Left:
