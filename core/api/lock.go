@@ -67,6 +67,8 @@ type LockVacancy struct {
 	Since time.Time `json:"since"`
 	// Reasons says for each member that wants the lock why it cannot run the service.
 	Reasons map[string]string `json:"reasons"`
+	// Exits is how often in a row the service has exited soon after its start.
+	Exits int `json:"exits,omitempty"`
 }
 
 // LockWant is the body of POST /v1/locks/want.
@@ -76,6 +78,8 @@ type LockWant struct {
 	Reason string `json:"reason"`
 	// Tries is true if the client takes the lock all the same, to try its command again.
 	Tries bool `json:"tries,omitempty"`
+	// Exited is true if the client still holds the lock, and its command has exited soon after its start.
+	Exited bool `json:"exited,omitempty"`
 }
 
 // LockRecord is a lock that a client holds.

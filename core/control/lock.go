@@ -125,7 +125,7 @@ func (s server) locks(r *http.Request) (any, error) {
 		for _, want := range vacant.Wants {
 			reasons[who.of(core.NodeID(want.Node))] = want.Reason
 		}
-		out.Vacant = append(out.Vacant, api.LockVacancy{Name: vacant.Name, Since: time.Now().Add(-vacant.For).UTC(), Reasons: reasons})
+		out.Vacant = append(out.Vacant, api.LockVacancy{Name: vacant.Name, Since: time.Now().Add(-vacant.For).UTC(), Reasons: reasons, Exits: vacant.Exits})
 	}
 	return out, nil
 }

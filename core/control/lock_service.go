@@ -32,7 +32,7 @@ func (s server) wantLock(r *http.Request) (any, error) {
 		return nil, err
 	}
 	reason := strings.ToValidUTF8(want.Reason[:min(len(want.Reason), ledger.MaxLockReason)], "")
-	return one[api.Empty](r.Context(), s, locks.Want{Name: want.Name, Reason: reason, Tries: want.Tries})
+	return one[api.Empty](r.Context(), s, locks.Want{Name: want.Name, Reason: reason, Tries: want.Tries, Exited: want.Exited})
 }
 
 func (s server) moveLock(r *http.Request) (any, error) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hb/core/api"
+	"hb/core/text/shellwords"
 )
 
 // vacantLocks reports the services that run nowhere.
@@ -25,6 +26,15 @@ func (j *judge) vacantLocks() {
 		p := j.add("lock-vacant", v.Name, "%s", cmp.Or(reserved[v.Name], "the service of the lock "+v.Name+" runs nowhere"))
 		p.because("%s", vacancyReasons(v)).fix("remove that cause on one of these machines; hb lock there prints the details")
 		p.Since = &v.Since
+		if v.Exits == 0 {
+			continue
+		}
+		p.because("its last %d starts have failed; %s", v.Exits, vacancyReasons(v))
+		dismiss := shellwords.Join("hb", "lock", v.Name, "--", "true")
+		if reserved[v.Name] != "" {
+			dismiss = shellwords.Join("hb", "lock", "--forget", v.Name)
+		}
+		p.fix("if you have stopped the service for good: %s", dismiss)
 	}
 }
 

@@ -111,7 +111,7 @@ func (k *holder) carry(f hold.Effect) {
 	case hold.RemoveAddress:
 		k.hasAddress, l.addresses[k.host] = false, 0
 	case hold.Unfit:
-		l.w.ask(l.w.hosts[k.host], locks.Want{Name: serviceLock, Reason: f.Reason, Tries: f.Tries}, func(*Call) {})
+		l.w.ask(l.w.hosts[k.host], locks.Want{Name: serviceLock, Reason: f.Reason, Tries: f.Tries, Exited: f.Exited}, func(*Call) {})
 	case hold.Exit:
 		k.exit()
 	case hold.Announce, hold.Note:

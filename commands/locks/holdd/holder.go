@@ -44,6 +44,9 @@ type Config struct {
 	Impatient func(holders []string)
 }
 
+// exitReportLimit is how long the report of a failed start may delay the next holder.
+const exitReportLimit = time.Second
+
 // A Result is how a holder has ended.
 type Result struct {
 	hold.Exit
@@ -134,7 +137,11 @@ func (h *holder) carry(f hold.Effect) {
 	case hold.FindPreferred:
 		h.findPreferred()
 	case hold.Unfit:
-		go h.reportUnfit(f)
+		if f.Exited { // the work is over, so the wait delays only the release
+			h.reportUnfit(f, exitReportLimit)
+		} else {
+			go h.reportUnfit(f, lease.AnswerWithin)
+		}
 	case hold.Impatient:
 		h.findHolders()
 	case hold.Start:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"strings"
+	"time"
 
 	"hb/core/api"
 	"hb/core/locks/hold"
@@ -73,9 +74,9 @@ func (h *holder) findPreferred() {
 }
 
 // reportUnfit tells the node why this machine cannot run the service. It may run on any goroutine.
-func (h *holder) reportUnfit(f hold.Unfit) {
-	ctx, cancel := context.WithTimeout(h.ctx, lease.AnswerWithin)
+func (h *holder) reportUnfit(f hold.Unfit, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(h.ctx, limit)
 	defer cancel()
-	want := api.LockWant{Name: h.Request.Name, Reason: strings.ToValidUTF8(f.Reason, "?"), Tries: f.Tries}
+	want := api.LockWant{Name: h.Request.Name, Reason: strings.ToValidUTF8(f.Reason, "?"), Tries: f.Tries, Exited: f.Exited}
 	_ = h.brief.WantLock(ctx, want) // the report is repeated, and the user has already been told the reason
 }

@@ -169,6 +169,9 @@ type (
 	Unfit struct {
 		Reason string
 		Tries  bool
+		// Exited says that the command has exited soon after its start. The node must
+		// have this report before the Release that follows.
+		Exited bool
 	}
 
 	// Impatient says that the wait has become long enough to tell the user.

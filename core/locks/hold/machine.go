@@ -267,6 +267,7 @@ func (m *Machine) work() {
 		m.round.worked = true
 		if m.opt.Command != "" {
 			m.start(Command)
+			m.unfit.started = m.now
 			m.check = checker{at: m.now.Add(m.opt.Checks.Every), graceUntil: m.now.Add(startsWithin)}
 			m.runChecks()
 		}
@@ -294,6 +295,7 @@ func (m *Machine) stop() {
 	open := m.lease.open
 	m.phase, m.lease = releasing, lease{}
 	if open {
+		m.reportExit()
 		m.put(Release{Reason: m.outcome.reason})
 	} else {
 		m.released()
@@ -384,6 +386,7 @@ func (m *Machine) processExited(ev Exited) {
 		} else if ev.Failure != "" {
 			reason += ": " + ev.Failure
 		}
+		m.noteExit(ev)
 		m.end(outcome{exit: Exit{Cause: Finished}, reason: reason})
 	}
 }

@@ -15,6 +15,8 @@ type unfitness struct {
 	// commandFails is set if the command's check fails from the start, or has made the holder give the
 	// lock up. It stays set until that check passes.
 	commandFails bool
+	started      core.Instant // the command
+	exitedEarly  bool
 }
 
 // reportUnfit tells the node while this machine wants to run a service, but cannot. The cluster would
@@ -37,5 +39,25 @@ func (m *Machine) reportUnfit() {
 	}
 	if m.every(&m.unfit.reportAt, unfitEvery) {
 		m.put(report)
+	}
+}
+
+// daemonizesWithin is how soon even an exit with code 0 is a failed start of a service.
+const daemonizesWithin = 5 * time.Second
+
+// noteExit records whether a service's command has exited by itself soon after its start.
+func (m *Machine) noteExit(ev Exited) {
+	limit := startsWithin
+	if ev.Failure == "" {
+		limit = daemonizesWithin
+	}
+	isService := m.opt.Service && !m.opt.Leader
+	m.unfit.exitedEarly = isService && !m.quit && m.now.Sub(m.unfit.started) < limit
+}
+
+// reportExit tells the node of such an exit.
+func (m *Machine) reportExit() {
+	if m.unfit.exitedEarly {
+		m.put(Unfit{Reason: m.outcome.reason, Exited: true})
 	}
 }

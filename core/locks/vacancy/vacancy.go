@@ -4,6 +4,8 @@
 // does not know of it. While nobody serves the lock, such a machine says so in the log every few
 // seconds (wire.WantLock). These commands change nothing in the ledger. Each node collects them in a
 // Table, by its own clock, and forgets a machine that has stopped repeating its command.
+//
+// A holder whose command exits soon after its start says that once. Crashes collects those commands.
 package vacancy
 
 import (
@@ -32,6 +34,7 @@ const (
 type Vacancy struct {
 	Name  string
 	For   time.Duration
+	Exits int              // how many starts in a row have ended with an early exit
 	Wants []*wire.WantLock // by the ID of their machine
 }
 
@@ -39,6 +42,9 @@ type Vacancy struct {
 type Table struct {
 	holder func(name string) *wire.LockSession
 	locks  map[string]*vacant
+
+	// Down, unless nil, reports whether a machine is down. Its silence then withdraws nothing.
+	Down func(core.NodeID) bool
 }
 
 type vacant struct {
@@ -97,7 +103,9 @@ func (t *Table) Add(now core.Instant, c *wire.WantLock, user string) {
 // before IsDue and List.
 func (t *Table) Prune(now core.Instant) {
 	maps.DeleteFunc(t.locks, func(name string, v *vacant) bool {
-		maps.DeleteFunc(v.wants, func(_ uint64, w want) bool { return now.Sub(w.at) > forgetAfter })
+		maps.DeleteFunc(v.wants, func(_ uint64, w want) bool {
+			return now.Sub(w.at) > forgetAfter && (t.Down == nil || !t.Down(core.NodeID(w.Node)))
+		})
 		return len(v.wants) == 0 || t.isServed(name)
 	})
 }

@@ -22,7 +22,7 @@ type ListView struct {
 func (p *Part) list(q List) (v ListView) {
 	if q.Session == nil {
 		v.Locks = p.view.Ledger().Locks()
-		v.Vacant = p.vacancies.List(p.view.Now())
+		v.Vacant = p.vacant()
 	} else if l, _, known := p.view.Ledger().Lock(*q.Session); known {
 		v.Locks = []*wire.Lock{l}
 	}

@@ -51,6 +51,7 @@ type Part struct {
 	stepper part.Stepper[lock.Event, lock.Effect]
 
 	vacancies *vacancy.Table
+	crashes   *vacancy.Crashes
 }
 
 // New returns a Part without clients. clock identifies the node's clock, and may be empty.
@@ -58,7 +59,9 @@ func New(env part.Env, host Host, clock string) *Part {
 	p := &Part{view: env.View, clients: env.Clients, commit: env.Commit, host: host, clock: clock}
 	p.machine = lock.New(lock.Options{Self: env.View.ID(), Ledger: env.View.Ledger})
 	p.stepper = part.NewStepper(p.machine.Step, p.perform)
-	p.vacancies = vacancy.New(func(name string) *wire.LockSession { return ledger.HolderOf(env.View.Ledger(), name) })
+	p.vacancies = vacancy.New(p.holderOf)
+	p.vacancies.Down = p.isDown
+	p.crashes = vacancy.NewCrashes(p.holderOf)
 	return p
 }
 
@@ -115,7 +118,10 @@ func (p *Part) EntryApplied(outcomes []ledger.Outcome) {
 }
 
 // LedgerReplaced compares the sessions with the new ledger.
-func (p *Part) LedgerReplaced() { p.step(lock.Changed{}) }
+func (p *Part) LedgerReplaced() {
+	p.crashes = vacancy.NewCrashes(p.holderOf) // a start may have succeeded in the entries that were skipped
+	p.step(lock.Changed{})
+}
 
 // Led starts timing the leases of all members.
 func (p *Part) Led(before replog.Predecessors) {

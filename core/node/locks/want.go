@@ -1,26 +1,29 @@
 package locks
 
 import (
+	"slices"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/locks/vacancy"
 	"hb/core/wire"
 )
 
 // Want says that a client would run the service of a lock, but cannot. Its answer is nil.
 type Want struct {
 	request
-	Name, Reason string
-	Tries        bool // as in wire.WantLock
+	Name, Reason  string
+	Tries, Exited bool // as in wire.WantLock
 }
 
 func (p *Part) handleWant(id uint64, q Want) {
-	want := &wire.WantLock{Name: q.Name, Node: uint64(p.view.ID()), Reason: q.Reason, Tries: q.Tries}
+	want := &wire.WantLock{Name: q.Name, Node: uint64(p.view.ID()), Reason: q.Reason, Tries: q.Tries, Exited: q.Exited}
 	if refusal := ledger.JudgeWant(want); refusal != nil {
 		p.clients.Reply(id, refusal.Fault())
 		return
 	}
 	p.vacancies.Prune(p.view.Now())
-	if p.view.Ledger().Features() < core.FeaturesVacancies || !p.vacancies.IsDue(p.view.Now(), want, p.clients.User(id)) {
+	if !p.isWorthAnEntry(want, p.clients.User(id)) {
 		p.clients.Reply(id, nil)
 		return
 	}
@@ -32,9 +35,43 @@ func (p *Part) noteVacancies(outcomes []ledger.Outcome) {
 	for i := range outcomes {
 		o := &outcomes[i]
 		if want := o.Command.GetWantLock(); want != nil && o.Verdict == nil {
-			p.vacancies.Add(p.view.Now(), want, o.Command.User)
+			p.crashes.Add(p.view.Ledger().Wall(), want, o.Command.User)
+			if !want.Exited {
+				p.vacancies.Add(p.view.Now(), want, o.Command.User)
+			}
 		} else if o.Locked {
+			if move := o.Command.GetMoveLock(); move.GetForget() {
+				p.crashes.Forget(move.Name)
+			}
+			p.crashes.Prune(p.view.Ledger().Wall())
 			p.vacancies.Prune(p.view.Now())
 		}
 	}
+}
+
+// isWorthAnEntry reports whether a user's command is to be proposed.
+func (p *Part) isWorthAnEntry(want *wire.WantLock, user string) bool {
+	level := p.view.Ledger().Features()
+	if want.Exited {
+		return level >= core.FeaturesFailedStarts
+	}
+	return level >= core.FeaturesVacancies && p.vacancies.IsDue(p.view.Now(), want, user)
+}
+
+// vacant returns the services that run nowhere, each once.
+func (p *Part) vacant() []vacancy.Vacancy {
+	list := p.vacancies.List(p.view.Now())
+	for _, crashing := range p.crashes.List(p.view.ClusterWall()) {
+		if !slices.ContainsFunc(list, func(v vacancy.Vacancy) bool { return v.Name == crashing.Name }) {
+			list = append(list, crashing)
+		}
+	}
+	return list
+}
+
+func (p *Part) holderOf(name string) *wire.LockSession { return ledger.HolderOf(p.view.Ledger(), name) }
+
+func (p *Part) isDown(id core.NodeID) bool {
+	m, _ := p.view.Ledger().Member(id)
+	return m.GetState() == ledger.Down
 }
