@@ -3,12 +3,14 @@ package call
 import (
 	"io"
 	"slices"
+	"sync/atomic"
 
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/cmdline"
 	"hb/commands/console"
 	"hb/core"
+	"hb/core/client"
 )
 
 // Call is one invocation of a command.
@@ -22,6 +24,8 @@ type Call struct {
 	Quiet  bool
 	// Stdout discards its output with --quiet. Its write errors are faults.
 	Stdout, Stderr io.Writer
+
+	lastClient atomic.Pointer[client.Client]
 }
 
 // Action adapts run to the CLI library. It accepts at most max arguments before "--", or any number
@@ -53,7 +57,7 @@ func Action(max int, run func(*Call) error) cli.ActionFunc {
 			}
 			return fault.WithHint("%s -h shows its usage", k.Name())
 		}
-		return run(k)
+		return k.qualify(run(k))
 	}
 }
 

@@ -81,6 +81,7 @@ func (c *Call) Client() (*client.Client, error) {
 		}
 		tunnel := sshrelay.Open(host, c.String("socket"), cmp.Or(limit, RequestTimeout))
 		cl := client.New()
+		c.lastClient.Store(cl)
 		cl.Dial, cl.Gone, cl.AwaitLeader = tunnel.Dial, c.reportNodeGone, c.awaitsLeader()
 		return cl, nil
 	}
@@ -89,6 +90,7 @@ func (c *Call) Client() (*client.Client, error) {
 		return nil, err
 	}
 	cl := client.New(sockets...)
+	c.lastClient.Store(cl)
 	cl.Starting = c.startHint
 	cl.Gone, cl.AwaitLeader = c.reportNodeGone, c.awaitsLeader()
 	return cl, nil

@@ -59,9 +59,12 @@ hb-jobs(7) shows how to reload all members at once.
 Examples:
 
     hb config reload`},
-			{Name: "show", Usage: "print the configuration in effect", Action: call.PlainAction(0, runConfigShow),
-				Description: `Prints the configuration in effect, including defaults, in the format of
-hb.toml. --json does not change that format.
+			{Name: "show", Usage: "print the configuration that the files give", Action: call.PlainAction(0, runConfigShow),
+				Description: `Prints the configuration that the files give, including defaults, in the format
+of hb.toml. --json does not change that format.
+
+A running node may use other settings: those of its options, of other files, or
+from before your last edit. hb status reports edits that are not in effect yet.
 
 Examples:
 
@@ -111,6 +114,11 @@ func runConfigShow(c *call.Call) error {
 	if c.IsJSON() {
 		c.Console().Notef("hb: config show has no JSON form; this is TOML")
 	}
+	source := "the defaults, because this user has no configuration file"
+	if path, _ := c.ConfigPath(); path != "" {
+		source = "the settings of " + path
+	}
+	c.Console().Notef("hb: these are %s. A running node may use others.", source)
 	_, err = fmt.Fprint(c.Stdout, conf.TOML())
 	return err
 }
