@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"os"
@@ -107,7 +108,7 @@ func (n *node) set(t testing.TB, words ...string) result {
 	t.Helper()
 	args := append(words, "--no-start", "--name", n.Name, "--bind", n.Addr,
 		"--data", n.Data(), "--config", filepath.Join(n.Dir, "unused.toml"))
-	return output(t, nodes.Command(n.Netns, binary(t), args...))
+	return output(t, nodes.Command(n.Netns, cmp.Or(n.Program, binary(t)), args...))
 }
 
 func TestNodesWithoutASeedFindEachOtherByBroadcast(t *testing.T) {
