@@ -92,6 +92,8 @@ type Status struct {
 	FullShares []FullShare `json:"full_shares,omitempty"`
 	// Unfit says why this node cannot start tasks; absent while it can.
 	Unfit string `json:"unfit,omitempty"`
+	// Uncommitted is for how many seconds this voter has waited for a commit; absent unless that is too long.
+	Uncommitted float64 `json:"uncommitted_seconds,omitempty"`
 	// ZoneMajority is the zone that holds a majority of the votes although members in other
 	// zones could vote; absent if there is none.
 	ZoneMajority *ZoneVotes `json:"zone_majority,omitempty"`

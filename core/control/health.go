@@ -14,6 +14,7 @@ func setFaults(s *Status, v status.FaultsView, members status.MembersView) {
 	}
 	s.Links, s.Impaired, s.QueueFull = []BrokenLink{}, []Impaired{}, v.QueueFull
 	s.Unfit = v.Unfit
+	s.Uncommitted = v.Uncommitted.Seconds()
 	for _, f := range v.FullShares {
 		s.FullShares = append(s.FullShares, api.FullShare{Pool: f.Pool, Resource: f.Resource, Text: f.Text})
 	}

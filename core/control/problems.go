@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"hb/core"
@@ -31,7 +32,6 @@ func (l local) problems(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.Obstacles = l.obstacles(r.Context(), f)
 	if j, is := l.s.backend.(Judge); is {
 		return j.Judge(f), nil
 	}
@@ -46,12 +46,16 @@ const (
 	obstacleTrips   = 6 // both ends may have to connect first
 )
 
-// obstacles returns the value of [problems.Facts.Obstacles].
-func (l local) obstacles(ctx context.Context, f *problems.Facts) map[string]string {
+// Obstacles returns the value of [problems.Facts.Obstacles].
+func (l local) Obstacles(ctx context.Context, f *problems.Facts) map[string]string {
 	var unfit []core.NodeID
 	for _, m := range f.Members {
 		id, err := core.ParseNodeID(m.ID)
-		if err == nil && !m.Self && problems.IsUnfit(&m) {
+		switch {
+		case err != nil || m.Self || !problems.IsUnfit(&m):
+		case m.Role == "leader" || m.Role == "voter": // their disks decide whether the cluster can write
+			unfit = slices.Insert(unfit, 0, id)
+		default:
 			unfit = append(unfit, id)
 		}
 	}

@@ -133,6 +133,7 @@ func (j *judge) members() {
 		m := &j.Members[i]
 		j.cut(m)
 		j.absence(m)
+		j.explained["absent "+m.ID] = m.Status == "dead" || m.Status == "unreachable"
 		j.fitness(m)
 		j.cloned(m)
 		j.uncopied(m)

@@ -133,6 +133,9 @@ func (j *judge) config() {
 	if s.Certified != nil && s.Certified.Sub(j.Now) < EndsWarn {
 		left := s.Certified.Sub(j.Now)
 		p := j.add("credentials-end", s.Name, "this node's certificate expires in %.1f days", left.Hours()/24)
+		if left <= 0 {
+			p.What = "this node's certificate expired at " + stamp(*s.Certified)
+		}
 		if left < EndsBad {
 			p.Severity = api.Critical
 		}

@@ -67,6 +67,10 @@ var incidents = []struct {
 	{"", "", func(f *Facts) { f.addEphemeralWorker("shutdown") }},
 	{"member-dead", "do nothing: the cluster forgets it by itself", func(f *Facts) { f.addEphemeralWorker("crash") }},
 	{"token-expires", "--worker spot", func(f *Facts) { f.Status.ExpiringTokens = []api.ExpiringToken{{ID: "0a1b", Pool: "spot"}} }},
+	{"no-commit", "has waited for 9s", func(f *Facts) {
+		f.Status.Leader.ID = new("a")
+		f.Status.Uncommitted = 9
+	}},
 	{"not-in", "critical", func(f *Facts) { f.Status.Cluster.ID = nil }},
 	{"isolated", "on a: hb doctor", func(f *Facts) { f.Status.Health, f.Members[1].Status = "isolated", "unreachable" }},
 	{"no-quorum", "on c: systemctl start", func(f *Facts) {

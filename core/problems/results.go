@@ -40,14 +40,14 @@ func (j *judge) uncopied(m *api.Member) {
 // fewCopies reports a member whose results have had too few copies for longer than a repair should take.
 func (j *judge) fewCopies(m *api.Member) {
 	s := m.FewCopies
-	if s == nil || m.Status != "alive" {
+	if s == nil || m.Status == "left" {
 		return
 	}
 	what := fmt.Sprintf("%d results on %s have", s.Count, m.Name)
 	if s.Count == 1 {
 		what = fmt.Sprintf("a result on %s has", m.Name)
 	}
-	j.add("results-few-copies", m.Name, "%s too few copies", what).because("%s", s.Why).Since = s.Since
+	j.add("results-few-copies", m.Name, "%s too few copies", what).because("%s", s.Why).follows("absent " + m.ID).Since = s.Since
 }
 
 // lossIsNews is how long lost results are a warning. Nothing brings them back, so they become a note.

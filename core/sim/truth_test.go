@@ -54,12 +54,13 @@ func TestNodesTellTheTruth(t *testing.T) {
 
 // A truthTrial plays one situation.
 type truthTrial struct {
-	t       *testing.T
-	w       *World
-	facts   truth.Facts
-	phase   string
-	began   time.Duration // the phase
-	started []int         // the hosts that have started in the phase, and under the fault
+	t        *testing.T
+	w        *World
+	facts    truth.Facts
+	patience time.Duration // for an answer
+	phase    string
+	began    time.Duration // the phase
+	started  []int         // the hosts that have started in the phase, and under the fault
 }
 
 func (r *truthTrial) play(s truth.Situation) {
@@ -67,11 +68,7 @@ func (r *truthTrial) play(s truth.Situation) {
 	startFailovers(w, nil)
 	passes(r.t, w, 10*time.Second+time.Duration(w.chance("onset").Int64N(int64(5*time.Second))))
 	w.network.noDiscovery = !s.Discovery
-	var voters []int
-	for _, id := range statusOn(r.t, w, w.Leader()).Voters {
-		voters = append(voters, slices.IndexFunc(w.hosts, func(h *host) bool { return h.identity() == id }))
-	}
-	r.facts = s.Facts(w.Leader(), voters)
+	r.facts = s.Facts(w.Leader(), r.voters())
 
 	r.begin("the fault")
 	if s.Start == truth.AllRestart {
@@ -167,7 +164,7 @@ func (r *truthTrial) judge(hosts []int, oracle func(int, truth.Answer) error) {
 // ask returns what the local API of a host says, and its problems. No time passes, so the
 // leader is not confirmed by a quorum, as it is not for the metrics.
 func (r *truthTrial) ask(i int) (truth.Answer, []string) {
-	f, err := collect.Facts(r.t.Context(), control.Local(instantBackend{r.w, i}), collect.Routine)
+	f, err := collect.Facts(r.t.Context(), control.Local(instantBackend{r.w, i, r.patience}), collect.Routine)
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -201,8 +198,9 @@ func (r *truthTrial) ask(i int) (truth.Answer, []string) {
 // An instantBackend gives the answers for which a node asks no other. So observing sends nothing
 // that could help the cluster to notice a fault.
 type instantBackend struct {
-	w    *World
-	host int
+	w        *World
+	host     int
+	patience time.Duration
 }
 
 func (b instantBackend) Ask(_ context.Context, q node.Request) <-chan node.Reply {
@@ -212,10 +210,42 @@ func (b instantBackend) Ask(_ context.Context, q node.Request) <-chan node.Reply
 	}
 	if _, local := q.(status.Request); local {
 		c := b.w.Ask(b.host, q)
-		b.w.advance(func() bool { return c.Done }, 0)
+		b.w.advance(func() bool { return c.Done }, b.patience)
 		reply.Body = c.Answer()
 	}
 	replies := make(chan node.Reply, 1)
 	replies <- reply
 	return replies
+}
+
+func TestAllMembersAreCriticalWhileMostDisksHang(t *testing.T) {
+	for _, leaderHangs := range []bool{false, true} {
+		t.Run(fmt.Sprint(leaderHangs), func(t *testing.T) {
+			w := whole(t, 1, 5, 3)
+			r := &truthTrial{t: t, w: w, patience: time.Second}
+			voters := slices.DeleteFunc(r.voters(), func(i int) bool { return i == w.Leader() })
+			if leaderHangs {
+				voters[0] = w.Leader()
+			}
+			for _, i := range voters {
+				w.StallDisk(i, time.Minute)
+			}
+			w.Ask(w.Leader(), node.AppendNote{Text: []byte("x")})
+			for _, want := range []string{"CRITICAL", "CRITICAL", "CRITICAL", "", "", "OK"} {
+				passes(t, w, truth.Bound)
+				for i := range w.hosts {
+					if a, found := r.ask(i); want != "" && a.Severity != want {
+						t.Fatalf("at %v machine %d is %s, want %s: %q", w.now, i, a.Severity, want, found)
+					}
+				}
+			}
+		})
+	}
+}
+
+func (r *truthTrial) voters() (hosts []int) {
+	for _, id := range statusOn(r.t, r.w, r.w.Leader()).Voters {
+		hosts = append(hosts, slices.IndexFunc(r.w.hosts, func(h *host) bool { return h.identity() == id }))
+	}
+	return hosts
 }

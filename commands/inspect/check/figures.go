@@ -30,7 +30,7 @@ var allFigures = []figure{
 	{Name: "alive", help: "Members that this node believes to be alive.", format: "%s members alive"},
 	{Name: "dead", help: "Members that this node believes to be dead."},
 	{Name: "suspect", help: "Members that this node suspects of having failed."},
-	{Name: "unreachable", help: "Members that others reach, but this node does not."},
+	{Name: "unreachable", help: "Members of which this node cannot tell whether they are alive."},
 	{Name: "spare", help: "Voters that may still fail; below 0: the majority is lost.", format: "%s more voters may fail"},
 	{Name: "stress", help: "Stress of this machine, from 0 to 1000.", format: "stress %s of 1000", most: 1000},
 	{Name: "lag", help: "Committed entries of the log that this node has not applied yet.", format: "%s log entries behind"},

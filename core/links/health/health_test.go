@@ -69,13 +69,16 @@ func TestOnlyALogThatStandsStillIsBehind(t *testing.T) {
 
 func TestAMemberThatDoesNotStartTasksIsTriedAgainEverLater(t *testing.T) {
 	r := newRig(nil)
-	for _, hold := range []time.Duration{holdFirst, 2 * holdFirst, 4 * holdFirst, holdMost, holdMost} {
+	for i, hold := range []time.Duration{holdFirst, 2 * holdFirst, 4 * holdFirst, holdMost, holdMost} {
 		r.Step(r.now, Start{Node: 2})
 		r.pass(hold-time.Second, nil)
 		r.want(t, NotStarting, 1)
 		r.pass(time.Second, nil)
-		r.want(t, Working, 0)
+		r.want(t, Working, min(i, 1)) // from the second miss on, time alone does not end the report
 	}
+	r.Step(r.now, Start{Node: 2, OK: true})
+	r.pass(time.Second, nil)
+	r.want(t, Working, 0)
 	r.Step(r.now, Start{Node: 2})
 	r.seen.Instance++
 	r.pass(time.Second, nil)

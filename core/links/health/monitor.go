@@ -143,6 +143,8 @@ type member struct {
 
 	misses int          // tasks in a row that it did not start
 	held   core.Instant // until when it gets no task for that
+	// explained says that a fault has shown since the last miss whose end the leader will see.
+	explained bool
 }
 
 // New returns a Monitor that does not lead. Relevant reports whether a broken
@@ -201,9 +203,12 @@ func (m *Monitor) look(now core.Instant, ev Look) {
 			*s = member{instance: o.Instance, verdict: s.verdict, advanced: now}
 		}
 		s.seen = now
+		s.explained = s.explained || o.NoSlots || o.NoPath > 0
 		m.set(o.Node, s, s.judge(now, o, ev))
 		if s.verdict == Behind || s.verdict == NotStarting {
 			impaired = append(impaired, &wire.Impaired{Node: uint64(o.Node), Reason: s.verdict.String(), Votes: s.verdict.Votes()})
+		} else if s.verdict == Working && s.misses > 1 && !s.explained { // it gets a task again, but has proved nothing yet
+			impaired = append(impaired, &wire.Impaired{Node: uint64(o.Node), Reason: NotStarting.String(), Votes: true})
 		}
 		silent := o.Silent >= silentPeriods*(max(ev.Period, time.Second)+ev.Slack)
 		if silent || o.NoPath >= max(downAfter, downPeriods*ev.Period)+downPeriods*ev.Slack {
@@ -260,6 +265,7 @@ func (m *Monitor) start(now core.Instant, ev Start) {
 	case now >= s.held:
 		s.held = now.Add(min(holdFirst<<min(s.misses, 8), holdMost))
 		s.misses++
+		s.explained = false
 		m.set(ev.Node, s, max(s.verdict, NotStarting))
 	}
 }

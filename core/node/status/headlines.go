@@ -45,8 +45,9 @@ func (p *Part) Headline(rec events.Record) {
 // Next returns when Advance must be called.
 func (p *Part) Next() core.Instant { return p.headlines.due }
 
-// Advance logs the waiting events if they are due.
+// Advance watches the commits, and logs the waiting events if they are due.
 func (p *Part) Advance() {
+	p.watchCommits()
 	if p.view.Now() >= p.headlines.due {
 		p.Flush()
 	}
@@ -61,8 +62,11 @@ func (p *Part) Flush() {
 	for len(waiting) > 0 {
 		first := waiting[0]
 		var names []string
+		returned := false // members that were down in turn must not look as if they were down together
 		waiting = slices.DeleteFunc(waiting, func(rec events.Record) bool {
-			same := rec.Kind == first.Kind && sharedDetail(rec) == sharedDetail(first)
+			returned = returned || first.Kind == "agreed-down" && rec.Kind == "agreed-up" && slices.Contains(names, rec.Subject)
+			returned = returned || first.Kind == "agreed-up" && rec.Kind == "agreed-down"
+			same := !returned && rec.Kind == first.Kind && sharedDetail(rec) == sharedDetail(first)
 			if same {
 				names = append(names, rec.Subject)
 			}

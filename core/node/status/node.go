@@ -82,6 +82,8 @@ type FaultsView struct {
 	FullShares []ledger.FullShare
 	// Unfit is why this node cannot start tasks. It is empty while it can.
 	Unfit string
+	// Uncommitted is for how long this voter has waited for a commit, if that is too long.
+	Uncommitted time.Duration
 	// EphemeralMajority and Fallbacks are warnings about the voters and addresses, or empty.
 	EphemeralMajority, Fallbacks string
 }
@@ -147,6 +149,7 @@ func (p *Part) faultsView() FaultsView {
 		report = &wire.Health{Links: p.host.BrokenLinks(), Members: report.Members}
 	}
 	v := FaultsView{Clocks: p.WrongClocks(), Impaired: report.Members, Unfit: p.host.Obstacle(), EphemeralMajority: p.ephemeralMajority(), Fallbacks: p.fallbacks()}
+	v.Uncommitted = p.uncommitted()
 	v.FullShares = append(ledger.Pools{Of: p.view.Ledger()}.Full(), p.fullShares()...)
 	if p.view.Ledger().QueueFull() {
 		v.QueueFull = fmt.Sprintf("the queue is full with %d open tasks", p.view.Ledger().Open())

@@ -108,6 +108,7 @@ type Part struct {
 	headlines headlines
 	counters  counters
 	refusals  refusals
+	commits   commitWatch
 
 	usedUp map[poolShare]core.Instant // until when each counts as used up
 }

@@ -27,6 +27,11 @@ type Node interface {
 	TaskProblems(context.Context) (*api.TaskProblems, error)
 }
 
+// A surveyor is a Node that can ask other members why they take no tasks.
+type surveyor interface {
+	Obstacles(context.Context, *problems.Facts) map[string]string
+}
+
 // A Mode says how much to ask of the leader.
 type Mode int
 
@@ -84,6 +89,9 @@ func Facts(ctx context.Context, n Node, mode Mode) (*problems.Facts, error) {
 	}
 	votes := s.Role == "leader" || s.Role == "voter"
 	asks := mode != Routine || votes || s.Members <= largeCluster
+	if local, is := n.(surveyor); is && asks {
+		f.Obstacles = local.Obstacles(ctx, f)
+	}
 	// A voter knows of its quorum. An overloaded node would take a late answer for none.
 	unsure := asks && !votes && s.Slack == 0 && (mode == Quick || s.Health != "healthy")
 	if s.Leader.ID != nil && (mode == Confirmed || unsure) {

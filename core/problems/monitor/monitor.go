@@ -81,6 +81,7 @@ func (m *Monitor) record(list *api.Problems, jobsUnknown bool) {
 	m.logged = slices.DeleteFunc(m.logged, func(p api.Problem) bool {
 		scope := problems.KindOf(p.Code).Scope
 		lasts := now[key(p)].Code != "" || scope == problems.Job && jobsUnknown || scope == problems.Cluster && before[key(p)].Code != ""
+		lasts = lasts || scope == problems.Cluster && isHidden(p, now)
 		if down := [2]string{"member-down", p.Subject}; now[down].Code != "" && slices.Contains([]string{"member-cut", "member-dead", "isolated", "node-starved"}, p.Code) {
 			lasts, covered[down] = true, true
 		}
@@ -103,6 +104,26 @@ func (m *Monitor) record(list *api.Problems, jobsUnknown bool) {
 	for _, p := range problems.Fold(begun) {
 		m.Log(p.Severity != api.Note, "problem "+p.Code+": "+p.Text()+"; "+p.Remedy[0])
 	}
+}
+
+// isHidden reports whether a problem of the cluster may be missing from a list only because matters
+// got worse: this node has lost the cluster, or the cluster has lost the problem's subject.
+func isHidden(p api.Problem, list map[[2]string]api.Problem) bool {
+	for _, worse := range list {
+		switch worse.Code {
+		case "isolated":
+			return true
+		case "no-quorum":
+			if p.Code != "isolated" && p.Code != "not-in" {
+				return true
+			}
+		case "member-dead", "member-unreachable":
+			if slices.Contains(strings.Split(p.Subject, "/"), worse.Subject) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func key(p api.Problem) [2]string { return [2]string{p.Code, p.Subject} }

@@ -58,3 +58,28 @@ func TestSensorsIgnoreASinglePeakAndRecover(t *testing.T) {
 		}
 	}
 }
+
+func TestAProblemIsNotResolvedByAWorseOne(t *testing.T) {
+	for _, x := range [][2]api.Problem{
+		{{Code: "member-unfit", Subject: "b"}, {Code: "member-dead", Subject: "b"}},
+		{{Code: "link-broken", Subject: "a/b"}, {Code: "member-unreachable", Subject: "b"}},
+		{{Code: "no-commit"}, {Code: "no-quorum"}},
+		{{Code: "no-quorum"}, {Code: "isolated", Subject: "a"}},
+	} {
+		var got []byte
+		m := Monitor{Log: func(_ bool, text string) { got = append(got, text[0]) }}
+		for _, p := range x {
+			p.Remedy = []string{""}
+			for range 4 {
+				m.record(&api.Problems{Problems: []api.Problem{p}}, false)
+			}
+		}
+		got = append(got, ' ')
+		for range 2 {
+			m.record(&api.Problems{}, false)
+		}
+		if string(got) != "pp rr" {
+			t.Errorf("%s, then %s: logged %q, want both resolved only at the end", x[0].Code, x[1].Code, got)
+		}
+	}
+}
