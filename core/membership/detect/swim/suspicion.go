@@ -91,6 +91,10 @@ func (s *swim) confirm(now core.Instant, e member.Evidence) {
 	if c == nil || e.Instance != c.row.Instance || e.Incarnation != c.row.Incarnation {
 		return
 	}
+	if e.Why == wire.ReasonHearsay { // the others have judged already, and will confirm nothing
+		c.max = c.min
+		c.wait = c.min
+	}
 	if c.count(e.Accuser, e.Why) {
 		c.again = 0
 		s.weighRefusals(now, c)
