@@ -151,6 +151,11 @@ If no machine has been able to run the service for half a minute, hb status and
 hb check report the problem lock-vacant, with the reason of each machine. A node
 that has restarted begins to count that time again.
 
+They also report it if the last three starts of CMD have failed. A start fails if
+CMD exits with an error within a minute, or with code 0 within five seconds. That
+report stays until CMD keeps running, even if nothing starts it any more. If you
+have stopped the service for good, end the report with hb lock NAME -- true.
+
 Normally hb splits the check into words at spaces, and runs it without a shell.
 It uses sh -c only if one of the words is a shell operator: | || & && ; < > >>
 2> 2>> 2>&1 >&2 and a leading "!". Without a shell, variables and quotes reach

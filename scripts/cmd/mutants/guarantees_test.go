@@ -18,6 +18,8 @@ var guarantees = map[string][]string{
 	"A majority of the voters elects": {"without endorsements"},
 	"The cluster gets over":           {"failover: a stalled stream", "failover: without breaking", "failover: a relay hides", "detector: the dead wait"},
 	"A crashed member is called":      {"detector: no checkup", "detector: a suspect that sends"},
+	"No doubt about a member":         {"detector: a suspect that sends", "detector: the leader waits for gossip", "detector: a mute node"},
+	"A node calls a member alive":     {"detector: alive needs no", "detector: dead members are dropped"},
 	"A new leader takes no task":      {"failover: inherited grants", "failover: late workers"},
 	"hb events prints":                {"a lost event leaves no gap"},
 	"No input that hb accepts":        {"input: two hooks", "input: elements take", "input: the leader asks"},
