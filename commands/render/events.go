@@ -6,6 +6,7 @@ import (
 
 	"hb/core/api"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 )
 
 // EventDetail returns the detail of an event, with the user who caused it.
@@ -31,7 +32,7 @@ func MemberEventKinds() []string {
 // StoredEventKinds returns the kinds of events that a node keeps on disk: all but those of tasks
 // and values.
 func StoredEventKinds() []string {
-	return append(MemberEventKinds(), "leader", "voters", ledger.VoteMoved, ledger.AddressMoved, "health", ledger.LockAcquired, ledger.LockReleased, ledger.LockLost, ledger.LockBlocked,
+	return append(MemberEventKinds(), "leader", "voters", ledger.VoteMoved, ledger.AddressMoved, "health", locktable.EventAcquired, locktable.EventReleased, locktable.EventLost, locktable.EventBlocked,
 		ledger.ScheduleFailed, ledger.ScheduleOverdue, ledger.ScheduleRecovered, ledger.Administered, "gap")
 }
 

@@ -9,18 +9,18 @@ import (
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/node"
 	"hb/core/node/locks"
 	"hb/core/wire"
 )
 
-func parseSession(word string) (id ledger.LockSession, err error) {
+func parseSession(word string) (id locktable.SessionID, err error) {
 	b, err := hex.DecodeString(word)
 	if err != nil || len(b) != len(id) {
 		return id, core.Faultf(core.CodeUsage, "session %q must be %d hexadecimal digits", word, 2*len(id))
 	}
-	return ledger.LockSession(b), nil
+	return locktable.SessionID(b), nil
 }
 
 // lock streams how a client stands to a lock; the lock is let go when it goes.
@@ -29,8 +29,8 @@ func (s server) lock(r *http.Request) (node.Request, func(any) any, error) {
 	if err := decode(r, &want); err != nil {
 		return nil, nil, err
 	}
-	if want.Name == "" || len(want.Name) > ledger.MaxLockName {
-		return nil, nil, core.Faultf(core.CodeUsage, "lock %q: a name must have 1 to %d bytes", want.Name, ledger.MaxLockName)
+	if want.Name == "" || len(want.Name) > locktable.MaxName {
+		return nil, nil, core.Faultf(core.CodeUsage, "lock %q: a name must have 1 to %d bytes", want.Name, locktable.MaxName)
 	}
 	return hold(r, want, false)
 }
@@ -93,7 +93,7 @@ func (s server) releaseLock(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return one[api.Empty](r.Context(), s, locks.End{Session: id, Reason: strings.ToValidUTF8(want.Reason[:min(len(want.Reason), ledger.MaxLockReason)], "")})
+	return one[api.Empty](r.Context(), s, locks.End{Session: id, Reason: strings.ToValidUTF8(want.Reason[:min(len(want.Reason), locktable.MaxReason)], "")})
 }
 
 func (s server) locks(r *http.Request) (any, error) {

@@ -7,7 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/metric"
 	"hb/core/node/locks"
 	"hb/core/wire"
@@ -31,7 +31,7 @@ func (s server) wantLock(r *http.Request) (any, error) {
 	if err := decode(r, &want); err != nil {
 		return nil, err
 	}
-	reason := strings.ToValidUTF8(want.Reason[:min(len(want.Reason), ledger.MaxLockReason)], "")
+	reason := strings.ToValidUTF8(want.Reason[:min(len(want.Reason), locktable.MaxReason)], "")
 	return one[api.Empty](r.Context(), s, locks.Want{Name: want.Name, Reason: reason, Tries: want.Tries, Exited: want.Exited})
 }
 
@@ -63,7 +63,7 @@ func serviceMetrics(locks []*wire.Lock) []metric.Family {
 		if l.Succession == nil && !slices.ContainsFunc(l.Sessions, func(x *wire.LockSession) bool { return x.Service != nil }) {
 			continue
 		}
-		if names = append(names, l.Name); ledger.Holder(l) != nil {
+		if names = append(names, l.Name); locktable.Holder(l) != nil {
 			held[l.Name] = 1
 		}
 		for _, x := range l.Sessions {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/node/locks"
 	"hb/core/wire"
 )
@@ -14,7 +14,7 @@ func TestLocksCanBeAskedForFromAClustersFirstMoment(t *testing.T) {
 	asks := uint64(0)
 	s.until("leads and has its own features", func() bool {
 		asks++
-		s.tell(Asked{ID: asks, Body: locks.Hold{Session: ledger.LockSession{byte(asks), byte(asks >> 8)}, Name: fmt.Sprint("l", asks), Wait: true}})
+		s.tell(Asked{ID: asks, Body: locks.Hold{Session: locktable.SessionID{byte(asks), byte(asks >> 8)}, Name: fmt.Sprint("l", asks), Wait: true}})
 		return s.n.leading && s.n.ledger.Features() == s.n.self.Features
 	})
 	s.until("gives every lock", func() bool {
@@ -40,7 +40,7 @@ func TestLocksCanBeAskedForFromAClustersFirstMoment(t *testing.T) {
 // come back: behind the new wish to have the lock it would give it to another.
 func TestAClientThatComesBackKeepsItsLock(t *testing.T) {
 	s := newcomer(t) // knows no leader, so that nothing is answered
-	hold := locks.Hold{Session: ledger.LockSession{1}, Name: "deploy", Wait: true}
+	hold := locks.Hold{Session: locktable.SessionID{1}, Name: "deploy", Wait: true}
 	wishes := func() (ends int) {
 		s.n.commit.Withdraw(func(c *wire.Command) bool { // only to see the open proposals
 			if c.GetReleaseLock() != nil {

@@ -17,6 +17,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/node/admission"
 	"hb/core/node/commit"
 	"hb/core/node/keys"
@@ -49,8 +50,8 @@ func allRequests(self core.NodeID) []Request {
 		lifecycle.Drain{Node: self, On: true, Wait: true, KillAfter: -1}, tasks.FollowOutput{Task: someTask, Follow: true},
 		AppendNote{Text: []byte("x")}, status.FollowLog{Follow: true}, status.FollowEvents{Follow: true}, status.Await{Conditions: []Condition{{Kind: "members", N: 99}}},
 		probe.Target{Node: aVoter}, probe.Target{Node: self}, probe.Mesh{}, lifecycle.TransferLeader{}, status.GetVoters{}, SetVoters{Target: 3}, SetVote{Node: self, Vote: ledger.VoteWanted},
-		status.GetPositions{}, lifecycle.ResumeCluster{}, keys.Get{}, keys.Rotate{}, GetSnapshot{}, Forget{Node: aVoter, Force: true}, locks.Hold{Session: ledger.LockSession{1}, Name: "a", Wait: true},
-		locks.End{Session: ledger.LockSession{2}}, locks.List{}, locks.Want{Name: "a"}, locks.Renew{}, locks.Move{Name: "a", Forget: true}, SetTags{Set: map[string]string{"a": "b"}}, lifecycle.Leave{}, lifecycle.ResultsRead{},
+		status.GetPositions{}, lifecycle.ResumeCluster{}, keys.Get{}, keys.Rotate{}, GetSnapshot{}, Forget{Node: aVoter, Force: true}, locks.Hold{Session: locktable.SessionID{1}, Name: "a", Wait: true},
+		locks.End{Session: locktable.SessionID{2}}, locks.List{}, locks.Want{Name: "a"}, locks.Renew{}, locks.Move{Name: "a", Forget: true}, SetTags{Set: map[string]string{"a": "b"}}, lifecycle.Leave{}, lifecycle.ResultsRead{},
 		lifecycle.ConfirmLeave{}, tasks.GetCopyNotes{}, tasks.ReportCopies{},
 		admitOf(42, "n2"), admission.TryEnroll{Admit: admitOf(43, "n3").Admit}, admission.GetTokens{},
 		admission.Readmit{Admit: admitOf(44, "n4").Admit}, admission.Certified{Until: 1}, Forgotten{Why: core.Faultf(core.CodeBadInput, "forgotten")}, values.Get{Agreed: true}, values.Set{Command: &wire.SetValue{Key: "a"}}, values.Watch{Keys: []string{"a"}, Follow: true}, Moved{Addr: netip.MustParseAddrPort("10.0.0.1:7117")}, GetFound{},

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/locks/hold"
 	"hb/core/node/locks"
 	"hb/core/wire"
@@ -31,7 +31,7 @@ func (k *holder) acquire() {
 	l := k.all
 	l.minted++
 	s := &lockSession{holder: k, ask: k.ask, asked: l.w.now}
-	s.ask.Session = ledger.LockSession{15: byte(l.minted), 14: byte(l.minted >> 8), 13: byte(l.minted >> 16)}
+	s.ask.Session = locktable.SessionID{15: byte(l.minted), 14: byte(l.minted >> 8), 13: byte(l.minted >> 16)}
 	s.ask.Confirm = l.minted%4 != 0 // some clients are older
 	k.session = s
 	s.dial()

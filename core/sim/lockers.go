@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/locks/hold"
 	"hb/core/node/locks"
 	"hb/core/wire"
@@ -91,7 +91,7 @@ func (l *lockers) forget() {
 // serviceIsRecorded reports whether the log has a record of the service's lock.
 func (l *lockers) serviceIsRecorded() bool {
 	state := l.w.referee.ledger
-	return state != nil && slices.ContainsFunc(state.Locks(), func(lock *wire.Lock) bool { return lock.Name == serviceLock })
+	return state != nil && slices.ContainsFunc(state.Locks().All(), func(lock *wire.Lock) bool { return lock.Name == serviceLock })
 }
 
 // about draws a time with a mean.
@@ -155,10 +155,10 @@ func (l *lockers) orphaned() bool {
 	if l.w.referee.ledger == nil {
 		return false
 	}
-	for _, lock := range l.w.referee.ledger.Locks() {
-		if x := ledger.Holder(lock); x != nil && lock.Name == serviceLock {
+	for _, lock := range l.w.referee.ledger.Locks().All() {
+		if x := locktable.Holder(lock); x != nil && lock.Name == serviceLock {
 			return !slices.ContainsFunc(l.services, func(k *holder) bool {
-				return !k.gone && k.session != nil && k.session.ask.Session == ledger.LockSession(x.Session)
+				return !k.gone && k.session != nil && k.session.ask.Session == locktable.SessionID(x.Session)
 			})
 		}
 	}
@@ -251,7 +251,7 @@ func lockName(q locks.Hold) string {
 // lockHolder is a client that was told that it has a lock.
 type lockHolder struct {
 	name    string
-	session ledger.LockSession
+	session locktable.SessionID
 	host    int
 	shared  bool
 	fence   core.Fence
@@ -294,7 +294,7 @@ func (b *lockBook) hold(now moment, h lockHolder) error {
 }
 
 // release is a client that does nothing under its lock any more.
-func (b *lockBook) release(session ledger.LockSession) {
+func (b *lockBook) release(session locktable.SessionID) {
 	kept := b.holders[:0]
 	for _, h := range b.holders {
 		if h.session != session {

@@ -209,7 +209,7 @@ func (w *World) noLockIsLeft() {
 		if w.referee.ledger == nil {
 			return nil
 		}
-		return w.referee.ledger.Locks()
+		return w.referee.ledger.Locks().All()
 	}
 	w.Until(func() bool { return len(left()) == 0 }, patience)
 	for _, l := range left() {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/consensus/replog"
 	"hb/core/node"
 	"hb/core/node/lifecycle"
@@ -39,7 +39,7 @@ func writeFor(t *testing.T, w *World, at int, d time.Duration, begin func()) (wr
 	t.Helper()
 	var holds []*Call
 	for i, h := range w.hosts {
-		holds = append(holds, w.Ask(i, locks.Hold{Name: h.name, Session: ledger.LockSession{1, byte(i)}, Lease: core.LeaseShortest}))
+		holds = append(holds, w.Ask(i, locks.Hold{Name: h.name, Session: locktable.SessionID{1, byte(i)}, Lease: core.LeaseShortest}))
 	}
 	pass(t, w, 2*time.Second)
 	begin()

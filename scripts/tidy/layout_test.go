@@ -29,6 +29,7 @@ func allowedSideways() []sideways {
 		detect    = "membership/detect"
 		member    = "membership/member"
 		detectors = detect + "/central " + detect + "/ring " + detect + "/alltoall " + detect + "/gossip"
+		tables    = "consensus/ledger/locktable"
 		base      = "node/cluster node/requests node/commit"
 		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/workers node/turns node/paths node/presence node/fitness node/lifecycle node/status"
 		subjects  = "commands/tasks commands/host commands/cluster commands/maintain commands/inspect commands/values commands/locks commands/demo"
@@ -49,11 +50,12 @@ func allowedSideways() []sideways {
 		{detectors, detect + " " + detect + "/heartbeat", "they are schemes for the heartbeat machine"},
 		{detect + "/kinds", detect + " " + detect + "/swim " + detectors, "it lists them"},
 		{"membership", member + " " + detect + " membership/spread", "it composes them, so that experiments can run it without a node"},
-		{"consensus/ledger", "consensus/fsm consensus/incident", "these are parts of its state"},
+		{"consensus/ledger", "consensus/fsm consensus/incident " + tables, "these are parts of its state"},
+		{"consensus/ledger " + tables, "consensus/ledger/subject", "it has what they pass to each other"},
 		{"consensus/replog", "consensus/placement", "it carries out the moves of votes"},
 		{"tasks/dispatch", "tasks/estimate tasks/exclude", "they hold what it learns from results"},
 		{"tasks/runner", "consensus/ledger", "it asks what the record of a task will hold"},
-		{"tasks/dispatch tasks/timetable tasks/rolling locks/lock consensus/events", "consensus/ledger", "they read the ledger"},
+		{"tasks/dispatch tasks/timetable tasks/rolling locks/lock consensus/events", "consensus/ledger consensus/ledger/locktable", "they read the ledger"},
 
 		{"node/requests", "node/cluster", "a question goes to the leader"},
 		{"node/commit", "node/cluster node/requests", "it answers the clients whose commands fail"},

@@ -208,3 +208,14 @@ func (s *State) checkActs() error {
 	}
 	return nil
 }
+
+// moveText says what an administrator has done to a lock.
+func (s *State) moveText(c *wire.MoveLock) string {
+	switch {
+	case c.Forget:
+		return "lock forgotten"
+	case c.Force:
+		return "lock forced to " + s.nameOf(core.NodeID(c.Node))
+	}
+	return "lock moved to " + s.nameOf(core.NodeID(c.Node))
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"hb/core"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/wire"
 )
 
@@ -96,15 +97,15 @@ func (s *State) apply(o *Outcome) {
 	case *wire.Command_Forget:
 		s.forgetWithToken(o, b.Forget)
 	case *wire.Command_AcquireLock:
-		s.acquireLock(o, b.AcquireLock)
+		o.setLockResult(s.locks.Acquire(s.context(o), b.AcquireLock))
 	case *wire.Command_ReleaseLock:
-		s.releaseLock(o, b.ReleaseLock)
+		o.setLockResult(s.locks.Release(s.context(o), b.ReleaseLock))
 	case *wire.Command_SetLockReady:
-		s.setLockReady(o, b.SetLockReady)
+		o.setLockResult(s.locks.SetReady(s.context(o), b.SetLockReady))
 	case *wire.Command_WantLock:
-		o.Verdict = JudgeWant(b.WantLock)
+		o.Verdict = locktable.CheckWant(b.WantLock)
 	case *wire.Command_MoveLock:
-		s.moveLock(o, b.MoveLock)
+		o.setLockResult(s.locks.Move(s.context(o), b.MoveLock))
 	case *wire.Command_SetValue:
 		if o.By != "" {
 			b.SetValue.By = o.By

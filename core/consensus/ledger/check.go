@@ -35,7 +35,7 @@ func Check(s *State) error {
 			return fmt.Errorf("schedule %q is out of order", sc.Name)
 		}
 	}
-	if err := s.checkLocks(); err != nil {
+	if err := s.locks.Check(s.applied); err != nil {
 		return err
 	}
 	if err := s.checkValues(); err != nil {

@@ -50,7 +50,7 @@ func (s *State) Version() *Version {
 			Tombstones: slices.Clone(s.tombstones), Epoch: uint64(s.epoch), Features: uint32(s.features),
 			Schedules: s.Schedules(), Authority: s.Authority(), Tokens: s.Tokens(), Credentials: Workers{s}.AllAdmitted(),
 			DatagramKeys: s.keys,
-			Locks:        s.Locks(),
+			Locks:        s.locks.All(),
 			Values:       s.Values(), ValuesIndex: s.values.changed, Carried: s.lastCarried(),
 			Digest: s.digests.sum, Paused: s.paused,
 			Acts: s.acts, Health: s.health,
@@ -308,10 +308,8 @@ func (s *State) load(l *wire.Ledger) error {
 		}
 		s.keepSchedule(sc)
 	}
-	for _, l := range l.Locks {
-		if err := s.loadLock(l); err != nil {
-			return err
-		}
+	if err := s.locks.Load(l); err != nil {
+		return err
 	}
 	s.archive = archive{index: l.Archived, submit: l.ArchivedSubmit, millis: l.ArchivedMillis, after: l.Archived}
 	s.archive.abandoned = l.Abandoned[:len(l.Abandoned)&^1]

@@ -23,7 +23,7 @@ func (s *State) depart(o *Outcome, row *wire.Row, reason string) {
 	if reason == Left || s.features >= core.FeaturesNoStranding {
 		s.targetGone(o, id, Left)
 	}
-	s.endWaiting(o, id)
+	o.addLockChanges(s.locks.DropWaiters(s.context(o), id))
 }
 
 // tokenToRemember returns the ID of the token with which a machine has joined, for the records that

@@ -138,7 +138,7 @@ func (s *State) memberDown(o *Outcome, c *wire.MemberDown) {
 		o.Events = append(o.Events, Event{"agreed-down", old.Row.Name, c.Reason})
 		s.targetGone(o, core.NodeID(id), Down)
 		if c.Reason != Restart { // then its clients come back
-			s.endWaiting(o, core.NodeID(id))
+			o.addLockChanges(s.locks.DropWaiters(s.context(o), core.NodeID(id)))
 		}
 	}
 	if state == Left {
@@ -173,7 +173,7 @@ func (s *State) drain(o *Outcome, c *wire.Drain) {
 		Drained: c.On, Evict: c.Evict, Offer: old.Offer, Turn: c.Turn, TurnState: s.turnStateAfter(old, c), Absence: old.Absence, Move: old.Move,
 		Losses: old.Losses,
 	}
-	s.expectBack(o, c)
+	o.addLockChanges(s.locks.ExpectBack(s.context(o), c))
 	if c.On && len(c.Turn) == 0 {
 		m.Turn = old.Turn
 	}

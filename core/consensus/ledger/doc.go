@@ -9,6 +9,16 @@
 // asked. A refused command changes nothing. (MemberUp alone is judged row by
 // row, because one bad row must not keep the others out.)
 //
+// # Subjects
+//
+// These packages each own a part of the state, and do not import the ledger. Package subject
+// describes their shape, and subjects.go connects them.
+//
+//	locktable   who holds each lock, and who waits
+//
+// Tasks, schedules, alerts and pools stay together here. The end of a task fires a schedule, which
+// creates a task, which a pool may refuse, all within one command.
+//
 // # The directory
 //
 // MemberUp and MemberDown keep the agreed view of who is a member. Evidence is
@@ -80,20 +90,6 @@
 // wait end without a run; so do those of a member that goes down, or takes no tasks (skip.go). A schedule
 // leaves out the members that are still busy with it (busy.go). A task that has run on no member
 // fails. An element's ID is derived from its parent's, so a submit claims a range of IDs (ids.go).
-//
-// # Locks
-//
-// A lock is had by the session of one client, or, if they share it, by several
-// behind the same member; others wait in the order in which they asked. Whoever
-// gets it has the position of the command that gave it to him as his fence, so
-// that fences of a lock only rise. The ledger knows no time here either: that the
-// session of a client who fell silent ends only after its lease is up to
-// whoever proposes it (core/locks/lock). When a member goes down its clients cease to
-// wait, and keep what they have.
-//
-// A lock with a succession goes only to a member that was ready when the last tenure
-// ended, or else to its last holder, and is remembered while nobody holds it
-// (succession.go).
 //
 // # What tasks take
 //

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"hb/core"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/wire"
 )
 
@@ -15,18 +15,12 @@ func acquire(name string, session byte, node uint64, wait bool) *wire.Command {
 	}}}
 }
 
-func share(name string, session byte, node uint64) *wire.Command {
-	c := acquire(name, session, node, true)
-	c.GetAcquireLock().Shared = true
-	return c
-}
-
 func release(session byte) *wire.Command {
 	return &wire.Command{Body: &wire.Command_ReleaseLock{ReleaseLock: &wire.ReleaseLock{Session: lockSession(session), Lost: true}}}
 }
 
 func lockSession(n byte) []byte {
-	id := LockSession{15: n}
+	id := locktable.SessionID{15: n}
 	return id[:]
 }
 
@@ -35,7 +29,7 @@ func lockSession(n byte) []byte {
 func (b *book) wantHolders(name, want string) {
 	b.Helper()
 	var parts []string
-	for _, l := range b.Locks() {
+	for _, l := range b.locks.All() {
 		if l.Name != name {
 			continue
 		}
@@ -50,69 +44,6 @@ func (b *book) wantHolders(name, want string) {
 	if got := strings.Join(parts, " "); got != want {
 		b.Fatalf("lock %s has %q, not %q", name, got, want)
 	}
-}
-
-func (b *book) fence(session byte) core.Fence {
-	b.Helper()
-	_, x, ok := b.Lock(LockSession(lockSession(session)))
-	if !ok || x.Fence == 0 {
-		b.Fatalf("session %d has no lock", session)
-	}
-	return core.Fence(x.Fence)
-}
-
-func TestALockIsGivenInTheOrderOfAsking(t *testing.T) {
-	b := newBook(t)
-	b.yes(acquire("db", 1, 1, false))
-	first := b.fence(1)
-	b.yes(acquire("db", 2, 2, true))
-	b.yes(acquire("db", 3, 3, true))
-	b.yes(acquire("web", 4, 3, false))
-	b.no(core.CodeNo, acquire("db", 5, 3, false))
-	b.wantHolders("db", "1:+ 2:- 3:-")
-	o := b.yes(release(1))
-	b.wantHolders("db", "2:+ 3:-")
-	if f := b.fence(2); f != o.Fence || f <= first {
-		t.Fatalf("session 2 has the fence %d, its lock was released at %d and had before %d", f, o.Fence, first)
-	}
-	b.yes(release(2))
-	b.yes(release(3))
-	b.yes(release(3))
-	b.wantHolders("db", "")
-	b.wantHolders("web", "4:+")
-}
-
-func TestTheSameSessionIsAnsweredAsTheFirstTime(t *testing.T) {
-	b := newBook(t)
-	b.yes(acquire("db", 1, 1, false))
-	b.yes(acquire("db", 2, 2, true))
-	fence := b.fence(1)
-	b.yes(acquire("db", 1, 1, false))
-	b.yes(acquire("db", 2, 2, false))
-	b.wantHolders("db", "1:+ 2:-")
-	if b.fence(1) != fence {
-		t.Fatal("asking again gave another fence")
-	}
-	b.no(core.CodeBadInput, acquire("web", 1, 1, false))
-	b.no(core.CodeTaskLost, acquire("db", 1, 2, false)) // it had joined anew
-	b.no(core.CodeBadInput, acquire("", 3, 1, false))
-	b.no(core.CodeBadInput, acquire(strings.Repeat("x", MaxLockName+1), 3, 1, false))
-}
-
-func TestASharedLockIsSharedOnlyBehindOneMember(t *testing.T) {
-	b := newBook(t)
-	b.yes(share("lead", 1, 1))
-	b.yes(share("lead", 2, 1))
-	b.yes(share("lead", 3, 2))
-	b.yes(share("lead", 4, 1)) // not past who waits
-	b.yes(share("lead", 5, 2))
-	b.wantHolders("lead", "1:+ 2:+ 3:- 4:- 5:-")
-	b.yes(release(1))
-	b.wantHolders("lead", "2:+ 3:- 4:- 5:-")
-	b.yes(release(2))
-	b.wantHolders("lead", "3:+ 4:- 5:-")
-	b.yes(release(4))
-	b.wantHolders("lead", "3:+ 5:+")
 }
 
 func TestClientsOfAMemberThatIsDownWaitNoMore(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"hb/core"
+	"hb/core/consensus/ledger/locktable"
+	"hb/core/consensus/ledger/subject"
 	"hb/core/wire"
 )
 
@@ -35,7 +37,7 @@ type Outcome struct {
 	// Locked says that some lock has other sessions than before.
 	Locked bool
 	// Sessions are those that have begun, ended or got their lock.
-	Sessions []LockSession
+	Sessions []locktable.SessionID
 	// Events are for `hb events`, in order.
 	Events []Event
 
@@ -56,7 +58,7 @@ func (s *State) afterLastEntry() *Outcome { return &Outcome{Fence: core.NewFence
 
 // Event is a line for `hb events`: Kind is one of hb-events(1), Subject a task's
 // ID or a member's name.
-type Event struct{ Kind, Subject, Detail string }
+type Event subject.Event
 
 // Fault is the verdict as an error, nil for yes.
 func (o *Outcome) Fault() *core.Fault { return o.Verdict.Fault() }

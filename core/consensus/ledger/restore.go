@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"encoding/binary"
 	"math"
 
 	"google.golang.org/protobuf/proto"
@@ -12,32 +11,7 @@ import (
 
 // A restored or recovered ledger lacks whatever was committed after its last entry.
 // A task that waits here may have run there. This file keeps the tasks that run at
-// most once from running again. It also keeps new leases from overlapping those that the
-// lost part of the log granted.
-
-// RestoreLock is the lock with which a new epoch begins. No client renews its session, so
-// the leader ends it after one lease, like that of any holder that has vanished. By then
-// all leases of the previous epoch are over.
-const RestoreLock = "hb:restore"
-
-// OldLeasesMayLast reports whether a holder from the previous epoch may still be at work.
-// Until that is over, no work may begin under a lock or a task's key.
-func (s *State) OldLeasesMayLast() bool {
-	_, held := s.findLock(RestoreLock)
-	return held
-}
-
-// takeRestoreLock gives RestoreLock to a new session behind a node.
-func (s *State) takeRestoreLock(node core.NodeID) {
-	o := &Outcome{Fence: core.NewFence(s.applied, 0)}
-	if i, held := s.findLock(RestoreLock); held {
-		s.endSessions(o, proto.CloneOf(s.locks[i]), func(*wire.LockSession) bool { return true })
-	}
-	var id LockSession
-	binary.BigEndian.PutUint64(id[:], uint64(s.epoch))
-	s.sessions[id] = RestoreLock
-	s.keepLock(o, &wire.Lock{Name: RestoreLock, Sessions: []*wire.LockSession{{Session: id[:], Node: uint64(node)}}})
-}
+// most once from running again.
 
 const (
 	reasonMayHaveRun         = "it may have run after the state that the cluster was restored from"

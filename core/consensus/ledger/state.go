@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/fsm"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/wire"
 )
 
@@ -103,10 +104,9 @@ type State struct {
 
 	values   values
 	machines fsm.Set
-	carried  []uint64               // see lastCarried
-	locks    []*wire.Lock           // by name
-	sessions map[LockSession]string // the name of the lock that each is in
-	acts     []*wire.Act            // oldest first
+	carried  []uint64 // see lastCarried
+	locks    locktable.Table
+	acts     []*wire.Act // oldest first
 	health   *wire.Health
 
 	tasks   index
@@ -152,7 +152,7 @@ func New(cluster core.ClusterID, name string) *State {
 		graves:    map[core.NodeID]*wire.Tombstone{},
 		admission: admission{credentials: map[core.NodeID]*wire.Credential{}},
 		tasks:     newIndex(),
-		specs:     shared{}, sessions: map[LockSession]string{},
+		specs:     shared{}, locks: locktable.New(),
 		bounds: bounds{
 			open: MaxOpen, openBytes: MaxOpenBytes, records: KeepRecords, recordBytes: KeepBytes, left: KeepLeft, window: windowMost,
 			recent: recentRecords, recentBytes: recentBytes, keys: MaxKeys,
@@ -212,7 +212,7 @@ func (s *State) Begin(epoch core.Epoch, index uint64, leader core.NodeID, raft c
 		s.setMember(m)
 	}
 	s.voidSuspended(func(*wire.Attempt) bool { return true })
-	s.takeRestoreLock(leader)
+	s.locks.Begin(s.context(&Outcome{Fence: core.NewFence(index, 0)}), epoch, leader)
 	s.machines.Begin(epoch)
 }
 

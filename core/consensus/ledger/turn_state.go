@@ -3,7 +3,6 @@ package ledger
 import (
 	"bytes"
 	"cmp"
-	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -100,24 +99,4 @@ func (s *State) repeatsCheck(o *Outcome, t *wire.Task, r *wire.Result) bool {
 	}
 	s.reviseTurn(o, t.Target, func(t *wire.TurnState) { t.CheckPaused, t.CheckSinceNanos = true, since })
 	return true
-}
-
-// expectBack notes, in the locks of the services on a member whose turn begins, that the
-// member is expected to wait for them again.
-func (s *State) expectBack(o *Outcome, c *wire.Drain) {
-	if len(c.Turn) == 0 || s.features < core.FeaturesTurnState {
-		return
-	}
-	for _, l := range s.Locks() {
-		if !slices.ContainsFunc(l.Sessions, func(x *wire.LockSession) bool { return x.Node == c.Node && x.Service != nil }) {
-			continue
-		}
-		if l = proto.CloneOf(l); !bytes.Equal(l.ExpectedBy, c.Turn) {
-			l.ExpectedBy, l.Expected = c.Turn, nil
-		}
-		if !slices.Contains(l.Expected, c.Node) {
-			l.Expected = append(l.Expected, c.Node)
-			s.keepLock(o, l)
-		}
-	}
 }

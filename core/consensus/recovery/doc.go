@@ -36,7 +36,7 @@
 // The missing entries may have started any task that is open in the ledger. Those
 // with --once end as unknown (ledger.EndMayHaveRun); a Review lists them, and what runs.
 // They may also have granted locks and keys, so the new epoch grants none for one lease
-// (ledger.RestoreLock).
+// (locktable.RestoreLock).
 //
 // # An entry that cannot be applied
 //

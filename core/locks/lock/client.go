@@ -89,7 +89,7 @@ func (m *Machine) Preferred(id Session) string {
 func (m *Machine) open(now core.Instant, ev Open) {
 	c := &client{id: ev.Client, session: ev.Session, name: ev.Name, wait: ev.Wait, leader: ev.Leader, lease: ev.Lease, prefer: ev.Prefer}
 	c.service, c.pulse = ev.Service, pulse{remote: ev.Remote, confirm: ev.Confirm && !ev.Remote, heard: now}
-	_, _, known := m.opt.Ledger().Lock(c.session)
+	_, _, known := m.opt.Ledger().Locks().Session(c.session)
 	c.returned = known || now < m.started.Add(core.Lease) // the ledger of a new run may lag
 	delete(m.strays, c.session)
 	m.touched = append(m.touched, c.session)
@@ -177,7 +177,7 @@ func (m *Machine) answered(now core.Instant, ev Answered) {
 
 // holds reports whether the ledger has a client as a holder.
 func (m *Machine) holds(c *client) bool {
-	_, x, known := m.opt.Ledger().Lock(c.session)
+	_, x, known := m.opt.Ledger().Locks().Session(c.session)
 	return known && x.Fence != 0
 }
 
@@ -232,7 +232,7 @@ func (m *Machine) look(now core.Instant, c *client, x *wire.LockSession) {
 	case c.told != 0 && now >= c.until:
 		m.expire(c, "the lease of lock %q was not renewed in time")
 		return
-	case fence != 0 && !state.OldLeasesMayLast():
+	case fence != 0 && !state.Locks().OldLeasesMayLast():
 		m.tell(now, c, fence)
 	case x != nil && !c.queued:
 		c.queued = true

@@ -33,7 +33,7 @@
 // asked for, which its voters have told it (Led).
 //
 // A restored ledger does not know the sessions that began after its last entry. One
-// session, in ledger.RestoreLock, stands for them all: until the leader has ended it,
+// session, in locktable.RestoreLock, stands for them all: until the leader has ended it,
 // no client is told that it has a lock.
 //
 // The leader also keeps the ledger's list of the waiters that are ready to take a

@@ -95,7 +95,7 @@ func (m *Machine) Renew(now core.Instant, node core.NodeID, id []byte) bool {
 		return false
 	}
 	session := Session(id)
-	_, x, known := m.opt.Ledger().Lock(session)
+	_, x, known := m.opt.Ledger().Locks().Session(session)
 	if !known || m.keeper.leases[session].ending != 0 || core.NodeID(x.Node) != node {
 		return false
 	}

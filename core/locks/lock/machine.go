@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/wire"
 )
 
@@ -29,7 +30,7 @@ const (
 )
 
 // Session names a client's wish.
-type Session = ledger.LockSession
+type Session = locktable.SessionID
 
 // Options is what the machine is told of itself.
 type Options struct {
@@ -241,7 +242,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	case Leased:
 		m.leased(ev)
 	}
-	if restored := m.opt.Ledger().OldLeasesMayLast(); now >= m.next || restored != m.restored {
+	if restored := m.opt.Ledger().Locks().OldLeasesMayLast(); now >= m.next || restored != m.restored {
 		m.restored = restored
 		m.reviewAll(now)
 	} else {
@@ -258,11 +259,11 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 
 // review compares what the machine knows of a session with the ledger and the time.
 func (m *Machine) review(now core.Instant, id Session) {
-	l, x, _ := m.opt.Ledger().Lock(id)
+	l, x, _ := m.opt.Ledger().Locks().Session(id)
 	if c := m.sessions[id]; c != nil {
 		m.look(now, c, x)
 	}
-	if x != nil && core.NodeID(x.Node) == m.opt.Self && m.sessions[id] == nil && l.Name != ledger.RestoreLock {
+	if x != nil && core.NodeID(x.Node) == m.opt.Self && m.sessions[id] == nil && l.Name != locktable.RestoreLock {
 		m.endStray(now, id)
 	} else {
 		delete(m.strays, id)
@@ -279,7 +280,7 @@ func (m *Machine) reviewAll(now core.Instant) {
 	for _, c := range slices.Clone(m.clients) {
 		m.review(now, c.session)
 	}
-	for _, l := range state.Locks() {
+	for _, l := range state.Locks().All() {
 		for _, x := range l.Sessions {
 			if id := Session(x.Session); m.sessions[id] == nil && (m.leading || core.NodeID(x.Node) == m.opt.Self) {
 				m.review(now, id)
@@ -287,12 +288,12 @@ func (m *Machine) reviewAll(now core.Instant) {
 		}
 	}
 	maps.DeleteFunc(m.strays, func(id Session, _ core.Instant) bool {
-		_, x, _ := state.Lock(id)
+		_, x, _ := state.Locks().Session(id)
 		return core.NodeID(x.GetNode()) != m.opt.Self
 	})
 	if m.leading {
 		maps.DeleteFunc(m.keeper.leases, func(id Session, _ keptLease) bool {
-			_, _, known := state.Lock(id)
+			_, _, known := state.Locks().Session(id)
 			return !known
 		})
 		m.keepReadiness(now)

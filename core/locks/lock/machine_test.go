@@ -80,7 +80,7 @@ func (l *lab) do(i int, ev Event) {
 			var fences []uint64
 			for _, id := range f.Sessions {
 				if l.nodes[l.leader].Renew(l.now, core.NodeID(i+1), id) {
-					_, x, _ := l.state.Lock(Session(id))
+					_, x, _ := l.state.Locks().Session(Session(id))
 					given, fences = append(given, id), append(fences, x.Fence)
 					if slices.ContainsFunc(f.Ready, func(ready []byte) bool { return slices.Equal(ready, id) }) {
 						l.nodes[l.leader].ReportReady(l.now, id)
@@ -287,7 +287,7 @@ func TestASessionThatNobodyComesBackToIsEnded(t *testing.T) {
 	l.nodes[1] = New(Options{Self: 2, Ledger: func() *ledger.State { return l.state }})
 	l.do(1, Changed{})
 	l.pass(strayAfter + time.Second)
-	if len(l.state.Locks()) > 0 {
+	if len(l.state.Locks().All()) > 0 {
 		t.Fatal("nobody came back, and the session is there")
 	}
 }

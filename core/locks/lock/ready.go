@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/wire"
 )
 
@@ -34,11 +34,11 @@ type readiness struct {
 // ReportReady notes that a waiter whose lease Renew has just renewed is ready to take
 // over. The next Step proposes that.
 func (m *Machine) ReportReady(now core.Instant, id []byte) {
-	l, x, known := m.opt.Ledger().Lock(Session(id))
-	if !known || l.Succession == nil || x.Fence != 0 || ledger.Holder(l) == nil {
+	l, x, known := m.opt.Ledger().Locks().Session(Session(id))
+	if !known || l.Succession == nil || x.Fence != 0 || locktable.Holder(l) == nil {
 		return
 	}
-	key := standby{ledger.Holder(l).Fence, l.Name, x.Node}
+	key := standby{locktable.Holder(l).Fence, l.Name, x.Node}
 	r := m.keeper.ready[key]
 	r.reported = now
 	m.keeper.ready[key] = r
@@ -55,8 +55,8 @@ func (m *Machine) ReportReady(now core.Instant, id []byte) {
 func (m *Machine) keepReadiness(now core.Instant) {
 	k := &m.keeper
 	current := map[standby]readiness{}
-	for _, l := range m.opt.Ledger().Locks() {
-		holder := ledger.Holder(l)
+	for _, l := range m.opt.Ledger().Locks().All() {
+		holder := locktable.Holder(l)
 		if l.Succession == nil || holder == nil {
 			continue
 		}

@@ -17,7 +17,7 @@ func pair(t *testing.T) (l *lab, holder, waiter *outside) {
 	service := &wire.LockService{NeedsReady: true}
 	holder, waiter = l.openAs(1, Open{Name: "db", Wait: true, Service: service}), l.openAs(2, Open{Name: "db", Wait: true, Service: service})
 	l.report(waiter, true, time.Minute)
-	if ready := l.state.Locks()[0].Succession.GetReady(); len(ready) != 1 {
+	if ready := l.state.Locks().All()[0].Succession.GetReady(); len(ready) != 1 {
 		t.Fatalf("the ready members are %v", ready)
 	}
 	return l, holder, waiter

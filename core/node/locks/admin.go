@@ -3,6 +3,7 @@ package locks
 import (
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/locks/vacancy"
 	"hb/core/wire"
 )
@@ -10,7 +11,7 @@ import (
 // List asks for the locks as this node has applied them. Its answer is a [ListView].
 type List struct {
 	request
-	Session *ledger.LockSession // if set, only the lock of this session
+	Session *locktable.SessionID // if set, only the lock of this session
 }
 
 // A ListView holds the locks of the ledger, sorted by name.
@@ -21,9 +22,9 @@ type ListView struct {
 
 func (p *Part) list(q List) (v ListView) {
 	if q.Session == nil {
-		v.Locks = p.view.Ledger().Locks()
+		v.Locks = p.view.Ledger().Locks().All()
 		v.Vacant = p.vacant()
-	} else if l, _, known := p.view.Ledger().Lock(*q.Session); known {
+	} else if l, _, known := p.view.Ledger().Locks().Session(*q.Session); known {
 		v.Locks = []*wire.Lock{l}
 	}
 	return v

@@ -18,7 +18,7 @@ func (p *Part) RenewLeases(from core.NodeID, ask *wire.LeaseAsk) (sessions [][]b
 		if !p.machine.Renew(now, from, id) {
 			continue
 		}
-		_, session, _ := p.view.Ledger().Lock(lock.Session(id))
+		_, session, _ := p.view.Ledger().Locks().Session(lock.Session(id))
 		sessions, fences = append(sessions, id), append(fences, session.Fence)
 		if slices.ContainsFunc(ask.Ready, func(ready []byte) bool { return bytes.Equal(ready, id) }) {
 			p.machine.ReportReady(now, id)

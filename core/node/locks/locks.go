@@ -159,7 +159,7 @@ func (p *Part) perform(f lock.Effect) {
 	case lock.AskLease:
 		p.host.AskLease(&wire.LeaseAsk{Id: f.ID, Locks: f.Sessions, Ready: f.Ready})
 	case lock.Waiting:
-		p.clients.Stream(f.Client, View{Restored: p.view.Ledger().OldLeasesMayLast()})
+		p.clients.Stream(f.Client, View{Restored: p.view.Ledger().Locks().OldLeasesMayLast()})
 	case lock.Held:
 		v := p.leaseView(f.Session, f.Until)
 		v.Held, v.Fence, v.Confirm = true, f.Fence, f.Confirm

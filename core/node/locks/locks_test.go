@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/consensus/replog"
 	"hb/core/membership/member"
 	"hb/core/node/locks"
@@ -88,7 +89,7 @@ func (f *fixture) acquireOn(node core.NodeID, n byte) []byte {
 	return id[:]
 }
 
-func session(n byte) ledger.LockSession { return ledger.LockSession{n} }
+func session(n byte) locktable.SessionID { return locktable.SessionID{n} }
 
 func hold(n byte) locks.Hold { return locks.Hold{Name: "db", Session: session(n), Wait: true} }
 
@@ -136,7 +137,7 @@ func TestAHoldLastsOnlyWhileItsLeaseIsRenewed(t *testing.T) {
 	}
 	f.Pass(time.Millisecond)
 	f.wantFault(id, core.CodeTaskLost)
-	if held := f.Ledger.Locks(); len(held) != 0 {
+	if held := f.Ledger.Locks().All(); len(held) != 0 {
 		t.Errorf("the ledger still has %v", held)
 	}
 }
@@ -149,8 +150,8 @@ func TestTheLeaderReleasesTheSessionsOfASilentMember(t *testing.T) {
 		t.Fatalf("locks %v during the grace period, want one", body)
 	}
 	f.Pass(time.Millisecond)
-	if len(f.Ledger.Locks()) != 0 {
-		t.Errorf("the ledger still has %v", f.Ledger.Locks())
+	if len(f.Ledger.Locks().All()) != 0 {
+		t.Errorf("the ledger still has %v", f.Ledger.Locks().All())
 	}
 }
 
@@ -158,7 +159,7 @@ func TestOnlyTheLeaderRenewsAndOnlyAMembersOwnSessions(t *testing.T) {
 	f := newFixture(t)
 	own, other := f.acquireOn(2, 1), f.acquireOn(3, 2)
 	ask := &wire.LeaseAsk{Locks: [][]byte{other, own, []byte("malformed")}}
-	want := []uint64{ledger.Holder(f.Ledger.Locks()[0]).Fence}
+	want := []uint64{locktable.Holder(f.Ledger.Locks().All()[0]).Fence}
 	if sessions, fences := f.part.RenewLeases(2, ask); len(sessions) != 1 || !slices.Equal(sessions[0], own) || !slices.Equal(fences, want) {
 		t.Errorf("renewed %x with %v, want %x with %v", sessions, fences, own, want)
 	}
@@ -197,8 +198,8 @@ func TestEndIsAnsweredOnceTheReleaseIsCommitted(t *testing.T) {
 	f.NoQuorum = false
 	f.Settle()
 	f.wantNil(end)
-	if len(f.Ledger.Locks()) != 0 || f.Committed[1].GetReleaseLock().GetReason() != "done" {
-		t.Errorf("locks %v after %v", f.Ledger.Locks(), f.Committed)
+	if len(f.Ledger.Locks().All()) != 0 || f.Committed[1].GetReleaseLock().GetReason() != "done" {
+		t.Errorf("locks %v after %v", f.Ledger.Locks().All(), f.Committed)
 	}
 }
 
@@ -285,7 +286,7 @@ func TestAReleasedLockGoesStraightToThePreferredMember(t *testing.T) {
 			f.wantNil(f.ask(locks.Move{Name: "db", To: c.moveTo}))
 		}
 		f.wantNil(f.ask(locks.End{Session: session(1)}))
-		if got := ledger.HolderOf(f.Ledger, "db").GetNode(); got != c.want {
+		if got := f.Ledger.Locks().HolderOf("db").GetNode(); got != c.want {
 			t.Errorf("%q is preferred, and the lock was moved to %q: member %d has it, want %d", c.prefer, c.moveTo, got, c.want)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/locks/lock"
 	"hb/core/node/commit"
 	"hb/core/wire"
@@ -17,11 +17,11 @@ import (
 // the client goes away, or with an error if it loses the lock or cannot get it.
 type Hold struct {
 	request
-	Service *wire.LockService  // nil for a plain command
-	Remote  bool               // the client must send Renew, since its connection proves nothing
-	Confirm bool               // the client sends Renew when it learns of its grant, or loses it after one lease
-	Lease   time.Duration      // how long the lock outlives this machine; 0 is core.Lease
-	Session ledger.LockSession // a second Hold with the same session continues the first
+	Service *wire.LockService   // nil for a plain command
+	Remote  bool                // the client must send Renew, since its connection proves nothing
+	Confirm bool                // the client sends Renew when it learns of its grant, or loses it after one lease
+	Lease   time.Duration       // how long the lock outlives this machine; 0 is core.Lease
+	Session locktable.SessionID // a second Hold with the same session continues the first
 	Name    string
 	Prefer  string // the member that gets the lock after an End, if it waits and is ready
 	Wait    bool   // queue for a lock that is taken, instead of failing with core.CodeNo
@@ -101,7 +101,7 @@ func (p *Part) withdrawReleases(session lock.Session) {
 // Renew reports that the client of an open session is alive. Its answer is a [View].
 type Renew struct {
 	request
-	Session ledger.LockSession
+	Session locktable.SessionID
 	Ready   bool // the client is ready to take the lock over
 }
 
@@ -113,7 +113,7 @@ func (p *Part) handleRenew(id uint64, q Renew) {
 		return
 	}
 	v := p.leaseView(q.Session, until)
-	if _, session, known := p.view.Ledger().Lock(q.Session); known && p.machine.Told(q.Session) {
+	if _, session, known := p.view.Ledger().Locks().Session(q.Session); known && p.machine.Told(q.Session) {
 		v.Held, v.Fence = true, core.Fence(session.Fence)
 	}
 	p.clients.Reply(id, v)
@@ -122,7 +122,7 @@ func (p *Part) handleRenew(id uint64, q Renew) {
 // leaseView returns the View of a session whose lease lasts until an instant.
 func (p *Part) leaseView(id lock.Session, until core.Instant) View {
 	v := View{Until: until, Left: until.Sub(p.view.Now()), Clock: p.clock}
-	if l, _, known := p.view.Ledger().Lock(id); known && l.Move != nil && p.machine.Told(id) {
+	if l, _, known := p.view.Ledger().Locks().Session(id); known && l.Move != nil && p.machine.Told(id) {
 		v.Yield = "an administrator moves the lock to " + p.view.Name(core.NodeID(l.Move.Node))
 	}
 	return v
@@ -131,7 +131,7 @@ func (p *Part) leaseView(id lock.Session, until core.Instant) View {
 // End releases a session. Its answer is nil, once the release is committed.
 type End struct {
 	request
-	Session ledger.LockSession
+	Session locktable.SessionID
 	Reason  string // appears in the cluster's events
 }
 
@@ -153,7 +153,7 @@ func (p *Part) nameSuccessor(holder lock.Session) {
 	if preferred == "" || state.Features() < core.FeaturesServices {
 		return
 	}
-	l, session, _ := state.Lock(holder)
+	l, session, _ := state.Locks().Session(holder)
 	if session.GetFence() == 0 || l.Move != nil {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/locks/vacancy"
 	"hb/core/wire"
 )
@@ -18,7 +19,7 @@ type Want struct {
 
 func (p *Part) handleWant(id uint64, q Want) {
 	want := &wire.WantLock{Name: q.Name, Node: uint64(p.view.ID()), Reason: q.Reason, Tries: q.Tries, Exited: q.Exited}
-	if refusal := ledger.JudgeWant(want); refusal != nil {
+	if refusal := locktable.CheckWant(want); refusal != nil {
 		p.clients.Reply(id, refusal.Fault())
 		return
 	}
@@ -69,7 +70,7 @@ func (p *Part) vacant() []vacancy.Vacancy {
 	return list
 }
 
-func (p *Part) holderOf(name string) *wire.LockSession { return ledger.HolderOf(p.view.Ledger(), name) }
+func (p *Part) holderOf(name string) *wire.LockSession { return p.view.Ledger().Locks().HolderOf(name) }
 
 func (p *Part) isDown(id core.NodeID) bool {
 	m, _ := p.view.Ledger().Member(id)

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/membership/member"
 	"hb/core/wire"
 )
@@ -42,13 +43,13 @@ func (p *Part) figuresView() FiguresView {
 		Status: p.statusView(), Believed: map[string]int{}, Agreed: map[string]int{},
 		Isolated: p.view.Members().Isolated(), Requests: p.clients.Len(),
 		Leaders: p.counters.leaders, Led: p.counters.led, Refused: maps.Clone(p.counters.refused), Stalled: p.host.DiskStalled(),
-		Keys: len(p.view.Ledger().DatagramKeys()), LockRecords: p.view.Ledger().Locks(), ScheduleRecords: p.view.Ledger().Schedules(),
+		Keys: len(p.view.Ledger().DatagramKeys()), LockRecords: p.view.Ledger().Locks().All(), ScheduleRecords: p.view.Ledger().Schedules(),
 	}
 	v.Proposals, v.Reads = p.commit.Pending()
 	v.CertifiedUntil = v.Status.CertifiedUntil
 	v.Schedules = len(v.ScheduleRecords)
 	for _, l := range v.LockRecords {
-		if ledger.Holder(l) != nil {
+		if locktable.Holder(l) != nil {
 			v.Locks++
 		}
 	}

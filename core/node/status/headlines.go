@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/events"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/text/hostlist"
 )
 
@@ -92,7 +93,7 @@ func (p *Part) Flush() {
 // isHeadline reports whether an event is important enough to be logged. Events of tasks and
 // values are not, and neither are those that the list of problems covers.
 func isHeadline(rec events.Record) bool {
-	return slices.Contains([]string{"agreed-up", "agreed-down", "leader", ledger.LockAcquired, ledger.LockReleased, ledger.LockLost}, rec.Kind) || ledger.IsDeed(rec.Kind, rec.By)
+	return slices.Contains([]string{"agreed-up", "agreed-down", "leader", locktable.EventAcquired, locktable.EventReleased, locktable.EventLost}, rec.Kind) || ledger.IsDeed(rec.Kind, rec.By)
 }
 
 // sharedDetail returns the detail that events must have in common to share a line. That of
@@ -106,5 +107,5 @@ func sharedDetail(rec events.Record) string {
 
 // isFailure reports whether an event is a failure, as opposed to a requested change.
 func isFailure(rec events.Record) bool {
-	return rec.Kind == ledger.LockLost || rec.Kind == "agreed-down" && slices.Contains([]string{ledger.Crash, ledger.Unsteady, ledger.Overdue, ledger.Unreachable}, rec.Detail)
+	return rec.Kind == locktable.EventLost || rec.Kind == "agreed-down" && slices.Contains([]string{ledger.Crash, ledger.Unsteady, ledger.Overdue, ledger.Unreachable}, rec.Detail)
 }

@@ -23,7 +23,7 @@ func (w *world) calm() {
 		drop.Admin = true // it may have --user
 		entry = append(entry, drop)
 	}
-	for _, l := range w.state.Locks() {
+	for _, l := range w.state.Locks().All() {
 		for _, x := range l.Sessions {
 			entry = append(entry, releaseCommand(x, true))
 		}

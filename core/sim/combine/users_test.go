@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -171,7 +172,7 @@ func (w *world) stateMachineChange(data []byte) *wire.ChangeStateMachine {
 
 func (w *world) drawLockRequest() *wire.Command {
 	node := OneOf(w.Generator, w.state.Members()...).Row.Id
-	l := OneOf(w.Generator, w.state.Locks()...)
+	l := OneOf(w.Generator, w.state.Locks().All()...)
 	switch n := w.Rand.IntN(12); {
 	case n < 4 || l == nil:
 		session := w.RandomID()
@@ -185,7 +186,7 @@ func (w *world) drawLockRequest() *wire.Command {
 	case n < 11 && w.Chance(20):
 		return &wire.Command{Body: &wire.Command_WantLock{WantLock: &wire.WantLock{Name: l.Name, Node: node, Reason: "no carrier"}}}
 	case n < 11:
-		c := &wire.SetLockReady{Name: l.Name, Node: node, Fence: ledger.Holder(l).GetFence(), Ready: w.Chance(75)}
+		c := &wire.SetLockReady{Name: l.Name, Node: node, Fence: locktable.Holder(l).GetFence(), Ready: w.Chance(75)}
 		return &wire.Command{Body: &wire.Command_SetLockReady{SetLockReady: c}}
 	}
 	c := &wire.MoveLock{Name: l.Name, Node: node, Force: w.Chance(40), Forget: w.Chance(20)}

@@ -172,7 +172,7 @@ func (m *Machine) keptFrom(p *placement, t *wire.Task) (text string) {
 
 // waits says why a task waits.
 func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates []Candidate) (string, core.Cause) {
-	if t.Spec.Leased() && m.opt.Ledger().OldLeasesMayLast() {
+	if t.Spec.Leased() && m.opt.Ledger().Locks().OldLeasesMayLast() {
 		return "a task from before the restore or recovery may hold its key for a few more seconds", core.CauseOther
 	}
 	if holder, held := m.opt.Ledger().Holder(t.Spec.Exclusive); held {

@@ -60,7 +60,7 @@ func (m *Machine) returnEnd(now core.Instant, g *grant) core.Instant {
 // the runner asked. Once the grant is being taken back there is no way back.
 func (m *Machine) Renew(now core.Instant, node core.NodeID, f core.Fence) bool {
 	t, open := m.opt.Ledger().OpenGrant(f)
-	if !m.leading || !open || m.opt.Ledger().OldLeasesMayLast() && !t.Spec.Exec || core.NodeID(ledger.OpenAttempt(t).Node) != node {
+	if !m.leading || !open || m.opt.Ledger().Locks().OldLeasesMayLast() && !t.Spec.Exec || core.NodeID(ledger.OpenAttempt(t).Node) != node {
 		return false
 	}
 	g := m.grants[core.TaskID(t.Id)]
@@ -89,7 +89,7 @@ func (m *Machine) notTaken(o *ledger.Outcome) {
 // blocked says that the tasks of a lane must wait for others that hold their keys, or are
 // about to, or for others of the elements of their parent.
 func (m *Machine) blocked(spec *wire.Spec, parent core.TaskID) bool {
-	if spec.Leased() && m.opt.Ledger().OldLeasesMayLast() {
+	if spec.Leased() && m.opt.Ledger().Locks().OldLeasesMayLast() {
 		return true
 	}
 	if parent != (core.TaskID{}) {

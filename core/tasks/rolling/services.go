@@ -8,6 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/wire"
 )
 
@@ -18,7 +19,7 @@ const settleFor = 10 * time.Second
 // watchWaiters notes since when the sessions of services have been there outside a turn.
 func (m *Machine) watchWaiters(now core.Instant) {
 	l, since := m.opt.Ledger(), map[string]core.Instant{}
-	for _, lock := range l.Locks() {
+	for _, lock := range l.Locks().All() {
 		for _, x := range lock.Sessions {
 			if row, known := l.Member(core.NodeID(x.Node)); x.Service != nil && known && !m.inTurn(row) {
 				at, seen := m.settling[string(x.Session)]
@@ -35,7 +36,7 @@ func (m *Machine) watchWaiters(now core.Instant) {
 // serviceObjection says why a service on a member cannot do without it now; empty: none.
 func (m *Machine) serviceObjection(now core.Instant, task core.TaskID, node core.NodeID) string {
 	l := m.opt.Ledger()
-	for _, lock := range l.Locks() {
+	for _, lock := range l.Locks().All() {
 		if !slices.ContainsFunc(lock.Sessions, func(x *wire.LockSession) bool { return x.Node == uint64(node) && x.Service != nil }) {
 			continue
 		}
@@ -54,7 +55,7 @@ func (m *Machine) serviceObjection(now core.Instant, task core.TaskID, node core
 			case other == uint64(node) || !known || row.State == ledger.Left:
 			case m.inTurn(row) || now < m.flying[core.NodeID(other)]:
 				why = "has its turn"
-			case ledger.Holder(lock).GetNode() == uint64(node):
+			case locktable.Holder(lock).GetNode() == uint64(node):
 				why = m.standbyObjection(now, lock, other, i < returning)
 			}
 			if why != "" {

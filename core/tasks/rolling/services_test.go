@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/locktable"
 	"hb/core/wire"
 )
 
@@ -57,7 +58,7 @@ func TestAHoldersTurnWaitsForItsStandby(t *testing.T) {
 		if needsReady {
 			c.pass(time.Minute)
 			c.wantWait(task, "n4 is needed for the lock db, since n3 is not ready to take it over")
-			fence := ledger.Holder(c.state.Locks()[0]).Fence
+			fence := locktable.Holder(c.state.Locks().All()[0]).Fence
 			c.apply(&wire.Command{Body: &wire.Command_SetLockReady{SetLockReady: &wire.SetLockReady{Name: "db", Node: 3, Fence: fence, Ready: true}}})
 		} else {
 			c.pass(settleFor / 2)

@@ -93,7 +93,7 @@ var mutants = []mutant{
 		"		m.removeAddress()\n",
 	}}},
 	{"holder: a standby that is not ready takes over", []change{{
-		"core/consensus/ledger/succession.go",
+		"core/consensus/ledger/locktable/grant.go",
 		"	return l.Succession.GetLast() == 0 || ",
 		"	return node != 0 || ",
 	}}},

@@ -44,7 +44,7 @@ var scriptedBugs = []bug{
 	}}}, "TestAnOnlyVotersWrongClockDeletesNothing"},
 	{mutant{"a restore does not wait for leases", []change{{
 		"core/consensus/ledger/state.go",
-		"	s.takeRestoreLock(leader)\n",
+		"	s.locks.Begin(s.context(&Outcome{Fence: core.NewFence(index, 0)}), epoch, leader)\n",
 		"",
 	}}}, "TestANewEpochWaitsForTheLeasesOfTheOldOne"},
 	// Seeds do not show this one: after a crash, a grant that the journal lacks counts as begun.

@@ -1,32 +1,32 @@
-package ledger
+package locktable
 
 import (
 	"slices"
 	"testing"
 
 	"hb/core"
+	"hb/core/consensus/ledger/subject"
 	"hb/core/wire"
 )
 
-func standBy(session byte, node uint64) *wire.Command {
+func standBy(session byte, node uint64) *wire.AcquireLock {
 	c := acquire("db", session, node, true)
-	c.GetAcquireLock().Service = &wire.LockService{NeedsReady: true}
+	c.Service = &wire.LockService{NeedsReady: true}
 	return c
 }
 
-func ready(node uint64, fence core.Fence, is bool) *wire.Command {
-	return &wire.Command{Body: &wire.Command_SetLockReady{SetLockReady: &wire.SetLockReady{Name: "db", Node: node, Fence: uint64(fence), Ready: is}}}
+func ready(node uint64, fence core.Fence, is bool) *wire.SetLockReady {
+	return &wire.SetLockReady{Name: "db", Node: node, Fence: uint64(fence), Ready: is}
 }
 
-func move(c *wire.MoveLock) *wire.Command {
+func move(c *wire.MoveLock) *wire.MoveLock {
 	c.Name = "db"
-	return &wire.Command{Body: &wire.Command_MoveLock{MoveLock: c}}
+	return c
 }
 
 // replicated has the lock db held on member 1, with waiters on 2 and 3.
 func replicated(t *testing.T) *book {
 	b := newBook(t)
-	b.up(3)
 	b.features = core.FeaturesNow
 	for n := range byte(3) {
 		b.yes(standBy(n+1, uint64(n+1)))
@@ -42,7 +42,7 @@ func TestOnlyAReadyWaiterOrTheLastHolderIsNext(t *testing.T) {
 	b.yes(standBy(4, 1)) // it held the lock before, and is behind now
 	o := b.yes(release(3))
 	b.wantHolders("db", "2:- 4:-")
-	if want := (Event{LockBlocked, "db", "only web3 may hold it next"}); !slices.Contains(o.Events, want) {
+	if want := (subject.Event{Kind: EventBlocked, Subject: "db", Detail: "only web3 may hold it next"}); !slices.Contains(o.Events, want) {
 		t.Errorf("the events are %v, want %v", o.Events, want)
 	}
 	b.no(core.CodeNo, acquire("db", 5, 2, false))
@@ -67,7 +67,7 @@ func TestReadinessFreezesWhenTheTenureEnds(t *testing.T) {
 func TestAWaiterThatLeavesIsNotReady(t *testing.T) {
 	b := replicated(t)
 	b.yes(ready(2, b.fence(1), true))
-	b.yes(&wire.Command{Body: &wire.Command_ReleaseLock{ReleaseLock: &wire.ReleaseLock{Session: lockSession(2), Node: 2}}})
+	b.yes(&wire.ReleaseLock{Session: lockSession(2), Node: 2})
 	b.yes(standBy(4, 2))
 	b.yes(release(1))
 	b.wantHolders("db", "3:- 4:-")
@@ -84,17 +84,16 @@ func TestAMoveWaitsForTheHolderAndNeedsReadinessOrForce(t *testing.T) {
 	b.no(core.CodeBusy, move(&wire.MoveLock{Forget: true}))
 	b.yes(release(2))
 	b.yes(release(3))
-	if len(b.Locks()) != 1 {
+	if len(b.All()) != 1 {
 		t.Fatal("the lock is not remembered")
 	}
-	if b.yes(move(&wire.MoveLock{Forget: true})); len(b.Locks()) != 0 {
+	if b.yes(move(&wire.MoveLock{Forget: true})); len(b.All()) != 0 {
 		t.Fatal("the lock is not forgotten")
 	}
 }
 
 func TestServicesMeanNothingBelowTheirFeatureLevel(t *testing.T) {
 	b := newBook(t)
-	b.up(2)
 	b.features = core.FeaturesServices - 1
 	b.yes(standBy(1, 1))
 	b.yes(standBy(2, 2))

@@ -1,0 +1,124 @@
+package locktable
+
+import (
+	"slices"
+	"strings"
+
+	"hb/core"
+	"hb/core/wire"
+)
+
+// store grants l, which must be a copy, to all sessions that may hold it now, and puts it into the
+// table. Every change ends here, so no session waits that could hold its lock.
+func (t *Table) store(u *update, l *wire.Lock) {
+	// A move lapses when its target stops waiting or being ready, so that it cannot surprise anybody later.
+	if target := l.Move.GetNode(); !waitsOn(l, target) || !movesTo(l, target) {
+		l.Move = nil
+	}
+	if Holder(l) == nil {
+		u.grantToSuccessor(l)
+	}
+	// Sharers come second, because the choice of a successor reorders the queue.
+	u.grantToSharers(l)
+
+	u.Modified = true
+	i, found := t.search(l.Name)
+	needed := len(l.Sessions) > 0 || l.Succession != nil
+	switch {
+	case needed && found:
+		t.locks[i] = l
+	case needed:
+		t.locks = slices.Insert(t.locks, i, l)
+	case found:
+		t.locks = slices.Delete(t.locks, i, i+1)
+	}
+}
+
+// grantToSuccessor grants a lock that nobody holds, if a waiter may take it over.
+func (u *update) grantToSuccessor(l *wire.Lock) {
+	i := successor(l)
+	if i < 0 {
+		return
+	}
+	s := l.Sessions[i]
+	l.Sessions = slices.Insert(slices.Delete(l.Sessions, i, i+1), 0, s)
+	u.grant(s)
+	s.Moved = movesTo(l, s.Node) // reads the move and the readiness, which are reset next
+	l.Move = nil
+	if l.Succession != nil {
+		l.Succession = &wire.Succession{Last: s.Node} // nobody has the new holder's data yet
+	}
+	if s.Service == nil {
+		return
+	}
+	detail := "on " + u.NameOf(core.NodeID(s.Node))
+	if len(s.Service.Addresses) > 0 {
+		detail += ", with " + strings.Join(s.Service.Addresses, ", ")
+	}
+	u.emit(EventAcquired, l, detail)
+}
+
+// grantToSharers grants a lock to the waiters that share it with its holders. None of them passes
+// another waiter, which could otherwise starve.
+func (u *update) grantToSharers(l *wire.Lock) {
+	for i, s := range l.Sessions {
+		if s.Fence != 0 {
+			continue
+		}
+		if i == 0 || !mayHold(l, i) {
+			return
+		}
+		u.grant(s)
+	}
+}
+
+func (u *update) grant(s *wire.LockSession) {
+	s.Fence = uint64(u.Fence)
+	s.SinceNanos = u.Wall
+	u.Sessions = append(u.Sessions, SessionID(s.Session))
+}
+
+// mayHold reports whether all sessions before the ith hold the lock, and share it with that one.
+func mayHold(l *wire.Lock, i int) bool {
+	s := l.Sessions[i]
+	for _, ahead := range l.Sessions[:i] {
+		shares := ahead.Shared && s.Shared && ahead.Node == s.Node
+		if ahead.Fence == 0 || !shares {
+			return false
+		}
+	}
+	return true
+}
+
+// successor returns the index of the waiter that gets a lock which nobody holds, or -1. The target
+// of a move comes first, then the first waiter that is ready, and then the last holder.
+func successor(l *wire.Lock) int {
+	for _, qualifies := range []func(*wire.Lock, uint64) bool{movesTo, mayTakeOver, heldLast} {
+		for i, s := range l.Sessions {
+			if qualifies(l, s.Node) {
+				return i
+			}
+		}
+	}
+	return -1
+}
+
+// movesTo reports whether a move names a member, and may be carried out.
+func movesTo(l *wire.Lock, node uint64) bool {
+	if l.Move == nil || l.Move.Node != node {
+		return false
+	}
+	return l.Move.Force || mayTakeOver(l, node)
+}
+
+// mayTakeOver reports whether a member is ready for a lock, or need not be.
+func mayTakeOver(l *wire.Lock, node uint64) bool {
+	return l.Succession.GetLast() == 0 || slices.Contains(l.Succession.Ready, node)
+}
+
+func heldLast(l *wire.Lock, node uint64) bool { return node == l.Succession.GetLast() }
+
+// waitsOn reports whether a lock has a waiter on a member.
+func waitsOn(l *wire.Lock, node uint64) bool {
+	return slices.ContainsFunc(l.Sessions, func(s *wire.LockSession) bool { return s.Node == node && s.Fence == 0 })
+}
