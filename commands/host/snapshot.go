@@ -347,7 +347,7 @@ func docOf(s *recovery.Snapshot) snapshotDoc {
 		Schema: "hb.snapshot/1", File: s.Where, Size: s.Size, Cluster: s.Ledger.Cluster().String(), ClusterName: s.Ledger.Name(),
 		Epoch: s.Ledger.Epoch().String(), Index: strconv.FormatUint(s.Index, 10), Term: strconv.FormatUint(s.Term, 10),
 		Tasks: s.Records(), Open: s.Ledger.Open(), Voters: []string{}, Lacks: knownText(s.Lacks()),
-		FileBytes: s.Files.Bytes, SchedulesLacking: s.Files.Schedules, TasksLacking: s.Files.Tasks, Secrets: s.Ledger.Secrets(),
+		FileBytes: s.Files.Bytes, SchedulesLacking: s.Files.Schedules, TasksLacking: s.Files.Tasks, Secrets: s.Ledger.Values().Secrets(),
 	}
 	for _, m := range ledger.StateMachines(s.Ledger).Statuses(s.Ledger.Wall()) {
 		doc.StateMachines = append(doc.StateMachines, api.StateMachine{

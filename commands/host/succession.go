@@ -26,13 +26,13 @@ func successionOf(c *call.Call, dir string, began *bool) recovery.Authority {
 		f := enroll.Succession{Node: node, Anew: c.Bool("new-authority"), Founding: enroll.Founding{
 			Data: dir, Name: ownName(c, s, node), Cluster: s.Name(), Random: rand.Reader, Now: time.Now(),
 		}}
-		secrets := s.Secrets()
+		secrets := s.Values().Secrets()
 		founded, err := f.Succeed(s)
 		if err != nil || founded == nil {
 			return node, err
 		}
 		*began = true
-		if len(secrets) > 0 && !s.HasSecrets() {
+		if len(secrets) > 0 && !s.Values().HasSecrets() {
 			fmt.Fprintf(c.Stderr, "hb: warning: these secrets are lost, because only the old members could decrypt them: %s\n", render.Safe(strings.Join(secrets, ", ")))
 			fmt.Fprintln(c.Stderr, "hint: once the node runs, set each again: hb set --secret KEY -")
 		}
@@ -42,10 +42,10 @@ func successionOf(c *call.Call, dir string, began *bool) recovery.Authority {
 
 // warnOfLostKey names the secrets that a recovery would lose for lack of the node's key.
 func warnOfLostKey(c *call.Call, dir string, s *ledger.State, node core.NodeID) {
-	if len(s.Authority()) == 0 || !s.HasSecrets() || !keyIsLost(dir, s, node) {
+	if len(s.Authority()) == 0 || !s.Values().HasSecrets() || !keyIsLost(dir, s, node) {
 		return
 	}
-	fmt.Fprintf(c.Stderr, "hb: warning: this node's key is missing or damaged, so these secrets will be lost: %s\n", render.Safe(strings.Join(s.Secrets(), ", ")))
+	fmt.Fprintf(c.Stderr, "hb: warning: this node's key is missing or damaged, so these secrets will be lost: %s\n", render.Safe(strings.Join(s.Values().Secrets(), ", ")))
 	fmt.Fprintln(c.Stderr, "hint: to keep them, restore pki/node.key first, or recover on another member")
 }
 

@@ -23,7 +23,7 @@ import (
 // limitsTemplate is hb-limits(7) with a placeholder for each figure.
 const limitsTemplate = "../../testdata/commands/limits.md"
 
-// placeholder names a unit and a constant below core, as in {{bytes ledger.MaxValueBytes}}.
+// placeholder names a unit and a constant below core, as in {{bytes valuetable.MaxValueBytes}}.
 var placeholder = lazyRegexp(`\{\{(bytes|count|time) ([a-z/]+)\.(\w+)\}\}`)
 
 // constants reads the declarations of packages from their source, so that unexported

@@ -16,7 +16,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/valuetable"
 	"hb/core/text/shellwords"
 )
 
@@ -86,8 +86,8 @@ func runSet(c *call.Call) error {
 	if err != nil {
 		return err
 	}
-	if len(value) > ledger.MaxValueBytes {
-		return core.Faultf(core.CodeBadInput, "%s: more than %d bytes, the most that a value can have", c.Words[0], ledger.MaxValueBytes)
+	if len(value) > valuetable.MaxValueBytes {
+		return core.Faultf(core.CodeBadInput, "%s: more than %d bytes, the most that a value can have", c.Words[0], valuetable.MaxValueBytes)
 	}
 	want := api.NewValue{Key: c.Words[0], Value: string(value), IfIndex: c.String("if-index"), IfAbsent: c.Bool("if-absent"), Secret: secret}
 	// Text of many characters that JSON escapes would be too long for a request.
@@ -133,7 +133,7 @@ func readValue(c *call.Call, word string) ([]byte, error) {
 	default:
 		return []byte(word), nil
 	}
-	b, err := io.ReadAll(io.LimitReader(from, ledger.MaxValueBytes+1))
+	b, err := io.ReadAll(io.LimitReader(from, valuetable.MaxValueBytes+1))
 	if err != nil {
 		return nil, core.Faultf(core.CodeIO, "%v", err)
 	}

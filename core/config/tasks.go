@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/valuetable"
 	"hb/core/wire"
 )
 
@@ -191,7 +191,7 @@ func checkStarter(s string) string {
 }
 
 func checkSecret(key string) string {
-	if err := ledger.CheckSecretKey(key); err != nil {
+	if err := valuetable.CheckSecretKey(key); err != nil {
 		return err.Error()
 	}
 	return ""

@@ -7,6 +7,7 @@ import (
 	"hb/core/api"
 	"hb/core/consensus/fsm"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/valuetable"
 	"hb/core/metric"
 	"hb/core/node/replicas"
 	"hb/core/wire"
@@ -52,7 +53,7 @@ func stateMachineMetrics(list []fsm.Status) []metric.Family {
 // checkNames returns an error unless all are valid names of state machines.
 func checkNames(names ...string) error {
 	for _, name := range names {
-		if err := ledger.CheckKey(name); err != nil {
+		if err := valuetable.CheckKey(name); err != nil {
 			return core.Faultf(core.CodeUsage, "a state machine is named like a value: %v", err)
 		}
 	}

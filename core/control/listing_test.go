@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/valuetable"
 	"hb/core/node"
 	"hb/core/node/tasks"
 	"hb/core/node/values"
@@ -51,7 +52,7 @@ func TestALongListOfTasksIsAskedForInPages(t *testing.T) {
 }
 
 func TestValuesAreWrittenOneAtATime(t *testing.T) {
-	list := slices.Repeat([]*wire.Value{{Key: "k", Value: bytes.Repeat([]byte("x"), ledger.MaxValueBytes)}}, 100)
+	list := slices.Repeat([]*wire.Value{{Key: "k", Value: bytes.Repeat([]byte("x"), valuetable.MaxValueBytes)}}, 100)
 	b := backend(func(node.Request) []node.Reply { return last(values.View{Values: list}) })
 	for _, path := range []string{"/v1/values", "/v1/values/watch"} {
 		writes := 0

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/valuetable"
 	"hb/core/node"
 	"hb/core/node/values"
 	"hb/core/wire"
@@ -34,7 +34,7 @@ func valueCommand(v *NewValue, r *http.Request) (*wire.SetValue, error) {
 			return nil, core.Faultf(core.CodeUsage, "if_index %q: expected the index of a value", v.IfIndex)
 		}
 	}
-	if err := ledger.CheckKey(v.Key); err != nil {
+	if err := valuetable.CheckKey(v.Key); err != nil {
 		return nil, core.Faultf(core.CodeUsage, "%v", err)
 	}
 	return c, nil

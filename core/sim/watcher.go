@@ -82,7 +82,7 @@ func (w *World) checkWatchers(all []*Watcher) {
 	for _, v := range all {
 		current := func() bool {
 			for _, key := range v.keys {
-				if value, set := w.referee.ledger.Value(key); set && v.last(key).GetIndex() != value.Index {
+				if value, set := w.referee.ledger.Values().Get(key); set && v.last(key).GetIndex() != value.Index {
 					return false
 				}
 			}

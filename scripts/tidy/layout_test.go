@@ -29,7 +29,7 @@ func allowedSideways() []sideways {
 		detect    = "membership/detect"
 		member    = "membership/member"
 		detectors = detect + "/central " + detect + "/ring " + detect + "/alltoall " + detect + "/gossip"
-		tables    = "consensus/ledger/locktable"
+		tables    = "consensus/ledger/locktable consensus/ledger/valuetable"
 		base      = "node/cluster node/requests node/commit"
 		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/workers node/turns node/paths node/presence node/fitness node/lifecycle node/status"
 		subjects  = "commands/tasks commands/host commands/cluster commands/maintain commands/inspect commands/values commands/locks commands/demo"

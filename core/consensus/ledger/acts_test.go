@@ -50,7 +50,7 @@ func TestARecordSaysWhoAskedForIt(t *testing.T) {
 		t.Errorf("the task ended: %s", why)
 	}
 	b.yes(as("alice", 1, &wire.Command{Body: &wire.Command_SetValue{SetValue: &wire.SetValue{Key: "k", Value: []byte("v")}}}))
-	if v, _ := b.Value("k"); v.By != "alice@web1" {
+	if v, _ := b.values.Get("k"); v.By != "alice@web1" {
 		t.Errorf("the value is by %q", v.By)
 	}
 }

@@ -70,7 +70,7 @@ func (s *State) Succeed(authority []byte, holder *wire.Credential, first *wire.J
 	s.admission.tokens = []*wire.JoinToken{first}
 	if s.WrappedFor(core.NodeID(holder.Node)) == nil {
 		s.keys = nil // it could not read them: the leader makes the first anew
-		s.dropSecrets()
+		s.values.DropSecrets(s.applied)
 	}
 }
 

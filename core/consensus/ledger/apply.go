@@ -107,9 +107,6 @@ func (s *State) apply(o *Outcome) {
 	case *wire.Command_MoveLock:
 		o.setLockResult(s.locks.Move(s.context(o), b.MoveLock))
 	case *wire.Command_SetValue:
-		if o.By != "" {
-			b.SetValue.By = o.By
-		}
 		s.setValue(o, b.SetValue)
 	case *wire.Command_ChangeStateMachine:
 		o.Verdict = changeStateMachine(s, o, b.ChangeStateMachine)

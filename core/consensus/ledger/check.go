@@ -38,7 +38,7 @@ func Check(s *State) error {
 	if err := s.locks.Check(s.applied); err != nil {
 		return err
 	}
-	if err := s.checkValues(); err != nil {
+	if err := s.values.Check(s.valueBounds()); err != nil {
 		return err
 	}
 	if err := s.checkActs(); err != nil {

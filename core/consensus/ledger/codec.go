@@ -51,7 +51,7 @@ func (s *State) Version() *Version {
 			Schedules: s.Schedules(), Authority: s.Authority(), Tokens: s.Tokens(), Credentials: Workers{s}.AllAdmitted(),
 			DatagramKeys: s.keys,
 			Locks:        s.locks.All(),
-			Values:       s.Values(), ValuesIndex: s.values.changed, Carried: s.lastCarried(),
+			Values:       s.values.All(), ValuesIndex: s.values.ChangedAt(), Carried: s.lastCarried(),
 			Digest: s.digests.sum, Paused: s.paused,
 			Acts: s.acts, Health: s.health,
 			Archived: s.archive.index, ArchivedSubmit: s.archive.submit, ArchivedMillis: s.archive.millis,
@@ -323,5 +323,5 @@ func (s *State) load(l *wire.Ledger) error {
 	if err := s.loadCarried(l.Carried); err != nil {
 		return err
 	}
-	return s.loadValues(l)
+	return s.values.Load(l, s.valueBounds())
 }

@@ -15,6 +15,7 @@
 // describes their shape, and subjects.go connects them.
 //
 //	locktable   who holds each lock, and who waits
+//	valuetable  the values and secrets of hb set
 //
 // Tasks, schedules, alerts and pools stay together here. The end of a task fires a schedule, which
 // creates a task, which a pool may refuse, all within one command.

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/valuetable"
 	"hb/core/wire"
 )
 
@@ -64,7 +65,7 @@ func checkEvent(word string) error {
 		return nil
 	}
 	if kind == ValueSet {
-		return CheckKey(details)
+		return valuetable.CheckKey(details)
 	}
 	for detail := range strings.SplitSeq(details, ",") {
 		if some && (kind != "agreed-down" || !slices.Contains(DownDetails(), detail)) {

@@ -5,6 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/fsm"
+	"hb/core/consensus/ledger/valuetable"
 	"hb/core/wire"
 )
 
@@ -17,7 +18,7 @@ func StateMachines(s *State) *fsm.Set { return &s.machines }
 // changeStateMachine applies a command to a state machine, with the names, owners and
 // reserves that values have.
 func changeStateMachine(s *State, o *Outcome, c *wire.ChangeStateMachine) *wire.Verdict {
-	if err := CheckKey(c.GetName()); err != nil {
+	if err := valuetable.CheckKey(c.GetName()); err != nil {
 		return refuse(core.CodeBadInput, "%v", err)
 	}
 	owns := func(by string) bool { return UserOf(by) == o.Command.User }

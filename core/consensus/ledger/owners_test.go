@@ -79,7 +79,7 @@ func TestANewMachineRestoresALedgerWithoutItsSecrets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if values := restored.Values(); len(values) != 1 || values[0].Key != "plain" {
+	if values := restored.values.All(); len(values) != 1 || values[0].Key != "plain" {
 		t.Errorf("the values are %v", values)
 	}
 }

@@ -1,10 +1,7 @@
 package ledger
 
 import (
-	"slices"
 	"strings"
-
-	"google.golang.org/protobuf/proto"
 
 	"hb/core"
 	"hb/core/wire"
@@ -153,24 +150,6 @@ func (p provenance) resumer(o *Outcome, sc *wire.Schedule) string {
 		return o.By
 	}
 	return sc.ResumedBy
-}
-
-// confirmValue handles a command that sets the value at index i to what it is already. If an ordinary
-// user had set it, and now an administrator does, the schedules with --user fire, which had ignored it.
-func (p provenance) confirmValue(o *Outcome, i int) {
-	s := p.state
-	if !s.values.list[i].ByNonAdmin || !o.Command.GetAdmin() {
-		return
-	}
-	confirmed := proto.CloneOf(s.values.list[i])
-	confirmed.ByNonAdmin = false
-	s.values.list = slices.Clone(s.values.list) // a reader keeps what it got
-	s.values.list[i] = confirmed
-	for _, sc := range s.Schedules() {
-		if waitsForValue(sc, confirmed.Key) && Closed(sc.Spec) {
-			s.answerEvent(o, proto.CloneOf(sc), valueEvent(o.Command.GetSetValue()), nil)
-		}
-	}
 }
 
 // eventBudget returns how many tasks one command may have made before a schedule is skipped.

@@ -39,7 +39,7 @@ func TestWhatComesTwiceIsCarriedOutOnce(t *testing.T) {
 	if o := b.do(asked(3, valued(again)))[0]; !o.Repeated {
 		t.Errorf("after a snapshot it is forgotten: %+v", o)
 	}
-	if _, there := b.Value("b"); there {
+	if _, there := b.values.Get("b"); there {
 		t.Error("it was carried out")
 	}
 }

@@ -160,22 +160,6 @@ func (s *State) roomForSchedule(spec *wire.Spec) bool {
 	return s.tierOf(ByAdmin(spec), false).admits(MaxSchedules, len(s.schedules)+1, own)
 }
 
-// roomForValue reports whether a command may put a value of size bytes in the place of old.
-func (s *State) roomForValue(c *wire.Command, old *wire.Value, size int) bool {
-	total := s.values.bytes - sizeOfValue(old) + size
-	t := s.tierOf(c.GetAdmin(), false)
-	if total <= MaxValuesBytes || t != noTier && size <= sizeOfValue(old) {
-		return true
-	}
-	own := size
-	for _, v := range s.values.list {
-		if v != old && UserOf(v.By) == c.GetUser() {
-			own += sizeOfValue(v)
-		}
-	}
-	return t.admits(MaxValuesBytes, total, own)
-}
-
 // forgetOldest keeps the records of tasks that ended within their bounds.
 func (s *State) forgetOldest() {
 	if s.archives() {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"hb/core"
+	"hb/core/consensus/ledger/valuetable"
 	"hb/core/wire"
 )
 
@@ -62,7 +63,9 @@ func TestSchedulesAndValuesHaveReserves(t *testing.T) {
 		schedules, values int
 	}{{"sam", 1000, 255}, {"sue", 10, 2}, {"root", 290, 75}} {
 		schedules := b.fill(func(i int) *wire.Command { return scheduleBy(c.user, fmt.Sprint(c.user, i), Drained) })
-		values := b.fill(func(i int) *wire.Command { return valueBy(c.user, fmt.Sprint(c.user, i), make([]byte, MaxValueBytes)) })
+		values := b.fill(func(i int) *wire.Command {
+			return valueBy(c.user, fmt.Sprint(c.user, i), make([]byte, valuetable.MaxValueBytes))
+		})
 		if schedules != c.schedules || values != c.values {
 			t.Errorf("%s got %d schedules and %d values in, want %+v", c.user, schedules, values, c)
 		}

@@ -11,6 +11,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/fsm"
 	"hb/core/consensus/ledger/locktable"
+	"hb/core/consensus/ledger/valuetable"
 	"hb/core/wire"
 )
 
@@ -102,7 +103,7 @@ type State struct {
 	admission admission
 	keys      []*wire.DatagramKey // oldest first
 
-	values   values
+	values   valuetable.Table
 	machines fsm.Set
 	carried  []uint64 // see lastCarried
 	locks    locktable.Table

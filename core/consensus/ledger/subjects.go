@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"hb/core/consensus/ledger/subject"
+	"hb/core/consensus/ledger/valuetable"
 	"hb/core/wire"
 
 	"hb/core/consensus/ledger/locktable"
@@ -9,6 +10,9 @@ import (
 
 // Locks returns the readers of the locks.
 func (s *State) Locks() *locktable.View { return &s.locks.View }
+
+// Values returns the readers of the values.
+func (s *State) Values() *valuetable.View { return &s.values.View }
 
 // context returns what a subject may know while it applies the command of o.
 func (s *State) context(o *Outcome) subject.Context {

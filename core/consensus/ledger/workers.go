@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/valuetable"
 	"hb/core/wire"
 )
 
@@ -201,10 +202,10 @@ func CheckRights(r *wire.WorkerRights) error {
 	}
 	err := CheckPoolName(r.Pool)
 	for _, key := range r.Secrets {
-		err = cmp.Or(err, CheckSecretKey(key))
+		err = cmp.Or(err, valuetable.CheckSecretKey(key))
 	}
 	for _, prefix := range r.Values {
-		err = cmp.Or(err, CheckKey(prefix))
+		err = cmp.Or(err, valuetable.CheckKey(prefix))
 	}
 	return err
 }

@@ -95,7 +95,7 @@ func (p *Part) replaceMissingKey() {
 				return
 			}
 		}
-		p.out.Log(true, "no voter that has the cluster key answers, so this leader makes a new one; set these secrets again: "+strings.Join(state.Secrets(), ", "))
+		p.out.Log(true, "no voter that has the cluster key answers, so this leader makes a new one; set these secrets again: "+strings.Join(state.Values().Secrets(), ", "))
 	}
 	p.rotate(0, "nobody knew the last", p.proposalDone)
 }

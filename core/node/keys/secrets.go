@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/valuetable"
 	"hb/core/text/shellwords"
 	"hb/core/trust/seal"
 	"hb/core/wire"
@@ -20,18 +20,18 @@ func (p *Part) SealValue(c *wire.SetValue) (*wire.SetValue, *core.Fault) {
 		f.Code, f.Message = core.CodeConfig, "there is no key to seal a secret with: "+f.Message
 		return nil, f
 	}
-	if err := ledger.CheckSecretKey(c.Key); err != nil {
+	if err := valuetable.CheckSecretKey(c.Key); err != nil {
 		return nil, core.Faultf(core.CodeBadInput, "%v", err)
 	}
-	if len(c.Value) > ledger.MaxValueBytes {
-		return nil, core.Faultf(core.CodeBadInput, "the value has %d bytes: at most %d are allowed", len(c.Value), ledger.MaxValueBytes)
+	if len(c.Value) > valuetable.MaxValueBytes {
+		return nil, core.Faultf(core.CodeBadInput, "the value has %d bytes: at most %d are allowed", len(c.Value), valuetable.MaxValueBytes)
 	}
 	if !p.hasCurrentKey() {
 		return nil, core.Faultf(core.CodeBusy, "this node does not have the cluster's newest key yet, which encrypts secrets").
 			WithHint("try again in a moment, or on another member")
 	}
 	sealed := &wire.SetValue{Key: c.Key, IfIndex: c.IfIndex, IfAbsent: c.IfAbsent, By: c.By, Generation: uint32(p.verified)}
-	if old, ok := p.view.Ledger().Value(c.Key); ok && old.Generation != 0 {
+	if old, ok := p.view.Ledger().Values().Get(c.Key); ok && old.Generation != 0 {
 		if plain, err := p.openSecret(old); err == nil && bytes.Equal(plain, c.Value) {
 			sealed.Value, sealed.Generation = old.Value, old.Generation
 			return sealed, nil
@@ -44,7 +44,7 @@ func (p *Part) SealValue(c *wire.SetValue) (*wire.SetValue, *core.Fault) {
 // Secret returns the content of a secret, for a task that asks for it. Only the driver's
 // loop may call it.
 func (p *Part) Secret(key string) ([]byte, *core.Fault) {
-	v, ok := p.view.Ledger().Value(key)
+	v, ok := p.view.Ledger().Values().Get(key)
 	switch {
 	case !ok:
 		return nil, core.Faultf(core.CodeUnheard, "the secret %s is not set", key).WithHint("hb set --secret %s @FILE", shellwords.Quote(key))
@@ -105,11 +105,13 @@ func (p *Part) sealEarlierKeys(next seal.Generation, nextKey []byte) []byte {
 	if next > 1 {
 		add(next - 2)
 	}
-	for _, v := range p.view.Ledger().Values() {
+	for _, v := range p.view.Ledger().Values().All() {
 		add(seal.Generation(v.Generation))
 	}
 	return seal.SealSecret(seal.SecretKey(nextKey, next), p.vault.Secret(seal.SecretNonce), earlierKeysContext, list)
 }
 
 // wouldLoseSecrets reports whether a rotation by this node would make secrets unreadable.
-func (p *Part) wouldLoseSecrets() bool { return !p.hasCurrentKey() && p.view.Ledger().HasSecrets() }
+func (p *Part) wouldLoseSecrets() bool {
+	return !p.hasCurrentKey() && p.view.Ledger().Values().HasSecrets()
+}

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/valuetable"
 	"hb/core/wire"
 )
 
@@ -62,7 +62,7 @@ func TestASecretThatARotationOvertakesStaysReadable(t *testing.T) {
 func TestAnUnchangedSecretKeepsItsCiphertext(t *testing.T) {
 	s := withPin(t)
 	s.ask(Rotate{})
-	old, _ := s.Ledger.Value("pin")
+	old, _ := s.Ledger.Values().Get("pin")
 	if same := s.sealPin("1234"); same.Generation != 1 || !bytes.Equal(same.Value, old.Value) {
 		t.Errorf("the same content gives %v, want that of %v", same, old)
 	}
@@ -73,7 +73,7 @@ func TestAnUnchangedSecretKeepsItsCiphertext(t *testing.T) {
 
 func TestSealValueRefusesWhatATaskCouldNotGet(t *testing.T) {
 	s := withPin(t)
-	for _, c := range []*wire.SetValue{{Key: "a/b"}, {Key: "big", Value: make([]byte, ledger.MaxValueBytes+1)}} {
+	for _, c := range []*wire.SetValue{{Key: "a/b"}, {Key: "big", Value: make([]byte, valuetable.MaxValueBytes+1)}} {
 		_, f := s.part.SealValue(c)
 		wantFault(t, f, core.CodeBadInput)
 	}

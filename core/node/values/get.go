@@ -41,10 +41,10 @@ func (p *Part) lookup(keys []string) View {
 	state := p.view.Ledger()
 	v := View{Age: p.view.LastLeaderView().Age, Applied: state.Applied(), Cluster: p.view.Self().Cluster}
 	if len(keys) == 0 {
-		v.Values = state.Values()
+		v.Values = state.Values().All()
 	}
 	for _, key := range slices.Compact(slices.Sorted(slices.Values(keys))) {
-		if value, ok := state.Value(key); ok {
+		if value, ok := state.Values().Get(key); ok {
 			v.Values = append(v.Values, value)
 		}
 	}

@@ -157,7 +157,7 @@ func TestASecretIsLoggedEncryptedAndNeverShown(t *testing.T) {
 	s.wantViews(s.ask(values.Set{Command: set("pin", "1234"), Secret: true}), "pin=")
 	s.wantViews(s.ask(values.Get{}), "a=1 b=2 pin=")
 	s.wantViews(watch, "", "pin=")
-	if v, _ := s.Ledger.Value("pin"); string(v.GetValue()) != "ciphertext" {
+	if v, _ := s.Ledger.Values().Get("pin"); string(v.GetValue()) != "ciphertext" {
 		t.Errorf("the ledger has %v, want the ciphertext", v)
 	}
 }

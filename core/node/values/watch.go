@@ -35,7 +35,7 @@ type watcher struct {
 // Serve sends a View if the client has none yet, or its last one is out of date.
 func (w *watcher) Serve() core.Instant {
 	p, first := w.part, w.sent == nil
-	changed := p.view.Ledger().ValuesChanged()
+	changed := p.view.Ledger().Values().ChangedAt()
 	if first && !p.view.HasLog() || !first && w.checked == changed {
 		return core.Never
 	}

@@ -77,14 +77,14 @@ func (p *Part) readValues(id core.NodeID, keys []string) ([]*wire.Value, *core.F
 	}
 	var found []*wire.Value
 	if len(keys) == 0 {
-		found = slices.DeleteFunc(p.view.Ledger().Values(), func(v *wire.Value) bool { return !allowed(v.Key) })
+		found = slices.DeleteFunc(p.view.Ledger().Values().All(), func(v *wire.Value) bool { return !allowed(v.Key) })
 	}
 	for _, key := range slices.Compact(slices.Sorted(slices.Values(keys))) {
 		if !allowed(key) {
 			return nil, core.Faultf(core.CodeDenied, "this worker may not read the value %.80q", key).
 				WithHint("its join token needs --values PREFIX")
 		}
-		if v, ok := p.view.Ledger().Value(key); ok {
+		if v, ok := p.view.Ledger().Values().Get(key); ok {
 			found = append(found, v)
 		}
 	}

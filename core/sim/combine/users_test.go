@@ -7,6 +7,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/ledger/locktable"
+	"hb/core/consensus/ledger/valuetable"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -131,7 +132,7 @@ func (w *world) addBulkySchedules() *wire.Command {
 func (w *world) drawValueRequest() *wire.Command {
 	data := []byte{byte(w.Rand.IntN(3))}
 	if w.Chance(w.Large) {
-		data = make([]byte, ledger.MaxValueBytes)
+		data = make([]byte, valuetable.MaxValueBytes)
 	}
 	switch w.Rand.IntN(8) {
 	case 0:
