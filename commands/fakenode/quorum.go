@@ -122,7 +122,7 @@ func (f *Node) tokens(c *wire.Command) any {
 			return fault
 		}
 	}
-	return admission.TokensView{Authority: f.door.Authority(), Tokens: f.door.Tokens(), Wall: instant}
+	return admission.TokensView{Authority: f.door.Authority().Certificate(), Tokens: f.door.Authority().Tokens(), Wall: instant}
 }
 
 // unledNow counts a request, and says whether there is no leader for it: there is one for the

@@ -61,7 +61,7 @@ func runRecover(c *call.Call) error {
 	}
 	r := newRand()
 	anew := c.Bool("new-authority")
-	if anew && len(all[0].Ledger.Authority()) == 0 {
+	if anew && len(all[0].Ledger.Authority().Certificate()) == 0 {
 		return core.Faultf(core.CodeBadInput, "%s is of a cluster without credentials: it has no authority", dir)
 	}
 	var plan *recovery.Plan

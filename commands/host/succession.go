@@ -42,7 +42,7 @@ func successionOf(c *call.Call, dir string, began *bool) recovery.Authority {
 
 // warnOfLostKey names the secrets that a recovery would lose for lack of the node's key.
 func warnOfLostKey(c *call.Call, dir string, s *ledger.State, node core.NodeID) {
-	if len(s.Authority()) == 0 || !s.Values().HasSecrets() || !keyIsLost(dir, s, node) {
+	if len(s.Authority().Certificate()) == 0 || !s.Values().HasSecrets() || !keyIsLost(dir, s, node) {
 		return
 	}
 	fmt.Fprintf(c.Stderr, "hb: warning: this node's key is missing or damaged, so these secrets will be lost: %s\n", render.Safe(strings.Join(s.Values().Secrets(), ", ")))
@@ -56,7 +56,7 @@ func keyIsLost(dir string, s *ledger.State, node core.NodeID) bool {
 	if err != nil {
 		return pki.IsDamage(err) || errors.Is(err, fs.ErrNotExist)
 	}
-	recorded, known := s.Credential(node)
+	recorded, known := s.Authority().Credential(node)
 	return known && !bytes.Equal(recorded.WrapKey, keys.Public().Wrap)
 }
 

@@ -18,7 +18,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/authority"
 	"hb/core/enroll"
 	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
@@ -138,8 +138,8 @@ func runTokenCreate(c *call.Call) error {
 		return call.Usagef("--uses 0: no machine could join with such a token").WithHint("without --uses any number of machines can join")
 	case uses > math.MaxUint32:
 		return call.Usagef("--uses %d: must be at most %d", uses, uint32(math.MaxUint32)).WithHint("without --uses any number of machines can join")
-	case ttl <= 0 || ttl > ledger.MaxTokenLife:
-		return call.Usagef("--ttl must be from 1s to %dd", ledger.MaxTokenLife/(24*time.Hour))
+	case ttl <= 0 || ttl > authority.MaxTokenLife:
+		return call.Usagef("--ttl must be from 1s to %dd", authority.MaxTokenLife/(24*time.Hour))
 	}
 	rights, err := workerRights(c)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/authority"
 	"hb/core/node/admission"
 	"hb/core/wire"
 )
@@ -36,14 +36,14 @@ func (s server) addToken(r *http.Request) (any, error) {
 	if err != nil || err2 != nil {
 		return nil, core.Faultf(core.CodeUsage, "a token's id and hash are hexadecimal digits")
 	}
-	if want.TTL <= 0 || want.TTL > ledger.MaxTokenLife.Seconds() {
-		return nil, core.Faultf(core.CodeUsage, "a token cannot be valid for %g seconds: must be more than 0 and at most %.0f", want.TTL, ledger.MaxTokenLife.Seconds())
+	if want.TTL <= 0 || want.TTL > authority.MaxTokenLife.Seconds() {
+		return nil, core.Faultf(core.CodeUsage, "a token cannot be valid for %g seconds: must be more than 0 and at most %.0f", want.TTL, authority.MaxTokenLife.Seconds())
 	}
 	after, fault := nanosOf("forgotten after", want.ForgetAfter)
 	if fault != nil {
 		return nil, fault
 	}
-	if least := ledger.LeastForgetAfter; after != 0 && after < int64(least) {
+	if least := authority.LeastForgetAfter; after != 0 && after < int64(least) {
 		return nil, core.Faultf(core.CodeUsage, "members cannot be forgotten after %v, because a machine needs longer to restart: must be at least %v", core.FormatDuration(time.Duration(after)), core.FormatDuration(least))
 	}
 	create := &wire.CreateToken{Id: id, Hash: hash, TtlNanos: int64(want.TTL * float64(time.Second)), Uses: want.Uses, ForgetAfterNanos: after}
@@ -53,7 +53,7 @@ func (s server) addToken(r *http.Request) (any, error) {
 		if fault != nil {
 			return nil, fault
 		}
-		if err := cmp.Or(ledger.CheckRights(create.Worker), ledger.CheckDownAfter(create)); err != nil {
+		if err := cmp.Or(authority.CheckRights(create.Worker), authority.CheckDownAfter(create)); err != nil {
 			return nil, core.Faultf(core.CodeUsage, "%v", err)
 		}
 	}

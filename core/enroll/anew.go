@@ -64,7 +64,7 @@ func (j Joining) change(ctx context.Context, own *pki.Credentials, other *core.F
 // worth names what would be lost with a cluster; empty if it is nothing.
 func worth(s *ledger.State) string {
 	switch {
-	case len(ledger.Workers{Of: s}.AllAdmitted()) > 1:
+	case len(s.Authority().AllAdmitted()) > 1:
 		return "other members"
 	case s.Records() > 0 || s.HasArchived():
 		return "tasks"

@@ -151,7 +151,7 @@ func TestAMemberThatTheClusterDoesNotKnowIsLetInAgain(t *testing.T) {
 	if err != nil || again.Credentials.Identity.Node != one.Credentials.Identity.Node {
 		t.Fatalf("%+v, %v", again, err)
 	}
-	if _, known := d.state.Credential(one.Credentials.Identity.Node); !known {
+	if _, known := d.state.Authority().Credential(one.Credentials.Identity.Node); !known {
 		t.Error("it says that it is a member, and the cluster does not know it")
 	}
 }

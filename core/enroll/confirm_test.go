@@ -133,7 +133,7 @@ func TestJoinRestartsANodeThatCannotCatchUp(t *testing.T) {
 			if err != nil || got.Before || !got.LogAside || got.Credentials.Identity.Node != id || n.rejoins != 1 {
 				t.Fatalf("Join = %+v, %v, after %d rejoins", got, err, n.rejoins)
 			}
-			if _, known := d.state.Credential(id); !known {
+			if _, known := d.state.Authority().Credential(id); !known {
 				t.Error("the cluster does not know it")
 			}
 		})

@@ -105,7 +105,7 @@ func (d *door) readmit(_ context.Context, a *wire.Admit) (*wire.Enrolled, error)
 	if _, gone := d.state.Forgotten(core.NodeID(a.Node)); gone {
 		return nil, core.Faultf(core.CodeBadInput, "%s was forgotten by its cluster", a.Name)
 	}
-	if _, known := d.state.Credential(core.NodeID(a.Node)); !known {
+	if _, known := d.state.Authority().Credential(core.NodeID(a.Node)); !known {
 		return nil, core.Faultf(core.CodeDenied, "the cluster knows no such member")
 	}
 	e, err := d.certify(a)
@@ -116,13 +116,13 @@ func (d *door) readmit(_ context.Context, a *wire.Admit) (*wire.Enrolled, error)
 }
 
 func (d *door) certify(a *wire.Admit) (*wire.Enrolled, error) {
-	own, _ := d.state.Credential(d.founded.Credentials.Identity.Node)
-	authority, err := pki.OpenAuthority(d.state.Authority(), own.Authority, d.founded.Credentials.Keys)
+	own, _ := d.state.Authority().Credential(d.founded.Credentials.Identity.Node)
+	authority, err := pki.OpenAuthority(d.state.Authority().Certificate(), own.Authority, d.founded.Credentials.Keys)
 	if err != nil {
 		return nil, err
 	}
 	cluster := d.state.Cluster()
-	joined, _ := d.state.Credential(core.NodeID(a.Node))
+	joined, _ := d.state.Authority().Credential(core.NodeID(a.Node))
 	cert, err := authority.Sign(pki.Identity{Cluster: cluster, Node: core.NodeID(a.Node), Role: pki.RoleMember, Name: a.Name},
 		pki.PublicKeys{Sign: a.SignKey, Wrap: a.WrapKey}, time.Now())
 	return &wire.Enrolled{Certificate: cert, Cluster: cluster[:], ClusterName: "lab", Detector: "swim", Epoch: uint64(d.epoch), ForgetAfterNanos: joined.ForgetAfterNanos}, err
@@ -180,8 +180,8 @@ func TestAMachineJoinsWithATokenAndIsCountedOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got.Detector != "swim" || got.ClusterName != "lab" || got.By != d.addr || d.asked != 3 || d.state.Tokens()[0].Used != 1 {
-		t.Errorf("got %+v after %d questions, counted %d times", got, d.asked, d.state.Tokens()[0].Used)
+	if got.Detector != "swim" || got.ClusterName != "lab" || got.By != d.addr || d.asked != 3 || d.state.Authority().Tokens()[0].Used != 1 {
+		t.Errorf("got %+v after %d questions, counted %d times", got, d.asked, d.state.Authority().Tokens()[0].Used)
 	}
 	kept, err := pki.Load(j.Data)
 	if err != nil || kept.Identity != got.Credentials.Identity || kept.Identity.Node != kept.Keys.Public().NodeID() {
@@ -189,10 +189,10 @@ func TestAMachineJoinsWithATokenAndIsCountedOnce(t *testing.T) {
 	}
 	j.Name = "c" // its host has another name now, or this is a copy of it
 	again, err := Join(t.Context(), j)
-	if err != nil || !again.Before || again.Doubt != nil || d.state.Tokens()[0].Used != 1 {
-		t.Errorf("again: %+v, %v, counted %d times", again, err, d.state.Tokens()[0].Used)
+	if err != nil || !again.Before || again.Doubt != nil || d.state.Authority().Tokens()[0].Used != 1 {
+		t.Errorf("again: %+v, %v, counted %d times", again, err, d.state.Authority().Tokens()[0].Used)
 	}
-	if c, _ := d.state.Credential(kept.Identity.Node); c.GetName() != "b" || again.Credentials.Identity.Name != "b" {
+	if c, _ := d.state.Authority().Credential(kept.Identity.Node); c.GetName() != "b" || again.Credentials.Identity.Name != "b" {
 		t.Errorf("joined again, b is called %s, and %s in the log", again.Credentials.Identity.Name, c.GetName())
 	}
 }

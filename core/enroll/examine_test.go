@@ -38,8 +38,8 @@ func TestATrialJudgesATokenAndCountsNothing(t *testing.T) {
 	if !seen.Tried || seen.Refused != nil || !seen.Timed || seen.Ahead.Abs() > seen.Doubt+time.Second || seen.Program != "test" || seen.Server.Name != "a" || seen.Foreign {
 		t.Errorf("saw %+v", seen)
 	}
-	if d.asked != 0 || d.state.Tokens()[0].Used != 0 || len(d.state.Credentials()) != 1 {
-		t.Errorf("%d were let in, and the token was used %d times", d.asked, d.state.Tokens()[0].Used)
+	if d.asked != 0 || d.state.Authority().Tokens()[0].Used != 0 || len(d.state.Authority().Credentials()) != 1 {
+		t.Errorf("%d were let in, and the token was used %d times", d.asked, d.state.Authority().Tokens()[0].Used)
 	}
 	j := d.joining("b") // and then it is so
 	if _, err := Join(t.Context(), j); err != nil {

@@ -119,7 +119,7 @@ func (j Joining) changeRole(ctx context.Context, own *pki.Credentials) (*Admitte
 // hasLogOfCluster reports whether the data directory has a log of the token's cluster.
 func (j Joining) hasLogOfCluster() bool {
 	state, err := j.Look(j.Data)
-	return err == nil && pki.FingerprintOf(state.Authority()) == j.Token.CA
+	return err == nil && pki.FingerprintOf(state.Authority().Certificate()) == j.Token.CA
 }
 
 // save stores what a machine was given in dir. The certificate comes last, as it makes the

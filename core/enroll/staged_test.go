@@ -85,7 +85,7 @@ func TestARejoinKeepsTheSettingsWhereverThePowerIsCut(t *testing.T) {
 		m, _ := d.state.Member(self)
 		id, err := identityIn(j.Data)
 		d.must(err)
-		if _, kept, _ := pki.KeptToken(j.Data); !kept || !m.Drained || m.Vote == 0 || id.GetTags()["gpu"] != "yes" || id.Node != uint64(self) || len(d.state.Credentials()) != 2 {
+		if _, kept, _ := pki.KeptToken(j.Data); !kept || !m.Drained || m.Vote == 0 || id.GetTags()["gpu"] != "yes" || id.Node != uint64(self) || len(d.state.Authority().Credentials()) != 2 {
 			t.Errorf("cut after %d steps: token %t, %v, %v", cut, kept, m, id)
 		}
 	}

@@ -25,7 +25,7 @@ type Succession struct {
 // nil if it can, or if the cluster has no credentials. The node's keys and certificate are on disk then;
 // the caller keeps the ledger. The error is a *core.Fault.
 func (f Succession) Succeed(s *ledger.State) (*Founded, error) {
-	if len(s.Authority()) == 0 {
+	if len(s.Authority().Certificate()) == 0 {
 		return nil, nil
 	}
 	keys, err := pki.LoadKeys(f.Data)
@@ -65,11 +65,11 @@ func (f Succession) Succeed(s *ledger.State) (*Founded, error) {
 // one's key.
 func (f Succession) holds(s *ledger.State, keys *pki.Keys) bool {
 	own, err := pki.Load(f.Data)
-	if err != nil || pki.FingerprintOf(own.CA) != pki.FingerprintOf(s.Authority()) {
+	if err != nil || pki.FingerprintOf(own.CA) != pki.FingerprintOf(s.Authority().Certificate()) {
 		return false
 	}
-	c, _ := s.Credential(own.Identity.Node)
-	_, err = pki.OpenAuthority(s.Authority(), c.GetAuthority(), keys)
+	c, _ := s.Authority().Credential(own.Identity.Node)
+	_, err = pki.OpenAuthority(s.Authority().Certificate(), c.GetAuthority(), keys)
 	return err == nil
 }
 

@@ -102,7 +102,7 @@ func TestAMachineThatIsRestoredUnderAMembersNameTakesItsPlace(t *testing.T) {
 		if _, err := d.succession(name).Succeed(d.state); err != nil {
 			t.Fatal(err)
 		}
-		if _, in := d.state.Credential(ids[i]); in {
+		if _, in := d.state.Authority().Credential(ids[i]); in {
 			t.Errorf("there are two members named %s", name)
 		}
 	}

@@ -115,7 +115,7 @@ func TestWhetherAMachineWouldBeLetInIsToldWithoutLettingItIn(t *testing.T) {
 	if f := s.fault(admission.TryEnroll{Admit: admitOf(42, "n2").Admit}, core.CodeDenied); !strings.Contains(f.Message, "expired at") {
 		t.Errorf("%v", f)
 	}
-	if now := s.n.ledger.Applied(); now != before || len(s.n.ledger.Credentials()) != 1 {
+	if now := s.n.ledger.Applied(); now != before || len(s.n.ledger.Authority().Credentials()) != 1 {
 		t.Errorf("the log went from %d to %d", before, now)
 	}
 }
@@ -131,7 +131,7 @@ func TestWithoutTheKeyNobodyIsCertifiedAndWhoWaitsIsTold(t *testing.T) {
 		t.Errorf("%v", s.replies[id][0].Body)
 	}
 	c.open = true
-	s.until("certifies in the end", func() bool { c, _ := s.n.ledger.Credential(42); return len(c.Certificate) > 0 })
+	s.until("certifies in the end", func() bool { c, _ := s.n.ledger.Authority().Credential(42); return len(c.Certificate) > 0 })
 }
 
 func TestAMembersCertificateIsRenewedInTime(t *testing.T) {

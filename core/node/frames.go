@@ -38,7 +38,7 @@ func (n *Node) sendVia(on netip.AddrPort, id, relay core.NodeID, e *wire.Envelop
 			return
 		}
 	}
-	if c, known := n.ledger.Credential(id); known {
+	if c, known := n.ledger.Authority().Credential(id); known {
 		copy(f.Key[:], c.SignKey)
 	}
 	e.To = uint64(id)

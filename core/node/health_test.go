@@ -40,7 +40,7 @@ func TestATableIsAnsweredOnItsOwnStream(t *testing.T) {
 		Body: &wire.Envelope_Rows{Rows: &wire.Rows{Reply: true}},
 	})
 	from := netip.MustParseAddrPort("10.0.0.2:40000")
-	c, _ := s.n.ledger.Credential(asker.ID)
+	c, _ := s.n.ledger.Authority().Credential(asker.ID)
 	for _, f := range s.n.Step(s.now, Frame{From: from, Peer: asker.ID, Key: [32]byte(c.SignKey), Data: data}) {
 		if answer, is := f.(SendFrame); is && answer.On == from {
 			return

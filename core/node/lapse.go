@@ -70,7 +70,7 @@ func withDeserted(factory detect.Factory, n *Node) detect.Factory {
 		heard, permanent := false, 0
 		n.membership.Table().Each(func(row member.Row) bool {
 			if row.ID != n.self.ID && row.Living() {
-				if heard = n.hearsSince(row.ID, desertedPeriods); !ledger.Ephemeral(n.ledger, row.ID) {
+				if heard = n.hearsSince(row.ID, desertedPeriods); !n.ledger.Authority().Ephemeral(row.ID) {
 					permanent++
 				}
 			}

@@ -145,7 +145,7 @@ func (n *Node) whyNotHear(ev Frame, e *wire.Envelope) error {
 	case ev.Peer != from && !n.opts.Plain:
 		return errImpostor
 	}
-	if c, known := n.ledger.Credential(from); known && !n.opts.Plain && !bytes.Equal(c.SignKey, ev.Key[:]) {
+	if c, known := n.ledger.Authority().Credential(from); known && !n.opts.Plain && !bytes.Equal(c.SignKey, ev.Key[:]) {
 		return errOtherKey
 	}
 	if key := n.admission.Endorsed(from); key != nil && !bytes.Equal(key, ev.Key[:]) {
@@ -172,7 +172,7 @@ type CheckCaller struct {
 
 func (q CheckCaller) allowed(n *Node) bool {
 	key := n.admission.Endorsed(q.Peer)
-	if c, known := n.ledger.Credential(q.Peer); known {
+	if c, known := n.ledger.Authority().Credential(q.Peer); known {
 		key = c.SignKey
 	}
 	return (key == nil || bytes.Equal(key, q.Key[:])) && n.has(q.Peer, members)
@@ -188,7 +188,7 @@ func (n *Node) has(id core.NodeID, need right) bool {
 	case voters:
 		return n.has(id, members) && n.mayLead(id)
 	case signers:
-		c, _ := n.ledger.Credential(id)
+		c, _ := n.ledger.Authority().Credential(id)
 		return len(c.GetAuthority()) > 0 && n.has(id, voters)
 	}
 	return false
@@ -218,11 +218,11 @@ type doubtful struct {
 // read its own admission knows nobody yet, and believes certificates. One that is still
 // copying the log goes on believing the member from which it is copying it.
 func (n *Node) mayBelong(id core.NodeID) bool {
-	if len(n.ledger.Authority()) == 0 || id == n.self.ID {
+	if len(n.ledger.Authority().Certificate()) == 0 || id == n.self.ID {
 		return true // there are no credentials, or nothing is known yet
 	}
-	_, admitted := n.ledger.Credential(id)
-	_, own := n.ledger.Credential(n.self.ID)
+	_, admitted := n.ledger.Authority().Credential(id)
+	_, own := n.ledger.Authority().Credential(n.self.ID)
 	return admitted || !own || n.admission.Endorsed(id) != nil || id == n.joining.source && copiesLog(n.ledger, n.self.Self) && !hasLeft(n.ledger, id)
 }
 

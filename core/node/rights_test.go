@@ -348,7 +348,7 @@ func TestTheForgottenAreBarredFromTheStart(t *testing.T) {
 // Whoever answers at a member's address may be another.
 func TestAFrameForAMemberIsForTheKeyThatTheLogHasOfIt(t *testing.T) {
 	s := crowded(t)
-	c, _ := s.n.ledger.Credential(aMember)
+	c, _ := s.n.ledger.Authority().Credential(aMember)
 	c.SignKey = bytes.Repeat([]byte{7}, 32)
 	s.n.sendTo(aMember, &wire.Envelope{Body: &wire.Envelope_Watch{Watch: &wire.Watch{}}})
 	f, is := s.n.effects[len(s.n.effects)-1].(SendFrame)

@@ -8,5 +8,5 @@ func (n *Node) clusterSize() int {
 		return 0
 	}
 	up, down := n.view.Workers().Count()
-	return max(len(n.ledger.Credentials()), n.membership.Table().Living()) + up + down
+	return max(len(n.ledger.Authority().Credentials()), n.membership.Table().Living()) + up + down
 }

@@ -192,7 +192,7 @@ func (s *solo) fault(q Request, code core.Code) *core.Fault {
 func (s *solo) frame(e *wire.Envelope) {
 	s.t.Helper()
 	f := Frame{From: netip.MustParseAddrPort("10.0.0.9:40000"), Peer: core.NodeID(e.From), Data: wire.EncodeEnvelope(e)}
-	if c, known := s.n.ledger.Credential(f.Peer); known {
+	if c, known := s.n.ledger.Authority().Credential(f.Peer); known {
 		f.Key = [32]byte(c.SignKey)
 	}
 	s.tell(f)

@@ -63,7 +63,7 @@ func (n *Node) tellPeers() {
 		row, ok := n.membership.Table().Get(id)
 		verdict := n.fitness.Verdict(id)
 		inTurn := m.Drained && len(m.Turn) > 0 // a rolling run may reboot it
-		credential, _ := n.ledger.Credential(id)
+		credential, _ := n.ledger.Authority().Credential(id)
 		list = append(list, replog.Peer{
 			Raft: core.RaftID(m.Row.Raft), Node: id, Name: m.Row.Name, Joined: credential.GetIndex(),
 			Up:   m.State == ledger.Up && ok && (row.Status == core.Alive || n.paths.Bypassed(id)) && verdict < health.Behind,

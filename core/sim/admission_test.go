@@ -11,6 +11,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/authority"
 	"hb/core/node"
 	"hb/core/node/admission"
 	"hb/core/node/cluster"
@@ -212,7 +213,7 @@ func (c *crush) round() {
 	}
 	switch c.luck.IntN(8) {
 	case 0:
-		c.createFor(uint32(1+c.luck.IntN(3)), time.Duration(2+c.luck.IntN(20))*time.Second, time.Duration(c.luck.IntN(2))*ledger.LeastForgetAfter)
+		c.createFor(uint32(1+c.luck.IntN(3)), time.Duration(2+c.luck.IntN(20))*time.Second, time.Duration(c.luck.IntN(2))*authority.LeastForgetAfter)
 	case 1:
 		id := c.tokens[c.luck.IntN(len(c.tokens))]
 		c.change(&wire.Command{Body: &wire.Command_RevokeToken{RevokeToken: &wire.RevokeToken{Id: id}}})

@@ -143,7 +143,7 @@ func (b *admissionBook) ledger(s *ledger.State, founders []core.NodeID) error {
 			return fmt.Errorf("%s (%v) is a member, and was forgotten or never let in", m.Row.Name, id)
 		}
 	}
-	for _, t := range s.Tokens() {
+	for _, t := range s.Authority().Tokens() {
 		if p := b.tokens[string(t.Id)]; p != nil && int(t.Used) < len(p.counted) {
 			return fmt.Errorf("token %x let %d machines in, and counts %d", t.Id, len(p.counted), t.Used)
 		}

@@ -135,7 +135,10 @@ func TestVotesLeaveMembersThatJoinedToBeForgotten(t *testing.T) {
 	join(0, 3, 4)
 	until(t, w, time.Minute, func() bool { voters, _ := byRole(w); return slices.Equal(voters, []int{0, 3, 4}) })
 	for _, i := range []int{3, 4} { // the new voters can let machines in
-		until(t, w, time.Minute, func() bool { c, _ := w.referee.ledger.Credential(w.Node(i).ID()); return len(c.Authority) > 0 })
+		until(t, w, time.Minute, func() bool {
+			c, _ := w.referee.ledger.Authority().Credential(w.Node(i).ID())
+			return len(c.Authority) > 0
+		})
 	}
 }
 

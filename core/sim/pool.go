@@ -232,7 +232,7 @@ func checkPool(w *World, submits []*Call) {
 			w.fail("a worker changes only its own row", "%v", m)
 		}
 	}
-	if n := len(state.DatagramKey().GetWraps()); n > poolMembers*lives || len(state.Members()) != poolMembers {
+	if n := len(state.Authority().DatagramKey().GetWraps()); n > poolMembers*lives || len(state.Members()) != poolMembers {
 		w.fail("no worker gets a key or a place among the members", "%d copies of the key; members %v", n, state.Members())
 	}
 }

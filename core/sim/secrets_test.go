@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/authority"
 	"hb/core/node"
 	"hb/core/node/values"
 	"hb/core/wire"
@@ -45,7 +45,7 @@ func TestSecretsOutliveTheKeysThatTheyAreSealedWith(t *testing.T) {
 	w := sealed(t, 21, 5)
 	setSecret(t, w, 0, "old", "hunter2")
 	secretAt(t, w, "old", "hunter2")
-	for i := range ledger.KeepKeys + 2 {
+	for i := range authority.KeepKeys + 2 {
 		next := rotate(t, w, i%5)
 		until(t, w, 20*time.Second, func() bool { return w.keyedAlike(next) })
 		if i == 3 {

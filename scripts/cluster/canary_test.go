@@ -186,7 +186,7 @@ func (s *search) sealed(t *testing.T, n *node, own *pki.Keys) (generations int) 
 			}
 		}
 	}
-	for _, c := range state.Credentials() {
+	for _, c := range state.Authority().Credentials() {
 		if ca, err := own.Open("authority", c.Authority); err == nil {
 			s.add("the authority's key", ca.Reveal())
 		}

@@ -34,8 +34,8 @@ func authorityIn(t *testing.T, data string) *pki.Authority {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, _ := state.Credential(own.Identity.Node)
-	a, err := pki.OpenAuthority(state.Authority(), c.GetAuthority(), own.Keys)
+	c, _ := state.Authority().Credential(own.Identity.Node)
+	a, err := pki.OpenAuthority(state.Authority().Certificate(), c.GetAuthority(), own.Keys)
 	if err != nil {
 		t.Fatal(err)
 	}

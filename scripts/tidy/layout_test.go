@@ -29,7 +29,7 @@ func allowedSideways() []sideways {
 		detect    = "membership/detect"
 		member    = "membership/member"
 		detectors = detect + "/central " + detect + "/ring " + detect + "/alltoall " + detect + "/gossip"
-		tables    = "consensus/ledger/locktable consensus/ledger/valuetable"
+		tables    = "consensus/ledger/authority consensus/ledger/locktable consensus/ledger/valuetable"
 		base      = "node/cluster node/requests node/commit"
 		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/workers node/turns node/paths node/presence node/fitness node/lifecycle node/status"
 		subjects  = "commands/tasks commands/host commands/cluster commands/maintain commands/inspect commands/values commands/locks commands/demo"
@@ -52,6 +52,7 @@ func allowedSideways() []sideways {
 		{"membership", member + " " + detect + " membership/spread", "it composes them, so that experiments can run it without a node"},
 		{"consensus/ledger", "consensus/fsm consensus/incident " + tables, "these are parts of its state"},
 		{"consensus/ledger " + tables, "consensus/ledger/subject", "it has what they pass to each other"},
+		{"consensus/ledger/authority", "consensus/ledger/valuetable", "a token lists keys of values"},
 		{"consensus/replog", "consensus/placement", "it carries out the moves of votes"},
 		{"tasks/dispatch", "tasks/estimate tasks/exclude", "they hold what it learns from results"},
 		{"tasks/runner", "consensus/ledger", "it asks what the record of a task will hold"},

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/authority"
 	"hb/core/wire"
 )
 
@@ -22,8 +23,8 @@ func trusted(t *testing.T) *book {
 	return b
 }
 
-func key(n byte) []byte     { return bytes.Repeat([]byte{n}, keyBytes) }
-func tokenID(n byte) []byte { return bytes.Repeat([]byte{n}, tokenIDBytes) }
+func key(n byte) []byte     { return bytes.Repeat([]byte{n}, 32) }
+func tokenID(n byte) []byte { return bytes.Repeat([]byte{n}, 5) }
 
 func coming(id uint64, name string) *wire.Command {
 	return up(&wire.Row{Id: id, Name: name, Instance: 1, Raft: id + 1000, Features: uint32(core.FeaturesNow)})
@@ -52,7 +53,7 @@ func certify(id uint64, cert string, until int64) *wire.Command {
 	return &wire.Command{Body: &wire.Command_Certify{Certify: &wire.Certify{Node: id, SignKey: key(byte(id)), Certificate: []byte(cert), UntilNanos: until}}}
 }
 
-func (b *book) used(token byte) uint32 { return b.token(tokenID(token)).Used }
+func (b *book) used(token byte) uint32 { return b.authority.Token(tokenID(token)).Used }
 
 // says checks the words of a refusal.
 func says(t *testing.T, o Outcome, words ...string) {
@@ -69,13 +70,13 @@ func TestAMachineIsLetInByATokenAndCertified(t *testing.T) {
 	b.yes(makeToken(7, time.Hour, 1))
 	b.no(core.CodeDenied, coming(2, "b"))
 	b.yes(admitting(7, 2, "b"))
-	c, ok := b.Credential(2)
+	c, ok := b.authority.Credential(2)
 	if !ok || len(c.Certificate) > 0 || c.Name != "b" || b.used(7) != 1 {
 		t.Fatalf("let in: %v, token used %d times", c, b.used(7))
 	}
 	b.yes(certify(2, "cert of b", 99))
 	b.yes(certify(2, "another, later", 100))
-	if c, _ := b.Credential(2); string(c.Certificate) != "cert of b" || c.UntilNanos != 99 {
+	if c, _ := b.authority.Credential(2); string(c.Certificate) != "cert of b" || c.UntilNanos != 99 {
 		t.Errorf("certified: %v", c)
 	}
 	b.yes(coming(2, "b"))
@@ -91,7 +92,7 @@ func TestATokenForOneMachineLetsInOneHoweverOftenItAsks(t *testing.T) {
 	says(t, o, "used up: 1 of 1 machines", "hb token create")
 	b.yes(certify(2, "cert", b.now+int64(90*24*time.Hour)))
 	b.yes(admitting(7, 2, "b")) // the answer was lost
-	if c, _ := b.Credential(2); string(c.Certificate) != "cert" || b.used(7) != 1 {
+	if c, _ := b.authority.Credential(2); string(c.Certificate) != "cert" || b.used(7) != 1 {
 		t.Errorf("%v, used %d times", c, b.used(7))
 	}
 }
@@ -107,7 +108,7 @@ func TestATokenThatIsNotGoodSaysWhy(t *testing.T) {
 	b.now += int64(2 * time.Minute)
 	says(t, b.no(core.CodeDenied, admitting(7, 2, "b")), "expired at 2026-03-02T00:01:", "leader says 2026-03-02T00:02:")
 	b.no(core.CodeUnheard, revoke(9))
-	for _, bad := range []*wire.Command{makeToken(9, 0, 0), makeToken(9, MaxTokenLife+1, 0), admitting(7, 0, "b"), admitting(7, 2, ""),
+	for _, bad := range []*wire.Command{makeToken(9, 0, 0), makeToken(9, authority.MaxTokenLife+1, 0), admitting(7, 0, "b"), admitting(7, 2, ""),
 		admitting(7, 2, strings.Repeat("x", 64)), admitting(7, 2, "b", func(a *wire.Admit) { a.WrapKey = nil })} {
 		b.no(core.CodeBadInput, bad)
 	}
@@ -131,7 +132,7 @@ func TestATakenNameIsRefusedUnlessItsDeadHolderIsToBeForgotten(t *testing.T) {
 	if _, was := b.Forgotten(3); !was {
 		t.Error("the holder that never came was not forgotten")
 	}
-	if _, there := b.Credential(3); there {
+	if _, there := b.authority.Credential(3); there {
 		t.Error("what was forgotten has a credential")
 	}
 }
@@ -182,26 +183,26 @@ func TestAnExpiredMemberComesBackUnderItsIDWithANewToken(t *testing.T) {
 	says(t, b.no(core.CodeDenied, admitting(7, 2, "b")), "expired")
 	b.yes(makeToken(8, time.Hour, 1))
 	b.yes(admitting(8, 2, "b"))
-	if c, _ := b.Credential(2); len(c.Certificate) > 0 || b.used(8) != 1 {
+	if c, _ := b.authority.Credential(2); len(c.Certificate) > 0 || b.used(8) != 1 {
 		t.Errorf("%v, used %d times", c, b.used(8))
 	}
 }
 
 func TestAMemberAloneAsksForItsNextCertificate(t *testing.T) {
 	b := trusted(t)
-	c, _ := b.Credential(1)
+	c, _ := b.authority.Credential(1)
 	ask := func(by uint64, until int64) *wire.Command {
 		return &wire.Command{Proposer: by, Body: &wire.Command_Recertify{Recertify: &wire.Recertify{Node: 1, UntilNanos: until}}}
 	}
 	b.no(core.CodeDenied, ask(2, c.UntilNanos))
 	b.yes(ask(1, c.UntilNanos-1)) // of the one before: it has its next already
-	if c, _ := b.Credential(1); len(c.Certificate) == 0 {
+	if c, _ := b.authority.Credential(1); len(c.Certificate) == 0 {
 		t.Error("a late repetition took the certificate away")
 	}
 	b.yes(ask(1, c.UntilNanos))
 	b.yes(certify(1, "next", c.UntilNanos+1))
 	b.yes(ask(1, c.UntilNanos)) // the same once more
-	if c, _ := b.Credential(1); string(c.Certificate) != "next" {
+	if c, _ := b.authority.Credential(1); string(c.Certificate) != "next" {
 		t.Errorf("%v", c)
 	}
 }
@@ -216,11 +217,11 @@ func TestTheAuthorityIsEntrustedToAKeyAndTakenAwayWithIt(t *testing.T) {
 	b.yes(trust(1, 101, "x"))
 	b.yes(makeToken(7, time.Hour, 0))
 	b.yes(admitting(7, 1, "a")) // a member that joins again keeps what it is trusted with
-	if c, _ := b.Credential(1); string(c.Authority) != "x" {
+	if c, _ := b.authority.Credential(1); string(c.Authority) != "x" {
 		t.Errorf("%v", c)
 	}
 	b.yes(trust(1, 101, ""))
-	if c, _ := b.Credential(1); len(c.Authority) != 0 {
+	if c, _ := b.authority.Credential(1); len(c.Authority) != 0 {
 		t.Errorf("%v", c)
 	}
 }
@@ -231,7 +232,7 @@ func TestWhoLeavesLosesItsCredential(t *testing.T) {
 	b.yes(admitting(7, 2, "b"))
 	b.yes(coming(2, "b"))
 	b.yes(down(Left, 2, 1))
-	if _, there := b.Credential(2); there {
+	if _, there := b.authority.Credential(2); there {
 		t.Error("it has one still")
 	}
 }
@@ -249,14 +250,14 @@ func TestOldTokensMakeRoomAndGoodOnesDoNot(t *testing.T) {
 	create := func(i int) *wire.Command {
 		return &wire.Command{Body: &wire.Command_CreateToken{CreateToken: &wire.CreateToken{Id: id(i), Hash: key(1), TtlNanos: int64(time.Hour)}}}
 	}
-	for i := range KeepTokens - 1 {
+	for i := range authority.KeepTokens - 1 {
 		b.yes(create(i))
 	}
-	b.no(core.CodeBusy, create(KeepTokens))
+	b.no(core.CodeBusy, create(authority.KeepTokens))
 	b.yes(&wire.Command{Body: &wire.Command_RevokeToken{RevokeToken: &wire.RevokeToken{Id: id(5)}}})
-	b.yes(create(KeepTokens))
-	if len(b.Tokens()) != KeepTokens || b.token(id(5)) != nil {
-		t.Errorf("%d tokens", len(b.Tokens()))
+	b.yes(create(authority.KeepTokens))
+	if len(b.authority.Tokens()) != authority.KeepTokens || b.authority.Token(id(5)) != nil {
+		t.Errorf("%d tokens", len(b.authority.Tokens()))
 	}
 }
 
@@ -276,8 +277,8 @@ func TestWhoIsLetInSurvivesASnapshotAndVersionsDoNotChange(t *testing.T) {
 	if err != nil || !bytes.Equal(got.Encode(), b.Encode()) {
 		t.Fatalf("%v", err)
 	}
-	if c, ok := got.Credential(2); !ok || string(c.Certificate) != "cert" || string(got.Authority()) != "ca" || len(got.Tokens()) != 2 {
-		t.Errorf("got %v, %v", c, got.Tokens())
+	if c, ok := got.authority.Credential(2); !ok || string(c.Certificate) != "cert" || string(got.authority.Certificate()) != "ca" || len(got.authority.Tokens()) != 2 {
+		t.Errorf("got %v, %v", c, got.authority.Tokens())
 	}
 	bad := &wire.Ledger{}
 	if err := wire.Unmarshal(b.Encode(), bad); err != nil {
@@ -305,16 +306,16 @@ func TestAnotherAuthorityVoidsAllThatTheLastOneMade(t *testing.T) {
 	b.yes(certify(2, "its certificate", b.now+1e15))
 	b.Succeed([]byte("another ca"), &wire.Credential{Node: 3, Name: "c", SignKey: key(3), WrapKey: key(103), Certificate: []byte("cert"), Authority: []byte("sealed")},
 		&wire.JoinToken{Id: tokenID(9), Hash: key(9), ExpiresNanos: b.now + int64(time.Hour)})
-	if c, known := b.Credential(2); !known || len(c.Certificate)+len(c.Authority) > 0 || !bytes.Equal(c.SignKey, key(2)) {
+	if c, known := b.authority.Credential(2); !known || len(c.Certificate)+len(c.Authority) > 0 || !bytes.Equal(c.SignKey, key(2)) {
 		t.Errorf("a member has %v", c)
 	}
 	b.no(core.CodeDenied, admitting(7, 2, "b"))
 	b.yes(admitting(9, 2, "b"))
-	if err := b.checkAdmission(); err != nil {
+	if err := b.authority.Check(b.applied, b.tombstones); err != nil {
 		t.Error(err)
 	}
 	again, err := Decode(b.Encode())
-	if err != nil || string(again.Authority()) != "another ca" || len(again.Tokens()) != 1 {
+	if err != nil || string(again.authority.Certificate()) != "another ca" || len(again.authority.Tokens()) != 1 {
 		t.Errorf("%v, %v", again, err)
 	}
 }
@@ -330,8 +331,8 @@ func TestAMachineThatHasNotStartedCanBeForgottenFromLevel7(t *testing.T) {
 	b.features = core.FeaturesPending
 	b.no(core.CodeUnheard, forget(4, 0, false))
 	b.yes(forget(2, 0, false))
-	if _, kept := b.Credential(2); kept || !b.token(tokenID(7)).Revoked {
-		t.Errorf("credential kept: %v, token: %v", kept, b.token(tokenID(7)))
+	if _, kept := b.authority.Credential(2); kept || !b.authority.Token(tokenID(7)).Revoked {
+		t.Errorf("credential kept: %v, token: %v", kept, b.authority.Token(tokenID(7)))
 	}
 	b.no(core.CodeBadInput, coming(2, "b"))
 	b.yes(makeToken(8, time.Hour, 0))

@@ -128,13 +128,27 @@ func (s *State) apply(o *Outcome) {
 		if len(b.Note.GetText()) > MaxNoteBytes {
 			o.Verdict = refuse(core.CodeBadInput, "the note has %d bytes: at most %d are allowed", len(b.Note.GetText()), MaxNoteBytes)
 		}
+	case *wire.Command_CreateToken:
+		o.Verdict = s.authority.CreateToken(s.context(o), b.CreateToken)
+	case *wire.Command_RevokeToken:
+		o.Verdict = s.authority.RevokeToken(b.RevokeToken.GetId())
+	case *wire.Command_Admit:
+		o.Verdict = s.admit(o, b.Admit)
+	case *wire.Command_Certify:
+		o.Verdict = s.authority.Certify(b.Certify)
+	case *wire.Command_Recertify:
+		o.Verdict = s.authority.Recertify(core.NodeID(o.Command.Proposer), b.Recertify)
+	case *wire.Command_Entrust:
+		o.Verdict = s.authority.Entrust(b.Entrust)
+	case *wire.Command_RotateKey:
+		o.Verdict = s.authority.RotateKey(s.context(o), b.RotateKey)
+	case *wire.Command_WrapKey:
+		o.Verdict = s.authority.WrapKey(b.WrapKey)
 	default:
-		if !s.applyToAdmission(o) && !s.applyToKeys(o) {
-			orphans := Runs{s}.orphanedBy(o.Command)
-			s.applyToSchedule(o)
-			if o.Verdict == nil {
-				Runs{s}.cancel(o, orphans, "its schedule was removed")
-			}
+		orphans := Runs{s}.orphanedBy(o.Command)
+		s.applyToSchedule(o)
+		if o.Verdict == nil {
+			Runs{s}.cancel(o, orphans, "its schedule was removed")
 		}
 	}
 }

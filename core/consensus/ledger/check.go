@@ -21,10 +21,7 @@ func Check(s *State) error {
 			return fmt.Errorf("member %v is up, but its name is %v's", core.NodeID(m.Row.Id), s.names[m.Row.Name])
 		}
 	}
-	if err := s.checkAdmission(); err != nil {
-		return err
-	}
-	if err := s.checkKeys(); err != nil {
+	if err := s.authority.Check(s.applied, s.tombstones); err != nil {
 		return err
 	}
 	for i, sc := range s.schedules {

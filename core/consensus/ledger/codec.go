@@ -48,8 +48,8 @@ func (s *State) Version() *Version {
 			Format: Format, Cluster: s.cluster[:], ClusterName: s.name, Members: Workers{s}.AndMembers(),
 			Applied: s.applied, WallNanos: s.wall, ExpiredMillis: s.expired, Voters: s.voters,
 			Tombstones: slices.Clone(s.tombstones), Epoch: uint64(s.epoch), Features: uint32(s.features),
-			Schedules: s.Schedules(), Authority: s.Authority(), Tokens: s.Tokens(), Credentials: Workers{s}.AllAdmitted(),
-			DatagramKeys: s.keys,
+			Schedules: s.Schedules(), Authority: s.authority.Certificate(), Tokens: s.authority.Tokens(), Credentials: s.authority.AllAdmitted(),
+			DatagramKeys: s.authority.DatagramKeys(),
 			Locks:        s.locks.All(),
 			Values:       s.values.All(), ValuesIndex: s.values.ChangedAt(), Carried: s.lastCarried(),
 			Digest: s.digests.sum, Paused: s.paused,
@@ -292,11 +292,7 @@ func (s *State) load(l *wire.Ledger) error {
 		}
 		s.bury(t)
 	}
-	if err := s.loadAdmission(l); err != nil {
-		return err
-	}
-	s.keys = l.DatagramKeys
-	if err := s.checkKeys(); err != nil {
+	if err := s.authority.Load(l); err != nil {
 		return err
 	}
 	for _, sc := range l.Schedules {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger/authority"
 	"hb/core/wire"
 )
 
@@ -42,8 +43,8 @@ func (p Pools) Demands(wall int64) []Demand {
 		}
 		return pools[pool]
 	}
-	for _, t := range s.admission.tokens {
-		if t.Worker != nil && whyNotBy(t, wall) == nil {
+	for _, t := range s.authority.Tokens() {
+		if t.Worker != nil && authority.CheckUsable(t, wall) == nil {
 			d := of(t.Worker.Pool)
 			d.TokenExpires = max(d.TokenExpires, t.ExpiresNanos)
 		}
@@ -103,9 +104,9 @@ func (p Pools) eachWaiting(f func(t *wire.Task, n int)) {
 // their life without a successor. The time is in Unix nanoseconds.
 func (p Pools) ExpiringTokens(wall int64) (list []*wire.JoinToken) {
 	isFleets := func(t *wire.JoinToken) bool {
-		return (t.Worker != nil || t.ForgetAfterNanos != 0) && whyNotBy(t, wall) == nil
+		return (t.Worker != nil || t.ForgetAfterNanos != 0) && authority.CheckUsable(t, wall) == nil
 	}
-	tokens := p.Of.admission.tokens
+	tokens := p.Of.authority.Tokens()
 	for _, t := range tokens {
 		life, left := time.Duration(t.ExpiresNanos-t.CreatedNanos), time.Duration(t.ExpiresNanos-wall)
 		if t.Used == 0 || life < minFleetTokenLife || left > min(life/10, maxExpiryNotice) || !isFleets(t) {

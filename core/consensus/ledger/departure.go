@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hb/core"
+	"hb/core/consensus/ledger/authority"
 	"hb/core/wire"
 )
 
@@ -16,7 +17,7 @@ import (
 func (s *State) depart(o *Outcome, row *wire.Row, reason string) {
 	id := core.NodeID(row.Id)
 	m := &wire.Agreed{Row: row, State: Left, Reason: reason, SinceNanos: s.wall, Index: s.applied, Token: s.tokenToRemember(id)}
-	delete(s.admission.credentials, id)
+	s.authority.Remove(id)
 	s.setMember(m)
 	o.Members = append(o.Members, m)
 	o.Events = append(o.Events, Event{"agreed-down", row.Name, reason})
@@ -32,7 +33,7 @@ func (s *State) tokenToRemember(id core.NodeID) []byte {
 	if s.features < core.FeaturesDeparture {
 		return nil
 	}
-	if c, admitted := s.admission.credentials[id]; admitted {
+	if c, admitted := s.authority.Admitted(id); admitted {
 		return c.Token
 	}
 	return s.members[id].GetToken()
@@ -50,9 +51,9 @@ func (s *State) TokensOfDeparted(id core.NodeID, wall int64) (tokens []*wire.Joi
 	} else {
 		return nil
 	}
-	for _, t := range s.admission.tokens {
+	for _, t := range s.authority.Tokens() {
 		mayBeIts := string(t.Id) == string(token) || len(token) == 0 && t.Worker.GetPool() == pool
-		if mayBeIts && whyNotBy(t, wall) == nil {
+		if mayBeIts && authority.CheckUsable(t, wall) == nil {
 			tokens = append(tokens, t)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger/authority"
 	"hb/core/wire"
 )
 
@@ -27,7 +28,7 @@ func fleet(t *testing.T, level core.Features) *book {
 	b.yes(raise(uint32(level)))
 	for n := range byte(2) {
 		token := makeToken(n+1, time.Hour, 0)
-		token.GetCreateToken().Worker, token.GetCreateToken().ForgetAfterNanos = &wire.WorkerRights{Pool: "p"}, int64(LeastForgetAfter)
+		token.GetCreateToken().Worker, token.GetCreateToken().ForgetAfterNanos = &wire.WorkerRights{Pool: "p"}, int64(authority.LeastForgetAfter)
 		b.yes(token)
 	}
 	b.yes(admitting(1, 2, "w"))
@@ -54,7 +55,7 @@ func TestWorkThatWaitsForAMachineEndsHoweverItGoes(t *testing.T) {
 			b.yes(submit(5, onWorker(after(4))))
 			sc := b.scheduled(schedule("s", onWorker(spec("nightly"))))
 			b.yes(down(Crash, 2, 1))
-			b.now += int64(LeastForgetAfter)
+			b.now += int64(authority.LeastForgetAfter)
 			b.yes(departure)
 			b.yes(requeue(3, running))
 			b.runs(b.task(4), exit(0))
@@ -83,7 +84,7 @@ func TestTheTokenOfADepartedMachineIsRemembered(t *testing.T) {
 		for level, want := range map[core.Features]int{core.FeaturesDeparture - 1: 2, core.FeaturesDeparture: 1} {
 			b := fleet(t, level)
 			b.yes(down(Crash, 2, 1))
-			b.now += int64(LeastForgetAfter)
+			b.now += int64(authority.LeastForgetAfter)
 			b.yes(departure)
 			b.reload()
 			if forgotten := departure.GetForget(); forgotten != nil && !forgotten.Lapsed {

@@ -36,10 +36,10 @@ func (s *State) CheckRow(row *wire.Row) *wire.Verdict {
 	if t, was := s.buried(row); was {
 		return refuse(core.CodeBadInput, "member %v (%s) was forgotten in entry %d: its IDs are void", core.NodeID(t.Node), t.Name, t.Index)
 	}
-	if v := s.admitted(row); v != nil {
+	if v := s.authority.CheckAdmitted(row); v != nil {
 		return v
 	}
-	if c := s.admission.credentials[core.NodeID(row.Id)]; c.GetWorker() != nil {
+	if c := s.authority.Find(core.NodeID(row.Id)); c.GetWorker() != nil {
 		row = WorkerRow(c, row) // it applies no log, so its level does not matter
 	} else if core.Features(row.Features) < s.features {
 		return refuse(core.CodeBadInput, "member %s knows feature level %d, the log is at %d", row.Name, row.Features, s.features)
@@ -53,7 +53,7 @@ func (s *State) CheckRow(row *wire.Row) *wire.Verdict {
 func (s *State) rowUp(o *Outcome, row *wire.Row, leaderUptime time.Duration) {
 	id := core.NodeID(row.Id)
 	lasting, where := lastingRow(row), "at "+row.Addr
-	if c := s.admission.credentials[id]; c.GetWorker() != nil {
+	if c := s.authority.Find(id); c.GetWorker() != nil {
 		lasting, where = WorkerRow(c, row), "in pool "+c.Worker.Pool
 	}
 	old, known := s.members[id]
@@ -65,7 +65,7 @@ func (s *State) rowUp(o *Outcome, row *wire.Row, leaderUptime time.Duration) {
 		return
 	}
 	m := &wire.Agreed{Row: lasting, State: Up, SinceNanos: s.wall, Index: s.applied}
-	if kept := s.admission.credentials[id].GetInherited(); !known {
+	if kept := s.authority.Find(id).GetInherited(); !known {
 		m.Drained, m.Vote = kept.GetDrained(), kept.GetVote()
 	} else if old.State != Left {
 		m.Drained, m.Evict, m.Vote, m.Offer, m.Turn = old.Drained, old.Evict, old.Vote, old.Offer, old.Turn

@@ -14,6 +14,7 @@
 // These packages each own a part of the state, and do not import the ledger. Package subject
 // describes their shape, and subjects.go connects them.
 //
+//	authority   join tokens, credentials and keys
 //	locktable   who holds each lock, and who waits
 //	valuetable  the values and secrets of hb set
 //
@@ -34,16 +35,8 @@
 // raft ID is taken in again. However a machine goes, the work that waited for it alone
 // ends (departure.go).
 //
-// # Who is let in
-//
-// A cluster with an authority (core/trust/pki) takes into its directory only who was
-// let in: by an Admit with the secret of a join token. The log keeps of a token
-// the hash of its secret, when it expires, and how many machines have used it;
-// since Apply judges, a token for one machine lets in one, whatever becomes of
-// leaders meanwhile. Whoever was let in has a Credential: its public keys and,
-// once a voter has made it, its certificate (Certify). Beside those of voters
-// stands the authority's private key, sealed to theirs (Entrust). A member that
-// is forgotten, or leaves, loses its Credential.
+// A cluster with an authority takes into its directory only the machines that it has admitted
+// (admission.go). One that is forgotten, or leaves, loses its credential.
 //
 // # The life of a task
 //

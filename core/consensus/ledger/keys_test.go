@@ -35,38 +35,17 @@ func pair(t *testing.T) *book {
 func TestAKeyReachesThoseForWhomItIsWrapped(t *testing.T) {
 	b := pair(t)
 	b.yes(rotation(1, wrapped(1)))
-	if string(b.WrappedFor(1)) != string(key(1)) || b.WrappedFor(2) != nil || b.WrappedFor(3) != nil {
+	if string(b.authority.WrappedFor(1)) != string(key(1)) || b.authority.WrappedFor(2) != nil || b.authority.WrappedFor(3) != nil {
 		t.Fatal("1 has a key, and nobody else")
 	}
 	b.yes(wrapping(1, wrapped(2)))
-	if string(b.WrappedFor(1)) != string(key(1)) || string(b.WrappedFor(2)) != string(key(2)) {
+	if string(b.authority.WrappedFor(1)) != string(key(1)) || string(b.authority.WrappedFor(2)) != string(key(2)) {
 		t.Fatal("both have the key")
 	}
 	again, err := Decode(b.Encode())
-	if err != nil || string(again.WrappedFor(2)) != string(key(2)) || again.DatagramKey().Why != "a test" {
-		t.Fatalf("%v, %v", again.DatagramKeys(), err)
+	if err != nil || string(again.authority.WrappedFor(2)) != string(key(2)) || again.authority.DatagramKey().Why != "a test" {
+		t.Fatalf("%v, %v", again.authority.DatagramKeys(), err)
 	}
-}
-
-func TestKeysThatDoNotFitAreRefused(t *testing.T) {
-	b := pair(t)
-	b.no(core.CodeBusy, wrapping(0, wrapped(1)))
-	b.no(core.CodeBusy, rotation(2, wrapped(1)))
-	b.no(core.CodeBadInput, rotation(1, nil))
-	b.no(core.CodeBadInput, rotation(1, wrapped(2, 1)))
-	b.no(core.CodeBadInput, rotation(1, wrapped(1, 1)))
-	b.no(core.CodeBusy, rotation(1, wrapped(1, 3)))
-	other := wrapped(1, 2)
-	other[1].WrapKey = key(9)
-	b.no(core.CodeBusy, rotation(1, other))
-	long := wrapped(1)
-	long[0].Sealed = make([]byte, maxWrapBytes+1)
-	b.no(core.CodeBadInput, rotation(1, long))
-	b.yes(rotation(1, wrapped(1, 2)))
-	b.no(core.CodeBusy, rotation(1, wrapped(1, 2)))
-	b.no(core.CodeBusy, wrapping(2, wrapped(1)))
-	b.no(core.CodeBadInput, wrapping(1, nil))
-	newBook(t).no(core.CodeNo, rotation(1, wrapped(1)))
 }
 
 func TestAKeyThatSomebodyForgottenKnowsIsStale(t *testing.T) {
@@ -76,28 +55,12 @@ func TestAKeyThatSomebodyForgottenKnowsIsStale(t *testing.T) {
 		t.Fatal("nobody was forgotten")
 	}
 	b.yes(forget(2, 1, true))
-	if !b.KeyIsStale() || b.WrappedFor(2) != nil {
+	if !b.KeyIsStale() || b.authority.WrappedFor(2) != nil {
 		t.Fatal("the forgotten member knows it")
 	}
 	b.no(core.CodeBusy, rotation(2, wrapped(1, 2)))
 	b.yes(rotation(2, wrapped(1)))
 	if b.KeyIsStale() {
 		t.Fatal("it knows only the last")
-	}
-}
-
-func TestAFewGenerationsAreRememberedAndTheNewestIsWrapped(t *testing.T) {
-	b := pair(t)
-	for g := range uint32(2 * KeepKeys) {
-		b.yes(rotation(g+1, wrapped(1, 2)))
-	}
-	list := b.DatagramKeys()
-	if len(list) != KeepKeys || list[0].Generation != KeepKeys+1 || b.DatagramKey().Generation != 2*KeepKeys {
-		t.Fatalf("%v", list)
-	}
-	for _, k := range list[:len(list)-1] {
-		if len(k.Wraps) > 0 {
-			t.Errorf("generation %d is kept with its wraps", k.Generation)
-		}
 	}
 }

@@ -14,32 +14,14 @@ import (
 // machine that was taken away for good would else stay in every list, and in the way of a
 // new feature level. The token goes on to let others in.
 
-// LeastForgetAfter is the shortest that a token may say: a machine that is started again
-// should be back by then.
-const LeastForgetAfter = 10 * time.Second
-
 // EphemeralForgetAfter is that time for a worker which has asked to be forgotten, if its token says none.
 const EphemeralForgetAfter = 10 * time.Minute
-
-// judgeForgetAfter refuses a time after which no member can be forgotten.
-func (s *State) judgeForgetAfter(c *wire.CreateToken) *wire.Verdict {
-	after := time.Duration(c.ForgetAfterNanos)
-	switch {
-	case after == 0:
-		return nil
-	case s.features < core.FeaturesLapse:
-		return refuse(core.CodeBusy, "not every member's hb can forget members automatically yet")
-	case after < LeastForgetAfter || after > MaxTokenLife:
-		return refuse(core.CodeBadInput, "a member cannot be forgotten after %v: the time must be from %v to %v", core.FormatDuration(after), core.FormatDuration(LeastForgetAfter), core.FormatDuration(MaxTokenLife))
-	}
-	return nil
-}
 
 // LapsesAt is the Unix time, in nanoseconds, from which on a member may be forgotten for
 // being down: never while it is up, nor if somebody wishes that it votes. Whether it does
 // vote the leader knows.
 func (s *State) LapsesAt(m *wire.Agreed) (at int64, ever bool) {
-	c, known := s.admission.credentials[core.NodeID(m.Row.Id)]
+	c, known := s.authority.Admitted(core.NodeID(m.Row.Id))
 	if !known || c.ForgetAfterNanos == 0 || m.State != Down || Vote(m.Vote) == VoteWanted {
 		return 0, false
 	}
@@ -51,7 +33,7 @@ func (s *State) LapsesAt(m *wire.Agreed) (at int64, ever bool) {
 func (s *State) lapse(o *Outcome, c *wire.Forget) {
 	m, known := s.members[core.NodeID(c.Node)]
 	if !known {
-		m, known = unstartedRow(s, s.admission.credentials[core.NodeID(c.Node)])
+		m, known = unstartedRow(s, s.authority.Find(core.NodeID(c.Node)))
 	}
 	if !known {
 		o.Verdict = refuse(core.CodeUnheard, "no member has the ID %v", core.NodeID(c.Node))
@@ -66,15 +48,10 @@ func (s *State) lapse(o *Outcome, c *wire.Forget) {
 	s.forgetMember(o, c)
 }
 
-// Ephemeral reports whether a member joined with a token that has --forget-after.
-func Ephemeral(s *State, id core.NodeID) bool {
-	return s.admission.credentials[id].GetForgetAfterNanos() != 0
-}
-
 // Unstarted returns a row for each ephemeral machine that was let in and has never started. It
 // counts as down since its admission.
 func Unstarted(s *State) (rows []*wire.Agreed) {
-	for _, c := range (Workers{s}).AllAdmitted() {
+	for _, c := range s.authority.AllAdmitted() {
 		if m, ok := unstartedRow(s, c); ok {
 			rows = append(rows, m)
 		}
@@ -116,7 +93,7 @@ func inherit(s *State, fresh, old *wire.Credential, c *wire.Admit) {
 func Replaced(s *State, c *wire.Admit) *wire.MemberSettings {
 	holder, _ := s.holderOf(c.Name, core.NodeID(c.Node))
 	m, known := s.members[holder]
-	if !known || m.Row.Pool != s.token(c.Token).GetWorker().GetPool() {
+	if !known || m.Row.Pool != s.authority.Token(c.Token).GetWorker().GetPool() {
 		return nil
 	}
 	settings := settingsOf(m)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger/authority"
 	"hb/core/wire"
 )
 
@@ -40,8 +41,8 @@ func TestWhoIsDownForLongEnoughIsForgottenAndTheTokenLivesOn(t *testing.T) {
 		t.Error("it is not forgotten")
 	}
 	b.yes(admitting(1, 4, "b")) // the next, under the same name
-	if b.used(1) != 3 || b.token(tokenID(1)).Revoked {
-		t.Errorf("the token is %v", b.token(tokenID(1)))
+	if b.used(1) != 3 || b.authority.Token(tokenID(1)).Revoked {
+		t.Errorf("the token is %v", b.authority.Token(tokenID(1)))
 	}
 	b.no(core.CodeBadInput, admitting(1, 2, "b")) // its ID is void
 }
@@ -70,11 +71,11 @@ func TestATokenForgetsNobodyTooSoonNorBeforeAllMembersKnowThat(t *testing.T) {
 	b := trusted(t)
 	b.features = core.FeaturesNow
 	c := makeToken(1, time.Hour, 0)
-	for _, after := range []time.Duration{-1, LeastForgetAfter - 1, MaxTokenLife + 1} {
+	for _, after := range []time.Duration{-1, authority.LeastForgetAfter - 1, authority.MaxTokenLife + 1} {
 		c.GetCreateToken().ForgetAfterNanos = int64(after)
 		b.no(core.CodeBadInput, c)
 	}
-	c.GetCreateToken().ForgetAfterNanos = int64(LeastForgetAfter)
+	c.GetCreateToken().ForgetAfterNanos = int64(authority.LeastForgetAfter)
 	b.features = core.FeaturesLapse - 1
 	b.no(core.CodeBusy, c)
 }

@@ -74,7 +74,7 @@ func TestANewMachineRestoresALedgerWithoutItsSecrets(t *testing.T) {
 	b.yes(valued(&wire.SetValue{Key: "pw", Value: []byte("sealed"), Generation: 1}))
 	b.yes(valued(set("plain", "kept")))
 	holder := &wire.Credential{Node: 3, Name: "c", SignKey: key(3), WrapKey: key(103), Certificate: []byte("cert"), Authority: []byte("sealed")}
-	b.Succeed([]byte("another ca"), holder, b.Tokens()[0])
+	b.Succeed([]byte("another ca"), holder, b.authority.Tokens()[0])
 	restored, err := Decode(b.Encode())
 	if err != nil {
 		t.Fatal(err)

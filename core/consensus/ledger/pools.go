@@ -134,15 +134,12 @@ func (p Pools) origins(o *Outcome) map[string]string {
 // workerCounts returns how many workers each pool has, and their sum. It returns nothing while the
 // cluster is far from its limit, so that a join need not count them.
 func (p Pools) workerCounts() (counts map[string]int, total int) {
-	if len(p.Of.admission.credentials) < p.Of.bounds.workers {
+	if p.Of.authority.CountAdmitted() < p.Of.bounds.workers {
 		return nil, 0
 	}
-	counts = map[string]int{}
-	for _, c := range p.Of.admission.credentials { // sums are the same in any order
-		if c.Worker != nil {
-			counts[c.Worker.Pool]++
-			total++
-		}
+	counts = p.Of.authority.WorkersByPool()
+	for _, n := range counts { // sums are the same in any order
+		total += n
 	}
 	return counts, total
 }

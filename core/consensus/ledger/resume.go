@@ -1,10 +1,8 @@
 package ledger
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
-	"time"
 
 	"hb/core"
 	"hb/core/wire"
@@ -17,14 +15,6 @@ import (
 // may count. That is ruled out for good by the end of the task, an evicting drain, the departure of the
 // machine, and a new epoch. An attempt under a key is never suspended, because another task may
 // have had the key meanwhile.
-
-const (
-	// DefaultDownAfter is how long a worker may be silent before it counts as down, and its tasks
-	// run elsewhere. A token can only lengthen the wait of the tasks.
-	DefaultDownAfter = 10 * time.Second
-	// maxDownAfter is the longest such wait.
-	maxDownAfter = 7 * 24 * time.Hour
-)
 
 // mayReturnTo reports whether the attempt of t that is being taken from the machine m is only suspended.
 func (s *State) mayReturnTo(t *wire.Task, m *wire.Agreed) bool {
@@ -169,37 +159,4 @@ func (s *State) AwaitsReturn(t *wire.Task, fence uint64, r *wire.Result) bool {
 	}
 	m := s.members[core.NodeID(a.Node)]
 	return m.State == Down && m.Reason == Crash
-}
-
-// DownAfter returns how long a machine may be silent before its tasks run elsewhere, if its token
-// says so, and otherwise 0.
-func (w Workers) DownAfter(id core.NodeID) time.Duration {
-	c, _ := w.Admitted(id)
-	return time.Duration(c.GetWorker().GetDownAfterNanos())
-}
-
-// CheckDownAfter returns an error unless a new token can have its --down-after.
-func CheckDownAfter(c *wire.CreateToken) error {
-	after := time.Duration(c.GetWorker().GetDownAfterNanos())
-	forget := time.Duration(c.GetForgetAfterNanos())
-	switch {
-	case after == 0:
-		return nil
-	case after < DefaultDownAfter || after > maxDownAfter:
-		return fmt.Errorf("--down-after must be from %s to %s", core.FormatDuration(DefaultDownAfter), core.FormatDuration(maxDownAfter))
-	case forget != 0 && forget < after:
-		return fmt.Errorf("--down-after %s is longer than --forget-after %s, which ends the wait", core.FormatDuration(after), core.FormatDuration(forget))
-	}
-	return nil
-}
-
-// checkDownAfter refuses a token with an invalid --down-after.
-func (s *State) checkDownAfter(c *wire.CreateToken) *wire.Verdict {
-	if c.Worker.GetDownAfterNanos() != 0 && s.features < core.FeaturesResume {
-		return refuse(core.CodeBusy, "not all members support --down-after yet")
-	}
-	if err := CheckDownAfter(c); err != nil {
-		return refuse(core.CodeBadInput, "%v", err)
-	}
-	return nil
 }

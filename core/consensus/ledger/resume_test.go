@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger/authority"
 	"hb/core/wire"
 )
 
@@ -151,7 +152,7 @@ func TestCheckDownAfter(t *testing.T) {
 		{-1, 0, false}, {9 * time.Second, 0, false}, {8 * 24 * time.Hour, 0, false}, {time.Hour, time.Minute, false},
 	} {
 		token := &wire.CreateToken{Worker: &wire.WorkerRights{DownAfterNanos: int64(tt.down)}, ForgetAfterNanos: int64(tt.forget)}
-		if err := CheckDownAfter(token); (err == nil) != tt.valid {
+		if err := authority.CheckDownAfter(token); (err == nil) != tt.valid {
 			t.Errorf("--down-after %v --forget-after %v: %v", tt.down, tt.forget, err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/authority"
 	"hb/core/wire"
 )
 
@@ -94,7 +95,7 @@ func (s *State) judgeSpec(c *wire.Submit) *wire.Verdict {
 		return refuse(core.CodeBadInput, "%v", err)
 	}
 	if spec.Pool != "" {
-		if err := CheckPoolName(spec.Pool); err != nil {
+		if err := authority.CheckPoolName(spec.Pool); err != nil {
 			return refuse(core.CodeBadInput, "%v", err)
 		}
 	}

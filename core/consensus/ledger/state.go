@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/fsm"
+	"hb/core/consensus/ledger/authority"
 	"hb/core/consensus/ledger/locktable"
 	"hb/core/consensus/ledger/valuetable"
 	"hb/core/wire"
@@ -100,8 +101,7 @@ type State struct {
 	graves     map[core.NodeID]*wire.Tombstone
 
 	schedules []*wire.Schedule // by name
-	admission admission
-	keys      []*wire.DatagramKey // oldest first
+	authority authority.Table
 
 	values   valuetable.Table
 	machines fsm.Set
@@ -151,7 +151,7 @@ func New(cluster core.ClusterID, name string) *State {
 		cluster: cluster, name: name,
 		members: map[core.NodeID]*wire.Agreed{}, names: map[string]core.NodeID{},
 		graves:    map[core.NodeID]*wire.Tombstone{},
-		admission: admission{credentials: map[core.NodeID]*wire.Credential{}},
+		authority: authority.New(),
 		tasks:     newIndex(),
 		specs:     shared{}, locks: locktable.New(),
 		bounds: bounds{

@@ -1,12 +1,16 @@
 package ledger
 
 import (
+	"hb/core/consensus/ledger/authority"
 	"hb/core/consensus/ledger/subject"
 	"hb/core/consensus/ledger/valuetable"
 	"hb/core/wire"
 
 	"hb/core/consensus/ledger/locktable"
 )
+
+// Authority returns the readers of the tokens, credentials and keys.
+func (s *State) Authority() *authority.View { return &s.authority.View }
 
 // Locks returns the readers of the locks.
 func (s *State) Locks() *locktable.View { return &s.locks.View }

@@ -161,7 +161,7 @@ func (p Pools) trimIfTooLarge(o *Outcome, fence uint64) {
 		return
 	}
 	added := additionTo(t)
-	_, admitted := Workers(p).Admitted(core.NodeID(a.Node))
+	_, admitted := p.Of.authority.Admitted(core.NodeID(a.Node))
 	overBudget := added.excess[pool] > 0 && p.overBudget(pool)
 	leftBehind := !admitted && proto.Size(a) > freeBytes
 	if overBudget || leftBehind || added.bytes > maxAddedBytes {

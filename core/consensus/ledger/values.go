@@ -22,7 +22,7 @@ func (s *State) setValue(o *Outcome, c *wire.SetValue) {
 	}
 	effect, verdict := s.values.Set(valuetable.Context{
 		Context:    s.context(o),
-		Generation: s.DatagramKey().GetGeneration(),
+		Generation: s.authority.DatagramKey().GetGeneration(),
 		ByNonAdmin: provenance{s}.byOrdinaryUser(o.Command),
 		Owns:       owns,
 		Admits:     s.tierOf(o.Command.Admin, false).admits,
@@ -53,7 +53,7 @@ func waitsForValue(sc *wire.Schedule, key string) bool {
 func (s *State) valueBounds() valuetable.Bounds {
 	return valuetable.Bounds{
 		Applied:    s.applied,
-		Generation: s.DatagramKey().GetGeneration(),
+		Generation: s.authority.DatagramKey().GetGeneration(),
 		Bytes:      adminTier.ceiling(valuetable.MaxTotalBytes),
 	}
 }

@@ -129,10 +129,10 @@ func (s *State) forgetWithToken(o *Outcome, c *wire.Forget) {
 		s.lapse(o, c)
 		return
 	}
-	token := s.admission.credentials[core.NodeID(c.GetNode())].GetToken()
+	token := s.authority.Find(core.NodeID(c.GetNode())).GetToken()
 	s.forgetMember(o, c)
 	if o.Verdict == nil && len(token) > 0 && s.features >= core.FeaturesForgetToken {
-		s.revokeToken(&wire.RevokeToken{Id: token})
+		s.authority.RevokeToken(token)
 	}
 }
 
@@ -141,7 +141,7 @@ func (s *State) forgetWithToken(o *Outcome, c *wire.Forget) {
 func (s *State) forgetMember(o *Outcome, c *wire.Forget) {
 	id := core.NodeID(c.GetNode())
 	old, known := s.members[id]
-	if admitted, ok := s.admission.credentials[id]; ok && !known && s.features >= core.FeaturesPending {
+	if admitted, ok := s.authority.Admitted(id); ok && !known && s.features >= core.FeaturesPending {
 		old, known = &wire.Agreed{Row: &wire.Row{Id: c.Node, Name: admitted.Name, Pool: admitted.Worker.GetPool()}}, true
 		old.Drained, old.Vote = admitted.Inherited.GetDrained(), admitted.Inherited.GetVote()
 	}

@@ -1,8 +1,6 @@
 package ledger
 
 import (
-	"cmp"
-	"fmt"
 	"iter"
 	"slices"
 	"strings"
@@ -10,17 +8,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
-	"hb/core/consensus/ledger/valuetable"
 	"hb/core/wire"
 )
 
-const (
-	// MaxWorkers is how many workers a cluster admits, apart from the shares of other pools.
-	MaxWorkers = 10_000
-	// maxRights limits the secrets and prefixes of one token, and maxRightsBytes their size.
-	maxRights      = 64
-	maxRightsBytes = 2 << 10
-)
+// MaxWorkers is how many workers a cluster admits, apart from the shares of other pools.
+const MaxWorkers = 10_000
 
 // SecretsDenied is why a worker is unable to run a task whose secrets its token does not list.
 const SecretsDenied = "has a join token that does not list the task's secrets"
@@ -61,22 +53,6 @@ func (w Workers) Count() (up, down int) {
 		}
 	}
 	return up, down
-}
-
-// Admitted returns the credential of a worker or member.
-func (w Workers) Admitted(id core.NodeID) (*wire.Credential, bool) {
-	c, ok := w.Of.admission.credentials[id]
-	return c, ok
-}
-
-// AllAdmitted returns the credentials of workers and members, sorted by ID.
-func (w Workers) AllAdmitted() []*wire.Credential {
-	return w.Of.admission.sorted(func(*wire.Credential) bool { return true })
-}
-
-// AdmittedFunc returns those of AllAdmitted that satisfy keep.
-func (w Workers) AdmittedFunc(keep func(*wire.Credential) bool) []*wire.Credential {
-	return w.Of.admission.sorted(keep)
 }
 
 // Repeats reports whether a is a worker's request that would change nothing.
@@ -141,7 +117,7 @@ func (w Workers) checkPool(spec *wire.Spec) *wire.Verdict {
 	if spec.GetPool() != "" && spec.On == OnLeader {
 		return refuse(core.CodeUsage, "the leader is in no pool: use either --on %s or --pool", OnLeader)
 	}
-	if w.EmptyPool(spec) && (spec.All || !w.expects(spec.Pool)) {
+	if w.EmptyPool(spec) && (spec.All || !w.Of.authority.ExpectsWorkers(spec.Pool, w.Of.wall)) {
 		return wire.VerdictOf(core.Faultf(core.CodeUnheard, "no worker is in the pool %.80q", spec.Pool).
 			WithHint("hb members shows the pools; hb token create --worker POOL lets workers join"))
 	}
@@ -154,13 +130,6 @@ func (w Workers) checkPool(spec *wire.Spec) *wire.Verdict {
 		}
 	}
 	return nil
-}
-
-// expects reports whether a pool has a valid token, or a worker that has yet to start.
-func (w Workers) expects(pool string) bool {
-	valid := func(t *wire.JoinToken) bool { return t.Worker.GetPool() == pool && whyNotBy(t, w.Of.wall) == nil }
-	return slices.ContainsFunc(w.Of.admission.tokens, valid) ||
-		len(w.Of.admission.sorted(func(c *wire.Credential) bool { return c.Worker.GetPool() == pool })) > 0
 }
 
 // onceBy is State.OnceBy for the workers of the pool that a task names.
@@ -186,47 +155,9 @@ func DefinitionOf(spec *wire.Spec, o *wire.Offer) *wire.Definition {
 	return nil
 }
 
-// CheckPoolName returns an error unless a pool can have this name.
-func CheckPoolName(name string) error {
-	const alphanumeric = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-	if name == "" || len(name) > maxNameBytes || strings.Trim(name, alphanumeric+"._-") != "" || !strings.Contains(alphanumeric, name[:1]) {
-		return fmt.Errorf("invalid pool %.80q: use up to %d letters, digits, '.', '_' and '-', beginning with a letter or digit", name, maxNameBytes)
-	}
-	return nil
-}
-
-// CheckRights returns an error unless a token can have these rights.
-func CheckRights(r *wire.WorkerRights) error {
-	if len(r.Secrets)+len(r.Values) > maxRights || proto.Size(r) > maxRightsBytes {
-		return fmt.Errorf("a token can list at most %d secrets and prefixes, of %d bytes together", maxRights, maxRightsBytes)
-	}
-	err := CheckPoolName(r.Pool)
-	for _, key := range r.Secrets {
-		err = cmp.Or(err, valuetable.CheckSecretKey(key))
-	}
-	for _, prefix := range r.Values {
-		err = cmp.Or(err, valuetable.CheckKey(prefix))
-	}
-	return err
-}
-
-// checkToken refuses invalid rights of a new token.
-func (w Workers) checkToken(r *wire.WorkerRights) *wire.Verdict {
-	if r == nil {
-		return nil
-	}
-	if w.Of.features < core.FeaturesWorkers {
-		return refuse(core.CodeBusy, "not all members support workers yet")
-	}
-	if err := CheckRights(r); err != nil {
-		return refuse(core.CodeBadInput, "%v", err)
-	}
-	return nil
-}
-
 // poolOf returns the pool of a machine, which is empty for a member, and whether it is known.
 func (w Workers) poolOf(id core.NodeID) (pool string, known bool) {
-	if c, ok := w.Admitted(id); ok {
+	if c, ok := w.Of.authority.Admitted(id); ok {
 		return c.Worker.GetPool(), true
 	}
 	m, ok := w.Of.members[id]
@@ -247,7 +178,7 @@ func (w Workers) checkAdmit(a *wire.Admit, t *wire.JoinToken) *wire.Verdict {
 	if pool == "" {
 		return nil
 	}
-	old, admitted := w.Admitted(id)
+	old, admitted := w.Of.authority.Admitted(id)
 	holder, _ := w.Of.holderOf(a.Name, id)
 	switch theirs, taken := w.poolOf(holder); {
 	case admitted && old.Name != a.Name:

@@ -49,8 +49,8 @@ func TestWorkersAreNoMembers(t *testing.T) {
 	if m, _ := b.Member(2); !proto.Equal(m.Row, &wire.Row{Id: 2, Name: "w", Pool: "gpu", Instance: 2, Features: 1}) {
 		t.Errorf("the row is %v", m.Row)
 	}
-	if _, ok := b.Credential(2); ok || len(b.Members()) != 1 || len(b.Credentials()) != 1 {
-		t.Errorf("members %v, credentials %v", b.Members(), b.Credentials())
+	if _, ok := b.authority.Credential(2); ok || len(b.Members()) != 1 || len(b.authority.Credentials()) != 1 {
+		t.Errorf("members %v, credentials %v", b.Members(), b.authority.Credentials())
 	}
 	if level, _ := b.Attainable(); level != core.FeaturesNow {
 		t.Errorf("a worker holds the level at %d", level)

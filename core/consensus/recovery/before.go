@@ -39,7 +39,7 @@ func NewPlanBefore(all []*Survivor, index uint64, now time.Time, r *rand.Rand) (
 		return nil, err
 	}
 	p.Loss = lossOf(from.Ledger, p.entriesFrom(from), index, now, later)
-	p.Loss.Authority = !bytes.Equal(from.Ledger.Authority(), newest.Ledger.Authority())
+	p.Loss.Authority = !bytes.Equal(from.Ledger.Authority().Certificate(), newest.Ledger.Authority().Certificate())
 	p.Older = slices.DeleteFunc(p.Older, func(s *Survivor) bool { return s == from })
 
 	// Fencing tokens count from the old log's end, because another version of hb may have
@@ -85,7 +85,7 @@ func (p *Plan) wordsAccess() []string {
 	if len(p.Loss.Tokens) > 0 && !p.succeeded() {
 		words = append(words, "Tokens that were revoked or used up, and are valid again: "+fullList(p.Loss.Tokens)+".")
 	}
-	if len(words) > 0 && len(p.From.Ledger.Authority()) > 0 && !p.succeeded() {
+	if len(words) > 0 && len(p.From.Ledger.Authority().Certificate()) > 0 && !p.succeeded() {
 		words = append(words, "Security: whoever has one of these machines or tokens can enter the cluster from the moment that this node starts, "+
 			"until you remove it again. A member controls the whole cluster. If you do not trust them, add --new-authority, which voids all certificates and tokens.")
 	}

@@ -54,16 +54,16 @@ func (p *Plan) entriesFrom(first *Survivor) []*raftpb.Entry {
 // compareWith adds the machines that a later state has forgotten, and the tokens that it has revoked
 // or used up. The entries that did so may no longer be in any log.
 func (a *accessChanges) compareWith(later *ledger.State) {
-	for _, c := range (ledger.Workers{Of: a.state}).AllAdmitted() {
-		if _, admitted := (ledger.Workers{Of: later}).Admitted(core.NodeID(c.Node)); !admitted {
+	for _, c := range a.state.Authority().AllAdmitted() {
+		if _, admitted := later.Authority().Admitted(core.NodeID(c.Node)); !admitted {
 			a.remove(core.NodeID(c.Node))
 		}
 	}
-	for _, t := range a.state.Tokens() {
+	for _, t := range a.state.Authority().Tokens() {
 		stillValid := func(now *wire.JoinToken) bool {
 			return bytes.Equal(now.Id, t.Id) && !now.Revoked && (now.Uses == 0 || now.Used < now.Uses)
 		}
-		if !slices.ContainsFunc(later.Tokens(), stillValid) {
+		if !slices.ContainsFunc(later.Authority().Tokens(), stillValid) {
 			a.revoked[string(t.Id)] = true
 		}
 	}

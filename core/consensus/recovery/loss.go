@@ -158,7 +158,7 @@ func (a *accessChanges) add(c *wire.Command) {
 // forget removes a machine, and revokes the token with which it joined.
 func (a *accessChanges) forget(id core.NodeID) {
 	a.remove(id)
-	if c, ok := (ledger.Workers{Of: a.state}).Admitted(id); ok {
+	if c, ok := a.state.Authority().Admitted(id); ok {
 		a.revoked[string(c.Token)] = true
 	}
 	if token, ok := a.joinedBy[id]; ok {
@@ -188,7 +188,7 @@ func (a *accessChanges) admit(c *wire.Admit) {
 	if !c.GetReplace() {
 		return
 	}
-	for _, old := range (ledger.Workers{Of: a.state}).AllAdmitted() {
+	for _, old := range a.state.Authority().AllAdmitted() {
 		if old.Name == c.GetName() {
 			a.remove(core.NodeID(old.Node))
 		}
@@ -197,7 +197,7 @@ func (a *accessChanges) admit(c *wire.Admit) {
 
 // mayAdmit reports false if the request certainly had a wrong token.
 func (a *accessChanges) mayAdmit(c *wire.Admit) bool {
-	for _, t := range a.state.Tokens() {
+	for _, t := range a.state.Authority().Tokens() {
 		if bytes.Equal(t.Id, c.GetToken()) {
 			return bytes.Equal(t.Hash, c.GetHash()) && !t.Revoked
 		}
@@ -207,7 +207,7 @@ func (a *accessChanges) mayAdmit(c *wire.Admit) bool {
 
 // nameOf returns the name of a machine, and whether the machine belongs to the cluster.
 func (a *accessChanges) nameOf(id core.NodeID) (string, bool) {
-	if c, ok := (ledger.Workers{Of: a.state}).Admitted(id); ok {
+	if c, ok := a.state.Authority().Admitted(id); ok {
 		return c.Name, true
 	}
 	m, ok := a.state.Member(id)
@@ -217,7 +217,7 @@ func (a *accessChanges) nameOf(id core.NodeID) (string, bool) {
 // validAgain returns the IDs of the tokens that are valid in the state, but not after the commands.
 func (a *accessChanges) validAgain(now time.Time) []string {
 	var ids []string
-	for _, t := range a.state.Tokens() {
+	for _, t := range a.state.Authority().Tokens() {
 		usedUp := func(more uint32) bool { return t.Uses > 0 && t.Used+more >= t.Uses }
 		if t.Revoked || usedUp(0) || t.ExpiresNanos <= now.UnixNano() {
 			continue

@@ -55,8 +55,8 @@ func (a Authority) settle(s *ledger.State, node core.NodeID) (core.NodeID, error
 // succeeded reports whether another authority begins: people want that, or the node does not
 // hold the key of the one there is.
 func (p *Plan) succeeded() bool {
-	c, _ := p.From.Ledger.Credential(core.NodeID(p.Own.Identity.Node))
-	return len(p.From.Ledger.Authority()) > 0 && (p.Anew || len(c.GetAuthority()) == 0)
+	c, _ := p.From.Ledger.Authority().Credential(core.NodeID(p.Own.Identity.Node))
+	return len(p.From.Ledger.Authority().Certificate()) > 0 && (p.Anew || len(c.GetAuthority()) == 0)
 }
 
 // NewPlan compares what survivors hold. The first is the one to lead again. With

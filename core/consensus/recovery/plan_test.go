@@ -308,7 +308,7 @@ func TestASurvivorWithoutTheAuthoritysKeyBeginsAnother(t *testing.T) {
 	must(t, err)
 	state, err := ledger.Decode(m.restored().Snapshot.Data)
 	must(t, err)
-	if asked != 4 || string(state.Authority()) != "another" {
-		t.Errorf("%v was asked, and the authority is %q", asked, state.Authority())
+	if asked != 4 || string(state.Authority().Certificate()) != "another" {
+		t.Errorf("%v was asked, and the authority is %q", asked, state.Authority().Certificate())
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/authority"
 	"hb/core/daemon/handover/archive"
 	"hb/core/files/copies"
 	"hb/netutil/stream"
@@ -130,7 +130,7 @@ func arrivalOf(w http.ResponseWriter, r *http.Request) (arrival, bool) {
 	query := r.URL.Query()
 	a := arrival{fence: fence, pool: cmp.Or(query.Get("pool"), membersPool), again: query.Has("again")}
 	a.sender = senderOf(r)
-	if a.pool != membersPool && ledger.CheckPoolName(a.pool) != nil {
+	if a.pool != membersPool && authority.CheckPoolName(a.pool) != nil {
 		http.Error(w, "expected the name of a pool", http.StatusBadRequest)
 		return a, false
 	}

@@ -29,7 +29,7 @@ func TestTheLogHasTheCAKeyOnlyForVoters(t *testing.T) {
 		want   string
 	}{{[]core.RaftID{1}, ""}, {[]core.RaftID{1, 2}, "CA key for 2"}, {[]core.RaftID{1}, ""}} {
 		s.setVoters(step.voters...)
-		if c, _ := s.Ledger.Credential(2); string(c.Authority) != step.want {
+		if c, _ := s.Ledger.Authority().Credential(2); string(c.Authority) != step.want {
 			t.Errorf("with the voters %v, member 2 has %q, want %q", step.voters, c.Authority, step.want)
 		}
 	}

@@ -2,10 +2,11 @@ package admission
 
 import (
 	"fmt"
-	"hb/core"
-	"hb/core/consensus/ledger"
-	"hb/core/wire"
 	"slices"
+
+	"hb/core"
+	"hb/core/consensus/ledger/authority"
+	"hb/core/wire"
 )
 
 // A voter that was off does not know the members that were admitted meanwhile, and a certificate
@@ -21,7 +22,7 @@ func (p *Part) endorse(c *wire.Credential) []*wire.Endorsement {
 	e := &wire.Endorsement{By: uint64(p.view.ID()), Node: c.Node, SignKey: c.SignKey, Index: c.Index}
 	e.Signature = p.notary.Sign(p.statement(e))
 	chain := append(slices.Clone(p.Endorsements()), e)
-	return chain[max(0, len(chain)-ledger.MaxEndorsements):]
+	return chain[max(0, len(chain)-authority.MaxEndorsements):]
 }
 
 // statement returns the bytes that an endorsement signs.
@@ -32,19 +33,19 @@ func (p *Part) statement(e *wire.Endorsement) []byte {
 
 // Endorsements returns those of this node.
 func (p *Part) Endorsements() []*wire.Endorsement {
-	c, _ := p.view.Ledger().Credential(p.view.ID())
+	c, _ := p.view.Ledger().Authority().Credential(p.view.ID())
 	return c.GetEndorsements()
 }
 
 // AcceptEndorsed reports whether chain leads from a member in this node's log to the node id,
 // and if so, remembers that for Endorsed. Only a voter without a leader accepts any.
 func (p *Part) AcceptEndorsed(id core.NodeID, chain []*wire.Endorsement) bool {
-	if len(chain) == 0 || len(chain) > ledger.MaxEndorsements || !p.enabled() || !p.view.Votes() || p.view.Leader().ID != 0 {
+	if len(chain) == 0 || len(chain) > authority.MaxEndorsements || !p.enabled() || !p.view.Votes() || p.view.Leader().ID != 0 {
 		return false
 	}
 	var last *wire.Endorsement // the last that is valid
 	for _, e := range chain {
-		c, _ := p.view.Ledger().Credential(core.NodeID(e.By))
+		c, _ := p.view.Ledger().Authority().Credential(core.NodeID(e.By))
 		key := c.GetSignKey()
 		if key == nil && last != nil && last.Node == e.By {
 			key = last.SignKey

@@ -92,7 +92,7 @@ type enrollment struct {
 // Serve answers when the ledger has the certificate, or at the deadline.
 func (w *enrollment) Serve() core.Instant {
 	p, self := w.part, w.part.view.Self()
-	c, known := p.view.Workers().Admitted(core.NodeID(w.admit.Node))
+	c, known := p.view.Ledger().Authority().Admitted(core.NodeID(w.admit.Node))
 	switch {
 	case known && len(c.Certificate) > 0 && bytes.Equal(c.SignKey, w.admit.SignKey):
 		p.clients.Reply(w.ID, Enrolled{Certificate: c.Certificate, Cluster: self.Info(), Detector: self.Detector, ForgetAfter: time.Duration(c.ForgetAfterNanos), Replaced: w.replaced, ReplacedUnstarted: w.unstarted, Routine: w.routine})

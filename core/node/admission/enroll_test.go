@@ -19,7 +19,7 @@ func TestEnrollAnswersWithTheCertificateInTheLog(t *testing.T) {
 			t.Errorf("answer %+v, want %+v", got, want)
 		}
 	}
-	if c, _ := s.Ledger.Credential(2); string(c.GetCertificate()) != "n2#1" {
+	if c, _ := s.Ledger.Authority().Credential(2); string(c.GetCertificate()) != "n2#1" {
 		t.Errorf("the ledger has %v", c)
 	}
 }
@@ -88,7 +88,7 @@ func TestEnrollGivesUpOnABrokenNotaryButTheSignerRetries(t *testing.T) {
 	s.wantFault(admission.Enroll{Admit: admit(2)}, core.CodeNoQuorum, "has no certificate yet")
 	s.notary.broken = false
 	s.skip(2 * time.Second)
-	if c, _ := s.Ledger.Credential(2); string(c.GetCertificate()) != "n2#1" || len(s.Lines) != 1 {
+	if c, _ := s.Ledger.Authority().Credential(2); string(c.GetCertificate()) != "n2#1" || len(s.Lines) != 1 {
 		t.Errorf("credential %v, logged %q; want a certificate and one line", c, s.Lines)
 	}
 }

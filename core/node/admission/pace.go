@@ -34,11 +34,11 @@ type pace struct{ prompt, served overload.Bucket }
 
 // tokenSource returns the source of a request whose token is valid.
 func (p *Part) tokenSource(a *wire.Admit) source {
-	tokens := p.view.Ledger().Tokens()
+	tokens := p.view.Ledger().Authority().Tokens()
 	if i := slices.IndexFunc(tokens, func(t *wire.JoinToken) bool { return bytes.Equal(t.Id, a.Token) }); i >= 0 {
 		return source{tokens[i].Worker.GetPool(), string(a.Token)}
 	}
-	c, _ := p.view.Workers().Admitted(core.NodeID(a.Node)) // it repeats a request whose token has gone
+	c, _ := p.view.Ledger().Authority().Admitted(core.NodeID(a.Node)) // it repeats a request whose token has gone
 	return source{pool: c.GetWorker().GetPool()}
 }
 

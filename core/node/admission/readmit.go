@@ -29,7 +29,7 @@ func (p *Part) handleReadmit(id uint64, q Readmit) {
 		return
 	}
 	var from source
-	c, _ := p.view.Workers().Admitted(core.NodeID(q.Admit.Node))
+	c, _ := p.view.Ledger().Authority().Admitted(core.NodeID(q.Admit.Node))
 	if p.checkMember(q.Admit) == nil {
 		from.pool = c.Worker.GetPool()
 	}
@@ -47,7 +47,7 @@ func (p *Part) readmit(id uint64, q Readmit) {
 			p.clients.Reply(id, f)
 			return
 		}
-		c, _ := p.view.Workers().Admitted(core.NodeID(q.Admit.Node))
+		c, _ := p.view.Ledger().Authority().Admitted(core.NodeID(q.Admit.Node))
 		certificate, _, err := p.notary.Certify(c, p.view.ClusterWall())
 		if err != nil {
 			p.clients.Reply(id, core.Faultf(core.CodeBusy, "this member cannot make a certificate: %v", err))
@@ -66,7 +66,7 @@ func (p *Part) checkMember(a *wire.Admit) *core.Fault {
 			WithCause(core.CauseForgotten).
 			WithHint("to join as a new node, move its data directory away first")
 	}
-	if c, known := p.view.Workers().Admitted(id); !known || !bytes.Equal(c.SignKey, a.SignKey) {
+	if c, known := p.view.Ledger().Authority().Admitted(id); !known || !bytes.Equal(c.SignKey, a.SignKey) {
 		return core.Faultf(core.CodeDenied, "the cluster knows no member %v with this key", id).
 			WithHint("type hb join TOKEN, with a token that hb token create prints on a member")
 	}

@@ -59,7 +59,7 @@ func (p *Part) adoptCertificate(until int64) {
 // checkOwnCertificate saves a later certificate that the log has for this node, or else
 // replaces one that has expired or will soon.
 func (p *Part) checkOwnCertificate() {
-	c, known := p.view.Ledger().Credential(p.view.ID())
+	c, known := p.view.Ledger().Authority().Credential(p.view.ID())
 	if p.own.expires == 0 || !known {
 		return
 	}

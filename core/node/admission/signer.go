@@ -35,7 +35,7 @@ type Notary interface {
 
 // updateCAKey keeps the CA key open exactly while this node votes and the log has a copy for it.
 func (p *Part) updateCAKey() {
-	c, _ := p.view.Ledger().Credential(p.view.ID())
+	c, _ := p.view.Ledger().Authority().Credential(p.view.ID())
 	sealed := c.GetAuthority()
 	if !p.view.Votes() {
 		sealed = nil
@@ -48,7 +48,7 @@ func (p *Part) updateCAKey() {
 	if len(sealed) == 0 {
 		return
 	}
-	if err := p.notary.Open(p.view.Ledger().Authority(), sealed); err != nil {
+	if err := p.notary.Open(p.view.Ledger().Authority().Certificate(), sealed); err != nil {
 		p.notaryFailed("this node cannot open the key of the cluster's certificate authority", err)
 		return
 	}
@@ -75,10 +75,10 @@ func (p *Part) isSigner() bool {
 	if !p.hasCAKey() || leader == 0 {
 		return false
 	}
-	if c, _ := p.view.Ledger().Credential(leader); leader == self || len(c.GetAuthority()) > 0 {
+	if c, _ := p.view.Ledger().Authority().Credential(leader); leader == self || len(c.GetAuthority()) > 0 {
 		return leader == self
 	}
-	for _, c := range p.view.Ledger().Credentials() {
+	for _, c := range p.view.Ledger().Authority().Credentials() {
 		id := core.NodeID(c.Node)
 		if row, known := p.view.Table().Get(id); len(c.Authority) > 0 && known && row.Living() {
 			return id == self
@@ -89,7 +89,7 @@ func (p *Part) isSigner() bool {
 
 // certifyPending proposes a certificate for each credential that has none.
 func (p *Part) certifyPending() {
-	for _, c := range p.view.Workers().AdmittedFunc(func(c *wire.Credential) bool { return len(c.Certificate) == 0 }) {
+	for _, c := range p.view.Ledger().Authority().AdmittedFunc(func(c *wire.Credential) bool { return len(c.Certificate) == 0 }) {
 		certificate, until, err := p.notary.Certify(c, p.view.ClusterWall())
 		if err != nil {
 			p.notaryFailed("this node cannot make a certificate for "+c.Name, err)
@@ -103,7 +103,7 @@ func (p *Part) certifyPending() {
 // entrustVoters proposes a copy of the CA key for each voter that has none, and the removal
 // of the copies of members that no longer vote.
 func (p *Part) entrustVoters() {
-	for _, c := range p.view.Ledger().Credentials() {
+	for _, c := range p.view.Ledger().Authority().Credentials() {
 		raft, _ := p.view.RaftOf(core.NodeID(c.Node))
 		votes := slices.Contains(p.view.Log().Voters(), raft)
 		if votes == (len(c.Authority) > 0) {

@@ -24,7 +24,7 @@ type TokensView struct {
 func (p *Part) handleGetTokens(id uint64) {
 	p.commit.ReadFor(id, func() {
 		state := p.view.Ledger()
-		p.clients.Reply(id, TokensView{Authority: state.Authority(), Tokens: state.Tokens(), Pending: p.view.Pending(), Wall: p.view.Wall()})
+		p.clients.Reply(id, TokensView{Authority: state.Authority().Certificate(), Tokens: state.Authority().Tokens(), Pending: p.view.Pending(), Wall: p.view.Wall()})
 	})
 }
 

@@ -81,7 +81,7 @@ func (v View) Name(id core.NodeID) string {
 	if m, ok := v.Ledger().Member(id); ok {
 		return m.Row.Name
 	}
-	if c, ok := v.Workers().Admitted(id); ok {
+	if c, ok := v.Ledger().Authority().Admitted(id); ok {
 		return c.Name
 	}
 	return id.String()
@@ -142,14 +142,14 @@ func (v View) Machines() []core.NodeID {
 
 // IsPending reports whether a machine was let in, but the log has seen no start of its node since.
 func (v View) IsPending(id core.NodeID) bool {
-	_, admitted := v.Workers().Admitted(id)
+	_, admitted := v.Ledger().Authority().Admitted(id)
 	m, known := v.Ledger().Member(id)
 	return admitted && (!known || m.State == ledger.Left)
 }
 
 // Pending returns the credentials of the pending machines, sorted by name.
 func (v View) Pending() []*wire.Credential {
-	list := v.Workers().AdmittedFunc(func(c *wire.Credential) bool { return v.IsPending(core.NodeID(c.Node)) })
+	list := v.Ledger().Authority().AdmittedFunc(func(c *wire.Credential) bool { return v.IsPending(core.NodeID(c.Node)) })
 	slices.SortStableFunc(list, func(a, b *wire.Credential) int { return strings.Compare(a.Name, b.Name) })
 	return list
 }

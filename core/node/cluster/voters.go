@@ -79,7 +79,7 @@ func (v View) EligibleVoters(except core.NodeID) int {
 
 // Transient returns why a member is expected to come and go, or "".
 func (v View) Transient(m *wire.Agreed) string {
-	if ledger.Ephemeral(v.Ledger(), core.NodeID(m.Row.Id)) {
+	if v.Ledger().Authority().Ephemeral(core.NodeID(m.Row.Id)) {
 		return "its join token has --forget-after"
 	}
 	if v.Intermittent(m) {

@@ -47,7 +47,7 @@ func (p *Part) mayBorrow(g seal.Generation) bool {
 	if g <= p.ring.Newest() || p.borrowed.generation != 0 && p.borrowed.generation >= newest {
 		return false
 	}
-	return state.Applied() == 0 || g == newest && state.WrappedFor(p.view.ID()) == nil
+	return state.Applied() == 0 || g == newest && state.Authority().WrappedFor(p.view.ID()) == nil
 }
 
 // expireBorrowed drops a borrowed key that is still ahead of the log when the log has

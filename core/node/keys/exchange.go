@@ -68,7 +68,7 @@ func (p *Part) HandleKeyAsk(from core.NodeID, m *wire.KeyAsk) {
 	p.out.Send(from, &wire.Envelope{Body: &wire.Envelope_KeyGiven{KeyGiven: given}})
 	// A leader cannot wrap a borrowed key for itself. Without help, one that has just
 	// joined would have to make a new key.
-	if from == p.view.Leader().ID && p.view.Ledger().WrappedFor(from) == nil && !p.rotation.inFlight {
+	if from == p.view.Leader().ID && p.view.Ledger().Authority().WrappedFor(from) == nil && !p.rotation.inFlight {
 		p.wrapMissing()
 	}
 }
@@ -76,7 +76,7 @@ func (p *Part) HandleKeyAsk(from core.NodeID, m *wire.KeyAsk) {
 // WrapFor returns the newest key wrapped for a member. It returns nil if the member has no
 // credential, or this node has not read that key from the log.
 func (p *Part) WrapFor(id core.NodeID) *wire.KeyGiven {
-	c, known := p.view.Ledger().Credential(id)
+	c, known := p.view.Ledger().Authority().Credential(id)
 	if !known || !p.hasCurrentKey() {
 		return nil
 	}

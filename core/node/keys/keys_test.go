@@ -145,7 +145,7 @@ func (s *scene) ask(q Request) any {
 // wantKey checks the log's newest key: its generation, its reason and who has a copy.
 func (s *scene) wantKey(g uint32, why string, members ...uint64) {
 	s.t.Helper()
-	key := s.Ledger.DatagramKey()
+	key := s.Ledger.Authority().DatagramKey()
 	var got []uint64
 	for _, w := range key.GetWraps() {
 		got = append(got, w.Node)

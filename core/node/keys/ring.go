@@ -47,7 +47,7 @@ func (p *Part) AwaitsLog() bool { return p.ring != nil && p.verified == 0 }
 
 // newestInLog returns the newest generation in the ledger, or 0.
 func (p *Part) newestInLog() seal.Generation {
-	return seal.Generation(p.view.Ledger().DatagramKey().GetGeneration())
+	return seal.Generation(p.view.Ledger().Authority().DatagramKey().GetGeneration())
 }
 
 // hasCurrentKey reports whether the ring's newest key is the log's newest, and not borrowed.
@@ -63,7 +63,7 @@ func (p *Part) wrapContext(g seal.Generation) string {
 // loadKey adds the log's newest key to the ring, if it is wrapped for this node. It replaces
 // a borrowed key of the same generation, but waits while a later one is borrowed.
 func (p *Part) loadKey() {
-	g, wrapped := p.newestInLog(), p.view.Ledger().WrappedFor(p.view.ID())
+	g, wrapped := p.newestInLog(), p.view.Ledger().Authority().WrappedFor(p.view.ID())
 	if g <= p.verified || wrapped == nil || g < p.ring.Newest() {
 		return
 	}
@@ -78,7 +78,7 @@ func (p *Part) loadKey() {
 	now := p.view.Now()
 	p.ring.Learn(now, g, key)
 	p.verified, p.borrowed = g, borrowedKey{}
-	if age := time.Duration(p.view.Wall() - p.view.Ledger().DatagramKey().SinceNanos); age > seal.Settle {
+	if age := time.Duration(p.view.Wall() - p.view.Ledger().Authority().DatagramKey().SinceNanos); age > seal.Settle {
 		p.ring.Hurry(now) // the other members seal with it already
 	}
 }
@@ -92,7 +92,7 @@ type sharedSecret struct {
 // sharedWith returns the secret that this node shares with a member. It reports false if
 // the member has no credential, or an invalid key.
 func (p *Part) sharedWith(id core.NodeID) ([]byte, bool) {
-	c, ok := p.view.Ledger().Credential(id)
+	c, ok := p.view.Ledger().Authority().Credential(id)
 	if !ok {
 		return nil, false
 	}
@@ -111,7 +111,7 @@ func (p *Part) sharedWith(id core.NodeID) ([]byte, bool) {
 func (p *Part) pruneShared() {
 	// The entries are independent, so the order does not matter.
 	for id, s := range p.shared {
-		if c, ok := p.view.Ledger().Credential(id); !ok || s.wrapKey != string(c.WrapKey) {
+		if c, ok := p.view.Ledger().Authority().Credential(id); !ok || s.wrapKey != string(c.WrapKey) {
 			delete(p.shared, id)
 			p.ring.Rekeyed(id)
 		}

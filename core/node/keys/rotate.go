@@ -65,7 +65,7 @@ func (p *Part) checkRotate() *core.Fault {
 func (p *Part) maintainKey() {
 	state, now, r := p.view.Ledger(), p.view.Now(), &p.rotation
 	switch {
-	case state.DatagramKey() == nil:
+	case state.Authority().DatagramKey() == nil:
 		p.rotate(0, "the cluster begins", p.proposalDone)
 	case state.KeyIsStale() && !p.wouldLoseSecrets():
 		p.rotate(0, state.KeyStaleReason(), p.proposalDone)
@@ -90,7 +90,7 @@ func (p *Part) replaceMissingKey() {
 	state := p.view.Ledger()
 	if p.wouldLoseSecrets() {
 		for _, id := range p.view.Voters() {
-			if raft, _ := p.view.RaftOf(id); id != p.view.ID() && state.WrappedFor(id) != nil && p.view.Responsive(raft) {
+			if raft, _ := p.view.RaftOf(id); id != p.view.ID() && state.Authority().WrappedFor(id) != nil && p.view.Responsive(raft) {
 				p.host.HandOver(raft)
 				return
 			}
@@ -105,7 +105,7 @@ func (p *Part) replaceMissingKey() {
 // call proposalDone.
 func (p *Part) rotate(client uint64, why string, done func(*core.Fault)) {
 	key, g := p.vault.Secret(keyBytes), p.newestInLog()+1
-	wraps, err := p.wrapAll(p.view.Ledger().Credentials(), g, key)
+	wraps, err := p.wrapAll(p.view.Ledger().Authority().Credentials(), g, key)
 	if err != nil {
 		done(core.Faultf(core.CodeInternal, "this node cannot encrypt the new key for the members: %v", err))
 		return
@@ -120,8 +120,8 @@ func (p *Part) rotate(client uint64, why string, done func(*core.Fault)) {
 func (p *Part) wrapMissing() {
 	state, g := p.view.Ledger(), p.newestInLog()
 	var missing []*wire.Credential
-	for _, c := range state.Credentials() {
-		if state.WrappedFor(core.NodeID(c.Node)) == nil {
+	for _, c := range state.Authority().Credentials() {
+		if state.Authority().WrappedFor(core.NodeID(c.Node)) == nil {
 			missing = append(missing, c)
 		}
 	}

@@ -78,7 +78,7 @@ func (p *Part) secretKey(g seal.Generation) []byte {
 	if g == p.verified {
 		return current
 	}
-	earlier, err := seal.OpenSecret(current, earlierKeysContext, p.view.Ledger().DatagramKey().Earlier)
+	earlier, err := seal.OpenSecret(current, earlierKeysContext, p.view.Ledger().Authority().DatagramKey().Earlier)
 	if err != nil {
 		return nil
 	}

@@ -48,7 +48,7 @@ func (p *Part) handleGet(id uint64) {
 func (p *Part) describe() View {
 	var v View
 	state := p.view.Ledger()
-	for _, k := range slices.Backward(state.DatagramKeys()) {
+	for _, k := range slices.Backward(state.Authority().DatagramKeys()) {
 		key := Key{Generation: k.Generation, State: "retired", Index: k.Index, SinceNanos: k.SinceNanos, Why: k.Why}
 		switch accepted, newest := p.ring.Accepts(seal.Generation(k.Generation)), len(v.Keys) == 0; {
 		case newest && accepted:
@@ -60,8 +60,8 @@ func (p *Part) describe() View {
 		}
 		v.Keys = append(v.Keys, key)
 	}
-	for _, c := range state.Credentials() {
-		if id := core.NodeID(c.Node); state.WrappedFor(id) == nil {
+	for _, c := range state.Authority().Credentials() {
+		if id := core.NodeID(c.Node); state.Authority().WrappedFor(id) == nil {
 			v.Missing = append(v.Missing, Member{id, c.Name})
 		} else if len(v.Keys) > 0 {
 			v.Keys[0].Members++

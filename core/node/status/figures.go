@@ -43,7 +43,7 @@ func (p *Part) figuresView() FiguresView {
 		Status: p.statusView(), Believed: map[string]int{}, Agreed: map[string]int{},
 		Isolated: p.view.Members().Isolated(), Requests: p.clients.Len(),
 		Leaders: p.counters.leaders, Led: p.counters.led, Refused: maps.Clone(p.counters.refused), Stalled: p.host.DiskStalled(),
-		Keys: len(p.view.Ledger().DatagramKeys()), LockRecords: p.view.Ledger().Locks().All(), ScheduleRecords: p.view.Ledger().Schedules(),
+		Keys: len(p.view.Ledger().Authority().DatagramKeys()), LockRecords: p.view.Ledger().Locks().All(), ScheduleRecords: p.view.Ledger().Schedules(),
 	}
 	v.Proposals, v.Reads = p.commit.Pending()
 	v.CertifiedUntil = v.Status.CertifiedUntil

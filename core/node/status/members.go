@@ -227,7 +227,7 @@ func (p *Part) Member(id core.NodeID) (MemberView, bool) {
 	} else {
 		return v, false
 	}
-	v.Ephemeral = ledger.Ephemeral(p.view.Ledger(), id)
+	v.Ephemeral = p.view.Ledger().Authority().Ephemeral(id)
 	v.Rebooting = p.isRebooting(v.Record)
 	return v, true
 }

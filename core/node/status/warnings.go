@@ -22,7 +22,7 @@ func (p *Part) ephemeralMajority() string {
 	for _, m := range p.view.Ledger().Members() {
 		switch vote := ledger.Vote(m.Vote); {
 		case m.State == ledger.Left:
-		case vote != ledger.VoteWanted && ledger.Ephemeral(p.view.Ledger(), core.NodeID(m.Row.Id)):
+		case vote != ledger.VoteWanted && p.view.Ledger().Authority().Ephemeral(core.NodeID(m.Row.Id)):
 			if cluster.IsVoter(p.view.Log().Role(core.RaftID(m.Row.Raft))) {
 				workers = append(workers, m.Row.Name)
 			}

@@ -71,7 +71,7 @@ func readCost(q *wire.WorkerAsk, answer *wire.WorkerAnswer) int {
 // readValues returns the values of keys for a worker, or all that it may read. It omits secrets,
 // and who has set a value.
 func (p *Part) readValues(id core.NodeID, keys []string) ([]*wire.Value, *core.Fault) {
-	c, _ := p.view.Workers().Admitted(id)
+	c, _ := p.view.Ledger().Authority().Admitted(id)
 	allowed := func(key string) bool {
 		return slices.ContainsFunc(c.GetWorker().GetValues(), func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 	}
@@ -114,7 +114,7 @@ func valuesForWorker(found []*wire.Value) ([]*wire.Value, *core.Fault) {
 // addSecrets adds to the frame of a grant the secrets of its task. It reports false if this node
 // cannot decrypt them yet; the dispatcher then repeats the grant.
 func (p *Part) addSecrets(m *wire.Agreed, e *wire.Envelope) bool {
-	c, _ := p.view.Workers().Admitted(core.NodeID(m.GetRow().GetId()))
+	c, _ := p.view.Ledger().Authority().Admitted(core.NodeID(m.GetRow().GetId()))
 	wanted := ledger.DefinitionOf(e.GetGrant().Spec, m.GetOffer()).GetSecrets()
 	for _, key := range c.GetWorker().GetSecrets() {
 		if !slices.Contains(wanted, key) {

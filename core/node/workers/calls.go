@@ -20,7 +20,7 @@ type Call struct {
 
 func (p *Part) handleCall(id uint64, q Call) {
 	m, _ := p.view.Ledger().Member(q.Worker)
-	c, _ := p.view.Workers().Admitted(q.Worker)
+	c, _ := p.view.Ledger().Authority().Admitted(q.Worker)
 	if c.GetWorker() == nil || m.GetState() != ledger.Up {
 		p.clients.Reply(id, core.Faultf(core.CodeBusy, "%s is down", p.view.Name(q.Worker)))
 		return

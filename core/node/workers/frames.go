@@ -169,7 +169,7 @@ func (p *Part) holds(id core.NodeID, fence uint64) bool {
 
 // authenticate returns the credential of the worker with this ID and key, or nil.
 func (p *Part) authenticate(id core.NodeID, key Key) *wire.Credential {
-	if c, _ := p.view.Workers().Admitted(id); c.GetWorker() != nil && bytes.Equal(c.SignKey, key[:]) {
+	if c, _ := p.view.Ledger().Authority().Admitted(id); c.GetWorker() != nil && bytes.Equal(c.SignKey, key[:]) {
 		return c
 	}
 	return nil

@@ -40,7 +40,7 @@ func (p *Part) addRoster(s *session, st *wire.WorkerStatus, mark, has uint64) {
 	if st.Roster == has {
 		return
 	}
-	c, _ := p.view.Workers().Admitted(s.id)
+	c, _ := p.view.Ledger().Authority().Admitted(s.id)
 	st.Members = p.roster.members
 	st.ClusterName = p.view.Ledger().Name()
 	st.Pool = c.GetWorker().GetPool()
@@ -51,7 +51,7 @@ func (p *Part) addRoster(s *session, st *wire.WorkerStatus, mark, has uint64) {
 // contact describes a member, or returns nil if there is none with this ID.
 func (p *Part) contact(id core.NodeID) *wire.Contact {
 	m, _ := p.view.Ledger().Member(id)
-	c, admitted := p.view.Ledger().Credential(id)
+	c, admitted := p.view.Ledger().Authority().Credential(id)
 	addr, reachable := p.view.Addr(id)
 	if !admitted || !reachable {
 		return nil

@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/authority"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
 	"hb/core/wire"
@@ -17,7 +18,7 @@ import (
 
 const (
 	// downAfter is how long a worker may be silent.
-	downAfter = ledger.DefaultDownAfter
+	downAfter = authority.DefaultDownAfter
 	// suspectAfter is how long it may be silent and still get new work. Workers that lose their line
 	// together are called down one by one, and must not get each other's tasks in between.
 	suspectAfter = downAfter / 2
@@ -155,7 +156,7 @@ func (p *Part) isUp(s *session) bool {
 func (p *Part) missing(s *session) (commands []*wire.Command) {
 	state := p.view.Ledger()
 	m, known := state.Member(s.id)
-	c, admitted := p.view.Workers().Admitted(s.id)
+	c, admitted := p.view.Ledger().Authority().Admitted(s.id)
 	marked := state.Features() >= core.FeaturesWorkerClones
 	unchanged := known && m == s.row && c == s.credential && (m.Row.Mark != 0 || !marked)
 	switch {

@@ -36,7 +36,7 @@ func (p *Part) trafficOf(id core.NodeID) *traffic {
 
 // expect makes a worker's next result or chunk of output free of charge.
 func (p *Part) expect(id core.NodeID) {
-	c, admitted := p.view.Workers().Admitted(id)
+	c, admitted := p.view.Ledger().Authority().Admitted(id)
 	if !admitted {
 		return
 	}

@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/authority"
 	"hb/core/wire"
 )
 
@@ -65,7 +66,7 @@ func (w *world) join() []*wire.Command {
 		}
 	}
 	if w.Chance(30) {
-		token.ForgetAfterNanos = int64(ledger.LeastForgetAfter)
+		token.ForgetAfterNanos = int64(authority.LeastForgetAfter)
 	}
 	admit := &wire.Admit{Token: token.Id, Hash: token.Hash, Node: id, Name: name, SignKey: keyOf(id), WrapKey: keyOf(id), Replace: true}
 	row := newRow(id, name)
@@ -150,7 +151,7 @@ func (w *world) drawMemberChange() *wire.Command {
 // drawAdministration draws the commands about voters, credentials, keys, health and the feature level.
 func (w *world) drawAdministration() *wire.Command {
 	id := OneOf(w.Generator, w.machines...)
-	generation := w.state.DatagramKey().GetGeneration()
+	generation := w.state.Authority().DatagramKey().GetGeneration()
 	wraps := []*wire.WrappedKey{{Node: id, WrapKey: keyOf(id), Sealed: []byte("sealed")}}
 	c := &wire.Command{}
 	switch w.Rand.IntN(14) {

@@ -194,7 +194,7 @@ func queuedRunOf(s *ledger.State, t *wire.Task) string {
 func checkDepartures(s *ledger.State, o *ledger.Outcome) {
 	for _, m := range o.Members {
 		hasName := func(c *wire.Credential) bool { return c.Name == m.Row.Name }
-		if m.State != ledger.Left || slices.ContainsFunc(ledger.Workers{Of: s}.AllAdmitted(), hasName) {
+		if m.State != ledger.Left || slices.ContainsFunc(s.Authority().AllAdmitted(), hasName) {
 			continue
 		}
 		for _, t := range s.QueuedTasks() {

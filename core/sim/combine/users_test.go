@@ -142,7 +142,7 @@ func (w *world) drawValueRequest() *wire.Command {
 	}
 	set := &wire.SetValue{Key: OneOf(w.Generator, ValueKey, ValueKey, "other"), Value: data, Unset: w.Chance(15), IfAbsent: w.Chance(10)}
 	if w.Chance(15) {
-		set.Generation = w.state.DatagramKey().GetGeneration()
+		set.Generation = w.state.Authority().DatagramKey().GetGeneration()
 	}
 	if w.Chance(10) {
 		set.IfIndex = w.state.Applied()

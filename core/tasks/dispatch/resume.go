@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/authority"
 	"hb/core/wire"
 )
 
@@ -179,10 +180,10 @@ func (m *Machine) downAfterEnd(now core.Instant, g *grant) core.Instant {
 	if !mayRun || g.cancelled || h.row.Evict || g.spec.Leased() || g.spec.Exec {
 		return 0
 	}
-	patience := ledger.Workers{Of: m.opt.Ledger()}.DownAfter(h.id)
+	patience := m.opt.Ledger().Authority().DownAfter(h.id)
 	if patience == 0 {
 		return 0
 	}
 	down := max(0, time.Duration(m.opt.Wall()-h.row.SinceNanos))
-	return now.Add(patience - ledger.DefaultDownAfter - down)
+	return now.Add(patience - authority.DefaultDownAfter - down)
 }

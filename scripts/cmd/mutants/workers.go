@@ -18,7 +18,7 @@ var workerBugs = []bug{
 		"if false {",
 	}}}, "core/node/workers.TestSecretsAndValuesFollowTheToken"},
 	{mutant{"worker: it gets the cluster key", []change{{
-		"core/consensus/ledger/admission.go",
+		"core/consensus/ledger/authority/credentials.go",
 		"{ return c.Worker == nil })",
 		"{ return true })",
 	}}}, "core/consensus/ledger.TestWorkersAreNoMembers"},

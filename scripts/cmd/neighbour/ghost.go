@@ -48,7 +48,7 @@ func haunting(data string) (*ghost, error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, c := range state.Credentials() {
+		for _, c := range state.Authority().Credentials() {
 			wraps[core.NodeID(c.Node)] = c.WrapKey
 		}
 	}
