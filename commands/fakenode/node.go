@@ -11,6 +11,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/cluster"
 	"hb/core/node/lifecycle"
@@ -38,7 +39,7 @@ type Node struct {
 	unled int            // requests that came when the leader was lost
 
 	target int // voters that were asked for
-	wishes map[core.NodeID]ledger.Vote
+	wishes map[core.NodeID]directory.Vote
 	book   *ledger.State // of schedules
 	door   *ledger.State // of tokens
 }

@@ -5,6 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/admission"
 	"hb/core/node/keys"
@@ -24,7 +25,7 @@ func (f *Node) quorum(r node.Request) any {
 		f.target = q.Target
 		return f.voters()
 	case node.SetVote:
-		if q.Node == 3 && q.Vote == ledger.VoteUnwanted {
+		if q.Node == 3 && q.Vote == directory.VoteUnwanted {
 			return core.Faultf(core.CodeNo, "nobody can take the vote of c: of 3 voters 1 would be left").WithHint("--force demotes it all the same")
 		}
 		f.wishes[q.Node] = q.Vote
@@ -69,9 +70,9 @@ func (f *Node) voters() status.VotersView {
 		v.Target = f.target
 	}
 	add := func(id core.NodeID, name, role, why string, match uint64) {
-		if wish := f.wishes[id]; wish == ledger.VoteWanted {
+		if wish := f.wishes[id]; wish == directory.VoteWanted {
 			role, why = "voter", "promoted"
-		} else if wish >= ledger.VoteUnwanted {
+		} else if wish >= directory.VoteUnwanted {
 			role, why = "member", "demoted: never chosen"
 		}
 		v.Members = append(v.Members, status.VoterView{

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/control"
 	"hb/core/wire"
 )
@@ -18,7 +18,7 @@ func New(mode string) *Node {
 		tasks:  map[core.TaskID]*wire.Task{},
 		asked:  map[string]int{},
 		news:   make(chan struct{}),
-		wishes: map[core.NodeID]ledger.Vote{},
+		wishes: map[core.NodeID]directory.Vote{},
 	}
 }
 

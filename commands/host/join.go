@@ -23,6 +23,7 @@ import (
 	"hb/core/client"
 	"hb/core/config"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/enroll"
 	"hb/core/text/shellwords"
 	"hb/core/wire"
@@ -239,9 +240,9 @@ func (s *setup) restoreCommands(old *wire.MemberSettings) (commands []string) {
 	if old.GetDrained() {
 		commands = append(commands, "hb drain")
 	}
-	if vote := ledger.Vote(old.GetVote()); vote == ledger.VoteWanted {
+	if vote := directory.Vote(old.GetVote()); vote == directory.VoteWanted {
 		commands = append(commands, "hb voters promote "+s.name)
-	} else if vote != ledger.VoteAuto {
+	} else if vote != directory.VoteAuto {
 		commands = append(commands, "hb voters demote "+s.name)
 	}
 	return commands

@@ -9,7 +9,7 @@ import (
 	"hb/commands/call"
 	"hb/core"
 	"hb/core/config"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/enroll"
 	"hb/core/trust/pki"
 )
@@ -30,8 +30,8 @@ func joinAgain(ctx context.Context, c *call.Call, conf *config.Config, ended err
 	j := s.joinOptions(nil)
 	known := sync.OnceValue(func() (addrs []string) {
 		if state, err := j.Look(s.data); err == nil {
-			for _, m := range state.Members() {
-				if m.State != ledger.Left && core.NodeID(m.Row.Id) != own.Identity.Node {
+			for _, m := range state.Directory().Members() {
+				if m.State != directory.Left && core.NodeID(m.Row.Id) != own.Identity.Node {
 					addrs = append(addrs, m.Row.Addr)
 				}
 			}

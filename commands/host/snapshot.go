@@ -24,6 +24,7 @@ import (
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/recovery"
 	"hb/core/consensus/store"
 	"hb/core/files/planted"
@@ -363,8 +364,8 @@ func docOf(s *recovery.Snapshot) snapshotDoc {
 	for _, v := range s.Voters {
 		doc.Voters = append(doc.Voters, v.Name)
 	}
-	for _, m := range s.Ledger.Members() {
-		if m.State != ledger.Left {
+	for _, m := range s.Ledger.Directory().Members() {
+		if m.State != directory.Left {
 			doc.Members++
 		}
 	}

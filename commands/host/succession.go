@@ -63,7 +63,7 @@ func keyIsLost(dir string, s *ledger.State, node core.NodeID) bool {
 // ownName returns this machine's member name or, before it has joined, the name in hb.toml or the
 // host name.
 func ownName(c *call.Call, s *ledger.State, node core.NodeID) string {
-	if m, known := s.Member(node); known {
+	if m, known := s.Directory().Member(node); known {
 		return m.Row.Name
 	}
 	if conf, err := c.LoadConfig(); err == nil && conf.Node.Name != "" {

@@ -6,6 +6,7 @@ import (
 
 	"hb/core/api"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/ledger/locktable"
 )
 
@@ -26,7 +27,7 @@ func EventDetail(e *api.Event) string {
 // MemberEventKinds returns the kinds of events that are about members.
 func MemberEventKinds() []string {
 	return []string{"member-alive", "member-suspect", "member-dead", "member-left", "member-unreachable", "agreed-up", "agreed-down", ledger.Drained, ledger.Resumed,
-		ledger.LinkDown, ledger.LinkUp, ledger.MemberImpaired, ledger.MemberWorking}
+		directory.LinkDown, directory.LinkUp, directory.MemberImpaired, directory.MemberWorking}
 }
 
 // StoredEventKinds returns the kinds of events that a node keeps on disk: all but those of tasks

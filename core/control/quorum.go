@@ -6,7 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/status"
 )
@@ -30,7 +30,7 @@ func (s server) setVoters(r *http.Request) (any, error) {
 	if err := decode(r, &want); err != nil {
 		return nil, err
 	}
-	if want.Target < 0 || want.Target > 7 || !ledger.ValidVoters(uint32(want.Target)) {
+	if want.Target < 0 || want.Target > 7 || !directory.ValidVoters(uint32(want.Target)) {
 		return nil, core.Faultf(core.CodeUsage, "%d voters: expected 1, 3, 5 or 7", want.Target)
 	}
 	return s.aboutVoters(r, node.SetVoters{Target: want.Target})
@@ -41,12 +41,12 @@ func (s server) setVote(r *http.Request) (any, error) {
 	if err := decode(r, &want); err != nil {
 		return nil, err
 	}
-	vote, ok := map[string]ledger.Vote{"auto": ledger.VoteAuto, "promoted": ledger.VoteWanted, "demoted": ledger.VoteUnwanted}[want.Wish]
+	vote, ok := map[string]directory.Vote{"auto": directory.VoteAuto, "promoted": directory.VoteWanted, "demoted": directory.VoteUnwanted}[want.Wish]
 	if !ok {
 		return nil, core.Faultf(core.CodeUsage, "%q: must be auto, promoted or demoted", want.Wish)
 	}
-	if vote == ledger.VoteUnwanted && want.Force {
-		vote = ledger.VoteNever
+	if vote == directory.VoteUnwanted && want.Force {
+		vote = directory.VoteNever
 	}
 	id, err := s.resolve(r.Context(), want.Node)
 	if err != nil {

@@ -4,18 +4,18 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 )
 
 func TestAWishAboutAVoteReachesTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for body, want := range map[string]node.SetVote{
-			`{"node":"b","wish":"promoted"}`:              {Node: 2, Vote: ledger.VoteWanted},
-			`{"node":"b","wish":"auto","force":true}`:     {Node: 2, Vote: ledger.VoteAuto},
-			`{"node":"b","wish":"demoted"}`:               {Node: 2, Vote: ledger.VoteUnwanted},
-			`{"node":"b","wish":"demoted","force":true}`:  {Node: 2, Vote: ledger.VoteNever},
-			`{"node":"b","wish":"promoted","force":true}`: {Node: 2, Vote: ledger.VoteWanted},
+			`{"node":"b","wish":"promoted"}`:              {Node: 2, Vote: directory.VoteWanted},
+			`{"node":"b","wish":"auto","force":true}`:     {Node: 2, Vote: directory.VoteAuto},
+			`{"node":"b","wish":"demoted"}`:               {Node: 2, Vote: directory.VoteUnwanted},
+			`{"node":"b","wish":"demoted","force":true}`:  {Node: 2, Vote: directory.VoteNever},
+			`{"node":"b","wish":"promoted","force":true}`: {Node: 2, Vote: directory.VoteWanted},
 		} {
 			var got node.SetVote
 			b := backend(func(r node.Request) []node.Reply {

@@ -12,6 +12,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/cluster"
 	"hb/core/node/status"
@@ -125,7 +126,7 @@ func memberOf(v *status.MemberView) Member {
 		Since:       wallTime(v.Since),
 		Blame:       text(v.Blame),
 		LastContact: wallTime(v.LastContact),
-		Down:        known(api.Down{Reason: v.Record.GetReason(), Since: wallTime(v.Record.GetSinceNanos())}, v.Record.GetState() == ledger.Down),
+		Down:        known(api.Down{Reason: v.Record.GetReason(), Since: wallTime(v.Record.GetSinceNanos())}, v.Record.GetState() == directory.Down),
 
 		DefinitionsRefused: ledger.WasRefused(v.Offer),
 		Ephemeral:          v.Ephemeral,

@@ -208,7 +208,7 @@ func (j Joining) log(ctx context.Context, running bool) *LogSummary {
 		return nil
 	}
 	log := &LogSummary{Epoch: state.Epoch(), Members: map[core.NodeID]string{}}
-	for _, m := range state.Members() {
+	for _, m := range state.Directory().Members() {
 		log.Members[core.NodeID(m.Row.Id)] = m.Row.Addr
 	}
 	return log

@@ -102,7 +102,7 @@ func (d *door) readmit(_ context.Context, a *wire.Admit) (*wire.Enrolled, error)
 	if d.learner {
 		return nil, core.Faultf(core.CodeBusy, "it does not hold the key")
 	}
-	if _, gone := d.state.Forgotten(core.NodeID(a.Node)); gone {
+	if _, gone := d.state.Directory().Forgotten(core.NodeID(a.Node)); gone {
 		return nil, core.Faultf(core.CodeBadInput, "%s was forgotten by its cluster", a.Name)
 	}
 	if _, known := d.state.Authority().Credential(core.NodeID(a.Node)); !known {

@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/trust/pki"
 	"hb/core/wire"
 )
@@ -56,7 +57,7 @@ func TestARejoinKeepsTheSettingsWhereverThePowerIsCut(t *testing.T) {
 		d.start(old, "b")
 		d.crash(old)
 		d.apply(&wire.Command{Body: &wire.Command_Drain{Drain: &wire.Drain{Node: uint64(old), On: true}}})
-		d.apply(&wire.Command{Body: &wire.Command_SetVote{SetVote: &wire.SetVote{Node: uint64(old), Vote: uint32(ledger.VoteUnwanted)}}})
+		d.apply(&wire.Command{Body: &wire.Command_SetVote{SetVote: &wire.SetVote{Node: uint64(old), Vote: uint32(directory.VoteUnwanted)}}})
 		if f := d.lapse(old, 1, 10*time.Minute); f != nil {
 			t.Fatal(f)
 		}
@@ -82,7 +83,7 @@ func TestARejoinKeepsTheSettingsWhereverThePowerIsCut(t *testing.T) {
 		d.must(err)
 		self := got.Credentials.Identity.Node
 		d.start(self, "b")
-		m, _ := d.state.Member(self)
+		m, _ := d.state.Directory().Member(self)
 		id, err := identityIn(j.Data)
 		d.must(err)
 		if _, kept, _ := pki.KeptToken(j.Data); !kept || !m.Drained || m.Vote == 0 || id.GetTags()["gpu"] != "yes" || id.Node != uint64(self) || len(d.state.Authority().Credentials()) != 2 {

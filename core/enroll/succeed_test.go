@@ -8,6 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/trust/pki"
 	"hb/core/wire"
 )
@@ -106,7 +107,7 @@ func TestAMachineThatIsRestoredUnderAMembersNameTakesItsPlace(t *testing.T) {
 			t.Errorf("there are two members named %s", name)
 		}
 	}
-	if m, _ := d.state.Member(ids[0]); m.State != ledger.Left {
+	if m, _ := d.state.Directory().Member(ids[0]); m.State != directory.Left {
 		t.Errorf("the old c is %v", m)
 	}
 	if err := ledger.Check(d.state); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/membership"
 	"hb/core/membership/agree"
 	"hb/core/membership/member"
@@ -33,7 +34,7 @@ type agreement struct {
 
 // Why a member is not up.
 const (
-	reasonLeft     = ledger.Left
+	reasonLeft     = directory.Left
 	reasonCrash    = ledger.Crash
 	reasonShutdown = ledger.Shutdown
 	reasonRestart  = ledger.Restart
@@ -65,8 +66,8 @@ func (a *agreement) leaderHeard(now, last core.Instant, newTerm bool) {
 func (a *agreement) excuseStragglers(v cluster.View, up *wire.MemberUp) {
 	since := v.Now().Sub(a.resumed)
 	if a.resumed != 0 && since < straggleTime && !slices.ContainsFunc(up.Rows, func(r *wire.Row) bool {
-		m, _ := v.Ledger().Member(core.NodeID(r.Id))
-		return m.GetState() != ledger.Down || m.Row.Instance != r.Instance || v.ClusterWall()-m.SinceNanos > int64(since+time.Second)
+		m, _ := v.Ledger().Directory().Member(core.NodeID(r.Id))
+		return m.GetState() != directory.Down || m.Row.Instance != r.Instance || v.ClusterWall()-m.SinceNanos > int64(since+time.Second)
 	}) {
 		up.UptimeNanos = min(up.UptimeNanos, int64(time.Second))
 	}
@@ -89,11 +90,11 @@ func (n *Node) agree() {
 	left := &wire.MemberDown{Reason: reasonLeft}
 	var silent []member.Row
 	n.membership.Table().Each(func(row member.Row) bool {
-		if _, was := n.ledger.Forgotten(row.ID); was {
+		if _, was := n.ledger.Directory().Forgotten(row.ID); was {
 			return true
 		}
-		m, known := n.ledger.Member(row.ID)
-		stands := known && m.State != ledger.Left && core.Instance(m.Row.Instance) <= row.Instance
+		m, known := n.ledger.Directory().Member(row.ID)
+		stands := known && m.State != directory.Left && core.Instance(m.Row.Instance) <= row.Instance
 		// A suspicion that nobody confirms may last for as long as a link is broken.
 		alive := row.Status == core.Alive || row.Status == core.Suspect && n.membership.Unreachable(row.ID) && n.paths.Confirmed(row.ID)
 		alive = alive || row.Status == core.Dead && n.paths.Bypassed(row.ID)
@@ -114,7 +115,7 @@ func (n *Node) agree() {
 				n.membership.Pardon(row.ID)
 			}
 			n.agreement.look = min(n.agreement.look, n.paths.BypassedUntil(row.ID))
-		case stands && m.State == ledger.Up && (row.Status != core.Alive || n.membership.Steadiness(n.now, row.ID) != membership.Steady):
+		case stands && m.State == directory.Up && (row.Status != core.Alive || n.membership.Steadiness(n.now, row.ID) != membership.Steady):
 			silent = append(silent, row)
 		}
 		return true
@@ -139,7 +140,7 @@ func (n *Node) agree() {
 // isUnheardReturn reports whether only the table says that a crashed member is back. After this
 // node's start, the table has what old entries of the log said.
 func (n *Node) isUnheardReturn(m *wire.Agreed, row member.Row) bool {
-	crashed := m.GetState() == ledger.Down && !cluster.Graceful(m.Reason) && core.Instance(m.Row.Instance) == row.Instance
+	crashed := m.GetState() == directory.Down && !cluster.Graceful(m.Reason) && core.Instance(m.Row.Instance) == row.Instance
 	return crashed && row.ID != n.self.ID && !n.presence.HasHeard(row.ID)
 }
 
@@ -218,7 +219,7 @@ func (n *Node) carryFilter(f agree.Effect) {
 		for i, id := range f.IDs {
 			// A run that the log never heard of ended: so did the one it knows.
 			instance := uint32(f.Instances[i])
-			if m, known := n.ledger.Member(id); known {
+			if m, known := n.ledger.Directory().Member(id); known {
 				instance = min(instance, m.Row.Instance)
 			}
 			down.Ids, down.Instances = append(down.Ids, uint64(id)), append(down.Instances, instance)
@@ -268,13 +269,13 @@ func (n *Node) stale(m *wire.Agreed, row member.Row) bool {
 		return false
 	case core.Instance(m.Row.Instance) < row.Instance:
 		return true
-	case m.State == ledger.Down && m.Reason == reasonUnsteady:
+	case m.State == directory.Down && m.Reason == reasonUnsteady:
 		return n.steadyAgain(row.ID) && n.view.PathDown(row.ID) == 0
-	case m.State == ledger.Down && m.Reason == ledger.Unreachable:
+	case m.State == directory.Down && m.Reason == ledger.Unreachable:
 		return row.ID == n.self.ID || n.paths.Confirmed(row.ID)
-	case m.State == ledger.Down:
+	case m.State == directory.Down:
 		return !cluster.Graceful(m.Reason) && n.membership.Recovered(n.now, row)
-	case m.State == ledger.Left:
+	case m.State == directory.Left:
 		return false // comes back with a newer instance only
 	}
 	// A change of tags raises the incarnation. A row at 0, such as one replayed from the log, is never the newer.
@@ -289,8 +290,8 @@ const overdueAfter = 5 * time.Minute
 // overdue are the members that have taken longer, and those that flapped and now stay away.
 func (n *Node) overdue() *wire.MemberDown {
 	late := &wire.MemberDown{Reason: ledger.Overdue}
-	for _, m := range n.view.Workers().AndMembers() {
-		if m.State != ledger.Down || n.view.ClockPending() {
+	for _, m := range n.view.Ledger().Directory().All() {
+		if m.State != directory.Down || n.view.ClockPending() {
 			continue
 		}
 		dead, wall := time.Duration(0), n.view.ClusterWall()
@@ -320,20 +321,20 @@ func (n *Node) proposeAgreed(c *wire.Command) {
 // agreedChanged follows a change of the directory.
 func (n *Node) agreedChanged(m *wire.Agreed) {
 	id := core.NodeID(m.Row.Id)
-	if ledger.IsWorker(m) {
+	if directory.IsWorker(m) {
 		n.workers.Changed(id)
 		return
 	}
 	if m.Row.Raft != 0 {
 		n.voters.byRaft[core.RaftID(m.Row.Raft)] = id
 	}
-	if t, was := n.ledger.Forgotten(id); was {
+	if t, was := n.ledger.Directory().Forgotten(id); was {
 		n.buried(m, t)
 	}
 	n.hearsay(m)
 	n.sayLeft(m)
-	n.memberships.Do(n.now, membership.Logged{ID: id, Crashed: m.State == ledger.Down && m.Reason == reasonCrash})
-	if m.State == ledger.Up {
+	n.memberships.Do(n.now, membership.Logged{ID: id, Crashed: m.State == directory.Down && m.Reason == reasonCrash})
+	if m.State == directory.Up {
 		n.met(id, core.Instance(m.Row.Instance))
 	}
 	n.fitness.MembersChanged()

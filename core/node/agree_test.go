@@ -23,7 +23,7 @@ func TestMoreNewMembersThanFitIntoAnEntryAreAllRecorded(t *testing.T) {
 	s.frame(&wire.Envelope{From: 100, Instance: 1, Cluster: s.n.self.Cluster[:], Body: &wire.Envelope_Rows{Rows: &wire.Rows{Rows: rows}}})
 	clear(s.n.unmet) // as if all had answered the leader
 	s.pass(2 * agreeEvery)
-	if got := len(s.n.ledger.Members()); got != 1+newcomers {
+	if got := len(s.n.ledger.Directory().Members()); got != 1+newcomers {
 		t.Errorf("the log has %d members, want %d", got, 1+newcomers)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/links/clocks"
 	"hb/core/node/cluster"
 	"hb/core/tasks/timetable"
@@ -86,10 +86,10 @@ func (n *Node) clockVoters() (voters []clocks.Voter) {
 // clockWitnesses returns up to four members that an only voter asks for their clocks, the living first.
 func clockWitnesses(v cluster.View) []clocks.Voter {
 	var living, down []clocks.Voter
-	for _, m := range v.Ledger().Members() {
+	for _, m := range v.Ledger().Directory().Members() {
 		id := core.NodeID(m.Row.Id)
 		switch row, known := v.Table().Get(id); {
-		case id == v.ID() || m.State == ledger.Left || core.Features(m.Row.Features) < core.FeaturesRewind:
+		case id == v.ID() || m.State == directory.Left || core.Features(m.Row.Features) < core.FeaturesRewind:
 		case known && row.Living():
 			living = append(living, clocks.Voter{ID: id, Witness: true})
 		default:

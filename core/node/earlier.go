@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/cluster"
 	"hb/core/wire"
 )
@@ -19,19 +20,19 @@ import (
 
 // outdated says whether a later start of a member is agreed on than this one.
 func (n *Node) outdated(id core.NodeID, start core.Instance) bool {
-	m, known := n.ledger.Member(id)
+	m, known := n.ledger.Directory().Member(id)
 	return known && start < core.Instance(m.Row.Instance)
 }
 
 // startOver says whether a start of a member is over: it is outdated, or has said
 // itself that it ends. The text is for that node.
 func startOver(s *ledger.State, id core.NodeID, start core.Instance) (why string, over bool) {
-	m, known := s.Member(id)
+	m, known := s.Directory().Member(id)
 	switch {
 	case !known:
 	case start < core.Instance(m.Row.Instance):
 		return fmt.Sprintf("the data directory of %s is outdated (start %d; the cluster has seen start %d, at %s)", m.Row.Name, start, m.Row.Instance, m.Row.Addr), true
-	case start == core.Instance(m.Row.Instance) && m.State == ledger.Down && cluster.Graceful(m.Reason):
+	case start == core.Instance(m.Row.Instance) && m.State == directory.Down && cluster.Graceful(m.Reason):
 		return fmt.Sprintf("the data directory of %s is outdated", m.Row.Name), true
 	}
 	return "", false

@@ -44,7 +44,7 @@ func (n *Node) fromAnotherEpoch(tag wire.Tag, id core.NodeID, to netip.AddrPort)
 	if !n.self.Joined || tag.IsZero() || tag == n.self.Tag() {
 		return false
 	}
-	if _, known := n.ledger.Member(id); !known {
+	if _, known := n.ledger.Directory().Member(id); !known {
 		return false
 	}
 	n.complainOnce(to.Addr(), fmt.Errorf("datagrams of another epoch of this cluster than %v", n.self.Epoch))

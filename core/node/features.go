@@ -15,7 +15,7 @@ import (
 // member can follow: with the last one of a rolling upgrade. A new cluster, whose first
 // members are just coming, has theirs at once: nobody shall be told that some are too old.
 func (n *Node) raiseFeatures(coming []*wire.Row) {
-	level, holding := n.ledger.Attainable()
+	level, holding := n.ledger.Directory().Attainable()
 	if len(holding) == 0 && len(coming) > 0 {
 		level = n.self.Features
 		for _, row := range coming {
@@ -48,7 +48,7 @@ func (n *Node) levelPending() bool {
 	if n.ledger.Features() >= n.self.Features {
 		return false
 	}
-	attainable, _ := n.ledger.Attainable()
+	attainable, _ := n.ledger.Directory().Attainable()
 	return !n.view.HasLog() || min(attainable, n.self.Features) > n.ledger.Features()
 }
 

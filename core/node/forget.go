@@ -8,6 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/membership"
 	"hb/core/membership/member"
 	"hb/core/node/cluster"
@@ -26,17 +27,17 @@ func (n *Node) forget(id uint64, q Forget) {
 		n.clients.Reply(id, f)
 		return
 	}
-	m, _ := n.ledger.Member(q.Node)
+	m, _ := n.ledger.Directory().Member(q.Node)
 	c := &wire.Forget{Node: uint64(q.Node), Instance: m.GetRow().GetInstance(), Force: q.Force}
 	n.commit.ProposeFor(id, &wire.Command{Body: &wire.Command_Forget{Forget: c}}, func(commit.Result) { n.clients.Reply(id, nil) })
 }
 
 // whyNotForget is the reason to refuse; nil for none. The ledger judges again.
 func (n *Node) whyNotForget(q Forget) *core.Fault {
-	if t, was := n.ledger.Forgotten(q.Node); was {
+	if t, was := n.ledger.Directory().Forgotten(q.Node); was {
 		return core.Faultf(core.CodeUnheard, "%s (%v) was already forgotten, in log entry %d", t.Name, q.Node, t.Index)
 	}
-	m, known := n.ledger.Member(q.Node)
+	m, known := n.ledger.Directory().Member(q.Node)
 	row, seen := n.membership.Table().Get(q.Node)
 	pending := n.view.IsPending(q.Node)
 	switch {
@@ -44,9 +45,9 @@ func (n *Node) whyNotForget(q Forget) *core.Fault {
 		return core.Faultf(core.CodeUnheard, "the replicated log has no member %s", n.view.Name(q.Node))
 	case q.Node == n.self.ID:
 		return core.Faultf(core.CodeUsage, "%s is this node itself", n.self.Name).WithHint("hb leave removes it from its cluster")
-	case !q.Force && ledger.IsWorker(m) && m.State == ledger.Up:
+	case !q.Force && directory.IsWorker(m) && m.State == directory.Up:
 		return core.Faultf(core.CodeNo, "%s is alive", m.Row.Name).WithHint("--force forgets a worker at once, and disconnects it")
-	case !q.Force && seen && row.Living() && (pending || m.State == ledger.Up):
+	case !q.Force && seen && row.Living() && (pending || m.State == directory.Up):
 		return core.Faultf(core.CodeNo, "%s is %s", row.Name, row.Status).
 			WithHint("to remove a member that runs, type hb leave on its machine; --force forgets it at once, and its node stops")
 	case !known && n.ledger.Features() < core.FeaturesPending:
@@ -54,9 +55,9 @@ func (n *Node) whyNotForget(q Forget) *core.Fault {
 			WithHint("upgrade the members that hb status names; or start its node, and run hb forget --force")
 	case !known:
 		return nil
-	case !q.Force && m.State == ledger.Up && n.leader().ID == 0:
+	case !q.Force && m.State == directory.Up && n.leader().ID == 0:
 		return n.status.NoQuorum() // nothing can be agreed
-	case !q.Force && m.State == ledger.Up:
+	case !q.Force && m.State == directory.Up:
 		return core.Faultf(core.CodeBusy, "the members have not yet agreed that %s is down", m.Row.Name).WithHint("try again in a moment")
 	case !q.Force && n.isStillStopping(m):
 		return core.Faultf(core.CodeNo, "%s is stopping, and its tasks may still be saving their work", m.Row.Name).
@@ -68,7 +69,7 @@ func (n *Node) whyNotForget(q Forget) *core.Fault {
 // isStillStopping reports whether a member has announced its stop, and has attempts whose end the
 // leader awaits. An attempt that reboots the member, or is of hb exec, stays open until the member is back.
 func (n *Node) isStillStopping(m *wire.Agreed) bool {
-	if m.State != ledger.Down || m.Reason != ledger.Shutdown {
+	if m.State != directory.Down || m.Reason != ledger.Shutdown {
 		return false
 	}
 	open := n.ledger.OpenOn(core.NodeID(m.Row.Id))
@@ -81,7 +82,7 @@ func (n *Node) isStillStopping(m *wire.Agreed) bool {
 // the log has, and by what is on its way there.
 func (n *Node) screenForget(c *wire.Command) {
 	id := core.NodeID(c.GetForget().GetNode())
-	m, known := n.ledger.Member(id)
+	m, known := n.ledger.Directory().Member(id)
 	switch {
 	case !n.leading: // what another leader has put there is not applied yet
 		n.commit.Redirect(c)
@@ -140,7 +141,7 @@ func (n *Node) buried(m *wire.Agreed, t *wire.Tombstone) {
 
 // barForgotten revokes the certificates of all whom the log has forgotten.
 func (n *Node) barForgotten() {
-	for _, t := range n.ledger.Tombstones() {
+	for _, t := range n.ledger.Directory().Tombstones() {
 		if core.NodeID(t.Node) != n.self.ID {
 			n.put(Bar{Node: core.NodeID(t.Node)})
 		}
@@ -150,7 +151,7 @@ func (n *Node) barForgotten() {
 // fromTheGrave says whether something comes from a node that was forgotten, and
 // tells that node now and then.
 func (n *Node) fromTheGrave(id core.NodeID, to netip.AddrPort) bool {
-	t, was := n.ledger.Forgotten(id)
+	t, was := n.ledger.Directory().Forgotten(id)
 	if !was {
 		return false
 	}

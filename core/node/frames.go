@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/membership"
 	"hb/core/node/commit"
 	"hb/core/trust/seal"
@@ -118,8 +118,8 @@ func (n *Node) frame(ev Frame) {
 // lost, with the leader that gave it perhaps. It reports whether that was asked.
 func (n *Node) bidsFarewell(from core.NodeID, p *wire.Propose) bool {
 	c := p.GetCommand()
-	m, known := n.ledger.Member(from)
-	if !known || m.State != ledger.Left || c.GetMemberDown().GetReason() != reasonLeft || core.NodeID(c.Proposer) != from {
+	m, known := n.ledger.Directory().Member(from)
+	if !known || m.State != directory.Left || c.GetMemberDown().GetReason() != reasonLeft || core.NodeID(c.Proposer) != from {
 		return false
 	}
 	n.commit.Answer(c, commit.Result{Fence: core.NewFence(m.Index, 0)})

@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/replog"
 	"hb/core/links/health"
 	"hb/core/machinekit/mark"
@@ -131,7 +132,7 @@ func (h tasksHost) CheckMember(word string) *core.Fault {
 }
 
 func (h tasksHost) Labels(id core.NodeID) *wire.Row {
-	if m, ok := h.n.ledger.Member(id); ok && m.State == ledger.Up {
+	if m, ok := h.n.ledger.Directory().Member(id); ok && m.State == directory.Up {
 		return m.Row
 	}
 	if m, ok := h.n.status.Member(id); ok && m.Status != core.Left {

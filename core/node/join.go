@@ -111,7 +111,7 @@ func (n *Node) joinAsked(e *wire.Envelope, j *wire.Join) {
 // whyNot is the reason to refuse a joiner; nil for none.
 func (n *Node) whyNot(e *wire.Envelope, j *wire.Join) *wire.Refusal {
 	from := core.NodeID(e.From)
-	t, was := n.ledger.Forgotten(from)
+	t, was := n.ledger.Directory().Forgotten(from)
 	switch {
 	case was && string(j.Cluster) == string(n.self.Cluster[:]):
 		return n.forgottenRefusal(t)

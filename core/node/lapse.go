@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/membership/detect"
 	"hb/core/membership/member"
 	"hb/core/node/commit"
@@ -35,12 +36,12 @@ func (n *Node) forgetLapsed() {
 	}
 	n.agreement.lapses = n.now.Add(lapseEvery)
 	led := n.now.Sub(n.agreement.begun)
-	for _, m := range append(n.view.Workers().AndMembers(), ledger.Unstarted(n.ledger)...) {
+	for _, m := range append(n.view.Ledger().Directory().All(), ledger.Unstarted(n.ledger)...) {
 		at, ever := n.ledger.LapsesAt(m)
 		wall := n.view.ExpiryWall()
 		if row, _ := n.membership.Table().Get(core.NodeID(m.Row.Id)); row.Status == core.Dead && min(led, n.now.Sub(row.Since)) >= time.Duration(at-m.SinceNanos) {
 			wall = n.view.ClusterWall() // the monotonic clock confirms it, so no witness is needed
-		} else if ledger.IsWorker(m) && n.workers.Silence(core.NodeID(m.Row.Id)) >= time.Duration(at-m.SinceNanos) {
+		} else if directory.IsWorker(m) && n.workers.Silence(core.NodeID(m.Row.Id)) >= time.Duration(at-m.SinceNanos) {
 			wall = n.view.ClusterWall()
 		}
 		if !ever || wall < at || led < min(lapseGrace, time.Duration(at-m.SinceNanos)) || !n.mayLapse(m) {

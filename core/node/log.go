@@ -187,7 +187,7 @@ func (n *Node) startWork() {
 	n.fitness.Led()
 	n.work.Led()
 	var alive []*wire.Agreed
-	for _, m := range n.ledger.Members() {
+	for _, m := range n.ledger.Directory().Members() {
 		if row, ok := n.membership.Table().Get(core.NodeID(m.Row.Id)); ok && row.Status != core.Alive {
 			n.work.StepDispatcher(dispatch.Lost{Node: row.ID}) // such as the last leader
 		} else {

@@ -44,7 +44,7 @@ func (n *Node) moved(id uint64, q Moved) {
 
 // reportMove reports whether the log has a move of this node, and otherwise proposes it.
 func reportMove(view cluster.View, pipeline *commit.Pipeline, move *wire.AddressMove) bool {
-	m, _ := view.Ledger().Member(view.ID())
+	m, _ := view.Ledger().Directory().Member(view.ID())
 	switch {
 	case !view.IsUp():
 	case m.Move.GetId() == move.Id && m.Move.GetFallback() == move.Fallback:

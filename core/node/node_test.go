@@ -13,6 +13,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/membership/member"
 	"hb/core/node/cluster"
 	"hb/core/node/lifecycle"
@@ -30,7 +31,7 @@ func TestAFounderLeadsAtOnceAndConfirmsIt(t *testing.T) {
 	if st := s.one(status.Get{}).(status.View); st.Health != "healthy" || len(st.Voters) != 1 || st.Role != "leader" {
 		t.Errorf("status %+v", st)
 	}
-	if m := s.one(status.GetMembers{}).(status.MembersView).Members; len(m) != 1 || m[0].Agreed != ledger.Up || !m[0].Self {
+	if m := s.one(status.GetMembers{}).(status.MembersView).Members; len(m) != 1 || m[0].Agreed != directory.Up || !m[0].Self {
 		t.Errorf("members %+v", m)
 	}
 }

@@ -17,7 +17,7 @@ func (n *Node) giveNotice() {
 	if !n.notices.Step(n.now, n.replog.Commit()) || !n.view.IsUp() {
 		return
 	}
-	for _, m := range notice.Children(n.ledger.Members(), n.replog.Voters(), n.self.ID, n.replog.Leading()) {
+	for _, m := range notice.Children(n.ledger.Directory().Members(), n.replog.Voters(), n.self.ID, n.replog.Leading()) {
 		if addr, ok := n.view.Addr(core.NodeID(m.Row.Id)); ok {
 			n.memberships.Do(n.now, membership.Notice{ID: core.NodeID(m.Row.Id), To: addr})
 		}

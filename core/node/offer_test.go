@@ -21,7 +21,7 @@ func TestANodeTakesOverAnotherConfigurationWhileItRuns(t *testing.T) {
 	s.tell(Reconfigured{Slots: 3, Offer: &wire.Offer{Tasks: []*wire.Definition{{Name: "greet", Digest: 1}}}})
 	s.until("started the third", func() bool { return len(s.execs) == 3 })
 	s.until("told the log what it runs", func() bool {
-		m, _ := s.n.ledger.Member(s.n.self.ID)
+		m, _ := s.n.ledger.Directory().Member(s.n.self.ID)
 		return !m.Offer.GetFree() && len(m.Offer.GetTasks()) == 1 && m.Offer.Tasks[0].Name == "greet"
 	})
 	f := s.fault(tasks.Submit{Task: core.MintTaskID(9, [10]byte{9}), Spec: &wire.Spec{Name: "true", Argv: []string{"true"}}}, core.CodeDenied)

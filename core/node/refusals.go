@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/membership"
 	"hb/core/membership/member"
 	"hb/core/wire"
@@ -77,8 +77,8 @@ func (n *Node) departed() func(core.NodeID, core.Instance) bool {
 		return nil
 	}
 	return func(id core.NodeID, start core.Instance) bool {
-		m, known := n.ledger.Member(id)
-		return known && m.State == ledger.Left && start <= core.Instance(m.Row.Instance)
+		m, known := n.ledger.Directory().Member(id)
+		return known && m.State == directory.Left && start <= core.Instance(m.Row.Instance)
 	}
 }
 
@@ -87,7 +87,7 @@ func (n *Node) departed() func(core.NodeID, core.Instance) bool {
 func (n *Node) sayLeft(m *wire.Agreed) {
 	id := core.NodeID(m.Row.Id)
 	row, known := n.membership.Table().Get(id)
-	if m.State != ledger.Left || id == n.self.ID || !known || row.Status == core.Left || row.Instance > core.Instance(m.Row.Instance) {
+	if m.State != directory.Left || id == n.self.ID || !known || row.Status == core.Left || row.Instance > core.Instance(m.Row.Instance) {
 		return
 	}
 	left := wire.Row{}

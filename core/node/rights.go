@@ -12,6 +12,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/cluster"
 	"hb/core/node/requests"
 	"hb/core/wire"
@@ -195,7 +196,7 @@ func (n *Node) has(id core.NodeID, need right) bool {
 }
 
 func (n *Node) isForgotten(id core.NodeID) bool {
-	_, was := n.ledger.Forgotten(id)
+	_, was := n.ledger.Directory().Forgotten(id)
 	return was
 }
 
@@ -229,13 +230,13 @@ func (n *Node) mayBelong(id core.NodeID) bool {
 // copiesLog reports whether a node that began with an empty log has yet to read of its own
 // return. It has a new Raft ID, which the log has only from then on.
 func copiesLog(l *ledger.State, self cluster.Self) bool {
-	m, known := l.Member(self.ID)
+	m, known := l.Directory().Member(self.ID)
 	return !known || core.RaftID(m.Row.Raft) != self.Raft
 }
 
 func hasLeft(l *ledger.State, id core.NodeID) bool {
-	m, known := l.Member(id)
-	return known && m.State == ledger.Left
+	m, known := l.Directory().Member(id)
+	return known && m.State == directory.Left
 }
 
 // mayLead says whether somebody may be a voter, for all that is known here.

@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/cluster"
 	"hb/core/wire"
 )
@@ -63,8 +63,8 @@ const goodbyeWithin = 256
 // grants that came later. Only that start's goodbye in the log proves otherwise.
 func (n *Node) journalTrusted(from Restored) core.Instance {
 	previous := uint32(from.Instance) - 1
-	m, known := n.ledger.Member(n.self.ID)
-	ended := known && m.Row.Instance == previous && m.State == ledger.Down && cluster.Graceful(m.Reason)
+	m, known := n.ledger.Directory().Member(n.self.ID)
+	ended := known && m.Row.Instance == previous && m.State == directory.Down && cluster.Graceful(m.Reason)
 	for _, raw := range from.Entries[max(0, len(from.Entries)-goodbyeWithin):] {
 		ended = ended || n.isGoodbye(raw, previous)
 	}

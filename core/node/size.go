@@ -4,9 +4,9 @@ package node
 // it cannot know yet. While a cluster starts, the credentials or the gossip may be ahead of the
 // list of members.
 func (n *Node) clusterSize() int {
-	if _, listed := n.ledger.Member(n.self.ID); !listed {
+	if _, listed := n.ledger.Directory().Member(n.self.ID); !listed {
 		return 0
 	}
-	up, down := n.view.Workers().Count()
+	up, down := n.view.Ledger().Directory().CountWorkers()
 	return max(len(n.ledger.Authority().Credentials()), n.membership.Table().Living()) + up + down
 }

@@ -98,7 +98,7 @@ func (n *Node) install(s *raftpb.Snapshot) {
 	}
 	n.barForgotten()
 	n.status.LedgerReplaced(known)
-	for _, m := range n.ledger.Members() {
+	for _, m := range n.ledger.Directory().Members() {
 		n.agreedChanged(m)
 	}
 	n.keys.LedgerReplaced()

@@ -74,7 +74,7 @@ func (n *Node) begin(now core.Instant) {
 	n.status.Start()
 	n.replogStep(replog.Tick{})
 	n.barForgotten()
-	for _, m := range n.ledger.Members() {
+	for _, m := range n.ledger.Directory().Members() {
 		n.agreedChanged(m)
 	}
 	n.memberships.Do(now, membership.Tick{})

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/membership"
 	"hb/core/node/requests"
 	"hb/core/text/shellwords"
@@ -167,9 +167,9 @@ func (n *Node) tagsSaved() {
 // Serve answers when the log has the change.
 func (w *retagging) Serve() core.Instant {
 	n := w.n
-	m, known := n.ledger.Member(n.self.ID)
+	m, known := n.ledger.Directory().Member(n.self.ID)
 	switch {
-	case w.save <= n.self.saved && known && m.State == ledger.Up && maps.Equal(m.Row.Tags, n.ownTags()):
+	case w.save <= n.self.saved && known && m.State == directory.Up && maps.Equal(m.Row.Tags, n.ownTags()):
 		n.clients.Reply(w.ID, TagsView{Tags: n.ownTags()})
 	case n.now >= w.limit:
 		n.clients.Reply(w.ID, core.Faultf(core.CodeNoQuorum, "the tags are set, but not in the log yet, so the leader does not use them yet to place tasks").

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/membership"
 	"hb/core/membership/member"
 	"hb/core/wire"
@@ -31,8 +31,8 @@ type unmet struct {
 
 // meetLater notes a member that nobody here has heard yet.
 func (n *Node) meetLater(row member.Row, why string) (tentative bool) {
-	m, agreed := n.ledger.Member(row.ID)
-	if row.Status != core.Alive || agreed && m.State == ledger.Up && core.Instance(m.Row.Instance) >= row.Instance {
+	m, agreed := n.ledger.Directory().Member(row.ID)
+	if row.Status != core.Alive || agreed && m.State == directory.Up && core.Instance(m.Row.Instance) >= row.Instance {
 		return false
 	}
 	n.unmet[row.ID] = &unmet{instance: row.Instance, why: why}

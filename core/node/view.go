@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/replog"
 	"hb/core/membership"
 	"hb/core/membership/discover"
@@ -125,7 +125,7 @@ func (n *Node) hearsay(m *wire.Agreed) {
 		return
 	}
 	known, is := n.membership.Table().Get(core.NodeID(m.Row.Id))
-	if m.State == ledger.Left || is && (known.Instance >= core.Instance(m.Row.Instance) || m.State != ledger.Up) {
+	if m.State == directory.Left || is && (known.Instance >= core.Instance(m.Row.Instance) || m.State != directory.Up) {
 		return
 	}
 	row := wire.Row{}
@@ -153,7 +153,7 @@ func (n *Node) rowChanged(f membership.Changed) {
 	if row.ID == n.self.ID {
 		return
 	}
-	if m, known := n.ledger.Member(row.ID); known && row.Status == core.Dead {
+	if m, known := n.ledger.Directory().Member(row.ID); known && row.Status == core.Dead {
 		n.sayLeft(m) // it went on for a while without knowing that it had left
 	}
 	if f.Before.Instance != row.Instance {
@@ -267,7 +267,7 @@ func (n *Node) raftTaken(raft core.RaftID, by core.NodeID) bool {
 	if !known || owner == by {
 		return false
 	}
-	m, agreed := n.ledger.Member(owner)
+	m, agreed := n.ledger.Directory().Member(owner)
 	return agreed && core.RaftID(m.Row.Raft) == raft
 }
 
@@ -317,9 +317,9 @@ func (n *Node) sendLoad(to core.NodeID, load core.Load) {
 // isReplayed reports whether a row only repeats what the log said before it knew of this start of
 // the node. The log's own event has the true time.
 func (n *Node) isReplayed(row member.Row) bool {
-	m, known := n.ledger.Member(row.ID)
+	m, known := n.ledger.Directory().Member(row.ID)
 	if !known || core.Instance(m.Row.Instance) != row.Instance || n.view.IsUp() {
 		return false
 	}
-	return row.Status == core.Alive && m.State == ledger.Up || row.Status == core.Left && m.State != ledger.Up
+	return row.Status == core.Alive && m.State == directory.Up || row.Status == core.Left && m.State != directory.Up
 }

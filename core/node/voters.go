@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/placement"
 	"hb/core/consensus/replog"
 	"hb/core/links/health"
@@ -54,11 +55,11 @@ func (n *Node) tellPeers() {
 	var list []replog.Peer
 	var void []core.RaftID
 	cutOff := map[uint64]bool{} // members that have a broken link to a voter
-	for _, l := range n.ledger.Health().GetLinks() {
+	for _, l := range n.ledger.Directory().Health().GetLinks() {
 		cutOff[l.A] = cutOff[l.A] || cluster.IsVoter(n.view.Role(core.NodeID(l.B)))
 		cutOff[l.B] = cutOff[l.B] || cluster.IsVoter(n.view.Role(core.NodeID(l.A)))
 	}
-	for _, m := range n.ledger.Members() {
+	for _, m := range n.ledger.Directory().Members() {
 		id := core.NodeID(m.Row.Id)
 		row, ok := n.membership.Table().Get(id)
 		verdict := n.fitness.Verdict(id)
@@ -66,8 +67,8 @@ func (n *Node) tellPeers() {
 		credential, _ := n.ledger.Authority().Credential(id)
 		list = append(list, replog.Peer{
 			Raft: core.RaftID(m.Row.Raft), Node: id, Name: m.Row.Name, Joined: credential.GetIndex(),
-			Up:   m.State == ledger.Up && ok && (row.Status == core.Alive || n.paths.Bypassed(id)) && verdict < health.Behind,
-			Left: m.State == ledger.Left, Impaired: verdict != health.Working || n.paths.Via(id) != 0 || cutOff[m.Row.Id] || inTurn,
+			Up:   m.State == directory.Up && ok && (row.Status == core.Alive || n.paths.Bypassed(id)) && verdict < health.Behind,
+			Left: m.State == directory.Left, Impaired: verdict != health.Working || n.paths.Via(id) != 0 || cutOff[m.Row.Id] || inTurn,
 			Zone: m.Row.Tags["zone"], Wish: placement.Wish(m.Vote), Ephemeral: credential.GetForgetAfterNanos() != 0,
 			Intermittent: n.view.Intermittent(m), Downtime: ledger.Downtime(m, n.view.ClusterWall()),
 		})
@@ -78,14 +79,14 @@ func (n *Node) tellPeers() {
 			void = append(void, core.RaftID(m.Row.Raft)) // it takes another raft ID only when it has lost its log
 		}
 	}
-	n.replogStep(replog.Peers{List: list, Voters: n.ledger.Voters(), Void: void})
+	n.replogStep(replog.Peers{List: list, Voters: n.ledger.Directory().Voters(), Void: void})
 }
 
 // confChanged hears of other voters.
 func (n *Node) confChanged() {
 	n.admission.VotersChanged()
 	n.voters.moved = true
-	if len(n.ledger.Health().GetLinks()) > 0 {
+	if len(n.ledger.Directory().Health().GetLinks()) > 0 {
 		n.reviewVoters() // other members may be cut off from a voter now
 	}
 	n.clocks.Recheck(n.now)
@@ -157,7 +158,7 @@ type SetVoters struct {
 type SetVote struct {
 	requests.Base
 	Node core.NodeID
-	Vote ledger.Vote
+	Vote directory.Vote
 }
 
 // setVoters puts in the log how many shall vote.
@@ -185,21 +186,21 @@ func (n *Node) wish(id uint64, c *wire.Command) {
 
 // whyNotVote is the reason to refuse a wish about a vote; nil for none.
 func (n *Node) whyNotVote(q SetVote) *core.Fault {
-	m, known := n.ledger.Member(q.Node)
-	if !known || m.State == ledger.Left {
+	m, known := n.ledger.Directory().Member(q.Node)
+	if !known || m.State == directory.Left {
 		return core.Faultf(core.CodeUnheard, "the replicated log has no member %s", n.view.Name(q.Node)).WithHint("hb voters list shows the members")
 	}
 	voters := n.replog.Voters()
 	votes := cluster.IsVoter(n.replog.Role(core.RaftID(m.Row.Raft)))
 	switch {
-	case q.Vote == ledger.VoteWanted && m.State != ledger.Up:
+	case q.Vote == directory.VoteWanted && m.State != directory.Up:
 		return core.Faultf(core.CodeNo, "%s is down, so it cannot vote", m.Row.Name)
-	case q.Vote < ledger.VoteUnwanted || !votes || n.view.EligibleVoters(q.Node) >= len(voters):
+	case q.Vote < directory.VoteUnwanted || !votes || n.view.EligibleVoters(q.Node) >= len(voters):
 		return nil
 	case len(voters) == 1 && n.view.EligibleVoters(q.Node) == 0:
 		return core.Faultf(core.CodeNo, "%s is the only member that can vote", m.Row.Name).
 			WithHint("a cluster needs at least one voter: let another member join first")
-	case q.Vote == ledger.VoteUnwanted:
+	case q.Vote == directory.VoteUnwanted:
 		left := n.view.EligibleVoters(q.Node)
 		left -= (left + 1) % 2
 		return core.Faultf(core.CodeNo, "no other member can take the vote of %s: of %d voters only %d would be left", m.Row.Name, len(voters), max(left, 1)).

@@ -16,7 +16,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/ledger/locktable"
 	"hb/core/node/admission"
 	"hb/core/node/commit"
@@ -49,7 +49,7 @@ func allRequests(self core.NodeID) []Request {
 		tasks.ListSchedules{Name: "nightly"}, tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: schedule}}}},
 		lifecycle.Drain{Node: self, On: true, Wait: true, KillAfter: -1}, tasks.FollowOutput{Task: someTask, Follow: true},
 		AppendNote{Text: []byte("x")}, status.FollowLog{Follow: true}, status.FollowEvents{Follow: true}, status.Await{Conditions: []Condition{{Kind: "members", N: 99}}},
-		probe.Target{Node: aVoter}, probe.Target{Node: self}, probe.Mesh{}, lifecycle.TransferLeader{}, status.GetVoters{}, SetVoters{Target: 3}, SetVote{Node: self, Vote: ledger.VoteWanted},
+		probe.Target{Node: aVoter}, probe.Target{Node: self}, probe.Mesh{}, lifecycle.TransferLeader{}, status.GetVoters{}, SetVoters{Target: 3}, SetVote{Node: self, Vote: directory.VoteWanted},
 		status.GetPositions{}, lifecycle.ResumeCluster{}, keys.Get{}, keys.Rotate{}, GetSnapshot{}, Forget{Node: aVoter, Force: true}, locks.Hold{Session: locktable.SessionID{1}, Name: "a", Wait: true},
 		locks.End{Session: locktable.SessionID{2}}, locks.List{}, locks.Want{Name: "a"}, locks.Renew{}, locks.Move{Name: "a", Forget: true}, SetTags{Set: map[string]string{"a": "b"}}, lifecycle.Leave{}, lifecycle.ResultsRead{},
 		lifecycle.ConfirmLeave{}, tasks.GetCopyNotes{}, tasks.ReportCopies{},

@@ -45,7 +45,7 @@ func (n *Node) wakesElsewhere(from Restored) netip.AddrPort {
 		return none
 	}
 	at := ""
-	if m, ok := n.ledger.Member(n.self.ID); ok {
+	if m, ok := n.ledger.Directory().Member(n.self.ID); ok {
 		at = m.Row.Addr
 	}
 	if at == n.self.Addr.String() {

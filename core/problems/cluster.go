@@ -10,6 +10,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/text/hostlist"
 )
 
@@ -242,7 +243,7 @@ func (j *judge) fitness(m *api.Member) {
 	s := j.Status
 	if m.Self && s.Unfit != "" {
 		j.about(m, "member-unfit", "%s takes no new tasks", m.Name).because("%s", s.Unfit).follows("disk-full")
-	} else if IsUnfit(m) && (m.Self || text(m.Agreed) == ledger.Left) { // it would know of any other cause
+	} else if IsUnfit(m) && (m.Self || text(m.Agreed) == directory.Left) { // it would know of any other cause
 		j.about(m, "member-leaving", "%s is leaving or stopping", m.Name)
 	} else if why := j.Obstacles[m.ID]; why != "" {
 		j.about(m, "member-unfit", "%s takes no new tasks", m.Name).because("%s; %s", why, j.margin(m))

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 )
 
 // A leader that has started since a member died knows no accusers, and has to ask others.
@@ -33,7 +33,7 @@ func TestADeadMemberGoesDownOnLongLinksWithoutAccusers(t *testing.T) {
 	pass(t, w, 20*time.Second)
 	w.Restart(voters[1])
 	until(t, w, time.Minute, func() bool {
-		m, _ := w.referee.ledger.Member(dead)
-		return m.GetState() == ledger.Down
+		m, _ := w.referee.ledger.Directory().Member(dead)
+		return m.GetState() == directory.Down
 	})
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
 	"hb/core/consensus/ledger/authority"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/admission"
 	"hb/core/node/cluster"
@@ -303,17 +303,17 @@ func TestWhoSleptWhileAStrangerTookTheLeadFollowsIt(t *testing.T) {
 		enter(i + 1)
 	}
 	reach(t, w, time.Minute, node.Condition{Kind: "members", N: 4}, node.Condition{Kind: "voters", N: 3})
-	vote := func(i int, v ledger.Vote) {
+	vote := func(i int, v directory.Vote) {
 		answer[status.VotersView](t, w, w.Ask(0, node.SetVote{Node: c.id(i), Vote: v}))
 	}
 	const voter, stranger, member = 2, 4, 3
-	vote(voter, ledger.VoteWanted)
-	vote(member, ledger.VoteUnwanted)
+	vote(voter, directory.VoteWanted)
+	vote(member, directory.VoteUnwanted)
 	settle(t, w, 0, func(v status.VotersView) bool { return voting(v, c.id(voter)) && !voting(v, c.id(member)) })
 	w.PowerCut(voter, member)
 	enter(stranger)
-	vote(stranger, ledger.VoteWanted)
-	vote(1, ledger.VoteUnwanted)
+	vote(stranger, directory.VoteWanted)
+	vote(1, directory.VoteUnwanted)
 	settle(t, w, 0, func(v status.VotersView) bool { return voting(v, c.id(stranger)) && voting(v, c.id(voter)) })
 	answer[cluster.LeaderView](t, w, w.Ask(0, lifecycle.TransferLeader{To: c.id(stranger)}))
 	w.Restart(voter)

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -81,7 +82,7 @@ func (b *admissionBook) see(wall int64, o *ledger.Outcome) error {
 func (b *admissionBook) seeStates(members []*wire.Agreed) {
 	for _, m := range members {
 		id := core.NodeID(m.Row.Id)
-		if _, was := b.down[id]; m.State == ledger.Up {
+		if _, was := b.down[id]; m.State == directory.Up {
 			delete(b.down, id)
 		} else if !was {
 			b.down[id] = m.SinceNanos
@@ -137,9 +138,9 @@ func (b *admissionBook) wrapped(wraps []*wire.WrappedKey) error {
 // ledger compares the members that the ledger has with those that were let in; the
 // founders came with it.
 func (b *admissionBook) ledger(s *ledger.State, founders []core.NodeID) error {
-	for _, m := range s.Members() {
+	for _, m := range s.Directory().Members() {
 		id := core.NodeID(m.Row.Id)
-		if m.State != ledger.Left && (b.gone[id] || b.in[id] == "" && !slices.Contains(founders, id)) {
+		if m.State != directory.Left && (b.gone[id] || b.in[id] == "" && !slices.Contains(founders, id)) {
 			return fmt.Errorf("%s (%v) is a member, and was forgotten or never let in", m.Row.Name, id)
 		}
 	}

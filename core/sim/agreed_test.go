@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/core/wire"
@@ -41,7 +41,7 @@ func countDown(t *testing.T, w *World, host int) int {
 	t.Helper()
 	n := 0
 	for _, m := range answer[status.MembersView](t, w, w.Ask(host, status.GetMembers{})).Members {
-		if m.Agreed == ledger.Down {
+		if m.Agreed == directory.Down {
 			n++
 		}
 	}
@@ -176,7 +176,7 @@ func TestAMemberThatLosesMostPacketsIsAgreedDownAndComesBack(t *testing.T) {
 			t.Errorf("seed %d: entries of %v members", seed, got)
 		}
 		for _, m := range answer[status.MembersView](t, w, w.Ask(0, status.GetMembers{})).Members {
-			if (m.Agreed == ledger.Down) != (m.Name == w.hosts[bad].name) {
+			if (m.Agreed == directory.Down) != (m.Name == w.hosts[bad].name) {
 				t.Errorf("seed %d: %s is agreed %v", seed, m.Name, m.Agreed)
 			}
 		}

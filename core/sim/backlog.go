@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/tasks/dispatch"
 	"hb/core/wire"
 )
@@ -55,8 +56,8 @@ func (w *World) execWait() time.Duration {
 		return 0
 	}
 	for _, t := range w.referee.ledger.OpenGrants() {
-		m, _ := w.referee.ledger.Member(core.NodeID(ledger.OpenAttempt(t).Node))
-		if t.Spec.Exec && m.GetState() == ledger.Down {
+		m, _ := w.referee.ledger.Directory().Member(core.NodeID(ledger.OpenAttempt(t).Node))
+		if t.Spec.Exec && m.GetState() == directory.Down {
 			return core.ExecOpenFor
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/lifecycle"
 	"hb/core/node/tasks"
@@ -35,8 +36,8 @@ func TestATaskRunsAgainLaterEachTimeItsMemberIsFoundDead(t *testing.T) {
 		who := w.referee.who[dead]
 		w.PowerCut(dead)
 		until(t, w, time.Minute, func() bool {
-			m, _ := w.referee.ledger.Member(who)
-			return m.State == ledger.Down
+			m, _ := w.referee.ledger.Directory().Member(who)
+			return m.State == directory.Down
 		})
 		found := w.Now()
 		until(t, w, 5*time.Second, func() bool { return runsOn(w, id) >= 0 })
@@ -68,7 +69,7 @@ func TestADrainHandsTheLeadOverAndReturnsWhenNothingRuns(t *testing.T) {
 	pass(t, w, time.Second)
 	w.Restart(old)
 	reach(t, w, 20*time.Second, node.Condition{Kind: "members", N: 3})
-	if m, _ := w.referee.ledger.Member(who); !m.Drained {
+	if m, _ := w.referee.ledger.Directory().Member(who); !m.Drained {
 		t.Fatal("a restart ended the drain")
 	}
 }

@@ -86,7 +86,7 @@ func (w *twins) buildCopy(h *host, old bool) (machine, error) {
 }
 
 func (w *twins) row() *wire.Row {
-	m, _ := w.referee.ledger.Member(w.hosts[original].workerID())
+	m, _ := w.referee.ledger.Directory().Member(w.hosts[original].workerID())
 	return m.Row
 }
 

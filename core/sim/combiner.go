@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/tasks"
 	"hb/core/node/values"
@@ -68,8 +69,8 @@ func (c *combiner) request() node.Request {
 	g := c.g
 	g.Now = int64(epoch + c.w.now)
 	g.Members = nil
-	for _, m := range c.w.referee.ledger.Members() {
-		if m.State != ledger.Left {
+	for _, m := range c.w.referee.ledger.Directory().Members() {
+		if m.State != directory.Left {
 			g.Members = append(g.Members, m.Row)
 		}
 	}

@@ -111,7 +111,7 @@ func (c *crowd) drain() node.Request {
 	if r.ledger == nil {
 		return status.GetLeader{}
 	}
-	members := r.ledger.Members()
+	members := r.ledger.Directory().Members()
 	m := members[c.luck.IntN(len(members))]
 	q := lifecycle.Drain{Node: core.NodeID(m.Row.Id), On: !m.Drained && !c.calm && c.luck.IntN(2) == 0, KillAfter: -1}
 	if q.On && c.luck.IntN(2) == 0 {
@@ -137,7 +137,7 @@ func (c *crowd) resumeAll() {
 		})
 	}
 	c.dropSchedules()
-	for i, m := range c.w.referee.ledger.Members() {
+	for i, m := range c.w.referee.ledger.Directory().Members() {
 		if client := c.w.options.Clients + i; m.Drained && !c.inTurn(m) && c.doing[client] == "" {
 			c.doing[client] = "resume"
 			c.insist(client, lifecycle.Drain{Node: core.NodeID(m.Row.Id), KillAfter: -1})

@@ -91,7 +91,7 @@ func (d *disaster) works() {
 	id := w.mintTask()
 	submit := tasks.Submit{Task: id, Spec: &wire.Spec{Name: "job", Argv: []string{Work, "10ms"}, Priority: 1}}
 	for end := w.now + patience; w.broken == nil && w.Task(id).GetStatus() != ledger.Succeeded; {
-		if m, _ := w.referee.ledger.Member(w.Node(d.host).ID()); m.GetDrained() {
+		if m, _ := w.referee.ledger.Directory().Member(w.Node(d.host).ID()); m.GetDrained() {
 			w.Ask(d.host, lifecycle.Drain{Node: core.NodeID(m.Row.Id), KillAfter: -1})
 		} else if w.Task(id) == nil {
 			w.Ask(d.host, submit)

@@ -1,16 +1,17 @@
 package sim
 
 import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/lifecycle"
 	"hb/core/node/status"
 	"hb/core/node/values"
 	"hb/core/wire"
-	"math/rand/v2"
-	"slices"
-	"time"
 )
 
 // A drill is a fault that loses acknowledged entries, of which the clients of a run would rightly
@@ -77,7 +78,7 @@ func (w *World) readsNewValue(host int) bool {
 // promoteHung promotes a member whose disk hangs. It must get its vote only when that is over.
 func (w *World) promoteHung(voter, member int) {
 	w.StallDisk(member, 40*time.Second)
-	w.insist(voter, node.SetVote{Node: w.referee.who[member], Vote: ledger.VoteWanted})
+	w.insist(voter, node.SetVote{Node: w.referee.who[member], Vote: directory.VoteWanted})
 	raft := w.Node(member).Part().Raft
 	votes := func() bool { return slices.Contains(w.Node(voter).Part().Voters, raft) }
 	if early := w.advance(votes, 39*time.Second); early || !w.advance(votes, time.Minute) {

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -42,8 +43,8 @@ func TestATaskForAllRunsOnceOnEachAndNamesWhoIsMissing(t *testing.T) {
 	who := w.referee.who[dead]
 	w.PowerCut(dead)
 	until(t, w, time.Minute, func() bool {
-		m, _ := w.referee.ledger.Member(who)
-		return m.State == ledger.Down
+		m, _ := w.referee.ledger.Directory().Member(who)
+		return m.State == directory.Down
 	})
 	id := submitSpec(t, w, w.Leader(), &wire.Spec{Name: "x", Argv: []string{Work, "50ms"}, All: true, Once: true})
 	ends(t, w, 20*time.Second, ledger.Failed, id)

@@ -8,6 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/lifecycle"
 	"hb/core/node/tasks"
@@ -36,7 +37,7 @@ func (p pool) isolate(host int) {
 
 // idOf returns the node ID of a host.
 func (p pool) idOf(host int) core.NodeID {
-	all := ledger.Workers{Of: p.referee.ledger}.AndMembers()
+	all := p.referee.ledger.Directory().All()
 	i := slices.IndexFunc(all, func(m *wire.Agreed) bool { return m.Row.Name == p.hosts[host].name })
 	return core.NodeID(all[i].Row.Id)
 }
@@ -308,8 +309,8 @@ func TestAWorkerLeavesAfterTheTaskThatAskedForIt(t *testing.T) {
 	until(t, p.World, 5*time.Second, func() bool { return drain.Done && leave.Done })
 	p.wantOneAttempt(id)
 	until(t, p.World, 20*time.Second, func() bool {
-		m, _ := p.referee.ledger.Member(worker)
-		return m.GetState() == ledger.Left
+		m, _ := p.referee.ledger.Directory().Member(worker)
+		return m.GetState() == directory.Left
 	})
 }
 

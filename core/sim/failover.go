@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/replog"
 	"hb/core/node"
 	"hb/core/node/status"
@@ -142,8 +142,8 @@ func (d *failovers) fail(victim int, kind failure) {
 		dead = since + deadLimit
 	}
 	d.within("the log has the dead member down", dead, downAfterDead, func() bool {
-		m, _ := w.referee.ledger.Member(w.referee.who[victim])
-		return m.GetState() == ledger.Down
+		m, _ := w.referee.ledger.Directory().Member(w.referee.who[victim])
+		return m.GetState() == directory.Down
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
@@ -140,7 +141,7 @@ func TestAChangeOfItsRowGetsASuspectNoWork(t *testing.T) {
 	w.PowerCut(suspect)
 	pass(t, w, 2*time.Second)
 	w.Ask(leader, tasks.Submit{Task: id, Spec: &wire.Spec{Argv: []string{Work, "1ms"}, Once: true, On: w.hosts[suspect].name}})
-	w.Ask(leader, node.SetVote{Node: w.referee.who[suspect], Vote: ledger.VoteWanted})
+	w.Ask(leader, node.SetVote{Node: w.referee.who[suspect], Vote: directory.VoteWanted})
 	pass(t, w, time.Second)
 	if task := w.Task(id); task.GetStatus() != ledger.Queued {
 		t.Errorf("want the task queued: %v", task)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 )
 
 // startPaged starts four members, and returns a function that counts the alarms for agreed-down.
@@ -34,15 +35,15 @@ func TestAFlappingMemberThatDiesRaisesAnotherAlarm(t *testing.T) {
 	bad := spared(t, w, 1)[0]
 	await := func(state string) {
 		until(t, w, 2*time.Minute, func() bool {
-			m, _ := w.referee.ledger.Member(w.referee.who[bad])
+			m, _ := w.referee.ledger.Directory().Member(w.referee.who[bad])
 			return m.State == state
 		})
 	}
 	for range 3 {
 		w.Lose(bad, 1)
-		await(ledger.Down)
+		await(directory.Down)
 		w.Lose(bad, 0)
-		await(ledger.Up)
+		await(directory.Up)
 	}
 	if alarms() != 1 {
 		t.Fatalf("%d alarms for one link", alarms())
@@ -54,7 +55,7 @@ func TestAFlappingMemberThatDiesRaisesAnotherAlarm(t *testing.T) {
 			t.Fatalf("%d alarms, want %d", alarms(), want)
 		}
 		w.Restart(bad)
-		await(ledger.Up)
+		await(directory.Up)
 	}
 }
 
@@ -66,8 +67,8 @@ func TestAnOutageOfAllMakesNoMemberFlap(t *testing.T) {
 		}
 		pass(t, w, 30*time.Second)
 	}
-	for _, m := range w.referee.ledger.Members() {
-		if m.State != ledger.Up || m.Losses.GetCount() > 1 {
+	for _, m := range w.referee.ledger.Directory().Members() {
+		if m.State != directory.Up || m.Losses.GetCount() > 1 {
 			t.Errorf("%s is %s, with %v", m.Row.Name, m.State, m.Losses)
 		}
 	}

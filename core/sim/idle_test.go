@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/replog"
 	"hb/core/node"
 	"hb/core/node/lifecycle"
@@ -101,7 +101,7 @@ func TestALeaderAtTheAddressOfADeadMemberIsReplacedAtOnce(t *testing.T) {
 		w.Restart(host)
 		pass(t, w, 20*time.Second)
 		id := w.Node(host).ID()
-		w.Ask(w.Leader(), node.SetVote{Node: id, Vote: ledger.VoteWanted})
+		w.Ask(w.Leader(), node.SetVote{Node: id, Vote: directory.VoteWanted})
 		pass(t, w, 20*time.Second)
 		w.Ask(w.Leader(), lifecycle.TransferLeader{To: id})
 		until(t, w, 10*time.Second, func() bool { return w.Leader() == host })

@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/cluster"
 	"hb/core/node/lifecycle"
 	"hb/core/node/status"
@@ -25,7 +26,7 @@ func whole(t *testing.T, seed uint64, n, voters int) *World {
 	t.Cleanup(w.Close)
 	w.Start(n)
 	ready := func() bool {
-		return w.Leader() == 0 && len(w.Node(0).Part().Voters) == voters && !w.Node(0).Part().Joint && len(w.referee.ledger.Members()) == n
+		return w.Leader() == 0 && len(w.Node(0).Part().Voters) == voters && !w.Node(0).Part().Joint && len(w.referee.ledger.Directory().Members()) == n
 	}
 	if err := w.Until(ready, time.Minute); err != nil {
 		t.Fatal(err)
@@ -240,10 +241,10 @@ func TestTasksLeaveAMemberThatOnlyGossipReaches(t *testing.T) {
 		t.Fatal(err)
 	}
 	member := func() *wire.Agreed {
-		m, _ := w.referee.ledger.Member(w.hosts[3].identity())
+		m, _ := w.referee.ledger.Directory().Member(w.hosts[3].identity())
 		return m
 	}
-	if m := member(); m.State != ledger.Down || m.Reason != ledger.Unreachable {
+	if m := member(); m.State != directory.Down || m.Reason != ledger.Unreachable {
 		t.Fatalf("the log has it %s (%s)", m.State, m.Reason)
 	}
 	index := member().Index
@@ -251,7 +252,7 @@ func TestTasksLeaveAMemberThatOnlyGossipReaches(t *testing.T) {
 		t.Errorf("it has flapped: %v", member())
 	}
 	setBoth(w, 3, 1, Link{})
-	if err := w.Until(func() bool { return member().State == ledger.Up }, runLimit); err != nil {
+	if err := w.Until(func() bool { return member().State == directory.Up }, runLimit); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -298,7 +299,7 @@ func TestARollingRunSparesTheOnlyRelayBetweenVoters(t *testing.T) {
 	passes(t, w, 12*time.Second)
 	id := submitSpec(t, w, 0, &wire.Spec{Name: "x", Argv: []string{Work, "100ms"}, All: true, Once: true, Parallel: 1, Turns: &wire.Turns{}})
 	drained := func() bool {
-		m, _ := w.referee.ledger.Member(w.hosts[1].identity())
+		m, _ := w.referee.ledger.Directory().Member(w.hosts[1].identity())
 		return m.Drained
 	}
 	if w.Until(drained, 30*time.Second) == nil {
@@ -342,8 +343,8 @@ func TestAMemberThatOnlyARelayReachesIsAgreedUp(t *testing.T) {
 		w.Kill(3)
 		w.Restart(3)
 		up := func() bool {
-			m, _ := w.referee.ledger.Member(w.hosts[3].identity())
-			return m.GetState() == ledger.Up && m.Row.Instance == life+1
+			m, _ := w.referee.ledger.Directory().Member(w.hosts[3].identity())
+			return m.GetState() == directory.Up && m.Row.Instance == life+1
 		}
 		if err := w.Until(up, 30*time.Second); err != nil {
 			t.Fatal(err)
@@ -385,8 +386,8 @@ func TestAMemberLeavesThoughTheAnswerIsLost(t *testing.T) {
 	w.hosts[idle].asked = true // to stop
 	c := w.Ask(idle, lifecycle.Leave{})
 	until(t, w, runLimit, func() bool {
-		m, _ := w.referee.ledger.Member(id)
-		return m.State == ledger.Left
+		m, _ := w.referee.ledger.Directory().Member(id)
+		return m.State == directory.Left
 	})
 	for _, i := range voting {
 		setBoth(w, i, idle, cutLink)

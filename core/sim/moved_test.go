@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
@@ -31,7 +32,7 @@ func TestAMemberThatMovesWhileItRunsIsFoundAtItsNewAddress(t *testing.T) {
 			until(t, w, 20*time.Second, func() bool {
 				for j := range w.hosts {
 					for _, m := range answer[status.MembersView](t, w, w.Ask(j, status.GetMembers{})).Members {
-						if m.ID == w.Node(i).ID() && (m.Addr != w.hosts[i].addr || m.Status != core.Alive || m.Agreed != ledger.Up) {
+						if m.ID == w.Node(i).ID() && (m.Addr != w.hosts[i].addr || m.Status != core.Alive || m.Agreed != directory.Up) {
 							return false
 						}
 					}

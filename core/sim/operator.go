@@ -8,6 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/admission"
 	"hb/core/node/keys"
@@ -160,8 +161,8 @@ func (o *operator) task() core.TaskID {
 
 // member returns a member, or an unknown ID while there is none.
 func (o *operator) member() core.NodeID {
-	if l := o.w.referee.ledger; l != nil && len(l.Members()) > 0 {
-		members := l.Members()
+	if l := o.w.referee.ledger; l != nil && len(l.Directory().Members()) > 0 {
+		members := l.Directory().Members()
 		return core.NodeID(members[o.luck.IntN(len(members))].Row.Id)
 	}
 	return 1
@@ -182,7 +183,7 @@ func (o *operator) shrink() {
 	if w.broken != nil {
 		return
 	}
-	o.require(stays, node.SetVote{Node: w.Node(stays).ID(), Vote: ledger.VoteWanted})
+	o.require(stays, node.SetVote{Node: w.Node(stays).ID(), Vote: directory.VoteWanted})
 	w.hosts[leaves].asked = true
 	o.require(leaves, lifecycle.ResultsRead{})
 	o.require(leaves, lifecycle.Leave{})
@@ -199,8 +200,8 @@ func (o *operator) shrink() {
 
 // clearWishes takes back the promotions and demotions that were made during the faults.
 func (o *operator) clearWishes(at int) {
-	for _, m := range o.w.referee.ledger.Members() {
-		if ledger.Vote(m.Vote) != ledger.VoteAuto && m.State != ledger.Left {
+	for _, m := range o.w.referee.ledger.Directory().Members() {
+		if directory.Vote(m.Vote) != directory.VoteAuto && m.State != directory.Left {
 			o.require(at, node.SetVote{Node: core.NodeID(m.Row.Id)})
 		}
 	}
@@ -214,8 +215,8 @@ func (o *operator) awaitVoters(at int) {
 		return !slices.ContainsFunc(w.hosts, func(h *host) bool { return h.up() && w.Node(h.i).Part().Raft == raft })
 	}
 	limit := adminLimit
-	unsteady := func(m *wire.Agreed) bool { return m.State == ledger.Down && m.Reason == ledger.Unsteady }
-	if slices.ContainsFunc(w.referee.ledger.Members(), unsteady) {
+	unsteady := func(m *wire.Agreed) bool { return m.State == directory.Down && m.Reason == ledger.Unsteady }
+	if slices.ContainsFunc(w.referee.ledger.Directory().Members(), unsteady) {
 		limit += steadyAfter
 	}
 	for end := w.now + limit; w.broken == nil; _ = w.For(100 * time.Millisecond) {
@@ -243,8 +244,8 @@ func (o *operator) forgetReinstalled(at int, voters []core.RaftID) {
 		}
 		current[w.referee.who[h.i]] = true
 	}
-	for _, m := range w.referee.ledger.Members() {
-		if id := core.NodeID(m.Row.Id); m.State == ledger.Down && !current[id] && slices.Contains(voters, core.RaftID(m.Row.Raft)) {
+	for _, m := range w.referee.ledger.Directory().Members() {
+		if id := core.NodeID(m.Row.Id); m.State == directory.Down && !current[id] && slices.Contains(voters, core.RaftID(m.Row.Raft)) {
 			o.require(at, node.Forget{Node: id})
 		}
 	}

@@ -68,7 +68,7 @@ func TestAReinstalledVoterWithoutASuccessorKeepsItsVoteUntilForgotten(t *testing
 	old := w.Node(wiped).Part().Raft
 	w.Wipe(wiped)
 	w.Restart(wiped)
-	until(t, w, 30*time.Second, func() bool { return len(w.referee.ledger.Members()) == 6 })
+	until(t, w, 30*time.Second, func() bool { return len(w.referee.ledger.Directory().Members()) == 6 })
 	pass(t, w, time.Second)
 	w.hosts[leaves].asked = true
 	o.require(leaves, lifecycle.Leave{})

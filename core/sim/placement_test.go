@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/core/wire"
@@ -33,7 +34,7 @@ func setZone(t *testing.T, w *World, zone string, hosts ...int) {
 	}
 }
 
-func wish(t *testing.T, w *World, host int, vote ledger.Vote) {
+func wish(t *testing.T, w *World, host int, vote directory.Vote) {
 	t.Helper()
 	answer[status.VotersView](t, w, w.Ask(0, node.SetVote{Node: w.Node(host).ID(), Vote: vote}))
 }
@@ -41,7 +42,7 @@ func wish(t *testing.T, w *World, host int, vote ledger.Vote) {
 func TestStatusNamesAZoneWithAMajorityUntilTheVotesMayMove(t *testing.T) {
 	w := startCluster(t, 61, 5)
 	voters, members := byRole(w)
-	wish(t, w, members[1], ledger.VoteUnwanted)
+	wish(t, w, members[1], directory.VoteUnwanted)
 	setZone(t, w, "x", voters...)
 	setZone(t, w, "y", members[0])
 	setZone(t, w, "z", members[1])
@@ -49,7 +50,7 @@ func TestStatusNamesAZoneWithAMajorityUntilTheVotesMayMove(t *testing.T) {
 	if v := answer[status.View](t, w, w.Ask(members[1], status.Get{})); v.MajorityZone != "x" || v.MajorityVotes != 2 || w.votes(members[1]) {
 		t.Fatalf("zone %q has %d votes", v.MajorityZone, v.MajorityVotes)
 	}
-	wish(t, w, members[1], ledger.VoteAuto)
+	wish(t, w, members[1], directory.VoteAuto)
 	settle(t, w, 0, func(v status.VotersView) bool { return voting(v, w.Node(members[1]).ID()) })
 	if v := answer[status.View](t, w, w.Ask(0, status.Get{})); v.MajorityZone != "" {
 		t.Errorf("zone %q has %d votes", v.MajorityZone, v.MajorityVotes)
@@ -66,7 +67,7 @@ func TestNoVoteMovesWhileALinkBetweenVotersIsBroken(t *testing.T) {
 	voters, members := byRole(w)
 	followers := slices.DeleteFunc(slices.Clone(voters), func(i int) bool { return i == w.Leader() })
 	w.Partition(followers[:1], followers[1:])
-	until(t, w, time.Minute, func() bool { return len(w.referee.ledger.Health().GetLinks()) > 0 })
+	until(t, w, time.Minute, func() bool { return len(w.referee.ledger.Directory().Health().GetLinks()) > 0 })
 	setZone(t, w, "x", voters...)
 	setZone(t, w, "y", members...)
 	pass(t, w, time.Minute)

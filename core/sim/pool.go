@@ -80,7 +80,7 @@ const (
 func startHogs(w *World) core.TaskID {
 	spec := &wire.Spec{Name: hog, Pool: liarPool, Array: hogElements}
 	defined := func() bool {
-		m, _ := w.referee.ledger.Member(w.hosts[len(w.hosts)-1].workerID())
+		m, _ := w.referee.ledger.Directory().Member(w.hosts[len(w.hosts)-1].workerID())
 		return ledger.DefinitionOf(spec, m.GetOffer()) != nil
 	}
 	if !w.advance(defined, patience) {
@@ -228,12 +228,12 @@ func checkPool(w *World, submits []*Call) {
 		}
 	}
 	for _, h := range w.hosts[:len(w.hosts)-1] {
-		if m, _ := state.Member(core.NodeID(w.identityOf(h.i, 0).Node)); m.GetDrained() || m.GetOffer().GetRunOnce() {
+		if m, _ := state.Directory().Member(core.NodeID(w.identityOf(h.i, 0).Node)); m.GetDrained() || m.GetOffer().GetRunOnce() {
 			w.fail("a worker changes only its own row", "%v", m)
 		}
 	}
-	if n := len(state.Authority().DatagramKey().GetWraps()); n > poolMembers*lives || len(state.Members()) != poolMembers {
-		w.fail("no worker gets a key or a place among the members", "%d copies of the key; members %v", n, state.Members())
+	if n := len(state.Authority().DatagramKey().GetWraps()); n > poolMembers*lives || len(state.Directory().Members()) != poolMembers {
+		w.fail("no worker gets a key or a place among the members", "%d copies of the key; members %v", n, state.Directory().Members())
 	}
 }
 

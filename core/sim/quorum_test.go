@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/status"
 )
@@ -54,7 +54,7 @@ func agreedDown(t *testing.T, w *World, at int, id core.NodeID) {
 	t.Helper()
 	for range 600 {
 		for _, m := range answer[status.MembersView](t, w, w.Ask(at, status.GetMembers{})).Members {
-			if m.ID == id && m.Agreed == ledger.Down {
+			if m.ID == id && m.Agreed == directory.Down {
 				return
 			}
 		}
@@ -72,11 +72,11 @@ func TestAnyMemberMaySayHowManyVoteAndWho(t *testing.T) {
 	}
 	chosen := nonvoter(t, w, 0)
 	id := w.Node(chosen).ID()
-	answer[status.VotersView](t, w, w.Ask(chosen, node.SetVote{Node: id, Vote: ledger.VoteWanted}))
+	answer[status.VotersView](t, w, w.Ask(chosen, node.SetVote{Node: id, Vote: directory.VoteWanted}))
 	settle(t, w, 2, func(v status.VotersView) bool { return voting(v, id) && v.Voting == 3 })
 	leader := w.Leader()
 	lid := w.Node(leader).ID()
-	answer[status.VotersView](t, w, w.Ask(chosen, node.SetVote{Node: lid, Vote: ledger.VoteUnwanted}))
+	answer[status.VotersView](t, w, w.Ask(chosen, node.SetVote{Node: lid, Vote: directory.VoteUnwanted}))
 	settle(t, w, 2, func(v status.VotersView) bool { return !voting(v, lid) && v.Voting == 3 })
 	if w.Leader() == leader {
 		t.Error("a demoted leader still leads")
@@ -86,11 +86,11 @@ func TestAnyMemberMaySayHowManyVoteAndWho(t *testing.T) {
 func TestADemotionWithoutAnHeirIsRefusedUnlessForced(t *testing.T) {
 	w := startCluster(t, 22, 3)
 	id := w.Node((w.Leader() + 1) % 3).ID()
-	f := answer[*core.Fault](t, w, w.Ask(0, node.SetVote{Node: id, Vote: ledger.VoteUnwanted}))
+	f := answer[*core.Fault](t, w, w.Ask(0, node.SetVote{Node: id, Vote: directory.VoteUnwanted}))
 	if f.Code != core.CodeNo || !strings.Contains(f.Message, "of 3 voters only 1 would be left") {
 		t.Fatalf("%+v", f)
 	}
-	answer[status.VotersView](t, w, w.Ask(0, node.SetVote{Node: id, Vote: ledger.VoteNever}))
+	answer[status.VotersView](t, w, w.Ask(0, node.SetVote{Node: id, Vote: directory.VoteNever}))
 	settle(t, w, 1, func(v status.VotersView) bool { return v.Voting == 1 && !voting(v, id) })
 }
 

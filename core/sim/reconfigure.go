@@ -1,10 +1,11 @@
 package sim
 
 import (
-	"hb/core/consensus/ledger"
+	"time"
+
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/lifecycle"
-	"time"
 )
 
 // This file has an operator change the voters and members while faults strike.
@@ -17,9 +18,9 @@ func (c *chaos) changeVoters() {
 	case c.faults.HungDisk > 0 && c.luck.IntN(8) == 0: // a new voter that cannot catch up
 		i := c.victim()
 		w.after(time.Duration(c.luck.Int64N(int64(10*time.Millisecond))), func() { w.StallDisk(i, c.end-w.now) })
-		q = node.SetVote{Node: w.referee.who[i], Vote: ledger.VoteWanted}
+		q = node.SetVote{Node: w.referee.who[i], Vote: directory.VoteWanted}
 	case c.luck.IntN(2) == 0:
-		votes := []ledger.Vote{ledger.VoteAuto, ledger.VoteWanted, ledger.VoteUnwanted}
+		votes := []directory.Vote{directory.VoteAuto, directory.VoteWanted, directory.VoteUnwanted}
 		q = node.SetVote{Node: w.referee.who[c.victim()], Vote: votes[c.luck.IntN(len(votes))]}
 	case target == 1 && c.wound.open && !c.healed():
 		return
@@ -43,10 +44,10 @@ func (c *chaos) leave() {
 		var call *Call
 		var watch func()
 		watch = func() {
-			switch m, _ := w.referee.ledger.Member(id); {
+			switch m, _ := w.referee.ledger.Directory().Member(id); {
 			case w.now >= w.options.Time:
 				return
-			case m.GetState() == ledger.Left && (call == nil || call.Done):
+			case m.GetState() == directory.Left && (call == nil || call.Done):
 				c.wound.leaving, c.wound.gone = false, true
 				w.Wipe(i)
 				w.Restart(i)

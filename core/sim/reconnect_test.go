@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -37,11 +37,11 @@ func TestAFleetThatReconnectsSlowlyKeepsItsTasks(t *testing.T) {
 	const n = 9
 	p, ids := reconnectSlowly(t, n)
 	p.pass(45 * time.Second)
-	if got := p.state(poolMembers + n - 2); got != ledger.Up {
+	if got := p.state(poolMembers + n - 2); got != directory.Up {
 		t.Errorf("3 s before it arrives, a worker is %s, want up", got)
 	}
 	p.pass(25 * time.Second)
-	if got := p.state(poolMembers + n - 1); got != ledger.Down {
+	if got := p.state(poolMembers + n - 1); got != directory.Down {
 		t.Errorf("22 s after the last arrival, the failed worker is %s, want down", got)
 	}
 	for _, id := range ids[:n-1] {
@@ -53,7 +53,7 @@ func TestArrivalsDelayTheVerdictOnAWorkerByAtMostTwoMinutes(t *testing.T) {
 	const n = 25
 	p, _ := reconnectSlowly(t, n)
 	p.pass(2*time.Minute + 2*time.Second)
-	if got := p.state(poolMembers + n - 1); got != ledger.Down {
+	if got := p.state(poolMembers + n - 1); got != directory.Down {
 		t.Errorf("the failed worker is %s, want down", got)
 	}
 }
@@ -66,7 +66,7 @@ func TestWorkersThatMustFindTheNewLeaderTwiceKeepTheirTasks(t *testing.T) {
 		p.after(time.Duration(k+1)*6*time.Second, func() { p.Lose(h.i, 0) })
 	}
 	p.pass(17 * time.Second)
-	if got := p.state(poolMembers + 2); got != ledger.Up {
+	if got := p.state(poolMembers + 2); got != directory.Up {
 		t.Errorf("a second before it arrives again, a worker is %s, want up", got)
 	}
 	for _, id := range ids[:3] {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/status"
 )
 
@@ -233,8 +233,8 @@ func TestMissedHeartbeatsHastenTheVerdictOnAVoter(t *testing.T) {
 		for _, victim := range []int{a, leader} {
 			d.w.PowerCut(victim)
 			d.within("the voter is down", d.w.now, limit, func() bool {
-				m, _ := d.w.referee.ledger.Member(d.w.referee.who[victim])
-				return m.GetState() == ledger.Down
+				m, _ := d.w.referee.ledger.Directory().Member(d.w.referee.who[victim])
+				return m.GetState() == directory.Down
 			})
 			d.repair(victim, failPower)
 			d.wait(3 * time.Second)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 )
 
 // An upgrade starts each node again, one after the other: that is no death that
@@ -19,7 +20,7 @@ func TestAnUpgradePagesNobodyAndAMemberThatStaysAwayDoes(t *testing.T) {
 		return sc.Fired
 	}
 	reason := func(i int) string {
-		m, _ := w.referee.ledger.Member(w.referee.who[i])
+		m, _ := w.referee.ledger.Directory().Member(w.referee.who[i])
 		return m.Reason
 	}
 	again := func(i int) {
@@ -53,8 +54,8 @@ func TestAMemberUnderTheNameOfAnotherWaitsWithoutFillingTheLog(t *testing.T) {
 	w := startCluster(t, 63, 4)
 	own, i := w.hosts[3].name, 3
 	up := func() bool {
-		m, _ := w.referee.ledger.Member(w.referee.who[i])
-		return m.State == ledger.Up && m.Row.Name == own
+		m, _ := w.referee.ledger.Directory().Member(w.referee.who[i])
+		return m.State == directory.Up && m.Row.Name == own
 	}
 	again := func(name string) {
 		t.Helper()

@@ -5,6 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -26,7 +27,7 @@ func (b *resumeBook) see(o *ledger.Outcome, before *wire.Task) error {
 	}
 	for _, m := range o.Members {
 		for fence, machine := range b.closed { // in any order: it only fills a set
-			if machine == core.NodeID(m.Row.Id) && (m.Evict || m.State == ledger.Left) {
+			if machine == core.NodeID(m.Row.Id) && (m.Evict || m.State == directory.Left) {
 				b.void[fence] = true
 			}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/lifecycle"
 	"hb/core/node/tasks"
 	"hb/core/wire"
@@ -154,7 +155,7 @@ func TestWorkersThatReturnTogetherKeepTheirOwnTasks(t *testing.T) {
 	p.pass(30 * time.Second)
 	p.Heal()
 	p.Partition([]int{4}, []int{0, 1, 2})
-	if err := p.Until(func() bool { return p.state(3) == ledger.Up }, time.Minute); err != nil {
+	if err := p.Until(func() bool { return p.state(3) == directory.Up }, time.Minute); err != nil {
 		t.Fatal(err)
 	}
 	p.pass(500 * time.Millisecond)

@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/machinekit/mark"
 	"hb/core/node"
 	"hb/core/node/cluster"
@@ -142,8 +143,8 @@ const patience = dispatch.RetryMost + 15*time.Second
 // that are down.
 func (w *World) rollingWaits() (sum time.Duration) {
 	waits := func(turn ledger.Turn) bool {
-		m, _ := w.referee.ledger.Member(turn.Node)
-		return !turn.Over && m.GetState() != ledger.Up
+		m, _ := w.referee.ledger.Directory().Member(turn.Node)
+		return !turn.Over && m.GetState() != directory.Up
 	}
 	for _, id := range w.crowd.tasks {
 		if t := w.referee.task(id); t.GetSpec().GetTurns() != nil && slices.ContainsFunc(w.referee.ledger.Turns(id), waits) {

@@ -83,7 +83,7 @@ func TestWithoutFaultsOnlyADrainedLeaderHandsOver(t *testing.T) {
 	leader, term, drained := w.Leader(), w.referee.leaders.latest, false
 	end := w.Now() + 40*time.Second
 	until(t, w, time.Minute, func() bool {
-		m, _ := w.referee.ledger.Member(w.referee.who[leader])
+		m, _ := w.referee.ledger.Directory().Member(w.referee.who[leader])
 		for _, step := range w.referee.ledger.QueuedTasks() { // a rolling run hands over before it drains
 			drained = drained || step.Spec.Turns != nil && step.Target == m.Row.Id
 		}

@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -120,8 +121,8 @@ func TestADeathMakesItsTaskOnceWhoeverLeads(t *testing.T) {
 	who = w.referee.who[dead]
 	w.PowerCut(dead) // the leader itself: another must agree on it
 	until(t, w, time.Minute, func() bool {
-		m, _ := w.referee.ledger.Member(who)
-		return m.State == ledger.Down
+		m, _ := w.referee.ledger.Directory().Member(who)
+		return m.State == directory.Down
 	})
 	pass(t, w, 10*time.Second)
 	made := 0

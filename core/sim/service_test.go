@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/locks/hold"
 )
 
@@ -120,8 +120,8 @@ func TestAFailoverIsQuickSoonAfterAnOverload(t *testing.T) {
 		cut := w.now
 		d.within("a write succeeds", cut, writeAfterSilence, d.writer(d.hostsBut(leader)))
 		d.within("the log has the leader down", cut, deadAfterSilence+downAfterDead, func() bool {
-			m, _ := w.referee.ledger.Member(w.referee.who[leader])
-			return m.GetState() == ledger.Down
+			m, _ := w.referee.ledger.Directory().Member(w.referee.who[leader])
+			return m.GetState() == directory.Down
 		})
 	})
 }

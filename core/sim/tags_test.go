@@ -124,7 +124,7 @@ func TestANewLeaderWritesNoOldTagsBack(t *testing.T) {
 	w.PowerCut(0, 1, 2)
 	w.Start(2)
 	pass(t, w, 20*time.Second)
-	if m, _ := w.referee.ledger.Member(id); m.Row.Tags["gpu"] != "yes" {
+	if m, _ := w.referee.ledger.Directory().Member(id); m.Row.Tags["gpu"] != "yes" {
 		t.Errorf("the log has the tags %v", m.Row.Tags)
 	}
 }

@@ -20,7 +20,7 @@ func letReboot(t *testing.T, w *World) {
 		h.later(0, node.Reconfigured{Slots: max(1, w.options.Slots), Offer: offer})
 	}
 	until(t, w, time.Minute, func() bool {
-		for _, m := range w.referee.ledger.Members() {
+		for _, m := range w.referee.ledger.Directory().Members() {
 			if !m.Offer.GetReboots() {
 				return false
 			}
@@ -87,7 +87,7 @@ func TestARollingRebootOutlivesItsLeaders(t *testing.T) {
 					t.Errorf("%s has rebooted %d times", h.name, h.children.boots)
 				}
 			}
-			for _, m := range w.referee.ledger.Members() {
+			for _, m := range w.referee.ledger.Directory().Members() {
 				if m.Drained {
 					t.Errorf("%s stays drained", m.Row.Name)
 				}
@@ -114,7 +114,7 @@ func TestAHostThatDoesNotComeBackStopsARollingReboot(t *testing.T) {
 		}
 		return ledger.IsFinal(w.Task(id).GetStatus())
 	})
-	m, _ := w.referee.ledger.Member(w.referee.who[dead])
+	m, _ := w.referee.ledger.Directory().Member(w.referee.who[dead])
 	if p := w.Task(id); p.Status != ledger.Failed || !m.Drained {
 		t.Fatalf("it ends as %s: %s, and the host is %v", p.Status, p.Reason, m)
 	}

@@ -17,7 +17,7 @@ func TestTheLeaderLearnsOfARestartBehindARelayWithoutUDP(t *testing.T) {
 		w.Kill(far)
 		w.Restart(far)
 		d.within("the log has the second instance", w.now, runLimit, func() bool {
-			m, _ := w.referee.ledger.Member(w.referee.who[far])
+			m, _ := w.referee.ledger.Directory().Member(w.referee.who[far])
 			return m.GetRow().GetInstance() == 2
 		})
 	})

@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/placement"
 	"hb/core/machinekit/agenda"
 	"hb/core/wire"
@@ -184,14 +185,14 @@ func (f *fleet) directory() (members []placement.Member) {
 		if h.Ephemeral && h.off > 0 && !voter {
 			continue
 		}
-		m, _ := f.ledger.Member(h.Node)
-		if h.Up = f.reaches(f.leader, h); h.Up && (m.GetState() != ledger.Up || m.Row.Instance != h.instance) {
+		m, _ := f.ledger.Directory().Member(h.Node)
+		if h.Up = f.reaches(f.leader, h); h.Up && (m.GetState() != directory.Up || m.Row.Instance != h.instance) {
 			row := &wire.Row{Id: uint64(h.Node), Name: h.Name, Instance: h.instance, Features: uint32(core.FeaturesNow)}
 			f.apply(&wire.Command{Body: &wire.Command_MemberUp{MemberUp: &wire.MemberUp{Rows: []*wire.Row{row}, UptimeNanos: int64(f.now - f.leader.started)}}})
-		} else if !h.Up && m.GetState() == ledger.Up {
+		} else if !h.Up && m.GetState() == directory.Up {
 			f.down(h, m.Row.Instance, ledger.Crash)
 		}
-		if m, known := f.ledger.Member(h.Node); known {
+		if m, known := f.ledger.Directory().Member(h.Node); known {
 			h.Intermittent, h.Downtime = ledger.Intermittent(m, int64(f.now), voter), ledger.Downtime(m, int64(f.now))
 			members = append(members, h.Member)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/lifecycle"
 	"hb/core/node/tasks"
 	"hb/core/wire"
@@ -38,8 +39,8 @@ func TestALeaveFromATaskWaitsOnlyForOtherTasks(t *testing.T) {
 			w.Shutdown(host)
 		}
 		until(t, w, time.Minute, func() bool {
-			m, _ := w.referee.ledger.Member(member)
-			return m.GetState() == ledger.Left
+			m, _ := w.referee.ledger.Directory().Member(member)
+			return m.GetState() == directory.Left
 		})
 		if got := w.Task(caller).Status; !stops && got != ledger.Succeeded {
 			t.Errorf("the calling task is %s, want succeeded", got)

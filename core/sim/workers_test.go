@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/lifecycle"
 	"hb/core/node/status"
@@ -54,7 +55,7 @@ func (p pool) wantOneAttempt(id core.TaskID) {
 }
 
 func (p pool) state(host int) string {
-	m, _ := p.referee.ledger.Member(p.hosts[host].workerID())
+	m, _ := p.referee.ledger.Directory().Member(p.hosts[host].workerID())
 	return m.GetState()
 }
 
@@ -97,11 +98,11 @@ func TestAWorkerHasTimeToFindANewLeader(t *testing.T) {
 	}
 	p.Kill(p.Leader())
 	p.pass(20 * time.Second)
-	if p.state(3) != ledger.Up {
+	if p.state(3) != directory.Up {
 		t.Errorf("20 s after the leader has failed, the worker is %s", p.state(3))
 	}
 	p.pass(20 * time.Second)
-	if p.state(3) != ledger.Down {
+	if p.state(3) != directory.Down {
 		t.Errorf("40 s after the leader has failed, the silent worker is %s", p.state(3))
 	}
 }
@@ -116,7 +117,7 @@ func TestWorkersThatVanishCostNoQuorumAndNoTask(t *testing.T) {
 	}
 	p.PowerCut(3, 4)
 	p.pass(12 * time.Second)
-	if p.state(3) != ledger.Down || p.state(4) != ledger.Down {
+	if p.state(3) != directory.Down || p.state(4) != directory.Down {
 		t.Errorf("the workers are %s and %s", p.state(3), p.state(4))
 	}
 	p.insist(1, status.Await{Conditions: []node.Condition{{Kind: "healthy"}}})
@@ -159,7 +160,7 @@ func TestWorkersFollowARestore(t *testing.T) {
 	}
 	p.Restart(0)
 	p.pass(40 * time.Second)
-	if p.state(3) != ledger.Up || process.alive {
+	if p.state(3) != directory.Up || process.alive {
 		t.Fatalf("the worker is %s; its old task runs: %t", p.state(3), process.alive)
 	}
 	p.Kill(3)
@@ -181,7 +182,7 @@ func TestWorkersStopWhenTheyLeaveOrAreForgotten(t *testing.T) {
 		t.Error("the worker has left before clients could read its last result")
 	}
 	p.pass(3 * time.Second)
-	if !leave.Done || leave.Lost || leave.Fault() != nil || p.state(3) != ledger.Left || p.hosts[3].up() {
+	if !leave.Done || leave.Lost || leave.Fault() != nil || p.state(3) != directory.Left || p.hosts[3].up() {
 		t.Errorf("the worker that leaves is %s: %+v", p.state(3), leave)
 	}
 	if f := p.Fault(4); f == nil || f.Cause != core.CauseForgotten {

@@ -271,7 +271,7 @@ func (in *inputs) compare() {
 				in.t.Fatalf("%s and %s differ at index %d", nodes[0].Name, n.Name, first.Applied())
 			}
 			in.g.Members = nil
-			for _, m := range first.Members() {
+			for _, m := range first.Directory().Members() {
 				in.g.Members = append(in.g.Members, m.Row)
 			}
 			return true

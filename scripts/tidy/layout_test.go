@@ -29,7 +29,7 @@ func allowedSideways() []sideways {
 		detect    = "membership/detect"
 		member    = "membership/member"
 		detectors = detect + "/central " + detect + "/ring " + detect + "/alltoall " + detect + "/gossip"
-		tables    = "consensus/ledger/authority consensus/ledger/locktable consensus/ledger/valuetable"
+		tables    = "consensus/ledger/directory consensus/ledger/authority consensus/ledger/locktable consensus/ledger/valuetable"
 		base      = "node/cluster node/requests node/commit"
 		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/workers node/turns node/paths node/presence node/fitness node/lifecycle node/status"
 		subjects  = "commands/tasks commands/host commands/cluster commands/maintain commands/inspect commands/values commands/locks commands/demo"
@@ -56,7 +56,7 @@ func allowedSideways() []sideways {
 		{"consensus/replog", "consensus/placement", "it carries out the moves of votes"},
 		{"tasks/dispatch", "tasks/estimate tasks/exclude", "they hold what it learns from results"},
 		{"tasks/runner", "consensus/ledger", "it asks what the record of a task will hold"},
-		{"tasks/dispatch tasks/timetable tasks/rolling locks/lock consensus/events", "consensus/ledger consensus/ledger/locktable", "they read the ledger"},
+		{"tasks/dispatch tasks/timetable tasks/rolling locks/lock consensus/events", "consensus/ledger consensus/ledger/directory consensus/ledger/locktable", "they read the ledger"},
 
 		{"node/requests", "node/cluster", "a question goes to the leader"},
 		{"node/commit", "node/cluster node/requests", "it answers the clients whose commands fail"},

@@ -10,6 +10,7 @@ import (
 	"hb/commands/render"
 	"hb/core/api"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/text/hostlist"
 )
 
@@ -79,7 +80,7 @@ func MissingReason(why string) string {
 func downFor(task *api.Task, nodes ...string) string {
 	var times []time.Duration
 	for _, m := range task.Missing {
-		if m.Since != nil && m.Why == ledger.Down && slices.Contains(nodes, m.Node) {
+		if m.Since != nil && m.Why == directory.Down && slices.Contains(nodes, m.Node) {
 			times = append(times, time.Since(*m.Since))
 		}
 	}

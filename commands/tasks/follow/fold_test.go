@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core/api"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 )
 
 func TestEqualTextsStandOnceBehindNamesThatLeaveRoomForThem(t *testing.T) {
@@ -40,7 +40,7 @@ func TestHowLongSeveralMembersAreDown(t *testing.T) {
 	task := &api.Task{}
 	for name, ago := range map[string]time.Duration{"a": 5 * time.Minute, "b": 5 * time.Minute, "c": 3 * time.Hour} {
 		since := time.Now().Add(-ago - time.Second)
-		task.Missing = append(task.Missing, api.Missing{Node: name, Why: ledger.Down, Since: &since})
+		task.Missing = append(task.Missing, api.Missing{Node: name, Why: directory.Down, Since: &since})
 	}
 	task.Missing = append(task.Missing, api.Missing{Node: "d", Why: "drained"})
 	for _, c := range []struct {

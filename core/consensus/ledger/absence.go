@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -46,7 +47,7 @@ func Intermittent(m *wire.Agreed, wall int64, voter bool) bool {
 }
 
 func uptime(m *wire.Agreed, wall int64) time.Duration {
-	if m.State != Up {
+	if m.State != directory.Up {
 		return 0
 	}
 	return time.Duration(max(wall-m.SinceNanos, 0))
@@ -68,7 +69,7 @@ func absenceAt(m *wire.Agreed, wall int64) *wire.Absence {
 // The leader's uptime is 0 below core.FeaturesAbsence.
 func absenceOnReturn(m *wire.Agreed, wall int64, leaderUptime time.Duration) *wire.Absence {
 	a, outage := absenceAt(m, wall), time.Duration(0)
-	if m.State == Down {
+	if m.State == directory.Down {
 		outage = min(time.Duration(max(wall-m.SinceNanos, 0)), leaderUptime, maxShutdown)
 	}
 	if m.Reason != Shutdown {
@@ -86,7 +87,7 @@ func outagesAfter(m *wire.Agreed, wall int64, level core.Features) uint32 {
 	switch {
 	case level != core.FeaturesOutages:
 		return 0
-	case m.GetState() != Up:
+	case m.GetState() != directory.Up:
 		return m.GetOutages()
 	case wall-m.SinceNanos >= int64(flapCalm):
 		return 1

@@ -61,11 +61,11 @@ func TestWhichOutagesMakeAMemberIntermittent(t *testing.T) {
 			a.later(c.up)
 		}
 		a.yes(&wire.Command{Body: &wire.Command_Drain{Drain: &wire.Drain{Node: 1, On: true}}})
-		if m := a.members[1]; Intermittent(m, a.now, false) != c.want {
+		if m := a.directory.Find(1); Intermittent(m, a.now, false) != c.want {
 			t.Errorf("after %s: %v", c.name, m)
 		}
 		a.later(17 * day)
-		if Intermittent(a.members[1], a.now, false) || Downtime(a.members[1], a.now) != 0 {
+		if Intermittent(a.directory.Find(1), a.now, false) || Downtime(a.directory.Find(1), a.now) != 0 {
 			t.Errorf("%s are never forgiven", c.name)
 		}
 	}
@@ -75,14 +75,14 @@ func TestLevel7CountsEveryOutageAndNoDowntime(t *testing.T) {
 	a := newAbsentee(t, core.FeaturesOutages)
 	for _, want := range []uint32{1, 2, 3, 3} {
 		a.outage(Restart, 2*time.Hour, 0)
-		if a.members[1].Outages != want || a.members[1].Absence != nil {
-			t.Fatalf("%v, want %d outages", a.members[1], want)
+		if a.directory.Find(1).Outages != want || a.directory.Find(1).Absence != nil {
+			t.Fatalf("%v, want %d outages", a.directory.Find(1), want)
 		}
 	}
 	a.later(time.Hour)
 	a.start(0)
-	if a.members[1].Outages != 1 {
-		t.Errorf("after a calm hour: %v", a.members[1])
+	if a.directory.Find(1).Outages != 1 {
+		t.Errorf("after a calm hour: %v", a.directory.Find(1))
 	}
 }
 
@@ -96,14 +96,14 @@ func TestAFallbackIsOneEventAndAWarningForADay(t *testing.T) {
 		t.Errorf("events %v", events)
 	}
 	a.outage(Restart, 23*time.Hour, 0)
-	if events := a.yes(move).Events; len(events) != 0 || !OnFallback(a.members[1], a.now) {
-		t.Errorf("after a restart: %v, %v", events, a.members[1])
+	if events := a.yes(move).Events; len(events) != 0 || !OnFallback(a.directory.Find(1), a.now) {
+		t.Errorf("after a restart: %v, %v", events, a.directory.Find(1))
 	}
-	if OnFallback(a.members[1], a.now+int64(time.Hour)) {
+	if OnFallback(a.directory.Find(1), a.now+int64(time.Hour)) {
 		t.Error("the warning does not end")
 	}
 	a.yes(&wire.Command{Proposer: 1, Body: &wire.Command_MoveAddress{MoveAddress: &wire.AddressMove{}}})
-	if OnFallback(a.members[1], a.now) {
+	if OnFallback(a.directory.Find(1), a.now) {
 		t.Error("the warning cannot be ended")
 	}
 }

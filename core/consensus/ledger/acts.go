@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -33,7 +34,7 @@ func (s *State) asker(c *wire.Command) string {
 	if c.GetUser() == "" {
 		return ""
 	}
-	return c.User + "@" + s.nameOf(core.NodeID(c.Proposer))
+	return c.User + "@" + s.directory.NameOf(core.NodeID(c.Proposer))
 }
 
 // judgeAsker refuses a command whose user cannot be printed in a line.
@@ -90,7 +91,7 @@ func EventOf(a *wire.Act) Event {
 	case deedForgotten:
 		return Event{"agreed-down", a.Subject, reasonForgotten}
 	case deedTakenOut:
-		return Event{"agreed-down", a.Subject, Left}
+		return Event{"agreed-down", a.Subject, directory.Left}
 	}
 	return Event{Administered, a.Subject, a.Text + " by " + a.By}
 }
@@ -115,20 +116,20 @@ func (s *State) deed(o *Outcome) (subject, text string) {
 	switch b := o.Command.Body.(type) {
 	case *wire.Command_Drain:
 		if len(o.Members) > 0 {
-			return s.nameOf(core.NodeID(b.Drain.Node)), drainText(b.Drain)
+			return s.directory.NameOf(core.NodeID(b.Drain.Node)), drainText(b.Drain)
 		}
 	case *wire.Command_SetVoters:
 		return s.name, fmt.Sprintf("voters set to %d", b.SetVoters.Target)
 	case *wire.Command_SetVote:
 		if len(o.Members) > 0 {
-			return s.nameOf(core.NodeID(b.SetVote.Node)), "vote set to " + Vote(b.SetVote.Vote).String()
+			return s.directory.NameOf(core.NodeID(b.SetVote.Node)), "vote set to " + directory.Vote(b.SetVote.Vote).String()
 		}
 	case *wire.Command_Forget:
 		if len(o.Members) > 0 {
-			return s.nameOf(core.NodeID(b.Forget.Node)), deedForgotten
+			return s.directory.NameOf(core.NodeID(b.Forget.Node)), deedForgotten
 		}
 	case *wire.Command_MemberDown:
-		if b.MemberDown.Reason == Left && len(o.Members) == 1 {
+		if b.MemberDown.Reason == directory.Left && len(o.Members) == 1 {
 			return o.Members[0].Row.Name, deedTakenOut
 		}
 	case *wire.Command_CreateToken:
@@ -215,7 +216,7 @@ func (s *State) moveText(c *wire.MoveLock) string {
 	case c.Forget:
 		return "lock forgotten"
 	case c.Force:
-		return "lock forced to " + s.nameOf(core.NodeID(c.Node))
+		return "lock forced to " + s.directory.NameOf(core.NodeID(c.Node))
 	}
-	return "lock moved to " + s.nameOf(core.NodeID(c.Node))
+	return "lock moved to " + s.directory.NameOf(core.NodeID(c.Node))
 }

@@ -135,7 +135,7 @@ func TestAUserThatIsNoLineIsRefused(t *testing.T) {
 	b.no(core.CodeBadInput, as("alice\nroot", 1, drainOf(2, true)))
 	b.no(core.CodeBadInput, as(strings.Repeat("a", maxUserBytes+1), 1, drainOf(2, true)))
 	b.no(core.CodeBadInput, as("alice", 1, &wire.Command{Body: &wire.Command_Deed{Deed: &wire.Deed{Subject: "web1"}}}))
-	if m, _ := b.Member(2); m.Drained {
+	if m, _ := b.directory.Member(2); m.Drained {
 		t.Error("it is done all the same")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -26,11 +27,11 @@ const (
 // moveAddress records why the proposer has changed its address. The address itself comes with
 // its row. A repeated move only updates the fallback.
 func moveAddress(s *State, o *Outcome, c *wire.AddressMove) *wire.Verdict {
-	old, known := s.members[core.NodeID(o.Command.Proposer)]
+	old, known := s.directory.Member(core.NodeID(o.Command.Proposer))
 	switch {
 	case s.features < core.FeaturesMoves:
 		return refuse(core.CodeBusy, "not every member's hb can record changes of address yet")
-	case !known || old.State == Left:
+	case !known || old.State == directory.Left:
 		return refuse(core.CodeUnheard, "no member has the ID %v", core.NodeID(o.Command.Proposer))
 	case proto.Size(c) > maxMoveBytes:
 		return refuse(core.CodeBadInput, "a change of address has more than %d bytes", maxMoveBytes)
@@ -54,7 +55,7 @@ func moveAddress(s *State, o *Outcome, c *wire.AddressMove) *wire.Verdict {
 // OnFallback reports whether a member is at an address to which it was forced within the day
 // before wall. Its Move then has the details.
 func OnFallback(m *wire.Agreed, wall int64) bool {
-	if m.State != Up || m.Move.GetFallback() == "" || wall-m.Move.WallNanos >= int64(fallbackWarning) {
+	if m.State != directory.Up || m.Move.GetFallback() == "" || wall-m.Move.WallNanos >= int64(fallbackWarning) {
 		return false
 	}
 	at, _ := netip.ParseAddrPort(m.Row.Addr)

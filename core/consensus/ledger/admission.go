@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger/authority"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -95,7 +96,7 @@ func (s *State) knock(c *wire.Admit, wall int64) (k knock, v *wire.Verdict) {
 		v.Hint = "it was created long ago or before a recovery: hb token create, on a member, creates another"
 		return k, v
 	}
-	if t, was := s.graves[core.NodeID(c.Node)]; was {
+	if t, was := s.directory.Forgotten(core.NodeID(c.Node)); was {
 		v := refuse(core.CodeBadInput, "%s (%v) was forgotten by its cluster, in entry %d", t.Name, core.NodeID(c.Node), t.Index)
 		v.Cause = string(core.CauseForgotten)
 		v.Hint = "to join as a new node, move its data directory away first"
@@ -108,7 +109,7 @@ func (s *State) knock(c *wire.Admit, wall int64) (k knock, v *wire.Verdict) {
 		v.Hint = "hb token create, on a member, creates another"
 		return k, v
 	}
-	return k, Workers{s}.checkAdmit(c, k.token)
+	return k, s.checkAdmit(c, k.token)
 }
 
 // WouldAdmit says why a machine would not be let in at a time, and changes nothing;
@@ -139,7 +140,7 @@ func sameKeys(c *wire.Credential, a *wire.Admit) bool {
 
 // whyNotIdentity keeps a machine from coming under another's ID.
 func (s *State) whyNotIdentity(c *wire.Admit, old *wire.Credential) *wire.Verdict {
-	if m, there := s.members[core.NodeID(c.Node)]; old != nil && !sameKeys(old, c) || old == nil && there && m.State != Left {
+	if m, there := s.directory.Member(core.NodeID(c.Node)); old != nil && !sameKeys(old, c) || old == nil && there && m.State != directory.Left {
 		return refuse(core.CodeBadInput, "the ID %v belongs to another machine, which joined with other keys", core.NodeID(c.Node))
 	}
 	return nil
@@ -159,11 +160,11 @@ func (s *State) takeName(o *Outcome, c *wire.Admit) *wire.Verdict {
 
 // displace forgets whoever has a name, for another machine that gets it.
 func (s *State) displace(o *Outcome, holder core.NodeID, name string) {
-	if m, there := s.members[holder]; there {
+	if m, there := s.directory.Member(holder); there {
 		s.forgetMember(o, &wire.Forget{Node: uint64(holder), Instance: m.Row.Instance, Force: true})
 		return
 	}
-	s.bury(&wire.Tombstone{Node: uint64(holder), Name: name, Index: s.applied, Pool: s.authority.Find(holder).GetWorker().GetPool(), Token: s.tokenToRemember(holder)})
+	s.directory.AddTombstone(s.features, &wire.Tombstone{Node: uint64(holder), Name: name, Index: s.applied, Pool: s.authority.Find(holder).GetWorker().GetPool(), Token: s.tokenToRemember(holder)})
 	s.authority.Remove(holder)
 }
 
@@ -173,7 +174,7 @@ func (s *State) whyNotName(c *wire.Admit) *wire.Verdict {
 	switch {
 	case holder == 0:
 		return nil
-	case state == Up:
+	case state == directory.Up:
 		v := refuse(core.CodeBadInput, "the name %s is taken by a living member (%v)", c.Name, holder)
 		v.Cause = string(core.CauseNameInUse)
 		v.Hint = "choose another name with --name"
@@ -192,17 +193,17 @@ func (s *State) whyNotName(c *wire.Admit) *wire.Verdict {
 // holderOf finds who else has a name: somebody in the directory who has not left,
 // or was let in and has not come yet.
 func (s *State) holderOf(name string, not core.NodeID) (core.NodeID, string) {
-	for _, id := range slices.Concat(s.ids, s.workerIDs) {
-		if m := s.members[id]; m.Row.Name == name && m.State != Left && id != not {
+	for _, id := range slices.Concat(s.directory.MemberIDs(), s.directory.WorkerIDs()) {
+		if m := s.directory.Find(id); m.Row.Name == name && m.State != directory.Left && id != not {
 			return id, m.State
 		}
 	}
 	admitted := s.authority.AdmittedFunc(func(c *wire.Credential) bool {
 		id := core.NodeID(c.Node)
-		return c.Name == name && id != not && (s.members[id] == nil || c.Worker != nil)
+		return c.Name == name && id != not && (s.directory.Find(id) == nil || c.Worker != nil)
 	})
 	if len(admitted) == 0 {
 		return 0, ""
 	}
-	return core.NodeID(admitted[0].Node), Down
+	return core.NodeID(admitted[0].Node), directory.Down
 }

@@ -11,6 +11,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger/authority"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -125,11 +126,11 @@ func TestATakenNameIsRefusedUnlessItsDeadHolderIsToBeForgotten(t *testing.T) {
 	b.yes(down(Crash, 2, 1))
 	says(t, b.no(core.CodeBadInput, admitting(7, 3, "b")), "is down", "--replace")
 	b.yes(admitting(7, 3, "b", replacing))
-	if _, was := b.Forgotten(2); !was {
+	if _, was := b.directory.Forgotten(2); !was {
 		t.Error("the dead holder was not forgotten")
 	}
 	b.yes(admitting(7, 4, "b", replacing)) // 3 never came
-	if _, was := b.Forgotten(3); !was {
+	if _, was := b.directory.Forgotten(3); !was {
 		t.Error("the holder that never came was not forgotten")
 	}
 	if _, there := b.authority.Credential(3); there {
@@ -231,7 +232,7 @@ func TestWhoLeavesLosesItsCredential(t *testing.T) {
 	b.yes(makeToken(7, time.Hour, 0))
 	b.yes(admitting(7, 2, "b"))
 	b.yes(coming(2, "b"))
-	b.yes(down(Left, 2, 1))
+	b.yes(down(directory.Left, 2, 1))
 	if _, there := b.authority.Credential(2); there {
 		t.Error("it has one still")
 	}
@@ -311,7 +312,7 @@ func TestAnotherAuthorityVoidsAllThatTheLastOneMade(t *testing.T) {
 	}
 	b.no(core.CodeDenied, admitting(7, 2, "b"))
 	b.yes(admitting(9, 2, "b"))
-	if err := b.authority.Check(b.applied, b.tombstones); err != nil {
+	if err := b.authority.Check(b.applied, b.directory.Tombstones()); err != nil {
 		t.Error(err)
 	}
 	again, err := Decode(b.Encode())

@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/incident"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -166,7 +167,7 @@ func (a alerts) fire(o *Outcome, sc *wire.Schedule, t *wire.Task, machines []uin
 		if at := slices.IndexFunc(t.Missing, func(m *wire.Missing) bool { return m.Node == id }); at >= 0 {
 			names = append(names, t.Missing[at].Name) // it may have been forgotten
 		} else if id != incident.WholeJob {
-			names = append(names, a.state.nameOf(core.NodeID(id)))
+			names = append(names, a.state.directory.NameOf(core.NodeID(id)))
 		}
 	}
 	slices.Sort(names)
@@ -236,7 +237,7 @@ func (a alerts) closeUndefined(earlier *wire.Agreed) {
 		return
 	}
 	for _, d := range earlier.GetOffer().GetTasks() {
-		if !a.state.defines(d.Name) {
+		if !defines(a.state.Directory(), d.Name) {
 			a.closeJob(incident.JobOf("", d.Name))
 		}
 	}
@@ -245,7 +246,7 @@ func (a alerts) closeUndefined(earlier *wire.Agreed) {
 // closeDeparted ends the incidents on the machines that a command has removed.
 func (a alerts) closeDeparted(o *Outcome) {
 	for _, m := range o.Members {
-		if now := a.state.members[core.NodeID(m.Row.Id)]; now != nil && now.State != Left {
+		if now := a.state.directory.Find(core.NodeID(m.Row.Id)); now != nil && now.State != directory.Left {
 			continue
 		}
 		for i, sc := range a.state.schedules {

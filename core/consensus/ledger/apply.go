@@ -87,11 +87,11 @@ func (s *State) apply(o *Outcome) {
 	case *wire.Command_DeleteTask:
 		s.deleteTask(o, b.DeleteTask)
 	case *wire.Command_Drain:
-		Workers{s}.drain(o, b.Drain)
+		s.applyDrain(o, b.Drain)
 	case *wire.Command_SetVoters:
-		s.setVoters(o, b.SetVoters)
+		o.Verdict = s.directory.SetVoters(b.SetVoters.GetTarget())
 	case *wire.Command_SetVote:
-		s.setVote(o, b.SetVote)
+		o.Members, o.Verdict = s.directory.SetVote(b.SetVote)
 	case *wire.Command_RaiseFeatures:
 		s.raiseFeatures(o, b.RaiseFeatures)
 	case *wire.Command_Forget:
@@ -111,11 +111,13 @@ func (s *State) apply(o *Outcome) {
 	case *wire.Command_ChangeStateMachine:
 		o.Verdict = changeStateMachine(s, o, b.ChangeStateMachine)
 	case *wire.Command_Offer:
-		earlier := s.members[core.NodeID(b.Offer.GetNode())]
+		earlier := s.directory.Find(core.NodeID(b.Offer.GetNode()))
 		s.offer(o, b.Offer)
 		alerts{s}.closeUndefined(earlier)
 	case *wire.Command_SetHealth:
-		s.setHealth(o, b.SetHealth)
+		events, verdict := s.directory.SetHealth(s.context(o), b.SetHealth)
+		o.Verdict = verdict
+		o.addEvents(events)
 	case *wire.Command_Unpause:
 		s.unpause(o)
 	case *wire.Command_MoveAddress:

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -50,7 +51,7 @@ func (s *State) settle(o *Outcome, e *entry, r *wire.Result) {
 	case r.Cancelled && once:
 		s.end(o, e, closeAttempt(e.task, Ended, r), Cancelled, reasonInterrupted, r)
 	case r.Lost || r.Cancelled:
-		s.queueAgain(o, e, closeAttempt(e.task, Requeued, r), "cut short on "+s.nameOf(core.NodeID(OpenAttempt(e.task).Node)))
+		s.queueAgain(o, e, closeAttempt(e.task, Requeued, r), "cut short on "+s.directory.NameOf(core.NodeID(OpenAttempt(e.task).Node)))
 	case r.Good():
 		s.end(o, e, closeAttempt(e.task, Ended, r), Succeeded, "", r)
 	default:
@@ -105,17 +106,17 @@ func (s *State) requeue(o *Outcome, c *wire.Requeue) {
 		o.Verdict = refuse(core.CodeNo, "task %v: token %d is not its open grant", core.TaskID(c.Task), c.Fence)
 		return
 	}
-	m, ok := s.members[core.NodeID(open.Node)]
-	if ok && m.State == Up && !c.Unstarted && !(c.Abandoned && s.features >= core.FeaturesAbandon) {
+	m, ok := s.directory.Member(core.NodeID(open.Node))
+	if ok && m.State == directory.Up && !c.Unstarted && !(c.Abandoned && s.features >= core.FeaturesAbandon) {
 		o.Verdict = refuse(core.CodeBusy, "task %v: its member %s is up", core.TaskID(c.Task), m.Row.Name)
 		return
 	}
 	t := closeAttempt(e.task, Requeued, nil)
-	t.Attempts[len(t.Attempts)-1].Lost = s.features >= core.FeaturesStarts && !c.Unstarted && m.GetState() == Down && m.Reason != Shutdown && m.Reason != Restart
+	t.Attempts[len(t.Attempts)-1].Lost = s.features >= core.FeaturesStarts && !c.Unstarted && m.GetState() == directory.Down && m.Reason != Shutdown && m.Reason != Restart
 	t.Attempts[len(t.Attempts)-1].Resumable = !c.Unstarted && s.mayReturnTo(t, m)
 	why := c.Reason
 	if why == "" {
-		why = s.nameOf(core.NodeID(open.Node)) + " is gone"
+		why = s.directory.NameOf(core.NodeID(open.Node)) + " is gone"
 	}
 	switch {
 	case e.task.Spec.Exec && !c.Unstarted: // even if it was cancelled, because nothing will end it now
@@ -131,23 +132,23 @@ func (s *State) requeue(o *Outcome, c *wire.Requeue) {
 
 func (s *State) queueAgain(o *Outcome, e *entry, t *wire.Task, why string) {
 	t.Status, t.Reason = Queued, why
-	if m := s.members[core.NodeID(t.Target)]; m.GetEvict() && skips(s.features, m, t) {
+	if m := s.directory.Find(core.NodeID(t.Target)); m.GetEvict() && skips(s.features, m, t) {
 		skipElement(s, o, e, t, Drained)
 		o.Task = t
 		return
 	}
-	if t.Spec.Exec && s.members[core.NodeID(t.Target)].GetState() == Down { // it has not started
-		skipElement(s, o, e, t, Down)
+	if t.Spec.Exec && s.directory.Find(core.NodeID(t.Target)).GetState() == directory.Down { // it has not started
+		skipElement(s, o, e, t, directory.Down)
 		o.Task = t
 		return
 	}
-	if m, ok := s.members[core.NodeID(t.Target)]; t.Target != 0 && (!ok || m.State != Up && !inTurns(t)) {
-		s.unreached(o, e, t, Down)
+	if m, ok := s.directory.Member(core.NodeID(t.Target)); t.Target != 0 && (!ok || m.State != directory.Up && !inTurns(t)) {
+		s.unreached(o, e, t, directory.Down)
 		o.Task = t
 		return
 	}
-	if s.members[core.NodeID(t.Target)].GetState() == Left && s.features >= core.FeaturesNoStranding {
-		s.unreached(o, e, t, Left)
+	if s.directory.Find(core.NodeID(t.Target)).GetState() == directory.Left && s.features >= core.FeaturesNoStranding {
+		s.unreached(o, e, t, directory.Left)
 		o.Task = t
 		return
 	}

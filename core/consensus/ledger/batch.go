@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -46,9 +47,9 @@ func CheckBatchOptions(spec *wire.Spec) *core.Fault {
 
 // HasAlternative reports whether a member that a task does not avoid is up, and may run it.
 func HasAlternative(s *State, spec *wire.Spec) bool {
-	for id, m := range (Workers{s}).serving(spec) {
+	for id, m := range serving(s.Directory(), spec) {
 		avoided := slices.Contains(spec.Avoid, uint64(id))
-		if !avoided && m.State == Up && Objection(spec, m) == "" && Lacks(spec, m.Offer) == "" {
+		if !avoided && m.State == directory.Up && Objection(spec, m) == "" && Lacks(spec, m.Offer) == "" {
 			return true
 		}
 	}

@@ -84,8 +84,8 @@ func (v overlap) skipBusy(s *State, o *Outcome, sc *wire.Schedule, targets []cor
 			free = append(free, id)
 			continue
 		}
-		names = append(names, s.nameOf(id))
-		missing = append(missing, &wire.Missing{Node: uint64(id), Name: s.nameOf(id), Why: StillBusy})
+		names = append(names, s.directory.NameOf(id))
+		missing = append(missing, &wire.Missing{Node: uint64(id), Name: s.directory.NameOf(id), Why: StillBusy})
 	}
 	sc.BusyRun, sc.BusyOn = nil, ""
 	if len(names) > 0 {

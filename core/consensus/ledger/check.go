@@ -13,15 +13,10 @@ import (
 // far, and the indexes agree with the records. It is linear in the ledger: for
 // tests, the simulator, and what comes from outside.
 func Check(s *State) error {
-	for _, m := range (Workers{s}).AndMembers() {
-		if err := checkMember(m); err != nil {
-			return err
-		}
-		if m.State == Up && s.names[m.Row.Name] != core.NodeID(m.Row.Id) {
-			return fmt.Errorf("member %v is up, but its name is %v's", core.NodeID(m.Row.Id), s.names[m.Row.Name])
-		}
+	if err := s.directory.Check(); err != nil {
+		return err
 	}
-	if err := s.authority.Check(s.applied, s.tombstones); err != nil {
+	if err := s.authority.Check(s.applied, s.directory.Tombstones()); err != nil {
 		return err
 	}
 	for i, sc := range s.schedules {
@@ -189,22 +184,6 @@ func (s *State) checkElements(e *entry) error {
 	if done != int(e.task.Done) || out != e.out || done == int(e.task.Elements) {
 		return fmt.Errorf("task %v: %d of its %d elements have ended and %d are out, it says %d and %d",
 			core.TaskID(e.task.Id), done, e.task.Elements, out, e.task.Done, e.out)
-	}
-	return nil
-}
-
-func checkMember(m *wire.Agreed) error {
-	if m.GetRow().GetId() == 0 || m.Row.Name == "" {
-		return fmt.Errorf("a member without an ID or a name: %v", m)
-	}
-	if m.State != Up && m.State != Down && m.State != Left {
-		return fmt.Errorf("member %v is %q", core.NodeID(m.Row.Id), m.State)
-	}
-	if err := wire.CheckAmounts(m.Offer.GetHas()); err != nil {
-		return fmt.Errorf("member %v has %w", core.NodeID(m.Row.Id), err)
-	}
-	if Vote(m.Vote) > VoteNever || m.State == Left && m.Vote != 0 {
-		return fmt.Errorf("member %v is %q with the wish %d about its vote", core.NodeID(m.Row.Id), m.State, m.Vote)
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ func (s *State) noteBoot(t *wire.Task) {
 		return
 	}
 	last := t.Attempts[len(t.Attempts)-1]
-	m := s.members[core.NodeID(last.Node)]
+	m := s.directory.Find(core.NodeID(last.Node))
 	if m.GetRow().GetInstance() != last.Instance {
 		return
 	}

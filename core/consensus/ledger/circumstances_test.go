@@ -31,7 +31,7 @@ func TestARunRecordsTheBootInWhichItRan(t *testing.T) {
 	boots(old, 7)
 	old.scheduled(schedule("backup", spec("sh")))
 	old.runByHand("backup", 1, exit(0))
-	if m, _ := old.Member(1); m.Offer.GetBoot() != 0 || old.task(1).Circumstances != nil {
+	if m, _ := old.directory.Member(1); m.Offer.GetBoot() != 0 || old.task(1).Circumstances != nil {
 		t.Errorf("below its level, the offer is %v and the run has %v", m.Offer, old.task(1).Circumstances)
 	}
 }

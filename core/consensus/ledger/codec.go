@@ -45,20 +45,20 @@ type kept struct {
 func (s *State) Version() *Version {
 	v := &Version{
 		ledger: &wire.Ledger{
-			Format: Format, Cluster: s.cluster[:], ClusterName: s.name, Members: Workers{s}.AndMembers(),
-			Applied: s.applied, WallNanos: s.wall, ExpiredMillis: s.expired, Voters: s.voters,
-			Tombstones: slices.Clone(s.tombstones), Epoch: uint64(s.epoch), Features: uint32(s.features),
-			Schedules: s.Schedules(), Authority: s.authority.Certificate(), Tokens: s.authority.Tokens(), Credentials: s.authority.AllAdmitted(),
-			DatagramKeys: s.authority.DatagramKeys(),
-			Locks:        s.locks.All(),
-			Values:       s.values.All(), ValuesIndex: s.values.ChangedAt(), Carried: s.lastCarried(),
-			Digest: s.digests.sum, Paused: s.paused,
-			Acts: s.acts, Health: s.health,
+			Format: Format, Cluster: s.cluster[:], ClusterName: s.name,
+			Applied: s.applied, WallNanos: s.wall, ExpiredMillis: s.expired,
+			Epoch: uint64(s.epoch), Features: uint32(s.features),
+			Schedules: s.Schedules(), Carried: s.lastCarried(),
+			Digest: s.digests.sum, Paused: s.paused, Acts: s.acts,
 			Archived: s.archive.index, ArchivedSubmit: s.archive.submit, ArchivedMillis: s.archive.millis,
 			HeldKeys: slices.Clone(s.archive.keys.list), Abandoned: s.archive.abandoned,
 		},
 		tasks: s.View(), machines: s.machines.Freeze(),
 	}
+	s.directory.Save(v.ledger)
+	s.authority.Save(v.ledger)
+	s.locks.Save(v.ledger)
+	s.values.Save(v.ledger)
 	return v
 }
 
@@ -181,7 +181,7 @@ func Decode(b []byte) (*State, error) {
 		return nil, fmt.Errorf("ledger: a cluster ID of %d bytes: %w", len(l.Cluster), wire.ErrMalformed)
 	}
 	s := New(core.ClusterID(l.Cluster), l.ClusterName)
-	s.applied, s.wall, s.expired, s.voters, s.epoch = l.Applied, l.WallNanos, l.ExpiredMillis, l.Voters, core.Epoch(l.Epoch)
+	s.applied, s.wall, s.expired, s.epoch = l.Applied, l.WallNanos, l.ExpiredMillis, core.Epoch(l.Epoch)
 	s.digests, s.paused = digests{sum: l.Digest, since: l.Applied}, l.Paused
 	if s.machines, err = fsm.Load(l.StateMachines, l.Applied); err == nil {
 		err = s.load(&l)
@@ -267,30 +267,15 @@ func eachPart(b []byte, visit func(part []byte, field protowire.Number) error) e
 
 // load takes in all but the tasks. Everything that is relied on is checked before.
 func (s *State) load(l *wire.Ledger) error {
-	for _, m := range l.Members {
-		if err := checkMember(m); err != nil {
-			return err
-		}
-		if _, twice := s.members[core.NodeID(m.Row.Id)]; twice {
-			return fmt.Errorf("member %v is there twice", core.NodeID(m.Row.Id))
-		}
-		if holder, taken := s.names[m.Row.Name]; taken && m.State == Up {
-			return fmt.Errorf("members %v and %v have one name", holder, core.NodeID(m.Row.Id))
-		}
-		s.setMember(m)
-	}
 	if l.Features > math.MaxUint16 {
 		return fmt.Errorf("feature level %d", l.Features)
 	}
 	s.features = core.Features(l.Features)
-	if l.Voters != 0 && !ValidVoters(l.Voters) {
-		return fmt.Errorf("%d voters", l.Voters)
+	if err := s.directory.Load(l); err != nil {
+		return err
 	}
-	for _, t := range l.Tombstones {
-		if _, twice := s.graves[core.NodeID(t.Node)]; twice || t.Node == 0 {
-			return fmt.Errorf("member %v is forgotten twice", core.NodeID(t.Node))
-		}
-		s.bury(t)
+	for _, m := range l.Members {
+		s.tasks.pools.countOffer(nil, m)
 	}
 	if err := s.authority.Load(l); err != nil {
 		return err
@@ -312,7 +297,7 @@ func (s *State) load(l *wire.Ledger) error {
 	if err := s.archive.keys.load(l.HeldKeys); err != nil {
 		return err
 	}
-	s.acts, s.health = l.Acts, l.Health
+	s.acts = l.Acts
 	if err := s.checkActs(); err != nil {
 		return err
 	}

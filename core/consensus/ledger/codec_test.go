@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 	"hb/core/wire/alloctest"
 )
@@ -82,7 +83,7 @@ func TestALedgerThatContradictsItselfIsNotRead(t *testing.T) {
 		"a member twice":            func(l *wire.Ledger) { l.Members = append(l.Members, l.Members[0]) },
 		"a member without a row":    func(l *wire.Ledger) { l.Members[0].Row = nil },
 		"a member in no state":      func(l *wire.Ledger) { l.Members[0].State = "asleep" },
-		"one name twice":            func(l *wire.Ledger) { l.Members[0].State, l.Members[0].Row.Name = Up, l.Members[2].Row.Name },
+		"one name twice":            func(l *wire.Ledger) { l.Members[0].State, l.Members[0].Row.Name = directory.Up, l.Members[2].Row.Name },
 		"a task twice":              func(l *wire.Ledger) { l.Tasks = append(l.Tasks, l.Tasks[0]) },
 		"a task without an ID":      func(l *wire.Ledger) { l.Tasks[0].Id = nil },
 		"a task without a spec":     func(l *wire.Ledger) { l.Tasks[0].Spec = nil },

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -48,7 +49,7 @@ func (s *State) noteUncopied(id core.TaskID) {
 	if t.GetResult().GetNotCopied() == "" {
 		return // it runs again
 	}
-	m, known := s.members[core.NodeID(t.Attempts[len(t.Attempts)-1].Node)]
+	m, known := s.directory.Member(core.NodeID(t.Attempts[len(t.Attempts)-1].Node))
 	if !known {
 		return
 	}
@@ -98,16 +99,16 @@ func reportCopies(s *State, r *wire.CopyReport) *wire.Verdict {
 	for _, c := range r.GetUncopied() {
 		largest = max(largest, proto.Size(c.GetTo()))
 	}
-	reporter, known := s.members[core.NodeID(r.GetNode())]
+	reporter, known := s.directory.Member(core.NodeID(r.GetNode()))
 	switch {
 	case s.features < core.FeaturesCopyReport:
 		return refuse(core.CodeNo, "not all members know reports about copies")
-	case !known || IsWorker(reporter):
+	case !known || directory.IsWorker(reporter):
 		return refuse(core.CodeUnheard, "a report about copies from %v, which is not a member", core.NodeID(r.GetNode()))
 	case largest > maxCopyNote:
 		return refuse(core.CodeBadInput, "a note about copies has %d bytes: at most %d are allowed", largest, maxCopyNote)
 	}
-	for _, m := range s.Members() {
+	for _, m := range s.directory.Members() {
 		if r.LostResults != nil && m.LostResults.GetCount() > 0 {
 			m = proto.CloneOf(m)
 			m.LostResults = &wire.ResultSet{}
@@ -118,7 +119,7 @@ func reportCopies(s *State, r *wire.CopyReport) *wire.Verdict {
 	reporter.FewCopies, reporter.LostResults = r.FewCopies, r.LostResults
 	s.setMember(reporter)
 	for _, c := range r.Uncopied {
-		m, known := s.members[core.NodeID(c.GetNode())]
+		m, known := s.directory.Member(core.NodeID(c.GetNode()))
 		if known && proto.Equal(m.Uncopied, c.GetFrom()) {
 			m = proto.CloneOf(m)
 			m.Uncopied = c.GetTo()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -111,10 +112,10 @@ func (s *State) delayEnd(t *wire.Task) int64 {
 
 // absence returns why an element would give up its member now: Down, Drained, or "".
 func (s *State) absence(t *wire.Task) string {
-	m := s.members[core.NodeID(t.Target)]
+	m := s.directory.Find(core.NodeID(t.Target))
 	switch {
-	case m.GetState() != Up:
-		return Down
+	case m.GetState() != directory.Up:
+		return directory.Down
 	case skips(s.features, m, t):
 		return Drained
 	}

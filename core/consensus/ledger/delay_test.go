@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -60,15 +61,15 @@ func TestJitterSpreadsRunsAndMachines(t *testing.T) {
 }
 
 func TestAMemberMayBeAwayDuringTheJitterOfItsElement(t *testing.T) {
-	leave := map[string]*wire.Command{Down: down(Shutdown, 2, 1), Drained: drain(2, true, false)}
+	leave := map[string]*wire.Command{directory.Down: down(Shutdown, 2, 1), Drained: drain(2, true, false)}
 	for _, tt := range []struct {
 		why            string
 		skips, returns bool
 		want           string
 	}{
-		{Down, false, true, Queued},
-		{Down, false, false, Failed},
-		{Down, true, false, Cancelled},
+		{directory.Down, false, true, Queued},
+		{directory.Down, false, false, Failed},
+		{directory.Down, true, false, Cancelled},
 		{Drained, true, true, Queued},
 		{Drained, true, false, Cancelled},
 		{Drained, false, false, Queued},
@@ -80,11 +81,11 @@ func TestAMemberMayBeAwayDuringTheJitterOfItsElement(t *testing.T) {
 		b.yes(leave[tt.why])
 		b.reload()
 		element := b.Elements(run)[1]
-		if due, ok := b.NextDue(); element.Status != Queued || ok != (tt.skips || tt.why == Down) || ok && due != element.NotBeforeNanos {
+		if due, ok := b.NextDue(); element.Status != Queued || ok != (tt.skips || tt.why == directory.Down) || ok && due != element.NotBeforeNanos {
 			t.Fatalf("%+v: the element is %s until %d, and the ledger is due at %d", tt, element.Status, element.NotBeforeNanos, due)
 		}
 		if tt.returns {
-			row := proto.CloneOf(b.members[2].Row)
+			row := proto.CloneOf(b.directory.Find(2).Row)
 			row.Instance++
 			b.do(up(row), drain(2, false, false))
 		}

@@ -8,6 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger/authority"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -49,8 +50,8 @@ func (p Pools) Demands(wall int64) []Demand {
 			d.TokenExpires = max(d.TokenExpires, t.ExpiresNanos)
 		}
 	}
-	for _, id := range s.workerIDs {
-		if m := s.members[id]; m.State != Left {
+	for _, id := range s.directory.WorkerIDs() {
+		if m := s.directory.Find(id); m.State != directory.Left {
 			of(m.Row.Pool).Running += len(s.tasks.on[id])
 		}
 	}
@@ -129,13 +130,13 @@ func mayOutwait(spec *wire.Spec) bool {
 
 // UnmetNeed says what a task needs that no worker of its pool has yet. It returns "" if one has,
 // or if the pool is empty.
-func (w Workers) UnmetNeed(spec *wire.Spec) string {
+func UnmetNeed(d *directory.View, spec *wire.Spec) string {
 	if !mayOutwait(spec) {
 		return ""
 	}
 	unmet := ""
-	for _, m := range w.serving(spec) {
-		if m.State == Left || !MeantFor(spec, m.Row) {
+	for _, m := range serving(d, spec) {
+		if m.State == directory.Left || !MeantFor(spec, m.Row) {
 			continue
 		}
 		why, near := unfit(spec, m.Offer)

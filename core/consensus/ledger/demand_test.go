@@ -77,7 +77,7 @@ func TestATaskWaitsForALargerWorkerOfItsPool(t *testing.T) {
 		spec := inPool("gpu")
 		spec.Need = []*wire.Amount{{Name: "gpu", Amount: 1}}
 		c.change(spec)
-		refusal, warning := b.Hopeless(spec), Workers{b.State}.UnmetNeed(spec)
+		refusal, warning := b.Hopeless(spec), UnmetNeed(b.Directory(), spec)
 		if (refusal == nil) != c.waits || (warning == "no worker of the pool gpu has 1 gpu") != c.waits {
 			t.Errorf("%s: the refusal is %v, and the warning %q", name, refusal, warning)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger/authority"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -16,13 +17,13 @@ import (
 // takes back the attempts that it has, after their leases.
 func (s *State) depart(o *Outcome, row *wire.Row, reason string) {
 	id := core.NodeID(row.Id)
-	m := &wire.Agreed{Row: row, State: Left, Reason: reason, SinceNanos: s.wall, Index: s.applied, Token: s.tokenToRemember(id)}
+	m := &wire.Agreed{Row: row, State: directory.Left, Reason: reason, SinceNanos: s.wall, Index: s.applied, Token: s.tokenToRemember(id)}
 	s.authority.Remove(id)
 	s.setMember(m)
 	o.Members = append(o.Members, m)
 	o.Events = append(o.Events, Event{"agreed-down", row.Name, reason})
-	if reason == Left || s.features >= core.FeaturesNoStranding {
-		s.targetGone(o, id, Left)
+	if reason == directory.Left || s.features >= core.FeaturesNoStranding {
+		s.targetGone(o, id, directory.Left)
 	}
 	o.addLockChanges(s.locks.DropWaiters(s.context(o), id))
 }
@@ -36,7 +37,7 @@ func (s *State) tokenToRemember(id core.NodeID) []byte {
 	if c, admitted := s.authority.Admitted(id); admitted {
 		return c.Token
 	}
-	return s.members[id].GetToken()
+	return s.directory.Find(id).GetToken()
 }
 
 // TokensOfDeparted returns the tokens with which a machine that has departed could join again at a
@@ -44,9 +45,9 @@ func (s *State) tokenToRemember(id core.NodeID) []byte {
 func (s *State) TokensOfDeparted(id core.NodeID, wall int64) (tokens []*wire.JoinToken) {
 	var token []byte
 	var pool string
-	if t, forgotten := s.graves[id]; forgotten {
+	if t, forgotten := s.directory.Forgotten(id); forgotten {
 		token, pool = t.Token, t.Pool
-	} else if m := s.members[id]; m.GetState() == Left {
+	} else if m := s.directory.Find(id); m.GetState() == directory.Left {
 		token, pool = m.Token, m.Row.Pool
 	} else {
 		return nil
@@ -62,12 +63,12 @@ func (s *State) TokensOfDeparted(id core.NodeID, wall int64) (tokens []*wire.Joi
 
 // hasDeparted reports whether the machine that --on names has departed, and no other has its name.
 func (s *State) hasDeparted(on string) bool {
-	if _, up := s.names[on]; up || on == "" || on == OnLeader || s.features < core.FeaturesDeparture {
+	if _, up := s.directory.UpByName(on); up || on == "" || on == OnLeader || s.features < core.FeaturesDeparture {
 		return false
 	}
-	departed := slices.ContainsFunc(s.tombstones, func(t *wire.Tombstone) bool { return isCalled(on, &wire.Row{Id: t.Node, Name: t.Name}) })
-	for _, m := range (Workers{s}).AndMembers() {
-		if isCalled(on, m.Row) && m.State != Left {
+	departed := slices.ContainsFunc(s.directory.Tombstones(), func(t *wire.Tombstone) bool { return isCalled(on, &wire.Row{Id: t.Node, Name: t.Name}) })
+	for _, m := range s.directory.All() {
+		if isCalled(on, m.Row) && m.State != directory.Left {
 			return false
 		}
 		departed = departed || isCalled(on, m.Row)
@@ -101,7 +102,7 @@ func (s *State) mayLeaveOrphans(o *Outcome) bool {
 	case o.Command.GetRaiseFeatures() != nil:
 		return true
 	}
-	hasLeft := func(m *wire.Agreed) bool { return m.State == Left }
+	hasLeft := func(m *wire.Agreed) bool { return m.State == directory.Left }
 	isOrphan := s.orphanTest()
 	return slices.ContainsFunc(o.Members, hasLeft) || isOrphan(o.Task) || slices.ContainsFunc(o.Also, isOrphan)
 }
@@ -126,12 +127,13 @@ func (s *State) departedAmong(spec *wire.Spec) (missing []*wire.Missing) {
 	}
 	for _, node := range spec.Among {
 		id := core.NodeID(node)
-		m := s.members[id]
-		if m != nil && m.State != Left {
+		m := s.directory.Find(id)
+		if m != nil && m.State != directory.Left {
 			continue
 		}
-		name := cmp.Or(m.GetRow().GetName(), s.graves[id].GetName(), id.String())
-		missing = append(missing, &wire.Missing{Node: node, Name: name, Why: Left, SinceNanos: m.GetSinceNanos()})
+		tombstone, _ := s.directory.Forgotten(id)
+		name := cmp.Or(m.GetRow().GetName(), tombstone.GetName(), id.String())
+		missing = append(missing, &wire.Missing{Node: node, Name: name, Why: directory.Left, SinceNanos: m.GetSinceNanos()})
 	}
 	return missing
 }

@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger/authority"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -15,7 +16,7 @@ func departures() map[string]*wire.Command {
 	lapse := forget(2, 1, false)
 	lapse.GetForget().Lapsed = true
 	return map[string]*wire.Command{
-		"leaves": down(Left, 2, 1), "lapses": lapse, "is forgotten": forget(2, 1, false), "is forgotten by force": forget(2, 1, true),
+		"leaves": down(directory.Left, 2, 1), "lapses": lapse, "is forgotten": forget(2, 1, false), "is forgotten by force": forget(2, 1, true),
 	}
 }
 
@@ -109,9 +110,9 @@ func TestANewAuthorityEndsTheElementsOfTheMemberThatItDisplaces(t *testing.T) {
 }
 
 func TestAHeldTaskForAListOfMachinesFailsIfOneOfThemGoes(t *testing.T) {
-	for _, departure := range []*wire.Command{down(Left, 2, 1), forget(2, 1, true)} {
+	for _, departure := range []*wire.Command{down(directory.Left, 2, 1), forget(2, 1, true)} {
 		b := bookAt(t, core.FeaturesNow)
-		name := b.members[2].Row.Name
+		name := b.directory.Find(2).Row.Name
 		b.yes(submit(1, spec("first")))
 		listed := after(1)
 		listed.All, listed.Among = true, []uint64{1, 2}
@@ -122,7 +123,7 @@ func TestAHeldTaskForAListOfMachinesFailsIfOneOfThemGoes(t *testing.T) {
 		if task := b.task(2); task.Status != Failed || !strings.HasPrefix(task.Reason, "web2 was not reached: ") {
 			t.Errorf("the task is %s: %s", task.Status, task.Reason)
 		}
-		if got := b.task(2).Missing[0]; got.Name != name || got.Why != Left {
+		if got := b.task(2).Missing[0]; got.Name != name || got.Why != directory.Left {
 			t.Errorf("the task misses %v, want %s, which has left", got, name)
 		}
 	}

@@ -41,7 +41,7 @@ func (s *State) Describe(c *wire.Command) string {
 	case c.GetUser() != "":
 		return text + " by " + s.asker(c)
 	case c.GetProposer() != 0:
-		return text + " from " + s.nameOf(core.NodeID(c.Proposer))
+		return text + " from " + s.directory.NameOf(core.NodeID(c.Proposer))
 	}
 	return text
 }
@@ -71,7 +71,7 @@ func (s *State) subjectsOf(c *wire.Command) []string {
 		}
 	case *wire.Command_MemberDown:
 		for _, id := range b.MemberDown.GetIds() {
-			names = append(names, s.nameOf(core.NodeID(id)))
+			names = append(names, s.directory.NameOf(core.NodeID(id)))
 		}
 	case *wire.Command_ChangeSchedules:
 		names = append(names, b.ChangeSchedules.GetDrop()...)
@@ -113,7 +113,7 @@ func (s *State) subjectOf(c *wire.Command) string {
 	case interface{ GetTask() []byte }:
 		return taskText(b.GetTask())
 	case interface{ GetNode() uint64 }:
-		return s.nameOf(core.NodeID(b.GetNode()))
+		return s.directory.NameOf(core.NodeID(b.GetNode()))
 	}
 	return ""
 }

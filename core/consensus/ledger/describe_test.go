@@ -11,7 +11,7 @@ import (
 func TestADescriptionNamesTheSubjectAndWhoAsked(t *testing.T) {
 	b := newBook(t)
 	b.up(1)
-	name := b.nameOf(1)
+	name := b.directory.NameOf(1)
 	secret := &wire.Command{Proposer: 1, User: "root", Body: &wire.Command_SetValue{SetValue: &wire.SetValue{Key: "db", Value: []byte("swordfish")}}}
 	crash := down(Crash, 1, 1)
 	crash.Proposer = 1

@@ -14,6 +14,7 @@
 // These packages each own a part of the state, and do not import the ledger. Package subject
 // describes their shape, and subjects.go connects them.
 //
+//	directory   the members and workers, and those that were forgotten
 //	authority   join tokens, credentials and keys
 //	locktable   who holds each lock, and who waits
 //	valuetable  the values and secrets of hb set
@@ -132,7 +133,7 @@
 //
 // What State hands out is shared, not copied: treat it as immutable, as State
 // does (a change makes a new record). In return a reader may keep what it got.
-// Where to look: the commands are in apply.go, directory.go, admission.go and
+// Where to look: the commands are in apply.go, members.go, admission.go and
 // tasks.go; who waits for whom in order.go; the order and the delays of a schedule's runs in runs.go;
 // alerts in alerts.go; the indexes in index.go; Check says what always holds.
 package ledger

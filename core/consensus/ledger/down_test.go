@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 )
 
 // paged counts the tasks that schedules of these events make of a member that goes down
@@ -39,7 +40,7 @@ func TestASchedulePagesForNoRestartButForOneThatIsOverdue(t *testing.T) {
 		{[]string{Restart, Overdue, Overdue, Restart}, 1, 1, 1},
 		{[]string{Crash, Overdue}, 1, 1, 0},
 		{[]string{Shutdown, Overdue}, 1, 0, 0},
-		{[]string{Left}, 1, 0, 0},
+		{[]string{directory.Left}, 1, 0, 0},
 	} {
 		got := paged(t, core.FeaturesNow, c.reasons, any, some, restarts)
 		if got[0] != c.any || got[1] != c.some || got[2] != c.restarts {
@@ -56,9 +57,9 @@ func TestWhatIsOverdueHasBeenDownSinceItsRestart(t *testing.T) {
 	b.up(1)
 	b.features = core.FeaturesNow
 	b.yes(down(Restart, 1, 1))
-	since := b.wantMember(1, Down, 1).SinceNanos
+	since := b.wantMember(1, directory.Down, 1).SinceNanos
 	b.yes(down(Overdue, 1, 1))
-	if m := b.wantMember(1, Down, 1); m.Reason != Overdue || m.SinceNanos != since {
+	if m := b.wantMember(1, directory.Down, 1); m.Reason != Overdue || m.SinceNanos != since {
 		t.Errorf("it is down (%s) since %d, not %d", m.Reason, m.SinceNanos, since)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -17,7 +18,7 @@ func TestADrainLastsUntilItIsTakenBackOrTheMemberLeaves(t *testing.T) {
 	b.up(2)
 	drained := func(want bool) {
 		t.Helper()
-		if m, _ := b.Member(1); m.Drained != want {
+		if m, _ := b.directory.Member(1); m.Drained != want {
 			t.Fatalf("member 1 is %v", m)
 		}
 	}
@@ -145,9 +146,9 @@ func TestADrainKeepsTheWishAboutAVoteFromItsLevelOn(t *testing.T) {
 		b := newBook(t)
 		b.yes(upAt(1, "web1", uint32(level)))
 		b.yes(raise(uint32(level)))
-		b.yes(setVote(1, VoteNever))
+		b.yes(setVote(1, directory.VoteNever))
 		b.yes(drain(1, true, false))
-		if m, _ := b.Member(1); (Vote(m.Vote) == VoteNever) != (level >= core.FeaturesWishLasts) {
+		if m, _ := b.directory.Member(1); (directory.Vote(m.Vote) == directory.VoteNever) != (level >= core.FeaturesWishLasts) {
 			t.Errorf("at level %d a drained member has the wish %d", level, m.Vote)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -65,8 +66,8 @@ func (s *State) split(spec *wire.Spec) (targets []core.NodeID, missing []*wire.M
 	if !spec.All {
 		return make([]core.NodeID, s.opens(spec)), nil
 	}
-	for id, m := range (Workers{s}).serving(spec) {
-		if m.State == Left || !MeantFor(spec, m.Row) || len(spec.Among) > 0 && !slices.Contains(spec.Among, uint64(id)) {
+	for id, m := range serving(s.Directory(), spec) {
+		if m.State == directory.Left || !MeantFor(spec, m.Row) || len(spec.Among) > 0 && !slices.Contains(spec.Among, uint64(id)) {
 			continue
 		}
 		if len(spec.Need) > 0 && Lacks(spec, m.Offer) != "" {
@@ -75,7 +76,7 @@ func (s *State) split(spec *wire.Spec) (targets []core.NodeID, missing []*wire.M
 		why := m.State
 		if s.inOtherRun(spec, m) {
 			why = Unfit(spec, m.Offer)
-		} else if m.State == Up {
+		} else if m.State == directory.Up {
 			why = Objection(spec, m)
 		}
 		if why == "" {
@@ -286,7 +287,7 @@ func (s *State) cancelElements(o *Outcome, e *entry, why string) {
 func (s *State) targetGone(o *Outcome, id core.NodeID, why string) {
 	var lost []*entry
 	for e := range s.tasks.queued.each() {
-		if e.task.Target == uint64(id) && (why == Left || !inTurns(e.task) && !s.inDelay(e.task)) {
+		if e.task.Target == uint64(id) && (why == directory.Left || !inTurns(e.task) && !s.inDelay(e.task)) {
 			lost = append(lost, e)
 		}
 	}
@@ -299,7 +300,7 @@ func (s *State) targetGone(o *Outcome, id core.NodeID, why string) {
 
 // unreached ends an element whose member is up no more.
 func (s *State) unreached(o *Outcome, e *entry, t *wire.Task, why string) {
-	r := &wire.Result{Exit: int32(core.CodeNo), Error: s.nameOf(core.NodeID(t.Target)) + " is " + why}
+	r := &wire.Result{Exit: int32(core.CodeNo), Error: s.directory.NameOf(core.NodeID(t.Target)) + " is " + why}
 	s.seal(o, t, Failed, "not reached: "+r.Error, r)
 	s.tasks.set(e, t)
 	o.Also = append(o.Also, t)

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -105,7 +106,7 @@ func TestAllMeansTheMembersOfThatMoment(t *testing.T) {
 	if p.Elements != 2 || b.kid(1, 1).Target != 1 || b.kid(1, 2).Target != 2 {
 		t.Fatalf("the elements are %v", b.Elements(tid(1)))
 	}
-	if len(p.Missing) != 2 || p.Missing[0].Name != "web3" || p.Missing[0].Why != Down || p.Missing[1].Why != "drained" {
+	if len(p.Missing) != 2 || p.Missing[0].Name != "web3" || p.Missing[0].Why != directory.Down || p.Missing[1].Why != "drained" {
 		t.Fatalf("missing are %v", p.Missing)
 	}
 	b.no(core.CodeBusy, assignTo(ElementID(tid(1), 1), 1, 2, 1))

@@ -103,7 +103,7 @@ func (s *State) waitsForJob(sc *wire.Schedule, ev jobEvent) bool {
 		return false
 	}
 	if listHas(names, AnyJob) && s.features >= core.FeaturesJobState && ev.schedule != sc.Name &&
-		(ev.schedule != "" || len(ev.spec.Argv) == 0 && s.defines(ev.task)) {
+		(ev.schedule != "" || len(ev.spec.Argv) == 0 && defines(s.Directory(), ev.task)) {
 		return true
 	}
 	return listHas(names, ev.task) || listHas(names, ev.schedule)
@@ -231,7 +231,7 @@ func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []str
 	if v := s.room(sc.Spec, o.origin, true, len(targets)); v != nil {
 		why, missed = v.Message, true
 	}
-	stranded := Runs{s}.stillWaits(sc) && !s.reachable(sc.Spec)
+	stranded := Runs{s}.stillWaits(sc) && !reachable(s.Directory(), sc.Spec)
 	if missed {
 		defer s.miss(o, sc.Name, s.wall, chain, why)
 	} else if stranded {

@@ -62,7 +62,7 @@ func (s *State) afterFailure(o *Outcome, t *wire.Task) {
 	made.Spec.Closed = Closed(t.Spec)
 	program, _, isLine := strings.Cut(command, " ")
 	switch {
-	case s.features >= core.FeaturesNamedTasks && s.defines(command):
+	case s.features >= core.FeaturesNamedTasks && defines(s.Directory(), command):
 		made.Spec.Name, made.Spec.Args, made.Spec.Argv = command, made.Spec.Argv[1:], nil
 	case s.features >= core.FeaturesFailureLine && isLine:
 		made.Spec.Name = program[strings.LastIndexByte(program, '/')+1:]

@@ -1,8 +1,6 @@
 package ledger
 
 import (
-	"math"
-
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"hb/core"
@@ -13,30 +11,9 @@ import (
 // not be proposed.
 func (s *State) Features() core.Features { return s.features }
 
-// Attainable is the highest level that every member can carry out, and who
-// stands in the way of a higher one; 0 and nobody while there is none. Members
-// that are down count, too: it may be their restart, and they must be able to
-// come back. Whoever will not is to be forgotten.
-func (s *State) Attainable() (level core.Features, holding []*wire.Agreed) {
-	least := uint32(math.MaxUint32)
-	for _, m := range s.Members() {
-		if m.State == Left || m.Row.Features > least {
-			continue
-		}
-		if m.Row.Features < least {
-			least, holding = m.Row.Features, nil
-		}
-		holding = append(holding, m)
-	}
-	if len(holding) == 0 {
-		return 0, nil
-	}
-	return core.Features(min(least, math.MaxUint16)), holding
-}
-
 // raiseFeatures lifts the level, if everybody can follow.
 func (s *State) raiseFeatures(o *Outcome, c *wire.RaiseFeatures) {
-	level, holding := s.Attainable()
+	level, holding := s.directory.Attainable()
 	switch {
 	case c.GetTo() <= uint32(s.features):
 	case len(holding) == 0:

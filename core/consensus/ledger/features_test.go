@@ -21,7 +21,7 @@ func TestTheLevelRisesAsFarAsAllCanFollow(t *testing.T) {
 	b := newBook(t)
 	b.yes(upAt(1, "a", 3))
 	b.yes(upAt(2, "b", 2))
-	if level, holding := b.Attainable(); level != 2 || len(holding) != 1 || holding[0].Row.Name != "b" {
+	if level, holding := b.directory.Attainable(); level != 2 || len(holding) != 1 || holding[0].Row.Name != "b" {
 		t.Fatalf("%d, %v", level, holding)
 	}
 	if o := b.do(raise(3))[0]; o.Verdict == nil || !strings.Contains(o.Verdict.Message, "member b knows 2") {

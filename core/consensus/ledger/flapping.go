@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -24,7 +25,7 @@ const (
 
 // FlappingFor returns for how much longer a member that is up counts as flapping.
 func FlappingFor(m *wire.Agreed, wall int64) time.Duration {
-	if m.State != Up || m.Losses.GetCount() < 2 {
+	if m.State != directory.Up || m.Losses.GetCount() < 2 {
 		return 0
 	}
 	return max(0, min(flapHold<<min(m.Losses.Count-2, 8), incidentCalm)-uptime(m, wall))

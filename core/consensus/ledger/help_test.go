@@ -105,7 +105,7 @@ func (b *book) out(n byte, spec *wire.Spec) core.Fence {
 // again assigns the next attempt of a task.
 func (b *book) again(n byte, node uint64) core.Fence {
 	b.Helper()
-	m, _ := b.Member(core.NodeID(node))
+	m, _ := b.directory.Member(core.NodeID(node))
 	return b.yes(assign(n, NextAttempt(b.task(n)), node, m.Row.Instance)).Fence
 }
 

@@ -168,7 +168,7 @@ func (s *State) runOf(t *wire.Task) *wire.LastEnd {
 	if t.Elements > 0 {
 		run.TookNanos = max(0, t.EndedNanos-t.SubmittedNanos)
 	} else if n := len(t.Attempts); n > 0 {
-		run.Member = s.nameOf(core.NodeID(t.Attempts[n-1].Node))
+		run.Member = s.directory.NameOf(core.NodeID(t.Attempts[n-1].Node))
 		run.TookNanos = max(0, t.Result.GetEndedNanos()-t.Result.GetStartedNanos())
 	}
 	return run

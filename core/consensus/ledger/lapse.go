@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -22,7 +23,7 @@ const EphemeralForgetAfter = 10 * time.Minute
 // vote the leader knows.
 func (s *State) LapsesAt(m *wire.Agreed) (at int64, ever bool) {
 	c, known := s.authority.Admitted(core.NodeID(m.Row.Id))
-	if !known || c.ForgetAfterNanos == 0 || m.State != Down || Vote(m.Vote) == VoteWanted {
+	if !known || c.ForgetAfterNanos == 0 || m.State != directory.Down || directory.Vote(m.Vote) == directory.VoteWanted {
 		return 0, false
 	}
 	return m.SinceNanos + c.ForgetAfterNanos, true
@@ -31,7 +32,7 @@ func (s *State) LapsesAt(m *wire.Agreed) (at int64, ever bool) {
 // lapse forgets a member that was down for as long as its token says, and leaves the token
 // as it is.
 func (s *State) lapse(o *Outcome, c *wire.Forget) {
-	m, known := s.members[core.NodeID(c.Node)]
+	m, known := s.directory.Member(core.NodeID(c.Node))
 	if !known {
 		m, known = unstartedRow(s, s.authority.Find(core.NodeID(c.Node)))
 	}
@@ -60,10 +61,10 @@ func Unstarted(s *State) (rows []*wire.Agreed) {
 }
 
 func unstartedRow(s *State, c *wire.Credential) (*wire.Agreed, bool) {
-	if c.GetAdmittedNanos() == 0 || s.members[core.NodeID(c.Node)] != nil {
+	if c.GetAdmittedNanos() == 0 || s.directory.Find(core.NodeID(c.Node)) != nil {
 		return nil, false
 	}
-	return &wire.Agreed{Row: &wire.Row{Id: c.Node, Name: c.Name}, State: Down, SinceNanos: c.AdmittedNanos}, true
+	return &wire.Agreed{Row: &wire.Row{Id: c.Node, Name: c.Name}, State: directory.Down, SinceNanos: c.AdmittedNanos}, true
 }
 
 // settingsOf returns a member's drain and vote setting. A drain by a rolling run does not count.
@@ -84,7 +85,7 @@ func inherit(s *State, fresh, old *wire.Credential, c *wire.Admit) {
 		fresh.AdmittedNanos = s.wall
 	}
 	fresh.Inherited = old.GetInherited()
-	if t := s.graves[core.NodeID(c.Previous)]; t.GetName() == c.Name && t.Pool == fresh.Worker.GetPool() {
+	if t, _ := s.directory.Forgotten(core.NodeID(c.Previous)); t.GetName() == c.Name && t.Pool == fresh.Worker.GetPool() {
 		fresh.Inherited = t.Settings
 	}
 }
@@ -92,7 +93,7 @@ func inherit(s *State, fresh, old *wire.Credential, c *wire.Admit) {
 // Replaced returns the settings and tags of the member that an Admit would remove, or nil.
 func Replaced(s *State, c *wire.Admit) *wire.MemberSettings {
 	holder, _ := s.holderOf(c.Name, core.NodeID(c.Node))
-	m, known := s.members[holder]
+	m, known := s.directory.Member(holder)
 	if !known || m.Row.Pool != s.authority.Token(c.Token).GetWorker().GetPool() {
 		return nil
 	}
@@ -104,5 +105,5 @@ func Replaced(s *State, c *wire.Admit) *wire.MemberSettings {
 // ReplacesUnstarted reports whether an Admit would remove a machine whose node has never started.
 func ReplacesUnstarted(s *State, c *wire.Admit) bool {
 	holder, _ := s.holderOf(c.Name, core.NodeID(c.Node))
-	return holder != 0 && s.members[holder] == nil
+	return holder != 0 && s.directory.Find(holder) == nil
 }

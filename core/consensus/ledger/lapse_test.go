@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger/authority"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -37,7 +38,7 @@ func TestWhoIsDownForLongEnoughIsForgottenAndTheTokenLivesOn(t *testing.T) {
 	b.no(core.CodeNo, lapsed(2))
 	b.later(2 * time.Second)
 	b.yes(lapsed(2))
-	if _, gone := b.Forgotten(2); !gone {
+	if _, gone := b.directory.Forgotten(2); !gone {
 		t.Error("it is not forgotten")
 	}
 	b.yes(admitting(1, 4, "b")) // the next, under the same name
@@ -56,7 +57,7 @@ func TestNobodyIsForgottenWhoIsUpOrWasBackOrVotesOnWishOrCameByAnotherToken(t *t
 	b.yes(coming(2, "b")) // nobody has proposed it in time: it is back
 	b.no(core.CodeNo, lapsed(2))
 
-	b.yes(&wire.Command{Body: &wire.Command_SetVote{SetVote: &wire.SetVote{Node: 3, Vote: uint32(VoteWanted)}}})
+	b.yes(&wire.Command{Body: &wire.Command_SetVote{SetVote: &wire.SetVote{Node: 3, Vote: uint32(directory.VoteWanted)}}})
 	b.yes(down(Crash, 3, 1))
 	b.later(time.Hour)
 	b.no(core.CodeNo, lapsed(3))

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/text/hostlist"
 	"hb/core/wire"
 )
@@ -116,8 +117,8 @@ func Shortened(s *State, spec *wire.Spec) []string {
 	}
 	graces, limits := map[time.Duration][]string{}, map[time.Duration][]string{}
 	memory, cpus := map[uint64][]string{}, map[uint64][]string{}
-	for _, m := range (Workers{s}).serving(spec) {
-		if m.State == Left || !MeantFor(spec, m.Row) || Unfit(spec, m.Offer) != "" {
+	for _, m := range serving(s.Directory(), spec) {
+		if m.State == directory.Left || !MeantFor(spec, m.Row) || Unfit(spec, m.Offer) != "" {
 			continue
 		}
 		grace, limit := shortenedOn(spec, m.Offer)

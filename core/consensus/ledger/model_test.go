@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -135,7 +136,7 @@ func drawCommand(rt *rapid.T, s *State) *wire.Command {
 	n := rapid.Byte().Draw(rt, "n") % 12
 	node := uint64(rapid.IntRange(1, 4).Draw(rt, "node"))
 	instance := uint32(rapid.IntRange(1, 3).Draw(rt, "instance"))
-	if m, ok := s.Member(core.NodeID(node)); ok && rapid.Bool().Draw(rt, "present instance") {
+	if m, ok := s.directory.Member(core.NodeID(node)); ok && rapid.Bool().Draw(rt, "present instance") {
 		instance = m.Row.Instance
 	}
 	var fence core.Fence
@@ -207,7 +208,7 @@ func drawWish(rt *rapid.T, node uint64, instance uint32) *wire.Command {
 	case 0:
 		return setVoters(uint32(rapid.IntRange(0, 7).Draw(rt, "voters")))
 	case 1, 2:
-		return setVote(node, Vote(rapid.IntRange(0, 4).Draw(rt, "vote")))
+		return setVote(node, directory.Vote(rapid.IntRange(0, 4).Draw(rt, "vote")))
 	case 3:
 		return forget(node, instance, rapid.Bool().Draw(rt, "force"))
 	}
@@ -254,7 +255,7 @@ func drawOfElement(rt *rapid.T, s *State, n byte) *wire.Command {
 		node = uint64(rapid.IntRange(1, 4).Draw(rt, "member"))
 	}
 	instance := uint32(1)
-	if m, ok := s.Member(core.NodeID(node)); ok {
+	if m, ok := s.directory.Member(core.NodeID(node)); ok {
 		instance = m.Row.Instance
 	}
 	id := core.TaskID(kid.Id)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -54,14 +55,6 @@ func amountOf(list []*wire.Amount, name string) uint64 {
 		}
 	}
 	return 0
-}
-
-// Has is what a member has that tasks can need, by name.
-func (s *State) Has(node core.NodeID) []*wire.Amount {
-	if m, ok := s.members[node]; ok {
-		return m.Offer.GetHas()
-	}
-	return nil
 }
 
 // Taken is how much of that open grants have, by name. It may be more than the member has,
@@ -149,11 +142,11 @@ func shortage(spec *wire.Spec, o *wire.Offer) (sum float64) {
 }
 
 // things are the names of all that members have, sorted, those that every member has last.
-func (s *State) things() (names []string) {
+func things(d *directory.View) (names []string) {
 	seen := map[string]bool{}
-	for _, id := range slices.Concat(s.ids, s.workerIDs) {
-		for _, a := range s.Has(id) {
-			if s.members[id].State != Left && !seen[a.Name] {
+	for _, id := range slices.Concat(d.MemberIDs(), d.WorkerIDs()) {
+		for _, a := range d.Resources(id) {
+			if d.Find(id).State != directory.Left && !seen[a.Name] {
 				seen[a.Name] = true
 				names = append(names, a.Name)
 			}
@@ -171,13 +164,13 @@ func (s *State) things() (names []string) {
 	return names
 }
 
-func (s *State) nowhere(thing string) bool { return !slices.Contains(s.things(), thing) }
+func (s *State) nowhere(thing string) bool { return !slices.Contains(things(s.Directory()), thing) }
 
 func (s *State) nobodyHas(thing string) *wire.Verdict {
 	v := refuse(core.CodeDenied, "no member has any %s", thing)
 	v.Hint = fmt.Sprintf("a member says so in its hb.toml, under [node]: has = {%s = 1}", thing) + thenReload
 	// GPUs are no misspelling of processors.
-	if near := core.Nearest(thing, s.things()); near != "" && (near != wire.Processors || !strings.HasPrefix(thing, "gpu")) {
+	if near := core.Nearest(thing, things(s.Directory())); near != "" && (near != wire.Processors || !strings.HasPrefix(thing, "gpu")) {
 		v.Hint = fmt.Sprintf("did you mean %s?", near)
 	}
 	return v

@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -31,8 +32,8 @@ func TestWhateverIsGrantedIsThere(t *testing.T) {
 			if a := o.Command.GetAssign(); a != nil && o.Verdict == nil {
 				granted++
 				for _, taken := range s.Taken(core.NodeID(a.Node)) {
-					if asked := amountOf(o.Task.Spec.Need, taken.Name); asked > 0 && taken.Amount > amountOf(s.Has(core.NodeID(a.Node)), taken.Name) {
-						rt.Fatalf("%v was granted, and now %v of %v is taken", o.Task, taken, s.Has(core.NodeID(a.Node)))
+					if asked := amountOf(o.Task.Spec.Need, taken.Name); asked > 0 && taken.Amount > amountOf(s.directory.Resources(core.NodeID(a.Node)), taken.Name) {
+						rt.Fatalf("%v was granted, and now %v of %v is taken", o.Task, taken, s.directory.Resources(core.NodeID(a.Node)))
 					}
 				}
 			}
@@ -48,7 +49,7 @@ func TestWhateverIsGrantedIsThere(t *testing.T) {
 // drawNeedy draws a command of such a log, with a good chance to fit.
 func drawNeedy(rt *rapid.T, s *State) *wire.Command {
 	node := uint64(rapid.IntRange(1, 3).Draw(rt, "node"))
-	m, _ := s.Member(core.NodeID(node))
+	m, _ := s.directory.Member(core.NodeID(node))
 	n := byte(rapid.IntRange(1, 12).Draw(rt, "n"))
 	t, known := s.Task(tid(n))
 	some := func(what string) []*wire.Amount {
@@ -65,9 +66,9 @@ func drawNeedy(rt *rapid.T, s *State) *wire.Command {
 		c := offers(node, true)
 		c.GetOffer().Has = some("has")
 		return c
-	case kind == 1 && m.State == Up:
+	case kind == 1 && m.State == directory.Up:
 		return down(Crash, node, m.Row.Instance)
-	case kind == 1 || m.State != Up:
+	case kind == 1 || m.State != directory.Up:
 		c := upAt(node, m.Row.Name, uint32(core.FeaturesNow))
 		c.GetMemberUp().Rows[0].Instance = m.Row.Instance + 1
 		return c

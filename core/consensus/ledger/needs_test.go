@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -67,7 +68,7 @@ func TestWhatNoMemberHasIsHopelessAndTheNearestIsNamed(t *testing.T) {
 			t.Errorf("%s: %q, want %q", need, got, want)
 		}
 	}
-	b.yes(down(Left, 1, 1))
+	b.yes(down(directory.Left, 1, 1))
 	if b.Hopeless(needing(t, "gpu=2")) == nil {
 		t.Error("who has left still has its gpus")
 	}
@@ -76,7 +77,7 @@ func TestWhatNoMemberHasIsHopelessAndTheNearestIsNamed(t *testing.T) {
 func TestAMembersOwnTaskNeedsAtLeastWhatItsDefinitionSays(t *testing.T) {
 	b := equipped(t)
 	b.yes(having(t, 1, "gpu=2 mem=8G", &wire.Definition{Name: "train", Need: amounts(t, "gpu=2 mem=1G")}))
-	m, _ := b.Member(1)
+	m, _ := b.directory.Member(1)
 	for asked, want := range map[string]string{"": "gpu=2 mem=1G", "gpu=1 mem=2G": "gpu=2 mem=2G", "cpus=1": "cpus=1 gpu=2 mem=1G"} {
 		spec := byName("train")
 		spec.Need = amounts(t, asked)
@@ -104,7 +105,7 @@ func TestOnlyWhatMakesSenseCanBeHad(t *testing.T) {
 func TestAnOlderClusterHearsNothingOfNeeds(t *testing.T) {
 	b := offered(t)
 	b.yes(having(t, 2, "gpu=1", &wire.Definition{Name: "train", Need: amounts(t, "gpu=1")}))
-	if m, _ := b.Member(2); len(m.Offer.Has) > 0 || len(m.Offer.Tasks) != 1 || len(m.Offer.Tasks[0].Need) > 0 {
+	if m, _ := b.directory.Member(2); len(m.Offer.Has) > 0 || len(m.Offer.Tasks) != 1 || len(m.Offer.Tasks[0].Need) > 0 {
 		t.Errorf("the log has taken %v", m.Offer)
 	}
 }
@@ -231,7 +232,7 @@ func TestATaskForAllMembersIsForThoseThatHaveWhatItNeeds(t *testing.T) {
 
 func TestASnapshotWithAMemberThatHasTooMuchIsNotRead(t *testing.T) {
 	b := equipped(t)
-	m, _ := b.Member(1)
+	m, _ := b.directory.Member(1)
 	m.Offer.Has[1].Amount = 1 << 60 // pieces: a grant would list them all
 	if _, err := Decode(b.Encode()); err == nil || !strings.Contains(err.Error(), "gpu=") {
 		t.Errorf("it is read: %v", err)

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -15,13 +16,13 @@ const MaxOfferBytes = 64 << 10
 // offer takes in what a member runs. Only the member itself can say it. It lasts
 // until it says otherwise, or leaves.
 func (s *State) offer(o *Outcome, c *wire.Offer) {
-	old, known := s.members[core.NodeID(c.GetNode())]
+	old, known := s.directory.Member(core.NodeID(c.GetNode()))
 	nameless := func(d *wire.Definition) bool { return d.GetName() == "" || wire.CheckAmounts(d.Need) != nil }
 	switch {
-	case !known || old.State == Left:
+	case !known || old.State == directory.Left:
 		o.Verdict = refuse(core.CodeUnheard, "no member %v is in the directory", core.NodeID(c.GetNode()))
 		return
-	case o.Command.Proposer != c.Node && !IsWorker(old): // the leader speaks for workers
+	case o.Command.Proposer != c.Node && !directory.IsWorker(old): // the leader speaks for workers
 		o.Verdict = refuse(core.CodeDenied, "what %s runs, only %s can say", old.Row.Name, old.Row.Name)
 		return
 	case oversized(c):

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -49,17 +50,17 @@ func TestOnlyAMemberItselfSaysWhatItRuns(t *testing.T) {
 
 func TestWhatAMemberRunsLastsUntilItLeaves(t *testing.T) {
 	b := offered(t)
-	runs := func() int { m, _ := b.Member(1); return len(m.Offer.GetTasks()) }
+	runs := func() int { m, _ := b.directory.Member(1); return len(m.Offer.GetTasks()) }
 	b.yes(&wire.Command{Body: &wire.Command_Drain{Drain: &wire.Drain{Node: 1, On: true}}})
 	b.yes(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: &wire.MemberDown{Ids: []uint64{1}, Instances: []uint32{1}, Reason: Crash}}})
 	again := upAt(1, "a", 3)
 	again.GetMemberUp().Rows[0].Instance = 2
 	b.yes(again)
 	whole, err := Decode(b.Encode())
-	if m, _ := whole.Member(1); err != nil || runs() != 2 || len(m.Offer.GetTasks()) != 2 {
+	if m, _ := whole.directory.Member(1); err != nil || runs() != 2 || len(m.Offer.GetTasks()) != 2 {
 		t.Fatalf("after a drain, a crash and a snapshot: %d tasks, %v, %v", runs(), m, err)
 	}
-	b.yes(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: &wire.MemberDown{Ids: []uint64{1}, Instances: []uint32{2}, Reason: Left}}})
+	b.yes(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: &wire.MemberDown{Ids: []uint64{1}, Instances: []uint32{2}, Reason: directory.Left}}})
 	if runs() != 0 {
 		t.Error("who has left still runs something")
 	}
@@ -107,7 +108,7 @@ func TestWhoCannotRunWhatItIsMeantToSaysWhy(t *testing.T) {
 	b.yes(raise(3))
 	broken := &wire.Offer{Unable: []*wire.Unable{{Why: why, Free: true, Tasks: []string{"x"}}}}
 	b.yes(unable(1, broken))
-	if m, _ := b.Member(1); m.Offer.Unable != nil {
+	if m, _ := b.directory.Member(1); m.Offer.Unable != nil {
 		t.Fatalf("members that do not know of such would have it otherwise: %v", m.Offer)
 	}
 	b = newBook(t)

@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -17,9 +18,9 @@ func (s *State) OnceBy(spec *wire.Spec) string {
 		return ""
 	}
 	by := ""
-	for _, id := range s.ids {
-		m := s.members[id]
-		if m.State == Left {
+	for _, id := range s.directory.MemberIDs() {
+		m := s.directory.Find(id)
+		if m.State == directory.Left {
 			continue
 		}
 		if m.Offer.GetRunOnce() && by == "" {
@@ -31,7 +32,7 @@ func (s *State) OnceBy(spec *wire.Spec) string {
 			}
 		}
 	}
-	return cmp.Or(by, Workers{s}.onceBy(spec))
+	return cmp.Or(by, onceBy(s.Directory(), spec))
 }
 
 // AtMostOnce is a spec as it is run: without a second time, where a member says so.

@@ -250,7 +250,7 @@ func (s *State) release(o *Outcome) {
 		if e.task.Spec.AtNanos > s.wall {
 			return
 		}
-		if e.task.Spec.NoQueue && !s.reachable(e.task.Spec) {
+		if e.task.Spec.NoQueue && !reachable(s.Directory(), e.task.Spec) {
 			s.endHeld(o, e, "no member that may run it is up, and it is not to wait for one")
 			continue
 		}

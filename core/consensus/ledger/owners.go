@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -54,13 +55,13 @@ func (s *State) judgeFailureHook(spec *wire.Spec) *wire.Verdict {
 	}
 	var refusal *wire.Verdict
 	hook := signedLike(&wire.Spec{Name: spec.OnFailure}, spec)
-	for _, id := range s.ids {
-		switch why, near := unlike(hook, s.members[id].Offer); {
-		case s.members[id].State == Left:
+	for _, id := range s.directory.MemberIDs() {
+		switch why, near := unlike(hook, s.directory.Find(id).Offer); {
+		case s.directory.Find(id).State == directory.Left:
 		case why == "":
 			return nil
 		case near == excluded:
-			refusal = refuse(core.CodeDenied, "no member may run its --on-failure: %s %s", s.nameOf(id), why)
+			refusal = refuse(core.CodeDenied, "no member may run its --on-failure: %s %s", s.directory.NameOf(id), why)
 			refusal.Hint = remedy(hook, near)
 		}
 	}

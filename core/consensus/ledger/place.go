@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/text/shellwords"
 	"hb/core/wire"
 )
@@ -74,12 +75,12 @@ func ParseWhere(s string) (tag, value string, differs, ok bool) {
 
 // reachable says whether a member that may run a task is up, so that it could
 // be granted without waiting for one to come back.
-func (s *State) reachable(spec *wire.Spec) bool {
+func reachable(d *directory.View, spec *wire.Spec) bool {
 	if spec.On == OnLeader && len(spec.Where) == 0 {
 		return true // it wrote this entry
 	}
-	for _, m := range (Workers{s}).serving(spec) {
-		if m.State == Up && Objection(spec, m) == "" {
+	for _, m := range serving(d, spec) {
+		if m.State == directory.Up && Objection(spec, m) == "" {
 			return true
 		}
 	}
@@ -176,18 +177,17 @@ func unlike(spec *wire.Spec, o *wire.Offer) (why string, near int) {
 // Whatever tags it asks for is looked at elsewhere, unless members that have them
 // are there.
 func (s *State) Hopeless(spec *wire.Spec) *wire.Verdict {
-	workers := Workers{s}
-	if v := workers.checkPool(spec); v != nil {
+	if v := s.checkPool(spec); v != nil {
 		return v
 	}
 	named := len(spec.GetArgv()) == 0
 	switch {
-	case !named, workers.EmptyPool(spec), workers.offers(spec, func(o *wire.Offer) bool { return mentions(o, spec.Name) }):
+	case !named, EmptyPool(s.Directory(), spec), workerOffers(s.Directory(), spec, func(o *wire.Offer) bool { return mentions(o, spec.Name) }):
 	case s.features < core.FeaturesNamedTasks:
 		v := refuse(core.CodeBusy, "not all members know tasks by name yet")
 		v.Hint = "hb status names those that run an older hb"
 		return v
-	case !s.defines(spec.Name):
+	case !defines(s.Directory(), spec.Name):
 		v := refuse(core.CodeUnheard, "no member defines a task named %q", spec.Name)
 		v.Hint = fmt.Sprintf("hb task defined lists them; put the command after --: hb run -- %s", shellwords.Quote(spec.Name))
 		return v
@@ -197,8 +197,8 @@ func (s *State) Hopeless(spec *wire.Spec) *wire.Verdict {
 	}
 	objection, nearest, refused := "", -1, spec
 	var tight []*wire.Agreed
-	for _, m := range workers.serving(spec) {
-		if m.State == Left || !MeantFor(spec, m.Row) {
+	for _, m := range serving(s.Directory(), spec) {
+		if m.State == directory.Left || !MeantFor(spec, m.Row) {
 			continue
 		}
 		why, near := unfit(spec, m.Offer)
@@ -271,22 +271,22 @@ func remedy(spec *wire.Spec, near int) string {
 // RunsOnce says whether a member defines a task as one that must not be run a
 // second time. Workers count only for a task that no member could get.
 func (s *State) RunsOnce(spec *wire.Spec) bool {
-	for _, id := range s.ids {
-		for _, d := range s.members[id].Offer.GetTasks() {
+	for _, id := range s.directory.MemberIDs() {
+		for _, d := range s.directory.Find(id).Offer.GetTasks() {
 			if len(spec.GetArgv()) == 0 && d.Name == spec.GetName() && d.Once {
 				return true
 			}
 		}
 	}
 	once := func(o *wire.Offer) bool { return DefinitionOf(spec, o).GetOnce() }
-	return len(spec.GetArgv()) == 0 && Workers{s}.offers(spec, once) && (spec.GetPool() != "" || !s.defines(spec.GetName()))
+	return len(spec.GetArgv()) == 0 && workerOffers(s.Directory(), spec, once) && (spec.GetPool() != "" || !defines(s.Directory(), spec.GetName()))
 }
 
 // defines says whether any member that may come back defines a task.
-func (s *State) defines(name string) bool {
-	for _, id := range s.ids {
-		m := s.members[id]
-		if m.State != Left && mentions(m.Offer, name) {
+func defines(d *directory.View, name string) bool {
+	for _, id := range d.MemberIDs() {
+		m := d.Find(id)
+		if m.State != directory.Left && mentions(m.Offer, name) {
 			return true
 		}
 	}

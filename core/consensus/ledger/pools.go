@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -79,7 +80,7 @@ func (u *poolUsage) countOpen(pool string, a account) {
 
 // countOffer replaces the offer of the row old, which may be nil, with that of m.
 func (u *poolUsage) countOffer(old, m *wire.Agreed) {
-	if IsWorker(m) && old.GetOffer() != m.Offer {
+	if directory.IsWorker(m) && old.GetOffer() != m.Offer {
 		addTo(u.offers, m.Row.Pool, countedBytes(m.Offer)-countedBytes(old.GetOffer()))
 	}
 }
@@ -115,16 +116,16 @@ func (p Pools) hasRoom(pool string, t tier, own account, tasks int) bool {
 
 // origins returns, by name, the pools of the workers that a command is about.
 func (p Pools) origins(o *Outcome) map[string]string {
-	if !p.enforced() || len(p.Of.schedules) == 0 || len(p.Of.workerIDs) == 0 {
+	if !p.enforced() || len(p.Of.schedules) == 0 || len(p.Of.directory.WorkerIDs()) == 0 {
 		return nil
 	}
 	rows := slices.Clone(o.Members)
 	for _, id := range o.Command.GetMemberDown().GetIds() { // a deferred loss changes no row of o.Members
-		rows = append(rows, p.Of.members[core.NodeID(id)])
+		rows = append(rows, p.Of.directory.Find(core.NodeID(id)))
 	}
 	pools := map[string]string{}
 	for _, m := range rows {
-		if IsWorker(m) {
+		if directory.IsWorker(m) {
 			pools[m.Row.Name] = m.Row.Pool
 		}
 	}
@@ -164,56 +165,10 @@ func (p Pools) checkOffer(m *wire.Agreed, o *wire.Offer) *wire.Verdict {
 
 // isAlone reports whether all workers are in one pool.
 func (p Pools) isAlone(pool string) bool {
-	return !slices.ContainsFunc(p.Of.workerIDs, func(id core.NodeID) bool {
-		m := p.Of.members[id]
-		return m.State != Left && m.Row.Pool != pool
+	return !slices.ContainsFunc(p.Of.directory.WorkerIDs(), func(id core.NodeID) bool {
+		m := p.Of.directory.Find(id)
+		return m.State != directory.Left && m.Row.Pool != pool
 	})
-}
-
-// largestPool returns the pool with the greatest count, and of equals the first by name.
-func largestPool(counts map[string]int) (largest string) {
-	for pool, n := range counts { // the result is the same in any order
-		if n > counts[largest] || n == counts[largest] && pool < largest {
-			largest = pool
-		}
-	}
-	return largest
-}
-
-// spareTombstone returns the index of the tombstone to drop when there are too many: the oldest of
-// the pool that has the most, or the oldest of all if no worker has one.
-func (p Pools) spareTombstone() int {
-	counts := map[string]int{}
-	for _, t := range p.Of.tombstones {
-		if t.Pool != "" {
-			counts[t.Pool]++
-		}
-	}
-	largest := largestPool(counts)
-	return max(0, slices.IndexFunc(p.Of.tombstones, func(t *wire.Tombstone) bool {
-		return t.Pool != "" && (t.Pool == largest || !p.enforced())
-	}))
-}
-
-// spareRows returns n rows to drop, of machines that have left, which are sorted oldest first. Each
-// is the oldest of the pool that has the most.
-func (p Pools) spareRows(left []*wire.Agreed, n int) []*wire.Agreed {
-	if !p.enforced() {
-		return left[:n]
-	}
-	rows, counts := map[string][]*wire.Agreed{}, map[string]int{}
-	for _, m := range left {
-		rows[m.Row.Pool] = append(rows[m.Row.Pool], m)
-		counts[m.Row.Pool]++
-	}
-	var spare []*wire.Agreed
-	for range n {
-		pool := largestPool(counts)
-		spare = append(spare, rows[pool][0])
-		rows[pool] = rows[pool][1:]
-		counts[pool]--
-	}
-	return spare
 }
 
 // A FullShare says that a pool has used up its share of a resource.
@@ -258,7 +213,7 @@ func (p Pools) Full() (list []FullShare) {
 // check returns an error unless the usage agrees with the records and rows.
 func (p Pools) check() error {
 	want, got := newPoolUsage(), &p.Of.tasks.pools
-	for _, m := range Workers(p).Rows() {
+	for _, m := range p.Of.directory.Workers() {
 		want.countOffer(nil, m)
 	}
 	for e := range p.Of.tasks.all.each() {

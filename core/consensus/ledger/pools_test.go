@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -141,18 +142,18 @@ func TestPoolPushesOutOnlyItsOwnRowsAndTombstones(t *testing.T) {
 	for id := uint64(10); id < 20; id++ {
 		b.yes(admitting(9, id, fmt.Sprint("w", id)))
 		b.yes(coming(id, fmt.Sprint("w", id)))
-		b.yes(down(Left, id, 1))
+		b.yes(down(directory.Left, id, 1))
 	}
-	for id := range uint64(KeepTombstones) {
-		b.bury(&wire.Tombstone{Node: 100 + id, Pool: "gpu"})
+	for id := range uint64(directory.KeepTombstones) {
+		b.directory.AddTombstone(b.features, &wire.Tombstone{Node: 100 + id, Pool: "gpu"})
 	}
-	_, hasRow := b.Member(3)
-	_, hasTombstone := b.Forgotten(3)
+	_, hasRow := b.directory.Member(3)
+	_, hasTombstone := b.directory.Forgotten(3)
 	if !hasRow || !hasTombstone {
 		t.Errorf("the other pool's worker has a row: %t, and a tombstone: %t; want both", hasRow, hasTombstone)
 	}
-	if rows := len(b.workerIDs); rows != 5 || len(b.tombstones) != KeepTombstones {
-		t.Errorf("there are %d rows and %d tombstones, want 5 and %d", rows, len(b.tombstones), KeepTombstones)
+	if rows := len(b.directory.WorkerIDs()); rows != 5 || len(b.directory.Tombstones()) != directory.KeepTombstones {
+		t.Errorf("there are %d rows and %d tombstones, want 5 and %d", rows, len(b.directory.Tombstones()), directory.KeepTombstones)
 	}
 }
 
@@ -294,7 +295,7 @@ func TestEveryStateThatWorkersReachDecodesToItself(t *testing.T) {
 	var granted []*wire.Finish
 	for step := range 300 {
 		node := 2 + luck.Uint64N(2)
-		m, _ := b.Member(core.NodeID(node))
+		m, _ := b.directory.Member(core.NodeID(node))
 		queued := b.QueuedTasks()
 		var c *wire.Command
 		switch kind := luck.IntN(20); {

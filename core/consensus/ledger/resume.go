@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -18,7 +19,7 @@ import (
 
 // mayReturnTo reports whether the attempt of t that is being taken from the machine m is only suspended.
 func (s *State) mayReturnTo(t *wire.Task, m *wire.Agreed) bool {
-	wentDown := m.GetState() == Down && m.Reason != reasonRecovered
+	wentDown := m.GetState() == directory.Down && m.Reason != reasonRecovered
 	return s.features >= core.FeaturesResume && wentDown && !m.Evict &&
 		t.Status == Assigned && t.Spec.Repeatable() && !inTurns(t)
 }
@@ -29,8 +30,8 @@ func (s *State) Suspended(t *wire.Task) *wire.Attempt {
 		return nil
 	}
 	a := t.Attempts[len(t.Attempts)-1]
-	m, known := s.members[core.NodeID(a.Node)]
-	if !a.Resumable || !known || m.State == Left {
+	m, known := s.directory.Member(core.NodeID(a.Node))
+	if !a.Resumable || !known || m.State == directory.Left {
 		return nil
 	}
 	return a
@@ -70,8 +71,8 @@ func (s *State) CheckResume(t *wire.Task, fence uint64) *wire.Verdict {
 	if a == nil || a.Fence != fence {
 		return refuse(core.CodeNo, "task %s: token %d is not that of a suspended attempt", Name(t), fence)
 	}
-	m := s.members[core.NodeID(a.Node)]
-	if m.State != Up {
+	m := s.directory.Find(core.NodeID(a.Node))
+	if m.State != directory.Up {
 		return refuse(core.CodeBusy, "task %s: %s is not up", Name(t), m.Row.Name)
 	}
 	if t.N > 0 && t.Spec.Parallel > 0 && s.Running(core.TaskID(t.Parent)) >= MostAtOnce(t.Spec) {
@@ -124,7 +125,7 @@ func (s *State) resumeAttempt(o *Outcome, c *wire.ResumeAttempt) {
 	t := reopened(e.task)
 	s.replace(o, e, t)
 	a := OpenAttempt(t)
-	detail := "attempt " + strconv.Itoa(int(a.N)) + " continues on " + s.nameOf(core.NodeID(a.Node))
+	detail := "attempt " + strconv.Itoa(int(a.N)) + " continues on " + s.directory.NameOf(core.NodeID(a.Node))
 	o.Events = append(o.Events, Event{"task-assigned", Name(t), detail})
 }
 
@@ -146,8 +147,8 @@ func (s *State) countsLate(t *wire.Task, fence uint64, r *wire.Result) bool {
 	if a == nil || a.Fence != fence || r.Lost || r.Cancelled || r.Unstarted {
 		return false
 	}
-	m := s.members[core.NodeID(a.Node)]
-	return r.Good() || m.State == Up && m.Row.Instance == a.Instance
+	m := s.directory.Find(core.NodeID(a.Node))
+	return r.Good() || m.State == directory.Up && m.Row.Instance == a.Instance
 }
 
 // AwaitsReturn reports whether r is a failure of the suspended attempt of t that may count once the
@@ -157,6 +158,6 @@ func (s *State) AwaitsReturn(t *wire.Task, fence uint64, r *wire.Result) bool {
 	if a == nil || a.Fence != fence || r.Good() {
 		return false
 	}
-	m := s.members[core.NodeID(a.Node)]
-	return m.State == Down && m.Reason == Crash
+	m := s.directory.Find(core.NodeID(a.Node))
+	return m.State == directory.Down && m.Reason == Crash
 }

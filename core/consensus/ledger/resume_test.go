@@ -162,7 +162,7 @@ func TestARowCountsTheTasksWhoseResultsWereNotCopied(t *testing.T) {
 	b := bookWithTwoMembers(t, core.FeaturesResultCopies)
 	end := func(n byte, s *wire.Spec, r *wire.Result) uint32 {
 		b.yes(finish(n, b.out(n, s), r))
-		m, _ := b.Member(1)
+		m, _ := b.directory.Member(1)
 		return m.Uncopied.GetTasks()
 	}
 	retried := spec("work")
@@ -188,7 +188,7 @@ func copyReport(r *wire.CopyReport) *wire.Command {
 func TestAnAuditReplacesTheLastOneButNoNewerNote(t *testing.T) {
 	b := bookWithTwoMembers(t, core.FeaturesCopyReport)
 	row := func(id core.NodeID) *wire.Agreed {
-		m, _ := b.Member(id)
+		m, _ := b.directory.Member(id)
 		return m
 	}
 	b.yes(finish(1, b.out(1, spec("work")), &wire.Result{NotCopied: "full"}))

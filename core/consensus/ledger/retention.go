@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -43,8 +44,8 @@ func (s *State) keepOf(t *wire.Task) int64 {
 	}
 	keep := cmp.Or(t.KeepNanos, s.membersKeep(t))
 	if keep == 0 { // nothing ran
-		for _, id := range s.ids {
-			if m := s.members[id]; m.State != Left {
+		for _, id := range s.directory.MemberIDs() {
+			if m := s.directory.Find(id); m.State != directory.Left {
 				keep = max(keep, keepOn(m))
 			}
 		}
@@ -58,7 +59,7 @@ func (s *State) keepOf(t *wire.Task) int64 {
 // membersKeep returns the longest [output] keep of the members that had an attempt of a task.
 func (s *State) membersKeep(t *wire.Task) (keep int64) {
 	for _, a := range t.Attempts {
-		keep = max(keep, keepOn(s.members[core.NodeID(a.Node)]))
+		keep = max(keep, keepOn(s.directory.Find(core.NodeID(a.Node))))
 	}
 	return keep
 }

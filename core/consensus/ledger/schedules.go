@@ -364,7 +364,7 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 	if o.Verdict = s.room(sc.Spec, "", true, len(targets)); o.Verdict != nil {
 		return // the leader tries again
 	}
-	if !byHand && (missed || Runs{s}.stillWaits(sc) && !s.reachable(sc.Spec)) {
+	if !byHand && (missed || Runs{s}.stillWaits(sc) && !reachable(s.Directory(), sc.Spec)) {
 		reason := "no member that may run it is up"
 		if why == noMemberMatches || missed && s.hasDeparted(sc.Spec.On) {
 			reason = why
@@ -444,7 +444,7 @@ func (s *State) objection(sc *wire.Schedule, v overlap) (why string, missed bool
 	if s.hasDeparted(sc.Spec.On) {
 		return sc.Spec.On + " has left the cluster", true
 	}
-	if sc.Spec.NoQueue && !s.reachable(sc.Spec) {
+	if sc.Spec.NoQueue && !reachable(s.Directory(), sc.Spec) {
 		return "no member that may run it is up, and it is not to wait for one", true
 	}
 	if sc.Spec.SkipDown && s.features >= core.FeaturesAlarms { // it would succeed without having run

@@ -48,7 +48,7 @@ const maxLeftOut = 200
 // skipElement cancels an element, and lists its member as left out. That is no failure, unless the
 // element has failed before, or a schedule's task would succeed without having run anywhere.
 func skipElement(s *State, o *Outcome, e *entry, t *wire.Task, why string) {
-	parent, name := s.tasks.taskOf(t), s.nameOf(core.NodeID(t.Target))
+	parent, name := s.tasks.taskOf(t), s.directory.NameOf(core.NodeID(t.Target))
 	p, left := revise(parent.task), parent.task.Elements
 	for _, m := range p.Missing {
 		if m.SinceNanos > p.SubmittedNanos {

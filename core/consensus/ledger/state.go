@@ -3,7 +3,6 @@ package ledger
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -11,6 +10,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/fsm"
 	"hb/core/consensus/ledger/authority"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/ledger/locktable"
 	"hb/core/consensus/ledger/valuetable"
 	"hb/core/wire"
@@ -54,13 +54,6 @@ const (
 	Superseded = "superseded" // taken back, and its late result kept beside it
 )
 
-// The states of a member in the directory.
-const (
-	Up   = "up"
-	Down = "down"
-	Left = "left"
-)
-
 // Reasons for which a member is down.
 const (
 	Crash    = "crash"    // its node does not answer
@@ -74,7 +67,7 @@ const (
 
 // DownDetails are the details that an event agreed-down may have.
 func DownDetails() []string {
-	return []string{Crash, Unsteady, Shutdown, Restart, Overdue, Unreachable, Left, reasonForgotten}
+	return []string{Crash, Unsteady, Shutdown, Restart, Overdue, Unreachable, directory.Left, reasonForgotten}
 }
 
 // State is the ledger as of one index of the log.
@@ -90,25 +83,17 @@ type State struct {
 	// whose record was dropped; see Expired.
 	expired int64
 
-	members   map[core.NodeID]*wire.Agreed
-	ids       []core.NodeID          // the keys of members, sorted, without workers
-	workerIDs []core.NodeID          // the other keys, sorted; see Workers
-	names     map[string]core.NodeID // of members that are up
+	features core.Features // what every member can carry out
 
-	features   core.Features     // what every member can carry out
-	voters     uint32            // how many shall vote; 0: DefaultVoters
-	tombstones []*wire.Tombstone // oldest first; graves has them by node
-	graves     map[core.NodeID]*wire.Tombstone
+	directory directory.Table
+	authority authority.Table
+	locks     locktable.Table
+	values    valuetable.Table
+	machines  fsm.Set
 
 	schedules []*wire.Schedule // by name
-	authority authority.Table
-
-	values   valuetable.Table
-	machines fsm.Set
-	carried  []uint64 // see lastCarried
-	locks    locktable.Table
-	acts     []*wire.Act // oldest first
-	health   *wire.Health
+	carried   []uint64         // see lastCarried
+	acts      []*wire.Act      // oldest first
 
 	tasks   index
 	archive archive
@@ -149,8 +134,7 @@ func (s *State) Shrink(b SmallBounds) {
 func New(cluster core.ClusterID, name string) *State {
 	return &State{
 		cluster: cluster, name: name,
-		members: map[core.NodeID]*wire.Agreed{}, names: map[string]core.NodeID{},
-		graves:    map[core.NodeID]*wire.Tombstone{},
+		directory: directory.New(),
 		authority: authority.New(),
 		tasks:     newIndex(),
 		specs:     shared{}, locks: locktable.New(),
@@ -166,10 +150,9 @@ func New(cluster core.ClusterID, name string) *State {
 // (0: the default).
 func Found(cluster core.ClusterID, name string, voters int) *State {
 	s := New(cluster, name)
-	if voters != 0 && !ValidVoters(uint32(voters)) {
+	if voters != 0 && s.directory.SetVoters(uint32(voters)) != nil {
 		panic(fmt.Sprintf("ledger: a cluster of %d voters", voters))
 	}
-	s.voters = uint32(voters)
 	return s
 }
 
@@ -198,16 +181,15 @@ func (s *State) Begin(epoch core.Epoch, index uint64, leader core.NodeID, raft c
 		panic(fmt.Sprintf("ledger: epoch %v at %d after epoch %v at %d", epoch, index, s.epoch, s.applied))
 	}
 	s.epoch, s.applied = epoch, index
-	for _, id := range slices.Concat(s.ids, s.workerIDs) {
-		old := s.members[id]
-		if old.State == Left {
+	for _, old := range s.directory.All() {
+		if old.State == directory.Left {
 			continue
 		}
 		m := proto.CloneOf(old)
-		if m.State, m.Reason = Down, reasonRecovered; old.State == Up {
+		if m.State, m.Reason = directory.Down, reasonRecovered; old.State == directory.Up {
 			m.SinceNanos, m.Index = s.wall, index
 		}
-		if id == leader {
+		if core.NodeID(m.Row.Id) == leader {
 			m.Row.Raft = uint64(raft)
 		}
 		s.setMember(m)
@@ -226,21 +208,6 @@ func (s *State) Name() string { return s.name }
 // Wall is the Unix time, in nanoseconds, at which the leader proposed the last
 // entry with commands; it may step back when leaders' clocks differ.
 func (s *State) Wall() int64 { return s.wall }
-
-// Member finds a row of the directory.
-func (s *State) Member(id core.NodeID) (*wire.Agreed, bool) {
-	m, ok := s.members[id]
-	return m, ok
-}
-
-// Members returns the rows of the directory, without workers, sorted by ID.
-func (s *State) Members() []*wire.Agreed {
-	rows := make([]*wire.Agreed, len(s.ids))
-	for i, id := range s.ids {
-		rows[i] = s.members[id]
-	}
-	return rows
-}
 
 // Task finds a task's record.
 func (s *State) Task(id core.TaskID) (*wire.Task, bool) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 )
 
 // endStranded ends the elements that the rules of earlier feature levels left waiting for ever: those
@@ -13,8 +14,8 @@ func (s *State) endStranded(o *Outcome) {
 		if e.status() != Queued || e.task.Target == 0 { // an earlier end may have ended it
 			continue
 		}
-		if m := s.members[core.NodeID(e.task.Target)]; m == nil || m.State == Left {
-			s.unreached(o, e, revise(e.task), Left)
+		if m := s.directory.Find(core.NodeID(e.task.Target)); m == nil || m.State == directory.Left {
+			s.unreached(o, e, revise(e.task), directory.Left)
 			continue
 		}
 		if before := s.stepBefore(e.task); before != nil && IsFinal(before.status()) && !hasSucceeded(before) {

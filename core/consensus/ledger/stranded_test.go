@@ -57,7 +57,7 @@ func TestAToleratedFailureEndsTheTurnOfItsMember(t *testing.T) {
 		b.does(3, 2, 0)
 		b.does(4, 2, 0)
 		b.wantStatus(1, Failed, "1 of 4 did not succeed")
-		if m, _ := b.Member(1); !m.Drained {
+		if m, _ := b.directory.Member(1); !m.Drained {
 			t.Errorf("level %d: the member whose command failed is not drained", level)
 		}
 	}
@@ -68,7 +68,7 @@ func TestARecoveryThatRaisesTheLevelEndsWhatCannotRun(t *testing.T) {
 	b.yes(submit(1, everywhere()))
 	b.run(1, 1, 1, exit(0))
 	onForgotten := spec("backup")
-	onForgotten.On = b.members[2].Row.Name
+	onForgotten.On = b.directory.Find(2).Row.Name
 	b.yes(submit(2, onForgotten))
 	b.yes(forget(2, 1, true))
 	b.PauseFully()

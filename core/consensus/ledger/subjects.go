@@ -2,12 +2,16 @@ package ledger
 
 import (
 	"hb/core/consensus/ledger/authority"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/ledger/subject"
 	"hb/core/consensus/ledger/valuetable"
 	"hb/core/wire"
 
 	"hb/core/consensus/ledger/locktable"
 )
+
+// Directory returns the readers of the directory.
+func (s *State) Directory() *directory.View { return &s.directory.View }
 
 // Authority returns the readers of the tokens, credentials and keys.
 func (s *State) Authority() *authority.View { return &s.authority.View }
@@ -26,7 +30,7 @@ func (s *State) context(o *Outcome) subject.Context {
 		Wall:     s.wall,
 		User:     o.Command.GetUser(),
 		Admin:    o.Command.GetAdmin(),
-		NameOf:   s.nameOf,
+		NameOf:   s.directory.NameOf,
 	}
 }
 

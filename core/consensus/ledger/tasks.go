@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -54,7 +55,7 @@ func (s *State) submit(o *Outcome, c *wire.Submit) {
 	if o.Verdict = s.InVain(c.Spec, c.Met...); o.Verdict != nil {
 		return
 	}
-	if c.Spec.NoQueue && !Waits(c.Spec) && !s.reachable(c.Spec) {
+	if c.Spec.NoQueue && !Waits(c.Spec) && !reachable(s.Directory(), c.Spec) {
 		o.Verdict = refuse(core.CodeBusy, "no member that may run it is up, and it is not to wait for one")
 		return
 	}
@@ -114,7 +115,7 @@ func (s *State) assign(o *Outcome, c *wire.Assign) {
 	}
 	old := o.Task
 	node := core.NodeID(c.Node)
-	m, ok := s.members[node]
+	m, ok := s.directory.Member(node)
 	switch {
 	case old.Status != Queued:
 		o.Verdict = refuse(core.CodeBusy, "task %v is %s, not queued", core.TaskID(c.Task), old.Status)
@@ -134,8 +135,8 @@ func (s *State) assign(o *Outcome, c *wire.Assign) {
 	case s.AwaitsTurn(old) != "":
 		o.Verdict = refuse(core.CodeBusy, "element %d of task %v: %s", old.N, core.TaskID(old.Parent), s.AwaitsTurn(old))
 		return
-	case !ok || m.State != Up || m.Row.Instance != c.Instance:
-		o.Verdict = refuse(core.CodeBusy, "member %s is not up as instance %d", s.nameOf(node), c.Instance)
+	case !ok || m.State != directory.Up || m.Row.Instance != c.Instance:
+		o.Verdict = refuse(core.CodeBusy, "member %s is not up as instance %d", s.directory.NameOf(node), c.Instance)
 		return
 	case !Serves(old.Spec, m.Row):
 		o.Verdict = refuse(core.CodeDenied, "%s %s", m.Row.Name, poolObjection(old.Spec, m.Row))

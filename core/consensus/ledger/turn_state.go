@@ -24,7 +24,7 @@ const (
 
 // reviseTurn changes the TurnState of a member.
 func (s *State) reviseTurn(o *Outcome, node uint64, change func(*wire.TurnState)) {
-	old := s.members[core.NodeID(node)]
+	old := s.directory.Find(core.NodeID(node))
 	if old == nil || s.features < core.FeaturesTurnState {
 		return
 	}
@@ -87,7 +87,7 @@ func (s *State) inOtherRun(spec *wire.Spec, m *wire.Agreed) bool {
 // repeatsCheck reports whether a step that has failed is a check that gets another try, and
 // then has it wait for the leader.
 func (s *State) repeatsCheck(o *Outcome, t *wire.Task, r *wire.Result) bool {
-	m := s.members[core.NodeID(t.Target)]
+	m := s.directory.Find(core.NodeID(t.Target))
 	if !inTurns(t) || s.features < core.FeaturesTurnState || r.TimedOut || r.Error != "" || !bytes.Equal(m.GetTurn(), t.Parent) {
 		return false
 	}

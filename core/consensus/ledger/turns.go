@@ -156,9 +156,9 @@ func (s *State) WhyNotItsTurn(t *wire.Task) (string, core.Cause) {
 	if !inTurns(t) || IsFinal(t.Status) {
 		return "", ""
 	}
-	m := s.members[core.NodeID(t.Target)]
+	m := s.directory.Find(core.NodeID(t.Target))
 	if m == nil || !m.Drained || !bytes.Equal(m.Turn, t.Parent) {
-		return "it is not the turn of " + s.nameOf(core.NodeID(t.Target)), core.CauseNotItsTurn
+		return "it is not the turn of " + s.directory.NameOf(core.NodeID(t.Target)), core.CauseNotItsTurn
 	}
 	_, at := stepOf(t)
 	switch {
@@ -186,7 +186,7 @@ func (s *State) skipLaterSteps(o *Outcome, p, t *wire.Task) {
 	if !inTurns(t) || t.Status == Succeeded {
 		return
 	}
-	why := fmt.Sprintf("%s: the %s on %s did not succeed", notStarted, StepName(t), s.nameOf(core.NodeID(t.Target)))
+	why := fmt.Sprintf("%s: the %s on %s did not succeed", notStarted, StepName(t), s.directory.NameOf(core.NodeID(t.Target)))
 	for n := t.N + 1; n <= p.Elements; n++ {
 		e := s.tasks.all.get(place{at: t.Order, cause: t.Cause, n: n})
 		if e.record().Target != t.Target {
@@ -229,7 +229,7 @@ func (s *State) judgeTurn(c *wire.Drain) *wire.Verdict {
 		}
 	}
 	if !waits || busy >= MostAtOnce(e.task.Spec) {
-		return refuse(core.CodeBusy, "%s has no turn now: %d others have theirs", s.nameOf(core.NodeID(c.Node)), busy)
+		return refuse(core.CodeBusy, "%s has no turn now: %d others have theirs", s.directory.NameOf(core.NodeID(c.Node)), busy)
 	}
 	return nil
 }
@@ -247,7 +247,7 @@ func (s *State) Turns(task core.TaskID) (turns []Turn) {
 	for _, t := range s.Elements(task) {
 		node := core.NodeID(t.Target)
 		if n := len(turns); n == 0 || turns[n-1].Node != node {
-			m := s.members[node]
+			m := s.directory.Find(node)
 			given := m != nil && m.Drained && bytes.Equal(m.Turn, t.Parent)
 			turns = append(turns, Turn{Node: node, Given: given, Begun: given || t.Status != Queued, Over: true})
 		}
@@ -263,7 +263,7 @@ func (s *State) endTurn(o *Outcome, t *wire.Task) {
 	if Reboots(t) && (t.Status == Succeeded || t.Status == Failed) {
 		s.reviseTurn(o, t.Target, func(t *wire.TurnState) { t.Rebooting = false })
 	}
-	old := s.members[core.NodeID(t.Target)]
+	old := s.directory.Find(core.NodeID(t.Target))
 	if !inTurns(t) || t.Status != Succeeded || old == nil || !bytes.Equal(old.Turn, t.Parent) {
 		return
 	}

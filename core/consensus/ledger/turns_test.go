@@ -67,7 +67,7 @@ func TestEachMemberHasItsTurnStepByStep(t *testing.T) {
 	b.yes(down(Shutdown, 1, 1))
 	b.yes(up(&wire.Row{Id: 1, Name: "web1", Instance: 2, Features: uint32(core.FeaturesNow)}))
 	b.yes(ended(b.step(2), core.Fence(OpenAttempt(o.Task).Fence), &wire.Result{}))
-	if m, _ := b.Member(1); !m.Drained {
+	if m, _ := b.directory.Member(1); !m.Drained {
 		t.Fatal("it is resumed before it was checked")
 	}
 	o = b.yes(assignTo(b.step(3), 1, 1, 2))
@@ -75,7 +75,7 @@ func TestEachMemberHasItsTurnStepByStep(t *testing.T) {
 		t.Fatalf("the check is %q", argv)
 	}
 	b.yes(ended(b.step(3), core.Fence(OpenAttempt(o.Task).Fence), &wire.Result{}))
-	if m, _ := b.Member(1); m.Drained || len(m.Turn) > 0 {
+	if m, _ := b.directory.Member(1); m.Drained || len(m.Turn) > 0 {
 		t.Fatalf("after its turn it is %v", m)
 	}
 	b.yes(turn(1, 2))
@@ -92,15 +92,15 @@ func TestAStepThatFailsLeavesItsMemberDrainedAndTheOthersAlone(t *testing.T) {
 	b.yes(turn(1, 1))
 	b.does(1, 1, 0)
 	b.does(2, 1, 0)
-	for b.does(3, 1, 7); b.members[1].TurnState.GetCheckPaused(); b.does(3, 1, 7) {
+	for b.does(3, 1, 7); b.directory.Find(1).TurnState.GetCheckPaused(); b.does(3, 1, 7) {
 		b.yes(turn(1, 1)) // the leader has the check repeated
 	}
 	p, _ := b.Task(tid(1))
-	if m, _ := b.Member(1); !m.Drained || p.Status != Failed || p.Result.Exit != 7 {
+	if m, _ := b.directory.Member(1); !m.Drained || p.Status != Failed || p.Result.Exit != 7 {
 		t.Fatalf("it ends as %s with %v, and the member is %v", p.Status, p.Result, m)
 	}
 	b.no(core.CodeNo, turn(1, 2))
-	if m, _ := b.Member(2); m.Drained {
+	if m, _ := b.directory.Member(2); m.Drained {
 		t.Fatal("the next one has its turn all the same")
 	}
 }

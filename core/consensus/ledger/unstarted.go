@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -30,7 +31,7 @@ func settleUnstarted(s *State, o *Outcome, e *entry, r *wire.Result) {
 		s.settleFailure(o, e, r)
 		return
 	}
-	why := fmt.Sprintf("could not start on %s: %s", s.nameOf(core.NodeID(OpenAttempt(e.task).Node)), r.Error)
+	why := fmt.Sprintf("could not start on %s: %s", s.directory.NameOf(core.NodeID(OpenAttempt(e.task).Node)), r.Error)
 	s.queueAgain(o, e, closeAttempt(e.task, Requeued, r), why)
 }
 
@@ -67,7 +68,7 @@ func mayStartElsewhere(s *State, t *wire.Task) bool {
 	if slices.Contains(tried, here) || len(tried)+1 >= maxStarts { // in the first case, no other came free
 		return false
 	}
-	return slices.ContainsFunc(Workers{s}.AndMembers(), func(m *wire.Agreed) bool {
-		return m.State == Up && m.Row.Id != here && !slices.Contains(tried, m.Row.Id) && Objection(t.Spec, m) == ""
+	return slices.ContainsFunc(s.directory.All(), func(m *wire.Agreed) bool {
+		return m.State == directory.Up && m.Row.Id != here && !slices.Contains(tried, m.Row.Id) && Objection(t.Spec, m) == ""
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -169,7 +170,7 @@ func TestAHookIsClosedButHasNoUser(t *testing.T) {
 
 func TestWorkersThatMustNotGetAUser(t *testing.T) {
 	worker := func(level core.Features, anyTask bool) *wire.Agreed {
-		return &wire.Agreed{State: Up, Row: &wire.Row{Name: "w", Pool: "spot", AnyTask: anyTask, Features: uint32(level)}}
+		return &wire.Agreed{State: directory.Up, Row: &wire.Row{Name: "w", Pool: "spot", AnyTask: anyTask, Features: uint32(level)}}
 	}
 	pooled := ofRoot("id", "root")
 	pooled.Pool = "spot"

@@ -48,7 +48,7 @@ func (s *State) opens(spec *wire.Spec) int {
 }
 
 // window is how many of a task's elements are to be open now.
-func (s *State) window() int { return min(s.bounds.window, windowEach*max(1, len(s.names))) }
+func (s *State) window() int { return min(s.bounds.window, windowEach*max(1, s.directory.CountUp())) }
 
 // openNext makes the records of the next elements of a task, if there are any, and they shall
 // still begin.

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -17,47 +18,9 @@ const MaxWorkers = 10_000
 // SecretsDenied is why a worker is unable to run a task whose secrets its token does not list.
 const SecretsDenied = "has a join token that does not list the task's secrets"
 
-// Workers is a ledger's view of the machines that only run tasks.
-//
-// A worker has a row and a credential like a member. State.Member finds its row by ID, but
-// State.Members, State.Credential and State.Credentials leave it out, so that code which does not
-// know of workers gives them no vote, key or entry. Its row has no address and no Raft ID.
-type Workers struct{ Of *State }
-
-// IsWorker reports whether m, which may be nil, is the row of a worker.
-func IsWorker(m *wire.Agreed) bool { return m.GetRow().GetPool() != "" }
-
-// Any reports whether the directory has a worker.
-func (w Workers) Any() bool { return len(w.Of.workerIDs) > 0 }
-
-// Rows returns the rows of the workers, sorted by ID.
-func (w Workers) Rows() []*wire.Agreed {
-	rows := make([]*wire.Agreed, len(w.Of.workerIDs))
-	for i, id := range w.Of.workerIDs {
-		rows[i] = w.Of.members[id]
-	}
-	return rows
-}
-
-// AndMembers returns the rows of the members, followed by those of the workers.
-func (w Workers) AndMembers() []*wire.Agreed { return append(w.Of.Members(), w.Rows()...) }
-
-// Count returns how many workers are up and down.
-func (w Workers) Count() (up, down int) {
-	for _, id := range w.Of.workerIDs {
-		switch w.Of.members[id].State {
-		case Up:
-			up++
-		case Down:
-			down++
-		}
-	}
-	return up, down
-}
-
-// Repeats reports whether a is a worker's request that would change nothing.
-func (w Workers) Repeats(a *wire.Admit) bool {
-	k, v := w.Of.knock(a, w.Of.wall)
+// RepeatsAdmit reports whether a is a worker's request that would change nothing.
+func (s *State) RepeatsAdmit(a *wire.Admit) bool {
+	k, v := s.knock(a, s.wall)
 	return v == nil && k.served && k.old.Worker != nil
 }
 
@@ -86,11 +49,11 @@ func poolObjection(spec *wire.Spec, row *wire.Row) string {
 }
 
 // serving yields the members and workers that serve a task, including those that have left.
-func (w Workers) serving(spec *wire.Spec) iter.Seq2[core.NodeID, *wire.Agreed] {
+func serving(d *directory.View, spec *wire.Spec) iter.Seq2[core.NodeID, *wire.Agreed] {
 	return func(yield func(core.NodeID, *wire.Agreed) bool) {
-		for _, ids := range [...][]core.NodeID{w.Of.ids, w.Of.workerIDs} {
+		for _, ids := range [...][]core.NodeID{d.MemberIDs(), d.WorkerIDs()} {
 			for _, id := range ids {
-				if m := w.Of.members[id]; Serves(spec, m.Row) && !yield(id, m) {
+				if m := d.Find(id); Serves(spec, m.Row) && !yield(id, m) {
 					return
 				}
 			}
@@ -98,34 +61,34 @@ func (w Workers) serving(spec *wire.Spec) iter.Seq2[core.NodeID, *wire.Agreed] {
 	}
 }
 
-// offers reports whether the offer of a worker that serves a task satisfies f.
-func (w Workers) offers(spec *wire.Spec, f func(*wire.Offer) bool) bool {
-	return slices.ContainsFunc(w.Of.workerIDs, func(id core.NodeID) bool {
-		m := w.Of.members[id]
-		return m.State != Left && Serves(spec, m.Row) && f(m.Offer)
+// workerOffers reports whether the offer of a worker that serves a task satisfies f.
+func workerOffers(d *directory.View, spec *wire.Spec, f func(*wire.Offer) bool) bool {
+	return slices.ContainsFunc(d.WorkerIDs(), func(id core.NodeID) bool {
+		m := d.Find(id)
+		return m.State != directory.Left && Serves(spec, m.Row) && f(m.Offer)
 	})
 }
 
 // EmptyPool reports whether a task names a pool that has no worker now.
-func (w Workers) EmptyPool(spec *wire.Spec) bool {
-	return spec.GetPool() != "" && !w.offers(spec, func(*wire.Offer) bool { return true })
+func EmptyPool(d *directory.View, spec *wire.Spec) bool {
+	return spec.GetPool() != "" && !workerOffers(d, spec, func(*wire.Offer) bool { return true })
 }
 
 // checkPool refuses a task whose --on contradicts its pool, or whose pool has no worker and
 // cannot get one.
-func (w Workers) checkPool(spec *wire.Spec) *wire.Verdict {
+func (s *State) checkPool(spec *wire.Spec) *wire.Verdict {
 	if spec.GetPool() != "" && spec.On == OnLeader {
 		return refuse(core.CodeUsage, "the leader is in no pool: use either --on %s or --pool", OnLeader)
 	}
-	if w.EmptyPool(spec) && (spec.All || !w.Of.authority.ExpectsWorkers(spec.Pool, w.Of.wall)) {
+	if EmptyPool(s.Directory(), spec) && (spec.All || !s.authority.ExpectsWorkers(spec.Pool, s.wall)) {
 		return wire.VerdictOf(core.Faultf(core.CodeUnheard, "no worker is in the pool %.80q", spec.Pool).
 			WithHint("hb members shows the pools; hb token create --worker POOL lets workers join"))
 	}
-	if spec.GetOn() == "" && len(spec.GetAmong()) == 0 || spec.Pool == "" && !w.Any() {
+	if spec.GetOn() == "" && len(spec.GetAmong()) == 0 || spec.Pool == "" && !s.directory.HasWorkers() {
 		return nil
 	}
-	for _, m := range w.AndMembers() {
-		if m.State != Left && !Serves(spec, m.Row) && (isCalled(spec.On, m.Row) || slices.Contains(spec.Among, m.Row.Id)) {
+	for _, m := range s.directory.All() {
+		if m.State != directory.Left && !Serves(spec, m.Row) && (isCalled(spec.On, m.Row) || slices.Contains(spec.Among, m.Row.Id)) {
 			return refuse(core.CodeDenied, "%s %s", m.Row.Name, poolObjection(spec, m.Row))
 		}
 	}
@@ -133,11 +96,11 @@ func (w Workers) checkPool(spec *wire.Spec) *wire.Verdict {
 }
 
 // onceBy is State.OnceBy for the workers of the pool that a task names.
-func (w Workers) onceBy(spec *wire.Spec) string {
+func onceBy(d *directory.View, spec *wire.Spec) string {
 	if spec.GetPool() == "" {
 		return ""
 	}
-	for _, m := range w.serving(spec) {
+	for _, m := range serving(d, spec) {
 		if m.Offer.GetRunOnce() && !DefinitionOf(spec, m.Offer).GetIdempotent() {
 			return m.Row.Name
 		}
@@ -156,19 +119,19 @@ func DefinitionOf(spec *wire.Spec, o *wire.Offer) *wire.Definition {
 }
 
 // poolOf returns the pool of a machine, which is empty for a member, and whether it is known.
-func (w Workers) poolOf(id core.NodeID) (pool string, known bool) {
-	if c, ok := w.Of.authority.Admitted(id); ok {
+func (s *State) poolOf(id core.NodeID) (pool string, known bool) {
+	if c, ok := s.authority.Admitted(id); ok {
 		return c.Worker.GetPool(), true
 	}
-	m, ok := w.Of.members[id]
+	m, ok := s.directory.Member(id)
 	return m.GetRow().GetPool(), ok
 }
 
 // checkAdmit refuses a join that would change the role or pool of an ID, rename a worker, or let
 // a worker displace a machine outside its pool.
-func (w Workers) checkAdmit(a *wire.Admit, t *wire.JoinToken) *wire.Verdict {
+func (s *State) checkAdmit(a *wire.Admit, t *wire.JoinToken) *wire.Verdict {
 	id, pool := core.NodeID(a.Node), t.Worker.GetPool()
-	if was, known := w.poolOf(id); known && was != pool {
+	if was, known := s.poolOf(id); known && was != pool {
 		return wire.VerdictOf(core.Faultf(core.CodeBadInput, "this machine is %s, but the token is for %s", roleText(was), roleText(pool)).
 			WithHint("run hb leave here, and join again"))
 	}
@@ -178,15 +141,15 @@ func (w Workers) checkAdmit(a *wire.Admit, t *wire.JoinToken) *wire.Verdict {
 	if pool == "" {
 		return nil
 	}
-	old, admitted := w.Of.authority.Admitted(id)
-	holder, _ := w.Of.holderOf(a.Name, id)
-	switch theirs, taken := w.poolOf(holder); {
+	old, admitted := s.authority.Admitted(id)
+	holder, _ := s.holderOf(a.Name, id)
+	switch theirs, taken := s.poolOf(holder); {
 	case admitted && old.Name != a.Name:
 		return refuse(core.CodeDenied, "this worker has joined as %s, and cannot change its name", old.Name)
 	case taken && theirs != pool:
 		return wire.VerdictOf(core.Faultf(core.CodeBadInput, "the name %s is taken by a machine outside the pool %s", a.Name, pool).
 			WithHint("choose another name with --name"))
-	case !admitted && !taken && !Pools(w).admitsWorker(pool):
+	case !admitted && !taken && !(Pools{s}).admitsWorker(pool):
 		return refuse(core.CodeDenied, "the cluster has %d workers, and admits no more", MaxWorkers)
 	}
 	return nil
@@ -209,11 +172,11 @@ func WorkerRow(c *wire.Credential, proposed *wire.Row) *wire.Row {
 	}
 }
 
-// drain applies a Drain, and remembers whether only the worker itself wants it. A worker cannot
+// applyDrain applies a Drain, and remembers whether only the worker itself wants it. A worker cannot
 // undo or weaken the drain of an administrator or of a rolling run.
-func (w Workers) drain(o *Outcome, c *wire.Drain) {
+func (s *State) applyDrain(o *Outcome, c *wire.Drain) {
 	id := core.NodeID(c.GetNode())
-	old := w.Of.members[id]
+	old := s.directory.Find(id)
 	imposed := old.GetDrained() && !old.OwnDrain
 	switch {
 	case c.GetOwn() && imposed && !c.On:
@@ -223,10 +186,10 @@ func (w Workers) drain(o *Outcome, c *wire.Drain) {
 	case c.GetOwn() && c.On && old.GetEvict():
 		return
 	}
-	w.Of.drain(o, c)
-	if m, own := w.Of.members[id], c.GetOwn() && c.On && !imposed; o.Verdict == nil && IsWorker(m) && m.OwnDrain != own {
+	s.drain(o, c)
+	if m, own := s.directory.Find(id), c.GetOwn() && c.On && !imposed; o.Verdict == nil && directory.IsWorker(m) && m.OwnDrain != own {
 		m = proto.CloneOf(m)
 		m.OwnDrain = own
-		w.Of.setMember(m)
+		s.setMember(m)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -46,16 +47,16 @@ func TestWorkersAreNoMembers(t *testing.T) {
 	b := pooled(t)
 	b.yes(up(&wire.Row{Id: 2, Name: "b", Addr: "10.0.0.1:7117", Raft: 7, Pool: "spot", AnyTask: true, Instance: 2, Features: 1}))
 	b.restart()
-	if m, _ := b.Member(2); !proto.Equal(m.Row, &wire.Row{Id: 2, Name: "w", Pool: "gpu", Instance: 2, Features: 1}) {
+	if m, _ := b.directory.Member(2); !proto.Equal(m.Row, &wire.Row{Id: 2, Name: "w", Pool: "gpu", Instance: 2, Features: 1}) {
 		t.Errorf("the row is %v", m.Row)
 	}
-	if _, ok := b.authority.Credential(2); ok || len(b.Members()) != 1 || len(b.authority.Credentials()) != 1 {
-		t.Errorf("members %v, credentials %v", b.Members(), b.authority.Credentials())
+	if _, ok := b.authority.Credential(2); ok || len(b.directory.Members()) != 1 || len(b.authority.Credentials()) != 1 {
+		t.Errorf("members %v, credentials %v", b.directory.Members(), b.authority.Credentials())
 	}
-	if level, _ := b.Attainable(); level != core.FeaturesNow {
+	if level, _ := b.directory.Attainable(); level != core.FeaturesNow {
 		t.Errorf("a worker holds the level at %d", level)
 	}
-	b.no(core.CodeBadInput, &wire.Command{Body: &wire.Command_SetVote{SetVote: &wire.SetVote{Node: 2, Vote: uint32(VoteWanted)}}})
+	b.no(core.CodeBadInput, &wire.Command{Body: &wire.Command_SetVote{SetVote: &wire.SetVote{Node: 2, Vote: uint32(directory.VoteWanted)}}})
 	b.no(core.CodeUnheard, &wire.Command{Body: &wire.Command_Entrust{Entrust: &wire.Entrust{Node: 2, WrapKey: key(102), Sealed: []byte("k")}}})
 	b.yes(&wire.Command{Body: &wire.Command_RotateKey{RotateKey: &wire.RotateKey{Generation: 1, Wraps: []*wire.WrappedKey{{Node: 1, WrapKey: key(101), Sealed: []byte("k")}}}}})
 	b.yes(forget(2, 2, true))
@@ -71,12 +72,12 @@ func TestWorkersNeverChangeTheirRoleOrDisplaceOthers(t *testing.T) {
 	b.no(core.CodeBadInput, admitting(2, 1, "a"))
 	b.no(core.CodeDenied, admitting(2, 2, "renamed"))
 	b.Begin(core.Epoch(0).Next(1), b.Applied()+1, 1, 77)
-	b.wantMember(2, Down, 1)
+	b.wantMember(2, directory.Down, 1)
 	b.no(core.CodeBadInput, admitting(1, 2, "w"))
 	b.no(core.CodeBadInput, admitting(2, 9, "a", replacing))
 	b.no(core.CodeBadInput, admitting(2, 9, "x", replacing))
 	b.yes(admitting(2, 9, "w", replacing))
-	b.yes(down(Left, 1, 1))
+	b.yes(down(directory.Left, 1, 1))
 	b.no(core.CodeBadInput, admitting(2, 1, "heir"))
 }
 
@@ -90,7 +91,7 @@ func TestWorkersGetOnlyTheTasksThatTheirTokenAllows(t *testing.T) {
 		for _, spec := range specs {
 			b, got := pooled(t), ""
 			spec.Argv = []string{"true"}
-			for _, m := range (Workers{b.State}).AndMembers() {
+			for _, m := range b.directory.All() {
 				if Objection(spec, m) == "" {
 					got += m.Row.Name
 				}
@@ -139,7 +140,7 @@ func TestWorkersUndoOnlyTheirOwnDrain(t *testing.T) {
 	b.no(core.CodeDenied, own(false))
 	b.yes(drain(2, true, true))
 	b.yes(own(true))
-	if !b.wantMember(2, Up, 1).Evict {
+	if !b.wantMember(2, directory.Up, 1).Evict {
 		t.Error("a worker has cancelled its eviction")
 	}
 }

@@ -30,7 +30,7 @@ func (m *Member) permanent() bool { return !m.Left && !m.Ephemeral && !m.Intermi
 // A Wish is an administrator's setting for a member's vote.
 type Wish uint8
 
-// The wishes have the values of ledger.Vote.
+// The wishes have the values of directory.Vote.
 const (
 	Auto     Wish = iota
 	Promoted      // it votes whenever it is up

@@ -102,7 +102,7 @@ func TestAnOnlyVoterGoesBackPausedAndKeepsItsOldLog(t *testing.T) {
 }
 
 func TestGoingBackRefusesAnEntryThatIsNotInTheLog(t *testing.T) {
-	m := directory(t, 1, 2, 15, 15)
+	m := dataDir(t, 1, 2, 15, 15)
 	for index, want := range map[uint64]string{0: "snapshot already includes", 10: "snapshot already includes", 16: "has no entry 16"} {
 		_, err := planBefore(index, m)
 		if codeOf(err) != core.CodeBadInput || !strings.Contains(err.Error(), want) {
@@ -112,7 +112,7 @@ func TestGoingBackRefusesAnEntryThatIsNotInTheLog(t *testing.T) {
 }
 
 func TestFencesCountFromTheEndOfTheLongestOldLog(t *testing.T) {
-	p, err := planBefore(12, directory(t, 1, 3, 15, 11), directory(t, 2, 2, 40, 11))
+	p, err := planBefore(12, dataDir(t, 1, 3, 15, 11), dataDir(t, 2, 2, 40, 11))
 	must(t, err)
 	if want := uint64(40 + firstJump + 999); p.Index != want { // a second, less 15 ns, has passed
 		t.Errorf("the epoch begins at %d, want %d", p.Index, want)
@@ -129,7 +129,7 @@ func TestGoingBackEndsOnceTasksEvenWithTheLogsOfAllVoters(t *testing.T) {
 	open, due, lost := core.TaskID{15: 1}, core.TaskID{15: 2}, core.TaskID{15: 3}
 	var all []*machine
 	for n := uint64(1); n <= 3; n++ {
-		m := directory(t, n, 2, 11, 11)
+		m := dataDir(t, n, 2, 11, 11)
 		m.commands(12, written, submit(open, 0), submit(due, written.Add(time.Minute).UnixNano()))
 		m.commands(13, written.Add(time.Hour), submit(lost, 0)) // later than this machine's clock
 		all = append(all, m)

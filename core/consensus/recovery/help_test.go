@@ -26,11 +26,11 @@ type machine struct {
 
 var lab = core.ClusterID{1, 2, 3}
 
-// directory makes the directory of a member: three voters, 1 to 3, and members 4
+// dataDir makes the directory of a member: three voters, 1 to 3, and members 4
 // and 5, with a snapshot at 10 and entries up to last, of which those up to
 // commit are known to be agreed. Each entry is a note that says its index and
 // term.
-func directory(t *testing.T, n, term, last, commit uint64) *machine {
+func dataDir(t *testing.T, n, term, last, commit uint64) *machine {
 	t.Helper()
 	m := &machine{t, filepath.Join(t.TempDir(), fmt.Sprintf("n%d", n)), n}
 	m.open(func(st *store.Store, _ *store.Restored) {

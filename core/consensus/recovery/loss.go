@@ -13,6 +13,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -145,7 +146,7 @@ func (a *accessChanges) add(c *wire.Command) {
 			a.forget(core.NodeID(b.Forget.GetNode()))
 		}
 	case *wire.Command_MemberDown:
-		if b.MemberDown.GetReason() == ledger.Left {
+		if b.MemberDown.GetReason() == directory.Left {
 			for _, id := range b.MemberDown.GetIds() {
 				a.remove(core.NodeID(id))
 			}
@@ -210,8 +211,8 @@ func (a *accessChanges) nameOf(id core.NodeID) (string, bool) {
 	if c, ok := a.state.Authority().Admitted(id); ok {
 		return c.Name, true
 	}
-	m, ok := a.state.Member(id)
-	return m.GetRow().GetName(), ok && m.State != ledger.Left
+	m, ok := a.state.Directory().Member(id)
+	return m.GetRow().GetName(), ok && m.State != directory.Left
 }
 
 // validAgain returns the IDs of the tokens that are valid in the state, but not after the commands.

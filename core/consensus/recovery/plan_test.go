@@ -13,11 +13,12 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
 func TestASurvivorTellsHowFarItsLogGoes(t *testing.T) {
-	s := directory(t, 2, 5, 20, 17).look()
+	s := dataDir(t, 2, 5, 20, 17).look()
 	if s.Name != "n2" || s.Term != 5 || s.Index != 20 || s.Commit != 17 || s.Snapshot != 10 || !s.Votes() || len(s.Remarks) != 0 {
 		t.Fatalf("%+v", s)
 	}
@@ -27,13 +28,13 @@ func TestASurvivorTellsHowFarItsLogGoes(t *testing.T) {
 	if s.Ledger.Applied() != 20 {
 		t.Errorf("applied %d", s.Ledger.Applied())
 	}
-	if directory(t, 4, 5, 20, 17).look().Votes() {
+	if dataDir(t, 4, 5, 20, 17).look().Votes() {
 		t.Error("member 4 votes")
 	}
 }
 
 func TestLookingLeavesNoTrace(t *testing.T) {
-	m := directory(t, 2, 5, 20, 17)
+	m := dataDir(t, 2, 5, 20, 17)
 	before := content(t, m.dir)
 	plan(t, m)
 	if !maps.Equal(before, content(t, m.dir)) {
@@ -42,7 +43,7 @@ func TestLookingLeavesNoTrace(t *testing.T) {
 }
 
 func TestTheFurthestLogOfAnySurvivorIsTaken(t *testing.T) {
-	behind, longer, later := directory(t, 2, 5, 20, 17), directory(t, 4, 5, 25, 25), directory(t, 5, 6, 13, 12)
+	behind, longer, later := dataDir(t, 2, 5, 20, 17), dataDir(t, 4, 5, 25, 25), dataDir(t, 5, 6, 13, 12)
 	for _, c := range []struct {
 		what string
 		all  []*machine
@@ -61,7 +62,7 @@ func TestTheFurthestLogOfAnySurvivorIsTaken(t *testing.T) {
 }
 
 func TestARecoveredNodeIsTheOnlyVoterOfANewEpochAndHasEveryEntry(t *testing.T) {
-	own, far := directory(t, 2, 5, 20, 17), directory(t, 4, 5, 25, 22)
+	own, far := dataDir(t, 2, 5, 20, 17), dataDir(t, 4, 5, 25, 22)
 	p := plan(t, own, far)
 	kept, err := p.Carry(own.files(), luck())
 	must(t, err)
@@ -85,8 +86,8 @@ func TestARecoveredNodeIsTheOnlyVoterOfANewEpochAndHasEveryEntry(t *testing.T) {
 	if s.Applied() != meta.GetIndex() || s.Epoch() != core.Epoch(id.Epoch) || s.Wall() != 1e18+25 {
 		t.Errorf("applied %d, epoch %v, wall %d", s.Applied(), s.Epoch(), s.Wall())
 	}
-	for _, m := range s.Members() {
-		if m.State != ledger.Down || m.Row.Id == 2 && m.Row.Raft != id.Raft {
+	for _, m := range s.Directory().Members() {
+		if m.State != directory.Down || m.Row.Id == 2 && m.Row.Raft != id.Raft {
 			t.Errorf("%v", m)
 		}
 	}
@@ -97,7 +98,7 @@ func TestARecoveredNodeIsTheOnlyVoterOfANewEpochAndHasEveryEntry(t *testing.T) {
 }
 
 func TestARecoveryRunTwiceDoesNothingTheSecondTime(t *testing.T) {
-	own := directory(t, 2, 5, 20, 17)
+	own := dataDir(t, 2, 5, 20, 17)
 	_, err := plan(t, own).Carry(own.files(), luck())
 	must(t, err)
 	before := content(t, own.dir)
@@ -111,7 +112,7 @@ func TestARecoveryRunTwiceDoesNothingTheSecondTime(t *testing.T) {
 }
 
 func TestAnOnlyVoterWhoseDiskWasPutBackIsRecoveredByForce(t *testing.T) {
-	own := directory(t, 2, 5, 20, 17)
+	own := dataDir(t, 2, 5, 20, 17)
 	first := plan(t, own)
 	_, err := first.Carry(own.files(), luck())
 	must(t, err)
@@ -129,7 +130,7 @@ func TestAnOnlyVoterWhoseDiskWasPutBackIsRecoveredByForce(t *testing.T) {
 }
 
 func TestARecoveryThatACrashCutShortIsFinishedByAnother(t *testing.T) {
-	own := directory(t, 2, 5, 20, 17)
+	own := dataDir(t, 2, 5, 20, 17)
 	id := own.look().Identity
 	id.Raft, id.Epoch = 999, uint64(core.Epoch(0).Next(7))
 	st := own
@@ -146,7 +147,7 @@ func TestARecoveryThatACrashCutShortIsFinishedByAnother(t *testing.T) {
 }
 
 func TestWhatChangedSinceItWasLookedAtIsNotRecovered(t *testing.T) {
-	own := directory(t, 2, 5, 20, 17)
+	own := dataDir(t, 2, 5, 20, 17)
 	p := plan(t, own)
 	id := proto.CloneOf(p.Own.Identity)
 	id.Raft = 999
@@ -157,7 +158,7 @@ func TestWhatChangedSinceItWasLookedAtIsNotRecovered(t *testing.T) {
 }
 
 func TestAMajorityOfTheVotersNeedsNoRecovery(t *testing.T) {
-	a, b := directory(t, 1, 5, 20, 17), directory(t, 2, 5, 21, 17)
+	a, b := dataDir(t, 1, 5, 20, 17), dataDir(t, 2, 5, 21, 17)
 	_, err := tryPlan(false, a, b)
 	if codeOf(err) != core.CodeNo || !strings.Contains(err.Error(), "2 of the 3 voters are here (n1, n2)") {
 		t.Fatal(err)
@@ -170,8 +171,8 @@ func TestAMajorityOfTheVotersNeedsNoRecovery(t *testing.T) {
 }
 
 func TestLogsOfOtherClustersAndEpochsAreNotCompared(t *testing.T) {
-	own := directory(t, 2, 5, 20, 17)
-	stranger := directory(t, 4, 5, 20, 17)
+	own := dataDir(t, 2, 5, 20, 17)
+	stranger := dataDir(t, 4, 5, 20, 17)
 	stranger.relabel(func(id *wire.Identity, s *ledger.State) *ledger.State {
 		id.Cluster[0] = 9
 		return ledger.New(core.ClusterID(id.Cluster), "other")
@@ -179,7 +180,7 @@ func TestLogsOfOtherClustersAndEpochsAreNotCompared(t *testing.T) {
 	if _, err := tryPlan(false, own, stranger); codeOf(err) != core.CodeBadInput || !strings.Contains(err.Error(), "cannot be compared") {
 		t.Error(err)
 	}
-	first, second := directory(t, 1, 5, 20, 17), directory(t, 3, 5, 20, 17)
+	first, second := dataDir(t, 1, 5, 20, 17), dataDir(t, 3, 5, 20, 17)
 	for i, m := range []*machine{first, second} {
 		p := plan(t, m)
 		p.Epoch = core.Epoch(0).Next(uint64(i) + 1)
@@ -219,7 +220,7 @@ func TestDirectoriesWithoutALogAreNamed(t *testing.T) {
 	if _, err := (&machine{t, t.TempDir() + "/none", 1}).tryLook(); codeOf(err) != core.CodeUnheard {
 		t.Error(err)
 	}
-	own := directory(t, 2, 5, 20, 17)
+	own := dataDir(t, 2, 5, 20, 17)
 	st, _, err := openStore(own)
 	must(t, err)
 	defer st.Close()
@@ -234,7 +235,7 @@ func TestAMemberThatHasJustJoinedHasNothingToRecover(t *testing.T) {
 	if _, err := tryPlan(false, fresh); codeOf(err) != core.CodeBadInput || !strings.Contains(err.Error(), "nothing to recover") {
 		t.Error(err)
 	}
-	far := directory(t, 4, 5, 25, 22)
+	far := dataDir(t, 4, 5, 25, 22)
 	p := plan(t, fresh, far)
 	if _, err := p.Carry(fresh.files(), luck()); err != nil || p.From.Where != far.dir {
 		t.Fatal(err)
@@ -245,7 +246,7 @@ func TestAMemberThatHasJustJoinedHasNothingToRecover(t *testing.T) {
 }
 
 func TestACommandOfANewerHbIsNotRecovered(t *testing.T) {
-	own := directory(t, 2, 5, 20, 20)
+	own := dataDir(t, 2, 5, 20, 20)
 	unknown := []byte{0x12, 0x04, 0xfa, 0x3e, 0x01, 0x00} // a command with field 1007
 	own.write(entry(5, 21, raftpb.EntryNormal, unknown))
 	if _, err := own.tryLook(); codeOf(err) != core.CodeConfig {
@@ -254,7 +255,7 @@ func TestACommandOfANewerHbIsNotRecovered(t *testing.T) {
 }
 
 func TestTheWordsSayWhenWhatAndWhatMayBeMissing(t *testing.T) {
-	p := plan(t, directory(t, 2, 5, 20, 17), directory(t, 4, 5, 25, 22))
+	p := plan(t, dataDir(t, 2, 5, 20, 17), dataDir(t, 4, 5, 25, 22))
 	words := strings.Join(p.Words(time.Unix(0, 1e18).Add(3*time.Hour)), "\n")
 	for _, want := range []string{
 		"majority of the 3 voters is gone for good", "Missing here: n1 10.0.0.1:7117, n3 10.0.0.3:7117",
@@ -271,7 +272,7 @@ func TestTheWordsSayWhenWhatAndWhatMayBeMissing(t *testing.T) {
 }
 
 func TestALogOfAVoterThatWasNotYetMadeOneCountsToo(t *testing.T) {
-	own := directory(t, 2, 5, 20, 20)
+	own := dataDir(t, 2, 5, 20, 20)
 	id := uint64(104)
 	change := &raftpb.ConfChangeV2{Changes: []*raftpb.ConfChangeSingle{
 		{Type: raftpb.ConfChangeAddNode.Enum(), NodeId: &id}, {Type: raftpb.ConfChangeRemoveNode.Enum(), NodeId: proto.Uint64(101)},
@@ -288,7 +289,7 @@ func TestALogOfAVoterThatWasNotYetMadeOneCountsToo(t *testing.T) {
 }
 
 func TestASurvivorWithoutTheAuthoritysKeyBeginsAnother(t *testing.T) {
-	m := directory(t, 4, 3, 20, 20)
+	m := dataDir(t, 4, 3, 20, 20)
 	s := m.look()
 	s.Ledger.Trust([]byte("ca"), &wire.Credential{Node: 1, Name: "n1", SignKey: make([]byte, 32), WrapKey: make([]byte, 32), Authority: []byte("sealed")},
 		&wire.JoinToken{Id: make([]byte, 5), Hash: make([]byte, 32)})

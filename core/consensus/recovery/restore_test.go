@@ -71,13 +71,13 @@ func TestASnapshotIsRestoredIntoAnEmptyDirectory(t *testing.T) {
 	if done.Kept != "" || done.Index != 10+1<<32 || s.Index != done.Index || !s.alone() || s.Epoch() != done.Epoch || s.Epoch().Number() != 1 {
 		t.Fatalf("%+v of %+v", s, done)
 	}
-	if _, ok := s.Ledger.Member(4); !ok || s.Identity.ClusterName != "lab" {
+	if _, ok := s.Ledger.Directory().Member(4); !ok || s.Identity.ClusterName != "lab" {
 		t.Errorf("%+v", s.Identity)
 	}
 }
 
 func TestARestoredMemberGoesOnBehindAllThatItKnew(t *testing.T) {
-	m := directory(t, 2, 7, 30, 30)
+	m := dataDir(t, 2, 7, 30, 30)
 	done, err := restore(t, m)
 	must(t, err)
 	s := m.look()
@@ -96,7 +96,7 @@ func TestARestoredMemberGoesOnBehindAllThatItKnew(t *testing.T) {
 }
 
 func TestASnapshotOfAnotherClusterIsRefused(t *testing.T) {
-	m := directory(t, 2, 7, 30, 30)
+	m := dataDir(t, 2, 7, 30, 30)
 	m.relabel(func(id *wire.Identity, _ *ledger.State) *ledger.State {
 		id.Cluster[0], id.ClusterName = 9, "other"
 		return ledger.New(core.ClusterID(id.Cluster), "other")
@@ -115,7 +115,7 @@ func TestASnapshotOfAnotherClusterIsRefused(t *testing.T) {
 }
 
 func TestARejoiningNodeKeepsItsIDAndPutsTheRestAside(t *testing.T) {
-	m := directory(t, 4, 7, 30, 30)
+	m := dataDir(t, 4, 7, 30, 30)
 	instance := m.restored().Instance
 	id, err := Rejoin(m.files(), luck())
 	must(t, err)

@@ -224,14 +224,14 @@ func (s *Survivor) behind(o *Survivor) bool {
 }
 
 func (s *Survivor) nameOf(id core.NodeID) string {
-	if m, ok := s.Ledger.Member(id); ok {
+	if m, ok := s.Ledger.Directory().Member(id); ok {
 		return m.Row.Name
 	}
 	return id.String()
 }
 
 func (s *Survivor) voter(raft core.RaftID) Voter {
-	for _, m := range s.Ledger.Members() {
+	for _, m := range s.Ledger.Directory().Members() {
 		if core.RaftID(m.Row.Raft) == raft {
 			return Voter{Raft: raft, Name: m.Row.Name, Addr: m.Row.Addr}
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestNoRestoreOrRecoveryMakesAWorkerAMember(t *testing.T) {
-	m := directory(t, 2, 7, 30, 30)
+	m := dataDir(t, 2, 7, 30, 30)
 	m.relabel(func(id *wire.Identity, _ *ledger.State) *ledger.State {
 		id.Worker = &wire.WorkerState{}
 		return ledger.New(lab, "lab")

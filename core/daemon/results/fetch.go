@@ -11,7 +11,7 @@ import (
 	"strconv"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/daemon/taskfiles"
 	"hb/core/files/space"
 )
@@ -76,7 +76,7 @@ func (k *Keeper) fetchMissing() error {
 		return k.records.Accept()
 	}
 	for _, m := range view.Members {
-		if m.State != ledger.Left && !answered[core.NodeID(m.Row.Id)] {
+		if m.State != directory.Left && !answered[core.NodeID(m.Row.Id)] {
 			return cmp.Or(failed, fmt.Errorf("%s, which may have them, is down", m.Row.Name))
 		}
 	}

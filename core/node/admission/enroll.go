@@ -68,7 +68,7 @@ func (p *Part) enroll(id uint64, a *wire.Admit, delayed bool) {
 		w.deadline = p.view.Now().Add(certifyTimeout)
 		p.clients.Wait(w)
 	}
-	if p.view.Workers().Repeats(a) { // a worker must not be able to fill the log
+	if p.view.Ledger().RepeatsAdmit(a) { // a worker must not be able to fill the log
 		w.routine = true
 		p.commit.ReadFor(id, wait)
 		return

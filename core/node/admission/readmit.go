@@ -61,7 +61,7 @@ func (p *Part) readmit(id uint64, q Readmit) {
 // checkMember returns an error unless the ledger has a credential with the ID and signing key of a.
 func (p *Part) checkMember(a *wire.Admit) *core.Fault {
 	id := core.NodeID(a.Node)
-	if t, forgotten := p.view.Ledger().Forgotten(id); forgotten {
+	if t, forgotten := p.view.Ledger().Directory().Forgotten(id); forgotten {
 		return core.Faultf(core.CodeBadInput, "%s (%v) was forgotten by its cluster, in log entry %d", t.Name, id, t.Index).
 			WithCause(core.CauseForgotten).
 			WithHint("to join as a new node, move its data directory away first")

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/links/clocks"
 	"hb/core/machinekit/overload"
 	"hb/core/membership/member"
@@ -27,9 +27,6 @@ type View struct {
 
 // ID returns this node's ID.
 func (v View) ID() core.NodeID { return v.Self().ID }
-
-// Workers returns the ledger's workers.
-func (v View) Workers() ledger.Workers { return ledger.Workers{Of: v.Ledger()} }
 
 // Table returns the member table.
 func (v View) Table() *member.Table { return v.Members().Table() }
@@ -78,7 +75,7 @@ func (v View) Name(id core.NodeID) string {
 	if row, ok := v.Table().Get(id); ok && row.Name != "" {
 		return row.Name
 	}
-	if m, ok := v.Ledger().Member(id); ok {
+	if m, ok := v.Ledger().Directory().Member(id); ok {
 		return m.Row.Name
 	}
 	if c, ok := v.Ledger().Authority().Admitted(id); ok {
@@ -92,7 +89,7 @@ func (v View) Addr(id core.NodeID) (netip.AddrPort, bool) {
 	if row, ok := v.Table().Get(id); ok {
 		return row.Addr, true
 	}
-	if m, ok := v.Ledger().Member(id); ok {
+	if m, ok := v.Ledger().Directory().Member(id); ok {
 		addr, err := netip.ParseAddrPort(m.Row.Addr)
 		return addr, err == nil
 	}
@@ -114,16 +111,16 @@ func (v View) Lookup(word string) []core.NodeID {
 		add(r.Name, r.ID)
 		return true
 	})
-	for _, m := range v.Ledger().Members() {
+	for _, m := range v.Ledger().Directory().Members() {
 		if _, ok := table.Get(core.NodeID(m.Row.Id)); !ok {
 			add(m.Row.Name, core.NodeID(m.Row.Id))
 		}
 	}
 	if word != "" {
-		for _, m := range v.Workers().Rows() {
+		for _, m := range v.Ledger().Directory().Workers() {
 			add(m.Row.Name, core.NodeID(m.Row.Id))
 		}
-		for _, t := range v.Ledger().Tombstones() {
+		for _, t := range v.Ledger().Directory().Tombstones() {
 			add(t.Name, core.NodeID(t.Node))
 		}
 	}
@@ -134,7 +131,7 @@ func (v View) Lookup(word string) []core.NodeID {
 // Machines returns all members, followed by all workers.
 func (v View) Machines() []core.NodeID {
 	ids := v.Lookup("")
-	for _, m := range v.Workers().Rows() {
+	for _, m := range v.Ledger().Directory().Workers() {
 		ids = append(ids, core.NodeID(m.Row.Id))
 	}
 	return ids
@@ -143,8 +140,8 @@ func (v View) Machines() []core.NodeID {
 // IsPending reports whether a machine was let in, but the log has seen no start of its node since.
 func (v View) IsPending(id core.NodeID) bool {
 	_, admitted := v.Ledger().Authority().Admitted(id)
-	m, known := v.Ledger().Member(id)
-	return admitted && (!known || m.State == ledger.Left)
+	m, known := v.Ledger().Directory().Member(id)
+	return admitted && (!known || m.State == directory.Left)
 }
 
 // Pending returns the credentials of the pending machines, sorted by name.
@@ -156,20 +153,20 @@ func (v View) Pending() []*wire.Credential {
 
 // Belongs reports whether the log lists a member that has neither left nor been forgotten.
 func (v View) Belongs(id core.NodeID) bool {
-	m, known := v.Ledger().Member(id)
-	return known && m.State != ledger.Left
+	m, known := v.Ledger().Directory().Member(id)
+	return known && m.State != directory.Left
 }
 
 // IsUp reports whether the ledger lists this start of this node as up.
 func (v View) IsUp() bool {
-	m, ok := v.Ledger().Member(v.ID())
-	return ok && m.State == ledger.Up && core.Instance(m.Row.Instance) == v.Self().Instance
+	m, ok := v.Ledger().Directory().Member(v.ID())
+	return ok && m.State == directory.Up && core.Instance(m.Row.Instance) == v.Self().Instance
 }
 
 // HasLog reports whether this node has applied the log up to its own joining. Before
 // that, as after hb recover --rejoin, its ledger passes through states that are long gone.
 func (v View) HasLog() bool {
-	m, known := v.Ledger().Member(v.ID())
+	m, known := v.Ledger().Directory().Member(v.ID())
 	return known && core.RaftID(m.Row.Raft) == v.Self().Raft
 }
 
@@ -183,8 +180,8 @@ func Unsupported(feature string) *core.Fault {
 // WorksWithoutUDP reports whether the log has a member up that the leader exchanges only TCP with,
 // or that is itself such a leader. The failure detector may call that member dead.
 func (v View) WorksWithoutUDP(id core.NodeID) bool {
-	m, _ := v.Ledger().Member(id)
-	return m.GetState() == ledger.Up && slices.ContainsFunc(v.Ledger().Health().GetLinks(), func(l *wire.BrokenLink) bool {
+	m, _ := v.Ledger().Directory().Member(id)
+	return m.GetState() == directory.Up && slices.ContainsFunc(v.Ledger().Directory().Health().GetLinks(), func(l *wire.BrokenLink) bool {
 		return l.UdpOnly && (l.A == m.Row.Id || l.B == m.Row.Id)
 	})
 }

@@ -5,6 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -13,7 +14,7 @@ func (v View) RaftOf(id core.NodeID) (core.RaftID, bool) {
 	if id == v.ID() {
 		return v.Self().Raft, true
 	}
-	if m, ok := v.Ledger().Member(id); ok && m.Row.Raft != 0 {
+	if m, ok := v.Ledger().Directory().Member(id); ok && m.Row.Raft != 0 {
 		return core.RaftID(m.Row.Raft), true
 	}
 	row, ok := v.Table().Get(id)
@@ -68,9 +69,9 @@ func (v View) Responsive(raft core.RaftID) bool {
 // EligibleVoters returns how many members other than except vote or could vote.
 func (v View) EligibleVoters(except core.NodeID) int {
 	count := 0
-	for _, m := range v.Ledger().Members() {
-		able := m.State == ledger.Up && ledger.Vote(m.Vote) < ledger.VoteUnwanted
-		if core.NodeID(m.Row.Id) != except && m.State != ledger.Left && (able || IsVoter(v.Log().Role(core.RaftID(m.Row.Raft)))) {
+	for _, m := range v.Ledger().Directory().Members() {
+		able := m.State == directory.Up && directory.Vote(m.Vote) < directory.VoteUnwanted
+		if core.NodeID(m.Row.Id) != except && m.State != directory.Left && (able || IsVoter(v.Log().Role(core.RaftID(m.Row.Raft)))) {
 			count++
 		}
 	}

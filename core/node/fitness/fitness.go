@@ -101,7 +101,7 @@ func (p *Part) LinksChanged() { p.troubleStale, p.observed = true, 0 }
 
 // Led starts judging the members, beginning with the last report in the log.
 func (p *Part) Led() {
-	p.step(health.Led{Report: p.view.Ledger().Health()})
+	p.step(health.Led{Report: p.view.Ledger().Directory().Health()})
 	p.observed = 0
 }
 

@@ -114,12 +114,12 @@ func TestTheLeaderCommitsEachChangeOfTheReportOnce(t *testing.T) {
 	f.Pass(2 * time.Second)
 	f.breakLink()
 	f.Pass(3 * time.Second)
-	if len(f.Committed) != 1 || !proto.Equal(f.Ledger.Health(), &wire.Health{Links: f.links}) {
+	if len(f.Committed) != 1 || !proto.Equal(f.Ledger.Directory().Health(), &wire.Health{Links: f.links}) {
 		t.Errorf("committed %v, want the broken link", f.Committed)
 	}
 	f.links = nil
 	f.Pass(3 * time.Second)
-	if len(f.Committed) != 2 || f.Ledger.Health() != nil || f.part.Health() != "healthy" {
+	if len(f.Committed) != 2 || f.Ledger.Directory().Health() != nil || f.part.Health() != "healthy" {
 		t.Errorf("committed %v, and health is %s after the repair", f.Committed, f.part.Health())
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/links/health"
 	"hb/core/membership/member"
 	"hb/core/wire"
@@ -31,8 +31,8 @@ func (p *Part) troubled() bool {
 	if p.troubleStale {
 		report := p.Report()
 		impaired := slices.ContainsFunc(report.Members, func(i *wire.Impaired) bool {
-			m, _ := p.view.Ledger().Member(core.NodeID(i.Node))
-			return !ledger.IsWorker(m)
+			m, _ := p.view.Ledger().Directory().Member(core.NodeID(i.Node))
+			return !directory.IsWorker(m)
 		})
 		p.troubleStale, p.anyTrouble = false, len(report.Links) > 0 || impaired || p.anyMemberTroubled()
 	}
@@ -42,8 +42,8 @@ func (p *Part) troubled() bool {
 // anyMemberTroubled reports whether a member is down in the ledger, offers no slots, or is
 // suspect, dead or unreachable according to gossip.
 func (p *Part) anyMemberTroubled() bool {
-	for _, m := range p.view.Ledger().Members() {
-		if m.State == ledger.Down || m.State == ledger.Up && p.view.Peer(core.NodeID(m.Row.Id)).NoSlots() {
+	for _, m := range p.view.Ledger().Directory().Members() {
+		if m.State == directory.Down || m.State == directory.Up && p.view.Peer(core.NodeID(m.Row.Id)).NoSlots() {
 			return true
 		}
 	}
@@ -57,7 +57,7 @@ func (p *Part) anyMemberTroubled() bool {
 
 // Report returns the leader's report merged with this node's own broken links. It is never nil.
 func (p *Part) Report() *wire.Health {
-	report := p.view.Ledger().Health()
+	report := p.view.Ledger().Directory().Health()
 	if p.view.Leading() {
 		report = p.monitor.Report()
 	}

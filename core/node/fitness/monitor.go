@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/links/health"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
@@ -44,7 +45,7 @@ func (p *Part) observe() {
 		p.proposeReport()
 	}
 	p.host.WatchLinks()
-	p.troubleStale = p.troubleStale || p.anyTrouble || p.monitor.Report() != nil || p.view.Ledger().Health() != nil
+	p.troubleStale = p.troubleStale || p.anyTrouble || p.monitor.Report() != nil || p.view.Ledger().Directory().Health() != nil
 }
 
 // observations returns what this leader knows of each member that is up. It also expects a
@@ -52,9 +53,9 @@ func (p *Part) observe() {
 // and may have dropped them.
 func (p *Part) observations() (all []health.Observation) {
 	match := p.host.Matches()
-	for _, m := range p.view.Ledger().Members() {
+	for _, m := range p.view.Ledger().Directory().Members() {
 		id := core.NodeID(m.Row.Id)
-		if m.State != ledger.Up {
+		if m.State != directory.Up {
 			continue
 		}
 		peer := p.view.Peer(id)
@@ -74,8 +75,8 @@ func (p *Part) observations() (all []health.Observation) {
 		}
 		all = append(all, o)
 	}
-	for _, m := range p.view.Workers().Rows() { // only their starts are judged
-		if m.State == ledger.Up {
+	for _, m := range p.view.Ledger().Directory().Workers() { // only their starts are judged
+		if m.State == directory.Up {
 			all = append(all, health.Observation{Node: core.NodeID(m.Row.Id), Instance: core.Instance(m.Row.Instance)})
 		}
 	}
@@ -118,7 +119,7 @@ func (p *Part) perform(f health.Effect) {
 // proposeReport proposes the monitor's report if it differs from the one in the log.
 func (p *Part) proposeReport() {
 	report := p.monitor.Report()
-	if p.reporting || p.view.Ledger().Features() < core.FeaturesHealth || proto.Equal(report, p.view.Ledger().Health()) {
+	if p.reporting || p.view.Ledger().Features() < core.FeaturesHealth || proto.Equal(report, p.view.Ledger().Directory().Health()) {
 		return
 	}
 	if report == nil {
@@ -136,8 +137,8 @@ func (p *Part) Verdict(id core.NodeID) health.Verdict { return p.monitor.Verdict
 // and neither do broken links.
 func (p *Part) QuorumWithout(away func(core.NodeID) bool) bool {
 	present := func(id core.NodeID) bool {
-		m, known := p.view.Ledger().Member(id)
-		return known && m.State == ledger.Up && p.monitor.Verdict(id).Votes() && !away(id)
+		m, known := p.view.Ledger().Directory().Member(id)
+		return known && m.State == directory.Up && p.monitor.Verdict(id).Votes() && !away(id)
 	}
 	return health.Quorum(p.view.Voters(), present, p.Report().Links)
 }

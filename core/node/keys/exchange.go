@@ -2,7 +2,7 @@ package keys
 
 import (
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/trust/seal"
 	"hb/core/wire"
 )
@@ -35,12 +35,12 @@ func (p *Part) mayAsk() bool { return p.view.Now() >= p.exchange.askedAt.Add(key
 
 // askNextMember asks the member whose turn it is, unless that one has left.
 func (p *Part) askNextMember() {
-	members := p.view.Ledger().Members()
+	members := p.view.Ledger().Directory().Members()
 	if !p.mayAsk() || len(members) == 0 {
 		return
 	}
 	p.exchange.cursor++
-	if m := members[p.exchange.cursor%len(members)]; m.State != ledger.Left {
+	if m := members[p.exchange.cursor%len(members)]; m.State != directory.Left {
 		p.ask(core.NodeID(m.Row.Id))
 	}
 }

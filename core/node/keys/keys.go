@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
 	"hb/core/node/part"
@@ -96,7 +97,7 @@ func affectsKeys(c *wire.Command) bool {
 	case *wire.Command_RotateKey, *wire.Command_WrapKey, *wire.Command_Admit, *wire.Command_Forget:
 		return true
 	}
-	return c.GetMemberDown().GetReason() == ledger.Left
+	return c.GetMemberDown().GetReason() == directory.Left
 }
 
 // LedgerReplaced makes the next Advance read the keys from the ledger again.

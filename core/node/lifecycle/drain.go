@@ -41,7 +41,7 @@ type drainWaiter struct {
 
 // drain proposes the change that q asks for.
 func (p *Part) drain(id uint64, q Drain) {
-	if m, ok := p.view.Ledger().Member(q.Node); ok && q.On && m.Evict {
+	if m, ok := p.view.Ledger().Directory().Member(q.Node); ok && q.On && m.Evict {
 		p.awaitDrain(id, 0, q) // a repeated drain must not cancel the eviction
 		return
 	}
@@ -66,7 +66,7 @@ func drainCommand(id core.NodeID, on, evict bool) *wire.Command {
 // when it is due.
 func (d *drainWaiter) Serve() core.Instant {
 	p := d.part
-	m, ok := p.view.Ledger().Member(d.request.Node)
+	m, ok := p.view.Ledger().Directory().Member(d.request.Node)
 	switch {
 	case p.view.Ledger().Applied() < d.index:
 		return core.Never
@@ -99,7 +99,7 @@ func (d *drainWaiter) isEmpty() bool {
 // task that is itself waiting for a drain, so two of them cannot block each other.
 func (d *drainWaiter) waitsFor(t *wire.Task) bool {
 	fence := core.Fence(ledger.OpenAttempt(t).Fence)
-	m, _ := d.part.view.Ledger().Member(d.request.Node)
+	m, _ := d.part.view.Ledger().Directory().Member(d.request.Node)
 	if !ledger.DelaysDrain(t, m) {
 		return false
 	}

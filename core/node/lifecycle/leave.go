@@ -6,7 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/membership/member"
 	"hb/core/node/commit"
 	"hb/core/node/requests"
@@ -66,16 +66,16 @@ type departure struct {
 	requests.Pending
 	part        *Part
 	phase       leavePhase
-	caller      core.Fence    // see Leave
-	unconfirmed bool          // see Leave.Confirm
-	answered    bool          // the caller has its answer, so the leave goes on without a client
-	left        *wire.Command // says that the node has left, and who asked for that
-	began       core.Instant  // of the phase
-	asked       core.Instant  // when the action of the phase was last tried, or 0
-	oldVote     ledger.Vote   // the node's vote setting before the leave
-	yielded     bool          // the node has proposed to give up its vote
-	irrevocable bool          // the node has proposed that it has left
-	committed   bool          // that proposal is known to be committed
+	caller      core.Fence     // see Leave
+	unconfirmed bool           // see Leave.Confirm
+	answered    bool           // the caller has its answer, so the leave goes on without a client
+	left        *wire.Command  // says that the node has left, and who asked for that
+	began       core.Instant   // of the phase
+	asked       core.Instant   // when the action of the phase was last tried, or 0
+	oldVote     directory.Vote // the node's vote setting before the leave
+	yielded     bool           // the node has proposed to give up its vote
+	irrevocable bool           // the node has proposed that it has left
+	committed   bool           // that proposal is known to be committed
 }
 
 // A leavePhase is what a leaving node waits for.
@@ -106,9 +106,9 @@ func (p *Part) leave(id uint64, q Leave) {
 	case p.view.Votes() && p.singleVoter() && !p.hasReplacement():
 		p.clients.Reply(id, p.lastVoterFault())
 	default:
-		m, _ := p.view.Ledger().Member(p.view.ID())
-		p.leaving = &departure{Pending: requests.Pending{ID: id}, part: p, oldVote: ledger.Vote(m.GetVote())}
-		p.leaving.caller, p.leaving.left = q.Caller, p.selfDown(id, ledger.Left)
+		m, _ := p.view.Ledger().Directory().Member(p.view.ID())
+		p.leaving = &departure{Pending: requests.Pending{ID: id}, part: p, oldVote: directory.Vote(m.GetVote())}
+		p.leaving.caller, p.leaving.left = q.Caller, p.selfDown(id, directory.Left)
 		p.leaving.unconfirmed = q.Confirm
 		p.clients.Wait(p.leaving)
 		p.host.ReportLoad()
@@ -127,8 +127,8 @@ func (p *Part) confirmLeave(id uint64) {
 func (p *Part) hasReplacement() bool {
 	found := p.view.EligibleVoters(p.view.ID()) > 0
 	p.view.Table().Each(func(row member.Row) bool {
-		m, known := p.view.Ledger().Member(row.ID)
-		found = found || row.ID != p.view.ID() && row.Living() && (!known || m.State != ledger.Up)
+		m, known := p.view.Ledger().Directory().Member(row.ID)
+		found = found || row.ID != p.view.ID() && row.Living() && (!known || m.State != directory.Up)
 		return !found
 	})
 	return found
@@ -160,7 +160,7 @@ func (l *departure) Cancelled() {
 }
 
 // restoreVote proposes the vote setting v until a leader answers.
-func (p *Part) restoreVote(v ledger.Vote) {
+func (p *Part) restoreVote(v directory.Vote) {
 	p.proposeVote(v, func(r commit.Result) {
 		if r.Unanswered != nil {
 			p.restoreVote(v)
@@ -169,7 +169,7 @@ func (p *Part) restoreVote(v ledger.Vote) {
 }
 
 // proposeVote proposes v as this node's vote setting.
-func (p *Part) proposeVote(v ledger.Vote, done func(commit.Result)) {
+func (p *Part) proposeVote(v directory.Vote, done func(commit.Result)) {
 	p.commit.Propose(&wire.Command{Body: &wire.Command_SetVote{SetVote: &wire.SetVote{Node: uint64(p.view.ID()), Vote: uint32(v)}}}, done)
 }
 
@@ -212,7 +212,7 @@ func (l *departure) ask() {
 		// they needed its vote for a majority, as with two voters, or three of which one
 		// is dead, they could never commit again.
 		l.yielded = true
-		p.proposeVote(ledger.VoteNever, func(commit.Result) {})
+		p.proposeVote(directory.VoteNever, func(commit.Result) {})
 	case leaveDeposing:
 		p.host.HandOver(p.Successor(p.view.ID()))
 	case leaveAnswered:

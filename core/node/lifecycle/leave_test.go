@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/membership/member"
 	"hb/core/node/commit"
 	"hb/core/node/part/parttest"
@@ -22,12 +22,12 @@ func TestALeaveGivesUpTasksAndVoteBeforeMembership(t *testing.T) {
 	}
 	f.busy = false
 	f.commitSent()
-	if m := f.member(1); ledger.Vote(m.Vote) != ledger.VoteNever || m.State != ledger.Up {
+	if m := f.member(1); directory.Vote(m.Vote) != directory.VoteNever || m.State != directory.Up {
 		t.Fatalf("while it votes: %v", m)
 	}
 	f.Voters = []core.RaftID{2, 3}
 	f.commitSent()
-	if f.member(1).State != ledger.Left {
+	if f.member(1).State != directory.Left {
 		t.Fatalf("without its vote: %v", f.member(1))
 	}
 	f.wantAnswer(t, id, "open")
@@ -46,7 +46,7 @@ func TestALeaveEndsAlthoughTheNodeWasGivenAVoteMeanwhile(t *testing.T) {
 	f.ask(Leave{})
 	f.Voters = append(f.Voters, 1)
 	f.commitSent()
-	if f.member(1).State != ledger.Left {
+	if f.member(1).State != directory.Left {
 		t.Fatalf("it has not left: %v", f.member(1))
 	}
 	f.wantCalls(t)
@@ -64,7 +64,7 @@ func TestALeaveWaitsForReadersOfResults(t *testing.T) {
 	}
 	f.Pass(time.Second)
 	f.commitSent()
-	if ledger.Vote(f.member(1).Vote) != ledger.VoteNever {
+	if directory.Vote(f.member(1).Vote) != directory.VoteNever {
 		t.Errorf("afterwards: %v", f.member(1))
 	}
 }
@@ -90,7 +90,7 @@ func TestALeaveProposesNothingWithoutAQuorum(t *testing.T) {
 
 func TestACancelledLeaveRestoresTheVote(t *testing.T) {
 	f := newFixture(3, 2)
-	f.part.proposeVote(ledger.VoteWanted, func(commit.Result) {})
+	f.part.proposeVote(directory.VoteWanted, func(commit.Result) {})
 	f.commitSent()
 	id := f.ask(Leave{})
 	f.commitSent()
@@ -99,7 +99,7 @@ func TestACancelledLeaveRestoresTheVote(t *testing.T) {
 	f.Frames = nil // lost
 	f.Pass(2 * time.Second)
 	f.commitSent()
-	if vote := ledger.Vote(f.member(1).Vote); vote != ledger.VoteWanted || f.part.Leaving() {
+	if vote := directory.Vote(f.member(1).Vote); vote != directory.VoteWanted || f.part.Leaving() {
 		t.Errorf("vote %v, leaving: %t", vote, f.part.Leaving())
 	}
 }

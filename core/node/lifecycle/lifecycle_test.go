@@ -80,7 +80,7 @@ func (f *fixture) commitSent() {
 }
 
 func (f *fixture) member(id core.NodeID) *wire.Agreed {
-	m, _ := f.Ledger.Member(id)
+	m, _ := f.Ledger.Directory().Member(id)
 	return m
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 )
 
 func TestAStoppingLeaderHandsOverBeforeItsGoodbye(t *testing.T) {
@@ -19,7 +20,7 @@ func TestAStoppingLeaderHandsOverBeforeItsGoodbye(t *testing.T) {
 	}
 	f.Leader = 2
 	f.commitSent()
-	if m := f.member(1); m.State != ledger.Down || m.Reason != ledger.Shutdown || !f.stopped {
+	if m := f.member(1); m.State != directory.Down || m.Reason != ledger.Shutdown || !f.stopped {
 		t.Errorf("%s by %s, stopped: %t", m.State, m.Reason, f.stopped)
 	}
 }

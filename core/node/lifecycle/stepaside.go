@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/links/clocks"
 )
 
@@ -34,7 +34,7 @@ func (p *Part) StepAside() {
 
 // mustStepAside reports whether this node leads and should not.
 func (p *Part) mustStepAside() bool {
-	m, _ := p.view.Ledger().Member(p.view.ID())
+	m, _ := p.view.Ledger().Directory().Member(p.view.ID())
 	return p.view.Leading() && (p.stopping || m.GetDrained() || p.view.Clock().Verdict == clocks.Wrong)
 }
 
@@ -56,7 +56,7 @@ func (p *Part) Successor(except core.NodeID) core.RaftID {
 		if !ok || id == except || !p.clockMayLead(id) {
 			continue
 		}
-		if m, ok := p.view.Ledger().Member(id); ok && m.State == ledger.Up && !m.Drained && p.view.Responsive(raft) {
+		if m, ok := p.view.Ledger().Directory().Member(id); ok && m.State == directory.Up && !m.Drained && p.view.Responsive(raft) {
 			if applied := p.view.Peer(id).Applied; best == 0 || applied > bestApplied {
 				best, bestApplied = raft, applied
 			}

@@ -80,7 +80,7 @@ func (p *Part) checkTransfer(leader, to core.NodeID) *core.Fault {
 // cannot, because it would step aside at once.
 func (p *Part) whyCannotLead(id core.NodeID) string {
 	raft, ok := p.view.RaftOf(id)
-	m, _ := p.view.Ledger().Member(id)
+	m, _ := p.view.Ledger().Directory().Member(id)
 	switch {
 	case !ok || p.view.Log().Role(raft) != "voter":
 		return "is not a voter"

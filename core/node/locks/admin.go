@@ -2,7 +2,7 @@ package locks
 
 import (
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/ledger/locktable"
 	"hb/core/locks/vacancy"
 	"hb/core/wire"
@@ -49,8 +49,8 @@ func (p *Part) handleMove(id uint64, q Move) {
 			return
 		}
 		move := &wire.MoveLock{Name: q.Name, Force: q.Force, Forget: q.Forget}
-		for _, m := range state.Members() {
-			if m.State != ledger.Left && (m.Row.Name == q.To || core.NodeID(m.Row.Id).String() == q.To) {
+		for _, m := range state.Directory().Members() {
+			if m.State != directory.Left && (m.Row.Name == q.To || core.NodeID(m.Row.Id).String() == q.To) {
 				move.Node = m.Row.Id
 			}
 		}

@@ -64,7 +64,7 @@ func (p *Part) checkHold(q Hold) *core.Fault {
 	switch state := p.view.Ledger(); {
 	case !p.view.Self().Joined:
 		return core.Faultf(core.CodeNoQuorum, "this node is not in a cluster yet")
-	case len(state.Members()) > 0 && state.Features() < core.FeaturesLocks:
+	case len(state.Directory().Members()) > 0 && state.Features() < core.FeaturesLocks:
 		return core.Faultf(core.CodeBusy, "not every member's hb supports locks yet").WithHint("hb status names the members that run an older hb")
 	case q.Service.GetNeedsReady() && state.Features() < core.FeaturesServices:
 		return needsServices("a lock for ready waiters only")

@@ -5,6 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/ledger/locktable"
 	"hb/core/locks/vacancy"
 	"hb/core/wire"
@@ -73,6 +74,6 @@ func (p *Part) vacant() []vacancy.Vacancy {
 func (p *Part) holderOf(name string) *wire.LockSession { return p.view.Ledger().Locks().HolderOf(name) }
 
 func (p *Part) isDown(id core.NodeID) bool {
-	m, _ := p.view.Ledger().Member(id)
-	return m.GetState() == ledger.Down
+	m, _ := p.view.Ledger().Directory().Member(id)
+	return m.GetState() == directory.Down
 }

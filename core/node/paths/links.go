@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/links/route"
 	"hb/core/node/cluster"
 	"hb/core/wire"
@@ -34,7 +35,7 @@ func (p *Part) linksToWatch(newcomers []core.NodeID) (ids []core.NodeID) {
 		}
 	}
 	if p.view.Leading() {
-		for _, m := range p.view.Ledger().Members() {
+		for _, m := range p.view.Ledger().Directory().Members() {
 			id := core.NodeID(m.Row.Id)
 			if id != p.view.ID() && p.leaderWatches(m) && !slices.Contains(ids, id) {
 				ids = append(ids, id)
@@ -65,9 +66,9 @@ func (p *Part) leaderWatches(m *wire.Agreed) bool {
 	switch {
 	case p.view.Members().Unreachable(id):
 		return true
-	case m.State == ledger.Down:
+	case m.State == directory.Down:
 		return m.Reason == ledger.Unreachable || m.Reason == ledger.Unsteady
-	case m.State != ledger.Up:
+	case m.State != directory.Up:
 		return false
 	case p.view.Small() || p.view.Members().Isolated():
 		return true
@@ -93,8 +94,8 @@ func (p *Part) BrokenLinks() (links []*wire.BrokenLink) {
 func (p *Part) LinkMatters(l *wire.BrokenLink) bool {
 	for _, id := range [...]core.NodeID{core.NodeID(l.A), core.NodeID(l.B)} {
 		row, known := p.view.Table().Get(id)
-		m, agreed := p.view.Ledger().Member(id)
-		if !known || !agreed || m.State == ledger.Left || m.State == ledger.Down && cluster.Graceful(m.Reason) {
+		m, agreed := p.view.Ledger().Directory().Member(id)
+		if !known || !agreed || m.State == directory.Left || m.State == directory.Down && cluster.Graceful(m.Reason) {
 			return false
 		}
 		if row.Status != core.Alive && l.Via == 0 && !l.UdpOnly {
@@ -108,7 +109,7 @@ func (p *Part) LinkMatters(l *wire.BrokenLink) bool {
 // leader in a probe, unless neither this node nor the log knows of any fault.
 func (p *Part) linksChanged() {
 	p.host.LinksChanged()
-	if leader := p.view.Leader().ID; leader != 0 && leader != p.view.ID() && p.supportsRelays(leader) && (len(p.BrokenLinks()) > 0 || p.view.Ledger().Health() != nil) {
+	if leader := p.view.Leader().ID; leader != 0 && leader != p.view.ID() && p.supportsRelays(leader) && (len(p.BrokenLinks()) > 0 || p.view.Ledger().Directory().Health() != nil) {
 		p.step(route.Recheck{Peer: leader})
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/membership/member"
 	"hb/core/node/part/parttest"
 	"hb/core/wire"
@@ -177,7 +178,7 @@ func TestRelaysAreCapableMembersWithTheAliveOnesFirst(t *testing.T) {
 }
 
 func TestALinkToAMemberThatStoppedInOrderIsNotBroken(t *testing.T) {
-	for reason, want := range map[string]int{ledger.Left: 0, ledger.Shutdown: 0, ledger.Crash: 1} {
+	for reason, want := range map[string]int{directory.Left: 0, ledger.Shutdown: 0, ledger.Crash: 1} {
 		f := newFixture(3)
 		f.cutLink(2)
 		f.Apply(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: &wire.MemberDown{Ids: []uint64{2}, Instances: []uint32{1}, Reason: reason}}})

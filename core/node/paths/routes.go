@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/links/route"
 	"hb/core/membership/member"
 	"hb/core/wire"
@@ -22,8 +22,8 @@ func (p *Part) newRoutes() *route.Machine {
 			return ok && row.Living()
 		},
 		Needed: func(id core.NodeID) bool {
-			m, ok := p.view.Ledger().Member(id)
-			return p.view.Leader().ID == id || p.view.Leading() && ok && m.State == ledger.Up
+			m, ok := p.view.Ledger().Directory().Member(id)
+			return p.view.Leader().ID == id || p.view.Leading() && ok && m.State == directory.Up
 		},
 		RTT: func(id core.NodeID) time.Duration {
 			row, _ := p.view.Table().Get(id)

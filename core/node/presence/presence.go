@@ -19,6 +19,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/membership/member"
 	"hb/core/node/cluster"
 	"hb/core/node/part"
@@ -102,7 +103,7 @@ func (p *Part) Left(id core.NodeID) { delete(p.heard, id) }
 // Advance notes that this node has caught up or is cut off, and sends the pings that are due.
 func (p *Part) Advance() {
 	if p.caughtUp == 0 && p.view.IsUp() {
-		own, _ := p.view.Ledger().Member(p.view.ID())
+		own, _ := p.view.Ledger().Directory().Member(p.view.ID())
 		p.caughtUp = p.view.Now()
 		p.upIndex = own.Index
 	}
@@ -183,8 +184,8 @@ const noWord = "this node has not heard from it since its own start"
 
 // withoutEvidence returns the status of a member that lives only according to the table.
 func (p *Part) withoutEvidence(id core.NodeID, reason string) (core.Status, string) {
-	m, _ := p.view.Ledger().Member(id)
-	if p.isLogCurrent() && m.GetState() == ledger.Down && hasEnded(m) {
+	m, _ := p.view.Ledger().Directory().Member(id)
+	if p.isLogCurrent() && m.GetState() == directory.Down && hasEnded(m) {
 		return core.Dead, "the majority has marked it as down"
 	}
 	return core.Unreachable, reason
@@ -195,13 +196,13 @@ func hasEnded(m *wire.Agreed) bool { return m.Reason == ledger.Crash || cluster.
 
 // loggedStatus returns the status of a machine that only the log knows, as it does workers.
 func (p *Part) loggedStatus(id core.NodeID) (core.Status, string) {
-	m, known := p.view.Ledger().Member(id)
+	m, known := p.view.Ledger().Directory().Member(id)
 	switch {
 	case !known:
 		return 0, ""
-	case m.State == ledger.Left:
+	case m.State == directory.Left:
 		return core.Left, ""
-	case m.State == ledger.Down || !ledger.IsWorker(m):
+	case m.State == directory.Down || !directory.IsWorker(m):
 		return core.Dead, ""
 	case !p.isLogCurrent():
 		return core.Unreachable, "only the leader knows whether a worker lives, and this node follows none"
@@ -211,7 +212,7 @@ func (p *Part) loggedStatus(id core.NodeID) (core.Status, string) {
 
 // isArriving reports whether a row is a running member's report of a start that the log lacks.
 func (p *Part) isArriving(row member.Row) bool {
-	m, logged := p.view.Ledger().Member(row.ID)
+	m, logged := p.view.Ledger().Directory().Member(row.ID)
 	if p.caughtUp == 0 {
 		return !logged || p.isNewcomer()
 	}
@@ -229,9 +230,9 @@ func (p *Part) hasWord(id core.NodeID) bool {
 	if p.heard[id].ever {
 		return true
 	}
-	m, _ := p.view.Ledger().Member(id)
+	m, _ := p.view.Ledger().Directory().Member(id)
 	switch {
-	case m.GetState() != ledger.Up:
+	case m.GetState() != directory.Up:
 		return false
 	case p.isNewcomer():
 		return true
@@ -250,8 +251,8 @@ func (p *Part) hasWord(id core.NodeID) bool {
 // reachedWithoutUDP reports whether a node that gets no datagrams has evidence of a member: its
 // frames, or the verdict of a leader whose frames arrive.
 func (p *Part) reachedWithoutUDP(id core.NodeID) bool {
-	m, _ := p.view.Ledger().Member(id)
-	return p.streams(id) || m.GetState() == ledger.Up && p.streams(p.view.Leader().ID)
+	m, _ := p.view.Ledger().Directory().Member(id)
+	return p.streams(id) || m.GetState() == directory.Up && p.streams(p.view.Leader().ID)
 }
 
 // streams reports whether a member's frames have kept coming after all datagrams had stopped.
@@ -269,8 +270,8 @@ func (p *Part) streamsSince(id core.NodeID, noticed core.Instant) bool {
 // worksWithoutUDP reports whether a member that the detector calls dead still answers this node or
 // the leader on a stream.
 func (p *Part) worksWithoutUDP(row member.Row) bool {
-	m, _ := p.view.Ledger().Member(row.ID)
-	if m.GetState() != ledger.Up || row.Why == wire.ReasonRefused {
+	m, _ := p.view.Ledger().Directory().Member(row.ID)
+	if m.GetState() != directory.Up || row.Why == wire.ReasonRefused {
 		return false
 	}
 	return p.streamsSince(row.ID, row.Since) || p.isLogCurrent() && p.view.WorksWithoutUDP(row.ID)

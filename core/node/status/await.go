@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/commit"
 	"hb/core/node/requests"
 )
@@ -72,7 +72,7 @@ func (p *Part) allHold(a *awaitWaiter) bool {
 func (p *Part) holds(a *awaitWaiter, c Condition) bool {
 	switch c.Kind {
 	case "ready":
-		m, _ := p.view.Ledger().Member(p.view.ID())
+		m, _ := p.view.Ledger().Directory().Member(p.view.ID())
 		return p.confirmQuorum(a) && p.view.IsUp() && p.view.Log().Stored(max(a.target, m.GetIndex())) && p.host.OfferCommitted()
 	case "leader":
 		return p.confirmQuorum(a) && p.view.Leader().ID != 0
@@ -122,8 +122,8 @@ func (p *Part) checkNames(a *awaitWaiter) *core.Fault {
 func (p *Part) gone(name string) bool {
 	ids := p.view.Lookup(name)
 	return len(ids) > 0 && !slices.ContainsFunc(ids, func(id core.NodeID) bool {
-		if m, agreed := p.view.Ledger().Member(id); agreed {
-			return m.State == ledger.Up
+		if m, agreed := p.view.Ledger().Directory().Member(id); agreed {
+			return m.State == directory.Up
 		}
 		row, ok := p.view.Table().Get(id)
 		return ok && row.Living()

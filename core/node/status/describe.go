@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -58,7 +59,7 @@ func (p *Part) commandText(c *wire.Command) string {
 	case *wire.Command_SetVoters:
 		return fmt.Sprintf("voters: %d shall vote", b.SetVoters.Target)
 	case *wire.Command_SetVote:
-		return fmt.Sprintf("voters: %s is %s", p.view.Name(core.NodeID(b.SetVote.Node)), ledger.Vote(b.SetVote.Vote))
+		return fmt.Sprintf("voters: %s is %s", p.view.Name(core.NodeID(b.SetVote.Node)), directory.Vote(b.SetVote.Vote))
 	case *wire.Command_RaiseFeatures:
 		return fmt.Sprintf("features: every member has level %d", b.RaiseFeatures.To)
 	case *wire.Command_Offer:

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/ledger/locktable"
 	"hb/core/membership/member"
 	"hb/core/wire"
@@ -36,7 +37,7 @@ type FiguresView struct {
 }
 
 // States returns the possible keys of FiguresView.Agreed.
-func States() []string { return []string{ledger.Up, ledger.Down, ledger.Left} }
+func States() []string { return []string{directory.Up, directory.Down, directory.Left} }
 
 func (p *Part) figuresView() FiguresView {
 	v := FiguresView{
@@ -54,17 +55,17 @@ func (p *Part) figuresView() FiguresView {
 		}
 	}
 	p.view.Table().Each(func(r member.Row) bool {
-		if _, forgotten := p.view.Ledger().Forgotten(r.ID); !forgotten {
+		if _, forgotten := p.view.Ledger().Directory().Forgotten(r.ID); !forgotten {
 			v.Believed[p.view.Status(r.ID).String()]++
 		}
 		return true
 	})
-	for _, m := range p.view.Ledger().Members() {
-		if _, forgotten := p.view.Ledger().Forgotten(core.NodeID(m.Row.Id)); !forgotten {
+	for _, m := range p.view.Ledger().Directory().Members() {
+		if _, forgotten := p.view.Ledger().Directory().Forgotten(core.NodeID(m.Row.Id)); !forgotten {
 			v.Agreed[m.State]++
 		}
 	}
-	if m, known := p.view.Ledger().Member(p.view.ID()); known {
+	if m, known := p.view.Ledger().Directory().Member(p.view.ID()); known {
 		v.Drained = m.Drained
 	}
 	return v

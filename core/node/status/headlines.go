@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/events"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/ledger/locktable"
 	"hb/core/text/hostlist"
 )
@@ -80,7 +81,7 @@ func (p *Part) Flush() {
 			detail = sharedDetail(first)
 		}
 		text := first.Kind + " " + hostlist.Some(names)
-		if first.Kind == ledger.LinkDown || first.Kind == ledger.LinkUp {
+		if first.Kind == directory.LinkDown || first.Kind == directory.LinkUp {
 			text = first.Kind // the detail names both ends, and either may be at fault
 		}
 		if detail != "" {

@@ -47,7 +47,7 @@ func (p *Part) NoQuorum() *core.Fault {
 	}
 	fault := core.Faultf(core.CodeNoQuorum, "there is no leader, or no quorum confirms it")
 	if i := slices.IndexFunc(p.host.BrokenLinks(), func(l *wire.BrokenLink) bool { return l.Via == 0 && !l.UdpOnly }); i >= 0 {
-		fault.Message += ": " + p.view.Ledger().LinkText(p.host.BrokenLinks()[i])
+		fault.Message += ": " + p.view.Ledger().Directory().LinkText(p.host.BrokenLinks()[i])
 		return fault.WithHint("hb probe --mesh shows which members reach each other")
 	}
 	return fault

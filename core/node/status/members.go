@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/membership"
 	"hb/core/membership/member"
 	"hb/core/node/cluster"
@@ -151,11 +152,11 @@ func (p *Part) awaitingAudit() (workers []MemberView) {
 	if state.Features() < core.FeaturesCopyReport {
 		return nil
 	}
-	for _, m := range p.view.Workers().Rows() {
+	for _, m := range p.view.Ledger().Directory().Workers() {
 		if m.Uncopied.GetTasks() == 0 {
 			continue
 		}
-		if _, forgotten := state.Forgotten(core.NodeID(m.Row.Id)); forgotten {
+		if _, forgotten := state.Directory().Forgotten(core.NodeID(m.Row.Id)); forgotten {
 			workers = append(workers, p.ledgerMemberView(m))
 		}
 	}
@@ -204,7 +205,7 @@ func (p *Part) Members(ids []core.NodeID) MembersView {
 	for _, id := range ids {
 		if m, ok := p.Member(id); ok {
 			v.Members = append(v.Members, m)
-		} else if t, forgotten := p.view.Ledger().Forgotten(id); forgotten {
+		} else if t, forgotten := p.view.Ledger().Directory().Forgotten(id); forgotten {
 			v.Gone[id] = t.Name
 		}
 	}
@@ -216,13 +217,13 @@ func (p *Part) Members(ids []core.NodeID) MembersView {
 
 // Member describes a member, and reports false if it is unknown or was forgotten.
 func (p *Part) Member(id core.NodeID) (MemberView, bool) {
-	if _, forgotten := p.view.Ledger().Forgotten(id); forgotten {
+	if _, forgotten := p.view.Ledger().Directory().Forgotten(id); forgotten {
 		return MemberView{}, false
 	}
 	var v MemberView
 	if row, ok := p.view.Table().Get(id); ok {
 		v = p.memberView(row)
-	} else if m, ok := p.view.Ledger().Member(id); ok {
+	} else if m, ok := p.view.Ledger().Directory().Member(id); ok {
 		v = p.ledgerMemberView(m)
 	} else {
 		return v, false
@@ -241,7 +242,7 @@ func (p *Part) isRebooting(m *wire.Agreed) bool {
 	if !known || ledger.IsFinal(run.Status) {
 		return false
 	}
-	return m.State == ledger.Up || time.Duration(p.view.ClusterWall()-m.SinceNanos) < ledger.ReturnWithin(run.Spec)
+	return m.State == directory.Up || time.Duration(p.view.ClusterWall()-m.SinceNanos) < ledger.ReturnWithin(run.Spec)
 }
 
 // memberView describes a member of the table, and adds what the ledger knows of it.
@@ -258,12 +259,12 @@ func (p *Part) memberView(row member.Row) MemberView {
 		v.Blame = cmp.Or(p.host.Doubt(row.ID), v.Blame)
 	}
 	v.Blame = cmp.Or(v.Blame, p.doubtAbout(row.ID))
-	if m, ok := p.view.Ledger().Member(row.ID); ok {
+	if m, ok := p.view.Ledger().Directory().Member(row.ID); ok {
 		v.Record, v.Agreed, v.Drained, v.Offer, v.Taken = m, m.State, m.Drained, m.Offer, p.view.Ledger().Taken(row.ID)
 		if cmp.Or(cmp.Compare(m.Row.Instance, uint32(row.Instance)), cmp.Compare(m.Row.Incarnation, uint32(row.Incarnation))) >= 0 && !v.Self {
 			v.Tags = m.Row.Tags // gossip has nothing newer
 		}
-		if v.Status == core.Left && m.State == ledger.Left {
+		if v.Status == core.Left && m.State == directory.Left {
 			v.Since = m.SinceNanos // the table has it only since this node started
 		}
 		if ledger.FlappingFor(m, p.view.ClusterWall()) > 0 {
@@ -307,13 +308,13 @@ func (p *Part) ledgerMemberView(m *wire.Agreed) MemberView {
 		RTT: -1, Version: m.Row.Version, Tags: m.Row.Tags, Instance: core.Instance(m.Row.Instance), Since: m.SinceNanos,
 		Record: m, Drained: m.Drained, Offer: m.Offer, Taken: p.view.Ledger().Taken(core.NodeID(m.Row.Id)),
 	}
-	if m.State == ledger.Left {
+	if m.State == directory.Left {
 		v.Status = core.Left
 	}
 	v.Pool = m.Row.Pool
-	if ledger.IsWorker(m) {
+	if directory.IsWorker(m) {
 		v.Role = cluster.RoleWorker
-		if m.State == ledger.Up {
+		if m.State == directory.Up {
 			v.Status = p.view.Status(v.ID)
 			v.Blame = p.host.Doubt(v.ID)
 			v.Load.Running = uint16(len(p.view.Ledger().OpenOn(v.ID)))
@@ -344,9 +345,9 @@ func (p *Part) counts() (all, alive int) {
 
 // workerCounts returns how many workers are known to be up, and how many others there are.
 func (p *Part) workerCounts() (up, others int) {
-	up, others = p.view.Workers().Count()
-	for _, m := range p.view.Workers().Rows() {
-		if m.State != ledger.Up {
+	up, others = p.view.Ledger().Directory().CountWorkers()
+	for _, m := range p.view.Ledger().Directory().Workers() {
+		if m.State != directory.Up {
 			continue
 		}
 		if p.view.Status(core.NodeID(m.Row.Id)) == core.Unreachable { // then all are

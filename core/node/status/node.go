@@ -114,7 +114,7 @@ func (p *Part) statusView() View {
 	v.Unable, v.Unconfined, v.Unlimited = p.view.Self().Offer.GetUnable(), p.opts.Unconfined, p.opts.Unlimited
 	own := p.view.Ledger().Offerable(p.view.Self().Offer)
 	own.Node = uint64(p.view.ID())
-	logged, _ := p.view.Ledger().Member(p.view.ID())
+	logged, _ := p.view.Ledger().Directory().Member(p.view.ID())
 	if u := ledger.Refused(own, logged.GetOffer()); u != nil {
 		v.Unable = append([]*wire.Unable{u}, v.Unable...)
 	}
@@ -133,7 +133,7 @@ func (p *Part) statusView() View {
 
 func (p *Part) featuresView() FeaturesView {
 	v := FeaturesView{Cluster: p.view.Ledger().Features(), Here: p.view.Self().Features}
-	level, holding := p.view.Ledger().Attainable()
+	level, holding := p.view.Ledger().Directory().Attainable()
 	if level >= p.view.Self().Features {
 		return v
 	}
@@ -158,7 +158,7 @@ func (p *Part) faultsView() FaultsView {
 		}
 	}
 	for _, l := range report.Links {
-		v.Links = append(v.Links, LinkView{l, p.view.Ledger().LinkText(l)})
+		v.Links = append(v.Links, LinkView{l, p.view.Ledger().Directory().LinkText(l)})
 	}
 	return v
 }

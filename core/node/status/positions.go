@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 )
 
 // GetPositions asks every living member for the position of its log. The answer is a
@@ -52,7 +52,7 @@ func (p *Part) positionsView(answers positions) PositionsView {
 		}
 	}
 	for _, m := range p.Members(p.view.Lookup("")).Members {
-		if m.Agreed == ledger.Left || m.Status == core.Left {
+		if m.Agreed == directory.Left || m.Status == core.Left {
 			continue
 		}
 		raft, _ := p.view.RaftOf(m.ID)

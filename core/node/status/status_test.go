@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/placement"
 	"hb/core/membership/member"
 	"hb/core/node/part/parttest"
@@ -109,7 +110,7 @@ func TestFiguresCountOnlyTasksThatEndedSinceTheStart(t *testing.T) {
 	f.part.CountRefused("garbage")
 	f.down(4, ledger.Crash)
 	v := answer[FiguresView](t, f, f.ask(GetFigures{}))
-	if v.Status.Work.Ended[ledger.Cancelled] != 1 || v.Refused["garbage"] != 1 || v.Believed["alive"] != 4 || v.Agreed[ledger.Up] != 3 {
+	if v.Status.Work.Ended[ledger.Cancelled] != 1 || v.Refused["garbage"] != 1 || v.Believed["alive"] != 4 || v.Agreed[directory.Up] != 3 {
 		t.Errorf("figures %+v", v)
 	}
 }

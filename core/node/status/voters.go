@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/placement"
 	"hb/core/node/cluster"
 	"hb/core/wire"
@@ -50,7 +50,7 @@ func (p *Part) handleGetVoters(id uint64) {
 
 // livingReplicas returns the voters and learners that are believed to live.
 func (p *Part) livingReplicas() (ids []core.NodeID) {
-	for _, m := range p.view.Ledger().Members() {
+	for _, m := range p.view.Ledger().Directory().Members() {
 		id := core.NodeID(m.Row.Id)
 		if row, ok := p.view.Table().Get(id); p.view.Role(id) != "member" && (id == p.view.ID() || ok && row.Living()) {
 			ids = append(ids, id)
@@ -61,7 +61,7 @@ func (p *Part) livingReplicas() (ids []core.NodeID) {
 
 // votersView lists the voters, and the other members of the ledger that have not left.
 func (p *Part) votersView(answers positions) VotersView {
-	v := VotersView{Target: p.view.Ledger().Voters(), Clocks: p.WrongClocks(), Changing: p.view.Log().Joint(), Faults: p.faultsView()}
+	v := VotersView{Target: p.view.Ledger().Directory().Voters(), Clocks: p.WrongClocks(), Changing: p.view.Log().Joint(), Faults: p.faultsView()}
 	standings := map[core.RaftID]*wire.Standing{}
 	if leader := p.view.Leader(); leader.ID != 0 {
 		v.Leader, v.Known = leader.ID, answers[leader.ID] != nil
@@ -71,8 +71,8 @@ func (p *Part) votersView(answers positions) VotersView {
 		}
 	}
 	seen := map[core.RaftID]bool{}
-	for _, m := range p.view.Ledger().Members() {
-		if raft := core.RaftID(m.Row.Raft); m.State != ledger.Left || cluster.IsVoter(p.view.Log().Role(raft)) {
+	for _, m := range p.view.Ledger().Directory().Members() {
+		if raft := core.RaftID(m.Row.Raft); m.State != directory.Left || cluster.IsVoter(p.view.Log().Role(raft)) {
 			seen[raft] = true
 			v.Members = append(v.Members, p.voterView(m, standings[raft], answers[core.NodeID(m.Row.Id)]))
 		}
@@ -106,7 +106,7 @@ func (p *Part) votersView(answers positions) VotersView {
 func (p *Part) voterView(m *wire.Agreed, s *wire.Standing, pos *wire.Position) VoterView {
 	id := core.NodeID(m.Row.Id)
 	v := VoterView{
-		ID: id, Name: m.Row.Name, Role: p.view.Role(id), State: m.State, Vote: ledger.Vote(m.Vote).String(),
+		ID: id, Name: m.Row.Name, Role: p.view.Role(id), State: m.State, Vote: directory.Vote(m.Vote).String(),
 		Match: s.GetMatch(), Applied: p.appliedBy(id), Zone: m.Row.Tags["zone"], Since: m.SinceNanos, Why: s.GetWhy(),
 	}
 	if row, ok := p.view.Table().Get(id); ok {
@@ -121,7 +121,7 @@ func (p *Part) voterView(m *wire.Agreed, s *wire.Standing, pos *wire.Position) V
 		v.Why = "chosen last: " + transient
 	case cluster.IsVoter(v.Role):
 		v.Why = "votes"
-	case v.Role == "member" && len(p.view.Log().Voters()) >= p.view.Ledger().Voters():
+	case v.Role == "member" && len(p.view.Log().Voters()) >= p.view.Ledger().Directory().Voters():
 		v.Why = "stands by: all places are taken"
 	case v.Role == "member":
 		v.Why = "stands by: an even number would survive no more"
@@ -134,11 +134,11 @@ func (p *Part) voterView(m *wire.Agreed, s *wire.Standing, pos *wire.Position) V
 func (p *Part) zoneMajority() (zone string, votes int) {
 	var members []placement.Member
 	voters, known := p.view.Log().Voters(), 0
-	for _, m := range p.view.Ledger().Members() {
+	for _, m := range p.view.Ledger().Directory().Members() {
 		if slices.Contains(voters, core.RaftID(m.Row.Raft)) {
 			known++
 		}
-		members = append(members, placement.Member{Raft: core.RaftID(m.Row.Raft), Zone: m.Row.Tags["zone"], Up: m.State == ledger.Up})
+		members = append(members, placement.Member{Raft: core.RaftID(m.Row.Raft), Zone: m.Row.Tags["zone"], Up: m.State == directory.Up})
 	}
 	if known != len(voters) || p.view.Log().Joint() {
 		return "", 0

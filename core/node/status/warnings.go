@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/cluster"
 	"hb/core/text/hostlist"
 )
@@ -19,14 +20,14 @@ const fallbacksNamed = 3
 func (p *Part) ephemeralMajority() string {
 	var workers, demoted []string
 	permanent, voters := 0, len(p.view.Log().Voters())
-	for _, m := range p.view.Ledger().Members() {
-		switch vote := ledger.Vote(m.Vote); {
-		case m.State == ledger.Left:
-		case vote != ledger.VoteWanted && p.view.Ledger().Authority().Ephemeral(core.NodeID(m.Row.Id)):
+	for _, m := range p.view.Ledger().Directory().Members() {
+		switch vote := directory.Vote(m.Vote); {
+		case m.State == directory.Left:
+		case vote != directory.VoteWanted && p.view.Ledger().Authority().Ephemeral(core.NodeID(m.Row.Id)):
 			if cluster.IsVoter(p.view.Log().Role(core.RaftID(m.Row.Raft))) {
 				workers = append(workers, m.Row.Name)
 			}
-		case vote >= ledger.VoteUnwanted:
+		case vote >= directory.VoteUnwanted:
 			demoted = append(demoted, m.Row.Name)
 		default:
 			permanent++
@@ -51,7 +52,7 @@ func (p *Part) ephemeralMajority() string {
 // fallbacks returns a warning about the members that were lately forced off their address, or "".
 func (p *Part) fallbacks() string {
 	var list []string
-	for _, m := range p.view.Ledger().Members() {
+	for _, m := range p.view.Ledger().Directory().Members() {
 		if ledger.OnFallback(m, p.view.ClusterWall()) {
 			list = append(list, fmt.Sprintf("%s uses the fallback address %s until members reach it at %s again", m.Row.Name, m.Move.To, m.Move.Fallback))
 		}

@@ -11,6 +11,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
 	"hb/core/text/shellwords"
@@ -119,7 +120,7 @@ func (p *Part) checkPlacement(spec *wire.Spec) *core.Fault {
 		row := p.host.Labels(id)
 		return row != nil && ledger.MeantFor(spec, row)
 	}
-	if len(spec.Where) == 0 || p.view.Workers().EmptyPool(spec) || slices.ContainsFunc(p.view.Machines(), matches) {
+	if len(spec.Where) == 0 || ledger.EmptyPool(p.view.Ledger().Directory(), spec) || slices.ContainsFunc(p.view.Machines(), matches) {
 		return nil
 	}
 	return core.Faultf(core.CodeDenied, "no member may run it: no member matches --where %s", strings.Join(spec.Where, " ")).
@@ -129,8 +130,8 @@ func (p *Part) checkPlacement(spec *wire.Spec) *core.Fault {
 // whereHint returns the hint for a --where that no member matches. It is about the first tag that
 // no member has, among those that --on allows.
 func (p *Part) whereHint(spec *wire.Spec) string {
-	for _, m := range p.view.Workers().Rows() {
-		if m.State != ledger.Left && ledger.MeantFor(&wire.Spec{Pool: m.Row.Pool, On: spec.On, Where: spec.Where}, m.Row) {
+	for _, m := range p.view.Ledger().Directory().Workers() {
+		if m.State != directory.Left && ledger.MeantFor(&wire.Spec{Pool: m.Row.Pool, On: spec.On, Where: spec.Where}, m.Row) {
 			return fmt.Sprintf("the worker %s matches, but needs --pool %s", m.Row.Name, m.Row.Pool)
 		}
 	}
@@ -161,9 +162,9 @@ func (p *Part) needHint(spec *wire.Spec) string {
 		return ""
 	}
 	pooled := proto.CloneOf(spec)
-	for _, m := range p.view.Workers().Rows() {
+	for _, m := range p.view.Ledger().Directory().Workers() {
 		pooled.Pool = m.Row.Pool
-		if m.State != ledger.Left && !ledger.Serves(spec, m.Row) && ledger.MeantFor(pooled, m.Row) && ledger.Objection(pooled, m) == "" {
+		if m.State != directory.Left && !ledger.Serves(spec, m.Row) && ledger.MeantFor(pooled, m.Row) && ledger.Objection(pooled, m) == "" {
 			return fmt.Sprintf("the worker %s has %s: add --pool %s", m.Row.Name, ledger.NeedText(spec, m.Offer), m.Row.Pool)
 		}
 	}

@@ -3,6 +3,7 @@ package tasks
 import (
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -32,8 +33,8 @@ func (r *outputReader) skipWorkers(t *wire.Task) {
 		if r.offset == 0 && r.sendRecorded(t) {
 			continue
 		}
-		worker, _ := r.part.view.Ledger().Member(core.NodeID(a.Node))
-		if r.hasCopy(a) || worker.GetState() == ledger.Up {
+		worker, _ := r.part.view.Ledger().Directory().Member(core.NodeID(a.Node))
+		if r.hasCopy(a) || worker.GetState() == directory.Up {
 			return
 		}
 		r.attempt, r.offset = r.attempt+1, 0

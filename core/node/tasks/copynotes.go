@@ -5,6 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/files/copies"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
@@ -28,10 +29,10 @@ func (p *Part) handleGetCopyNotes(id uint64) {
 	state := p.view.Ledger()
 	v := CopyNotes{CanReport: state.Features() >= core.FeaturesCopyReport, Now: p.view.ClusterWall(), Uncopied: map[core.NodeID]*wire.Uncopied{}}
 	v.Leading = p.view.Leading()
-	for _, m := range p.view.Workers().AndMembers() {
+	for _, m := range p.view.Ledger().Directory().All() {
 		machine := core.NodeID(m.Row.Id)
-		awaited := m.State == ledger.Down && time.Duration(v.Now-m.SinceNanos) < copies.DownWait
-		if !ledger.IsWorker(m) && (m.State == ledger.Up || awaited) {
+		awaited := m.State == directory.Down && time.Duration(v.Now-m.SinceNanos) < copies.DownWait
+		if !directory.IsWorker(m) && (m.State == directory.Up || awaited) {
 			v.Members = append(v.Members, machine)
 			v.Rebooting = v.Rebooting || awaited
 		}

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/cluster"
 	"hb/core/node/requests"
 	"hb/core/wire"
@@ -379,8 +380,8 @@ func (p *Part) sendToRunner(a *wire.Attempt, pull *wire.OutputPull) {
 
 // onWorker reports whether an attempt was granted to a worker.
 func (p *Part) onWorker(a *wire.Attempt) bool {
-	m, _ := p.view.Ledger().Member(core.NodeID(a.Node))
-	return ledger.IsWorker(m)
+	m, _ := p.view.Ledger().Directory().Member(core.NodeID(a.Node))
+	return directory.IsWorker(m)
 }
 
 // runnerUnreachable reports whether an attempt is closed, and its member is down or unreachable.
@@ -388,8 +389,8 @@ func (p *Part) runnerUnreachable(a *wire.Attempt) bool {
 	if a.Outcome == "" {
 		return false
 	}
-	m, ok := p.view.Ledger().Member(core.NodeID(a.Node))
-	return !ok || m.State != ledger.Up || p.view.PathDown(core.NodeID(a.Node)) >= p.view.Timeout(unreachableAfter)
+	m, ok := p.view.Ledger().Directory().Member(core.NodeID(a.Node))
+	return !ok || m.State != directory.Up || p.view.PathDown(core.NodeID(a.Node)) >= p.view.Timeout(unreachableAfter)
 }
 
 // runnerStuck reports whether it is useless to keep waiting for a silent runner: the attempt

@@ -41,7 +41,7 @@ func (p *Part) handleGetRetention(id uint64, q GetRetention) {
 	v := RetentionView{Self: p.view.ID(), Applied: state.Applied(), Keys: state.Keys()}
 	v.Ended, v.Since = state.EndedRecords()
 	if !q.Brief {
-		v.Records, v.Schedules, v.Members = state.View(), state.Schedules(), state.Members()
+		v.Records, v.Schedules, v.Members = state.View(), state.Schedules(), state.Directory().Members()
 	}
 	if !p.view.ClocksDisputed() && !p.view.ClockPending() {
 		v.Now = p.view.ExpiryWall()

@@ -91,7 +91,7 @@ func (p *Part) replySubmitted(id uint64, task core.TaskID, spec *wire.Spec, r co
 	}
 	made := Submitted{Task: task, Index: r.Fence.Index(), Node: r.Node, Name: p.view.Name(r.Node)}
 	if r.Node == 0 {
-		made.UnmetNeed = p.view.Workers().UnmetNeed(spec)
+		made.UnmetNeed = ledger.UnmetNeed(p.view.Ledger().Directory(), spec)
 	}
 	made.Warnings = strings.Join(p.warnings(spec), "\n")
 	p.clients.Reply(id, made)

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/cluster"
 	"hb/core/tasks/dispatch"
 	"hb/core/tasks/runner"
@@ -89,7 +89,7 @@ func (p *Part) HandleLoad(id core.NodeID, load core.Load) {
 // restarted reports whether a member has started again, and the ledger does not say so yet.
 func (p *Part) restarted(id core.NodeID) bool {
 	row, _ := p.view.Table().Get(id)
-	m, known := p.view.Ledger().Member(id)
+	m, known := p.view.Ledger().Directory().Member(id)
 	return known && row.Instance > core.Instance(m.Row.Instance)
 }
 
@@ -100,10 +100,10 @@ func (p *Part) MembersChanged(members []*wire.Agreed) {
 		id := core.NodeID(m.Row.Id)
 		row, listed := p.view.Table().Get(id)
 		accused := listed && row.Status != core.Alive // an old load must not pass for a sign of life
-		if peer := p.view.Peer(id); peer.HasLoad && m.State == ledger.Up && !accused {
+		if peer := p.view.Peer(id); peer.HasLoad && m.State == directory.Up && !accused {
 			p.StepDispatcher(dispatch.Heard{Node: id, Load: peer.Load, Known: true})
 		}
-		if id == p.view.ID() && m.State == ledger.Up {
+		if id == p.view.ID() && m.State == directory.Up {
 			p.StepRunner(runner.NewLeader{}) // the leader waits to hear which attempts have outlasted an outage
 		}
 	}

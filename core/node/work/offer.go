@@ -5,6 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/commit"
 	"hb/core/wire"
 )
@@ -62,7 +63,7 @@ func (p *Part) OfferCommitted() bool {
 	if level < core.FeaturesNamedTasks {
 		return true
 	}
-	m, known := p.view.Ledger().Member(p.view.ID())
+	m, known := p.view.Ledger().Directory().Member(p.view.ID())
 	if !known {
 		return false
 	}
@@ -78,14 +79,14 @@ func (p *Part) ownOffer() *wire.Offer {
 	state := p.view.Ledger()
 	own := state.Offerable(p.view.Self().Offer)
 	own.Node = uint64(p.view.ID())
-	logged, _ := state.Member(p.view.ID())
+	logged, _ := state.Directory().Member(p.view.ID())
 	return state.Offerable(ledger.Fitted(own, logged.GetOffer()))
 }
 
 // offerDue reports whether the offer must be proposed.
 func (p *Part) offerDue() bool {
-	m, known := p.view.Ledger().Member(p.view.ID())
-	return known && m.State == ledger.Up && !p.offer.inFlight && !p.host.Leaving() && !p.OfferCommitted()
+	m, known := p.view.Ledger().Directory().Member(p.view.ID())
+	return known && m.State == directory.Up && !p.offer.inFlight && !p.host.Leaving() && !p.OfferCommitted()
 }
 
 // nextOffer returns when AdvanceOffer must be called.

@@ -62,7 +62,7 @@ func TestAnOversizedOfferLeavesAMarkAndTheEarlierTasks(t *testing.T) {
 		f.Self.Offer = &wire.Offer{Tasks: slices.Repeat([]*wire.Definition{{Name: name}}, len(name)*len(name))}
 		f.part.Reconfigured(2)
 		f.Pass(3 * time.Second)
-		if m, _ := f.View.Ledger().Member(1); len(f.Committed) != i+1 || ledger.WasRefused(m.Offer) != (i == 1) || m.Offer.Tasks[0].Name != "a" {
+		if m, _ := f.View.Ledger().Directory().Member(1); len(f.Committed) != i+1 || ledger.WasRefused(m.Offer) != (i == 1) || m.Offer.Tasks[0].Name != "a" {
 			t.Errorf("offer %d: the ledger has %v after %d commands", i, m.Offer, len(f.Committed))
 		}
 	}

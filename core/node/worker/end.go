@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/lifecycle"
 	"hb/core/tasks/runner"
@@ -90,7 +91,7 @@ func (w *Worker) leave(client uint64, q lifecycle.Leave) {
 		} else if w.now < w.work.NeededUntil() {
 			deadline = w.now.Add(askTimeout)
 		} else if w.end.goodbye == "" {
-			w.end.goodbye = ledger.Left
+			w.end.goodbye = directory.Left
 			w.helloSoon()
 		} else if w.now >= deadline && !w.end.left {
 			w.clients.Reply(client, w.noLeader())
@@ -106,11 +107,11 @@ func (w *Worker) hasLeft() {
 // advanceEnd stops the worker when nothing is left to wait for.
 func (w *Worker) advanceEnd() {
 	e := &w.end
-	if e.leaving = slices.DeleteFunc(e.leaving, func(id uint64) bool { return !w.clients.IsOpen(id) }); e.goodbye == ledger.Left && len(e.leaving) == 0 && e.departing == 0 && !e.promised {
+	if e.leaving = slices.DeleteFunc(e.leaving, func(id uint64) bool { return !w.clients.IsOpen(id) }); e.goodbye == directory.Left && len(e.leaving) == 0 && e.departing == 0 && !e.promised {
 		e.goodbye = ""
 	}
-	if e.promised && e.goodbye != ledger.Left && (e.since != 0 || w.now >= w.work.NeededUntil()) {
-		e.goodbye = ledger.Left
+	if e.promised && e.goodbye != directory.Left && (e.since != 0 || w.now >= w.work.NeededUntil()) {
+		e.goodbye = directory.Left
 		w.helloSoon()
 	}
 	if e.fault == nil && !w.mayStop() {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/tasks/runner"
 	"hb/core/wire"
@@ -141,7 +141,7 @@ func (w *Worker) handleRefusal(r *wire.Refusal) {
 		f.Cause = core.CauseForgotten
 	}
 	switch {
-	case r.Final && w.end.goodbye == ledger.Left:
+	case r.Final && w.end.goodbye == directory.Left:
 		w.hasLeft()
 	case r.Forgotten, r.Start == uint32(w.instance):
 		w.expel(f)

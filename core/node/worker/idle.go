@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 )
 
@@ -104,8 +104,8 @@ func (w *Worker) hasDeparted() bool {
 		e.departing = w.now
 	}
 	waited := w.now.Sub(e.departing)
-	if e.goodbye != ledger.Left && (!w.work.runner.Unsettled() || waited >= goodbyeTimeout) {
-		e.goodbye = ledger.Left
+	if e.goodbye != directory.Left && (!w.work.runner.Unsettled() || waited >= goodbyeTimeout) {
+		e.goodbye = directory.Left
 		w.helloSoon()
 	}
 	if w.leaderless() < lostAfter && waited < 2*goodbyeTimeout {

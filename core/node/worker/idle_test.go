@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/wire"
 )
@@ -58,7 +58,7 @@ func (r *rig) answer(h *wire.WorkerHello) {
 	e := listing(1, 1)
 	e.GetWorkerStatus().Recorded, e.GetWorkerStatus().Up = true, h.Goodbye == ""
 	e.GetWorkerStatus().DownAfterNanos = int64(r.downAfter)
-	if h.Goodbye == ledger.Left {
+	if h.Goodbye == directory.Left {
 		e.Body = &wire.Envelope_Refusal{Refusal: &wire.Refusal{Final: true}}
 	}
 	r.tell(e)

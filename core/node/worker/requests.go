@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node"
 	"hb/core/node/admission"
 	"hb/core/node/cluster"
@@ -138,7 +138,7 @@ func (w *Worker) membersView(q status.GetMembers) any {
 		Drained: w.link.status.GetDrained(), Load: w.load(), Loaded: true, Version: o.Version, Tags: w.profile.tags, Instance: w.instance, Offer: o.Offer,
 	}
 	if w.link.status.GetUp() {
-		self.Agreed = ledger.Up
+		self.Agreed = directory.Up
 	}
 	v := status.MembersView{Cluster: w.clusterInfo(), Members: []status.MemberView{self}}
 	if q.Workers || q.Called != "" {

@@ -38,7 +38,7 @@ func (p *Part) handleAdmit(id uint64, q Admit) {
 		p.clients.Reply(id, Admission{Pool: pool})
 		return
 	}
-	if _, forgotten := p.view.Ledger().Forgotten(w.ID); q.Confirm && !forgotten {
+	if _, forgotten := p.view.Ledger().Directory().Forgotten(w.ID); q.Confirm && !forgotten {
 		p.commit.ReadFor(id, func() { p.handleAdmit(id, Admit{Peer: w}) })
 		return
 	}
@@ -59,7 +59,7 @@ func (p *Part) refusal(id core.NodeID) *wire.Envelope {
 		Reason: "the cluster does not know this worker: it has left, or the cluster was restored from an earlier backup",
 		Hint:   "hb join TOKEN HOST makes this machine a worker again",
 	}
-	if t, ok := p.view.Ledger().Forgotten(id); ok {
+	if t, ok := p.view.Ledger().Directory().Forgotten(id); ok {
 		r.Final, r.Forgotten = true, true
 		r.Reason = fmt.Sprintf("%s (%v) was forgotten by its cluster, in log entry %d", t.Name, id, t.Index)
 	}

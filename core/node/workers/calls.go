@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/cluster"
 	"hb/core/wire"
 )
@@ -19,9 +20,9 @@ type Call struct {
 }
 
 func (p *Part) handleCall(id uint64, q Call) {
-	m, _ := p.view.Ledger().Member(q.Worker)
+	m, _ := p.view.Ledger().Directory().Member(q.Worker)
 	c, _ := p.view.Ledger().Authority().Admitted(q.Worker)
-	if c.GetWorker() == nil || m.GetState() != ledger.Up {
+	if c.GetWorker() == nil || m.GetState() != directory.Up {
 		p.clients.Reply(id, core.Faultf(core.CodeBusy, "%s is down", p.view.Name(q.Worker)))
 		return
 	}

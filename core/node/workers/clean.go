@@ -94,7 +94,7 @@ func cleanCopies(r *wire.Result, spec *wire.Spec) {
 // isStrained reports whether the texts of a worker must be short, because its pool has used up its
 // share of the records.
 func (p *Part) isStrained(id core.NodeID) bool {
-	m, _ := p.view.Ledger().Member(id)
+	m, _ := p.view.Ledger().Directory().Member(id)
 	return ledger.Pools{Of: p.view.Ledger()}.Strained(m.GetRow())
 }
 

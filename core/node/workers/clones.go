@@ -61,7 +61,7 @@ type assignment struct {
 
 // owner returns the process that has the right to a worker's identity, as far as one is known.
 func (p *Part) owner(s *session) process {
-	m, _ := p.view.Ledger().Member(s.id)
+	m, _ := p.view.Ledger().Directory().Member(s.id)
 	if m.GetRow().GetInstance() > s.instance || p.isDisplaced(s) {
 		return process{m.Row.Instance, m.Row.Mark}
 	}
@@ -70,7 +70,7 @@ func (p *Part) owner(s *session) process {
 
 // isDisplaced reports whether the ledger has given the session's instance to another process.
 func (p *Part) isDisplaced(s *session) bool {
-	return p.view.Workers().HeldByOther(&wire.Row{Id: uint64(s.id), Instance: s.instance, Mark: s.mark})
+	return p.view.Ledger().HeldByOther(&wire.Row{Id: uint64(s.id), Instance: s.instance, Mark: s.mark})
 }
 
 // mayOwn reports whether a process has the worker's identity, or may take it. Another process
@@ -82,7 +82,7 @@ func (p *Part) mayOwn(s *session, from Peer, who process) bool {
 		return who.instance > owner.instance && !p.isContested(s, from)
 	case who.mark == owner.mark, owner.mark == 0:
 		return true
-	case p.view.Workers().InUse(s.id, who.instance):
+	case p.view.Ledger().WorkerInUse(s.id, who.instance):
 		return false
 	}
 	return s.process != owner || s.goodbye != "" || p.Silence(s.id) >= downAfter

@@ -22,7 +22,7 @@ func (f *fixture) sayAs(who process, port uint16, e *wire.Envelope) *wire.Envelo
 }
 
 func (f *fixture) row() *wire.Row {
-	m, _ := f.Ledger.Member(gpu)
+	m, _ := f.Ledger.Directory().Member(gpu)
 	return m.Row
 }
 

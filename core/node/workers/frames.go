@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -138,8 +139,8 @@ func (p *Part) acceptResult(id core.NodeID, d *wire.Done) bool {
 
 // Send reports whether id is a worker. If so, it sends e, unless workers may not get such a frame.
 func (p *Part) Send(id core.NodeID, e *wire.Envelope) bool {
-	m, _ := p.view.Ledger().Member(id)
-	if _, connected := p.keys[id]; !connected && !ledger.IsWorker(m) {
+	m, _ := p.view.Ledger().Directory().Member(id)
+	if _, connected := p.keys[id]; !connected && !directory.IsWorker(m) {
 		return false
 	}
 	switch body := e.Body.(type) {

@@ -41,7 +41,7 @@ func (p *Part) HandleLoads(from core.NodeID, m *wire.WorkerLoads) {
 }
 
 func (p *Part) loads() (list []*wire.WorkerLoad) {
-	for _, m := range p.view.Workers().Rows() {
+	for _, m := range p.view.Ledger().Directory().Workers() {
 		if s := p.sessions[core.NodeID(m.Row.Id)]; s != nil && p.isUp(s) {
 			list = append(list, wire.NewWorkerLoad(s.id, s.load))
 		}

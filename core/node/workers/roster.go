@@ -4,7 +4,7 @@ import (
 	"hash/fnv"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/cluster"
 	"hb/core/wire"
 )
@@ -22,7 +22,7 @@ func (p *Part) currentRoster() *roster {
 		return &p.roster
 	}
 	all := &wire.WorkerStatus{Features: uint32(p.view.Ledger().Features())}
-	for _, m := range p.view.Ledger().Members() {
+	for _, m := range p.view.Ledger().Directory().Members() {
 		if c := p.contact(core.NodeID(m.Row.Id)); c != nil {
 			all.Members = append(all.Members, c)
 		}
@@ -50,7 +50,7 @@ func (p *Part) addRoster(s *session, st *wire.WorkerStatus, mark, has uint64) {
 
 // contact describes a member, or returns nil if there is none with this ID.
 func (p *Part) contact(id core.NodeID) *wire.Contact {
-	m, _ := p.view.Ledger().Member(id)
+	m, _ := p.view.Ledger().Directory().Member(id)
 	c, admitted := p.view.Ledger().Authority().Credential(id)
 	addr, reachable := p.view.Addr(id)
 	if !admitted || !reachable {
@@ -58,6 +58,6 @@ func (p *Part) contact(id core.NodeID) *wire.Contact {
 	}
 	return &wire.Contact{
 		Node: c.Node, Name: p.view.Name(id), Addr: addr.String(), SignKey: c.SignKey,
-		Voter: cluster.IsVoter(p.view.Role(id)), Up: m.GetState() == ledger.Up,
+		Voter: cluster.IsVoter(p.view.Role(id)), Up: m.GetState() == directory.Up,
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/ledger/authority"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
 	"hb/core/wire"
@@ -84,7 +85,7 @@ func (p *Part) handleHello(from Peer, e *wire.Envelope, h *wire.WorkerHello) {
 	if s == nil {
 		s = &session{id: from.ID}
 		p.sessions[from.ID] = s
-		if m, _ := p.view.Ledger().Member(from.ID); m.GetState() == ledger.Up {
+		if m, _ := p.view.Ledger().Directory().Member(from.ID); m.GetState() == directory.Up {
 			p.arrived = p.view.Now()
 		}
 	}
@@ -119,7 +120,7 @@ func (p *Part) update(s *session, h *wire.WorkerHello) {
 		p.arrived = p.view.Now() // it had to find this leader a second time
 	}
 	s.heard, s.load, s.goodbye = p.view.Now(), h.Load.Load(), ""
-	if h.Goodbye == ledger.Shutdown || h.Goodbye == ledger.Restart || h.Goodbye == ledger.Left {
+	if h.Goodbye == ledger.Shutdown || h.Goodbye == ledger.Restart || h.Goodbye == directory.Left {
 		s.goodbye = h.Goodbye
 	}
 	if h.Goodbye == ledger.Shutdown || h.Goodbye == ledger.Restart {
@@ -148,21 +149,21 @@ func (p *Part) passLoad(s *session) {
 
 // isUp reports whether the ledger has the session's process as up.
 func (p *Part) isUp(s *session) bool {
-	m, _ := p.view.Ledger().Member(s.id)
-	return m.GetState() == ledger.Up && m.Row.Instance == s.instance && !p.isDisplaced(s)
+	m, _ := p.view.Ledger().Directory().Member(s.id)
+	return m.GetState() == directory.Up && m.Row.Instance == s.instance && !p.isDisplaced(s)
 }
 
 // missing returns the commands that would make the ledger agree with a session.
 func (p *Part) missing(s *session) (commands []*wire.Command) {
 	state := p.view.Ledger()
-	m, known := state.Member(s.id)
+	m, known := state.Directory().Member(s.id)
 	c, admitted := p.view.Ledger().Authority().Admitted(s.id)
 	marked := state.Features() >= core.FeaturesWorkerClones
 	unchanged := known && m == s.row && c == s.credential && (m.Row.Mark != 0 || !marked)
 	switch {
 	case p.isDisplaced(s):
 		return nil
-	case known && m.State != ledger.Left && s.goodbye == ledger.Left, s.goodbye != "" && p.isUp(s):
+	case known && m.State != directory.Left && s.goodbye == directory.Left, s.goodbye != "" && p.isUp(s):
 		down := &wire.MemberDown{Ids: []uint64{m.Row.Id}, Instances: []uint32{m.Row.Instance}, Reason: s.goodbye}
 		return []*wire.Command{{Body: &wire.Command_MemberDown{MemberDown: down}}}
 	case !admitted, s.profile == nil, known && s.goodbye != "", unchanged:
@@ -212,7 +213,7 @@ func (p *Part) sendStatus(s *session) {
 // status returns what a worker is told of itself.
 func (p *Part) status(s *session) *wire.WorkerStatus {
 	state := p.view.Ledger()
-	m, _ := state.Member(s.id)
+	m, _ := state.Directory().Member(s.id)
 	st := &wire.WorkerStatus{
 		Term: p.view.Leader().Term, Revision: s.revision, Up: p.isUp(s),
 		Recorded: s.profile != nil && p.missing(s) == nil, Drained: m.GetDrained(),
@@ -275,13 +276,13 @@ func (p *Part) proposeSilent() {
 		return
 	}
 	down := &wire.MemberDown{Reason: ledger.Crash}
-	for _, m := range p.view.Workers().Rows() {
+	for _, m := range p.view.Ledger().Directory().Workers() {
 		id, limit := core.NodeID(m.Row.Id), findLeader
 		// A worker sends its profile once it follows this leader. Until then it may have to connect again.
 		if s := p.sessions[id]; s != nil && s.began != 0 && (s.profile != nil || p.view.Now().Sub(p.led) >= findLeader) {
 			limit = downAfter
 		}
-		if m.State == ledger.Up && p.Silence(id) >= limit+cluster.TimeoutTrips*p.view.Overload.Slack() {
+		if m.State == directory.Up && p.Silence(id) >= limit+cluster.TimeoutTrips*p.view.Overload.Slack() {
 			down.Ids, down.Instances = append(down.Ids, m.Row.Id), append(down.Instances, m.Row.Instance)
 		}
 	}

@@ -148,7 +148,7 @@ func (p *Part) Advance() {
 	p.changed = nil
 	p.sweep()
 	now := p.view.Now()
-	if !p.view.Leading() || !p.view.Workers().Any() {
+	if !p.view.Leading() || !p.view.Ledger().Directory().HasWorkers() {
 		p.due = core.Never
 	} else if p.due == core.Never || now >= p.due {
 		if p.due != core.Never && now.Sub(p.due) > downAfter/2 {

@@ -14,6 +14,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/part/parttest"
 	"hb/core/wire"
 	"hb/core/wire/wiretest"
@@ -110,12 +111,12 @@ func TestAWorkerThatHasOnlyFoundANewLeaderHasTimeToFollowIt(t *testing.T) {
 	f.part.Led()
 	f.say(gpu, hello(1, nil))
 	f.say(other, hello(1, &wire.WorkerProfile{}))
-	for _, want := range [][2]string{{ledger.Up, ledger.Down}, {ledger.Down, ledger.Down}} {
+	for _, want := range [][2]string{{directory.Up, directory.Down}, {directory.Down, directory.Down}} {
 		for range 20 {
 			f.Pass(time.Second)
 		}
-		found, _ := f.Ledger.Member(gpu)
-		followed, _ := f.Ledger.Member(other)
+		found, _ := f.Ledger.Directory().Member(gpu)
+		followed, _ := f.Ledger.Directory().Member(other)
 		if got := [2]string{found.State, followed.State}; got != want {
 			t.Errorf("the worker that has found the leader and the one that has followed it are %v, want %v", got, want)
 		}
@@ -266,7 +267,7 @@ func FuzzFrames(z *testing.F) {
 	}
 	z.Fuzz(func(t *testing.T, data []byte) {
 		f := newFixture(t)
-		before := f.View.Workers().AndMembers()
+		before := f.View.Ledger().Directory().All()
 		_ = f.part.HandleFrame(Peer{ID: gpu, Key: Key(keyOf(gpu))}, data)
 		f.Settle()
 		entry := &wire.Entry{Commands: f.Committed}
@@ -280,7 +281,7 @@ func FuzzFrames(z *testing.F) {
 			t.Errorf("the log gets %v: %v", entry, err)
 		}
 		for _, old := range before {
-			if m, _ := f.Ledger.Member(core.NodeID(old.Row.Id)); m != old && old.Row.Id != uint64(gpu) {
+			if m, _ := f.Ledger.Directory().Member(core.NodeID(old.Row.Id)); m != old && old.Row.Id != uint64(gpu) {
 				t.Errorf("another row has become %v", m)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -84,7 +85,7 @@ func isProgress(o ledger.Outcome) bool {
 func (w *world) finishAll() (commands []*wire.Command) {
 	for _, t := range w.state.OpenGrants() {
 		a := ledger.OpenAttempt(t)
-		if m, _ := w.state.Member(core.NodeID(a.Node)); m.GetState() == ledger.Up {
+		if m, _ := w.state.Directory().Member(core.NodeID(a.Node)); m.GetState() == directory.Up {
 			commands = append(commands, finishCommand(t.Id, a.Fence, &wire.Result{}))
 		}
 	}
@@ -102,7 +103,7 @@ func (w *world) cancelHopeless() (commands []*wire.Command) {
 	}
 	for _, t := range w.state.QueuedTasks() {
 		mayRun := func(m *wire.Agreed) bool {
-			return m.State == ledger.Up && ledger.Objection(t.Spec, m) == "" && (t.Spec.On != ledger.OnLeader || m.Row.Id == founder)
+			return m.State == directory.Up && ledger.Objection(t.Spec, m) == "" && (t.Spec.On != ledger.OnLeader || m.Row.Id == founder)
 		}
 		distantRetry := t.Failures > 0 && t.Spec.RetryDelayNanos > int64(stuckAfter)
 		distantStart := len(t.Attempts) == 0 && t.NotBeforeNanos > w.Now+int64(stuckAfter/2)

@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/tasks/dispatch"
 	"hb/core/tasks/rolling"
 	"hb/core/tasks/timetable"
@@ -92,7 +93,7 @@ func (l *leader) planFor(c *wire.Command) (*wire.Command, bool) {
 func (l *leader) tick() {
 	w := l.w
 	for _, m := range w.directory() {
-		if m.State == ledger.Up && w.Chance(30) {
+		if m.State == directory.Up && w.Chance(30) {
 			l.stepDispatch(dispatch.Heard{Node: core.NodeID(m.Row.Id), Known: true, Load: core.Load{Slots: uint16(1 + m.Row.Id%3)}})
 		}
 	}
@@ -177,8 +178,8 @@ func (w *world) drawResume() *wire.Command {
 		return nil
 	}
 	a := ledger.OpenAttempt(t)
-	m, _ := w.state.Member(core.NodeID(a.Node))
-	if m.GetState() != ledger.Up || a.Node == founder {
+	m, _ := w.state.Directory().Member(core.NodeID(a.Node))
+	if m.GetState() != directory.Up || a.Node == founder {
 		return nil
 	}
 	requeue := &wire.Command{Body: &wire.Command_Requeue{Requeue: &wire.Requeue{Task: t.Id, Fence: a.Fence}}}

@@ -10,6 +10,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/ledger/authority"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -126,17 +127,17 @@ func (w *world) drawMemberChange() *wire.Command {
 		return w.offer(id, w.Chance(50))
 	case n < 18:
 		on := w.Chance(35)
-		return drainCommand(&wire.Drain{Node: id, On: on, Evict: on && w.Chance(50), Own: ledger.IsWorker(m) && w.Chance(50)})
+		return drainCommand(&wire.Drain{Node: id, On: on, Evict: on && w.Chance(50), Own: directory.IsWorker(m) && w.Chance(50)})
 	case n < 22 || id == founder:
 		return w.comeUp(m, w.Chance(50))
 	case n == 22:
-		return by("root", false, downCommand(ledger.Left, m))
+		return by("root", false, downCommand(directory.Left, m))
 	case n < 25:
 		forget := &wire.Forget{Node: id, Instance: m.Row.Instance, Force: w.Chance(50), Lapsed: w.Chance(40)}
 		return by("root", false, &wire.Command{Body: &wire.Command_Forget{Forget: forget}})
-	case m.State == ledger.Down && n < 29:
+	case m.State == directory.Down && n < 29:
 		return downCommand(ledger.Overdue, m)
-	case m.State == ledger.Down:
+	case m.State == directory.Down:
 		return w.comeUp(m, w.Chance(50))
 	case n >= 40:
 		return nil

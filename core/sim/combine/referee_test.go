@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -194,7 +195,7 @@ func queuedRunOf(s *ledger.State, t *wire.Task) string {
 func checkDepartures(s *ledger.State, o *ledger.Outcome) {
 	for _, m := range o.Members {
 		hasName := func(c *wire.Credential) bool { return c.Name == m.Row.Name }
-		if m.State != ledger.Left || slices.ContainsFunc(s.Authority().AllAdmitted(), hasName) {
+		if m.State != directory.Left || slices.ContainsFunc(s.Authority().AllAdmitted(), hasName) {
 			continue
 		}
 		for _, t := range s.QueuedTasks() {

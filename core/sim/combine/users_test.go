@@ -172,7 +172,7 @@ func (w *world) stateMachineChange(data []byte) *wire.ChangeStateMachine {
 }
 
 func (w *world) drawLockRequest() *wire.Command {
-	node := OneOf(w.Generator, w.state.Members()...).Row.Id
+	node := OneOf(w.Generator, w.state.Directory().Members()...).Row.Id
 	l := OneOf(w.Generator, w.state.Locks().All()...)
 	switch n := w.Rand.IntN(12); {
 	case n < 4 || l == nil:

@@ -12,6 +12,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/sim/replay"
 	"hb/core/wire"
 )
@@ -318,7 +319,7 @@ func (w *world) restart() {
 
 // directory returns the members and workers that have not left.
 func (w *world) directory() []*wire.Agreed {
-	return slices.DeleteFunc(ledger.Workers{Of: w.state}.AndMembers(), func(m *wire.Agreed) bool { return m.State == ledger.Left })
+	return slices.DeleteFunc(w.state.Directory().All(), func(m *wire.Agreed) bool { return m.State == directory.Left })
 }
 
 // draw returns a command that a node could propose, or nil. Now and then it is one that was proposed before.

@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -269,10 +270,10 @@ func TestExplainSaysWhatTheChoiceSaw(t *testing.T) {
 		t.Fatalf("the choice is %v of %v", choice, candidates)
 	}
 	d.want("")
-	if m, _ := d.state.Member(4); m.State != ledger.Down {
+	if m, _ := d.state.Directory().Member(4); m.State != directory.Down {
 		t.Fatalf("member 4 is %v", m)
 	}
-	d.apply(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: &wire.MemberDown{Ids: []uint64{4}, Instances: []uint32{1}, Reason: ledger.Left}}})
+	d.apply(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: &wire.MemberDown{Ids: []uint64{4}, Instances: []uint32{1}, Reason: directory.Left}}})
 	if e = d.Explain(d.now, jobOn("web2"), core.TaskID{}); len(e.Candidates) != 4 || e.Candidates[3].Name != "web5" {
 		t.Fatalf("with a member that has left the candidates are %v", e.Candidates)
 	}

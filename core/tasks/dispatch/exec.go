@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -42,7 +43,7 @@ func (m *Machine) fillExec(now core.Instant) {
 			m.leaveOut(now, l, "too late to start it: "+cmp.Or(t.Reason, "the cluster could not assign it in time"))
 		case ledger.Outdated(t.Spec, h.row.Row) != "":
 			m.leaveOut(now, l, "too old for hb exec")
-		case h.state != ledger.Up || m.restarted(h.id) || m.opt.Ledger().Paused():
+		case h.state != directory.Up || m.restarted(h.id) || m.opt.Ledger().Paused():
 			m.postpone(l, now.Add(restartPoll))
 		default:
 			m.grantReserve(now, l, h, "hb exec needs no slot")
@@ -136,7 +137,7 @@ func (m *Machine) endStalledExecs(now core.Instant) {
 	}
 	silent := map[core.TaskID][]string{}
 	for _, h := range m.hosts {
-		if h.state != ledger.Down {
+		if h.state != directory.Down {
 			continue
 		}
 		for _, g := range h.runs {

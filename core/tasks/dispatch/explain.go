@@ -13,6 +13,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/tasks/exclude"
 	"hb/core/text/hostlist"
 	"hb/core/wire"
@@ -78,7 +79,7 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 	length.Seconds = cmp.Or(length.Seconds, m.model.Typical())
 	e := Explanation{Demand: inTime(length.Seconds)}
 	for _, h := range m.hosts {
-		if h.state == ledger.Left {
+		if h.state == directory.Left {
 			continue // another member may have its name by now
 		}
 		c := Candidate{
@@ -144,7 +145,7 @@ func (m *Machine) obstacle(p *placement, h, only *host) core.Cause {
 	}
 	switch {
 	case p.target != 0 && h.id != p.target, p.on != "" && h != only, ledger.Objection(p.spec, resumed) != "":
-	case h.state == ledger.Down:
+	case h.state == directory.Down:
 		return core.CauseDown
 	case h.usable() && (h.row.Evict || h.row.Drained && p.target == 0 && p.unfit(h) != ""):
 		return core.CauseDrained
@@ -301,7 +302,7 @@ func (m *Machine) only(p *placement) *host {
 // against is what keeps a task from a host whether it is busy or not.
 func (m *Machine) against(p *placement, h, only *host) string {
 	switch {
-	case h.state != ledger.Up:
+	case h.state != directory.Up:
 		return h.state
 	case p.on != "" && h != only:
 		return "is not " + p.on

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -31,7 +32,7 @@ type farewell struct {
 func (m *Machine) graceEnd(g *grant) core.Instant {
 	h := m.byID[g.node]
 	t, open := m.opt.Ledger().OpenGrant(g.fence)
-	if h == nil || h.state != ledger.Down || !open || g.spec.Leased() { // the end of a lease kills
+	if h == nil || h.state != directory.Down || !open || g.spec.Leased() { // the end of a lease kills
 		return 0
 	}
 	attempt := ledger.OpenAttempt(t)
@@ -70,7 +71,7 @@ func (f farewell) lacks(a *wire.Attempt) bool {
 func (m *Machine) noteFarewell(now core.Instant, h *host, ev Held) {
 	h.farewell = farewell{ev.Instance, slices.Concat(ev.Fences, ev.Ended)}
 	slices.Sort(h.farewell.fences)
-	if h.state == ledger.Up {
+	if h.state == directory.Up {
 		return
 	}
 	for _, g := range h.runs {

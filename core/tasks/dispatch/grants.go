@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/tasks/estimate"
 	"hb/core/tasks/exclude"
 	"hb/core/wire"
@@ -172,7 +173,7 @@ func (m *Machine) follow(now core.Instant, t *wire.Task, open *wire.Attempt) {
 // that its member is gone, takes the grant back.
 func (m *Machine) repeat(now core.Instant, g *grant) {
 	h := m.byID[g.node]
-	if h == nil || h.state != ledger.Up {
+	if h == nil || h.state != directory.Up {
 		why := "its member is unknown"
 		if h != nil {
 			why = h.name + " is " + h.state
@@ -229,7 +230,7 @@ func fate(g *grant, h *host) string {
 	switch {
 	case g.spec.Exec:
 		return "; the command may still run there, and hb will not end it"
-	case h == nil || h.state != ledger.Down || h.row.Reason == ledger.Shutdown:
+	case h == nil || h.state != directory.Down || h.row.Reason == ledger.Shutdown:
 	case g.spec.GetTurns().GetReboot():
 	case g.once && g.spec.Leased():
 		return "; the end of its lease has ended the command"

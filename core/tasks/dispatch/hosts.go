@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/tasks/estimate"
 	"hb/core/wire"
 )
@@ -77,7 +78,9 @@ func (h *host) ready() bool {
 }
 
 // usable reports whether it gets tasks when it has room.
-func (h *host) usable() bool { return h.state == ledger.Up && !h.lost && !h.returning && h.slots() > 0 }
+func (h *host) usable() bool {
+	return h.state == directory.Up && !h.lost && !h.returning && h.slots() > 0
+}
 
 // takes reports whether a host may be given a task now.
 func (m *Machine) takes(p *placement, h *host) bool { return m.fits(p, h) && p.objection(h) == "" }
@@ -136,7 +139,7 @@ func (m *Machine) memberChanged(now core.Instant, row *wire.Agreed) {
 		h.arrived = now
 	}
 	h := m.hostFor(now, row)
-	if h.state != ledger.Up {
+	if h.state != directory.Up {
 		h.known, h.gone = false, now
 	}
 	h.noteFitness(now)
@@ -176,7 +179,7 @@ func (m *Machine) named(on string) *host {
 	}
 	var other *host
 	for _, h := range m.hosts {
-		if h.name == on && h.state == ledger.Up {
+		if h.name == on && h.state == directory.Up {
 			return h
 		}
 		if h.name == on {

@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -34,10 +35,10 @@ const (
 // cancelled needs no answer, except with hb exec, which only an open grant can end.
 func (m *Machine) returnEnd(now core.Instant, g *grant) core.Instant {
 	h := m.byID[g.node]
-	if g.spec.Exec && h != nil && h.state == ledger.Down {
+	if g.spec.Exec && h != nil && h.state == directory.Down {
 		return m.downUntil(now, h, core.ExecOpenFor)
 	}
-	if h == nil || h.state != ledger.Down || g.cancelled {
+	if h == nil || h.state != directory.Down || g.cancelled {
 		return 0
 	}
 	gone := max(m.led, h.gone)

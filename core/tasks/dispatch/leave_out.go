@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -17,7 +17,7 @@ const unfitPatience = 10 * time.Second
 
 // noteFitness records since when the host takes no tasks.
 func (h *host) noteFitness(now core.Instant) {
-	unfit := h.state == ledger.Up && (h.slots() == 0 || h.impaired != "")
+	unfit := h.state == directory.Up && (h.slots() == 0 || h.impaired != "")
 	if unfit && !h.unfit {
 		h.unfitSince = now
 	}

@@ -316,7 +316,7 @@ func (m *Machine) lead(now core.Instant) {
 	m.led = now
 	m.leading, m.expiry = true, now.Add(ExpireEvery)
 	l := m.opt.Ledger()
-	for _, row := range (ledger.Workers{Of: l}).AndMembers() {
+	for _, row := range l.Directory().All() {
 		m.hostFor(now, row).arrived = now
 	}
 	m.learnAgain(now)

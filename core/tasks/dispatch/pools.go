@@ -6,6 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/tasks/exclude"
 	"hb/core/wire"
 )
@@ -73,7 +74,7 @@ func (m *Machine) withholds(h *host, need []*wire.Amount) bool {
 
 // removesWorker reports whether a worker has left by a command. The ledger may then drop older rows.
 func removesWorker(o ledger.Outcome) bool {
-	return slices.ContainsFunc(o.Members, func(m *wire.Agreed) bool { return m.State == ledger.Left && ledger.IsWorker(m) })
+	return slices.ContainsFunc(o.Members, func(m *wire.Agreed) bool { return m.State == directory.Left && directory.IsWorker(m) })
 }
 
 // dropUnlisted forgets the idle workers whose rows the ledger has dropped, and the pools that then
@@ -81,7 +82,7 @@ func removesWorker(o ledger.Outcome) bool {
 func (m *Machine) dropUnlisted() {
 	inUse := map[*pool]bool{}
 	m.hosts = slices.DeleteFunc(m.hosts, func(h *host) bool {
-		_, listed := m.opt.Ledger().Member(h.id)
+		_, listed := m.opt.Ledger().Directory().Member(h.id)
 		if listed || h.pool.name == "" || h.busy()+h.extra+h.sending > 0 {
 			inUse[h.pool] = true
 			return false

@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -121,7 +122,7 @@ func TestWorkersThatLeftAreDropped(t *testing.T) {
 		d.submit(int(id), d.inSpot(""))
 		d.settle()
 		leave := down(id, 1)
-		leave.GetMemberDown().Reason = ledger.Left
+		leave.GetMemberDown().Reason = directory.Left
 		d.apply(leave, cancel(int(id)))
 		d.settle()
 	}

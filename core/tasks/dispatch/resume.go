@@ -8,6 +8,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/ledger/authority"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -82,7 +83,7 @@ func (m *Machine) trackSuspended(t *wire.Task) {
 // awaitReport keeps new work from a host that is up and has suspended attempts. A new grant would
 // end the attempt that still runs there, or take its slot.
 func (m *Machine) awaitReport(now core.Instant, h *host) {
-	if h.state != ledger.Up || h.returning || len(m.returns.suspended[h.id]) == 0 {
+	if h.state != directory.Up || h.returning || len(m.returns.suspended[h.id]) == 0 {
 		return
 	}
 	h.returning = true
@@ -99,7 +100,7 @@ func (m *Machine) advanceReturns(now core.Instant) {
 	unsettled := map[*pool]bool{}
 	for id := range m.returns.suspended { // in any order: it only fills a set
 		h := m.byID[id]
-		if h != nil && h.pool.name != "" && h.state != ledger.Left {
+		if h != nil && h.pool.name != "" && h.state != directory.Left {
 			unsettled[h.pool] = true
 		}
 	}
@@ -126,7 +127,7 @@ func (m *Machine) resumeHeld(now core.Instant, h *host, ev Held) (others []core.
 			others = append(others, f)
 		}
 	}
-	if h.state != ledger.Up || ev.Instance != h.instance {
+	if h.state != directory.Up || ev.Instance != h.instance {
 		return others
 	}
 	for _, f := range ev.Ended {
@@ -156,7 +157,7 @@ func (m *Machine) resume(now core.Instant, h *host, s *suspension) bool {
 	if l.Suspended(t).GetFence() != uint64(s.fence) {
 		return false
 	}
-	if h.state != ledger.Up || now < s.proposed {
+	if h.state != directory.Up || now < s.proposed {
 		return true
 	}
 	if l.CheckResume(t, uint64(s.fence)) != nil {
@@ -173,7 +174,7 @@ func (m *Machine) resume(now core.Instant, h *host, s *suspension) bool {
 // or whose lease is over.
 func (m *Machine) downAfterEnd(now core.Instant, g *grant) core.Instant {
 	h := m.byID[g.node]
-	if h == nil || h.state != ledger.Down || h.row.Reason == ledger.Shutdown {
+	if h == nil || h.state != directory.Down || h.row.Reason == ledger.Shutdown {
 		return 0
 	}
 	mayRun := g.started || g.once || g.given <= m.led // an earlier leader may have heard of its start

@@ -5,6 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -42,7 +43,7 @@ func (m *Machine) checkStarts(now core.Instant) {
 	m.starts = now.Add(startEvery)
 	for _, h := range m.hosts {
 		for _, g := range h.runs {
-			if h.state == ledger.Up {
+			if h.state == directory.Up {
 				m.checkStart(now, h, g)
 			}
 		}
@@ -91,7 +92,7 @@ func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
 // to this one. The attempt has probably been running for long. If the worker stays away, it is
 // called down, and loses its grants that way.
 func (m *Machine) awaitsWorker(h *host, g *grant) bool {
-	return ledger.IsWorker(h.row) && !h.reported && g.given <= m.led
+	return directory.IsWorker(h.row) && !h.reported && g.given <= m.led
 }
 
 // fetches reports whether a member must fetch something before it starts a task.
@@ -132,7 +133,7 @@ func (m *Machine) missed(h *host) {
 // countRefusal counts an attempt that its member gave back although it had a
 // slot, the files, and no order to.
 func (m *Machine) countRefusal(h *host, g *grant) {
-	if !g.begun || g.recalled || g.cancelled || g.taken != 0 || h.row.Drained || h.state != ledger.Up || fetches(g.spec) {
+	if !g.begun || g.recalled || g.cancelled || g.taken != 0 || h.row.Drained || h.state != directory.Up || fetches(g.spec) {
 		return
 	}
 	if g.spec.Exec {

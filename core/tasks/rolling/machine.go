@@ -11,6 +11,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -186,13 +187,13 @@ func (m *Machine) giveUp(now core.Instant, t *wire.Task) {
 	l := m.opt.Ledger()
 	for _, e := range l.Elements(core.TaskID(t.Id)) {
 		node := core.NodeID(e.Target)
-		row, known := l.Member(node)
+		row, known := l.Directory().Member(node)
 		if e.Status != ledger.Queued || !known {
 			continue
 		}
 		since, was := m.away[node]
 		switch {
-		case row.State == ledger.Up:
+		case row.State == directory.Up:
 			delete(m.away, node)
 		case !was:
 			m.away[node] = now
@@ -212,8 +213,8 @@ func (m *Machine) goOn(now core.Instant, t *wire.Task) {
 	m.finished = map[core.NodeID]bool{}
 	for _, turn := range l.Turns(id) {
 		m.finished[turn.Node] = turn.Over && turn.Given
-		row, known := l.Member(turn.Node)
-		if known && turn.Begun && !turn.Over && row.State != ledger.Up {
+		row, known := l.Directory().Member(turn.Node)
+		if known && turn.Begun && !turn.Over && row.State != directory.Up {
 			missed = fmt.Sprintf("%s is down, and has %v to come back", row.Row.Name, core.FormatDuration(ledger.ReturnWithin(t.Spec)))
 			fault = fault || row.Reason != ledger.Shutdown && row.Reason != ledger.Restart // a reboot is what turns are for
 		}
@@ -255,12 +256,12 @@ func (m *Machine) giveTurns(now core.Instant, t *wire.Task, waiting []core.NodeI
 	}
 	unstable := m.unstable(t)
 	for _, node := range waiting {
-		row, _ := l.Member(node)
+		row, _ := l.Directory().Member(node)
 		if busy+given >= ledger.MostAtOnce(t.Spec) {
 			break
 		}
 		switch needed := m.serviceObjection(now, id, node); {
-		case row.GetState() != ledger.Up || row.TurnState.GetRebooting():
+		case row.GetState() != directory.Up || row.TurnState.GetRebooting():
 			why, warn = cmp.Or(why, nameOf(l, node)+" is down"), true
 		case node == m.opt.Self && busy+given > 0:
 		case !m.spared(now, node, nil): // nor does another lead then: it would hand over in its turn
@@ -310,9 +311,9 @@ func (m *Machine) rank(id core.NodeID) int {
 func (m *Machine) spared(now core.Instant, node core.NodeID, also []core.NodeID) bool {
 	voters := m.opt.Voters()
 	away := func(id core.NodeID) bool {
-		row, known := m.opt.Ledger().Member(id)
+		row, known := m.opt.Ledger().Directory().Member(id)
 		busy := known && m.inTurn(row) && !m.finished[id]
-		return !known || row.State != ledger.Up || now < m.flying[id] || busy || row.TurnState.GetRebooting() || slices.Contains(also, id)
+		return !known || row.State != directory.Up || now < m.flying[id] || busy || row.TurnState.GetRebooting() || slices.Contains(also, id)
 	}
 	if len(voters) == 1 || m.opt.Quorum(func(id core.NodeID) bool { return id == node || away(id) }) {
 		return true
@@ -331,7 +332,7 @@ func (m *Machine) inTurn(row *wire.Agreed) bool {
 }
 
 func nameOf(l *ledger.State, id core.NodeID) string {
-	if m, known := l.Member(id); known {
+	if m, known := l.Directory().Member(id); known {
 		return m.Row.Name
 	}
 	return id.String()

@@ -86,7 +86,7 @@ func (c *crew) apply(cmd *wire.Command) *ledger.Outcome {
 // works has one step done, of those that may be; false: there is none.
 func (c *crew) works() bool {
 	drained := 0
-	for _, m := range c.state.Members() {
+	for _, m := range c.state.Directory().Members() {
 		if m.Drained {
 			drained++
 		}
@@ -96,7 +96,7 @@ func (c *crew) works() bool {
 		if e.Status != ledger.Queued || c.state.AwaitsTurn(e) != "" || c.dead[core.NodeID(e.Target)] {
 			continue
 		}
-		row, _ := c.state.Member(core.NodeID(e.Target))
+		row, _ := c.state.Directory().Member(core.NodeID(e.Target))
 		o := c.apply(&wire.Command{Body: &wire.Command_Assign{Assign: &wire.Assign{Task: e.Id, Attempt: 1, Node: e.Target, Instance: row.Row.Instance}}})
 		if o.Verdict != nil {
 			c.Fatalf("the step %d is not granted: %v", e.N, o.Verdict)
@@ -122,7 +122,7 @@ func (c *crew) ends(status string) {
 	if t, _ := c.state.Task(task); t.Status != status {
 		c.Fatalf("it is %s after %v", t.Status, c.order)
 	}
-	for _, m := range c.state.Members() {
+	for _, m := range c.state.Directory().Members() {
 		if status == ledger.Succeeded && m.Drained {
 			c.Errorf("%s stays drained", m.Row.Name)
 		}
@@ -155,7 +155,7 @@ func TestNoMoreVotersAreAwayThanTheOthersCanSpare(t *testing.T) {
 	c := newCrew(t, 6, 6)
 	c.do(Tick{})
 	var away []string
-	for _, m := range c.state.Members() {
+	for _, m := range c.state.Directory().Members() {
 		if m.Drained {
 			away = append(away, m.Row.Name)
 		}
@@ -233,7 +233,7 @@ func TestWhoDoesNotComeBackStopsAllAndStaysDrained(t *testing.T) {
 	}
 	c.pass(2 * time.Minute)
 	c.ends(ledger.Failed)
-	if m, _ := c.state.Member(2); !m.Drained || len(c.order) != 1 {
+	if m, _ := c.state.Directory().Member(2); !m.Drained || len(c.order) != 1 {
 		t.Errorf("the member is %v after %v", m, c.order)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/ledger/locktable"
 	"hb/core/wire"
 )
@@ -21,7 +21,7 @@ func (m *Machine) watchWaiters(now core.Instant) {
 	l, since := m.opt.Ledger(), map[string]core.Instant{}
 	for _, lock := range l.Locks().All() {
 		for _, x := range lock.Sessions {
-			if row, known := l.Member(core.NodeID(x.Node)); x.Service != nil && known && !m.inTurn(row) {
+			if row, known := l.Directory().Member(core.NodeID(x.Node)); x.Service != nil && known && !m.inTurn(row) {
 				at, seen := m.settling[string(x.Session)]
 				if !seen {
 					at = now
@@ -49,10 +49,10 @@ func (m *Machine) serviceObjection(now core.Instant, task core.TaskID, node core
 			others = append(others, x.Node)
 		}
 		for i, other := range others {
-			row, known := l.Member(core.NodeID(other))
+			row, known := l.Directory().Member(core.NodeID(other))
 			why := ""
 			switch {
-			case other == uint64(node) || !known || row.State == ledger.Left:
+			case other == uint64(node) || !known || row.State == directory.Left:
 			case m.inTurn(row) || now < m.flying[core.NodeID(other)]:
 				why = "has its turn"
 			case locktable.Holder(lock).GetNode() == uint64(node):

@@ -119,7 +119,7 @@ func TestAMemberToldToRebootIsAwayEvenAfterACancel(t *testing.T) {
 			c.now = c.now.Add(stableAfter)
 			c.do(Tick{})
 		}
-		if m, _ := c.state.Member(3); !m.Drained {
+		if m, _ := c.state.Directory().Member(3); !m.Drained {
 			t.Errorf("%s: the next member does not get its turn", name)
 		}
 	}
@@ -132,7 +132,7 @@ func TestARunUndoesOnlyItsOwnDrains(t *testing.T) {
 	}
 	c.pass(time.Minute)
 	var drained []string
-	for _, m := range c.state.Members() {
+	for _, m := range c.state.Directory().Members() {
 		if _, stopped := c.state.StoppedRun(m); m.Drained && !stopped {
 			drained = append(drained, m.Row.Name)
 		}

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -15,7 +15,7 @@ const stableAfter = 12 * time.Second
 // restarted returns the voters that have come up since the run t was submitted.
 func (m *Machine) restarted(t *wire.Task) (voters []*wire.Agreed) {
 	for _, id := range m.opt.Voters() {
-		if row, known := m.opt.Ledger().Member(id); known && row.State == ledger.Up && row.SinceNanos > t.SubmittedNanos {
+		if row, known := m.opt.Ledger().Directory().Member(id); known && row.State == directory.Up && row.SinceNanos > t.SubmittedNanos {
 			voters = append(voters, row)
 		}
 	}

@@ -25,7 +25,7 @@ func TestTheWaitForARestartedVoterDoesNotCountTowardsTheTimeLimit(t *testing.T) 
 	c.pass(stableAfter - 2*again)
 	c.wantWait(brief, "n2 has only just come back")
 	c.pass(2 * again)
-	if m, _ := c.state.Member(1); !m.Drained && c.leader == 1 {
+	if m, _ := c.state.Directory().Member(1); !m.Drained && c.leader == 1 {
 		t.Errorf("the last member does not get its turn; warnings: %q", c.warned)
 	}
 }

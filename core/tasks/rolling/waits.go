@@ -30,7 +30,7 @@ func (m *Machine) current(runs []*wire.Task) map[string]*wire.Task {
 // A worker holds up only the runs of its pool.
 func (m *Machine) rebooting(id core.TaskID) (names []string) {
 	run, _ := m.opt.Ledger().Task(id)
-	for _, row := range (ledger.Workers{Of: m.opt.Ledger()}).AndMembers() {
+	for _, row := range m.opt.Ledger().Directory().All() {
 		if row.TurnState.GetRebooting() && !slices.Equal(row.Turn, id[:]) && row.Row.Pool == run.GetSpec().GetPool() {
 			names = append(names, row.Row.Name)
 		}

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/node/status"
 	"hb/core/sim"
 	"hb/core/wire"
@@ -24,7 +24,7 @@ func (a *agreement) lossy(s scale) (string, verdict) {
 	w := sim.New(sim.Options{Seed: s.seed, Nodes: n})
 	defer w.Close()
 	w.Start(n)
-	whole := func() bool { return len(directory(w, ledger.Up)) == n }
+	whole := func() bool { return len(namesIn(w, directory.Up)) == n }
 	if err := w.Until(whole, time.Minute); err != nil {
 		return err.Error(), missed
 	}
@@ -33,7 +33,7 @@ func (a *agreement) lossy(s scale) (string, verdict) {
 	began, soon, took := w.Now(), 0, time.Duration(0)
 	for w.Now()-began < time.Minute {
 		w.For(time.Second)
-		n := len(directory(w, ledger.Down))
+		n := len(namesIn(w, directory.Down))
 		if at := w.Now() - began; at <= 20*time.Second+time.Second/2 {
 			soon = n
 		}
@@ -41,7 +41,7 @@ func (a *agreement) lossy(s scale) (string, verdict) {
 			took = w.Now() - began
 		}
 	}
-	down, wrong := directory(w, ledger.Down), 0
+	down, wrong := namesIn(w, directory.Down), 0
 	for _, name := range down {
 		if !bad[name] {
 			wrong++
@@ -64,13 +64,13 @@ func (a *agreement) ten(s scale) (string, verdict) {
 	w := sim.New(sim.Options{Seed: s.seed, Nodes: n})
 	defer w.Close()
 	w.Start(n)
-	if err := w.Until(func() bool { return len(directory(w, ledger.Up)) == n }, time.Minute); err != nil {
+	if err := w.Until(func() bool { return len(namesIn(w, directory.Up)) == n }, time.Minute); err != nil {
 		return err.Error(), missed
 	}
 	w.For(10 * time.Second)
 	spoil(w, n, 10, 1) // silent: no host answers for them
 	began := w.Now()
-	err := w.Until(func() bool { return len(directory(w, ledger.Down)) == 10 }, time.Minute)
+	err := w.Until(func() bool { return len(namesIn(w, directory.Down)) == 10 }, time.Minute)
 	took := w.Now() - began
 	if err != nil {
 		return err.Error(), missed
@@ -107,7 +107,7 @@ func members(w *sim.World) []status.MemberView {
 	return view.Members
 }
 
-func directory(w *sim.World, state string) (names []string) {
+func namesIn(w *sim.World, state string) (names []string) {
 	for _, m := range members(w) {
 		if m.Agreed == state {
 			names = append(names, m.Name)

@@ -4,7 +4,7 @@ package main
 var daemonBugs = []bug{
 	{mutant{"daemon: records are given up while a member is down", []change{{
 		"core/daemon/results/fetch.go",
-		"m.State != ledger.Left", "false && m.State != ledger.Left",
+		"m.State != directory.Left", "false && m.State != directory.Left",
 	}}}, "core/daemon/results.TestRecordsAreGivenUpOnlyWhenAllMembersHaveAnswered"},
 	{mutant{"daemon: a write is confirmed during a repair", []change{{
 		"core/daemon/disk/repair.go",

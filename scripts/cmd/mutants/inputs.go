@@ -57,8 +57,8 @@ var inputBugs = []bug{
 	}}}, combinations},
 	{mutant{"input: an element waits for a forgotten member", []change{{
 		"core/consensus/ledger/departure.go",
-		"	if reason == Left || s.features >= core.FeaturesNoStranding {\n",
-		"	if reason == Left {\n",
+		"	if reason == directory.Left || s.features >= core.FeaturesNoStranding {\n",
+		"	if reason == directory.Left {\n",
 	}}}, combinations},
 	{mutant{"input: a task with --on outlasts its machine", []change{{
 		"core/consensus/ledger/apply.go",

@@ -24,7 +24,7 @@ var linkBugs = []bug{
 		"case p.view.Now().Sub(s.began) < core.Lease+leaseMargin:", "case false:",
 		"TestACloneOfAWorkerFreesNoKeyWithinItsLease"),
 	plant("link: a clone takes over open grants", "core/consensus/ledger/clones.go",
-		" || len(w.Of.OpenOn(id)) > 0", "",
+		" || len(s.OpenOn(id)) > 0", "",
 		"core/node/workers.TestTheLogKeepsTheProcessThatHasGrants"),
 	plant("link: a restart is taken for a clone", "core/node/workers/clones.go",
 		"return now.Sub(since) >= cloneAfter", "return true",

@@ -39,7 +39,7 @@ var resultBugs = []bug{
 	}}}, "TestAnOutageCostsNoWork"},
 	{mutant{"return: a late result never counts", []change{{
 		"core/consensus/ledger/resume.go",
-		"return r.Good() || m.State == Up && m.Row.Instance == a.Instance",
+		"return r.Good() || m.State == directory.Up && m.Row.Instance == a.Instance",
 		"return m == nil",
 	}}}, "TestAnOutageCostsNoWork"},
 	{mutant{"return: the machine gets its task anew", []change{{
@@ -53,7 +53,7 @@ var resultBugs = []bug{
 		" && !inTurns(t)",
 	}}}, "TestWhatRulesOutAReturn"},
 	{mutant{"return: an eviction is forgotten", []change{{
-		"core/consensus/ledger/directory.go",
+		"core/consensus/ledger/members.go",
 		"return a.Node == m.Row.Id })",
 		"return false })",
 	}}}, "TestWhatRulesOutAReturn"},

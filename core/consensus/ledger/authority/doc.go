@@ -14,5 +14,5 @@
 //	options.go      which options a token may have
 //	credentials.go  admitted machines and their certificates
 //	keys.go         the generations of the datagram key
-//	load.go         reading a snapshot, and checking the invariants
+//	load.go         reading and writing a snapshot, and checking the invariants
 package authority

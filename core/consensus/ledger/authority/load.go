@@ -9,6 +9,14 @@ import (
 	"hb/core/wire"
 )
 
+// Save adds the tokens, credentials and keys to a snapshot.
+func (v *View) Save(snapshot *wire.Ledger) {
+	snapshot.Authority = v.certificate
+	snapshot.Tokens = v.tokens
+	snapshot.Credentials = v.AllAdmitted()
+	snapshot.DatagramKeys = v.keys
+}
+
 // Load fills an empty table from a snapshot, and checks it.
 func (t *Table) Load(snapshot *wire.Ledger) error {
 	t.certificate = snapshot.Authority

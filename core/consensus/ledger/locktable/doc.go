@@ -15,5 +15,5 @@
 //	grant.go       who gets a lock after a change
 //	succession.go  readiness, moves, and the members that a rolling run expects back
 //	restore.go     the lock that outlasts the leases from before a restore
-//	load.go        reading a snapshot, and checking the invariants
+//	load.go        reading and writing a snapshot, and checking the invariants
 package locktable

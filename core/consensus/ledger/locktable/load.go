@@ -7,6 +7,11 @@ import (
 	"hb/core/wire"
 )
 
+// Save adds the locks to a snapshot.
+func (v *View) Save(snapshot *wire.Ledger) {
+	snapshot.Locks = v.All()
+}
+
 // Load fills an empty table from a snapshot. It refuses only what would break a lookup.
 func (t *Table) Load(snapshot *wire.Ledger) error {
 	for i, l := range snapshot.Locks {

@@ -8,5 +8,5 @@
 //	table.go  the data and its readers
 //	keys.go   which keys are valid
 //	set.go    setting and deleting
-//	load.go   reading a snapshot, and checking the invariants
+//	load.go   reading and writing a snapshot, and checking the invariants
 package valuetable

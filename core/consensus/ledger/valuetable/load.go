@@ -13,6 +13,12 @@ type Bounds struct {
 	Bytes      int    // MaxTotalBytes with all reserves
 }
 
+// Save adds the values to a snapshot.
+func (v *View) Save(snapshot *wire.Ledger) {
+	snapshot.Values = v.All()
+	snapshot.ValuesIndex = v.changedAt
+}
+
 // Load fills an empty table from a snapshot, and checks it.
 func (t *Table) Load(snapshot *wire.Ledger, b Bounds) error {
 	t.values = snapshot.Values

@@ -3,12 +3,12 @@ package ledger
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -33,7 +33,7 @@ func (s *State) CheckRow(row *wire.Row) *wire.Verdict {
 	if row.GetId() == 0 || row.GetName() == "" {
 		return refuse(core.CodeBadInput, "a member without an ID or a name")
 	}
-	if t, was := s.buried(row); was {
+	if t, was := s.directory.TombstoneOf(row); was {
 		return refuse(core.CodeBadInput, "member %v (%s) was forgotten in entry %d: its IDs are void", core.NodeID(t.Node), t.Name, t.Index)
 	}
 	if v := s.authority.CheckAdmitted(row); v != nil {
@@ -44,7 +44,7 @@ func (s *State) CheckRow(row *wire.Row) *wire.Verdict {
 	} else if core.Features(row.Features) < s.features {
 		return refuse(core.CodeBadInput, "member %s knows feature level %d, the log is at %d", row.Name, row.Features, s.features)
 	}
-	if holder, taken := s.names[row.Name]; taken && holder != core.NodeID(row.Id) {
+	if holder, taken := s.directory.UpByName(row.Name); taken && holder != core.NodeID(row.Id) {
 		return refuse(core.CodeBadInput, "the name %s is taken by member %v", row.Name, holder)
 	}
 	return nil
@@ -56,18 +56,18 @@ func (s *State) rowUp(o *Outcome, row *wire.Row, leaderUptime time.Duration) {
 	if c := s.authority.Find(id); c.GetWorker() != nil {
 		lasting, where = WorkerRow(c, row), "in pool "+c.Worker.Pool
 	}
-	old, known := s.members[id]
+	old, known := s.directory.Member(id)
 	switch {
 	case !known:
-	case row.Instance < old.Row.Instance, row.Instance == old.Row.Instance && old.State == Left:
+	case row.Instance < old.Row.Instance, row.Instance == old.Row.Instance && old.State == directory.Left:
 		return
-	case old.State == Up && proto.Equal(old.Row, lasting), Workers{s}.HeldByOther(lasting):
+	case old.State == directory.Up && proto.Equal(old.Row, lasting), s.HeldByOther(lasting):
 		return
 	}
-	m := &wire.Agreed{Row: lasting, State: Up, SinceNanos: s.wall, Index: s.applied}
+	m := &wire.Agreed{Row: lasting, State: directory.Up, SinceNanos: s.wall, Index: s.applied}
 	if kept := s.authority.Find(id).GetInherited(); !known {
 		m.Drained, m.Vote = kept.GetDrained(), kept.GetVote()
-	} else if old.State != Left {
+	} else if old.State != directory.Left {
 		m.Drained, m.Evict, m.Vote, m.Offer, m.Turn = old.Drained, old.Evict, old.Vote, old.Offer, old.Turn
 		m.Outages, m.Absence, m.Move = outagesAfter(old, s.wall, s.features), absenceOnReturn(old, s.wall, leaderUptime), old.Move
 		m.Losses = lossesOnUp(o, old, row, leaderUptime)
@@ -75,10 +75,10 @@ func (s *State) rowUp(o *Outcome, row *wire.Row, leaderUptime time.Duration) {
 			m.TurnState.Rebooting = false
 		}
 	}
-	if m.OwnDrain = old.GetOwnDrain(); IsWorker(m) && m.Offer == nil {
+	if m.OwnDrain = old.GetOwnDrain(); directory.IsWorker(m) && m.Offer == nil {
 		m.Offer = &wire.Offer{} // nil would offer every command
 	}
-	if known && old.State == Up && old.Row.Instance == row.Instance {
+	if known && old.State == directory.Up && old.Row.Instance == row.Instance {
 		m.SinceNanos, m.Outages, m.Absence = old.SinceNanos, old.Outages, old.Absence // a new address or tag: it was up all the time
 		s.setMember(m)
 		o.Members = append(o.Members, m)
@@ -105,27 +105,27 @@ func (s *State) memberDown(o *Outcome, c *wire.MemberDown) {
 		o.Verdict = refuse(core.CodeBadInput, "%d members down with %d instances", len(c.GetIds()), len(c.GetInstances()))
 		return
 	}
-	state := Down
-	if c.Reason == Left {
-		state = Left
+	state := directory.Down
+	if c.Reason == directory.Left {
+		state = directory.Left
 	}
 	for i, id := range c.Ids {
-		old, known := s.members[core.NodeID(id)]
+		old, known := s.directory.Member(core.NodeID(id))
 		if c.Reason == Overdue && old.GetLosses() != nil { // it may have returned since this was proposed
 			if old.Losses.Deferred {
 				s.setMember(fireDeferred(o, old))
 			}
 			continue
 		}
-		late := known && old.State == Down && old.Reason == Restart && c.Reason == Overdue && s.features >= core.FeaturesDownDetails
-		if !known || old.Row.Instance != c.Instances[i] || old.State == Left || old.State == state && !late {
+		late := known && old.State == directory.Down && old.Reason == Restart && c.Reason == Overdue && s.features >= core.FeaturesDownDetails
+		if !known || old.Row.Instance != c.Instances[i] || old.State == directory.Left || old.State == state && !late {
 			continue
 		}
-		if state == Left {
-			s.depart(o, old.Row, Left)
+		if state == directory.Left {
+			s.depart(o, old.Row, directory.Left)
 			continue
 		}
-		m := &wire.Agreed{Row: old.Row, State: Down, Reason: c.Reason, SinceNanos: s.wall, Index: s.applied}
+		m := &wire.Agreed{Row: old.Row, State: directory.Down, Reason: c.Reason, SinceNanos: s.wall, Index: s.applied}
 		if late {
 			m.SinceNanos = old.SinceNanos
 		}
@@ -136,13 +136,13 @@ func (s *State) memberDown(o *Outcome, c *wire.MemberDown) {
 		s.setMember(m)
 		o.Members = append(o.Members, m)
 		o.Events = append(o.Events, Event{"agreed-down", old.Row.Name, c.Reason})
-		s.targetGone(o, core.NodeID(id), Down)
+		s.targetGone(o, core.NodeID(id), directory.Down)
 		if c.Reason != Restart { // then its clients come back
 			o.addLockChanges(s.locks.DropWaiters(s.context(o), core.NodeID(id)))
 		}
 	}
-	if state == Left {
-		s.forgetLeft()
+	if state == directory.Left {
+		s.directory.PruneLeft(s.features, s.bounds.left)
 	}
 }
 
@@ -150,9 +150,9 @@ func (s *State) memberDown(o *Outcome, c *wire.MemberDown) {
 // restarts of the member, until it leaves. To end what runs there, too, is
 // refused without a drain, for the member would get it back.
 func (s *State) drain(o *Outcome, c *wire.Drain) {
-	old, known := s.members[core.NodeID(c.GetNode())]
+	old, known := s.directory.Member(core.NodeID(c.GetNode()))
 	switch {
-	case !known || old.State == Left:
+	case !known || old.State == directory.Left:
 		o.Verdict = refuse(core.CodeUnheard, "no member %v is in the directory", core.NodeID(c.GetNode()))
 		return
 	case c.Evict && !c.On:
@@ -160,7 +160,7 @@ func (s *State) drain(o *Outcome, c *wire.Drain) {
 		return
 	case old.Drained == c.On && old.Evict == c.Evict && (len(c.Turn) == 0 || bytes.Equal(c.Turn, old.Turn)):
 		s.redrain(o, old, c)
-		skipDrained(s, o, s.members[core.NodeID(c.Node)])
+		skipDrained(s, o, s.directory.Find(core.NodeID(c.Node)))
 		return
 	}
 	if len(c.Turn) > 0 {
@@ -207,54 +207,9 @@ func drainEvent(o *Outcome, m *wire.Agreed, turn []byte) Event {
 	return ev
 }
 
-// setMember puts a row into the directory.
+// setMember puts a row into the directory, and keeps the pools' count of offers in step.
 func (s *State) setMember(m *wire.Agreed) {
-	id := core.NodeID(m.Row.Id)
-	old, known := s.members[id]
-	if !known {
-		ids := &s.ids
-		if IsWorker(m) {
-			ids = &s.workerIDs
-		}
-		at, _ := slices.BinarySearch(*ids, id)
-		*ids = slices.Insert(*ids, at, id)
-	} else if old.State == Up {
-		delete(s.names, old.Row.Name)
-	}
-	if m.State == Up {
-		s.names[m.Row.Name] = id
-	}
+	old := s.directory.Put(m)
 	inheritCopyNotes(m, old)
 	s.tasks.pools.countOffer(old, m)
-	s.members[id] = m
-}
-
-// forgetLeft drops the rows of members that left longest ago, above the bound.
-func (s *State) forgetLeft() {
-	for _, ids := range []*[]core.NodeID{&s.ids, &s.workerIDs} {
-		var left []*wire.Agreed
-		for _, id := range *ids {
-			if m := s.members[id]; m.State == Left {
-				left = append(left, m)
-			}
-		}
-		if len(left) <= s.bounds.left {
-			continue
-		}
-		slices.SortStableFunc(left, func(a, b *wire.Agreed) int { return int(int64(a.Index - b.Index)) })
-		for _, m := range (Pools{s}).spareRows(left, len(left)-s.bounds.left) {
-			id := core.NodeID(m.Row.Id)
-			at, _ := slices.BinarySearch(*ids, id)
-			*ids = slices.Delete(*ids, at, at+1)
-			delete(s.members, id)
-		}
-	}
-}
-
-// nameOf is how people call a member, or its ID once its row is gone.
-func (s *State) nameOf(id core.NodeID) string {
-	if m, ok := s.members[id]; ok {
-		return m.Row.Name
-	}
-	return id.String()
 }
