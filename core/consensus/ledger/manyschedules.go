@@ -39,7 +39,11 @@ func tryChanges(s *State, o *Outcome) ([]*wire.Schedule, []Outcome, *wire.Verdic
 	step := func(c *wire.Command) *wire.Verdict {
 		c.Proposer, c.User, c.Admin, c.OwnersOnly = o.Command.Proposer, o.Command.User, o.Command.Admin, o.Command.OwnersOnly
 		one := Outcome{Fence: o.Fence, By: o.By, Command: c}
-		s.applyToSchedule(&one)
+		if set := c.GetSetSchedule(); set != nil {
+			s.setSchedule(&one, set)
+		} else {
+			removeSchedule(s, &one)
+		}
 		steps = append(steps, one)
 		return one.Verdict
 	}

@@ -55,37 +55,50 @@ func (s *State) keepSchedule(sc *wire.Schedule) {
 	s.schedules = slices.Insert(s.schedules, i, sc)
 }
 
-// applyToSchedule carries out a command about a schedule.
-func (s *State) applyToSchedule(o *Outcome) {
-	if o.Verdict = s.judgeScheduleOwner(o.Command); o.Verdict != nil {
-		return
-	}
-	o.Verdict = cmp.Or(s.judgeClosed(o.Command), provenance{s}.judgeKeys(o.Command, o.Command.GetSetSchedule().GetSchedule().GetSpec()))
-	if o.Verdict != nil {
-		return
-	}
-	switch b := o.Command.GetBody().(type) {
-	case *wire.Command_SetSchedule:
-		s.setSchedule(o, b.SetSchedule)
-	case *wire.Command_DropSchedule:
-		if s.knownSchedule(o, b.DropSchedule.GetName()) != nil {
-			i, _ := s.findSchedule(b.DropSchedule.Name)
-			s.closeIncident(jobEvent{schedule: b.DropSchedule.Name, spec: s.schedules[i].Spec}, false)
-			alerts{s}.closeJob(incident.JobOf(b.DropSchedule.Name, ""))
-			s.schedules = slices.Delete(s.schedules, i, i+1)
-		}
-	case *wire.Command_ChangeSchedules:
-		changeSchedules(s, o)
-	case *wire.Command_PauseSchedule:
-		s.pauseSchedule(o, b.PauseSchedule)
-	case *wire.Command_Fire:
-		s.fire(o, b.Fire)
+// checkScheduleRights refuses a command about a schedule unless its user may give it.
+func (s *State) checkScheduleRights(c *wire.Command) *wire.Verdict {
+	return cmp.Or(s.judgeScheduleOwner(c), s.judgeClosed(c), provenance{s}.judgeKeys(c, c.GetSetSchedule().GetSchedule().GetSpec()))
+}
+
+// applyFire carries out a Fire. The leader also uses that command, without a task, to report that a
+// schedule is overdue, lies in the future, or has missed a run.
+func (s *State) applyFire(o *Outcome, c *wire.Fire) {
+	switch {
+	case len(c.GetTask()) > 0:
+		s.fire(o, c)
+	case c.GetOverdue() && s.features >= core.FeaturesJobState:
+		s.markOverdue(o, c)
+	case c.GetRewind():
+		s.rewind(o, c)
+	case c.GetMissed():
+		s.markMissed(o, c)
 	default:
-		if len(o.Command.ProtoReflect().GetUnknown()) > 0 {
-			panic(fmt.Sprintf("ledger: index %d holds a command that Understood objects to", s.applied))
-		}
-		o.Verdict = refuse(core.CodeBadInput, "a command without content")
+		s.fire(o, c)
 	}
+}
+
+// withOrphansCancelled calls apply for a command that may remove schedules, and cancels their delayed runs.
+func (s *State) withOrphansCancelled(o *Outcome, apply func(*State, *Outcome)) {
+	orphans := Runs{s}.orphanedBy(o.Command) // first, because it needs the schedules
+	apply(s, o)
+	if o.Verdict == nil {
+		Runs{s}.cancel(o, orphans, "its schedule was removed")
+	}
+}
+
+// removeSchedule carries out a DropSchedule.
+func removeSchedule(s *State, o *Outcome) {
+	if o.Verdict = s.checkScheduleRights(o.Command); o.Verdict != nil {
+		return
+	}
+	name := o.Command.GetDropSchedule().GetName()
+	if s.knownSchedule(o, name) == nil {
+		return
+	}
+	i, _ := s.findSchedule(name)
+	s.closeIncident(jobEvent{schedule: name, spec: s.schedules[i].Spec}, false)
+	alerts{s}.closeJob(incident.JobOf(name, ""))
+	s.schedules = slices.Delete(s.schedules, i, i+1)
 }
 
 // knownSchedule finds the schedule that a command names, or refuses the command.
@@ -151,6 +164,9 @@ func (s *State) Changes(c *wire.SetSchedule) (string, *wire.Verdict) {
 // setSchedule takes in a definition. What the old one of its name has done counts on, and
 // so does its last task. It stays in its group when somebody replaces it by hand.
 func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
+	if o.Verdict = s.checkScheduleRights(o.Command); o.Verdict != nil {
+		return
+	}
 	change, refused := s.Changes(c)
 	if refused != nil {
 		o.Verdict = refused
@@ -298,6 +314,9 @@ func checkSchedule(sc *wire.Schedule) error {
 // pauseSchedule keeps a schedule from making tasks, or lets it again. What was
 // due in a pause is not made good.
 func (s *State) pauseSchedule(o *Outcome, c *wire.PauseSchedule) {
+	if o.Verdict = s.checkScheduleRights(o.Command); o.Verdict != nil {
+		return
+	}
 	sc := s.knownSchedule(o, c.GetName())
 	if sc == nil {
 		return
@@ -320,6 +339,9 @@ func (s *State) pauseSchedule(o *Outcome, c *wire.PauseSchedule) {
 // rises, so of two leaders that propose the same one, or one that does not know
 // how far another came, only the first has it.
 func (s *State) fire(o *Outcome, c *wire.Fire) {
+	if o.Verdict = s.checkScheduleRights(o.Command); o.Verdict != nil {
+		return
+	}
 	sc := s.knownSchedule(o, c.GetName())
 	byHand := len(c.GetTask()) > 0
 	switch {

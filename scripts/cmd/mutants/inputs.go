@@ -62,7 +62,7 @@ var inputBugs = []bug{
 	}}}, combinations},
 	{mutant{"input: a task with --on outlasts its machine", []change{{
 		"core/consensus/ledger/apply.go",
-		" || s.mayLeaveOrphans(&outcomes[i]) && s.endOrphans(&outcomes[i]) {",
+		" || s.mayLeaveOrphans(o) && s.endOrphans(o) {",
 		" {",
 	}}}, combinations},
 	{mutant{"input: a step waits for one that has failed", []change{{
