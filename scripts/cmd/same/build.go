@@ -19,25 +19,24 @@ type build struct {
 	bin    string // the directory of its programs
 }
 
-// buildBoth builds rev and the work tree below dir.
-func buildBoth(rev, dir string) ([2]build, error) {
+// checkOut unpacks rev below dir, and returns its side and that of the work tree.
+func checkOut(rev, dir string) ([2]build, error) {
 	builds := [2]build{{filepath.Join(dir, "source"), filepath.Join(dir, "old")}, {".", filepath.Join(dir, "new")}}
 	archive := filepath.Join(dir, "source.tar")
-	steps := [][]string{
-		{"git", "archive", "--prefix=source/", "-o", archive, rev},
-		{"tar", "-xf", archive, "-C", dir},
+	if _, err := output("git", "archive", "--prefix=source/", "-o", archive, rev); err != nil {
+		return builds, err
 	}
-	for _, b := range builds {
-		steps = append(steps,
-			[]string{"go", "build", "-C", b.source, "-trimpath", "-buildvcs=false", "-o", filepath.Join(b.bin, "seeds"), "./scripts/cmd/seeds"},
-			[]string{"go", "test", "-C", b.source, "-trimpath", "-buildvcs=false", "-vet=off", "-c", "-o", filepath.Join(b.bin, "scenarios"), "./core/sim"})
+	_, err := output("tar", "-xf", archive, "-C", dir)
+	return builds, err
+}
+
+// compileSimulator builds the programs that run seeds and scenarios.
+func (b build) compileSimulator() error {
+	if _, err := output("go", "build", "-C", b.source, "-trimpath", "-buildvcs=false", "-o", filepath.Join(b.bin, "seeds"), "./scripts/cmd/seeds"); err != nil {
+		return err
 	}
-	for _, step := range steps {
-		if out, err := exec.Command(step[0], step[1:]...).CombinedOutput(); err != nil {
-			return builds, fmt.Errorf("%s: %w\n%s", strings.Join(step, " "), err, out)
-		}
-	}
-	return builds, nil
+	_, err := output("go", "test", "-C", b.source, "-trimpath", "-buildvcs=false", "-vet=off", "-c", "-o", filepath.Join(b.bin, "scenarios"), "./core/sim")
+	return err
 }
 
 func (b build) seeds(args ...string) *exec.Cmd {
