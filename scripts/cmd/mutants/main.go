@@ -2,6 +2,9 @@
 // simulator's seeds there: a check that never fails proves nothing. It prints
 // which seed caught each bug, and by which invariant, and fails when one
 // survives.
+//
+// The bugs whose names begin with "level:" are derived from the ledger's source (levels.go). The
+// logs of the releases or the ledger's own tests must catch them.
 package main
 
 import (
@@ -19,8 +22,15 @@ import (
 func main() {
 	only := flag.String("only", "", "plant only bugs whose name holds this")
 	seeds := flag.Int("seeds", 200, "how many seeds a bug may survive")
+	logs := flag.String("select-logs", "", "instead, reduce this `file` of recorded logs to those that catch level bugs")
 	flag.Parse()
-	missed, err := run(*only, *seeds)
+	var missed int
+	var err error
+	if *logs != "" {
+		err = selectLogs(*logs)
+	} else {
+		missed, err = run(*only, *seeds)
+	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -33,7 +43,12 @@ func main() {
 
 // run plants each bug whose name contains only, and counts those that survive or cannot be tried.
 func run(only string, seeds int) (missed int, err error) {
-	if !slices.ContainsFunc(planted(), func(b bug) bool { return strings.Contains(b.name, only) }) {
+	levelBugs, err := findLevelBugs(".")
+	if err != nil {
+		return 0, err
+	}
+	levelBugs = slices.DeleteFunc(levelBugs, func(b levelBug) bool { return !strings.Contains(b.name, only) })
+	if len(levelBugs) == 0 && !slices.ContainsFunc(planted(), func(b bug) bool { return strings.Contains(b.name, only) }) {
 		return 0, fmt.Errorf("the name of no bug contains %q", only)
 	}
 	dir, err := os.MkdirTemp("", "hb-mutants-")
@@ -59,7 +74,8 @@ func run(only string, seeds int) (missed int, err error) {
 		}
 		fmt.Printf("%-45s %s\n", m.name, found)
 	}
-	return missed, nil
+	missedLevels, err := huntLevelBugs(dir, levelBugs)
+	return missed + missedLevels, err
 }
 
 // copyModule copies the sources of the simulator and of hb, which some tests build, to dir.
