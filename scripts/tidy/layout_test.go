@@ -56,7 +56,7 @@ func allowedSideways() []sideways {
 		{"consensus/replog", "consensus/placement", "it carries out the moves of votes"},
 		{"tasks/dispatch", "tasks/estimate tasks/exclude", "they hold what it learns from results"},
 		{"tasks/runner", "consensus/ledger", "it asks what the record of a task will hold"},
-		{"tasks/dispatch tasks/timetable tasks/rolling locks/lock consensus/events", "consensus/ledger consensus/ledger/directory consensus/ledger/locktable", "they read the ledger"},
+		{"tasks/dispatch tasks/timetable tasks/rolling locks/lock consensus/events", "consensus/ledger consensus/ledger/authority consensus/ledger/directory consensus/ledger/locktable", "they read the ledger"},
 
 		{"node/requests", "node/cluster", "a question goes to the leader"},
 		{"node/commit", "node/cluster node/requests", "it answers the clients whose commands fail"},

@@ -65,7 +65,8 @@ func (s *State) rowUp(o *Outcome, row *wire.Row, leaderUptime time.Duration) {
 		return
 	}
 	m := &wire.Agreed{Row: lasting, State: directory.Up, SinceNanos: s.wall, Index: s.applied}
-	if kept := s.authority.Find(id).GetInherited(); !known {
+	if !known {
+		kept := s.authority.Find(id).GetInherited()
 		m.Drained, m.Vote = kept.GetDrained(), kept.GetVote()
 	} else if old.State != directory.Left {
 		m.Drained, m.Evict, m.Vote, m.Offer, m.Turn = old.Drained, old.Evict, old.Vote, old.Offer, old.Turn
@@ -75,7 +76,8 @@ func (s *State) rowUp(o *Outcome, row *wire.Row, leaderUptime time.Duration) {
 			m.TurnState.Rebooting = false
 		}
 	}
-	if m.OwnDrain = old.GetOwnDrain(); directory.IsWorker(m) && m.Offer == nil {
+	m.OwnDrain = old.GetOwnDrain()
+	if directory.IsWorker(m) && m.Offer == nil {
 		m.Offer = &wire.Offer{} // nil would offer every command
 	}
 	if known && old.State == directory.Up && old.Row.Instance == row.Instance {

@@ -87,7 +87,8 @@ func TestAMoveWaitsForTheHolderAndNeedsReadinessOrForce(t *testing.T) {
 	if len(b.All()) != 1 {
 		t.Fatal("the lock is not remembered")
 	}
-	if b.yes(move(&wire.MoveLock{Forget: true})); len(b.All()) != 0 {
+	b.yes(move(&wire.MoveLock{Forget: true}))
+	if len(b.All()) != 0 {
 		t.Fatal("the lock is not forgotten")
 	}
 }

@@ -1,0 +1,56 @@
+package ledger
+
+import (
+	"cmp"
+	"slices"
+
+	"hb/core"
+	"hb/core/consensus/incident"
+	"hb/core/wire"
+)
+
+// checkScheduleRights refuses a command about a schedule unless its user may give it.
+func (s *State) checkScheduleRights(c *wire.Command) *wire.Verdict {
+	return cmp.Or(s.judgeScheduleOwner(c), s.judgeClosed(c), provenance{s}.judgeKeys(c, c.GetSetSchedule().GetSchedule().GetSpec()))
+}
+
+// applyFire carries out a Fire. The leader also uses that command, without a task, to report that a
+// schedule is overdue, lies in the future, or has missed a run.
+func (s *State) applyFire(o *Outcome, c *wire.Fire) {
+	switch {
+	case len(c.GetTask()) > 0:
+		s.fire(o, c)
+	case c.GetOverdue() && s.features >= core.FeaturesJobState:
+		s.markOverdue(o, c)
+	case c.GetRewind():
+		s.rewind(o, c)
+	case c.GetMissed():
+		s.markMissed(o, c)
+	default:
+		s.fire(o, c)
+	}
+}
+
+// withOrphansCancelled calls apply for a command that may remove schedules, and cancels their delayed runs.
+func (s *State) withOrphansCancelled(o *Outcome, apply func(*State, *Outcome)) {
+	orphans := Runs{s}.orphanedBy(o.Command) // first, because it needs the schedules
+	apply(s, o)
+	if o.Verdict == nil {
+		Runs{s}.cancel(o, orphans, "its schedule was removed")
+	}
+}
+
+// removeSchedule carries out a DropSchedule.
+func removeSchedule(s *State, o *Outcome) {
+	if o.Verdict = s.checkScheduleRights(o.Command); o.Verdict != nil {
+		return
+	}
+	name := o.Command.GetDropSchedule().GetName()
+	if s.knownSchedule(o, name) == nil {
+		return
+	}
+	i, _ := s.findSchedule(name)
+	s.closeIncident(jobEvent{schedule: name, spec: s.schedules[i].Spec}, false)
+	alerts{s}.closeJob(incident.JobOf(name, ""))
+	s.schedules = slices.Delete(s.schedules, i, i+1)
+}
