@@ -2,6 +2,7 @@ package sim
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"hb/core"
@@ -31,13 +32,21 @@ const (
 func (w *World) awaitIdle(limit time.Duration) bool {
 	deadline := w.now + limit
 	counted := map[string]bool{}
+	awaitedExec := false
 	for fewest := math.MaxInt; ; {
 		open := 0
 		if w.referee.ledger != nil {
 			open = w.referee.ledger.Open()
 			deadline += w.uncountedWork(counted)
 		}
-		waits := w.rollingWaits() + w.execWait()
+		waits := w.rollingWaits()
+		if !awaitedExec && w.onlyExecRemains() {
+			// The other work has kept its deadline, so it gains nothing from this long wait.
+			awaitedExec = true
+			waits += core.ExecOpenFor
+			deadline += limit
+			fewest = math.MaxInt
+		}
 		deadline += waits
 		if open >= fewest || w.now >= deadline {
 			return false
@@ -49,19 +58,35 @@ func (w *World) awaitIdle(limit time.Duration) bool {
 	}
 }
 
-// execWait returns how long a command of hb exec may stay open because its member is down, as one
-// that was reinstalled is for good.
-func (w *World) execWait() time.Duration {
-	if w.referee.ledger == nil {
-		return 0
+// onlyExecRemains reports whether a command of hb exec is open on a member that is down, and every
+// other open task of the clients waits for such a command. A member that was reinstalled never
+// returns, so its command stays open for core.ExecOpenFor.
+func (w *World) onlyExecRemains() bool {
+	state := w.referee.ledger
+	if state == nil {
+		return false
 	}
-	for _, t := range w.referee.ledger.OpenGrants() {
-		m, _ := w.referee.ledger.Directory().Member(core.NodeID(ledger.OpenAttempt(t).Node))
+	blocked := map[core.TaskID]bool{}
+	for _, t := range state.OpenGrants() {
+		m := state.Directory().Find(core.NodeID(ledger.OpenAttempt(t).Node))
 		if t.Spec.Exec && m.GetState() == directory.Down {
-			return core.ExecOpenFor
+			blocked[core.TaskID(t.Id)] = true
+			blocked[core.TaskID(t.Parent)] = true
 		}
 	}
-	return 0
+	if len(blocked) == 0 {
+		return false
+	}
+	isBlocked := func(id []byte) bool { return blocked[core.TaskID(id)] }
+	for _, t := range state.OpenTasks() { // each comes after those that it waits for
+		if t.Held && slices.ContainsFunc(slices.Concat(t.Spec.After, t.Spec.AfterEnded), isBlocked) {
+			blocked[core.TaskID(t.Id)] = true
+		}
+		if !isBlocked(t.Id) && slices.Contains(w.crowd.tasks, core.TaskID(t.Id)) {
+			return false
+		}
+	}
+	return true
 }
 
 // uncountedWork returns how long the open tasks may take that are not in counted, and adds them.
