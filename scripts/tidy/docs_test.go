@@ -102,10 +102,7 @@ var sleepRule = rule{
 	name: "no sleep in tests",
 	why:  "a test that sleeps is too slow on a fast machine and wrong on a slow one; use virtual time, or wait for the condition with a generous deadline",
 	check: func(t *tree) (found []finding) {
-		virtual := map[string]bool{} // the directories with tests in virtual time
-		for _, f := range t.pick(func(f *file) bool { return f.imported()["synctest"] != "" }) {
-			virtual[f.dir] = true
-		}
+		virtual := t.inVirtualTime()
 		for _, f := range t.pick(func(f *file) bool { return f.test }) {
 			f.selected(func(pkg string, sel *ast.SelectorExpr) {
 				if pkg == "time" && sel.Sel.Name == "Sleep" {
@@ -113,14 +110,20 @@ var sleepRule = rule{
 				}
 			})
 			// The soaks below scripts let faults last for a while, and virtual time costs nothing.
-			if strings.HasPrefix(f.dir, "scripts/") || virtual[f.dir] {
+			if strings.HasPrefix(f.dir, "scripts/") {
 				continue
 			}
-			for n := range ast.Preorder(f.ast) {
-				if s, ok := n.(*ast.BlockStmt); ok && slices.ContainsFunc(s.List, onlyWaits) {
-					found = append(found, t.at(f, s.List[slices.IndexFunc(s.List, onlyWaits)].Pos(), "sleeps"))
+			ast.Inspect(f.ast, func(n ast.Node) bool {
+				switch s := n.(type) {
+				case *ast.FuncDecl:
+					return !virtual[s]
+				case *ast.BlockStmt:
+					if i := slices.IndexFunc(s.List, onlyWaits); i >= 0 {
+						found = append(found, t.at(f, s.List[i].Pos(), "sleeps"))
+					}
 				}
-			}
+				return true
+			})
 		}
 		for name, text := range t.texts {
 			if !strings.HasSuffix(name, ".txtar") {
@@ -138,9 +141,12 @@ var sleepRule = rule{
 		{"a/a_test.go": "package a\n\nimport \"time\"\n\nfunc f() { time.Sleep(1) }\n"},
 		{"a/a_test.go": "package a\n\nimport clock \"time\"\n\nvar f = clock.Sleep\n"},
 		{"a/a_test.go": "package a\n\nimport \"time\"\n\nfunc f() { <-time.After(1) }\n"},
+		{"a/a_test.go": virtualTest + "func TestB() { <-time.After(1) }\n"},
+		{"a/a_test.go": virtualTest + "func TestB() { pause() }\n"},
 		{"a/a.txtar": "exec hb node\nexec sleep 1\n"},
 	},
 	good: fixture{"a/a.go": "package a\n\nimport \"time\"\n\nfunc f() { time.Sleep(1) }\n",
+		"b/a_test.go": virtualTest,
 		"a/a_test.go": "package a\n\n// time.Sleep\n", "a/a.txtar": "exec hb submit -- sleep 1\n"},
 }
 

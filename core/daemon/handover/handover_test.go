@@ -34,12 +34,14 @@ func randomBytes(n int) []byte {
 }
 
 func TestTheOutputOfATaskThatHasRemovedItsDirectoryIsHandedOver(t *testing.T) {
-	f := newFixture(t)
-	f.writeFile(f.spoolPath(1), record(1, randomBytes(1<<20)))
-	task := f.handOver(f.leave(1, nil, "out"))
-	if with, _ := f.holders(1); task.Result.Copies != 2 || len(with) != 2 {
-		t.Errorf("%v, on %d members; want two copies", task.Result, len(with))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.writeFile(f.spoolPath(1), record(1, randomBytes(1<<20)))
+		task := f.handOver(f.leave(1, nil, "out"))
+		if with, _ := f.holders(1); task.Result.Copies != 2 || len(with) != 2 {
+			t.Errorf("%v, on %d members; want two copies", task.Result, len(with))
+		}
+	})
 }
 
 func TestEveryMemberGivesTheFilesThatFetchNamed(t *testing.T) {
