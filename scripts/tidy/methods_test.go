@@ -11,7 +11,7 @@ import (
 
 const (
 	// maxMethods is how many methods a type should have at most. A function whose first parameter is the
-	// type counts as one.
+	// type counts as one, and so does a method of a type that only wraps it.
 	maxMethods = 120
 	// maxHostMethods is how many methods a part of a node may ask of its host.
 	maxHostMethods = 12
@@ -30,6 +30,28 @@ func ownerType(fn *ast.FuncDecl) string {
 	return ""
 }
 
+// wrappedTypes maps each struct that holds nothing but a pointer to a type of its package to that type.
+func (t *tree) wrappedTypes() map[string]string {
+	hosts := map[string]string{}
+	for _, f := range t.pick(func(f *file) bool { return !f.test && !f.generated }) {
+		for n := range ast.Preorder(f.ast) {
+			spec, ok := n.(*ast.TypeSpec)
+			if !ok {
+				continue
+			}
+			wrapper, ok := spec.Type.(*ast.StructType)
+			if !ok || wrapper.Fields.NumFields() != 1 {
+				continue
+			}
+			host, isPointer := strings.CutPrefix(types.ExprString(wrapper.Fields.List[0].Type), "*")
+			if isPointer && !strings.Contains(host, ".") {
+				hosts[f.dir+"."+spec.Name.Name] = f.dir + "." + host
+			}
+		}
+	}
+	return hosts
+}
+
 // methodsRule points out the types with more than maxMethods. It only advises: a limit makes people
 // move receivers instead of state.
 var methodsRule = rule{
@@ -37,11 +59,13 @@ var methodsRule = rule{
 	advice: true,
 	why:    "every method can reach every field, so a type with hundreds cannot be read or tested in pieces: give new state a type of its own",
 	check: func(t *tree) (found []finding) {
+		hosts := t.wrappedTypes()
 		counts, places := map[string]int{}, map[string]*file{}
 		for _, f := range t.pick(func(f *file) bool { return !f.test && !f.generated }) {
 			for _, d := range f.ast.Decls {
 				if method, ok := d.(*ast.FuncDecl); ok && ownerType(method) != "" {
 					name := f.dir + "." + ownerType(method)
+					name = cmp.Or(hosts[name], name)
 					counts[name]++
 					places[name] = f
 				}
@@ -57,6 +81,7 @@ var methodsRule = rule{
 	},
 	bad: []fixture{
 		{"a/a.go": "package a\n\n" + repeated("func (*T[E]) m%d() {}\n", maxMethods), "a/b.go": "package a\n\nfunc (T[E]) last() {}\n"},
+		{"a/a.go": "package a\n\ntype W struct{ of *T }\nfunc (W) m() {}\n" + repeated("func (*T) m%d() {}\n", maxMethods)},
 		{"a/a.go": "package a\n\nfunc f(t *T) {}\n" + repeated("func (*T) m%d() {}\n", maxMethods)},
 	},
 	good: fixture{
