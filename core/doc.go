@@ -26,7 +26,8 @@
 //
 //	node     all protocols of a member as one machine; node/worker is that of a worker
 //	daemon   the driver on a real machine, and its services
-//	sim      the driver on virtual machines; sim/combine draws all options together
+//	sim      the driver on virtual machines; sim/combine draws all options together,
+//	         and sim/replay compares the ledger with those of the releases
 //
 // These are what programs and the commands use:
 //
@@ -86,5 +87,6 @@
 //
 // Which bytes are a ping: wire/datagram.go. Where a suspicion is refuted:
 // membership/detect/refute.go. What a log command means: consensus/ledger/apply.go.
+// What can change a member, a credential, a lock or a value: the packages below consensus/ledger.
 // What is in the data directory: daemon/doc.go. Who may import whom: scripts/tidy/layout_test.go.
 package core
