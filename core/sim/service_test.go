@@ -135,8 +135,8 @@ func drift(w *World, host, percent int) {
 	w.after(every, func() { drift(w, host, percent) })
 }
 
-// The leader holds the address, and renews its lease with only one of the other voters. The
-// referee checks that the lease has ended when the next one begins.
+// The leader holds the address, and renews its lease with only one of the other voters. The next
+// lease must begin after its end, although the holder has stopped some time before.
 func TestAnInheritedLeaseNeverOverlapsTheNext(t *testing.T) {
 	for name, atTheCut := range map[string]func(w *World, witness, absent int){
 		"nothing else": func(*World, int, int) {},
@@ -154,11 +154,17 @@ func TestAnInheritedLeaseNeverOverlapsTheNext(t *testing.T) {
 			onManySeeds(t, 3, func(d *failovers, hosts []int) {
 				w := d.w
 				holders := shareAddress(d, hosts...)
+				old := holders[0].session
 				w.Partition(hosts[:2], hosts[2:])
 				d.wait(d.upTo(2 * time.Second))
 				w.Heal()
 				w.Partition(hosts[:1], hosts[1:])
 				atTheCut(w, hosts[1], hosts[2])
+				granted := func(k *holder) bool { return k.session != nil && k.session.until != 0 }
+				w.advance(func() bool { return granted(holders[1]) || granted(holders[2]) }, 10*time.Second)
+				if w.now < old.until {
+					w.fail("no two have one lock", "the next lease begins %v before the end of the last", old.until-w.now)
+				}
 				d.within("the address moves", w.now, 10*time.Second, func() bool { return holders[1].hasAddress || holders[2].hasAddress })
 			})
 		})
