@@ -200,6 +200,7 @@ func (h pathsHost) returned(id core.NodeID) {
 	h.n.replogStep(replog.Returned{Node: id})
 	if id == h.n.leader().ID {
 		h.n.commit.Resend()
+		h.n.locks.Resend()
 	}
 }
 
