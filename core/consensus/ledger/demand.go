@@ -105,7 +105,7 @@ func (p Pools) eachWaiting(f func(t *wire.Task, n int)) {
 // their life without a successor. The time is in Unix nanoseconds.
 func (p Pools) ExpiringTokens(wall int64) (list []*wire.JoinToken) {
 	isFleets := func(t *wire.JoinToken) bool {
-		return (t.Worker != nil || t.ForgetAfterNanos != 0) && authority.CheckUsable(t, wall) == nil
+		return t.Worker != nil || t.ForgetAfterNanos != 0
 	}
 	tokens := p.Of.authority.Tokens()
 	for _, t := range tokens {
@@ -113,8 +113,14 @@ func (p Pools) ExpiringTokens(wall int64) (list []*wire.JoinToken) {
 		if t.Used == 0 || life < minFleetTokenLife || left > min(life/10, maxExpiryNotice) || !isFleets(t) {
 			continue
 		}
+		if authority.CheckUsable(t, t.CreatedNanos) != nil { // revoked or used up; that it has expired is no remedy
+			continue
+		}
 		succeeds := func(next *wire.JoinToken) bool {
-			return next.Worker.GetPool() == t.Worker.GetPool() && next.ExpiresNanos > t.ExpiresNanos && next.Used > 0 && isFleets(next)
+			sameFleet := isFleets(next) && next.Worker.GetPool() == t.Worker.GetPool()
+			// Of a fleet's expired tokens, only the last is reported.
+			counts := left <= 0 || authority.CheckUsable(next, wall) == nil
+			return sameFleet && counts && next.ExpiresNanos > t.ExpiresNanos && next.Used > 0
 		}
 		if !slices.ContainsFunc(tokens, succeeds) {
 			list = append(list, t)

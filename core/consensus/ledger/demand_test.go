@@ -111,6 +111,8 @@ func TestAFleetsTokenIsReportedUntilItsSuccessorIsUsed(t *testing.T) {
 	want("a successor exists", 1)
 	b.yes(admitting(9, 9, "second"))
 	want("the successor is in use", 0)
+	b.later(400 * day)
+	want("both have expired", 1)
 }
 
 func TestOnlyAMachineThatNeverStartedIsReplacedUnstarted(t *testing.T) {
