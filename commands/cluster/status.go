@@ -30,7 +30,7 @@ lose. HEALTH is one of these words:
     healthy     none of the following applies
     degraded    a member is missing or suspect, cannot start tasks or does not
                 keep up; or a link is broken; or the queue of tasks is full
-    isolated    this node hears no other member
+    isolated    no other member answers this node
     no-quorum   no majority of the voters confirms a leader
 
 Below that, hb prints the problems that this node knows, each with its code, its

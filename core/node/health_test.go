@@ -48,3 +48,12 @@ func TestATableIsAnsweredOnItsOwnStream(t *testing.T) {
 	}
 	t.Error("no answer was sent on the stream of the question")
 }
+
+func TestALeaderThatWasPutDownAsUnreachablePutsItselfUp(t *testing.T) {
+	n := crowded(t).n
+	own := n.membership.Table().Self()
+	logged := &wire.Agreed{State: "down", Reason: "unreachable", Row: &wire.Row{Instance: uint32(own.Instance)}}
+	if !n.stale(logged, own) {
+		t.Error("it waits for a path to itself")
+	}
+}
