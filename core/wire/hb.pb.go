@@ -7895,6 +7895,7 @@ type SetSchedule struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Schedule      *Schedule              `protobuf:"bytes,1,opt,name=schedule,proto3" json:"schedule,omitempty"`
 	Replace       bool                   `protobuf:"varint,2,opt,name=replace,proto3" json:"replace,omitempty"` // even if there is another of this name
+	Edits         uint64                 `protobuf:"varint,3,opt,name=edits,proto3" json:"edits,omitempty"`     // unless 0, the order that the schedule must have; it keeps its by. Since feature level 12
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7941,6 +7942,13 @@ func (x *SetSchedule) GetReplace() bool {
 		return x.Replace
 	}
 	return false
+}
+
+func (x *SetSchedule) GetEdits() uint64 {
+	if x != nil {
+		return x.Edits
+	}
+	return 0
 }
 
 // DropSchedule ends a schedule. The tasks that it made go on.
@@ -8313,6 +8321,7 @@ type Schedule struct {
 	EarlierRewinds    []int64           `protobuf:"varint,1904,rep,packed,name=earlier_rewinds,json=earlierRewinds,proto3" json:"earlier_rewinds,omitempty"`       // earlier values of rewound_nanos that are higher than the present one, highest first
 	BusyRun           []byte            `protobuf:"bytes,1970,opt,name=busy_run,json=busyRun,proto3" json:"busy_run,omitempty"`                                    // the oldest open run because of which the last one skipped machines; since feature level 11
 	BusyOn            string            `protobuf:"bytes,1971,opt,name=busy_on,json=busyOn,proto3" json:"busy_on,omitempty"`                                       // those machines, for people; likewise
+	EditedBy          string            `protobuf:"bytes,2080,opt,name=edited_by,json=editedBy,proto3" json:"edited_by,omitempty"`                                 // who set this version, if that was an edit: USER@MEMBER; since feature level 12
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -8609,6 +8618,13 @@ func (x *Schedule) GetBusyRun() []byte {
 func (x *Schedule) GetBusyOn() string {
 	if x != nil {
 		return x.BusyOn
+	}
+	return ""
+}
+
+func (x *Schedule) GetEditedBy() string {
+	if x != nil {
+		return x.EditedBy
 	}
 	return ""
 }
@@ -10912,7 +10928,7 @@ type Spec struct {
 	Need       []*Amount `protobuf:"bytes,268,rep,name=need,proto3" json:"need,omitempty"`                                // of its member, while it runs
 	AtMost     []*Amount `protobuf:"bytes,269,rep,name=at_most,json=atMost,proto3" json:"at_most,omitempty"`              // with this key so many tasks at once in the cluster
 	Items      *Blob     `protobuf:"bytes,270,opt,name=items,proto3" json:"items,omitempty"`                              // of an array: what each element is for
-	Among      []uint64  `protobuf:"fixed64,271,rep,packed,name=among,proto3" json:"among,omitempty"`                     // of --all: only these members; none: all
+	Among      []uint64  `protobuf:"fixed64,271,rep,packed,name=among,proto3" json:"among,omitempty"`                     // of --all: only these members, since feature level 12 in this order; none: all
 	Turns      *Turns    `protobuf:"bytes,273,opt,name=turns,proto3" json:"turns,omitempty"`                              // of all members: one after the other
 	Rerun      bool      `protobuf:"varint,274,opt,name=rerun,proto3" json:"rerun,omitempty"`                             // it may run again, whatever run_once says
 	By         string    `protobuf:"bytes,480,opt,name=by,proto3" json:"by,omitempty"`                                    // who submitted it, as his machine calls him; no part of what is run; since feature level 5
@@ -17090,10 +17106,11 @@ const file_hb_proto_rawDesc = "" +
 	"\asession\x18\x01 \x01(\fR\asession\x12\x12\n" +
 	"\x04lost\x18\x02 \x01(\bR\x04lost\x12\x12\n" +
 	"\x04node\x18\x03 \x01(\x06R\x04node\x12\x17\n" +
-	"\x06reason\x18\xc0\x02 \x01(\tR\x06reason\"Q\n" +
+	"\x06reason\x18\xc0\x02 \x01(\tR\x06reason\"g\n" +
 	"\vSetSchedule\x12(\n" +
 	"\bschedule\x18\x01 \x01(\v2\f.hb.ScheduleR\bschedule\x12\x18\n" +
-	"\areplace\x18\x02 \x01(\bR\areplace\"\"\n" +
+	"\areplace\x18\x02 \x01(\bR\areplace\x12\x14\n" +
+	"\x05edits\x18\x03 \x01(\x04R\x05edits\"\"\n" +
 	"\fDropSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"H\n" +
 	"\x0fChangeSchedules\x12\x12\n" +
@@ -17112,7 +17129,7 @@ const file_hb_proto_rawDesc = "" +
 	"\aoverdue\x18\x84\a \x01(\bR\aoverdue\x12\x17\n" +
 	"\x06missed\x18\xcc\b \x01(\bR\x06missed\"\t\n" +
 	"\aUnpause\"\t\n" +
-	"\aRelease\"\x9b\t\n" +
+	"\aRelease\"\xb9\t\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x12\n" +
@@ -17155,7 +17172,8 @@ const file_hb_proto_rawDesc = "" +
 	"\fpaused_nanos\x18\xef\x0e \x01(\x03R\vpausedNanos\x12(\n" +
 	"\x0fearlier_rewinds\x18\xf0\x0e \x03(\x03R\x0eearlierRewinds\x12\x1a\n" +
 	"\bbusy_run\x18\xb2\x0f \x01(\fR\abusyRun\x12\x18\n" +
-	"\abusy_on\x18\xb3\x0f \x01(\tR\x06busyOnJ\x04\b(\x10/\"x\n" +
+	"\abusy_on\x18\xb3\x0f \x01(\tR\x06busyOn\x12\x1c\n" +
+	"\tedited_by\x18\xa0\x10 \x01(\tR\beditedByJ\x04\b(\x10/\"x\n" +
 	"\bWantLock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\x06R\x04node\x12\x16\n" +
