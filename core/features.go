@@ -152,3 +152,9 @@ const (
 	FeaturesProbeHints   Features = 12 // members learn from the leader's path probes who leads
 	FeaturesFailedStarts Features = 12 // a holder says that its service has exited soon after its start
 )
+
+// What came with level 12 for administrators' commands.
+const (
+	FeaturesTurnOrder     Features = 12 // the machines of a task are in the order of --on, and otherwise of their names
+	FeaturesScheduleEdits Features = 12 // an edit names the version of the schedule that it replaces, and keeps its owner
+)

@@ -94,6 +94,10 @@ and hb copy, take these forms. Use hb members to see what a selection matches.
 Each part must match a machine. With --on, a pattern matches only members, or
 the workers of --pool. --where narrows a selection by tags.
 
+With --parallel or --drain, machines take their turns in the order of --on.
+Those of a pattern go by name. --drain still takes the leader last, and
+postpones a machine that the majority or a service needs.
+
 hb members and hb probe first try a whole argument as a pattern of the shell, in
 which web[12] means web1 and web2. They warn if --on would select others.
 

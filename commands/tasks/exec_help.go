@@ -43,6 +43,7 @@ machine and the reason, and CMD never starts there. Without --parallel, it is
 every machine's turn at once. "hb task retry --failed ID" runs CMD on the
 machines where it has failed or not started.
 
+With --parallel, machines take their turns in the order of --on, or by name.
 --parallel does not protect the majority, so "--parallel 1 -- systemctl reboot"
 can take two voters down together. Use hb run --all --drain --reboot instead.
 

@@ -14,7 +14,7 @@ meanwhile; then it exits 75.
 
 Examples:
 
-    VISUAL='sed -i s/1-5/1-6/' hb schedule edit disks`
+    hb schedule edit disks`
 
 const scheduleAddHelp = `Adds the schedule SCHEDULE. On a terminal, hb says when it is due next. CRON is
 a cron line with five fields (minute, hour, day of the month, month, weekday),

@@ -1,7 +1,9 @@
 package tasks_test
 
 import (
+	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -106,4 +108,27 @@ func withSelection(command, list, where string) (args []string) {
 		}
 	}
 	return args
+}
+
+func TestMachinesTakeTurnsInTheOrderOfOn(t *testing.T) {
+	n := startNode(t, "--name", "a")
+	n.Join(t, "--name", "b")
+	n.Join(t, "--name", "c", "--slots", "1")
+	mustHB(t, n, "", "wait", "members=3")
+	for _, c := range []struct{ command, want string }{
+		{"exec", "abc"},
+		{"exec --on c,a,b", "cab"},
+		{"exec --on b,*", "bac"},
+		{"run --on c,b,a", "cba"},
+		{"run --drain --on c,b", "cb"},
+	} {
+		if strings.HasPrefix(c.command, "run") { // a busy machine keeps its place
+			mustHB(t, n, "", "submit", "--on", "c", "--", "sleep", "1")
+		}
+		log := filepath.Join(t.TempDir(), "log")
+		mustHB(t, n, "", append(strings.Fields(c.command), "--parallel", "1", "--", "sh", "-c", `printf $HB_NODE >>"$0"`, log)...)
+		if got, err := os.ReadFile(log); string(got) != c.want {
+			t.Errorf("hb %s: got %q (%v), want %q", c.command, got, err, c.want)
+		}
+	}
 }

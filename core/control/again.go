@@ -51,6 +51,7 @@ func (s server) onlyFailed(ctx context.Context, t *wire.Task, want api.RetryBody
 		}
 	}
 	if spec.All {
+		listed := spec.Among
 		spec.Among = nil
 		for _, e := range again {
 			spec.Among = append(spec.Among, e.Target)
@@ -63,6 +64,8 @@ func (s server) onlyFailed(ctx context.Context, t *wire.Task, want api.RetryBody
 		if len(spec.Among) == 0 {
 			return nil, nothingFailed(t, !slices.ContainsFunc(v.Tasks, mayRun))
 		}
+		// The machines that were missing regain their places in the list of --on.
+		slices.SortStableFunc(spec.Among, func(a, b uint64) int { return slices.Index(listed, a) - slices.Index(listed, b) })
 		return spec, nil
 	}
 	begun := uint32(len(v.Tasks))

@@ -3,7 +3,6 @@ package control
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -35,7 +34,6 @@ func (s server) specAmong(ctx context.Context, want Spec) (*wire.Spec, *core.Fau
 	if fault != nil {
 		return nil, fault
 	}
-	slices.Sort(spec.Among)
 	return spec, nil
 }
 

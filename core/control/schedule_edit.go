@@ -27,7 +27,7 @@ func (s server) setScheduleOf(r *http.Request, want *NewSchedule) (*wire.SetSche
 		return nil, err
 	}
 	if old == nil || !want.Edits.Equal(time.Unix(0, old.SetNanos)) {
-		return nil, core.Faultf(core.CodeBusy, "somebody has changed or removed schedule %s meanwhile", sc.Name)
+		return nil, ledger.EditConflict(sc.Name)
 	}
 	if err := callerOf(r.Context()).keepOwner(sc, old.Spec); err != nil {
 		return nil, err
@@ -35,7 +35,7 @@ func (s server) setScheduleOf(r *http.Request, want *NewSchedule) (*wire.SetSche
 	if keepsDays(sc, old) {
 		sc.Reading = old.Reading
 	}
-	return &wire.SetSchedule{Schedule: sc, Replace: true}, nil
+	return &wire.SetSchedule{Schedule: sc, Replace: true, Edits: old.Order}, nil
 }
 
 // keepOwner gives an edited schedule the owner and rights of its old spec. Only an administrator may

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -23,7 +24,7 @@ func (s *State) scheduleCircumstances(sc *wire.Schedule) *wire.Circumstances {
 	if s.features < core.FeaturesChanges {
 		return nil
 	}
-	return &wire.Circumstances{ScheduleSetNanos: sc.SetNanos, ScheduleSetBy: sc.By}
+	return &wire.Circumstances{ScheduleSetNanos: sc.SetNanos, ScheduleSetBy: cmp.Or(sc.EditedBy, sc.By)}
 }
 
 // isJobRun reports whether t is a run of a schedule or of a named task, or its part on one machine

@@ -66,6 +66,7 @@ func (s *State) split(spec *wire.Spec) (targets []core.NodeID, missing []*wire.M
 	if !spec.All {
 		return make([]core.NodeID, s.opens(spec)), nil
 	}
+	names := map[core.NodeID]string{}
 	for id, m := range serving(s.Directory(), spec) {
 		if m.State == directory.Left || !MeantFor(spec, m.Row) || len(spec.Among) > 0 && !slices.Contains(spec.Among, uint64(id)) {
 			continue
@@ -81,9 +82,13 @@ func (s *State) split(spec *wire.Spec) (targets []core.NodeID, missing []*wire.M
 		}
 		if why == "" {
 			targets = append(targets, id)
+			names[id] = m.Row.Name
 			continue
 		}
 		missing = append(missing, &wire.Missing{Node: uint64(id), Name: m.Row.Name, Why: why, SinceNanos: m.SinceNanos})
+	}
+	if s.features >= core.FeaturesTurnOrder {
+		sortTargets(spec, targets, names)
 	}
 	return inSteps(spec, targets), append(missing, s.departedAmong(spec)...)
 }

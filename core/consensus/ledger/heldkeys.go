@@ -115,7 +115,7 @@ func (s *State) judgeKey(o *Outcome, spec *wire.Spec) (answered bool) {
 	var holder core.TaskID
 	same := false
 	if first != nil {
-		o.Task, holder, same = first.record(), first.id(), sameButTime(first.spec(), spec)
+		o.Task, holder, same = first.record(), first.id(), sameButTime(s.features, first.spec(), spec)
 	} else if held := s.archive.keys.find(spec); held != nil {
 		o.Earlier, holder, same = held, core.TaskID(held.Task), bytes.Equal(held.Work, workOf(spec))
 	} else {

@@ -94,6 +94,8 @@ func (s *State) Changes(c *wire.SetSchedule) (string, *wire.Verdict) {
 	old, known := s.Schedule(want.Name)
 	same := known && sameSchedule(readAs(old, want.Reading), want)
 	switch {
+	case c.Edits != 0 && c.Edits != old.GetOrder() && !same:
+		return "", wire.VerdictOf(EditConflict(want.Name))
 	case known && group != "" && old.Group != "" && old.Group != group:
 		v := refuse(core.CodeBadInput, "schedule %q belongs to the group %s", want.Name, old.Group)
 		v.Hint = "first delete it from that group's file, and apply the file"
@@ -112,6 +114,11 @@ func (s *State) Changes(c *wire.SetSchedule) (string, *wire.Verdict) {
 		return ScheduleReplaced, nil
 	}
 	return ScheduleAdded, nil
+}
+
+// EditConflict returns the error for an edit of a version of a schedule that no longer exists.
+func EditConflict(name string) *core.Fault {
+	return core.Faultf(core.CodeBusy, "somebody has changed or removed schedule %s meanwhile", name)
 }
 
 // setSchedule takes in a definition. What the old one of its name has done counts on, and
@@ -146,6 +153,10 @@ func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
 	want := definition(c.Schedule)
 	want.Order, want.SetNanos, want.LastNanos, want.Group = uint64(o.Fence), s.wall, s.wall, cmp.Or(c.Schedule.Group, old.GetGroup())
 	want.By = o.By
+	if c.Edits != 0 {
+		want.By = old.By
+		want.EditedBy = o.By
+	}
 	if known {
 		want.Task, want.FiredNanos, want.Fired, want.Skipped, want.Paused = old.Task, old.FiredNanos, old.Fired, old.Skipped, old.Paused
 		want.PausedNanos = old.PausedNanos

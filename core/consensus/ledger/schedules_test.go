@@ -258,3 +258,22 @@ func TestToSetAScheduleAgainHasItsLineReadAnew(t *testing.T) {
 		t.Fatal("the same again made another of it")
 	}
 }
+
+func TestOnlyTheFirstEditOfAVersionCounts(t *testing.T) {
+	b := chained(t)
+	set := func(user, command string, version uint64) *wire.Command {
+		c := setSchedule(schedule("s", spec(command)), true)
+		c.User = user
+		c.GetSetSchedule().Edits = version
+		return c
+	}
+	b.no(core.CodeBusy, set("root", "gone", 1))
+	b.yes(set("sue", "first", 0))
+	old, _ := b.Schedule("s")
+	b.yes(set("root", "second", old.Order))
+	b.yes(set("root", "second", old.Order)) // a repetition is no conflict
+	b.no(core.CodeBusy, set("root", "third", old.Order))
+	if sc, _ := b.Schedule("s"); sc.Spec.Name != "second" || !strings.HasPrefix(sc.By, "sue") {
+		t.Errorf("got %v, want sue's schedule with the command second", sc)
+	}
+}

@@ -80,7 +80,12 @@ func TooOld(id core.TaskID) *wire.Verdict {
 
 // sameButTime reports whether a key is given for the same content again. When it is to begin
 // may differ: two hours from now are another time for whoever asks again.
-func sameButTime(first, again *wire.Spec) bool {
+// So may the order of its machines.
+func sameButTime(level core.Features, first, again *wire.Spec) bool {
+	if level >= core.FeaturesTurnOrder {
+		first = WithoutTurnOrder(first)
+		again = WithoutTurnOrder(again)
+	}
 	if first.AtNanos != 0 && again.AtNanos != 0 && first.AtNanos != again.AtNanos {
 		again = proto.CloneOf(again)
 		again.AtNanos = first.AtNanos

@@ -51,6 +51,9 @@ func (p *Part) ifOffered(id uint64, spec *wire.Spec, then func(*wire.Spec)) {
 		spec = proto.CloneOf(spec)
 		spec.Avoid = nil
 	}
+	if p.view.Ledger().Features() < core.FeaturesTurnOrder { // for a --key, the order would count as a difference
+		spec = ledger.WithoutTurnOrder(spec)
+	}
 	if checked, f := p.checkOffers(spec); f == nil {
 		then(checked)
 		return

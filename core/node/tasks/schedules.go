@@ -107,6 +107,9 @@ func (p *Part) ifSettable(id uint64, sets []*wire.SetSchedule, then func()) {
 		then()
 		return
 	}
+	if p.view.Ledger().Features() < core.FeaturesScheduleEdits { // only the API has compared the versions then
+		sets[0].Edits = 0
+	}
 	sc := sets[0].Schedule
 	if f := cmp.Or(p.checkScheduleFeatures(sc), p.pinCronReading(sc)); f != nil {
 		p.clients.Reply(id, f)

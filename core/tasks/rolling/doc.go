@@ -9,7 +9,7 @@
 //
 // # Who is next
 //
-// Members have their turn in the order of their names, as many at once as the task says, and
+// Members have their turn in the order of --on or else of their names, as many at once as the task says, and
 // the leader last: once the others are through it hands over, and has its turn under its
 // successor. Of the voters, never more are away than the others can do without: a member that
 // votes waits until enough of them are up, whatever the task says, unless it is the only

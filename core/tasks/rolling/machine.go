@@ -234,8 +234,9 @@ func (m *Machine) goOn(now core.Instant, t *wire.Task) {
 			waiting = append(waiting, turn.Node)
 		}
 	}
+	listed := m.listed(t)
 	slices.SortFunc(waiting, func(a, b core.NodeID) int {
-		return cmp.Or(cmp.Compare(m.rank(a), m.rank(b)), cmp.Compare(nameOf(l, a), nameOf(l, b)))
+		return cmp.Or(cmp.Compare(m.rank(a), m.rank(b)), cmp.Compare(listed[a], listed[b]), cmp.Compare(nameOf(l, a), nameOf(l, b)))
 	})
 	given, why, warn := m.giveTurns(now, t, waiting, busy)
 	if busy+given > 0 {
@@ -268,6 +269,9 @@ func (m *Machine) giveTurns(now core.Instant, t *wire.Task, waiting []core.NodeI
 			why, warn = cmp.Or(why, "without "+nameOf(l, node)+" too few of the voters would be there"), true
 		case len(unstable) > 0 && !m.spared(now, node, unstable):
 			why = cmp.Or(why, nameOf(l, unstable[0])+" has only just come back")
+			if len(m.listed(t)) > 0 { // that passes by itself, so no later member goes ahead
+				return given, why, warn
+			}
 		case needed != "":
 			why = cmp.Or(why, needed)
 		case node == m.opt.Self && m.opt.Heir():
@@ -297,6 +301,17 @@ func (m *Machine) say(id core.TaskID, why string, warn bool) {
 // Waits says what keeps all members of a task from their turns, or whose turn does not go on
 // because it is down; empty: nothing does.
 func (m *Machine) Waits(id core.TaskID) string { return m.tasks[id] }
+
+// listed returns the place of each member in a task's --on. It is empty if the task asks for no order.
+func (m *Machine) listed(t *wire.Task) map[core.NodeID]int {
+	places := map[core.NodeID]int{}
+	if m.opt.Ledger().Features() >= core.FeaturesTurnOrder {
+		for i, id := range t.Spec.Among {
+			places[core.NodeID(id)] = i
+		}
+	}
+	return places
+}
 
 // rank puts this node, which leads, behind all others.
 func (m *Machine) rank(id core.NodeID) int {
