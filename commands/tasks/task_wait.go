@@ -21,6 +21,7 @@ func runTaskWait(c *call.Call) error {
 		id, err := resolveID(c, word)
 		if err == nil {
 			id, err = resolveName(c, id)
+			err = follow.OwnFailure(err)
 		}
 		if err == nil {
 			err = waitForTask(ctx, c, id)
