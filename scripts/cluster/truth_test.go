@@ -46,7 +46,7 @@ func TestRealNodesTellTheTruth(t *testing.T) {
 			t.Logf("%v: %v; hb %s: %v", s, now, release.Version, before)
 			if now.wrong != nil {
 				t.Error(now.wrong)
-			} else if before.wrong == nil && now.took > before.took+clearlySlower {
+			} else if now.took > before.took+clearlySlower {
 				t.Error("this build is clearly slower")
 			}
 		})
@@ -61,7 +61,8 @@ type truthResult struct {
 
 func (r truthResult) String() string {
 	if r.wrong != nil {
-		return "WRONG"
+		first, _, _ := strings.Cut(r.wrong.Error(), "\n")
+		return "WRONG (" + first + ")"
 	}
 	return fmt.Sprintf("right after %.0f s", r.took.Seconds())
 }
