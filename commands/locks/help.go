@@ -111,12 +111,12 @@ A SHARED ADDRESS (VIRTUAL IP)
 
 With --address, the machine that holds the lock adds ADDRESS to its interface.
 It announces the address by ARP, or by neighbour advertisements for IPv6, five
-times in the first seconds and then every ten seconds. If you
-give --address several times, all the addresses move together. Normally, choose
-an address in the interface's own subnet. For an address outside that subnet,
-write ADDRESS/32 (ADDRESS/128 for IPv6), and make your network route the address
-to the interface. On every machine that may take the address, run a command like
-this one as root, in a unit with Restart=always:
+times in the first seconds and then every ten seconds. If you give --address
+several times, all the addresses move together. Normally, choose an address in
+the interface's own subnet. For an address outside that subnet, write ADDRESS/32
+(ADDRESS/128 for IPv6), and make your network route the address to the
+interface. On every machine that may take the address, run a command like this
+one as root, in a unit with Restart=always:
 
     hb lock web --address 10.0.0.9/24@eth0 --check "curl -fs localhost/health"
 

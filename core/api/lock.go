@@ -104,7 +104,8 @@ type LockSession struct {
 	Addresses []string `json:"addresses,omitempty"`
 	// Ready says whether a waiter may take over, if the lock goes to ready waiters only.
 	Ready *bool `json:"ready,omitempty"`
-	// Moved says that an administrator has moved the lock to this client.
+	// Moved says that an administrator has moved the lock to this client, or that it has skipped
+	// the queue as the preferred member.
 	Moved bool `json:"moved,omitempty"`
 }
 

@@ -21,7 +21,7 @@ const (
 	// lease that expires, and an address that does.
 	serviceWithin = 30 * time.Second
 	// expiryWithin is how long a new leader may take to pass on the lock of a holder that is
-	// gone. It cannot know when its predecessor renewed the lease, and counts from the start.
+	// gone. At worst, its voters have only just heard its predecessor.
 	expiryWithin = core.Lease + core.LeaseGrace + 5*time.Second
 )
 

@@ -7,7 +7,7 @@
 // learner, and keeps its raft ID, term and vote when it stops.
 //
 // Time is counted in ticks of 130 ms, at a random phase. A suspend counts as one tick. The engine
-// draws its election timeout, five to nine ticks, from crypto/rand.Reader.
+// draws its election timeout, five to nine ticks, from crypto/rand.Reader; see also overdueTicks.
 //
 // # Rules for safety
 //

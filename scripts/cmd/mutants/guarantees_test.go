@@ -49,7 +49,7 @@ var guarantees = map[string][]string{
 	"Read settles":                    {"Read leaves an outcome open"},
 	"No replica applies a command":    {"an old program's checkpoint"},
 	"hb discards a stored command":    {"an older checkpoint replaces a newer"},
-	"The next holder of a lock":       {"holder: it releases before", "holder: the watchdog", "holder: the lease counts"},
+	"The next holder of a lock":       {"holder: it releases before", "holder: the watchdog", "holder: the lease counts", "inherit: "},
 	"The context of a Go function":    {"a function outlives its lease"},
 	"An --exclusive attempt":          {"an attempt with a lease has no watchdog"},
 	"A shared address":                {"holder: it takes an address", "holder: it keeps the lock without"},
