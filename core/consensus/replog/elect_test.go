@@ -350,7 +350,14 @@ func TestASplitVoteCostsNoElectionTimeout(t *testing.T) {
 				w.step(s, Tick{})
 			}
 		}
-		took := w.until("another leads", 5*time.Second, func() bool { return w.leader() != nil })
+		took := w.until("another leads", 5*time.Second, func() bool {
+			for _, s := range w.sites {
+				if s != old && seed%2 == 0 {
+					s.log.election.yield = yield{} // as in hb 0.8, so that the vote does split
+				}
+			}
+			return w.leader() != nil
+		})
 		if took > 2*DefaultTick {
 			t.Errorf("seed %d: the election took %v, want at most two ticks", seed, took)
 		}

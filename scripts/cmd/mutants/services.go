@@ -84,8 +84,8 @@ var serviceBugs = []bug{
 	}}}, "netutil/stream.TestNoFrameWaitsForBulk"},
 	{mutant{"busy: bulk is sent twice", []change{{
 		"netutil/stream/side.go",
-		" || !s.recent.Add(f.id)",
-		"",
+		"s.recent.Add(f.id)",
+		"s.recent.Add(0 * f.id)",
 	}}}, "netutil/stream.TestBulkIsSentOnceOnEachConnection"},
 	{mutant{"busy: a preferred member waits for its turn", []change{{
 		"core/node/locks/sessions.go",
