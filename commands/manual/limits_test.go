@@ -66,8 +66,10 @@ func (c constants) Import(path string) (*types.Package, error) {
 
 // importPath returns the path of core, or of the package of that name in it or in one of its folders.
 func importPath(name string) string {
-	if found, _ := filepath.Glob("../../core/*/" + name); len(found) == 1 {
-		return "hb" + strings.TrimPrefix(found[0], "../..")
+	for _, folder := range []string{"*", "consensus/ledger"} {
+		if found, _ := filepath.Glob("../../core/" + folder + "/" + name); len(found) == 1 {
+			return "hb" + strings.TrimPrefix(found[0], "../..")
+		}
 	}
 	return strings.TrimSuffix("hb/core/"+name, "/core")
 }
@@ -131,7 +133,7 @@ func TestManLimitsHasEveryExportedLimit(t *testing.T) {
 	// These apply only while a member runs hb 0.2, so the changelog has them.
 	obsolete := map[string]bool{"ledger.KeepRecords": true, "ledger.KeepBytes": true}
 	c, limit := constants{}, regexp.MustCompile(`^(Max|Keep)[A-Z]`)
-	for _, pkg := range []string{"api", "blobs", "events", "history", "items", "ledger"} {
+	for _, pkg := range []string{"api", "blobs", "events", "history", "items", "ledger", "authority", "directory", "locktable", "valuetable"} {
 		p, err := c.Import(importPath(pkg))
 		if err != nil {
 			t.Fatal(err)
