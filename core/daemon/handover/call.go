@@ -48,6 +48,8 @@ func (s *Service) post(ctx context.Context, to taskfiles.Peer, path string, requ
 	switch {
 	case response.StatusCode == http.StatusNotFound:
 		return fmt.Errorf("%s runs an older hb", to.Name())
+	case response.StatusCode == http.StatusConflict:
+		return fmt.Errorf("%s: %w", to.Name(), errEvicting)
 	case response.StatusCode != http.StatusOK:
 		return fmt.Errorf("%s answers with status %d", to.Name(), response.StatusCode)
 	case answer != nil && json.NewDecoder(io.LimitReader(response.Body, maxBody)).Decode(answer) != nil:
@@ -83,12 +85,21 @@ func inParallel(machines []taskfiles.Peer, do func(taskfiles.Peer)) {
 	}
 }
 
+// A question says how sure a machine must be that it has a result. It is the query of the request.
+// Machines before hb 0.9 take each for isPresent.
+type question string
+
+const (
+	isPresent question = ""
+	willKeep  question = "keep" // the caller is about to give up its own copy
+)
+
 // askHas asks a machine which of some attempts' results it has. The limit is for each batch.
-func (s *Service) askHas(ctx context.Context, machine taskfiles.Peer, fences []uint64, limit time.Duration) (all []bool, err error) {
+func (s *Service) askHas(ctx context.Context, machine taskfiles.Peer, q question, fences []uint64, limit time.Duration) (all []bool, err error) {
 	for batch := range slices.Chunk(fences, copies.BatchSize) {
 		var has []bool
 		ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s", core.FormatDuration(limit)))
-		err := s.post(ctx, machine, "/copies", batch, &has)
+		err := s.post(ctx, machine, "/copies?"+string(q), batch, &has)
 		cancel()
 		if err != nil {
 			return nil, err
@@ -109,6 +120,11 @@ func (s *Service) serveHas(w http.ResponseWriter, r *http.Request) {
 	}
 	if s.copier.Leaving() {
 		refuse(w, errLeaving)
+		return
+	}
+	q := question(r.URL.RawQuery)
+	if q != isPresent && s.evicting.Load() {
+		http.Error(w, errEvicting.Error(), http.StatusConflict)
 		return
 	}
 	has := make([]bool, len(fences))

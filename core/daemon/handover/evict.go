@@ -2,6 +2,8 @@ package handover
 
 import (
 	"context"
+	"errors"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"time"
@@ -9,6 +11,7 @@ import (
 	"hb/core"
 	"hb/core/daemon/taskfiles"
 	"hb/core/files/copies"
+	"hb/core/node/status"
 	"hb/core/tasks/runnerd"
 )
 
@@ -27,18 +30,51 @@ func (s *Service) Drop(f core.Fence) error {
 	return s.store.Drop(f)
 }
 
-// Worth implements results.Copies.
-func (s *Service) Worth(fences []uint64) []copies.Worth {
-	worth := slices.Repeat([]copies.Worth{copies.Last}, len(fences))
-	roster, err := s.currentRoster(s.env.Context)
-	if s.worker || err != nil {
-		return worth
+const (
+	// turnLimit is how long a member waits while another deletes copies. Then it does not rely on that one.
+	turnLimit = 2 * quickLimit
+	// turnPause is the longest pause between its tries. They are random, so that one of two goes first.
+	turnPause = 200 * time.Millisecond
+)
+
+var errEvicting = errors.New("it is deleting copies for lack of room")
+
+// Worth implements results.Copies. Until done is called, no other member can rely on the copies here.
+func (s *Service) Worth(fences []uint64) (worth []copies.Worth, done func()) {
+	ctx := s.env.Context
+	worth = slices.Repeat([]copies.Worth{copies.Last}, len(fences))
+	done = func() { s.evicting.Store(false) }
+	if s.worker {
+		return worth, done
 	}
-	found, _ := s.newSurvey(quickLimit).members(s.env.Context, fences) // in doubt each is the last
+	view, _ := ask[status.View](ctx, s, status.Get{}) // in doubt some members are old
+	exclusive := view.Features.Cluster > core.FeaturesCopyReport
+	found := s.beginEviction(ctx, fences)
+	roster, _ := s.files.Roster(ctx) // in doubt each copy is the last
 	for i, c := range found {
-		worth[i] = copies.WorthOf(copies.ResultKey(core.Fence(fences[i])), roster.Self, c.Holders)
+		worth[i] = copies.WorthOf(copies.ResultKey(core.Fence(fences[i])), roster.Roster, c.Holders, exclusive)
 	}
-	return worth
+	return worth, done
+}
+
+// beginEviction waits for this member's turn to delete copies, and returns who has the results.
+func (s *Service) beginEviction(ctx context.Context, fences []uint64) []copies.Census {
+	began := time.Now()
+	for {
+		// The flag is set before the question, so of two members at least one sees that of the other.
+		s.evicting.Store(true)
+		survey := s.newSurvey(quickLimit)
+		survey.question = willKeep
+		found, err := survey.members(ctx, fences)
+		if err != nil {
+			return nil
+		}
+		if !survey.contended.Load() || time.Since(began) >= turnLimit {
+			return found
+		}
+		s.evicting.Store(false)
+		s.env.Sleep(rand.N(turnPause))
+	}
 }
 
 // DroppedEarly implements results.Copies.

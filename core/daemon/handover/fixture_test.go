@@ -43,6 +43,7 @@ type fixture struct {
 	worker  *machine
 	records atomic.Pointer[[]*wire.Task]
 	report  atomic.Pointer[wire.CopyReport] // the last
+	sent    atomic.Int64                    // the bytes of all requests to members
 }
 
 type machine struct {
@@ -121,7 +122,11 @@ func (f *fixture) newMachine(id core.NodeID, worker bool) *machine {
 func (f *fixture) dial(_ context.Context, to netip.AddrPort) (net.Conn, error) {
 	for _, m := range append(f.members[:3:3], f.worker) {
 		if m.addr == to {
-			return m.listener.Dial()
+			conn, err := m.listener.Dial()
+			if err != nil {
+				return nil, err
+			}
+			return countingConn{conn, &f.sent}, nil
 		}
 	}
 	return nil, syscall.ECONNREFUSED
@@ -132,6 +137,10 @@ func (f *fixture) answer(self *machine, q node.Request) any {
 	switch q := q.(type) {
 	case tasks.List:
 		return tasks.ListView{Tasks: slices.Clone(*f.records.Load())}
+	case status.Get:
+		var view status.View
+		view.Features.Cluster = core.FeaturesCopyReport + 1
+		return view
 	case tasks.GetCopyNotes:
 		return tasks.CopyNotes{CanReport: true}
 	case tasks.ReportCopies:
@@ -281,4 +290,25 @@ func (f *fixture) setFree(bytes int64) {
 func (f *fixture) restarted(id core.NodeID) *Service {
 	files := taskfiles.New(taskfiles.Options{Worker: true})
 	return New(f.worker.env, Options{DataDir: f.worker.dataDir, ID: id, Worker: true, Files: files})
+}
+
+// A countingConn counts the bytes that are written to it.
+type countingConn struct {
+	net.Conn
+	written *atomic.Int64
+}
+
+func (c countingConn) Write(b []byte) (int, error) {
+	c.written.Add(int64(len(b)))
+	return c.Conn.Write(b)
+}
+
+// put stores an archive as a request would.
+func (s *Store) put(a arrival, r io.Reader) error {
+	w, err := s.create(a)
+	if err != nil {
+		return err
+	}
+	defer w.close()
+	return w.fill(r)
 }

@@ -215,13 +215,6 @@ func TestAMemberWithoutRoomIsPassedOver(t *testing.T) {
 func TestResultsThatFitNowhereStayOnTheWorkerAndAreCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
-		f.onRequest(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
-			if r.URL.Path == "/results/1" && f.worker.firstTry(1) == nil {
-				refuse(w, errNoRoom) // a later try would use up the share for a moment
-				return
-			}
-			next.ServeHTTP(w, r)
-		})
 		for _, m := range f.members {
 			m.free.Store(104 << 20) // 4 MiB above twice the reserve, of which a pool gets half
 		}

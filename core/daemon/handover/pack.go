@@ -2,6 +2,7 @@ package handover
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"io"
 	"io/fs"
@@ -67,26 +68,54 @@ type packer struct {
 	files   *taskfiles.Manager
 	archive *archive.Writer
 	present map[[2]string]bool // by path and pattern: whether a section that was written has anything
+
+	measuring bool  // the contents are only counted
+	skipped   int64 // their bytes
+}
+
+func (s *Service) newPacker(w io.Writer, list *packList) *packer {
+	return &packer{packList: list, files: s.files, archive: archive.NewWriter(w, list.exclude), present: map[[2]string]bool{}}
 }
 
 // pack writes the archive with what a list names.
 func (s *Service) pack(w io.Writer, list *packList) error {
 	buffered := bufio.NewWriterSize(w, bundle.BufferSize)
-	p := &packer{list, s.files, archive.NewWriter(buffered, list.exclude), map[[2]string]bool{}}
-	for _, file := range list.spool {
+	if err := s.newPacker(buffered, list).addAll(); err != nil {
+		return err
+	}
+	return buffered.Flush()
+}
+
+// measure returns how many bytes pack would write, or 0 if it would fail. It reads no contents.
+func (s *Service) measure(list *packList) int64 {
+	var index bytes.Buffer
+	p := s.newPacker(&index, list)
+	p.measuring = true
+	if p.addAll() != nil {
+		return 0
+	}
+	return p.skipped + int64(index.Len())
+}
+
+func (p *packer) addAll() error {
+	for _, file := range p.spool {
 		if err := p.addOutput(file); err != nil {
 			return err
 		}
 	}
-	for _, t := range list.targets {
+	for _, t := range p.targets {
 		if err := p.addTarget(t); err != nil {
 			return err
 		}
 	}
-	if err := p.archive.Close(); err != nil {
-		return err
-	}
-	return buffered.Flush()
+	return p.archive.Close()
+}
+
+// skip counts the size of a section, and passes on the error of finding that size.
+func (p *packer) skip(size int64, err error) error {
+	p.archive.Skip(size)
+	p.skipped += size
+	return err
 }
 
 func (p *packer) addOutput(f runnerd.SpoolFile) error {
@@ -96,6 +125,9 @@ func (p *packer) addOutput(f runnerd.SpoolFile) error {
 	}
 	defer func() { _ = file.Close() }() // it was only read
 	p.archive.BeginOutput(f.Start, f.At)
+	if p.measuring {
+		return p.skip(file.Seek(0, io.SeekEnd))
+	}
 	_, err = io.Copy(p.archive, file)
 	return err
 }
@@ -119,7 +151,11 @@ func (p *packer) addFiles(path, pattern string) (present bool, err error) {
 	}
 	p.archive.BeginFiles(path, pattern)
 	query := control.FileQuery{Path: path, Filter: bundle.Filter{Pattern: pattern, Exclude: p.exclude}, Skip: true}
-	err = p.files.WriteResults(p.archive, p.fence, query, p.noteUnreadable)
+	if p.measuring {
+		err = p.skip(p.files.ResultsSize(p.fence, query))
+	} else {
+		err = p.files.WriteResults(p.archive, p.fence, query, p.noteUnreadable)
+	}
 	p.present[key] = err == nil
 	if errors.Is(err, taskfiles.ErrAbsent) || errors.Is(err, taskfiles.ErrGone) { // a task may remove its own directory
 		return false, nil

@@ -18,55 +18,55 @@ import (
 
 // An arrival describes a copy that is to be stored.
 type arrival struct {
-	fence   core.Fence
-	pool    string
-	written time.Time // when its first copy was made; zero: now
-	sender  core.NodeID
-	again   bool // its worker has handed it over before
+	fence     core.Fence
+	pool      string
+	written   time.Time // when its first copy was made; zero: now
+	announced int64     // its size according to the sender, or 0
+	sender    core.NodeID
+	again     bool // its worker has handed it over before
 }
 
-// put stores the archive that r gives. The copy can be read when put returns, but outlasts a power
-// cut only after sync. An intact copy that is here already stays as it is.
-func (s *Store) put(a arrival, r io.Reader) error {
+// create sets room aside for an archive, or fails with errNoRoom. The caller closes the writer.
+func (s *Store) create(a arrival) (*partWriter, error) {
 	if err := os.MkdirAll(filepath.Join(s.dir, a.pool), 0o700); err != nil {
-		return err
+		return nil, err
 	}
 	w := &partWriter{store: s, arrival: a}
-	if err := w.reserve(space.Amount{Inodes: 1}); err != nil {
-		return err
-	}
-	defer w.close()
-	var err error
-	w.file, err = os.CreateTemp(filepath.Join(s.dir, a.pool), "*"+partSuffix)
+	return w, w.reserve(space.Amount{Inodes: 1})
+}
+
+// fill stores the archive that r gives. The copy can be read when fill returns, but its name outlasts
+// a power cut only after Store.sync. An intact copy that is here already stays as it is.
+func (w *partWriter) fill(r io.Reader) (err error) {
+	w.file, err = os.CreateTemp(filepath.Join(w.store.dir, w.pool), "*"+partSuffix)
 	if err != nil {
 		return err
 	}
-	if err := archive.Store(w, r, a.fence); err != nil {
+	if err := archive.Store(w, r, w.fence); err != nil {
 		return err
 	}
-	stored := archive.NewFile(w.file, w.size, a.fence)
+	stored := archive.NewFile(w.file, w.size, w.fence)
 	if _, err := archive.ReadIndex(stored, stored.Size()); err != nil {
 		return err
 	}
-	if !a.written.IsZero() {
-		if err := os.Chtimes(w.file.Name(), a.written, a.written); err != nil {
+	if !w.written.IsZero() {
+		if err := os.Chtimes(w.file.Name(), w.written, w.written); err != nil {
 			return err
 		}
 	}
-	if s.isIntact(a.fence) {
+	if w.store.isIntact(w.fence) {
 		return nil
+	}
+	// Otherwise a power cut could leave the name without the contents.
+	if err := w.file.Sync(); err != nil {
+		return err
 	}
 	return w.commit()
 }
 
-// sync makes a copy outlast a power cut.
+// sync makes the name of a copy outlast a power cut.
 func (s *Store) sync(pool string, f core.Fence) error {
-	path := s.path(pool, f)
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	if err := errors.Join(file.Sync(), file.Close(), replace.SyncName(path)); err != nil {
+	if err := replace.SyncName(s.path(pool, f)); err != nil {
 		return err
 	}
 	return s.syncPool(pool)
@@ -94,6 +94,7 @@ type partWriter struct {
 	file     *os.File
 	size     int64
 	reserved space.Amount
+	awaited  int64 // its part of Store.awaited
 	kept     bool
 }
 
@@ -111,7 +112,8 @@ func (w *partWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// reserve counts more against the pool, or fails with errNoRoom.
+// reserve counts more against the pool. It fails with errNoRoom unless that fits together with the
+// rest of all archives that the pool has announced.
 func (w *partWriter) reserve(more space.Amount) error {
 	s := w.store
 	u, err := s.usage(s.dir)
@@ -124,12 +126,16 @@ func (w *partWriter) reserve(more space.Amount) error {
 		return err
 	}
 	share, own := s.share(u, w.arrival), s.held[w.pool]
-	if own.Bytes+more.Bytes > share.Bytes {
+	rest := max(0, amountOf(archive.StoredSize(w.announced)).Bytes-w.reserved.Bytes-more.Bytes)
+	awaited := s.awaited[w.pool] - w.awaited + rest
+	if own.Bytes+more.Bytes+awaited > share.Bytes {
 		return fmt.Errorf("%w: the results of %s may take %d MiB there", errNoRoom, poolText(w.pool), share.Bytes>>20)
 	}
 	if own.Inodes+more.Inodes > share.Inodes {
 		return fmt.Errorf("%w: the results of %s may take %d inodes there", errNoRoom, poolText(w.pool), share.Inodes)
 	}
+	s.awaited[w.pool] = awaited
+	w.awaited = rest
 	s.add(w.pool, more.Bytes, more.Inodes)
 	w.reserved = space.Amount{Bytes: w.reserved.Bytes + more.Bytes, Inodes: w.reserved.Inodes + more.Inodes}
 	return nil
@@ -173,15 +179,15 @@ func (w *partWriter) commit() error {
 // close closes the file. Unless it has become a copy, close deletes it and frees its part of the share.
 func (w *partWriter) close() {
 	if w.file != nil {
-		_ = w.file.Close() // sync reports whether it was written
+		_ = w.file.Close() // fill has synced what is kept
 	}
-	if w.kept {
-		return
-	}
-	if w.file != nil {
+	if w.file != nil && !w.kept {
 		_ = os.Remove(w.file.Name()) // or else the next run of the node deletes it
 	}
 	w.store.mu.Lock()
 	defer w.store.mu.Unlock()
-	w.store.add(w.pool, -w.reserved.Bytes, -w.reserved.Inodes)
+	w.store.awaited[w.pool] -= w.awaited
+	if !w.kept {
+		w.store.add(w.pool, -w.reserved.Bytes, -w.reserved.Inodes)
+	}
 }

@@ -42,6 +42,11 @@ func (s *Service) takeUpload(ctx context.Context, a arrival, body io.Reader, pro
 			return made, err
 		}
 	}
+	part, err := s.admit(a)
+	if err != nil {
+		return 0, err
+	}
+	defer part.close()
 	body, short, err := readShort(body)
 	if err != nil {
 		return 0, err
@@ -55,7 +60,7 @@ func (s *Service) takeUpload(ctx context.Context, a arrival, body io.Reader, pro
 		defer s.relaying.release(a.pool)
 		early = s.startRelay(ctx, a, s.copier.Targets(ctx, place.File, place.Holders), progress)
 	}
-	place.File, err = s.accept(a, io.TeeReader(body, early))
+	place.File, err = s.accept(part, io.TeeReader(body, early))
 	early.end(err)
 	if err != nil {
 		return 0, err
@@ -90,17 +95,23 @@ func (s *Service) countExisting(ctx context.Context, fence core.Fence) (int, err
 
 var errLeaving = errors.New("it is leaving the cluster")
 
-// accept stores an archive, unless this member is leaving.
-func (s *Service) accept(a arrival, body io.Reader) (copies.File, error) {
+// admit decides whether this member takes an archive. It must be called before the body is read,
+// because the first read tells the sender to go ahead. The caller closes the writer.
+func (s *Service) admit(a arrival) (*partWriter, error) {
 	if s.copier.Leaving() {
-		return copies.File{}, errLeaving
+		return nil, errLeaving
 	}
+	return s.store.create(a)
+}
+
+// accept stores an archive that was admitted.
+func (s *Service) accept(part *partWriter, body io.Reader) (copies.File, error) {
 	counted := &io.LimitedReader{R: body, N: math.MaxInt64}
-	err := s.store.put(a, counted)
+	err := part.fill(counted)
 	if err == nil && s.copier.Leaving() {
 		err = errLeaving // it may have listed its copies without this one
 	}
-	return copies.File{Key: copies.ResultKey(a.fence), Size: math.MaxInt64 - counted.N, Pool: a.pool}, err
+	return copies.File{Key: copies.ResultKey(part.fence), Size: math.MaxInt64 - counted.N, Pool: part.pool}, err
 }
 
 // serveCopy stores a copy that another member forwards.
@@ -109,8 +120,14 @@ func (s *Service) serveCopy(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
+	part, err := s.admit(a)
+	if err != nil {
+		refuse(w, err)
+		return
+	}
+	defer part.close()
 	progress := reportProgress(w, s.limits)
-	file, err := s.accept(a, progress.reader(r.Body))
+	file, err := s.accept(part, progress.reader(r.Body))
 	if err == nil {
 		s.copier.Tell(copies.Added{File: file, Forwarded: true})
 		err = s.store.sync(a.pool, a.fence)
@@ -136,6 +153,9 @@ func arrivalOf(w http.ResponseWriter, r *http.Request) (arrival, bool) {
 	}
 	if nanos, err := strconv.ParseInt(query.Get("written"), 10, 64); err == nil {
 		a.written = time.Unix(0, nanos)
+	}
+	if size, err := strconv.ParseUint(r.Header.Get(sizeHeader), 10, 60); err == nil {
+		a.announced = int64(size)
 	}
 	return a, true
 }

@@ -60,7 +60,7 @@ func (s *Service) startRelay(ctx context.Context, a arrival, members []taskfiles
 		s.env.Go(func() {
 			_, err := s.upload(ctx, transfer{
 				to: member, path: fmt.Sprintf("/copies/%v?%s", a.fence, url.Values{"pool": {a.pool}}.Encode()), body: r,
-				silence: s.limits.forward, progress: progress.note,
+				size: func() int64 { return a.announced }, silence: s.limits.forward, progress: progress.note,
 			})
 			_ = r.Close()
 			done <- err

@@ -212,6 +212,7 @@ func (s *Service) packAndUpload(ctx context.Context, t transfer, list *packList)
 		packed <- err
 	})
 	t.body = r
+	t.size = func() int64 { return s.measure(list) }
 	answer, err = s.upload(ctx, t)
 	_ = r.Close()
 	if failed := <-packed; failed != nil && !errors.Is(failed, io.ErrClosedPipe) {

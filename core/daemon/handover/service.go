@@ -41,6 +41,7 @@ type Service struct {
 	copier    *taskfiles.Copier
 	originals *originals
 	relaying  relaySlots
+	evicting  atomic.Bool // this member is deleting copies because others have them
 	dropped   atomic.Bool // this member has deleted copies early, and has yet to tell the others
 	announced time.Time   // when it last did; only Run uses it
 	suspect   atomic.Bool // some member has, and the auditor has yet to hear of it

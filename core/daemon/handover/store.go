@@ -44,13 +44,14 @@ type Store struct {
 
 	synced sync.Map // the pools whose directories outlast a power cut
 
-	mu   sync.Mutex
-	held map[string]space.Amount // by pool, with the files that are being written; nil until loaded
+	mu      sync.Mutex
+	held    map[string]space.Amount // by pool, with the files that are being written; nil until loaded
+	awaited map[string]int64        // by pool, the bytes that were announced and have yet to arrive
 }
 
 // OpenStore returns the store of a data directory. It creates nothing until there is a copy to keep.
 func OpenStore(dataDir string) *Store {
-	return &Store{dir: filepath.Join(dataDir, "results"), usage: space.Of}
+	return &Store{dir: filepath.Join(dataDir, "results"), usage: space.Of, awaited: map[string]int64{}}
 }
 
 func parseFence(word string) (core.Fence, error) {

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hb/core"
@@ -22,7 +23,9 @@ import (
 // A survey asks machines which results they have. One that fails is not asked again.
 type survey struct {
 	*Service
-	limit time.Duration
+	limit     time.Duration
+	question  question
+	contended atomic.Bool // a member has answered with errEvicting
 
 	lock    sync.Mutex
 	silent  map[core.NodeID]bool
@@ -45,7 +48,10 @@ func (s *survey) ask(ctx context.Context, machine taskfiles.Peer, fences []uint6
 			asked[n] = fences[i]
 		}
 		var err error
-		has, err = s.askHas(ctx, machine, asked, s.limit)
+		has, err = s.askHas(ctx, machine, s.question, asked, s.limit)
+		if errors.Is(err, errEvicting) {
+			s.contended.Store(true)
+		}
 		silent = err != nil
 	}
 	s.lock.Lock()

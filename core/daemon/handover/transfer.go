@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/textproto"
+	"strconv"
 	"strings"
 	"time"
 
@@ -27,6 +28,7 @@ type transfer struct {
 	to       taskfiles.Peer
 	path     string // of the URL, with its query
 	body     io.Reader
+	size     func() int64  // of the body, or 0 if it is unknown; called only for a long one
 	silence  time.Duration // for how long the receiver may say nothing
 	progress func()        // is called for each sign of progress, unless it is nil
 }
@@ -52,6 +54,10 @@ func isUnneeded(err error) bool {
 	return refused && r.unneeded
 }
 
+// sizeHeader announces the size of an archive. Unlike Content-Length it is not binding, because the
+// files of an original may change before they are packed.
+const sizeHeader = "Hb-Archive-Size"
+
 // shortArchive is the size below which an archive is sent from memory, together with its request.
 const shortArchive = 64 << 10
 
@@ -67,9 +73,15 @@ func readShort(r io.Reader) (same io.Reader, short bool, err error) {
 
 // upload carries out a transfer, and returns the text of the answer.
 func (s *Service) upload(ctx context.Context, t transfer) (string, error) {
-	body, _, err := readShort(t.body)
+	body, short, err := readShort(t.body)
 	if err != nil {
 		return "", err
+	}
+	header := http.Header{}
+	if !short {
+		// The body stays here until the member has seen that it has room for it.
+		header.Set("Expect", "100-continue")
+		header.Set(sizeHeader, strconv.FormatInt(t.size(), 10))
 	}
 	ctx, stop := s.files.WhileUp(ctx, t.to)
 	defer stop()
@@ -78,9 +90,9 @@ func (s *Service) upload(ctx context.Context, t transfer) (string, error) {
 	watchdog := time.AfterFunc(t.silence, func() { cancel(fmt.Errorf("no progress for %s", core.FormatDuration(t.silence.Round(time.Second)))) })
 	defer watchdog.Stop()
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		Got1xxResponse: func(int, textproto.MIMEHeader) error {
+		Got1xxResponse: func(status int, _ textproto.MIMEHeader) error {
 			watchdog.Reset(t.silence)
-			if t.progress != nil {
+			if t.progress != nil && status == http.StatusProcessing {
 				t.progress()
 			}
 			return nil
@@ -90,6 +102,7 @@ func (s *Service) upload(ctx context.Context, t transfer) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	r.Header = header
 	answer, err := s.files.Fetcher.Client().Do(r)
 	if err != nil {
 		return "", causeOf(ctx, err)

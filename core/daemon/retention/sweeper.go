@@ -47,7 +47,8 @@ type Disk interface {
 // Replicas knows the copies that other members have.
 type Replicas interface {
 	// Worth returns the worth of this machine's copy of each of some results. It asks other members.
-	Worth(fences []uint64) []copies.Worth
+	// The answer holds until the caller, having deleted what it must, calls done.
+	Worth(fences []uint64) (worth []copies.Worth, done func())
 	// DroppedEarly says that this machine has deleted some of those results before their time.
 	DroppedEarly()
 }
@@ -234,7 +235,8 @@ func (s *Sweeper) sweepOutput(records int64, evict space.Amount, margin bool) (f
 		sweep.Urgent, sweep.Bytes, sweep.Inodes = true, used.Bytes-evict.Bytes, used.Inodes-evict.Inodes
 	}
 	if sweep.Urgent || used.Own.Bytes > sweep.Bytes || used.Own.Inodes > sweep.Inodes {
-		s.appraise(outputs, sweep.Urgent)
+		done := s.appraise(outputs, sweep.Urgent)
+		defer done()
 	}
 	verdict, err := s.Records.Judge(sweep)
 	if err != nil {
@@ -247,7 +249,8 @@ func (s *Sweeper) sweepOutput(records int64, evict space.Amount, margin bool) (f
 }
 
 // appraise finds out the worth of the originals that should have copies, and with all also that of the copies.
-func (s *Sweeper) appraise(outputs []history.Output, all bool) {
+// See Replicas.Worth for done.
+func (s *Sweeper) appraise(outputs []history.Output, all bool) (done func()) {
 	var indexes []int
 	var fences []uint64
 	for i, o := range outputs {
@@ -256,11 +259,13 @@ func (s *Sweeper) appraise(outputs []history.Output, all bool) {
 		}
 	}
 	if len(fences) == 0 {
-		return
+		return func() {}
 	}
-	for n, worth := range s.Replicas.Worth(fences) {
+	worths, done := s.Replicas.Worth(fences)
+	for n, worth := range worths {
 		outputs[indexes[n]].Worth = worth
 	}
+	return done
 }
 
 func (s *Sweeper) carryOut(v history.Verdict) (err error) {

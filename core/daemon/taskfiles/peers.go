@@ -87,7 +87,7 @@ func (m *Manager) Peers(ctx context.Context) ([]Peer, error) {
 
 // A Roster lists the members that can take a copy.
 type Roster struct {
-	Self   core.NodeID
+	copies.Roster
 	Others []Peer // those that are up, without this machine
 	Down   int    // how many are not
 	Copies int    // how many members must have a file for it to outlast the failures that the log does
@@ -96,7 +96,7 @@ type Roster struct {
 // Roster returns the current roster. On a worker it has only the members that the leader has named.
 func (m *Manager) Roster(ctx context.Context) (Roster, error) {
 	c, err := m.cluster(ctx, false)
-	return Roster{c.roster.Self, withoutSelf(c.up), c.members - len(c.up), c.largeCopies()}, err
+	return Roster{c.roster, withoutSelf(c.up), c.members - len(c.up), c.largeCopies()}, err
 }
 
 // Name returns the peer's name.

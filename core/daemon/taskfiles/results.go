@@ -178,6 +178,17 @@ func (m *Manager) WriteResults(w io.Writer, fence core.Fence, q control.FileQuer
 	return bundle.Pack(w, items)
 }
 
+// ResultsSize returns how many bytes WriteResults would write. It reads no contents.
+func (m *Manager) ResultsSize(fence core.Fence, q control.FileQuery) (int64, error) {
+	items, err := m.findResults(fence, q)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { _ = items[0].In.Close() }()   // it is only a handle
+	items[0].Results.Unreadable = func(error) {} // WriteResults reports those
+	return bundle.Size(items)
+}
+
 // findResults returns the one item that a query selects of an attempt's directory. The caller must
 // close its root.
 func (m *Manager) findResults(fence core.Fence, q control.FileQuery) (_ []bundle.Item, err error) {

@@ -63,6 +63,7 @@ func NewFetcher(s *Store, self func() netip.AddrPort, dial func(context.Context,
 					return dial(ctx, to)
 				},
 				MaxConnsPerHost: most, MaxIdleConnsPerHost: most, IdleConnTimeout: 10 * time.Second, DisableCompression: true,
+				ExpectContinueTimeout: time.Minute, // longer than any caller waits for a silent member
 			},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		}

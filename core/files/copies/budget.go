@@ -42,25 +42,32 @@ type Worth int8
 
 // The worths.
 const (
-	// Spare is a copy that a member with a better rank has, too. Two members never both hold a
-	// result as spare because of each other.
+	// Spare is a copy that another member has too, and is going to keep.
 	Spare Worth = iota - 1
 	// Plain is an output that is not meant to have copies, or that a worker has handed over.
 	Plain
-	// Shared is a copy that only members with a worse rank have, which may be deleting theirs.
+	// Shared is a copy that only members have which are drained, or may be deleting theirs.
 	Shared
 	// Last is a result that no other member is known to have.
 	Last
 )
 
-// WorthOf returns the worth of a member's copy, given the members that have one.
-func WorthOf(key Key, self core.NodeID, holders []core.NodeID) Worth {
-	others := slices.DeleteFunc(slices.Clone(holders), func(id core.NodeID) bool { return id == self })
-	switch {
-	case len(others) == 0:
-		return Last
-	case Rank(key, append(others, self))[0] == self:
-		return Shared
+// WorthOf returns the worth of the copy on r.Self, given the members that have one.
+//
+// Two members must never delete a result because of each other. Exclusive says that the members take
+// turns: from before its own question until it has deleted, each refuses the question of another that
+// wants to delete. Members before hb 0.9 do not, so among them only a better rank can be relied on.
+func WorthOf(key Key, r Roster, holders []core.NodeID, exclusive bool) Worth {
+	worth := Last
+	for _, m := range r.Members {
+		if m.ID == r.Self || !slices.Contains(holders, m.ID) {
+			continue
+		}
+		keeps := exclusive || Rank(key, []core.NodeID{m.ID, r.Self})[0] == m.ID
+		if keeps && !m.Drained {
+			return Spare
+		}
+		worth = Shared
 	}
-	return Spare
+	return worth
 }

@@ -82,7 +82,7 @@ func (w *world) forget(h *host) {
 func (w *world) evict(h *host) {
 	for _, f := range w.files {
 		isCopy := h.disk[f] && f.kind == copies.Results && !h.worker
-		if !isCopy || copies.WorthOf(f.Key, h.id, h.census(f).Holders) != copies.Spare {
+		if !isCopy || copies.WorthOf(f.Key, w.roster(h), h.census(f).Holders, true) != copies.Spare {
 			continue
 		}
 		w.logf("n%d evicts file %d", h.id, f.Key.Fence())

@@ -76,6 +76,10 @@ func (w *Writer) Write(b []byte) (int, error) {
 	return n, err
 }
 
+// Skip counts n bytes for the current section without writing them. What the Writer writes is then
+// of use only for its length.
+func (w *Writer) Skip(n int64) { *w.size += uint64(n) }
+
 // Close writes the index and the trailer. It fails if no reader would accept the index.
 func (w *Writer) Close() error {
 	index := wire.Marshal(&w.index)

@@ -48,6 +48,9 @@ func Store(w io.Writer, r io.Reader, fence core.Fence) error {
 	}
 }
 
+// StoredSize returns how many bytes Store writes for an archive of the given size.
+func StoredSize(size int64) int64 { return size + (size+blockSize-1)/blockSize*sumSize }
+
 // fill reads until b is full or r has ended. Unlike io.ReadFull, it tells an orderly end from a
 // stream that has broken off.
 func fill(r io.Reader, b []byte) (n int, err error) {
