@@ -152,9 +152,10 @@ hb check report the problem lock-vacant, with the reason of each machine. A node
 that has restarted begins to count that time again.
 
 They also report it if the last three starts of CMD have failed. A start fails if
-CMD exits with an error within a minute, or with code 0 within five seconds. That
-report stays until CMD keeps running, even if nothing starts it any more. If you
-have stopped the service for good, end the report with hb lock NAME -- true.
+CMD exits with an error within a minute. With --service, it also fails if CMD is
+missing, or exits with code 0 within five seconds. That report stays until CMD
+keeps running, even if nothing starts it any more. If you have stopped the
+service for good, end the report with hb lock NAME -- true.
 
 Normally hb splits the check into words at spaces, and runs it without a shell.
 It uses sh -c only if one of the words is a shell operator: | || & && ; < > >>

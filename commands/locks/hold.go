@@ -49,6 +49,7 @@ func holdConfig(c *call.Call, want api.NewLock) (cfg holdd.Config, err error) {
 		cfg.Options.Command = c.Rest[0]
 	}
 	cfg.Programs[hold.Command], err = findProgram(c.Rest)
+	reportFailedStart(c, want.Name, err)
 	return cfg, err
 }
 
@@ -84,6 +85,7 @@ func addService(c *call.Call, cfg *holdd.Config) (err error) {
 			continue
 		}
 		if cfg.Programs[i], err = findProgram(argv); err != nil {
+			reportFailedStart(c, cfg.Request.Name, err)
 			return err
 		}
 		c.WarnOfShellSyntax([hold.Roles]string{hold.Standby: "standby", hold.Check: "check", hold.Ready: "ready"}[i], argv, i != int(hold.Standby))
@@ -96,6 +98,7 @@ func addService(c *call.Call, cfg *holdd.Config) (err error) {
 	}
 	o.Service = cfg.Unit != nil || o.Address != "" || o.Prefer != "" || o.Checks.Health != "" || o.Checks.Ready != ""
 	cfg.Request.Service, cfg.Request.NeedsReady = o.Service || o.Standby != "", o.Checks.Ready != ""
+	o.Daemon = c.Bool("service")
 	cfg.Request.Prefer = o.Prefer
 	cfg.Request.Patient = o.Service && o.Wait
 	if o.Service && cfg.Unit == nil {

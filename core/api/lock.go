@@ -78,7 +78,7 @@ type LockWant struct {
 	Reason string `json:"reason"`
 	// Tries is true if the client takes the lock all the same, to try its command again.
 	Tries bool `json:"tries,omitempty"`
-	// Exited is true if the client still holds the lock, and its command has exited soon after its start.
+	// Exited is true if the client's command could not start, or has exited soon after its start.
 	Exited bool `json:"exited,omitempty"`
 }
 

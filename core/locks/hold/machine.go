@@ -38,6 +38,8 @@ type Options struct {
 	Wait bool
 	// Service makes the holder ask again after it has lost the lock.
 	Service bool
+	// Daemon says that the command is not meant to exit, even with code 0.
+	Daemon bool
 	// Remote makes the holder renew unasked: its node cannot see whether it is alive.
 	Remote bool
 	// StartUnconfirmed starts the work before the node has the confirmation of its grant. It is

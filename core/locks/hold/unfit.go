@@ -49,6 +49,9 @@ const daemonizesWithin = 5 * time.Second
 func (m *Machine) noteExit(ev Exited) {
 	limit := startsWithin
 	if ev.Failure == "" {
+		if !m.opt.Daemon {
+			return
+		}
 		limit = daemonizesWithin
 	}
 	isService := m.opt.Service && !m.opt.Leader

@@ -26,6 +26,8 @@ const (
 	// forgetAfter is how long a command counts. It allows for an election, and for a member that
 	// follows the log with a delay.
 	forgetAfter = 15 * time.Second
+	// trialTime is how long a machine that takes over a failing command has to say that it fails, too.
+	trialTime = 5 * time.Second
 	// maxLocks limits the table.
 	maxLocks = 10_000
 )
@@ -50,6 +52,8 @@ type Table struct {
 type vacant struct {
 	since core.Instant
 	wants map[uint64]want // by machine
+	// trial is since when the holder has not said that it fails; 0 if it has, or there is none.
+	trial core.Instant
 }
 
 type want struct {
@@ -106,8 +110,18 @@ func (t *Table) Prune(now core.Instant) {
 		maps.DeleteFunc(v.wants, func(_ uint64, w want) bool {
 			return now.Sub(w.at) > forgetAfter && (t.Down == nil || !t.Down(core.NodeID(w.Node)))
 		})
-		return len(v.wants) == 0 || t.isServed(name)
+		if !t.isServed(name) {
+			v.trial = 0
+			return len(v.wants) == 0
+		}
+		v.trial = cmp.Or(v.trial, now)
+		return !v.failsElsewhere(t.holder(name).Node) || now.Sub(v.trial) >= trialTime
 	})
+}
+
+// failsElsewhere reports whether the command fails its check on another machine.
+func (v *vacant) failsElsewhere(node uint64) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(v.wants)), func(w want) bool { return w.Tries && w.Node != node })
 }
 
 // List returns the locks that nobody has served for ReportAfter, by name.
@@ -117,6 +131,9 @@ func (t *Table) List(now core.Instant) (list []Vacancy) {
 		certain := v.For
 		if holder := t.holder(name); holder != nil { // its command may have begun to work since it last spoke
 			certain = t.locks[name].wants[holder.Node].at.Sub(t.locks[name].since)
+		}
+		if trial := t.locks[name].trial; trial != 0 {
+			certain = trial.Sub(t.locks[name].since)
 		}
 		if certain < ReportAfter {
 			continue

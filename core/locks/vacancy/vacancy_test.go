@@ -27,6 +27,8 @@ func TestAServiceThatRunsNowhereIsListedAfterHalfAMinute(t *testing.T) {
 		{"nobody does for longer", 5, nil, unfit, true, true},
 		{"the machine takes the lock", 1, own, nil, false, false},
 		{"its command fails from then on", 40, own, trying, true, true},
+		{"another machine takes over", 2, other, nil, false, true},
+		{"it fails there, too", 10, other, &wire.WantLock{Name: "web", Node: 2, Tries: true}, true, true},
 		{"the holder is another user's", 40, strangers, trying, false, false},
 		{"nobody serves again", 40, nil, unfit, true, true},
 		{"the client has stopped", 16, nil, nil, false, false},

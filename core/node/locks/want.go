@@ -45,7 +45,8 @@ func (p *Part) noteVacancies(outcomes []ledger.Outcome) {
 			if move := o.Command.GetMoveLock(); move.GetForget() {
 				p.crashes.Forget(move.Name)
 			}
-			p.crashes.Prune(p.view.Ledger().Wall())
+			release := o.Command.GetReleaseLock()
+			p.crashes.Prune(p.view.Ledger().Wall(), release != nil && !release.Lost)
 			p.vacancies.Prune(p.view.Now())
 		}
 	}
@@ -55,15 +56,17 @@ func (p *Part) noteVacancies(outcomes []ledger.Outcome) {
 func (p *Part) isWorthAnEntry(want *wire.WantLock, user string) bool {
 	level := p.view.Ledger().Features()
 	if want.Exited {
-		return level >= core.FeaturesFailedStarts
+		holder := p.holderOf(want.Name)
+		return level >= core.FeaturesFailedStarts && (holder == nil || holder.Node == want.Node)
 	}
 	return level >= core.FeaturesVacancies && p.vacancies.IsDue(p.view.Now(), want, user)
 }
 
 // vacant returns the services that run nowhere, each once.
 func (p *Part) vacant() []vacancy.Vacancy {
+	alive := func(id core.NodeID) bool { return p.view.Status(id) == core.Alive }
 	list := p.vacancies.List(p.view.Now())
-	for _, crashing := range p.crashes.List(p.view.ClusterWall()) {
+	for _, crashing := range p.crashes.List(p.view.ClusterWall(), alive) {
 		if !slices.ContainsFunc(list, func(v vacancy.Vacancy) bool { return v.Name == crashing.Name }) {
 			list = append(list, crashing)
 		}
