@@ -2,30 +2,45 @@ package call
 
 import (
 	"context"
+	"slices"
 	"time"
 
+	"hb/commands/console"
 	"hb/core"
 )
 
-// unsureTimeout is how long the node may take to say whether it has a leader.
-const unsureTimeout = time.Second
+const (
+	// unsureTimeout is how long the node may take to say whether it has a leader.
+	unsureTimeout = time.Second
+	unsureHint    = "see why it has no leader: hb status"
+)
 
-// qualify marks the answer that something does not exist as uncertain if the node has no leader.
-// The rest of the cluster may have created the thing meanwhile. The exit code stays.
+// qualify marks a list, or the answer that something does not exist, as uncertain if the node has no
+// leader. The rest of the cluster may have created things meanwhile. The exit code stays.
 func (c *Call) qualify(err error) error {
-	fault, ok := err.(*core.Fault)
-	cl := c.lastClient.Load()
-	if !ok || fault == nil || fault.Code != core.CodeUnheard || cl == nil {
-		return err
+	isList := slices.Contains([]string{"hb tasks", "hb schedule", "hb schedule list"}, c.Name())
+	if err == nil && isList && !c.Quiet && c.lacksLeader() {
+		c.Warn("this node has no leader, so the list may be out of date", unsureHint)
 	}
-	ctx, cancel := context.WithTimeout(c.Context.Context, unsureTimeout)
-	defer cancel()
-	s, statusErr := cl.WithoutReconnect().Status(ctx)
-	if statusErr != nil || s.Leader.ID != nil || s.Health == "" {
+	fault, _ := err.(*core.Fault)
+	notFound := fault != nil && (fault.Code == core.CodeUnheard || fault.Cause == console.CauseNotFound)
+	if !notFound || !c.lacksLeader() {
 		return err
 	}
 	unsure := *fault
 	unsure.Message = "this node has no leader, so it cannot be sure. As far as it knows, " + fault.Message
-	unsure.Hint = "see why it has no leader: hb status"
+	unsure.Hint = unsureHint
 	return &unsure
+}
+
+// lacksLeader reports whether the command has asked a node, and that node says that it has no leader.
+func (c *Call) lacksLeader() bool {
+	cl := c.lastClient.Load()
+	if cl == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(c.Context.Context, unsureTimeout)
+	defer cancel()
+	s, err := cl.WithoutReconnect().Status(ctx)
+	return err == nil && s.Leader.ID == nil && s.Health != ""
 }

@@ -34,8 +34,8 @@ drained, overloaded or in trouble. To see the others, give --all, --status or a
 NAME, or read the list through a pipe (hb members | less).
 
     STATUS    alive; suspect (it did not answer, but may still do so); dead; left
-              (on purpose); or unreachable (this node hears nothing of it, and
-              cannot confirm that it is dead)
+              (on purpose); or unreachable (this node cannot tell, because it
+              is cut off or has no word of the member)
     ROLE      leader, voter, learner (will vote soon) or member (hb help voters)
     STRESS    its load, from 0 (idle) to 1000 (saturated); none if it is gone
     RTT       how long the latest packet took from this node to the member and

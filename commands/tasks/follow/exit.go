@@ -70,6 +70,7 @@ func waitError(ctx context.Context, id string, err error) error {
 		out.Hint = "hb task wait " + id
 	}
 	if f.Code == core.CodeUnheard {
+		out.Cause = console.CauseNotFound
 		return notFound{out}
 	}
 	return out
@@ -163,7 +164,11 @@ func OwnFailure(err error) error {
 	if !errors.As(err, &fault) {
 		return err
 	}
-	return &core.Fault{Code: core.CodeTaskLost, Message: fault.Message, Hint: fault.Hint}
+	out := &core.Fault{Code: core.CodeTaskLost, Message: fault.Message, Hint: fault.Hint}
+	if fault.Code == core.CodeUnheard {
+		out.Cause = console.CauseNotFound
+	}
+	return out
 }
 
 // noteKilled reports a task that SIGKILL has ended, unless exitError gives a reason. Such a
