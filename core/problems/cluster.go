@@ -328,27 +328,8 @@ func shutDown(m *api.Member) bool {
 	return m.Down != nil && slices.Contains([]string{ledger.Shutdown, ledger.Restart, ledger.Overdue}, m.Down.Reason)
 }
 
-// UDPMemory is the longest time for which an entry of Facts.NoUDP matters.
-const UDPMemory = 3 * time.Minute
-
-// udpMemory returns for how long a link without UDP explains the trouble of a member. The log has
-// such a link only now and then, but the cluster distrusts the member all the time. The memory is
-// short for a dead member, which may have crashed since.
-func udpMemory(m *api.Member) time.Duration {
-	distrusted := m.Down != nil || m.Flapping > 0
-	if distrusted && m.Status != "dead" {
-		return UDPMemory
-	}
-	return 30 * time.Second
-}
-
 func (j *judge) cut(m *api.Member) {
 	if !j.isCut(m) {
-		// A link is measured anew whenever a member returns from the dead, as one without UDP keeps doing.
-		if at := j.NoUDP[m.ID]; j.Now.Sub(at) < udpMemory(m) && doubted(m) {
-			j.about(m, "member-cut", "no UDP passed to %s at %s", m.Name, stamp(at)).
-				because("TCP did, so a firewall or a route probably drops the packets").fix("find out where, on %s: hb doctor", m.Name)
-		}
 		return
 	}
 	peers, udpOnly := j.brokenTo(m.ID)

@@ -26,7 +26,6 @@ type Facts struct {
 	Status  *api.Status
 	Members []api.Member
 	Machine Machine
-	NoUDP   map[string]time.Time // when a link of a member, by its ID, last passed only TCP
 	// Obstacles holds why other members, by their IDs, say that they cannot start tasks.
 	Obstacles map[string]string
 

@@ -110,21 +110,13 @@ var incidents = []struct {
 	{"member-unreachable", "c", func(f *Facts) { f.Members[2].Status = "unreachable" }},
 	{"member-cut", "no TCP passes between c and a, b, so c gets no tasks", func(f *Facts) { f.down(2, "alive", "unreachable"); f.breakLinks(false, "ac", "bc") }},
 	{"member-cut", "no UDP passes between c and a, b", func(f *Facts) { f.Members[2].Status = "dead"; f.breakLinks(true, "ac", "bc") }},
-	{"member-cut", "no UDP passed to c at", func(f *Facts) { f.down(2, "dead", "unsteady"); f.NoUDP = map[string]time.Time{"c": f.Now} }},
 	{"member-cut", "between c and b", func(f *Facts) { f.Members[2].Blame = new("suspected again and again"); f.breakLinks(true, "bc") }},
 	{"member-cut", "firewall", func(f *Facts) {
 		f.Members[2].Flapping = 2
 		f.breakLinks(true, "bc")
 	}},
-	{"member-cut", "firewall", func(f *Facts) {
-		f.down(2, "alive", "unsteady")
-		f.NoUDP = map[string]time.Time{"c": f.Now.Add(-time.Minute)}
-	}},
-	{"member-dead", "dead: c", func(f *Facts) {
-		f.down(2, "dead", "unsteady")
-		f.NoUDP = map[string]time.Time{"c": f.Now.Add(-time.Minute)}
-	}},
-	{"member-dead", "shut down", func(f *Facts) { f.down(2, "dead", "shutdown"); f.NoUDP = map[string]time.Time{"c": f.Now} }},
+	{"member-dead", "dead: c", func(f *Facts) { f.down(2, "dead", "unsteady") }},
+	{"member-dead", "shut down", func(f *Facts) { f.down(2, "dead", "shutdown") }},
 	{"member-dead", "it has no vote", func(f *Facts) { f.Members[2].Status, f.Members[2].Role = "dead", "member" }},
 	{"config", "is gone", func(f *Facts) { f.Machine = Machine{ConfigPath: "hb.toml", ConfigFault: "hb.toml"} }},
 	{"link-broken", "on c: hb doctor", func(f *Facts) { f.breakLinks(false, "bc") }},

@@ -60,7 +60,7 @@ func (m *Monitor) Headline() string {
 
 // Judge is like [problems.Judge], but adds the facts of the machine, and gives each problem its start.
 func (m *Monitor) Judge(f *problems.Facts) *api.Problems {
-	f.Machine, f.NoUDP = m.machine(), m.noteLinks(f.Now, f.Status.Links)
+	f.Machine = m.machine()
 	list, known := problems.Judge(f), index(m.Last().All())
 	for _, some := range [][]api.Problem{list.Problems, list.Consequences} {
 		for i, p := range some {

@@ -1,12 +1,10 @@
 package monitor
 
 import (
-	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"hb/core/api"
 	"hb/core/config"
 	"hb/core/files/space"
 	"hb/core/metric"
@@ -39,7 +37,6 @@ type Sensors struct {
 	reading chan struct{} // closed when the files have been read; nil if nobody reads them
 	totals  totals        // at the last sample
 	slow    uint64        // slow syncs since the disk was last fast
-	noUDP   map[string]time.Time
 	paused  [rounds]float64
 	late    [rounds]time.Duration
 }
@@ -70,20 +67,6 @@ func (s *Sensors) sample(now time.Time) {
 	t.at, s.paused[0] = now, min(1, float64(t.paused-old.paused)/float64(now.Sub(old.at)))
 	// The second highest value ignores a single peak.
 	s.state.Paused, s.state.Late = slices.Sorted(slices.Values(s.paused[:]))[rounds-2], slices.Sorted(slices.Values(s.late[:]))[rounds-2]
-}
-
-// noteLinks records the ends of the links that pass no UDP, and returns the recent ones.
-func (s *Sensors) noteLinks(now time.Time, links []api.BrokenLink) map[string]time.Time {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.noUDP = maps.Collect(maps.All(s.noUDP)) // earlier results are still being read
-	maps.DeleteFunc(s.noUDP, func(_ string, at time.Time) bool { return now.Sub(at) > problems.UDPMemory })
-	for _, l := range links {
-		if l.UDPOnly {
-			s.noUDP[*l.Between[0].ID], s.noUDP[*l.Between[1].ID] = now, now
-		}
-	}
-	return s.noUDP
 }
 
 // machine returns the last sample, and the present state of the files if that comes in time.
