@@ -137,11 +137,18 @@ func (n *Node) agree() {
 	n.forgetLapsed()
 }
 
-// isUnheardReturn reports whether only the table says that a crashed member is back. After this
-// node's start, the table has what old entries of the log said.
+// returnPeriods is how long a member must stay unsuspected to be up without an answer to this leader.
+const returnPeriods = 10
+
+// isUnheardReturn reports whether only the table says that a crashed member is back. A member that
+// receives nothing still announces its restart. And after this node's own start, the table has what
+// old entries of the log said.
 func (n *Node) isUnheardReturn(m *wire.Agreed, row member.Row) bool {
-	crashed := m.GetState() == directory.Down && !cluster.Graceful(m.Reason) && core.Instance(m.Row.Instance) == row.Instance
-	return crashed && row.ID != n.self.ID && !n.presence.HasHeard(row.ID)
+	crashed := m.GetState() == directory.Down && !cluster.Graceful(m.Reason)
+	if !crashed || row.ID == n.self.ID || n.presence.HasAnswered(row) {
+		return false
+	}
+	return n.membership.Isolated() || n.now.Sub(row.Since) < returnPeriods*n.self.Period
 }
 
 // maxUpBytes bounds the rows of one MemberUp, so that it fits into an entry of the log. Even

@@ -110,7 +110,7 @@ func (n *Node) frame(ev Frame) {
 	if n.outdated(from, core.Instance(e.Instance)) {
 		return
 	}
-	n.presence.HeardFrame(from)
+	n.presence.HeardFrame(from, core.Instance(e.Instance))
 	n.memberFrame(from, e)
 }
 

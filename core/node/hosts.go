@@ -319,3 +319,9 @@ func (h presenceHost) Unmet(id core.NodeID) bool { return h.n.unmet[id] != nil }
 func (h presenceHost) Ping(row member.Row) {
 	h.n.memberships.Do(h.n.now, membership.Reach{Ticket: h.n.clients.Ticket(), Target: row.ID, Addr: row.Addr})
 }
+
+func (h presenceHost) Answered(id core.NodeID) {
+	if m, _ := h.n.ledger.Directory().Member(id); m.GetState() == directory.Down {
+		h.n.agreeSoon()
+	}
+}

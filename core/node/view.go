@@ -45,7 +45,7 @@ func (n *Node) datagram(ev Datagram) {
 		}
 		if !ev.Beacon && n.self.Joined && p.Cluster == n.self.Tag() {
 			n.paths.Heard(p.From)
-			n.presence.HeardDatagram(p.From)
+			n.presence.HeardDatagram(p)
 		}
 		if !ev.Beacon && n.probe.HandlePacket(p) { // a multicast does not show that its sender reaches this node
 			return

@@ -249,3 +249,29 @@ func (r *truthTrial) voters() (hosts []int) {
 	}
 	return hosts
 }
+
+func TestNeitherARestartUnderAFaultNorARepairCausesAFalseEntry(t *testing.T) {
+	for seed := range uint64(8) {
+		for _, fault := range []truth.Fault{truth.Deaf, truth.NoUDP} {
+			t.Run(fmt.Sprint(fault, seed), func(t *testing.T) {
+				w := whole(t, seed+1, 3, 3)
+				r := &truthTrial{t: t, w: w}
+				r.facts = truth.Situation{Members: 3, Target: truth.Voter, Fault: fault}.Facts(w.Leader(), r.voters())
+				victim := r.facts.Victims[0]
+				r.strike()
+				passes(t, w, 30*time.Second)
+				before, _ := w.referee.ledger.Directory().Member(w.referee.who[victim])
+				if fault == truth.Deaf {
+					w.Kill(victim)
+				} else {
+					r.facts.Victims = nil
+				}
+				r.strike()
+				passes(t, w, 30*time.Second)
+				if after, _ := w.referee.ledger.Directory().Member(w.referee.who[victim]); after.Index != before.Index {
+					t.Errorf("the log had %v, and now has %v", before, after)
+				}
+			})
+		}
+	}
+}

@@ -102,7 +102,7 @@ func (p Pools) eachWaiting(f func(t *wire.Task, n int)) {
 }
 
 // ExpiringTokens returns the tokens by which a fleet still grows, and that are in the last tenth of
-// their life without a successor. The time is in Unix nanoseconds.
+// their life or have expired, without a successor. The time is in Unix nanoseconds.
 func (p Pools) ExpiringTokens(wall int64) (list []*wire.JoinToken) {
 	isFleets := func(t *wire.JoinToken) bool {
 		return t.Worker != nil || t.ForgetAfterNanos != 0

@@ -140,8 +140,16 @@ func (p *Part) ExpectDatagram(id core.NodeID) bool { return p.routes.ExpectDatag
 // LacksUDP reports whether a member answers this leader only by TCP.
 func (p *Part) LacksUDP(id core.NodeID) bool { return p.routes.LacksUDP(id) }
 
-// GotDatagram records that a datagram has arrived from a member.
-func (p *Part) GotDatagram(id core.NodeID) { p.routes.GotDatagram(p.view.Now(), id) }
+// GotDatagram records that a datagram has arrived from a member. One that lacked UDP must first
+// refute its death, or it would be put down at the moment of its repair.
+func (p *Part) GotDatagram(id core.NodeID) {
+	if p.LacksUDP(id) {
+		if row, _ := p.view.Table().Get(id); row.Status != core.Alive {
+			return
+		}
+	}
+	p.routes.GotDatagram(p.view.Now(), id)
+}
 
 // Heard records that something has arrived from a member on the direct link.
 func (p *Part) Heard(id core.NodeID) {

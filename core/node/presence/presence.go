@@ -40,6 +40,8 @@ const (
 type Host interface {
 	// Ping sends a member a ping whose loss accuses nobody.
 	Ping(member.Row)
+	// Answered tells the node that HasAnswered has become true for a start of a member.
+	Answered(core.NodeID)
 	// Unmet reports whether a member is so new that only gossip lists it.
 	Unmet(core.NodeID) bool
 }
@@ -59,8 +61,9 @@ type Part struct {
 
 // A contact is what has come from one member.
 type contact struct {
-	ever  bool
-	frame core.Instant // the last one; 0: none
+	ever     bool
+	answered core.Instance // the latest that has shown that it hears this node
+	frame    core.Instant  // the last one; 0: none
 }
 
 // New returns a Part that has heard nobody.
@@ -69,14 +72,18 @@ func New(env part.Env, host Host) *Part {
 }
 
 // HeardDatagram records a datagram of a member.
-func (p *Part) HeardDatagram(id core.NodeID) {
-	if !p.heard[id].ever {
-		p.record(id, contact{ever: true})
+func (p *Part) HeardDatagram(packet *wire.Packet) {
+	c := p.heard[packet.From]
+	if packet.Kind == wire.KindAck {
+		c.answered = packet.Instance
 	}
+	p.record(packet.From, c)
 }
 
 // HeardFrame records a frame of a member, which may have come through a relay.
-func (p *Part) HeardFrame(id core.NodeID) { p.record(id, contact{ever: true, frame: p.view.Now()}) }
+func (p *Part) HeardFrame(id core.NodeID, instance core.Instance) {
+	p.record(id, contact{frame: p.view.Now(), answered: instance})
+}
 
 // record stores a contact if it is with another member.
 func (p *Part) record(id core.NodeID, c contact) {
@@ -91,11 +98,16 @@ func (p *Part) record(id core.NodeID, c contact) {
 			p.nextPing = p.nextPing.Add(p.periods(verdictPeriods))
 		}
 	}
+	first := c.answered > p.heard[id].answered
+	c.ever = true
 	p.heard[id] = c
+	if first {
+		p.host.Answered(id)
+	}
 }
 
-// HasHeard reports whether anything has come from a member since this node's start.
-func (p *Part) HasHeard(id core.NodeID) bool { return p.heard[id].ever }
+// HasAnswered reports whether a start of a member has shown that messages pass in both directions.
+func (p *Part) HasAnswered(row member.Row) bool { return p.heard[row.ID].answered >= row.Instance }
 
 // Left forgets a member that has left.
 func (p *Part) Left(id core.NodeID) { delete(p.heard, id) }
@@ -165,13 +177,15 @@ func (p *Part) Status(id core.NodeID) (status core.Status, reason string) {
 			return core.Unreachable, noWord
 		}
 		if p.worksWithoutUDP(row) {
-			return core.Unreachable, "it answers by TCP, but not by UDP"
+			return core.Unreachable, onlyTCP
 		}
 		return core.Dead, ""
 	case p.view.Members().Isolated() && !p.reachedWithoutUDP(id):
 		return p.withoutEvidence(id, "this node hears no member, so it cannot tell")
 	case p.view.Members().Unreachable(id):
 		return core.Unreachable, ""
+	case p.isDisputed(row) && p.view.WorksWithoutUDP(id):
+		return core.Unreachable, onlyTCP
 	case p.hasWord(id) && !p.host.Unmet(id):
 		return row.Status, ""
 	case p.heard[id].ever || p.isArriving(row):
@@ -180,7 +194,16 @@ func (p *Part) Status(id core.NodeID) (status core.Status, reason string) {
 	return p.withoutEvidence(id, noWord)
 }
 
-const noWord = "this node has not heard from it since its own start"
+const (
+	noWord  = "this node has not heard from it since its own start"
+	onlyTCP = "it answers by TCP, but not by UDP"
+)
+
+// isDisputed reports whether a member is suspected, or has only just refuted that. One without UDP
+// does so by TCP, again and again.
+func (p *Part) isDisputed(row member.Row) bool {
+	return row.Status == core.Suspect || row.Incarnation > 0 && p.view.Now().Sub(row.Since) < p.periods(verdictPeriods)
+}
 
 // withoutEvidence returns the status of a member that lives only according to the table.
 func (p *Part) withoutEvidence(id core.NodeID, reason string) (core.Status, string) {
