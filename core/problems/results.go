@@ -2,6 +2,8 @@ package problems
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"hb/core"
@@ -70,5 +72,9 @@ func (j *judge) lostResults(m *api.Member) {
 	} else if s.Since != nil && j.Now.Sub(*s.Since) >= lossIsNews {
 		p.Severity = api.Note
 	}
-	p.fix("submit those tasks again if you still need their results; hb task delete ID ends the report")
+	command := "hb task delete ID"
+	if slices.ContainsFunc(s.Tasks, func(name string) bool { return strings.Contains(name, ".") }) {
+		command += " (without .N; it deletes the other elements' results too)"
+	}
+	p.fix("submit those tasks again if you still need their results; %s ends the report", command)
 }
