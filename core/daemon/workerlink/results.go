@@ -79,7 +79,7 @@ func (h *Hub) checkResults(ctx context.Context, q workers.CheckResults) (again b
 		}
 		return false, errUnneeded
 	case *core.Fault:
-		if answer.Code == core.CodeUnheard && answer.Hint == "" { // with a hint, only this member lacks the record
+		if answer.Code == core.CodeUnheard && answer.Cause != tasks.CauseRecordsLacking {
 			return false, errUnneeded
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/daemon/service/servicetest"
 	"hb/core/node"
+	"hb/core/node/tasks"
 	"hb/core/node/workers"
 	"hb/core/wire"
 )
@@ -28,8 +29,8 @@ func TestALateUploadIsOnlyForTheWorkersOwnResultsThatAreNeeded(t *testing.T) {
 		"of another worker":    {ended(attempt(1, 8, refused)), "unneeded"},
 		"superseded":           {ended(attempt(1, 9, nil), attempt(2, 8, refused)), "unneeded"},
 		"whole in its record":  {ended(attempt(1, 9, &wire.Result{})), "unneeded"},
-		"deleted":              {core.Faultf(core.CodeUnheard, "no task"), "unneeded"},
-		"unknown only here":    {core.Faultf(core.CodeUnheard, "no task").WithHint("records were lost"), "later"},
+		"deleted":              {core.Faultf(core.CodeUnheard, "no task").WithHint("hb tasks lists them"), "unneeded"},
+		"unknown only here":    {core.Faultf(core.CodeUnheard, "no task").WithCause(tasks.CauseRecordsLacking), "later"},
 		"without a quorum now": {core.Faultf(core.CodeNoQuorum, "no quorum"), "later"},
 	} {
 		env, _ := servicetest.NewEnv(t, func(q node.Request) any {

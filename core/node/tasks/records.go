@@ -60,12 +60,16 @@ func (p *Part) findTask(client uint64, task core.TaskID, then func(*wire.Task)) 
 		case mayBeArchived && ev.Never:
 			p.clients.Reply(client, noSuchTask(task))
 		case mayBeArchived && ev.Lacks != "":
-			p.clients.Reply(client, missing.WithHint("%s", ev.Lacks))
+			p.clients.Reply(client, missing.WithHint("%s", ev.Lacks).WithCause(CauseRecordsLacking))
 		default:
 			p.clients.Reply(client, missing)
 		}
 	})
 }
+
+// CauseRecordsLacking is the cause of an error about a task whose record this member may have lost,
+// and another may have.
+const CauseRecordsLacking core.Cause = "records-lacking"
 
 func noSuchTask(task core.TaskID) *core.Fault {
 	return core.Faultf(core.CodeUnheard, "there is no task %s", task)
