@@ -38,6 +38,7 @@ const (
 // Run reports the results that are lost or have too few copies, until the node ends.
 func (s *Service) Run() {
 	ctx := s.env.Context
+	s.env.Go(s.searchUnmarked)
 	var auditor copies.Auditor
 	var revised time.Time
 	for s.env.Sleep(reportEvery) {
@@ -92,13 +93,11 @@ type findings struct {
 func (f *findings) add(t *wire.Task, c copies.Census) {
 	partial := c.HandedOver && t.Result.NotCopied != ""
 	switch fate := c.Fate(); {
-	case fate == copies.Lost, fate == copies.Away:
+	case c.IsMissing():
 		f.lost.Count++
 		f.lost.Away = f.lost.Away || fate == copies.Away
 		f.lost.Tasks = append(f.lost.Tasks[max(0, len(f.lost.Tasks)+1-namedInLog):], ledger.Name(t))
-	case fate == copies.Uncopied && c.HandedOver && c.Silent > 0:
-		// The copies may be on a member that reboots. If not, their origin reports a shortage.
-	case fate == copies.Uncopied:
+	case c.IsOrphan():
 		f.addUncopied(t, c.Origin)
 		if len(f.orphans[c.Origin]) < maxAdopted {
 			f.orphans[c.Origin] = append(f.orphans[c.Origin], t)
@@ -153,14 +152,14 @@ func (s *Service) audit(ctx context.Context, limit time.Duration, visit func(*wi
 	}
 	f := &findings{&wire.ResultSet{}, map[core.NodeID]*wire.Uncopied{}, map[core.NodeID][]*wire.Task{}}
 	survey := s.newSurvey(limit)
-	took, err := survey.each(ctx, func(*wire.Task) bool { return true }, func(t *wire.Task, c copies.Census) {
+	took, err := survey.each(ctx, anyTask, func(t *wire.Task, c copies.Census) {
 		f.add(t, c)
 		visit(t, c)
 	})
 	if err != nil {
 		return took, err
 	}
-	s.env.Go(func() { survey.pointOut(f.orphans) })
+	s.env.Go(func() { survey.pointOut(s.env.Context, f.orphans) })
 	report := f.changes(notes)
 	if !notes.CanReport && f.lost.Count > 0 {
 		s.warnRarely(fmt.Sprintf("no machine that is up has the results of %d tasks, among them %s", f.lost.Count, strings.Join(f.lost.Tasks, ", ")))
@@ -175,24 +174,13 @@ func (s *Service) audit(ctx context.Context, limit time.Duration, visit func(*wi
 
 // pointOut tells machines which of their originals have no copies. They do not know that if hb 0.7
 // ran the task, if a power cut took the mark, or if a worker's copies were lost after the hand-over.
-func (s *survey) pointOut(orphans map[core.NodeID][]*wire.Task) {
-	ctx := s.env.Context
-	plans := func(ended []*wire.Task) (all []*plan) {
-		for _, t := range ended {
-			g := &wire.Grant{Task: t.Id, Fence: lastAttempt(t).Fence, Spec: proto.CloneOf(t.Spec)}
-			g.Spec.Env = []string{fmt.Sprintf("%s=%d", ledger.EnvArrayIndex, t.N)} // as in its grant
-			if p, err := s.planOf(ctx, g, t.EndedNanos); err == nil {              // or else the log goes on naming the task
-				all = append(all, p)
-			}
-		}
-		return all
-	}
+func (s *survey) pointOut(ctx context.Context, orphans map[core.NodeID][]*wire.Task) {
 	if roster, err := s.currentRoster(ctx); err == nil {
-		s.adopt(plans(orphans[roster.Self]))
+		s.adopt(s.plansOf(ctx, orphans[roster.Self]))
 	}
-	inParallel(slices.Collect(maps.Values(s.origins)), func(origin taskfiles.Peer) {
+	inParallel(slices.Collect(maps.Values(s.peers)), func(origin taskfiles.Peer) {
 		for batch := range slices.Chunk(orphans[origin.ID], adoptBatch) {
-			if !s.notify(ctx, origin, "/originals", plans(batch)) {
+			if !s.state.HasAnswered(origin.ID) || !s.notify(ctx, origin, "/originals", s.plansOf(ctx, batch)) {
 				return
 			}
 		}
@@ -218,7 +206,7 @@ func (s *Service) LostWith(ctx context.Context, machine status.MemberView) (lost
 	var all uint32
 	_, err = s.audit(ctx, quickLimit, func(t *wire.Task, c copies.Census) {
 		fate, name := c.Fate(), ledger.Name(t)
-		if fate != copies.Lost && fate != copies.Away {
+		if !c.IsMissing() {
 			return
 		}
 		all++

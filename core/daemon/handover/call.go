@@ -11,10 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"hb/core"
 	"hb/core/daemon/taskfiles"
-	"hb/core/files/copies"
-	"hb/core/tasks/runnerd"
 )
 
 const (
@@ -74,68 +71,13 @@ func readJSON(w http.ResponseWriter, r *http.Request, into any) bool {
 	return err == nil
 }
 
-// inParallel calls do for each machine, for fanOut at a time.
-func inParallel(machines []taskfiles.Peer, do func(taskfiles.Peer)) {
-	for wave := range slices.Chunk(machines, fanOut) {
+// inParallel calls do for each element, for fanOut at a time.
+func inParallel[T any](all []T, do func(T)) {
+	for wave := range slices.Chunk(all, fanOut) {
 		var group sync.WaitGroup
-		for _, p := range wave {
-			group.Go(func() { do(p) })
+		for _, e := range wave {
+			group.Go(func() { do(e) })
 		}
 		group.Wait()
 	}
-}
-
-// A question says how sure a machine must be that it has a result. It is the query of the request.
-// Machines before hb 0.9 take each for isPresent.
-type question string
-
-const (
-	isPresent question = ""
-	willKeep  question = "keep" // the caller is about to give up its own copy
-)
-
-// askHas asks a machine which of some attempts' results it has. The limit is for each batch.
-func (s *Service) askHas(ctx context.Context, machine taskfiles.Peer, q question, fences []uint64, limit time.Duration) (all []bool, err error) {
-	for batch := range slices.Chunk(fences, copies.BatchSize) {
-		var has []bool
-		ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s", core.FormatDuration(limit)))
-		err := s.post(ctx, machine, "/copies?"+string(q), batch, &has)
-		cancel()
-		if err != nil {
-			return nil, err
-		}
-		if len(has) != len(batch) {
-			return nil, fmt.Errorf("%s answers without a list of its copies", machine.Name())
-		}
-		all = append(all, has...)
-	}
-	return all, nil
-}
-
-// serveHas answers askHas.
-func (s *Service) serveHas(w http.ResponseWriter, r *http.Request) {
-	var fences []uint64
-	if !readJSON(w, r, &fences) {
-		return
-	}
-	if s.copier.Leaving() {
-		refuse(w, errLeaving)
-		return
-	}
-	q := question(r.URL.RawQuery)
-	if q != isPresent && s.evicting.Load() {
-		http.Error(w, errEvicting.Error(), http.StatusConflict)
-		return
-	}
-	has := make([]bool, len(fences))
-	for i, f := range fences {
-		has[i] = s.has(core.Fence(f))
-	}
-	_ = json.NewEncoder(w).Encode(has) // a member that has gone asks again
-}
-
-// has reports whether the results of an attempt are here, as a copy or as the original.
-func (s *Service) has(f core.Fence) bool {
-	_, err := s.store.find(f)
-	return err == nil || runnerd.HasLeft(s.dataDir, f)
 }

@@ -69,7 +69,7 @@ func (s *Service) beginEviction(ctx context.Context, fences []uint64) []copies.C
 		if err != nil {
 			return nil
 		}
-		if !survey.contended.Load() || time.Since(began) >= turnLimit {
+		if !survey.contended || time.Since(began) >= turnLimit {
 			return found
 		}
 		s.evicting.Store(false)

@@ -36,14 +36,15 @@ import (
 )
 
 // A fixture is a cluster of three voters and a worker, whose services talk plain HTTP in memory.
-// It must be used within synctest.Test.
+// Tests must use it within synctest.Test.
 type fixture struct {
-	*testing.T
-	members []*machine
-	worker  *machine
-	records atomic.Pointer[[]*wire.Task]
-	report  atomic.Pointer[wire.CopyReport] // the last
-	sent    atomic.Int64                    // the bytes of all requests to members
+	testing.TB
+	members   []*machine
+	worker    *machine
+	records   atomic.Pointer[[]*wire.Task]
+	report    atomic.Pointer[wire.CopyReport] // the last
+	workerRow atomic.Pointer[wire.Agreed]
+	sent      atomic.Int64 // the bytes of all requests to members
 }
 
 type machine struct {
@@ -61,24 +62,30 @@ type machine struct {
 // diskSize is the size of each disk. The log's reserve is then 50 MiB.
 const diskSize = 1000 << 20
 
-func newFixture(t *testing.T) *fixture {
-	f := &fixture{T: t}
-	for id := range core.NodeID(3) {
-		f.members = append(f.members, f.newMachine(id+1, false))
-	}
-	f.worker = f.newMachine(9, true)
-	f.worker.down.Store(true) // members cannot call it
-	f.records.Store(new([]*wire.Task))
+func newFixture(t testing.TB) *fixture {
+	f := newIdleFixture(t)
 	for _, m := range append(f.members[:3:3], f.worker) {
 		m.env.Go(m.files.Run)
 	}
 	return f
 }
 
+// newIdleFixture returns a fixture whose machines answer, but repair nothing.
+func newIdleFixture(t testing.TB) *fixture {
+	f := &fixture{TB: t}
+	for id := range core.NodeID(3) {
+		f.members = append(f.members, f.newMachine(id+1, false))
+	}
+	f.worker = f.newMachine(9, true)
+	f.worker.down.Store(true) // members cannot call it
+	f.records.Store(new([]*wire.Task))
+	return f
+}
+
 func (f *fixture) newMachine(id core.NodeID, worker bool) *machine {
 	m, dir := &machine{id: id, listener: nettest.ListenInMemory()}, f.TempDir()
 	m.addr = nettest.Loopback(uint16(id))
-	env, events := servicetest.NewEnv(f.T, func(q node.Request) any { return f.answer(m, q) })
+	env, events := servicetest.NewEnv(f.TB, func(q node.Request) any { return f.answer(m, q) })
 	files := taskfiles.New(taskfiles.Options{
 		DataDir: dir, Store: blobs.Open(filepath.Join(dir, "blobs")), Worker: worker, Ask: env.Ask, Spawn: env.Go, Context: env.Context,
 		DialWorker: func(context.Context, core.NodeID) (net.Conn, error) { return f.worker.listener.Dial() },
@@ -136,7 +143,7 @@ func (f *fixture) dial(_ context.Context, to netip.AddrPort) (net.Conn, error) {
 func (f *fixture) answer(self *machine, q node.Request) any {
 	switch q := q.(type) {
 	case tasks.List:
-		return tasks.ListView{Tasks: slices.Clone(*f.records.Load())}
+		return f.page(q.Query)
 	case status.Get:
 		var view status.View
 		view.Features.Cluster = core.FeaturesCopyReport + 1
@@ -151,6 +158,7 @@ func (f *fixture) answer(self *machine, q node.Request) any {
 			v := status.MemberView{ID: m.id, Name: fmt.Sprint("m", uint64(m.id)), Addr: m.addr, Self: m == self, Role: "voter", Status: core.Alive}
 			if m == f.worker {
 				v.Role, v.Pool = "worker", "spot"
+				v.Record = f.workerRow.Load()
 			}
 			if m.down.Load() && m != self {
 				v.Status = core.Dead
@@ -162,6 +170,13 @@ func (f *fixture) answer(self *machine, q node.Request) any {
 		return view
 	}
 	return nil
+}
+
+// page returns a page of the records.
+func (f *fixture) page(q ledger.Query) tasks.ListView {
+	rest := (*f.records.Load())[q.After.Order:]
+	n := min(len(rest), q.Limit)
+	return tasks.ListView{Tasks: slices.Clone(rest[:n]), More: n < len(rest), Next: ledger.Cursor{Order: q.After.Order + uint64(n)}}
 }
 
 // setDown marks members as down or up, and makes all machines see that at once.
@@ -218,7 +233,7 @@ func (f *fixture) handOver(g *wire.Grant) *wire.Task {
 
 func (f *fixture) awaitSent(g *wire.Grant) *wire.Task {
 	f.Helper()
-	sent := servicetest.AwaitEvent[node.ResultsSent](f.T, f.worker.events)
+	sent := servicetest.AwaitEvent[node.ResultsSent](f.TB.(*testing.T), f.worker.events)
 	result := &wire.Result{Copies: sent.Copies, NotCopied: sent.Why}
 	task := &wire.Task{
 		Id: g.Task, Spec: g.Spec, Result: result, Status: ledger.Succeeded, EndedNanos: time.Now().UnixNano(),

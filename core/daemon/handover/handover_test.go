@@ -246,7 +246,7 @@ func TestResultsThatFitNowhereStayOnTheWorkerAndAreCounted(t *testing.T) {
 }
 
 // archiveOf returns an archive with about so many bytes.
-func archiveOf(t *testing.T, size int) io.Reader {
+func archiveOf(t testing.TB, size int) io.Reader {
 	var b bytes.Buffer
 	w := archive.NewWriter(&b, nil)
 	w.BeginOutput(0, 0)

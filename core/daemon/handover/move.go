@@ -53,14 +53,14 @@ func (s mover) list() (listed copies.Listed) {
 }
 
 func (s mover) ask(ctx context.Context, e copies.Ask) copies.Answered {
-	fences := make([]uint64, len(e.Keys))
-	for i, key := range e.Keys {
-		fences[i] = uint64(key.Fence())
+	q := isPresent
+	if e.Verify {
+		q = isWhole
 	}
 	var has []bool
 	member, err := s.copier.Peer(e.To)
 	if err == nil {
-		has, err = s.askHas(ctx, member, isPresent, fences, answerLimit)
+		has, err = s.askHas(ctx, member, q, e.Keys, answerLimit)
 	}
 	if err != nil {
 		return copies.Answered{ID: e.ID, Why: err.Error()}

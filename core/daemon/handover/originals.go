@@ -24,6 +24,8 @@ type plan struct {
 	Exclude []string `json:"exclude,omitempty"`
 	Element uint32   `json:"element,omitempty"`
 	Line    []byte   `json:"line"`
+	// Size is that of the archive which a member has handed over, or 0 if it is unknown.
+	Size int64 `json:"size,omitempty"`
 	// Partial says that the members have an archive that lacks a file. Another cannot replace it.
 	Partial bool `json:"partial,omitempty"`
 }

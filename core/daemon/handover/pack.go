@@ -37,7 +37,8 @@ func (l *packList) noteUnreadable(err error) {
 	}
 }
 
-// listResults returns the output of an attempt, and the paths that a fetch will ask for.
+// listResults returns the output of an attempt, and the paths that a fetch will ask for. It fails if
+// the output is damaged, or if less is left than was handed over.
 func (s *Service) listResults(p *plan) (list *packList, err error) {
 	list = &packList{fence: core.Fence(p.Fence)}
 	for _, word := range p.Paths {
@@ -47,6 +48,9 @@ func (s *Service) listResults(p *plan) (list *packList, err error) {
 		list.exclude = append(list.exclude, glob.Normalize(pattern))
 	}
 	list.spool, err = runnerd.SpoolFiles(s.dataDir, list.fence)
+	if err == nil && p.Size > 0 && s.measure(list) < p.Size {
+		err = errors.New("a part of them is no longer on this machine's disk")
+	}
 	return list, err
 }
 

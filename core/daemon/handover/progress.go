@@ -64,6 +64,12 @@ func (p *progressReport) note() {
 	p.moved = true
 }
 
+// Write discards bytes, and takes them for progress.
+func (p *progressReport) Write(b []byte) (int, error) {
+	p.note()
+	return len(b), nil
+}
+
 // setWaiting says whether the request waits for the copies on other members.
 func (p *progressReport) setWaiting(waiting bool) {
 	if p == nil {

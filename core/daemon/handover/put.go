@@ -54,7 +54,7 @@ func (w *partWriter) fill(r io.Reader) (err error) {
 			return err
 		}
 	}
-	if w.store.isIntact(w.fence) {
+	if w.store.isIntact(w.fence, io.Discard) {
 		return nil
 	}
 	// Otherwise a power cut could leave the name without the contents.

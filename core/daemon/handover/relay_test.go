@@ -58,7 +58,7 @@ func TestALongArchiveIsPassedOnWhileItArrives(t *testing.T) {
 			t.Fatalf("it reports %d copies, %v, and there are %d", copies, err, len(with))
 		}
 		for _, m := range with {
-			if !m.store.isIntact(1) {
+			if !m.store.isIntact(1, io.Discard) {
 				t.Errorf("the copy on member %v is damaged", m.id)
 			}
 		}

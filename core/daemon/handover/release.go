@@ -23,7 +23,7 @@ import (
 )
 
 // maxNamed is how many tasks an answer to a client names.
-const maxNamed = 1000
+const maxNamed = 100_000
 
 func addTask(set *api.ResultSet, name string) {
 	set.Count++
@@ -38,11 +38,20 @@ type remainder struct {
 	Why    string   `json:"why"`
 }
 
+// unknownRemainder is the remainder of a machine whose unmarked originals could not be looked for.
+func unknownRemainder(cause error) remainder {
+	return remainder{Why: "not all of them are known: " + cause.Error()}
+}
+
 // release passes on the results that are only on this machine. See taskfiles.Copier.Release.
 func (s *Service) release(ctx context.Context, leaving bool) (left remainder, stay func()) {
+	unsearched := s.adoptBeforeRelease(ctx)
 	released, stay, err := s.copier.Release(ctx, leaving)
 	if err != nil {
 		return remainder{Why: "the hand-over has not finished"}, stay
+	}
+	if unsearched != nil {
+		return unknownRemainder(unsearched), stay
 	}
 	for _, key := range released.Sole {
 		left.Fences = append(left.Fences, uint64(key.Fence()))
@@ -76,7 +85,11 @@ func (s *Service) Release(ctx context.Context, q control.Release) (sole api.Resu
 	if machine.Self {
 		left, stay = s.release(work, q.Leaving)
 	} else if machine.Status == core.Alive || machine.Status == core.Suspect {
+		unsearched := s.remindWorker(work, machine)
 		left = s.releaseOther(work, taskfiles.PeerOf(machine))
+		if unsearched != nil {
+			left = unknownRemainder(unsearched)
+		}
 	}
 	switch {
 	case left.Why == "":
@@ -127,7 +140,7 @@ func (s *Service) nameOriginals() (sole api.ResultSet, err error) {
 // nameFences returns the tasks that need the results of some attempts on a machine.
 func (s *Service) nameFences(ctx context.Context, machine status.MemberView, fences []uint64) (sole api.ResultSet, err error) {
 	slices.Sort(fences)
-	err = s.eachRecord(ctx, func(page []*wire.Task) error {
+	err = s.eachRecord(ctx, anyTask, func(page []*wire.Task) error {
 		for _, t := range page {
 			if _, listed := slices.BinarySearch(fences, lastAttempt(t).Fence); listed && mayHold(machine, t) {
 				addTask(&sole, ledger.Name(t))
@@ -146,16 +159,7 @@ func mayHold(machine status.MemberView, t *wire.Task) bool {
 // findSole returns the tasks whose results may be only on a machine that cannot say so itself.
 func (s *Service) findSole(ctx context.Context, machine status.MemberView) (sole api.ResultSet, err error) {
 	_, err = s.newSurvey(answerLimit).each(ctx, func(t *wire.Task) bool { return mayHold(machine, t) }, func(t *wire.Task, c copies.Census) {
-		var only bool
-		switch fate := c.Fate(); {
-		case len(c.Holders) > 0:
-			only = slices.Equal(c.Holders, []core.NodeID{machine.ID})
-		case fate == copies.Uncopied:
-			only = c.Origin == machine.ID
-		case fate == copies.Away:
-			only = machine.Pool == "" && c.HandedOver
-		}
-		if only {
+		if c.MayBeOnlyOn(machine.ID, machine.Pool != "") {
 			addTask(&sole, ledger.Name(t))
 		}
 	})

@@ -86,7 +86,7 @@ func TestAnAuditRevivesAResultWhoseMarkHasNoPlan(t *testing.T) {
 		if _, err := survey.census(t.Context(), []*wire.Task{task}); err != nil {
 			t.Fatal(err)
 		}
-		survey.pointOut(map[core.NodeID][]*wire.Task{f.worker.id: {task}})
+		survey.pointOut(t.Context(), map[core.NodeID][]*wire.Task{f.worker.id: {task}})
 		f.setFree(diskSize)
 		f.drain(f.worker, f.worker)
 		f.wantReadable(task)

@@ -69,7 +69,7 @@ func (s *Service) handOver(h *handOver, g *wire.Grant) node.ResultsSent {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.settled || !s.worker {
-		s.mark(fence, p)
+		s.mark(fence, h.plan.Load())
 	}
 	if !h.settled && h.ctx.Err() == nil {
 		s.warnRarely(fmt.Sprintf("the results of task %v stay on this machine until a member takes them: %s", core.TaskID(g.Task), placed.Why))
@@ -146,6 +146,11 @@ func (s *Service) sendOriginal(ctx context.Context, e copies.Send, member taskfi
 	answer, err := s.packAndUpload(ctx, t, list)
 	if err == nil && e.Delegate {
 		made, err = parseCopies(answer)
+	}
+	if err == nil && !s.worker {
+		measured := *p
+		measured.Size = s.measure(list)
+		h.plan.Store(&measured)
 	}
 	switch {
 	case err == nil:

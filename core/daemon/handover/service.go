@@ -40,6 +40,7 @@ type Service struct {
 
 	copier    *taskfiles.Copier
 	originals *originals
+	allMarked atomic.Bool // no original lacks its mark
 	relaying  relaySlots
 	evicting  atomic.Bool // this member is deleting copies because others have them
 	dropped   atomic.Bool // this member has deleted copies early, and has yet to tell the others

@@ -224,13 +224,39 @@ func (c *storedCopy) close() {
 	_ = c.file.Close() // it was only read
 }
 
-// isIntact reads all of a copy, and reports whether it is here and undamaged.
-func (s *Store) isIntact(f core.Fence) bool {
+// has reports whether a copy is here, and was not cut short. It usually reads only its last bytes.
+func (s *Store) has(f core.Fence) bool {
+	pool, err := s.find(f)
+	if err != nil {
+		return false
+	}
+	if hasEnd(s.path(pool, f)) {
+		return true
+	}
+	c, err := s.open(f) // which deletes a damaged one
+	if err == nil {
+		c.close()
+	}
+	return err == nil
+}
+
+func hasEnd(path string) bool {
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = file.Close() }() // it was only read
+	size, err := file.Seek(0, io.SeekEnd)
+	return err == nil && archive.HasEnd(file, size)
+}
+
+// isIntact writes all of a copy to w, and reports whether it is here and undamaged.
+func (s *Store) isIntact(f core.Fence, w io.Writer) bool {
 	c, err := s.open(f)
 	if err != nil {
 		return false
 	}
 	defer c.close()
-	_, err = io.Copy(io.Discard, c.reader())
+	_, err = io.Copy(w, c.reader())
 	return err == nil
 }

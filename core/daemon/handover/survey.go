@@ -1,13 +1,10 @@
 package handover
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"hb/core"
@@ -20,120 +17,90 @@ import (
 	"hb/core/wire"
 )
 
-// A survey asks machines which results they have. One that fails is not asked again.
+// A survey drives a copies.Survey. It is not safe for concurrent use.
 type survey struct {
 	*Service
-	limit     time.Duration
-	question  question
-	contended atomic.Bool // a member has answered with errEvicting
+	limit    time.Duration
+	question question
 
-	lock    sync.Mutex
-	silent  map[core.NodeID]bool
-	origins map[core.NodeID]taskfiles.Peer // the other machines that have said that they have an original
+	state     copies.Survey
+	peers     map[core.NodeID]taskfiles.Peer // the other machines that it may ask
+	contended bool                           // a member has answered with errEvicting
 }
 
 func (s *Service) newSurvey(limit time.Duration) *survey {
-	return &survey{Service: s, limit: limit, silent: map[core.NodeID]bool{}, origins: map[core.NodeID]taskfiles.Peer{}}
+	return &survey{Service: s, limit: limit, peers: map[core.NodeID]taskfiles.Peer{}}
 }
 
-// ask asks a machine about the fences at some indexes, and calls note for each under the lock.
-func (s *survey) ask(ctx context.Context, machine taskfiles.Peer, fences []uint64, indexes []int, note func(i int, has, answered bool)) {
-	s.lock.Lock()
-	silent := s.silent[machine.ID]
-	s.lock.Unlock()
-	var has []bool
-	if !silent {
-		asked := make([]uint64, len(indexes))
-		for n, i := range indexes {
-			asked[n] = fences[i]
-		}
-		var err error
-		has, err = s.askHas(ctx, machine, s.question, asked, s.limit)
-		if errors.Is(err, errEvicting) {
-			s.contended.Store(true)
-		}
-		silent = err != nil
-	}
-	s.lock.Lock()
-	defer s.lock.Unlock()
-	s.silent[machine.ID] = silent
-	for n, i := range indexes {
-		note(i, !silent && has[n], !silent)
-	}
-}
-
-// members returns the holders of some results, and how many members are silent. In a large cluster it
-// stops asking about a result when it has found enough copies.
-func (s *survey) members(ctx context.Context, fences []uint64) ([]copies.Census, error) {
-	if len(fences) == 0 {
-		return nil, nil
-	}
+// run returns the census of each subject. See copies.Survey.Begin for origins.
+func (s *survey) run(ctx context.Context, subjects []copies.Subject, origins map[core.NodeID]bool) ([]copies.Census, error) {
 	roster, err := s.files.Roster(ctx)
 	if err != nil {
 		return nil, err
 	}
-	found, open := make([]copies.Census, len(fences)), make([]int, len(fences))
-	for i, f := range fences {
-		open[i], found[i].Silent = i, roster.Down
-		if s.has(core.Fence(f)) {
-			found[i].Holders = []core.NodeID{roster.Self}
-		}
+	for _, p := range roster.Others {
+		s.peers[p.ID] = p
 	}
-	for wave := range slices.Chunk(taskfiles.Rank(fences[0], roster.Others), fanOut) {
-		inParallel(wave, func(member taskfiles.Peer) {
-			s.ask(ctx, member, fences, open, func(i int, has, answered bool) {
-				if has {
-					found[i].Holders = append(found[i].Holders, member.ID)
-				} else if !answered {
-					found[i].Silent++
-				}
-			})
+	var mu sync.Mutex
+	s.state.Begin(roster.Roster, subjects, origins)
+	for asks := s.state.Next(); len(asks) > 0; asks = s.state.Next() {
+		inParallel(asks, func(e copies.Ask) {
+			has, err := s.ask(ctx, e, roster.Self)
+			mu.Lock()
+			defer mu.Unlock()
+			s.contended = s.contended || errors.Is(err, errEvicting)
+			s.state.Answer(copies.Answered{ID: e.ID, Has: has})
 		})
-		open = slices.DeleteFunc(open, func(i int) bool { return len(found[i].Holders) >= roster.Copies })
 	}
-	return found, ctx.Err()
+	return s.state.Found(), ctx.Err()
+}
+
+func (s *survey) ask(ctx context.Context, e copies.Ask, self core.NodeID) (has []bool, err error) {
+	if e.To != self {
+		return s.askHas(ctx, s.peers[e.To], s.question, e.Keys, s.limit)
+	}
+	for _, key := range e.Keys {
+		has = append(has, s.has(key.Fence()))
+	}
+	return has, nil
+}
+
+// members returns the holders of some results, and how many members are silent.
+func (s *survey) members(ctx context.Context, fences []uint64) ([]copies.Census, error) {
+	subjects := make([]copies.Subject, len(fences))
+	for i, f := range fences {
+		subjects[i].Key = copies.ResultKey(core.Fence(f))
+	}
+	return s.run(ctx, subjects, nil)
 }
 
 // census returns where the results of some tasks are. Each must have an attempt.
 func (s *survey) census(ctx context.Context, ended []*wire.Task) ([]copies.Census, error) {
-	fences := make([]uint64, len(ended))
-	for i, t := range ended {
-		fences[i] = lastAttempt(t).Fence
+	if len(ended) == 0 {
+		return nil, nil
 	}
-	found, err := s.members(ctx, fences)
+	subjects := make([]copies.Subject, len(ended))
+	machines := make([]core.NodeID, len(ended))
+	for i, t := range ended {
+		a := lastAttempt(t)
+		machines[i] = core.NodeID(a.Node)
+		subjects[i] = copies.Subject{Key: copies.ResultKey(core.Fence(a.Fence)), Origin: machines[i], HandedOver: t.Result.GetCopies() > 0}
+	}
+	slices.Sort(machines)
+	view, err := ask[status.MembersView](ctx, s.Service, status.GetMembers{Of: slices.Compact(machines)})
 	if err != nil {
 		return nil, err
 	}
-	uncopied := map[core.NodeID][]int{}
-	for i, t := range ended {
-		c := &found[i]
-		c.Origin, c.HandedOver = core.NodeID(lastAttempt(t).Node), t.Result.GetCopies() > 0
-		if c.Fate() != copies.Copied {
-			uncopied[c.Origin] = append(uncopied[c.Origin], i)
-		}
-	}
-	if len(uncopied) == 0 {
-		return found, nil
-	}
-	view, err := ask[status.MembersView](ctx, s.Service, status.GetMembers{Of: slices.Collect(maps.Keys(uncopied))})
-	var up []taskfiles.Peer
+	origins := map[core.NodeID]bool{}
 	for _, m := range view.Members {
-		for _, i := range uncopied[m.ID] {
-			found[i].OriginMayHave = m.Status != core.Left && !m.Self
+		if m.Status != core.Left {
+			origins[m.ID] = m.Status == core.Alive || m.Self
 		}
-		if m.Status == core.Alive && !m.Self {
-			up = append(up, taskfiles.PeerOf(m))
+		if !m.Self {
+			s.peers[m.ID] = taskfiles.PeerOf(m)
 		}
 	}
-	inParallel(up, func(origin taskfiles.Peer) {
-		s.ask(ctx, origin, fences, uncopied[origin.ID], func(i int, has, answered bool) {
-			found[i].OriginMayHave = has || !answered
-			if has {
-				s.origins[origin.ID] = origin
-			}
-		})
-	})
-	return found, cmp.Or(err, ctx.Err())
+	return s.run(ctx, subjects, origins)
 }
 
 // NewCensus implements control.Results.
@@ -141,12 +108,15 @@ func (s *Service) NewCensus() control.Census { return s.newSurvey(quickLimit).ce
 
 func lastAttempt(t *wire.Task) *wire.Attempt { return t.Attempts[len(t.Attempts)-1] }
 
+func anyTask(*wire.Task) bool { return true }
+
 // pageSize is how many records are read at a time.
 const pageSize = 1000
 
 // eachRecord visits the tasks and elements that have ended and may have copies, a page at a time. It
-// leaves out those that are about to expire, whose copies may have gone first.
-func (s *Service) eachRecord(ctx context.Context, visit func([]*wire.Task) error) error {
+// leaves out those that are about to expire, whose copies may have gone first, and the tasks that do
+// not match, with their elements.
+func (s *Service) eachRecord(ctx context.Context, match func(*wire.Task) bool, visit func([]*wire.Task) error) error {
 	visitEnded := func(page []*wire.Task) error {
 		return visit(slices.DeleteFunc(slices.Clone(page), func(t *wire.Task) bool {
 			return !ledger.IsFinal(t.Status) || len(t.Attempts) == 0 || !ledger.MayHaveCopies(t, lastAttempt(t))
@@ -162,6 +132,7 @@ func (s *Service) eachRecord(ctx context.Context, visit func([]*wire.Task) error
 		}
 		soon := time.Now().Add(2 * answerLimit).UnixNano()
 		kept := slices.DeleteFunc(page.Tasks, func(t *wire.Task) bool { return ledger.IsFinal(t.Status) && ledger.Expires(t) < soon })
+		kept = slices.DeleteFunc(kept, func(t *wire.Task) bool { return !match(t) })
 		if err := visitEnded(kept); err != nil {
 			return err
 		}
@@ -198,7 +169,7 @@ func (s *Service) eachElement(ctx context.Context, t *wire.Task, visit func([]*w
 func (s *survey) each(ctx context.Context, match func(*wire.Task) bool, visit func(*wire.Task, copies.Census)) (reading time.Duration, err error) {
 	began := time.Now()
 	var asking time.Duration
-	err = s.eachRecord(ctx, func(page []*wire.Task) error {
+	err = s.eachRecord(ctx, anyTask, func(page []*wire.Task) error {
 		page = slices.DeleteFunc(page, func(t *wire.Task) bool { return !ledger.OwesCopies(t) || !match(t) })
 		asked := time.Now()
 		found, err := s.census(ctx, page)

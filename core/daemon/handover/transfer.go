@@ -85,19 +85,8 @@ func (s *Service) upload(ctx context.Context, t transfer) (string, error) {
 	}
 	ctx, stop := s.files.WhileUp(ctx, t.to)
 	defer stop()
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	watchdog := time.AfterFunc(t.silence, func() { cancel(fmt.Errorf("no progress for %s", core.FormatDuration(t.silence.Round(time.Second)))) })
-	defer watchdog.Stop()
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		Got1xxResponse: func(status int, _ textproto.MIMEHeader) error {
-			watchdog.Reset(t.silence)
-			if t.progress != nil && status == http.StatusProcessing {
-				t.progress()
-			}
-			return nil
-		},
-	})
+	ctx, cancel := whileProgressing(ctx, t.silence, t.progress)
+	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+t.to.Addr.String()+t.path, body)
 	if err != nil {
 		return "", err
@@ -114,6 +103,26 @@ func (s *Service) upload(ctx context.Context, t transfer) (string, error) {
 		return "", &refusal{answer.StatusCode, text, answer.Header.Get(service.UnneededHeader) != ""}
 	}
 	return text, err
+}
+
+// whileProgressing returns a context for a request, which ends when the receiver has been silent for
+// too long. It calls progress for each report of progress, unless that is nil.
+func whileProgressing(ctx context.Context, silence time.Duration, progress func()) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	watchdog := time.AfterFunc(silence, func() { cancel(fmt.Errorf("no progress for %s", core.FormatDuration(silence.Round(time.Second)))) })
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		Got1xxResponse: func(status int, _ textproto.MIMEHeader) error {
+			watchdog.Reset(silence)
+			if progress != nil && status == http.StatusProcessing {
+				progress()
+			}
+			return nil
+		},
+	})
+	return ctx, func() {
+		watchdog.Stop()
+		cancel(nil)
+	}
 }
 
 // causeOf returns why a request has failed, without its URL.

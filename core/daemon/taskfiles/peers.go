@@ -90,13 +90,12 @@ type Roster struct {
 	copies.Roster
 	Others []Peer // those that are up, without this machine
 	Down   int    // how many are not
-	Copies int    // how many members must have a file for it to outlast the failures that the log does
 }
 
 // Roster returns the current roster. On a worker it has only the members that the leader has named.
 func (m *Manager) Roster(ctx context.Context) (Roster, error) {
 	c, err := m.cluster(ctx, false)
-	return Roster{c.roster, withoutSelf(c.up), c.members - len(c.up), c.largeCopies()}, err
+	return Roster{c.roster, withoutSelf(c.up), c.members - len(c.up)}, err
 }
 
 // Name returns the peer's name.

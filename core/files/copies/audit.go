@@ -42,6 +42,29 @@ func (c Census) Fate() Fate {
 	return Lost
 }
 
+// IsMissing reports whether an audit reports the result as lost, for good or for now.
+func (c Census) IsMissing() bool { return c.Fate() == Lost || c.Fate() == Away }
+
+// IsOrphan reports whether an audit reports that only its origin has the result, and tells that machine.
+// It does not while the copies may be on a member that reboots. If they are not, the origin reports a Shortage.
+func (c Census) IsOrphan() bool {
+	mayReturn := c.HandedOver && c.Silent > 0
+	return c.Fate() == Uncopied && !mayReturn
+}
+
+// MayBeOnlyOn reports whether the result could be lost with a machine, which need not have answered.
+func (c Census) MayBeOnlyOn(machine core.NodeID, worker bool) bool {
+	switch fate := c.Fate(); {
+	case len(c.Holders) > 0:
+		return slices.Equal(c.Holders, []core.NodeID{machine})
+	case fate == Uncopied:
+		return c.Origin == machine
+	case fate == Away:
+		return !worker && c.HandedOver
+	}
+	return false
+}
+
 const (
 	// auditEvery is how often the leader audits without a reason.
 	auditEvery = 24 * time.Hour

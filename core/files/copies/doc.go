@@ -11,6 +11,7 @@
 //	place.go    the first copies, for which a caller waits
 //	release.go  passing files on before a drain or a leave
 //	budget.go   what a member accepts, and what it deletes first
+//	survey.go   who has which results now
 //	audit.go    finding the results that no machine has any more
 //
 // # Kinds of files

@@ -102,6 +102,8 @@ type (
 		ID   uint64
 		To   core.NodeID
 		Keys []Key
+		// Verify says that this machine is about to go, so the member must first read all of each copy.
+		Verify bool
 	}
 	// Send copies a file to a member. A blob is also sent to this member, which syncs it.
 	Send struct {

@@ -84,6 +84,7 @@ type request struct {
 	items                []*item
 	began                core.Instant
 	delegate, progressed bool
+	verify               bool
 }
 
 type requests struct {
@@ -223,7 +224,8 @@ func (m *Machine) start(l *lane) {
 		for i, it := range q.items {
 			keys[i] = it.Key
 		}
-		m.put(Ask{id, l.peer.ID, keys})
+		q.verify = m.isReleasing()
+		m.put(Ask{ID: id, To: l.peer.ID, Keys: keys, Verify: q.verify})
 		return
 	}
 	it.set(l.peer, sending)
@@ -278,6 +280,8 @@ func (m *Machine) answered(ev Answered) {
 		case !ok || p.departed:
 			it.set(p, failed)
 			it.why = ev.Why
+		case !q.verify && m.isReleasing():
+			it.set(p, unknown) // the question is older than the release
 		case ev.Has[i]:
 			it.set(p, holds)
 		default:

@@ -40,6 +40,11 @@ func (m *Machine) Leaving() bool {
 	return slices.ContainsFunc(m.releases, func(r *release) bool { return r.Leaving })
 }
 
+// isReleasing reports whether a Release has yet to be answered.
+func (m *Machine) isReleasing() bool {
+	return slices.ContainsFunc(m.releases, func(r *release) bool { return !r.answered })
+}
+
 func (m *Machine) release(ev Release) {
 	r := &release{Release: ev, hurryAt: m.now}
 	if ev.Leaving && m.opt.Kind == Blobs {

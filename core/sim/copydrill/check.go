@@ -13,6 +13,7 @@ const (
 	staysReadable = "a result that was handed over stays readable"
 	copiesReturn  = "copies return to their number"
 	lossReported  = "every loss is reported"
+	littleWaste   = "few bytes are sent in vain"
 )
 
 // These repeat the manual, so that the code under test does not supply its own limits.
@@ -32,6 +33,8 @@ type file struct {
 	recorded, handedOver bool // the log has its task; with copies
 	reported             bool // as lost
 
+	sent, useful int64 // the bytes of its transfers, and those that have filled a gap on a disk
+
 	hit      time.Duration // when it last lost a copy
 	orphaned time.Duration // when a member with a copy departed, or 0 if it has lost another since
 	// repairable is for how long each member could have taken a second copy.
@@ -46,7 +49,7 @@ func (f *file) lostCopy() {
 // holders returns the machines whose disks have a file.
 func (w *world) holders(f *file) (holders []*host) {
 	for _, h := range w.hosts {
-		if !h.destroyed && h.disk[f] {
+		if !h.destroyed && h.disk[f] && h.flaws[f] != truncated {
 			holders = append(holders, h)
 		}
 	}
@@ -60,6 +63,15 @@ func (w *world) record(f *file, p copies.Placed) {
 	w.findings = w.findings || !f.handedOver
 	if p.Copies > f.stored {
 		w.fail(staysReadable, "file %d is said to have %d copies, but %d were made", f.Key.Fence(), p.Copies, f.stored)
+	}
+}
+
+// countBody counts a transfer that was admitted. At first and after each fault, each of three holders
+// may send one in vain, because they do not talk to each other. Time alone must cause none.
+func (w *world) countBody(f *file) {
+	f.sent += f.Size
+	if wasted := f.sent - f.useful; wasted > 3*int64(1+w.faults)*f.Size {
+		w.fail(littleWaste, "%d bytes for file %d, which has %d, after %d faults", wasted, f.Key.Fence(), f.Size, w.faults)
 	}
 }
 
@@ -121,6 +133,10 @@ func (w *world) checkEnd() {
 	mayFail := (min(w.voters, len(members)) - 1) / 2
 	for _, f := range w.files {
 		holders, want := w.holders(f), min(len(members), max(2, mayFail+1))
+		if f.origin.worker && f.origin.flaws[f] == unmarked && len(holders) > 1 {
+			// Only the answer to its hand-over was lost. The members alone must have all copies.
+			holders = slices.DeleteFunc(holders, func(h *host) bool { return h.worker })
+		}
 		switch {
 		case !f.recorded:
 		case len(holders) == 0 && !f.reported:

@@ -14,7 +14,8 @@ func (w *world) strike() {
 	if h == nil || w.calm {
 		return
 	}
-	switch w.rand.IntN(9) {
+	w.faults++
+	switch w.rand.IntN(11) {
 	case 0:
 		h.stop()
 		w.after(w.upTo(2*copies.DownWait), h.start)
@@ -32,6 +33,8 @@ func (w *world) strike() {
 		w.forAWhile(h, &h.udpOnly, "answers only by UDP")
 	case 6:
 		w.forAWhile(h, &h.slow, "has a slow line")
+	case 7, 8:
+		w.crash(h)
 	default:
 		w.retire(h, w.rand.IntN(2) == 0)
 	}
@@ -82,21 +85,17 @@ func (w *world) forget(h *host) {
 func (w *world) evict(h *host) {
 	for _, f := range w.files {
 		isCopy := h.disk[f] && f.kind == copies.Results && !h.worker
-		if !isCopy || copies.WorthOf(f.Key, w.roster(h), h.census(f).Holders, true) != copies.Spare {
+		if !isCopy || copies.WorthOf(f.Key, w.roster(h), h.census(f)[0].Holders, true) != copies.Spare {
 			continue
 		}
 		w.logf("n%d evicts file %d", h.id, f.Key.Fence())
 		w.report.Evictions++
-		delete(h.disk, f)
-		f.lostCopy()
+		h.discard(f)
 		f.hit = w.now
 		h.step(copies.Results, copies.Removed{Key: f.Key})
 		if len(w.holders(f)) == 0 {
 			w.fail(staysReadable, "n%d has deleted the last copy of file %d as a spare", h.id, f.Key.Fence())
 		}
-	}
-	for _, member := range w.members() {
-		member.after(time.Second, func() { member.step(copies.Results, copies.Recount{}) })
 	}
 }
 
@@ -117,7 +116,8 @@ func (w *world) retire(h *host, leaving bool) {
 		}
 		for _, f := range w.files {
 			promised := held[f] && f.kind == copies.Results && f.hit < began-5*time.Second
-			if promised && slices.Equal(w.holders(f), []*host{h}) {
+			whole := slices.DeleteFunc(w.holders(f), func(h *host) bool { return h.flaws[f] == rotten })
+			if promised && slices.Equal(whole, []*host{h}) {
 				w.fail(staysReadable, "n%d goes in good order with the only copy of file %d", h.id, f.Key.Fence())
 			}
 		}
@@ -125,6 +125,7 @@ func (w *world) retire(h *host, leaving bool) {
 		w.forget(h)
 	})
 	h.readRoster()
+	h.adoptUnmarked()
 	h.step(copies.Results, copies.Release{Ticket: ticket, Leaving: leaving})
 }
 

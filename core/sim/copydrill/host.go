@@ -2,6 +2,7 @@ package copydrill
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"hb/core"
@@ -23,6 +24,7 @@ type host struct {
 	id     core.NodeID
 	worker bool
 	disk   map[*file]bool
+	flaws  map[*file]flaw
 
 	up, drained, destroyed, departed bool
 	full, udpOnly, slow              bool
@@ -45,6 +47,9 @@ func (h *host) start() {
 	h.ticks, h.auditor, h.waiting = [2]core.Instant{}, copies.Auditor{}, nil
 	for _, kind := range []copies.Kind{copies.Blobs, copies.Results} {
 		h.machines[kind] = copies.New(copies.Options{Kind: kind, Worker: h.worker, Affinity: copies.Key{byte(h.id)}})
+	}
+	if !h.worker { // a worker has no records
+		h.after(time.Minute, h.adoptUnmarked)
 	}
 	h.readRoster()
 	h.w.announce()
@@ -122,6 +127,9 @@ func (h *host) perform(kind copies.Kind, e copies.Effect) {
 func (h *host) list(kind copies.Kind) {
 	var listed copies.Listed
 	for _, f := range h.w.files {
+		if h.flaws[f] == unmarked {
+			continue
+		}
 		if f.kind == kind && (h.disk[f] || kind == copies.Blobs && f.recorded) {
 			entry := f.File
 			entry.Absent = !h.disk[f]
@@ -136,35 +144,51 @@ func (h *host) answers() bool { return h.up && !h.udpOnly && !h.machines[copies.
 
 func (h *host) reaches(to *host) bool { return h == to || !h.udpOnly && to.answers() }
 
-func (h *host) ask(e copies.Ask) {
+// call returns the answer to a question.
+func (h *host) call(e copies.Ask) copies.Answered {
 	to := h.w.hosts[e.To-1]
-	answer, delay := copies.Answered{ID: e.ID, Why: "no answer"}, askTimeout
-	if h.reaches(to) {
+	if !h.reaches(to) {
+		return copies.Answered{ID: e.ID, Why: "no answer"}
+	}
+	answer := copies.Answered{ID: e.ID}
+	for _, key := range e.Keys {
+		answer.Has = append(answer.Has, to.read(h.w.file(key), e.Verify))
+	}
+	return answer
+}
+
+func (h *host) ask(e copies.Ask) {
+	answer := h.call(e)
+	delay := askTimeout
+	if answer.Has != nil {
 		delay = h.w.upTo(100 * time.Millisecond)
-		for _, key := range e.Keys {
-			answer.Has = append(answer.Has, to.disk[h.w.file(key)])
-		}
 	}
 	h.after(delay, func() { h.step(copies.Results, answer) })
 }
 
-// census asks all members for a file.
-func (h *host) census(f *file) copies.Census {
-	c := copies.Census{Origin: f.origin.id, HandedOver: f.handedOver}
-	c.OriginMayHave = !f.origin.departed && (f.origin.disk[f] || !h.reaches(f.origin))
-	for _, member := range h.w.members() {
-		if !h.reaches(member) {
-			c.Silent++
-		} else if member.disk[f] {
-			c.Holders = append(c.Holders, member.id)
+// census runs a survey for some files.
+func (h *host) census(files ...*file) []copies.Census {
+	var subjects []copies.Subject
+	origins := map[core.NodeID]bool{}
+	for _, f := range files {
+		subjects = append(subjects, copies.Subject{Key: f.Key, Origin: f.origin.id, HandedOver: f.handedOver})
+		if !f.origin.departed {
+			origins[f.origin.id] = f.origin.up
 		}
 	}
-	return c
+	var survey copies.Survey
+	survey.Begin(h.w.roster(h), subjects, origins)
+	for asks := survey.Next(); len(asks) > 0; asks = survey.Next() {
+		for _, e := range asks {
+			survey.Answer(h.call(e))
+		}
+	}
+	return survey.Found()
 }
 
 func (h *host) search(e copies.Search) {
 	f := h.w.file(e.Key)
-	c := h.census(f)
+	c := h.census(f)[0]
 	if e.Fetch && len(c.Holders) > 0 {
 		h.store(f)
 	}
@@ -173,7 +197,11 @@ func (h *host) search(e copies.Search) {
 
 func (h *host) store(f *file) {
 	h.w.logf("n%d stores file %d", h.id, f.Key.Fence())
+	if !h.disk[f] || h.flaws[f] != 0 {
+		f.useful += f.Size
+	}
 	h.disk[f] = true
+	delete(h.flaws, f)
 	if !h.worker {
 		f.stored++
 	}
@@ -209,6 +237,18 @@ func (h *host) send(e copies.Send) {
 			delete(h.disk, f)
 		}
 		h.step(f.kind, copies.Sent{ID: e.ID, Outcome: outcome, Copies: made, Why: why})
+	}
+	if !h.read(f, true) {
+		end(copies.Gone, 0, "deleted")
+		return
+	}
+	if f.kind == copies.Results && h.reaches(to) {
+		if !to.accepts(f) {
+			w.report.Refusals++
+			end(copies.Refused, 0, "no room")
+			return
+		}
+		w.countBody(f)
 	}
 	timeout, takes := forwardTimeout, w.upTo(time.Second)
 	if e.Delegate {
@@ -282,11 +322,13 @@ func (h *host) audit(view copies.AuditView) {
 		return
 	}
 	w.findings = false
-	for _, f := range w.files {
-		if f.kind == copies.Results && f.recorded {
-			fate := h.census(f).Fate()
-			f.reported = fate == copies.Lost || fate == copies.Away
-			w.findings = w.findings || fate != copies.Copied
+	results := slices.DeleteFunc(slices.Clone(w.files), func(f *file) bool { return f.kind != copies.Results || !f.recorded })
+	for i, c := range h.census(results...) {
+		f := results[i]
+		f.reported = c.IsMissing()
+		w.findings = w.findings || c.IsMissing() || c.IsOrphan()
+		if c.IsOrphan() && h.reaches(f.origin) {
+			f.origin.adopt(f)
 		}
 	}
 	h.auditor.Done(core.Instant(w.now), 0, true)

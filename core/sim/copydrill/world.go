@@ -6,7 +6,7 @@
 //
 //	world.go   the clock, and the course of a run
 //	host.go    a machine, which does what the daemon does with the effects
-//	faults.go  what goes wrong
+//	faults.go  what goes wrong; flaws.go has what a crash does to files
 //	check.go   what must hold, judged by the contents of the disks
 package copydrill
 
@@ -43,6 +43,8 @@ type Report struct {
 	Hash uint64 // equal seeds give equal hashes
 	// These count transfers, hand-overs and departures that took a rare course, and lost results.
 	Repairs, Refusals, Timeouts, LateHandOvers, Evictions, KeptBack, Lost int
+	// These count the damaged copies and the unmarked originals that were found.
+	Damaged, Adopted int
 }
 
 type event struct {
@@ -58,6 +60,7 @@ type world struct {
 	hosts  []*host // by ID, from 1
 	voters int
 	files  []*file // by the fence of their key, from 1
+	faults int     // so far
 	calm   bool
 	// findings says that the log has notes about results; see copies.AuditView.
 	findings bool
@@ -131,7 +134,7 @@ func (w *world) announce() {
 }
 
 func (w *world) join(worker bool) {
-	h := &host{w: w, id: core.NodeID(len(w.hosts) + 1), worker: worker, disk: map[*file]bool{}}
+	h := &host{w: w, id: core.NodeID(len(w.hosts) + 1), worker: worker, disk: map[*file]bool{}, flaws: map[*file]flaw{}}
 	w.hosts = append(w.hosts, h)
 	h.start()
 }

@@ -51,6 +51,14 @@ func Store(w io.Writer, r io.Reader, fence core.Fence) error {
 // StoredSize returns how many bytes Store writes for an archive of the given size.
 func StoredSize(size int64) int64 { return size + (size+blockSize-1)/blockSize*sumSize }
 
+// HasEnd reports whether so many stored bytes end as an archive does. It is a quick test for a file
+// that was cut short. It also fails for the few archives whose magic number spans two blocks.
+func HasEnd(r io.ReaderAt, stored int64) bool {
+	var end [len(magic)]byte
+	_, err := r.ReadAt(end[:], stored-sumSize-int64(len(magic)))
+	return err == nil && string(end[:]) == magic
+}
+
 // fill reads until b is full or r has ended. Unlike io.ReadFull, it tells an orderly end from a
 // stream that has broken off.
 func fill(r io.Reader, b []byte) (n int, err error) {

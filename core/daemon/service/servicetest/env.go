@@ -13,7 +13,7 @@ import (
 
 // NewEnv returns an Env that ends with the test, and the events that are sent to it. Each
 // request gets the result of answer, which may be nil if there are no requests.
-func NewEnv(t *testing.T, answer func(node.Request) any) (service.Env, <-chan node.Event) {
+func NewEnv(t testing.TB, answer func(node.Request) any) (service.Env, <-chan node.Event) {
 	var group sync.WaitGroup
 	t.Cleanup(group.Wait)
 	events := make(chan node.Event, 1000)
