@@ -119,6 +119,8 @@ func TestMachinesTakeTurnsInTheOrderOfOn(t *testing.T) {
 		{"exec", "abc"},
 		{"exec --on c,a,b", "cab"},
 		{"exec --on b,*", "bac"},
+		{"exec --on *,a", "bca"},
+		{"exec --on a,*,a", "abc"},
 		{"run --on c,b,a", "cba"},
 		{"run --drain --on c,b", "cb"},
 	} {

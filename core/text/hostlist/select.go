@@ -28,6 +28,7 @@ func isCharacterSet(text string) bool {
 
 // Select returns the IDs of the machines that the words of an expanded list select, in the order of the
 // words and each once. A pattern selects among machines, by name. Any other word is passed to find.
+// A machine that such a word names takes that word's place, so "db*,db1" ends with db1.
 //
 // A word that begins with ! leaves machines out, wherever it stands. A list of only such words starts from
 // all machines. They must match like the others, because a typing mistake would select too much.
@@ -38,6 +39,7 @@ func Select(words []string, machines []Machine, find func(word string) ([]string
 	}
 	var selected []string
 	seen := map[string]bool{}
+	named := map[string]bool{}
 	excluded := map[string]bool{}
 	for _, word := range words {
 		word, excludes := strings.CutPrefix(word, "!")
@@ -52,11 +54,17 @@ func Select(words []string, machines []Machine, find func(word string) ([]string
 			return nil, err
 		}
 		for _, id := range ids {
-			if excludes {
+			switch {
+			case excludes:
 				excluded[id] = true
-			} else if !seen[id] {
+			case !seen[id]:
 				seen[id] = true
+				named[id] = !IsPattern(word)
 				selected = append(selected, id)
+			case !named[id] && !IsPattern(word):
+				named[id] = true
+				i := slices.Index(selected, id)
+				selected = append(slices.Delete(selected, i, i+1), id)
 			}
 		}
 	}
