@@ -210,9 +210,23 @@ func (a *arranger) flag(shown, name, value string, has bool, rest []string) ([]s
 	if err := CheckValue(f, shown, value); err != nil {
 		return nil, err
 	}
+	if err := a.checkExclusion(f, value); err != nil {
+		return nil, err
+	}
 	a.noteValue(f, shown, value)
 	*into = append(*into, "--"+f.Names()[0]+"="+PlainValue(f, value))
 	return rest, nil
+}
+
+// checkExclusion refuses a second --on if either leaves machines out. The last one alone would select
+// machines that the user meant to spare.
+func (a *arranger) checkExclusion(f cli.Flag, value string) error {
+	before, again := a.given[f]
+	differs := again && before != value
+	if f.Names()[0] != "on" || !differs || !strings.Contains(before+value, "!") {
+		return nil
+	}
+	return core.Faultf(core.CodeUsage, "--on is given twice").WithHint("write one list: --on %s", shellwords.Quote(before+","+value))
 }
 
 // noteValue warns if a flag that takes one value had another before.
