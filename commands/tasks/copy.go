@@ -84,6 +84,9 @@ func runCopy(c *call.Call) error {
 		return err
 	}
 	c.WarnOfConditions(cl, job.Spec.Where)
+	if job.Spec.Parallel > 0 {
+		warnOfIgnoredOrder(c, cl, job.Spec.On)
+	}
 	if err := upload(c, cl, job, true); err != nil {
 		return err
 	}

@@ -104,6 +104,9 @@ func submitWith(c *call.Call, o *taskopt.Options) (err error) {
 	defer func() { hintAtUndefined(c, cl, o, err) }()
 	warnOfUnrunnableHook(c, cl, o.OnFailure)
 	c.WarnOfConditions(cl, o.Where)
+	if o.Parallel > 0 || o.Drain {
+		warnOfIgnoredOrder(c, cl, o.On)
+	}
 	if o.Wait || o.DryRun {
 		o.ReportStart(c.Console())
 	}

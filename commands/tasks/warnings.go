@@ -10,6 +10,7 @@ import (
 	"hb/commands/render"
 	"hb/commands/tasks/follow"
 	"hb/commands/tasks/taskopt"
+	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/text/hostlist"
@@ -69,6 +70,18 @@ func warnOfSoleResults(c *call.Call, cl *client.Client, o *taskopt.Options) {
 	if len(names) > 0 {
 		c.Warn("some results on "+hostlist.Some(names)+" lack copies, and a rolling run does not wait for them",
 			"they may be lost if their machine does not come back; hb status says why")
+	}
+}
+
+// warnOfIgnoredOrder warns if the cluster is too old to give machines their turns in the order of a list.
+func warnOfIgnoredOrder(c *call.Call, cl *client.Client, on string) {
+	if !hostlist.IsList(on) || c.Quiet {
+		return
+	}
+	status, err := call.Ask(c, cl.Status) // the request that follows reports an error
+	if err == nil && status.Features.Cluster < int(core.FeaturesTurnOrder) {
+		c.Warn("the machines do not take their turns in the order of --on until all members run hb 0.9",
+			"if the order matters, run one command for each machine")
 	}
 }
 

@@ -29,6 +29,9 @@ func (o *Options) rows() (rows []option) {
 func Flags(command Commands) (flags []cli.Flag) {
 	for _, g := range new(Options).table() {
 		for _, opt := range g.options {
+			if opt.name == "on" && command == Schedule { // it takes no list
+				opt.usage = "run on `NODE` (a name, an ID, or @leader); implies --once"
+			}
 			if opt.in&command != 0 {
 				flags = append(flags, opt.flag(g.title))
 			}
