@@ -16,7 +16,7 @@ import (
 	"hb/core/linux/proc"
 )
 
-// writerPatience is how long a typed pipeline may take to show that it has no data for hb.
+// writerPatience is how long a pipeline may take to show that it has no data for hb.
 const writerPatience = time.Second
 
 // unusedInput returns hb's standard input if it is a file, pipe or socket that no option reads.
@@ -62,11 +62,45 @@ func isExhausted(in *os.File) bool {
 // warnOfUnreadInput warns if stdin holds data that the task does not get, and reports whether it has.
 func warnOfUnreadInput(c *call.Call, o *taskopt.Options) bool {
 	in := unusedInput(c, o)
-	if in == nil || !holdsData(in) {
+	if in == nil {
+		return false
+	}
+	if !holdsData(in) && !awaitsWriter(in) {
 		return false
 	}
 	c.Console().Notef("hb: the task does not get the data on hb's standard input\n%s", inputHints)
 	return true
+}
+
+// awaitsWriter reports whether a shell has made a pipe for hb alone, whose writer may still send data.
+// An idle pipe that a whole script has inherited, as from sshd, does not count.
+func awaitsWriter(in *os.File) bool {
+	job, _ := outermostWrapper()
+	if name, _ := commandOf(job.Parent); !slices.Contains(shells, name) {
+		return false
+	}
+	inherited, err := os.Stat(fmt.Sprintf("/proc/%d/fd/0", job.Parent))
+	if err != nil {
+		return false
+	}
+	own, err := in.Stat()
+	return err == nil && !os.SameFile(own, inherited) && !isExhausted(in)
+}
+
+var shells = []string{"bash", "zsh", "sh", "dash", "ash", "ksh"}
+
+// outermostWrapper returns hb's process, or that of a program like sudo which waits for it. It also
+// returns the names of all such programs.
+func outermostWrapper() (job proc.Stat, wrappers []string) {
+	job, _ = proc.StatOf(os.Getpid())
+	for {
+		name, _ := commandOf(job.Parent)
+		if !slices.Contains([]string{"sudo", "doas", "timeout", "time"}, name) {
+			return job, wrappers
+		}
+		wrappers = append(wrappers, name)
+		job, _ = proc.StatOf(job.Parent)
+	}
 }
 
 const inputHints = "hint: to pass the data on, add --stdin\nhint: to run the command without it, add </dev/null"
@@ -87,12 +121,8 @@ func refuseTypedInput(c *call.Call, o *taskopt.Options) error {
 // redirectedAtPrompt reports whether an interactive shell has started hb, and has redirected the input in
 // for this command alone. In a loop like "while read", the shell has that input itself.
 func redirectedAtPrompt(in *os.File) bool {
-	job, _ := proc.StatOf(os.Getpid())
+	job, wrappers := outermostWrapper()
 	name, args := commandOf(job.Parent)
-	for slices.Contains([]string{"sudo", "doas", "timeout", "time"}, name) {
-		job, _ = proc.StatOf(job.Parent)
-		name, args = commandOf(job.Parent)
-	}
 	shell, _ := proc.StatOf(job.Parent)
 	hasJobControl := shell.Group != job.Group
 	if !hasJobControl || runsScript(args) {
@@ -100,7 +130,7 @@ func redirectedAtPrompt(in *os.File) bool {
 	}
 	switch name {
 	case "bash", "zsh":
-		return isTerminalOf(job.Parent, 0)
+		return isTerminalOf(job.Parent, 0) && !replacesScript(wrappers)
 	case "sh", "dash", "ash", "ksh":
 		// These redirect their own input even for one command. A loop would have read some of the file.
 		offset, err := in.Seek(0, io.SeekCurrent)
@@ -108,6 +138,27 @@ func redirectedAtPrompt(in *os.File) bool {
 		return isTerminalOf(job.Parent, 0) || unread && isTerminalOf(job.Parent, 2)
 	}
 	return false
+}
+
+// replacesScript reports whether the command typed in bash or zsh was a script that has become hb by exec.
+func replacesScript(wrappers []string) bool {
+	typed := os.Getenv("_") // these shells set it to the program that they start, and the exec of bash removes it
+	switch {
+	case slices.Contains(wrappers, "doas"): // it leaves no trace of the command
+		return false
+	case slices.Contains(wrappers, "sudo"):
+		typed, _, _ = strings.Cut(os.Getenv("SUDO_COMMAND"), " ")
+	}
+	if typed == "" || slices.Contains(shells, filepath.Base(typed)) {
+		return true
+	}
+	f, err := os.Open(typed)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = f.Close() }()
+	start, _ := io.ReadAll(io.LimitReader(f, 2))
+	return string(start) == "#!"
 }
 
 // commandOf returns the name and arguments of a process. The name is "." if the process is unknown.

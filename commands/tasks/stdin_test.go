@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -35,6 +36,24 @@ func TestExecRefusesOnlyInputThatWasTypedForIt(t *testing.T) {
 					t.Errorf("got %q, want the exit code %d", got, want)
 				}
 			})
+		}
+	}
+}
+
+func TestAScriptThatBecomesHBIsNotRefused(t *testing.T) {
+	t.Setenv("HB_SOCKET", startNode(t).Socket)
+	t.Setenv("HISTFILE", os.DevNull)
+	for _, shell := range []string{"sh", "bash"} {
+		script := filepath.Join(t.TempDir(), "script")
+		if err := os.WriteFile(script, []byte("#!/usr/bin/env "+shell+"\nexec hb exec -- true\n"), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		for _, line := range []string{script, shell + " " + script} {
+			terminal := apptest.OnTerminal(t, 200, 24, exec.Command("bash", "--norc"))
+			terminal.Press(line + " <doc.go; echo code=$? $((6*7))nd; exit\n")
+			if got := terminal.Until("42nd"); !strings.Contains(got, "code=0 ") {
+				t.Errorf("%s: got %q, want the exit code 0", shell, got)
+			}
 		}
 	}
 }
