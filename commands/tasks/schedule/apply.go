@@ -31,6 +31,10 @@ func (c *Command) Apply(path string, dryRun bool) error {
 	if err != nil {
 		return err
 	}
+	if file.edits != "" { // its placeholders would replace the data that they stand for
+		return file.fault("edits", "this text is for hb schedule edit").
+			WithHint("to apply it, delete that line, and fill in each value that says %s", unchanged)
+	}
 	wanted, changes, err := file.compare(c)
 	if err != nil {
 		return err
@@ -237,17 +241,20 @@ func (c *Command) printChanges(changes []api.ScheduleChange, before []api.Schedu
 		if was < 0 || change.Change != ledger.ScheduleReplaced || c.Form == "plain" {
 			continue
 		}
-		old, now := settings(&before[was]), settings(&change.Schedule)
-		for _, side := range []struct {
-			sign        string
-			here, there []string
-		}{{"-", old, now}, {"+", now, old}} {
-			for _, line := range side.here {
-				if !slices.Contains(side.there, line) {
-					_, _ = fmt.Fprintf(c.Stdout, "  %s %s\n", side.sign, render.Safe(line))
-				}
+		c.printDifference(settings(&before[was]), settings(&change.Schedule))
+	}
+	return nil
+}
+
+// printDifference prints the lines that only one of two versions has.
+func (c *Command) printDifference(old, now []string) {
+	printMissing := func(sign string, lines, others []string) {
+		for _, line := range lines {
+			if !slices.Contains(others, line) {
+				_, _ = fmt.Fprintf(c.Stdout, "  %s %s\n", sign, render.Safe(line))
 			}
 		}
 	}
-	return nil
+	printMissing("-", old, now)
+	printMissing("+", now, old)
 }

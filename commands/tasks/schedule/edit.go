@@ -13,6 +13,7 @@ import (
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/client"
 	"hb/core/consensus/ledger"
 	"hb/core/linux"
 	"hb/core/text/shellwords"
@@ -23,6 +24,9 @@ import (
 func (c *Command) Edit(name string) error {
 	old, err := ask(c, func(ctx context.Context) (*api.Schedule, error) { return c.Client.Schedule(ctx, name) })
 	if err != nil {
+		return err
+	}
+	if err := c.checkEditable(old); err != nil {
 		return err
 	}
 	editor, err := chooseEditor()
@@ -51,6 +55,20 @@ func (c *Command) Edit(name string) error {
 		return c.reportFailedEdit(old, path, err)
 	}
 	return os.Remove(path)
+}
+
+// checkEditable returns an error if the node would refuse every edit of a schedule by this user.
+func (c *Command) checkEditable(sc *api.Schedule) error {
+	// The present task may be forbidden, which the edit could correct. So the dry run names a task that
+	// does not exist. The node finds that out only after it has checked the user's rights.
+	trial := api.NewSchedule{Name: sc.Name, Cron: "@daily", Spec: api.Spec{Name: api.MintTask().String()}, Edits: versionOf(sc)}
+	_, err := ask(c, func(ctx context.Context) (*api.ScheduleChange, error) { return c.Client.CheckSchedule(ctx, trial) })
+	fault, isFault := errors.AsType[*core.Fault](err)
+	denied := isFault && fault.Code == core.CodeDenied
+	if denied || client.IsOlder(err) {
+		return err
+	}
+	return nil
 }
 
 // chooseEditor returns the user's editor, as the start of a line for the shell.
@@ -117,7 +135,10 @@ func (c *Command) applyEdit(old *api.Schedule, path string, text []byte) error {
 		}
 		change.Change = ledger.ScheduleJoined
 	}
-	err = c.printChanges([]api.ScheduleChange{change}, []api.Schedule{*old})
+	err = c.printChanges([]api.ScheduleChange{change}, nil)
+	if !c.IsJSON() && c.Form != "plain" {
+		c.printDifference(comparableSettings(old), comparableSettings(sc))
+	}
 	c.warnOfShortened(want)
 	c.tellNext(sc)
 	c.tellUnknown(want)
@@ -136,7 +157,8 @@ func (c *Command) reportFailedEdit(old *api.Schedule, path string, why error) er
 	code := console.Report(c.Stderr, why, c.Quiet)
 	again := "hb schedule edit " + old.Name
 	now, err := ask(c, func(ctx context.Context) (*api.Schedule, error) { return c.Client.Schedule(ctx, old.Name) })
-	if err == nil && sameVersion(now, old) {
+	current := err == nil && sameVersion(now, old)
+	if current && !errors.Is(why, errOutdatedText) {
 		c.Warn("your text is kept in "+path, "correct that file, then type: VISUAL="+shellwords.Quote(shellwords.Join("cp", path))+" "+again)
 	} else { // the file would undo another's change
 		c.Warn("your text is kept in "+path, "to start from the schedule as it is now: "+again)

@@ -2,6 +2,9 @@ package schedule
 
 import (
 	"cmp"
+	"encoding/json"
+	"fmt"
+	"hash/crc32"
 	"maps"
 	"os"
 	"reflect"
@@ -12,6 +15,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/wire"
 )
 
 // unchanged is the value of a key whose data no text can hold, such as sent files.
@@ -19,10 +23,37 @@ const unchanged = "(unchanged)"
 
 // editableText returns what the user edits.
 func editableText(sc *api.Schedule) string {
-	s := &settingList{editing: true}
+	s := &settingList{standIn: func(string) string { return unchanged }}
 	s.schedule(sc)
 	return "# The keys are the flags of hb schedule add; see hb help schedule apply.\n" +
-		"# The schedule keeps its owner, its group and any pause.\n" + formatTable(sc.Name, s.lines)
+		"# The schedule keeps its owner, its group and any pause.\n" +
+		"edits = " + quoted(versionOf(sc).UTC().Format(time.RFC3339Nano)) + " # the version that you are changing\n\n" +
+		formatTable(sc.Name, s.lines)
+}
+
+// versionOf returns the time that identifies a version of a schedule.
+func versionOf(sc *api.Schedule) *time.Time { return cmp.Or(sc.Set, new(time.Unix(0, 0))) }
+
+// errOutdatedText refuses a text that was kept from an earlier edit, and would undo a change made since.
+var errOutdatedText = core.Faultf(core.CodeBusy, "somebody has changed the schedule since this text was made from it")
+
+// comparableSettings returns the keys of a schedule, with a checksum for data that no text can hold.
+func comparableSettings(sc *api.Schedule) []string {
+	t := &sc.Spec
+	data := map[string][]any{
+		"command": {t.Argv, t.Args},
+		"env":     {t.Env},
+		"cwd":     {t.Cwd},
+		"send":    {t.Files},
+		"stdin":   {t.Stdin, t.Input},
+		"each":    {t.Items},
+	}
+	s := &settingList{standIn: func(key string) string {
+		encoded, _ := json.Marshal(data[key]) // it has arrived as JSON
+		return fmt.Sprintf("(data with checksum %08x)", crc32.ChecksumIEEE(encoded))
+	}}
+	s.schedule(sc)
+	return s.lines
 }
 
 // An edit has the keys of a schedule before and after the user's changes.
@@ -46,6 +77,9 @@ func (c *Command) readEdit(old *api.Schedule, path string, text []byte) (*api.Ne
 	if err := cmp.Or(original.parse([]byte(editableText(old))), file.parse(text)); err != nil {
 		return nil, err
 	}
+	if file.edits != "" && file.edits != original.edits {
+		return nil, errOutdatedText
+	}
 	e := &edit{old: &old.Spec}
 	e.before, _ = original.schedules[old.Name].(map[string]any)
 	e.after, _ = file.schedules[old.Name].(map[string]any)
@@ -55,6 +89,9 @@ func (c *Command) readEdit(old *api.Schedule, path string, text []byte) (*api.Ne
 	}
 	keys := maps.Clone(e.after)
 	file.schedules[old.Name] = keys
+	if e.old.Escaped {
+		e.fillEscaped(keys)
+	}
 	if e.keepsFiles() {
 		delete(keys, "send")
 	}
@@ -77,14 +114,31 @@ func (c *Command) readEdit(old *api.Schedule, path string, text []byte) (*api.Ne
 		return nil, err
 	}
 	e.restore(&d.Spec)
-	d.Edits = cmp.Or(old.Set, new(time.Unix(0, 0)))
+	d.Edits = versionOf(old)
 	return d.NewSchedule, nil
+}
+
+// fillEscaped replaces the placeholders of the variables and the directory by their bytes.
+func (e *edit) fillEscaped(keys map[string]any) {
+	if keys["env"] == unchanged {
+		var env []any
+		for _, variable := range e.old.Env {
+			env = append(env, wire.Unescape(variable))
+		}
+		keys["env"] = env
+	}
+	if keys["cwd"] == unchanged {
+		keys["cwd"] = wire.Unescape(e.old.Cwd)
+	}
 }
 
 // conflict describes a change that does not fit the data which stays in the cluster, or returns "".
 func (e *edit) conflict(job *client.Job) string {
 	addsFiles := len(job.Send) > 0 && e.changes("script", "fetch")
+	addsScript := job.Script != "" && readsScriptFile(job.Spec.Argv)
 	switch {
+	case e.keepsFiles() && addsScript:
+		return "this script travels among the sent files, so send must name them again, or be deleted"
 	case e.keepsFiles() && (addsFiles || e.changes("each", "cwd")):
 		return "this change affects the sent files, so send must name them again"
 	case e.keepsLines() && e.changes("send", "null"):
@@ -99,7 +153,12 @@ func (e *edit) conflict(job *client.Job) string {
 
 // hasSentScript reports whether a task runs a script that was too long for its command line.
 func hasSentScript(t *api.Spec) bool {
-	return sendsFiles(t) && slices.Contains(t.Argv, api.ScriptPath) && len(t.Argv) > 2 && !strings.HasPrefix(t.Argv[2], api.ScriptPrefix)
+	return sendsFiles(t) && readsScriptFile(t.Argv)
+}
+
+// readsScriptFile reports whether a command starts a script that it does not hold itself.
+func readsScriptFile(argv []string) bool {
+	return slices.Contains(argv, api.ScriptPath) && len(argv) > 2 && !strings.HasPrefix(argv[2], api.ScriptPrefix)
 }
 
 // restore copies into spec what the user has not changed, and the text could not express exactly.

@@ -81,13 +81,13 @@ func (s *settingList) schedule(sc *api.Schedule) {
 // settingList collects keys that are not as they are without a word.
 type settingList struct {
 	lines   []string
-	editing bool // the text is for hb schedule edit
+	standIn func(key string) string // for hb schedule edit: the value of a key whose data no text can hold
 }
 
 // placeholder adds a key whose data the text cannot hold.
 func (s *settingList) placeholder(key, value, comment string) {
-	if s.editing {
-		s.text(key, unchanged)
+	if s.standIn != nil {
+		s.text(key, s.standIn(key))
 		return
 	}
 	s.lines = append(s.lines, "# "+comment)
@@ -174,6 +174,12 @@ func sendsFiles(t *api.Spec) bool {
 func (s *settingList) task(t api.Spec) {
 	t.Once = t.Once && t.On == "" && !t.All // those imply it
 	if t.Escaped {
+		if s.standIn != nil && len(t.Env) > 0 {
+			s.text("env", s.standIn("env"))
+		}
+		if s.standIn != nil && t.Cwd != "" {
+			s.text("cwd", s.standIn("cwd"))
+		}
 		t.Env, t.Cwd = nil, ""
 	}
 	for _, setting := range taskopt.FileSettings(&t) {

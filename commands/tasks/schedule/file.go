@@ -33,7 +33,8 @@ type File struct {
 	name       string
 	dir        string // in which the files lie that it names
 	group      string
-	partial    bool // the group has other schedules, which stay
+	partial    bool   // the group has other schedules, which stay
+	edits      string // in a text of hb schedule edit: the version of the schedule that it was made from
 	schedules  map[string]any
 	successors map[string]string // by each name under the key replaces: the schedule that has the key
 	line       func(path string) int
@@ -76,6 +77,10 @@ func (f *File) parse(data []byte) error {
 		case "partial":
 			if f.partial, is = tree[key].(bool); !is {
 				faults = append(faults, f.fault(key, "must be true or false"))
+			}
+		case "edits":
+			if f.edits, is = tree[key].(string); !is {
+				faults = append(faults, f.fault(key, "must stay as hb schedule edit wrote it"))
 			}
 		case "schedules":
 			if f.schedules, is = tree[key].(map[string]any); !is {
