@@ -95,7 +95,8 @@ Each part must match a machine. With --on, a pattern matches only members, or
 the workers of --pool. --where narrows a selection by tags.
 
 With --parallel or --drain, machines take their turns in the order of --on.
-Those of a pattern go by name. --drain still takes the leader last, and
+Those of a pattern go by name, but 'db*,db1' takes db1 last.
+--drain still takes the leader last, and
 postpones a machine that the majority or a service needs.
 
 hb members and hb probe first try a whole argument as a pattern of the shell, in
