@@ -106,6 +106,7 @@ func runForget(c *call.Call) error {
 	hint, before := keyHint(ctx, cl, c.Words[0]), tokensOf(ctx, cl)
 	pool := poolOf(ctx, cl, c.Words[0])
 	departure, err := cl.ForgetWith(ctx, api.ForgetBody{Node: c.Words[0], Force: c.Bool("force")})
+	listLost(c.Stderr, departure)
 	warnOfResults(c, departure, "the results of %s are lost")
 	if err == nil && !c.Quiet {
 		if hint != "" {

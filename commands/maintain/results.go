@@ -2,6 +2,7 @@ package maintain
 
 import (
 	"fmt"
+	"io"
 
 	"hb/commands/call"
 	"hb/commands/render"
@@ -10,6 +11,16 @@ import (
 
 // namedTasks is how many tasks a warning names.
 const namedTasks = 100
+
+// listLost prints a line for each task whose results are lost, if they are too many for the warning.
+func listLost(w io.Writer, d *api.Departure) {
+	if d == nil || d.Results == nil || len(d.Results.Tasks) <= namedTasks {
+		return
+	}
+	for _, task := range d.Results.Tasks {
+		fmt.Fprintln(w, "hb: lost: "+render.Safe(task))
+	}
+}
 
 // warnOfResults names the results that no other machine has. The format has a %s for their tasks.
 // Like an error, the warning is printed despite --quiet.
