@@ -4,10 +4,10 @@ package main
 import (
 	"os"
 
-	"hb/commands"
+	"hb/commands/entry"
 )
 
 // version is that of this program; scripts/release sets it (-X main.version).
 var version = "0.9.0"
 
-func main() { os.Exit(commands.Main(version, os.Args)) }
+func main() { os.Exit(entry.Main(version, os.Args)) }

@@ -29,6 +29,10 @@
 //	guide     finds a guide of the manual, and renders it as text
 //	manual    generates the pages of the manual, in its tests
 //
+// Only package main imports this one:
+//
+//	entry   starts hb, or says that it needs Linux
+//
 // Only tests import these:
 //
 //	fakenode   a node without a cluster, which gives any answer that a test needs

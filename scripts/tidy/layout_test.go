@@ -98,6 +98,7 @@ func allowedSideways() []sideways {
 		{"commands/tasks/schedule", output + " commands/cmdline commands/tasks/follow commands/tasks/taskopt", "its files have the flags of tasks"},
 		{"commands/cluster/web", "commands/tasks/taskopt", "it shows the options of a schedule as hb schedule show does"},
 		{"commands/doctor/probe", output + " commands/doctor", "it samples members as hb doctor does"},
+		{"commands/entry", "commands", "it starts them on Linux"},
 		{"commands/guide", "man commands/render", "it has the pages, and fills their paragraphs"},
 		{"commands/apptest", "commands/fakenode", "it starts one for a test"},
 	}
