@@ -191,6 +191,9 @@ func Run(app *cli.App, args []string) int {
 		err = printShortHelp(console.Checked(app.Writer), app, line.Path)
 	case line.Help:
 		err = printHelp(console.Checked(app.Writer), app, line.Path)
+	case len(line.Path) == 0 && terminalOf(app.ErrWriter) != nil:
+		fmt.Fprint(app.ErrWriter, overview(app))
+		return int(core.CodeUsage)
 	case len(line.Path) == 0:
 		printHelp(app.ErrWriter, app, nil)
 		return int(core.CodeUsage)

@@ -29,6 +29,7 @@ hb COMMAND -h. Without arguments, hb help lists all commands and guides.
 hb help GUIDE prints a guide of the manual. For example, if a message refers you
 to hb-jobs(7), type hb help jobs. To see only part of a guide, add one or more
 WORDs. hb then prints the sections that have all these words in their heading.
+On a terminal, the guide opens in $PAGER, or else in less.
 
 Examples:
 
@@ -42,7 +43,7 @@ func help(c *call.Call) error {
 	app := withAllCommands(c.App)
 	if len(c.Words) > 0 && app.Command(c.Words[0]) == nil {
 		if page, ok := guide.Find(c.Words[0]); ok {
-			return printGuide(c.Stdout, page, c.Words, helpWidth(app))
+			return printGuide(c, page, c.Words, helpWidth(app))
 		}
 	}
 	line, err := cmdline.Arrange(app, append([]string{"hb"}, c.Words...))
@@ -53,7 +54,7 @@ func help(c *call.Call) error {
 }
 
 // printGuide prints a page. The first word is its name, and any others select sections.
-func printGuide(w io.Writer, page string, words []string, width int) error {
+func printGuide(c *call.Call, page string, words []string, width int) error {
 	if len(words) > 1 {
 		page = guide.Sections(page, words[1:])
 	}
@@ -61,7 +62,11 @@ func printGuide(w io.Writer, page string, words []string, width int) error {
 		return call.Usagef("no heading of that guide contains %q", strings.Join(words[1:], " ")).
 			WithHint("hb help %s prints the whole guide", shellwords.Join(words[0]))
 	}
-	_, err := io.WriteString(w, guide.Text(page, width))
+	text := guide.Text(page, width)
+	if !c.Quiet && showInPager(c.App.Writer, text) {
+		return nil
+	}
+	_, err := io.WriteString(c.Stdout, text)
 	return err
 }
 

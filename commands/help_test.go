@@ -135,3 +135,18 @@ func TestHelpIsNoWiderThanATerminalAndLosesNoWord(t *testing.T) {
 	app := App("0.1.0")
 	each(app, nil, app.Commands)
 }
+
+func TestTheOverviewFitsASmallTerminal(t *testing.T) {
+	app := &cli.App{}
+	for _, path := range allPaths() {
+		if len(path) == 1 {
+			app.Commands = append(app.Commands, path[0])
+		}
+	}
+	text := overview(app)
+	lines := strings.Split(text, "\n")
+	tooWide := slices.ContainsFunc(lines, func(line string) bool { return len(line) > 80 })
+	if len(lines) > 23 || tooWide || !strings.Contains(text, " members ") {
+		t.Errorf("want all commands within 23 rows and 80 columns, got:\n%s", text)
+	}
+}
