@@ -111,6 +111,7 @@ func runEphemeral(c *call.Call) error {
 	if err != nil {
 		return core.Faultf(core.CodeIO, "cannot make a temporary directory: %v", err).WithHint("name a directory for it with --data")
 	}
+	defer protectFromCleaner(dir)()
 	onlyHere := 0
 	defer func() { cleanUp(c, dir, onlyHere) }()
 	conf.Node.Data = dir
@@ -162,7 +163,11 @@ func placeSocket(c *call.Call, node *config.Node) (remove func(), err error) {
 		return remove, tooLong
 	}
 	node.Socket = filepath.Join(dir, "hb.sock")
-	return func() { _ = os.RemoveAll(dir) }, nil
+	release := protectFromCleaner(dir)
+	return func() {
+		_ = os.RemoveAll(dir)
+		release()
+	}, nil
 }
 
 // ephemeralToken returns the token in the environment, if that is for workers.

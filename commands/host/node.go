@@ -309,7 +309,12 @@ func devPaths(o *daemon.Options) (clean func(), err error) {
 		if err != nil {
 			return clean, core.Faultf(core.CodeIO, "cannot make a temporary directory: %v", err)
 		}
-		own.Data, clean = dir, func() { os.RemoveAll(dir) }
+		release := protectFromCleaner(dir)
+		own.Data = dir
+		clean = func() {
+			os.RemoveAll(dir)
+			release()
+		}
 		o.Linger = -1 // nobody could start this node again
 	}
 	if own.Socket == "" {
