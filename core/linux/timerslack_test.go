@@ -14,8 +14,8 @@ func TestTheWatcherOfTheRuntimeIsWokenLate(t *testing.T) {
 	late := 0
 	for _, thread := range threads {
 		slack, err := os.ReadFile("/proc/" + thread.Name() + "/timerslack_ns")
-		if err != nil && os.Geteuid() != 0 {
-			t.Skip("SKIPPED: only root sees how punctual threads are: that of the watcher is NOT tested in this run")
+		if os.IsPermission(err) {
+			t.Skip("SKIPPED: reading the timer slack of a thread needs root with CAP_SYS_NICE: that of the watcher is NOT tested in this run")
 		}
 		if string(slack) == "1000000\n" {
 			late++
