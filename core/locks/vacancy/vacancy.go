@@ -121,7 +121,12 @@ func (t *Table) Prune(now core.Instant) {
 
 // failsElsewhere reports whether the command fails its check on another machine.
 func (v *vacant) failsElsewhere(node uint64) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(v.wants)), func(w want) bool { return w.Tries && w.Node != node })
+	for _, w := range v.wants { // in any order
+		if w.Tries && w.Node != node {
+			return true
+		}
+	}
+	return false
 }
 
 // List returns the locks that nobody has served for ReportAfter, by name.
