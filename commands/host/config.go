@@ -87,7 +87,7 @@ func runConfigCheck(c *call.Call) error {
 	}
 	if !explicit && path == "" {
 		if !c.Quiet {
-			fmt.Fprintln(c.Stderr, "hb: there is no configuration; the defaults hold")
+			fmt.Fprintln(c.Stderr, "hb: there is no configuration file, so hb uses its defaults")
 		}
 		return nil
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // needsShell begins the hint for a command that only a shell can run.
-const needsShell = "a line for a shell needs one: "
+const needsShell = "to run it in a shell: "
 
 // ShellHint suggests a shell if only a shell can run a command, and env if the command begins
 // with a variable. Otherwise it returns "".

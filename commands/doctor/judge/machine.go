@@ -270,7 +270,7 @@ func (f *Facts) controllers() []Finding {
 	if f.Process == nil || !f.Process.Service {
 		finding = finding.mend(f.asService())
 	}
-	return []Finding{finding.mend("if systemd uses cgroup version 1, or both: boot with systemd.unified_cgroup_hierarchy=1", "in a container: give it the controllers, on its host")}
+	return []Finding{finding.mend("if systemd uses cgroup version 1, or both: boot with systemd.unified_cgroup_hierarchy=1", "if this is a container, delegate the cpu, memory and pids controllers to it on its host")}
 }
 
 func (f *Facts) memory() []Finding {

@@ -248,7 +248,7 @@ func (p *Policy) copyRoot(place *wire.Place) (string, error) {
 	if place.Admin && p.allowExec {
 		return "/", nil
 	}
-	return "", fmt.Errorf("this member lets nobody copy files to %s: into, under [copy] in its hb.toml, lists the directories that are allowed", place.To)
+	return "", fmt.Errorf("this member lets nobody copy files to %s. To allow that, add the directory to copy.into in its hb.toml", place.To)
 }
 
 // checkSubmitter returns an error if the submitter of a task may not start it, or not with

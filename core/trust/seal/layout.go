@@ -35,7 +35,7 @@ var (
 	ErrGeneration = errors.New("datagram is sealed with another generation of the key")
 	// ErrForged: it was not sealed by a member, or for another one, or was
 	// changed on its way.
-	ErrForged = errors.New("datagram is not sealed by a member for this one")
+	ErrForged = errors.New("datagram is not from a member, or is meant for another node")
 	// ErrReplayed: it has been here before, or is too old to know.
 	ErrReplayed = errors.New("datagram was here before")
 	// ErrOver: the member that its header names sealed it, in a start before the
