@@ -21,7 +21,7 @@ func TestHintsCanBePasted(t *testing.T) {
 		start, end string
 		want       string
 	}{
-		{"lock l -- NAME;", 0, "needs one: ", "", "sh -c NAME;"},
+		{"lock l -- NAME;", 0, "in a shell: ", "", "sh -c NAME;"},
 		{"lock l -- A=1 ls NAME", 0, "needs env: ", "", "env A=1 ls NAME"},
 		{"run --key NAME ls -l NAME", 0, "after --: ", "", "hb run --key=NAME -- ls -l NAME"},
 		{"run --script NAME other", 0, "after --: ", "", "--script NAME -- other"},
