@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -102,11 +103,30 @@ func lockDir(dir string) (unlock func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := unix.Flock(int(d.Fd()), unix.LOCK_EX); err != nil {
+	if err := lockUnlessShared(int(d.Fd())); err != nil {
 		d.Close()
 		return nil, fmt.Errorf("locking %s: %w", dir, err)
 	}
 	return func() { d.Close() }, nil
+}
+
+// sharedTries is for how many milliseconds a shared lock must last to be taken for a permanent one.
+const sharedTries = 20
+
+// lockUnlessShared takes an exclusive lock. It waits for other exclusive locks, but gives up without
+// an error beside a shared one. A node holds such a lock on its temporary directory for as long as it runs.
+func lockUnlessShared(fd int) error {
+	for range sharedTries {
+		if err := unix.Flock(fd, unix.LOCK_SH); err != nil {
+			return err
+		}
+		// If this fails, it drops the shared lock, so of two rivals one succeeds.
+		if err := unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB); err != unix.EWOULDBLOCK {
+			return err
+		}
+		time.Sleep(time.Millisecond)
+	}
+	return nil
 }
 
 // clearStale removes a socket on which nobody listens.
