@@ -158,3 +158,9 @@ const (
 	FeaturesTurnOrder     Features = 12 // the machines of a task are in the order of --on, and otherwise of their names
 	FeaturesScheduleEdits Features = 12 // an edit names the version of the schedule that it replaces, and keeps its owner
 )
+
+// What came with level 12 for alerts and schedules.
+const (
+	FeaturesOwedAlerts   Features = 12 // an alert is repeated until it is sent, and only a success is a recovery
+	FeaturesStaleRetries Features = 12 // a run is not retried once its schedule is removed, or has another command
+)
