@@ -8322,6 +8322,8 @@ type Schedule struct {
 	BusyRun           []byte            `protobuf:"bytes,1970,opt,name=busy_run,json=busyRun,proto3" json:"busy_run,omitempty"`                                    // the oldest open run because of which the last one skipped machines; since feature level 11
 	BusyOn            string            `protobuf:"bytes,1971,opt,name=busy_on,json=busyOn,proto3" json:"busy_on,omitempty"`                                       // those machines, for people; likewise
 	EditedBy          string            `protobuf:"bytes,2080,opt,name=edited_by,json=editedBy,proto3" json:"edited_by,omitempty"`                                 // who set this version, if that was an edit: USER@MEMBER; since feature level 12
+	Owed              []*OwedAlert      `protobuf:"bytes,2090,rep,name=owed,proto3" json:"owed,omitempty"`                                                         // its alerts that have not been sent (core/consensus/incident); since feature level 12
+	FailingOn         []uint64          `protobuf:"fixed64,2091,rep,packed,name=failing_on,json=failingOn,proto3" json:"failing_on,omitempty"`                     // with --all, the machines on which it has not succeeded since it failed; likewise
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -8629,6 +8631,214 @@ func (x *Schedule) GetEditedBy() string {
 	return ""
 }
 
+func (x *Schedule) GetOwed() []*OwedAlert {
+	if x != nil {
+		return x.Owed
+	}
+	return nil
+}
+
+func (x *Schedule) GetFailingOn() []uint64 {
+	if x != nil {
+		return x.FailingOn
+	}
+	return nil
+}
+
+// An alert about a job whose task has not succeeded yet.
+type OwedAlert struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           uint64                 `protobuf:"fixed64,1,opt,name=job,proto3" json:"job,omitempty"`                             // as in IncidentReport
+	Machines      []uint64               `protobuf:"fixed64,2,rep,packed,name=machines,proto3" json:"machines,omitempty"`            // likewise; empty: newer news has made it false, but its task is still open
+	Task          []byte                 `protobuf:"bytes,3,opt,name=task,proto3" json:"task,omitempty"`                             // the try that is open, if any
+	Failures      uint32                 `protobuf:"varint,4,opt,name=failures,proto3" json:"failures,omitempty"`                    // tries that have failed
+	DueNanos      int64                  `protobuf:"varint,5,opt,name=due_nanos,json=dueNanos,proto3" json:"due_nanos,omitempty"`    // when the pause before the next try ends
+	AwaitsJob     bool                   `protobuf:"varint,6,opt,name=awaits_job,json=awaitsJob,proto3" json:"awaits_job,omitempty"` // the next try also waits until the job is due
+	Cause         *AlertCause            `protobuf:"bytes,7,opt,name=cause,proto3" json:"cause,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *OwedAlert) Reset() {
+	*x = OwedAlert{}
+	mi := &file_hb_proto_msgTypes[91]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *OwedAlert) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*OwedAlert) ProtoMessage() {}
+
+func (x *OwedAlert) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[91]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use OwedAlert.ProtoReflect.Descriptor instead.
+func (*OwedAlert) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{91}
+}
+
+func (x *OwedAlert) GetJob() uint64 {
+	if x != nil {
+		return x.Job
+	}
+	return 0
+}
+
+func (x *OwedAlert) GetMachines() []uint64 {
+	if x != nil {
+		return x.Machines
+	}
+	return nil
+}
+
+func (x *OwedAlert) GetTask() []byte {
+	if x != nil {
+		return x.Task
+	}
+	return nil
+}
+
+func (x *OwedAlert) GetFailures() uint32 {
+	if x != nil {
+		return x.Failures
+	}
+	return 0
+}
+
+func (x *OwedAlert) GetDueNanos() int64 {
+	if x != nil {
+		return x.DueNanos
+	}
+	return 0
+}
+
+func (x *OwedAlert) GetAwaitsJob() bool {
+	if x != nil {
+		return x.AwaitsJob
+	}
+	return false
+}
+
+func (x *OwedAlert) GetCause() *AlertCause {
+	if x != nil {
+		return x.Cause
+	}
+	return nil
+}
+
+// The event that an alert reports.
+type AlertCause struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Subject       string                 `protobuf:"bytes,1,opt,name=subject,proto3" json:"subject,omitempty"`
+	Detail        string                 `protobuf:"bytes,2,opt,name=detail,proto3" json:"detail,omitempty"`
+	Schedule      string                 `protobuf:"bytes,3,opt,name=schedule,proto3" json:"schedule,omitempty"`                 // the job's; may be empty
+	TaskName      string                 `protobuf:"bytes,4,opt,name=task_name,json=taskName,proto3" json:"task_name,omitempty"` // likewise
+	RanOn         uint64                 `protobuf:"fixed64,5,opt,name=ran_on,json=ranOn,proto3" json:"ran_on,omitempty"`        // the machine of a failed run without elements
+	Chain         []string               `protobuf:"bytes,6,rep,name=chain,proto3" json:"chain,omitempty"`                       // this and the rest: as in Task
+	Origin        string                 `protobuf:"bytes,7,opt,name=origin,proto3" json:"origin,omitempty"`
+	ByNonAdmin    bool                   `protobuf:"varint,8,opt,name=by_non_admin,json=byNonAdmin,proto3" json:"by_non_admin,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AlertCause) Reset() {
+	*x = AlertCause{}
+	mi := &file_hb_proto_msgTypes[92]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AlertCause) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AlertCause) ProtoMessage() {}
+
+func (x *AlertCause) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[92]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AlertCause.ProtoReflect.Descriptor instead.
+func (*AlertCause) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{92}
+}
+
+func (x *AlertCause) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *AlertCause) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
+func (x *AlertCause) GetSchedule() string {
+	if x != nil {
+		return x.Schedule
+	}
+	return ""
+}
+
+func (x *AlertCause) GetTaskName() string {
+	if x != nil {
+		return x.TaskName
+	}
+	return ""
+}
+
+func (x *AlertCause) GetRanOn() uint64 {
+	if x != nil {
+		return x.RanOn
+	}
+	return 0
+}
+
+func (x *AlertCause) GetChain() []string {
+	if x != nil {
+		return x.Chain
+	}
+	return nil
+}
+
+func (x *AlertCause) GetOrigin() string {
+	if x != nil {
+		return x.Origin
+	}
+	return ""
+}
+
+func (x *AlertCause) GetByNonAdmin() bool {
+	if x != nil {
+		return x.ByNonAdmin
+	}
+	return false
+}
+
 // WantLock says that a member would run the service of a lock, but cannot. It changes nothing in the
 // ledger; see core/locks/vacancy.
 type WantLock struct {
@@ -8644,7 +8854,7 @@ type WantLock struct {
 
 func (x *WantLock) Reset() {
 	*x = WantLock{}
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8656,7 +8866,7 @@ func (x *WantLock) String() string {
 func (*WantLock) ProtoMessage() {}
 
 func (x *WantLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8669,7 +8879,7 @@ func (x *WantLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantLock.ProtoReflect.Descriptor instead.
 func (*WantLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{91}
+	return file_hb_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *WantLock) GetName() string {
@@ -8719,7 +8929,7 @@ type IncidentReport struct {
 
 func (x *IncidentReport) Reset() {
 	*x = IncidentReport{}
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8731,7 +8941,7 @@ func (x *IncidentReport) String() string {
 func (*IncidentReport) ProtoMessage() {}
 
 func (x *IncidentReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8744,7 +8954,7 @@ func (x *IncidentReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncidentReport.ProtoReflect.Descriptor instead.
 func (*IncidentReport) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{92}
+	return file_hb_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *IncidentReport) GetJob() uint64 {
@@ -8784,7 +8994,7 @@ type LastEnd struct {
 
 func (x *LastEnd) Reset() {
 	*x = LastEnd{}
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8796,7 +9006,7 @@ func (x *LastEnd) String() string {
 func (*LastEnd) ProtoMessage() {}
 
 func (x *LastEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8809,7 +9019,7 @@ func (x *LastEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastEnd.ProtoReflect.Descriptor instead.
 func (*LastEnd) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{93}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *LastEnd) GetTask() []byte {
@@ -8876,7 +9086,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8888,7 +9098,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8901,7 +9111,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *CreateToken) GetId() []byte {
@@ -8956,7 +9166,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8968,7 +9178,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8981,7 +9191,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *RevokeToken) GetId() []byte {
@@ -9010,7 +9220,7 @@ type Admit struct {
 
 func (x *Admit) Reset() {
 	*x = Admit{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9022,7 +9232,7 @@ func (x *Admit) String() string {
 func (*Admit) ProtoMessage() {}
 
 func (x *Admit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9035,7 +9245,7 @@ func (x *Admit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admit.ProtoReflect.Descriptor instead.
 func (*Admit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Admit) GetToken() []byte {
@@ -9114,7 +9324,7 @@ type Certify struct {
 
 func (x *Certify) Reset() {
 	*x = Certify{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9126,7 +9336,7 @@ func (x *Certify) String() string {
 func (*Certify) ProtoMessage() {}
 
 func (x *Certify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9139,7 +9349,7 @@ func (x *Certify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certify.ProtoReflect.Descriptor instead.
 func (*Certify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Certify) GetNode() uint64 {
@@ -9182,7 +9392,7 @@ type Recertify struct {
 
 func (x *Recertify) Reset() {
 	*x = Recertify{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9194,7 +9404,7 @@ func (x *Recertify) String() string {
 func (*Recertify) ProtoMessage() {}
 
 func (x *Recertify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9207,7 +9417,7 @@ func (x *Recertify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recertify.ProtoReflect.Descriptor instead.
 func (*Recertify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Recertify) GetNode() uint64 {
@@ -9237,7 +9447,7 @@ type Entrust struct {
 
 func (x *Entrust) Reset() {
 	*x = Entrust{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9249,7 +9459,7 @@ func (x *Entrust) String() string {
 func (*Entrust) ProtoMessage() {}
 
 func (x *Entrust) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9262,7 +9472,7 @@ func (x *Entrust) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entrust.ProtoReflect.Descriptor instead.
 func (*Entrust) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Entrust) GetNode() uint64 {
@@ -9307,7 +9517,7 @@ type RotateKey struct {
 
 func (x *RotateKey) Reset() {
 	*x = RotateKey{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9319,7 +9529,7 @@ func (x *RotateKey) String() string {
 func (*RotateKey) ProtoMessage() {}
 
 func (x *RotateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9332,7 +9542,7 @@ func (x *RotateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKey.ProtoReflect.Descriptor instead.
 func (*RotateKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *RotateKey) GetGeneration() uint32 {
@@ -9374,7 +9584,7 @@ type WrapKey struct {
 
 func (x *WrapKey) Reset() {
 	*x = WrapKey{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9386,7 +9596,7 @@ func (x *WrapKey) String() string {
 func (*WrapKey) ProtoMessage() {}
 
 func (x *WrapKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9399,7 +9609,7 @@ func (x *WrapKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrapKey.ProtoReflect.Descriptor instead.
 func (*WrapKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *WrapKey) GetGeneration() uint32 {
@@ -9428,7 +9638,7 @@ type WrappedKey struct {
 
 func (x *WrappedKey) Reset() {
 	*x = WrappedKey{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9440,7 +9650,7 @@ func (x *WrappedKey) String() string {
 func (*WrappedKey) ProtoMessage() {}
 
 func (x *WrappedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9453,7 +9663,7 @@ func (x *WrappedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrappedKey.ProtoReflect.Descriptor instead.
 func (*WrappedKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *WrappedKey) GetNode() uint64 {
@@ -9492,7 +9702,7 @@ type DatagramKey struct {
 
 func (x *DatagramKey) Reset() {
 	*x = DatagramKey{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9504,7 +9714,7 @@ func (x *DatagramKey) String() string {
 func (*DatagramKey) ProtoMessage() {}
 
 func (x *DatagramKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9517,7 +9727,7 @@ func (x *DatagramKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatagramKey.ProtoReflect.Descriptor instead.
 func (*DatagramKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *DatagramKey) GetGeneration() uint32 {
@@ -9580,7 +9790,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9592,7 +9802,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9605,7 +9815,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *JoinToken) GetId() []byte {
@@ -9694,7 +9904,7 @@ type Credential struct {
 
 func (x *Credential) Reset() {
 	*x = Credential{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9706,7 +9916,7 @@ func (x *Credential) String() string {
 func (*Credential) ProtoMessage() {}
 
 func (x *Credential) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9719,7 +9929,7 @@ func (x *Credential) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credential.ProtoReflect.Descriptor instead.
 func (*Credential) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Credential) GetNode() uint64 {
@@ -9835,7 +10045,7 @@ type Endorsement struct {
 
 func (x *Endorsement) Reset() {
 	*x = Endorsement{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9847,7 +10057,7 @@ func (x *Endorsement) String() string {
 func (*Endorsement) ProtoMessage() {}
 
 func (x *Endorsement) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9860,7 +10070,7 @@ func (x *Endorsement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Endorsement.ProtoReflect.Descriptor instead.
 func (*Endorsement) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Endorsement) GetBy() uint64 {
@@ -9908,7 +10118,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9920,7 +10130,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9933,7 +10143,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Note) GetText() []byte {
@@ -9966,7 +10176,7 @@ type StateMachine struct {
 
 func (x *StateMachine) Reset() {
 	*x = StateMachine{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9978,7 +10188,7 @@ func (x *StateMachine) String() string {
 func (*StateMachine) ProtoMessage() {}
 
 func (x *StateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9991,7 +10201,7 @@ func (x *StateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMachine.ProtoReflect.Descriptor instead.
 func (*StateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *StateMachine) GetName() string {
@@ -10098,7 +10308,7 @@ type ReplicaFailure struct {
 
 func (x *ReplicaFailure) Reset() {
 	*x = ReplicaFailure{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10110,7 +10320,7 @@ func (x *ReplicaFailure) String() string {
 func (*ReplicaFailure) ProtoMessage() {}
 
 func (x *ReplicaFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10123,7 +10333,7 @@ func (x *ReplicaFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaFailure.ProtoReflect.Descriptor instead.
 func (*ReplicaFailure) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ReplicaFailure) GetText() string {
@@ -10168,7 +10378,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10180,7 +10390,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10193,7 +10403,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Batch) GetWriter() uint64 {
@@ -10248,7 +10458,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10260,7 +10470,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10273,7 +10483,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Checkpoint) GetWriter() uint64 {
@@ -10349,7 +10559,7 @@ type ChangeStateMachine struct {
 
 func (x *ChangeStateMachine) Reset() {
 	*x = ChangeStateMachine{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10361,7 +10571,7 @@ func (x *ChangeStateMachine) String() string {
 func (*ChangeStateMachine) ProtoMessage() {}
 
 func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10374,7 +10584,7 @@ func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeStateMachine.ProtoReflect.Descriptor instead.
 func (*ChangeStateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *ChangeStateMachine) GetName() string {
@@ -10478,7 +10688,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10490,7 +10700,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10503,7 +10713,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -10609,7 +10819,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10621,7 +10831,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10634,7 +10844,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Unable) GetWhy() string {
@@ -10683,7 +10893,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10695,7 +10905,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10708,7 +10918,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Definition) GetName() string {
@@ -10824,7 +11034,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10836,7 +11046,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10849,7 +11059,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -10960,7 +11170,7 @@ type Spec struct {
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10972,7 +11182,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10985,7 +11195,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Spec) GetName() string {
@@ -11392,7 +11602,7 @@ type ResultIndex struct {
 
 func (x *ResultIndex) Reset() {
 	*x = ResultIndex{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11404,7 +11614,7 @@ func (x *ResultIndex) String() string {
 func (*ResultIndex) ProtoMessage() {}
 
 func (x *ResultIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11417,7 +11627,7 @@ func (x *ResultIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultIndex.ProtoReflect.Descriptor instead.
 func (*ResultIndex) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ResultIndex) GetOutput() []*OutputSection {
@@ -11453,7 +11663,7 @@ type OutputSection struct {
 
 func (x *OutputSection) Reset() {
 	*x = OutputSection{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11465,7 +11675,7 @@ func (x *OutputSection) String() string {
 func (*OutputSection) ProtoMessage() {}
 
 func (x *OutputSection) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11478,7 +11688,7 @@ func (x *OutputSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputSection.ProtoReflect.Descriptor instead.
 func (*OutputSection) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *OutputSection) GetSize() uint64 {
@@ -11514,7 +11724,7 @@ type FileSection struct {
 
 func (x *FileSection) Reset() {
 	*x = FileSection{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11526,7 +11736,7 @@ func (x *FileSection) String() string {
 func (*FileSection) ProtoMessage() {}
 
 func (x *FileSection) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11539,7 +11749,7 @@ func (x *FileSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSection.ProtoReflect.Descriptor instead.
 func (*FileSection) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *FileSection) GetSize() uint64 {
@@ -11576,7 +11786,7 @@ type FetchPlan struct {
 
 func (x *FetchPlan) Reset() {
 	*x = FetchPlan{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11588,7 +11798,7 @@ func (x *FetchPlan) String() string {
 func (*FetchPlan) ProtoMessage() {}
 
 func (x *FetchPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11601,7 +11811,7 @@ func (x *FetchPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchPlan.ProtoReflect.Descriptor instead.
 func (*FetchPlan) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *FetchPlan) GetPaths() []string {
@@ -11646,7 +11856,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11658,7 +11868,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11671,7 +11881,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Turns) GetBare() bool {
@@ -11714,7 +11924,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11726,7 +11936,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11739,7 +11949,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Amount) GetName() string {
@@ -11769,7 +11979,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11781,7 +11991,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11794,7 +12004,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Share) GetName() string {
@@ -11832,7 +12042,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11844,7 +12054,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11857,7 +12067,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Place) GetTo() string {
@@ -11907,7 +12117,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11919,7 +12129,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11932,7 +12142,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Blob) GetId() []byte {
@@ -11964,7 +12174,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11976,7 +12186,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11989,7 +12199,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -12046,7 +12256,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12058,7 +12268,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12071,7 +12281,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -12111,7 +12321,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12123,7 +12333,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12136,7 +12346,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -12192,7 +12402,7 @@ type ResumeAttempt struct {
 
 func (x *ResumeAttempt) Reset() {
 	*x = ResumeAttempt{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12204,7 +12414,7 @@ func (x *ResumeAttempt) String() string {
 func (*ResumeAttempt) ProtoMessage() {}
 
 func (x *ResumeAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12217,7 +12427,7 @@ func (x *ResumeAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeAttempt.ProtoReflect.Descriptor instead.
 func (*ResumeAttempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *ResumeAttempt) GetTask() []byte {
@@ -12248,7 +12458,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12260,7 +12470,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12273,7 +12483,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{131}
+	return file_hb_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -12322,7 +12532,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12334,7 +12544,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12347,7 +12557,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{132}
+	return file_hb_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -12376,7 +12586,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12388,7 +12598,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12401,7 +12611,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{133}
+	return file_hb_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -12428,7 +12638,7 @@ type DeleteTask struct {
 
 func (x *DeleteTask) Reset() {
 	*x = DeleteTask{}
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12440,7 +12650,7 @@ func (x *DeleteTask) String() string {
 func (*DeleteTask) ProtoMessage() {}
 
 func (x *DeleteTask) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12453,7 +12663,7 @@ func (x *DeleteTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTask.ProtoReflect.Descriptor instead.
 func (*DeleteTask) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{134}
+	return file_hb_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *DeleteTask) GetTask() []byte {
@@ -12496,7 +12706,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12508,7 +12718,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12521,7 +12731,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{135}
+	return file_hb_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Result) GetExit() int32 {
@@ -12712,7 +12922,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12724,7 +12934,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12737,7 +12947,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{136}
+	return file_hb_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -12867,7 +13077,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12879,7 +13089,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12892,7 +13102,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{137}
+	return file_hb_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -12920,7 +13130,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12932,7 +13142,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12945,7 +13155,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{138}
+	return file_hb_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -12977,7 +13187,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12989,7 +13199,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13002,7 +13212,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{139}
+	return file_hb_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -13067,7 +13277,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13079,7 +13289,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13092,7 +13302,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{140}
+	return file_hb_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -13214,7 +13424,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13226,7 +13436,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13239,7 +13449,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{141}
+	return file_hb_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -13475,7 +13685,7 @@ type HeldKey struct {
 
 func (x *HeldKey) Reset() {
 	*x = HeldKey{}
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13487,7 +13697,7 @@ func (x *HeldKey) String() string {
 func (*HeldKey) ProtoMessage() {}
 
 func (x *HeldKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13500,7 +13710,7 @@ func (x *HeldKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
 func (*HeldKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{142}
+	return file_hb_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *HeldKey) GetName() []byte {
@@ -13567,7 +13777,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13579,7 +13789,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13592,7 +13802,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{143}
+	return file_hb_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Lock) GetName() string {
@@ -13648,7 +13858,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13660,7 +13870,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13673,7 +13883,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{144}
+	return file_hb_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -13708,7 +13918,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13720,7 +13930,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13733,7 +13943,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{145}
+	return file_hb_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -13815,7 +14025,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13827,7 +14037,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13840,7 +14050,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{146}
+	return file_hb_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -13921,7 +14131,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13933,7 +14143,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13946,7 +14156,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{147}
+	return file_hb_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -14103,7 +14313,7 @@ type ResultSet struct {
 
 func (x *ResultSet) Reset() {
 	*x = ResultSet{}
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14115,7 +14325,7 @@ func (x *ResultSet) String() string {
 func (*ResultSet) ProtoMessage() {}
 
 func (x *ResultSet) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14128,7 +14338,7 @@ func (x *ResultSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultSet.ProtoReflect.Descriptor instead.
 func (*ResultSet) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{148}
+	return file_hb_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *ResultSet) GetCount() uint32 {
@@ -14179,7 +14389,7 @@ type CopyReport struct {
 
 func (x *CopyReport) Reset() {
 	*x = CopyReport{}
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14191,7 +14401,7 @@ func (x *CopyReport) String() string {
 func (*CopyReport) ProtoMessage() {}
 
 func (x *CopyReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14204,7 +14414,7 @@ func (x *CopyReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyReport.ProtoReflect.Descriptor instead.
 func (*CopyReport) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{149}
+	return file_hb_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *CopyReport) GetNode() uint64 {
@@ -14247,7 +14457,7 @@ type UncopiedChange struct {
 
 func (x *UncopiedChange) Reset() {
 	*x = UncopiedChange{}
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14259,7 +14469,7 @@ func (x *UncopiedChange) String() string {
 func (*UncopiedChange) ProtoMessage() {}
 
 func (x *UncopiedChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14272,7 +14482,7 @@ func (x *UncopiedChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UncopiedChange.ProtoReflect.Descriptor instead.
 func (*UncopiedChange) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{150}
+	return file_hb_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *UncopiedChange) GetNode() uint64 {
@@ -14309,7 +14519,7 @@ type Uncopied struct {
 
 func (x *Uncopied) Reset() {
 	*x = Uncopied{}
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14321,7 +14531,7 @@ func (x *Uncopied) String() string {
 func (*Uncopied) ProtoMessage() {}
 
 func (x *Uncopied) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14334,7 +14544,7 @@ func (x *Uncopied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Uncopied.ProtoReflect.Descriptor instead.
 func (*Uncopied) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{151}
+	return file_hb_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *Uncopied) GetTasks() uint32 {
@@ -14376,7 +14586,7 @@ type Losses struct {
 
 func (x *Losses) Reset() {
 	*x = Losses{}
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14388,7 +14598,7 @@ func (x *Losses) String() string {
 func (*Losses) ProtoMessage() {}
 
 func (x *Losses) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14401,7 +14611,7 @@ func (x *Losses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Losses.ProtoReflect.Descriptor instead.
 func (*Losses) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{152}
+	return file_hb_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *Losses) GetCount() uint32 {
@@ -14431,7 +14641,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14443,7 +14653,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14456,7 +14666,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{153}
+	return file_hb_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -14532,7 +14742,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14544,7 +14754,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14557,7 +14767,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{154}
+	return file_hb_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *Task) GetId() []byte {
@@ -14821,7 +15031,7 @@ type Circumstances struct {
 
 func (x *Circumstances) Reset() {
 	*x = Circumstances{}
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14833,7 +15043,7 @@ func (x *Circumstances) String() string {
 func (*Circumstances) ProtoMessage() {}
 
 func (x *Circumstances) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14846,7 +15056,7 @@ func (x *Circumstances) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Circumstances.ProtoReflect.Descriptor instead.
 func (*Circumstances) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{155}
+	return file_hb_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *Circumstances) GetVersion() string {
@@ -14904,7 +15114,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14916,7 +15126,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14929,7 +15139,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{156}
+	return file_hb_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -14986,7 +15196,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14998,7 +15208,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15011,7 +15221,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{157}
+	return file_hb_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -15152,7 +15362,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15164,7 +15374,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15177,7 +15387,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{158}
+	return file_hb_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -15378,7 +15588,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15390,7 +15600,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15403,7 +15613,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{159}
+	return file_hb_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -15550,7 +15760,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15562,7 +15772,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15575,7 +15785,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{160}
+	return file_hb_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -15625,7 +15835,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15637,7 +15847,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15650,7 +15860,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{161}
+	return file_hb_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -15700,7 +15910,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15712,7 +15922,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15725,7 +15935,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{162}
+	return file_hb_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -15915,7 +16125,7 @@ type RunnerRlimit struct {
 
 func (x *RunnerRlimit) Reset() {
 	*x = RunnerRlimit{}
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15927,7 +16137,7 @@ func (x *RunnerRlimit) String() string {
 func (*RunnerRlimit) ProtoMessage() {}
 
 func (x *RunnerRlimit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15940,7 +16150,7 @@ func (x *RunnerRlimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRlimit.ProtoReflect.Descriptor instead.
 func (*RunnerRlimit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{163}
+	return file_hb_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *RunnerRlimit) GetResource() int32 {
@@ -15976,7 +16186,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15988,7 +16198,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16001,7 +16211,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{164}
+	return file_hb_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -16038,7 +16248,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[165]
+	mi := &file_hb_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16050,7 +16260,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[165]
+	mi := &file_hb_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16063,7 +16273,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{165}
+	return file_hb_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -16104,7 +16314,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[166]
+	mi := &file_hb_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16116,7 +16326,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[166]
+	mi := &file_hb_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16129,7 +16339,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{166}
+	return file_hb_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -16158,7 +16368,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[167]
+	mi := &file_hb_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16170,7 +16380,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[167]
+	mi := &file_hb_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16183,7 +16393,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{167}
+	return file_hb_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -16220,7 +16430,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[168]
+	mi := &file_hb_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16232,7 +16442,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[168]
+	mi := &file_hb_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16245,7 +16455,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{168}
+	return file_hb_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -16297,7 +16507,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[169]
+	mi := &file_hb_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16309,7 +16519,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[169]
+	mi := &file_hb_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16322,7 +16532,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{169}
+	return file_hb_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -16377,7 +16587,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[170]
+	mi := &file_hb_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16389,7 +16599,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[170]
+	mi := &file_hb_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16402,7 +16612,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{170}
+	return file_hb_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -17129,7 +17339,7 @@ const file_hb_proto_rawDesc = "" +
 	"\aoverdue\x18\x84\a \x01(\bR\aoverdue\x12\x17\n" +
 	"\x06missed\x18\xcc\b \x01(\bR\x06missed\"\t\n" +
 	"\aUnpause\"\t\n" +
-	"\aRelease\"\xb9\t\n" +
+	"\aRelease\"\xfd\t\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x12\n" +
@@ -17173,7 +17383,30 @@ const file_hb_proto_rawDesc = "" +
 	"\x0fearlier_rewinds\x18\xf0\x0e \x03(\x03R\x0eearlierRewinds\x12\x1a\n" +
 	"\bbusy_run\x18\xb2\x0f \x01(\fR\abusyRun\x12\x18\n" +
 	"\abusy_on\x18\xb3\x0f \x01(\tR\x06busyOn\x12\x1c\n" +
-	"\tedited_by\x18\xa0\x10 \x01(\tR\beditedByJ\x04\b(\x10/\"x\n" +
+	"\tedited_by\x18\xa0\x10 \x01(\tR\beditedBy\x12\"\n" +
+	"\x04owed\x18\xaa\x10 \x03(\v2\r.hb.OwedAlertR\x04owed\x12\x1e\n" +
+	"\n" +
+	"failing_on\x18\xab\x10 \x03(\x06R\tfailingOnJ\x04\b(\x10/\"\xcb\x01\n" +
+	"\tOwedAlert\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\x06R\x03job\x12\x1a\n" +
+	"\bmachines\x18\x02 \x03(\x06R\bmachines\x12\x12\n" +
+	"\x04task\x18\x03 \x01(\fR\x04task\x12\x1a\n" +
+	"\bfailures\x18\x04 \x01(\rR\bfailures\x12\x1b\n" +
+	"\tdue_nanos\x18\x05 \x01(\x03R\bdueNanos\x12\x1d\n" +
+	"\n" +
+	"awaits_job\x18\x06 \x01(\bR\tawaitsJob\x12$\n" +
+	"\x05cause\x18\a \x01(\v2\x0e.hb.AlertCauseR\x05cause\"\xde\x01\n" +
+	"\n" +
+	"AlertCause\x12\x18\n" +
+	"\asubject\x18\x01 \x01(\tR\asubject\x12\x16\n" +
+	"\x06detail\x18\x02 \x01(\tR\x06detail\x12\x1a\n" +
+	"\bschedule\x18\x03 \x01(\tR\bschedule\x12\x1b\n" +
+	"\ttask_name\x18\x04 \x01(\tR\btaskName\x12\x15\n" +
+	"\x06ran_on\x18\x05 \x01(\x06R\x05ranOn\x12\x14\n" +
+	"\x05chain\x18\x06 \x03(\tR\x05chain\x12\x16\n" +
+	"\x06origin\x18\a \x01(\tR\x06origin\x12 \n" +
+	"\fby_non_admin\x18\b \x01(\bR\n" +
+	"byNonAdmin\"x\n" +
 	"\bWantLock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\x06R\x04node\x12\x16\n" +
@@ -17952,7 +18185,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 175)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 177)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -18045,93 +18278,95 @@ var file_hb_proto_goTypes = []any{
 	(*Unpause)(nil),            // 88: hb.Unpause
 	(*Release)(nil),            // 89: hb.Release
 	(*Schedule)(nil),           // 90: hb.Schedule
-	(*WantLock)(nil),           // 91: hb.WantLock
-	(*IncidentReport)(nil),     // 92: hb.IncidentReport
-	(*LastEnd)(nil),            // 93: hb.LastEnd
-	(*CreateToken)(nil),        // 94: hb.CreateToken
-	(*RevokeToken)(nil),        // 95: hb.RevokeToken
-	(*Admit)(nil),              // 96: hb.Admit
-	(*Certify)(nil),            // 97: hb.Certify
-	(*Recertify)(nil),          // 98: hb.Recertify
-	(*Entrust)(nil),            // 99: hb.Entrust
-	(*RotateKey)(nil),          // 100: hb.RotateKey
-	(*WrapKey)(nil),            // 101: hb.WrapKey
-	(*WrappedKey)(nil),         // 102: hb.WrappedKey
-	(*DatagramKey)(nil),        // 103: hb.DatagramKey
-	(*JoinToken)(nil),          // 104: hb.JoinToken
-	(*Credential)(nil),         // 105: hb.Credential
-	(*Endorsement)(nil),        // 106: hb.Endorsement
-	(*Note)(nil),               // 107: hb.Note
-	(*StateMachine)(nil),       // 108: hb.StateMachine
-	(*ReplicaFailure)(nil),     // 109: hb.ReplicaFailure
-	(*Batch)(nil),              // 110: hb.Batch
-	(*Checkpoint)(nil),         // 111: hb.Checkpoint
-	(*ChangeStateMachine)(nil), // 112: hb.ChangeStateMachine
-	(*Offer)(nil),              // 113: hb.Offer
-	(*Unable)(nil),             // 114: hb.Unable
-	(*Definition)(nil),         // 115: hb.Definition
-	(*Submit)(nil),             // 116: hb.Submit
-	(*Spec)(nil),               // 117: hb.Spec
-	(*ResultIndex)(nil),        // 118: hb.ResultIndex
-	(*OutputSection)(nil),      // 119: hb.OutputSection
-	(*FileSection)(nil),        // 120: hb.FileSection
-	(*FetchPlan)(nil),          // 121: hb.FetchPlan
-	(*Turns)(nil),              // 122: hb.Turns
-	(*Amount)(nil),             // 123: hb.Amount
-	(*Share)(nil),              // 124: hb.Share
-	(*Place)(nil),              // 125: hb.Place
-	(*Blob)(nil),               // 126: hb.Blob
-	(*Assign)(nil),             // 127: hb.Assign
-	(*Finish)(nil),             // 128: hb.Finish
-	(*Requeue)(nil),            // 129: hb.Requeue
-	(*ResumeAttempt)(nil),      // 130: hb.ResumeAttempt
-	(*Drain)(nil),              // 131: hb.Drain
-	(*Cancel)(nil),             // 132: hb.Cancel
-	(*Expire)(nil),             // 133: hb.Expire
-	(*DeleteTask)(nil),         // 134: hb.DeleteTask
-	(*Result)(nil),             // 135: hb.Result
-	(*Record)(nil),             // 136: hb.Record
-	(*Mark)(nil),               // 137: hb.Mark
-	(*Intent)(nil),             // 138: hb.Intent
-	(*Started)(nil),            // 139: hb.Started
-	(*Identity)(nil),           // 140: hb.Identity
-	(*Ledger)(nil),             // 141: hb.Ledger
-	(*HeldKey)(nil),            // 142: hb.HeldKey
-	(*Lock)(nil),               // 143: hb.Lock
-	(*Succession)(nil),         // 144: hb.Succession
-	(*LockSession)(nil),        // 145: hb.LockSession
-	(*Tombstone)(nil),          // 146: hb.Tombstone
-	(*Agreed)(nil),             // 147: hb.Agreed
-	(*ResultSet)(nil),          // 148: hb.ResultSet
-	(*CopyReport)(nil),         // 149: hb.CopyReport
-	(*UncopiedChange)(nil),     // 150: hb.UncopiedChange
-	(*Uncopied)(nil),           // 151: hb.Uncopied
-	(*Losses)(nil),             // 152: hb.Losses
-	(*TurnState)(nil),          // 153: hb.TurnState
-	(*Task)(nil),               // 154: hb.Task
-	(*Circumstances)(nil),      // 155: hb.Circumstances
-	(*Missing)(nil),            // 156: hb.Missing
-	(*Attempt)(nil),            // 157: hb.Attempt
-	(*ToRunner)(nil),           // 158: hb.ToRunner
-	(*FromRunner)(nil),         // 159: hb.FromRunner
-	(*RunnerHello)(nil),        // 160: hb.RunnerHello
-	(*RunnerAdopt)(nil),        // 161: hb.RunnerAdopt
-	(*RunnerExec)(nil),         // 162: hb.RunnerExec
-	(*RunnerRlimit)(nil),       // 163: hb.RunnerRlimit
-	(*RunnerUser)(nil),         // 164: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 165: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 166: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 167: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 168: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 169: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 170: hb.RunnerNote
-	nil,                        // 171: hb.Row.TagsEntry
-	nil,                        // 172: hb.WorkerProfile.TagsEntry
-	nil,                        // 173: hb.MemberSettings.TagsEntry
-	nil,                        // 174: hb.Identity.TagsEntry
+	(*OwedAlert)(nil),          // 91: hb.OwedAlert
+	(*AlertCause)(nil),         // 92: hb.AlertCause
+	(*WantLock)(nil),           // 93: hb.WantLock
+	(*IncidentReport)(nil),     // 94: hb.IncidentReport
+	(*LastEnd)(nil),            // 95: hb.LastEnd
+	(*CreateToken)(nil),        // 96: hb.CreateToken
+	(*RevokeToken)(nil),        // 97: hb.RevokeToken
+	(*Admit)(nil),              // 98: hb.Admit
+	(*Certify)(nil),            // 99: hb.Certify
+	(*Recertify)(nil),          // 100: hb.Recertify
+	(*Entrust)(nil),            // 101: hb.Entrust
+	(*RotateKey)(nil),          // 102: hb.RotateKey
+	(*WrapKey)(nil),            // 103: hb.WrapKey
+	(*WrappedKey)(nil),         // 104: hb.WrappedKey
+	(*DatagramKey)(nil),        // 105: hb.DatagramKey
+	(*JoinToken)(nil),          // 106: hb.JoinToken
+	(*Credential)(nil),         // 107: hb.Credential
+	(*Endorsement)(nil),        // 108: hb.Endorsement
+	(*Note)(nil),               // 109: hb.Note
+	(*StateMachine)(nil),       // 110: hb.StateMachine
+	(*ReplicaFailure)(nil),     // 111: hb.ReplicaFailure
+	(*Batch)(nil),              // 112: hb.Batch
+	(*Checkpoint)(nil),         // 113: hb.Checkpoint
+	(*ChangeStateMachine)(nil), // 114: hb.ChangeStateMachine
+	(*Offer)(nil),              // 115: hb.Offer
+	(*Unable)(nil),             // 116: hb.Unable
+	(*Definition)(nil),         // 117: hb.Definition
+	(*Submit)(nil),             // 118: hb.Submit
+	(*Spec)(nil),               // 119: hb.Spec
+	(*ResultIndex)(nil),        // 120: hb.ResultIndex
+	(*OutputSection)(nil),      // 121: hb.OutputSection
+	(*FileSection)(nil),        // 122: hb.FileSection
+	(*FetchPlan)(nil),          // 123: hb.FetchPlan
+	(*Turns)(nil),              // 124: hb.Turns
+	(*Amount)(nil),             // 125: hb.Amount
+	(*Share)(nil),              // 126: hb.Share
+	(*Place)(nil),              // 127: hb.Place
+	(*Blob)(nil),               // 128: hb.Blob
+	(*Assign)(nil),             // 129: hb.Assign
+	(*Finish)(nil),             // 130: hb.Finish
+	(*Requeue)(nil),            // 131: hb.Requeue
+	(*ResumeAttempt)(nil),      // 132: hb.ResumeAttempt
+	(*Drain)(nil),              // 133: hb.Drain
+	(*Cancel)(nil),             // 134: hb.Cancel
+	(*Expire)(nil),             // 135: hb.Expire
+	(*DeleteTask)(nil),         // 136: hb.DeleteTask
+	(*Result)(nil),             // 137: hb.Result
+	(*Record)(nil),             // 138: hb.Record
+	(*Mark)(nil),               // 139: hb.Mark
+	(*Intent)(nil),             // 140: hb.Intent
+	(*Started)(nil),            // 141: hb.Started
+	(*Identity)(nil),           // 142: hb.Identity
+	(*Ledger)(nil),             // 143: hb.Ledger
+	(*HeldKey)(nil),            // 144: hb.HeldKey
+	(*Lock)(nil),               // 145: hb.Lock
+	(*Succession)(nil),         // 146: hb.Succession
+	(*LockSession)(nil),        // 147: hb.LockSession
+	(*Tombstone)(nil),          // 148: hb.Tombstone
+	(*Agreed)(nil),             // 149: hb.Agreed
+	(*ResultSet)(nil),          // 150: hb.ResultSet
+	(*CopyReport)(nil),         // 151: hb.CopyReport
+	(*UncopiedChange)(nil),     // 152: hb.UncopiedChange
+	(*Uncopied)(nil),           // 153: hb.Uncopied
+	(*Losses)(nil),             // 154: hb.Losses
+	(*TurnState)(nil),          // 155: hb.TurnState
+	(*Task)(nil),               // 156: hb.Task
+	(*Circumstances)(nil),      // 157: hb.Circumstances
+	(*Missing)(nil),            // 158: hb.Missing
+	(*Attempt)(nil),            // 159: hb.Attempt
+	(*ToRunner)(nil),           // 160: hb.ToRunner
+	(*FromRunner)(nil),         // 161: hb.FromRunner
+	(*RunnerHello)(nil),        // 162: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 163: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 164: hb.RunnerExec
+	(*RunnerRlimit)(nil),       // 165: hb.RunnerRlimit
+	(*RunnerUser)(nil),         // 166: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 167: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 168: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 169: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 170: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 171: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 172: hb.RunnerNote
+	nil,                        // 173: hb.Row.TagsEntry
+	nil,                        // 174: hb.WorkerProfile.TagsEntry
+	nil,                        // 175: hb.MemberSettings.TagsEntry
+	nil,                        // 176: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
-	106, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
+	108, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
 	57,  // 1: hb.Envelope.secrets:type_name -> hb.TaskSecret
 	8,   // 2: hb.Envelope.join:type_name -> hb.Join
 	9,   // 3: hb.Envelope.welcome:type_name -> hb.Welcome
@@ -18181,7 +18416,7 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 47: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 48: hb.Welcome.log:type_name -> hb.Page
 	12,  // 49: hb.Rows.rows:type_name -> hb.Row
-	171, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	173, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	49,  // 51: hb.Row.copy:type_name -> hb.WorkerCopy
 	21,  // 52: hb.Page.digest:type_name -> hb.Digest
 	62,  // 53: hb.Propose.command:type_name -> hb.Command
@@ -18193,19 +18428,19 @@ var file_hb_proto_depIdxs = []int32{
 	27,  // 59: hb.MeshView.counts:type_name -> hb.LinkCounts
 	28,  // 60: hb.LinkCounts.out:type_name -> hb.LinkDirection
 	28,  // 61: hb.LinkCounts.back:type_name -> hb.LinkDirection
-	117, // 62: hb.Grant.spec:type_name -> hb.Spec
-	124, // 63: hb.Grant.has:type_name -> hb.Share
-	117, // 64: hb.Explain.spec:type_name -> hb.Spec
+	119, // 62: hb.Grant.spec:type_name -> hb.Spec
+	126, // 63: hb.Grant.has:type_name -> hb.Share
+	119, // 64: hb.Explain.spec:type_name -> hb.Spec
 	38,  // 65: hb.Explained.candidates:type_name -> hb.Candidate
 	37,  // 66: hb.Explained.problems:type_name -> hb.TaskProblem
-	135, // 67: hb.Done.result:type_name -> hb.Result
+	137, // 67: hb.Done.result:type_name -> hb.Result
 	50,  // 68: hb.WorkerHello.load:type_name -> hb.WorkerLoad
 	48,  // 69: hb.WorkerHello.profile:type_name -> hb.WorkerProfile
-	172, // 70: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
-	113, // 71: hb.WorkerProfile.offer:type_name -> hb.Offer
+	174, // 70: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
+	115, // 71: hb.WorkerProfile.offer:type_name -> hb.Offer
 	52,  // 72: hb.WorkerStatus.leader:type_name -> hb.Contact
 	52,  // 73: hb.WorkerStatus.members:type_name -> hb.Contact
-	131, // 74: hb.WorkerAsk.drain:type_name -> hb.Drain
+	133, // 74: hb.WorkerAsk.drain:type_name -> hb.Drain
 	67,  // 75: hb.WorkerAnswer.refused:type_name -> hb.Verdict
 	65,  // 76: hb.WorkerAnswer.values:type_name -> hb.Value
 	52,  // 77: hb.WorkerCall.member:type_name -> hb.Contact
@@ -18219,14 +18454,14 @@ var file_hb_proto_depIdxs = []int32{
 	62,  // 85: hb.Entry.commands:type_name -> hb.Command
 	68,  // 86: hb.Command.member_up:type_name -> hb.MemberUp
 	73,  // 87: hb.Command.member_down:type_name -> hb.MemberDown
-	116, // 88: hb.Command.submit:type_name -> hb.Submit
-	127, // 89: hb.Command.assign:type_name -> hb.Assign
-	128, // 90: hb.Command.finish:type_name -> hb.Finish
-	132, // 91: hb.Command.cancel:type_name -> hb.Cancel
-	107, // 92: hb.Command.note:type_name -> hb.Note
-	129, // 93: hb.Command.requeue:type_name -> hb.Requeue
-	133, // 94: hb.Command.expire:type_name -> hb.Expire
-	131, // 95: hb.Command.drain:type_name -> hb.Drain
+	118, // 88: hb.Command.submit:type_name -> hb.Submit
+	129, // 89: hb.Command.assign:type_name -> hb.Assign
+	130, // 90: hb.Command.finish:type_name -> hb.Finish
+	134, // 91: hb.Command.cancel:type_name -> hb.Cancel
+	109, // 92: hb.Command.note:type_name -> hb.Note
+	131, // 93: hb.Command.requeue:type_name -> hb.Requeue
+	135, // 94: hb.Command.expire:type_name -> hb.Expire
+	133, // 95: hb.Command.drain:type_name -> hb.Drain
 	74,  // 96: hb.Command.set_voters:type_name -> hb.SetVoters
 	75,  // 97: hb.Command.set_vote:type_name -> hb.SetVote
 	77,  // 98: hb.Command.forget:type_name -> hb.Forget
@@ -18236,142 +18471,144 @@ var file_hb_proto_depIdxs = []int32{
 	86,  // 102: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
 	87,  // 103: hb.Command.fire:type_name -> hb.Fire
 	89,  // 104: hb.Command.release:type_name -> hb.Release
-	113, // 105: hb.Command.offer:type_name -> hb.Offer
-	94,  // 106: hb.Command.create_token:type_name -> hb.CreateToken
-	95,  // 107: hb.Command.revoke_token:type_name -> hb.RevokeToken
-	96,  // 108: hb.Command.admit:type_name -> hb.Admit
-	97,  // 109: hb.Command.certify:type_name -> hb.Certify
-	98,  // 110: hb.Command.recertify:type_name -> hb.Recertify
-	99,  // 111: hb.Command.entrust:type_name -> hb.Entrust
-	100, // 112: hb.Command.rotate_key:type_name -> hb.RotateKey
-	101, // 113: hb.Command.wrap_key:type_name -> hb.WrapKey
+	115, // 105: hb.Command.offer:type_name -> hb.Offer
+	96,  // 106: hb.Command.create_token:type_name -> hb.CreateToken
+	97,  // 107: hb.Command.revoke_token:type_name -> hb.RevokeToken
+	98,  // 108: hb.Command.admit:type_name -> hb.Admit
+	99,  // 109: hb.Command.certify:type_name -> hb.Certify
+	100, // 110: hb.Command.recertify:type_name -> hb.Recertify
+	101, // 111: hb.Command.entrust:type_name -> hb.Entrust
+	102, // 112: hb.Command.rotate_key:type_name -> hb.RotateKey
+	103, // 113: hb.Command.wrap_key:type_name -> hb.WrapKey
 	78,  // 114: hb.Command.acquire_lock:type_name -> hb.AcquireLock
 	82,  // 115: hb.Command.release_lock:type_name -> hb.ReleaseLock
 	80,  // 116: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
 	81,  // 117: hb.Command.move_lock:type_name -> hb.MoveLock
-	91,  // 118: hb.Command.want_lock:type_name -> hb.WantLock
+	93,  // 118: hb.Command.want_lock:type_name -> hb.WantLock
 	66,  // 119: hb.Command.set_value:type_name -> hb.SetValue
 	63,  // 120: hb.Command.deed:type_name -> hb.Deed
 	70,  // 121: hb.Command.move_address:type_name -> hb.AddressMove
-	149, // 122: hb.Command.report_copies:type_name -> hb.CopyReport
+	151, // 122: hb.Command.report_copies:type_name -> hb.CopyReport
 	88,  // 123: hb.Command.unpause:type_name -> hb.Unpause
 	7,   // 124: hb.Command.set_health:type_name -> hb.Health
-	134, // 125: hb.Command.delete_task:type_name -> hb.DeleteTask
+	136, // 125: hb.Command.delete_task:type_name -> hb.DeleteTask
 	85,  // 126: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
-	112, // 127: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
-	130, // 128: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
+	114, // 127: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
+	132, // 128: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
 	12,  // 129: hb.MemberUp.rows:type_name -> hb.Row
 	63,  // 130: hb.VoteMoves.moves:type_name -> hb.Deed
-	173, // 131: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
+	175, // 131: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
 	79,  // 132: hb.AcquireLock.service:type_name -> hb.LockService
 	90,  // 133: hb.SetSchedule.schedule:type_name -> hb.Schedule
 	83,  // 134: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
-	117, // 135: hb.Schedule.spec:type_name -> hb.Spec
-	93,  // 136: hb.Schedule.ended:type_name -> hb.LastEnd
-	93,  // 137: hb.Schedule.runs:type_name -> hb.LastEnd
-	92,  // 138: hb.Schedule.reports:type_name -> hb.IncidentReport
-	46,  // 139: hb.CreateToken.worker:type_name -> hb.WorkerRights
-	106, // 140: hb.Entrust.endorsements:type_name -> hb.Endorsement
-	102, // 141: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	102, // 142: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	102, // 143: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	46,  // 144: hb.JoinToken.worker:type_name -> hb.WorkerRights
-	72,  // 145: hb.Credential.inherited:type_name -> hb.MemberSettings
-	106, // 146: hb.Credential.endorsements:type_name -> hb.Endorsement
-	46,  // 147: hb.Credential.worker:type_name -> hb.WorkerRights
-	111, // 148: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
-	110, // 149: hb.StateMachine.batches:type_name -> hb.Batch
-	110, // 150: hb.StateMachine.writers:type_name -> hb.Batch
-	111, // 151: hb.StateMachine.upload:type_name -> hb.Checkpoint
-	109, // 152: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
-	109, // 153: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
-	110, // 154: hb.ChangeStateMachine.batch:type_name -> hb.Batch
-	111, // 155: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
-	109, // 156: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
-	115, // 157: hb.Offer.tasks:type_name -> hb.Definition
-	114, // 158: hb.Offer.unable:type_name -> hb.Unable
-	123, // 159: hb.Offer.has:type_name -> hb.Amount
-	123, // 160: hb.Definition.need:type_name -> hb.Amount
-	117, // 161: hb.Submit.spec:type_name -> hb.Spec
-	126, // 162: hb.Spec.files:type_name -> hb.Blob
-	126, // 163: hb.Spec.input:type_name -> hb.Blob
-	125, // 164: hb.Spec.place:type_name -> hb.Place
-	123, // 165: hb.Spec.need:type_name -> hb.Amount
-	123, // 166: hb.Spec.at_most:type_name -> hb.Amount
-	126, // 167: hb.Spec.items:type_name -> hb.Blob
-	122, // 168: hb.Spec.turns:type_name -> hb.Turns
-	121, // 169: hb.Spec.fetch:type_name -> hb.FetchPlan
-	126, // 170: hb.Spec.environment:type_name -> hb.Blob
-	119, // 171: hb.ResultIndex.output:type_name -> hb.OutputSection
-	120, // 172: hb.ResultIndex.files:type_name -> hb.FileSection
-	135, // 173: hb.Finish.result:type_name -> hb.Result
-	138, // 174: hb.Record.intent:type_name -> hb.Intent
-	139, // 175: hb.Record.started:type_name -> hb.Started
-	42,  // 176: hb.Record.ended:type_name -> hb.Done
-	137, // 177: hb.Record.mark:type_name -> hb.Mark
-	30,  // 178: hb.Intent.grant:type_name -> hb.Grant
-	174, // 179: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	58,  // 180: hb.Identity.worker:type_name -> hb.WorkerState
-	147, // 181: hb.Ledger.members:type_name -> hb.Agreed
-	154, // 182: hb.Ledger.tasks:type_name -> hb.Task
-	146, // 183: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	90,  // 184: hb.Ledger.schedules:type_name -> hb.Schedule
-	104, // 185: hb.Ledger.tokens:type_name -> hb.JoinToken
-	105, // 186: hb.Ledger.credentials:type_name -> hb.Credential
-	103, // 187: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	143, // 188: hb.Ledger.locks:type_name -> hb.Lock
-	65,  // 189: hb.Ledger.values:type_name -> hb.Value
-	64,  // 190: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 191: hb.Ledger.health:type_name -> hb.Health
-	142, // 192: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	108, // 193: hb.Ledger.state_machines:type_name -> hb.StateMachine
-	145, // 194: hb.Lock.sessions:type_name -> hb.LockSession
-	144, // 195: hb.Lock.succession:type_name -> hb.Succession
-	81,  // 196: hb.Lock.move:type_name -> hb.MoveLock
-	79,  // 197: hb.LockSession.service:type_name -> hb.LockService
-	72,  // 198: hb.Tombstone.settings:type_name -> hb.MemberSettings
-	12,  // 199: hb.Agreed.row:type_name -> hb.Row
-	113, // 200: hb.Agreed.offer:type_name -> hb.Offer
-	153, // 201: hb.Agreed.turn_state:type_name -> hb.TurnState
-	69,  // 202: hb.Agreed.absence:type_name -> hb.Absence
-	70,  // 203: hb.Agreed.move:type_name -> hb.AddressMove
-	152, // 204: hb.Agreed.losses:type_name -> hb.Losses
-	151, // 205: hb.Agreed.uncopied:type_name -> hb.Uncopied
-	148, // 206: hb.Agreed.few_copies:type_name -> hb.ResultSet
-	148, // 207: hb.Agreed.lost_results:type_name -> hb.ResultSet
-	148, // 208: hb.CopyReport.few_copies:type_name -> hb.ResultSet
-	148, // 209: hb.CopyReport.lost_results:type_name -> hb.ResultSet
-	150, // 210: hb.CopyReport.uncopied:type_name -> hb.UncopiedChange
-	151, // 211: hb.UncopiedChange.from:type_name -> hb.Uncopied
-	151, // 212: hb.UncopiedChange.to:type_name -> hb.Uncopied
-	117, // 213: hb.Task.spec:type_name -> hb.Spec
-	157, // 214: hb.Task.attempts:type_name -> hb.Attempt
-	135, // 215: hb.Task.result:type_name -> hb.Result
-	156, // 216: hb.Task.missing:type_name -> hb.Missing
-	155, // 217: hb.Task.circumstances:type_name -> hb.Circumstances
-	135, // 218: hb.Attempt.result:type_name -> hb.Result
-	124, // 219: hb.Attempt.has:type_name -> hb.Share
-	123, // 220: hb.Attempt.limits:type_name -> hb.Amount
-	160, // 221: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	161, // 222: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	162, // 223: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	166, // 224: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	167, // 225: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	168, // 226: hb.ToRunner.read:type_name -> hb.RunnerRead
-	160, // 227: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	139, // 228: hb.FromRunner.started:type_name -> hb.Started
-	42,  // 229: hb.FromRunner.ended:type_name -> hb.Done
-	169, // 230: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	170, // 231: hb.FromRunner.note:type_name -> hb.RunnerNote
-	139, // 232: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	164, // 233: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	165, // 234: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	163, // 235: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
-	236, // [236:236] is the sub-list for method output_type
-	236, // [236:236] is the sub-list for method input_type
-	236, // [236:236] is the sub-list for extension type_name
-	236, // [236:236] is the sub-list for extension extendee
-	0,   // [0:236] is the sub-list for field type_name
+	119, // 135: hb.Schedule.spec:type_name -> hb.Spec
+	95,  // 136: hb.Schedule.ended:type_name -> hb.LastEnd
+	95,  // 137: hb.Schedule.runs:type_name -> hb.LastEnd
+	94,  // 138: hb.Schedule.reports:type_name -> hb.IncidentReport
+	91,  // 139: hb.Schedule.owed:type_name -> hb.OwedAlert
+	92,  // 140: hb.OwedAlert.cause:type_name -> hb.AlertCause
+	46,  // 141: hb.CreateToken.worker:type_name -> hb.WorkerRights
+	108, // 142: hb.Entrust.endorsements:type_name -> hb.Endorsement
+	104, // 143: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	104, // 144: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	104, // 145: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	46,  // 146: hb.JoinToken.worker:type_name -> hb.WorkerRights
+	72,  // 147: hb.Credential.inherited:type_name -> hb.MemberSettings
+	108, // 148: hb.Credential.endorsements:type_name -> hb.Endorsement
+	46,  // 149: hb.Credential.worker:type_name -> hb.WorkerRights
+	113, // 150: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
+	112, // 151: hb.StateMachine.batches:type_name -> hb.Batch
+	112, // 152: hb.StateMachine.writers:type_name -> hb.Batch
+	113, // 153: hb.StateMachine.upload:type_name -> hb.Checkpoint
+	111, // 154: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
+	111, // 155: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
+	112, // 156: hb.ChangeStateMachine.batch:type_name -> hb.Batch
+	113, // 157: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
+	111, // 158: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
+	117, // 159: hb.Offer.tasks:type_name -> hb.Definition
+	116, // 160: hb.Offer.unable:type_name -> hb.Unable
+	125, // 161: hb.Offer.has:type_name -> hb.Amount
+	125, // 162: hb.Definition.need:type_name -> hb.Amount
+	119, // 163: hb.Submit.spec:type_name -> hb.Spec
+	128, // 164: hb.Spec.files:type_name -> hb.Blob
+	128, // 165: hb.Spec.input:type_name -> hb.Blob
+	127, // 166: hb.Spec.place:type_name -> hb.Place
+	125, // 167: hb.Spec.need:type_name -> hb.Amount
+	125, // 168: hb.Spec.at_most:type_name -> hb.Amount
+	128, // 169: hb.Spec.items:type_name -> hb.Blob
+	124, // 170: hb.Spec.turns:type_name -> hb.Turns
+	123, // 171: hb.Spec.fetch:type_name -> hb.FetchPlan
+	128, // 172: hb.Spec.environment:type_name -> hb.Blob
+	121, // 173: hb.ResultIndex.output:type_name -> hb.OutputSection
+	122, // 174: hb.ResultIndex.files:type_name -> hb.FileSection
+	137, // 175: hb.Finish.result:type_name -> hb.Result
+	140, // 176: hb.Record.intent:type_name -> hb.Intent
+	141, // 177: hb.Record.started:type_name -> hb.Started
+	42,  // 178: hb.Record.ended:type_name -> hb.Done
+	139, // 179: hb.Record.mark:type_name -> hb.Mark
+	30,  // 180: hb.Intent.grant:type_name -> hb.Grant
+	176, // 181: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	58,  // 182: hb.Identity.worker:type_name -> hb.WorkerState
+	149, // 183: hb.Ledger.members:type_name -> hb.Agreed
+	156, // 184: hb.Ledger.tasks:type_name -> hb.Task
+	148, // 185: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	90,  // 186: hb.Ledger.schedules:type_name -> hb.Schedule
+	106, // 187: hb.Ledger.tokens:type_name -> hb.JoinToken
+	107, // 188: hb.Ledger.credentials:type_name -> hb.Credential
+	105, // 189: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	145, // 190: hb.Ledger.locks:type_name -> hb.Lock
+	65,  // 191: hb.Ledger.values:type_name -> hb.Value
+	64,  // 192: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 193: hb.Ledger.health:type_name -> hb.Health
+	144, // 194: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	110, // 195: hb.Ledger.state_machines:type_name -> hb.StateMachine
+	147, // 196: hb.Lock.sessions:type_name -> hb.LockSession
+	146, // 197: hb.Lock.succession:type_name -> hb.Succession
+	81,  // 198: hb.Lock.move:type_name -> hb.MoveLock
+	79,  // 199: hb.LockSession.service:type_name -> hb.LockService
+	72,  // 200: hb.Tombstone.settings:type_name -> hb.MemberSettings
+	12,  // 201: hb.Agreed.row:type_name -> hb.Row
+	115, // 202: hb.Agreed.offer:type_name -> hb.Offer
+	155, // 203: hb.Agreed.turn_state:type_name -> hb.TurnState
+	69,  // 204: hb.Agreed.absence:type_name -> hb.Absence
+	70,  // 205: hb.Agreed.move:type_name -> hb.AddressMove
+	154, // 206: hb.Agreed.losses:type_name -> hb.Losses
+	153, // 207: hb.Agreed.uncopied:type_name -> hb.Uncopied
+	150, // 208: hb.Agreed.few_copies:type_name -> hb.ResultSet
+	150, // 209: hb.Agreed.lost_results:type_name -> hb.ResultSet
+	150, // 210: hb.CopyReport.few_copies:type_name -> hb.ResultSet
+	150, // 211: hb.CopyReport.lost_results:type_name -> hb.ResultSet
+	152, // 212: hb.CopyReport.uncopied:type_name -> hb.UncopiedChange
+	153, // 213: hb.UncopiedChange.from:type_name -> hb.Uncopied
+	153, // 214: hb.UncopiedChange.to:type_name -> hb.Uncopied
+	119, // 215: hb.Task.spec:type_name -> hb.Spec
+	159, // 216: hb.Task.attempts:type_name -> hb.Attempt
+	137, // 217: hb.Task.result:type_name -> hb.Result
+	158, // 218: hb.Task.missing:type_name -> hb.Missing
+	157, // 219: hb.Task.circumstances:type_name -> hb.Circumstances
+	137, // 220: hb.Attempt.result:type_name -> hb.Result
+	126, // 221: hb.Attempt.has:type_name -> hb.Share
+	125, // 222: hb.Attempt.limits:type_name -> hb.Amount
+	162, // 223: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	163, // 224: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	164, // 225: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	168, // 226: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	169, // 227: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	170, // 228: hb.ToRunner.read:type_name -> hb.RunnerRead
+	162, // 229: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	141, // 230: hb.FromRunner.started:type_name -> hb.Started
+	42,  // 231: hb.FromRunner.ended:type_name -> hb.Done
+	171, // 232: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	172, // 233: hb.FromRunner.note:type_name -> hb.RunnerNote
+	141, // 234: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	166, // 235: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	167, // 236: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	165, // 237: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
+	238, // [238:238] is the sub-list for method output_type
+	238, // [238:238] is the sub-list for method input_type
+	238, // [238:238] is the sub-list for extension type_name
+	238, // [238:238] is the sub-list for extension extendee
+	0,   // [0:238] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -18467,13 +18704,13 @@ func file_hb_proto_init() {
 		(*Command_ChangeStateMachine)(nil),
 		(*Command_ResumeAttempt)(nil),
 	}
-	file_hb_proto_msgTypes[112].OneofWrappers = []any{
+	file_hb_proto_msgTypes[114].OneofWrappers = []any{
 		(*ChangeStateMachine_Batch)(nil),
 		(*ChangeStateMachine_Checkpoint)(nil),
 		(*ChangeStateMachine_Delete)(nil),
 		(*ChangeStateMachine_Failure)(nil),
 	}
-	file_hb_proto_msgTypes[136].OneofWrappers = []any{
+	file_hb_proto_msgTypes[138].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -18482,7 +18719,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[158].OneofWrappers = []any{
+	file_hb_proto_msgTypes[160].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -18495,7 +18732,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[159].OneofWrappers = []any{
+	file_hb_proto_msgTypes[161].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -18511,7 +18748,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   175,
+			NumMessages:   177,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
