@@ -1,11 +1,15 @@
-// Package incident keeps the account of an alert schedule: which failures it has reported.
+// Package incident keeps the account of an alert schedule: which failures it has reported, and
+// which alerts it still owes.
 //
 // An incident belongs to one job, and for a job with --all to one machine. It begins with a failure.
 // It ends when the job succeeds there, or when the job or the machine is removed. One alert task
 // reports all incidents that begin in the same run. If that task does not succeed, they count as
-// unreported again, so the job's next failure raises another alert.
+// unreported again.
 //
-// The ledger stores an Account with each schedule. No method changes its receiver.
+// An alert for failing, overdue or recovered is owed until its task has succeeded. It is tried again with
+// growing pauses, and dropped when newer news makes it false.
+//
+// The ledger stores an Account and an Outbox with each schedule. No method changes its receiver.
 package incident
 
 import (
@@ -50,16 +54,21 @@ func (a Account) Has(job Job) bool {
 	return slices.ContainsFunc(a, func(r *wire.IncidentReport) bool { return Job(r.Job) == job })
 }
 
+// Machines returns the machines on which a job has a reported incident.
+func (a Account) Machines(job Job) (machines []uint64) {
+	for _, r := range a {
+		if Job(r.Job) == job {
+			machines = append(machines, r.Machines...)
+		}
+	}
+	return machines
+}
+
 // Unreported returns those of the machines on which a job has no reported incident.
 func (a Account) Unreported(job Job, machines []uint64) []uint64 {
 	reported := map[uint64]bool{}
-	for _, r := range a {
-		if Job(r.Job) != job {
-			continue
-		}
-		for _, machine := range r.Machines {
-			reported[machine] = true
-		}
+	for _, machine := range a.Machines(job) {
+		reported[machine] = true
 	}
 	return slices.DeleteFunc(slices.Clone(machines), func(machine uint64) bool { return reported[machine] })
 }

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/incident"
 	"hb/core/wire"
 )
 
@@ -56,9 +57,9 @@ func (r Runs) stillWaits(sc *wire.Schedule) bool {
 // lastResultAt returns when a task of a schedule last ended, or when it was set if that is later.
 func lastResultAt(sc *wire.Schedule) int64 { return max(sc.SetNanos, sc.Ended.GetNanos()) }
 
-// miss reports a run that could not start as a failure. Further misses are only recorded until a
-// task of the schedule has ended, so one outage raises one alarm. The alarms get a task ID
-// as always, but no record has it.
+// miss reports a run that could not start as a failure. Until a task of the schedule has ended, further
+// misses fire only the alerts that have not reported the incident, so one outage raises one alarm. The
+// alarms get a task ID as always, but no record has it.
 func (s *State) miss(o *Outcome, name string, at int64, chain []string, why string) {
 	if s.features < core.FeaturesAlarms {
 		return
@@ -71,7 +72,9 @@ func (s *State) miss(o *Outcome, name string, at int64, chain []string, why stri
 	provenance{s}.noteFailure(sc, o.byNonAdmin || !ByAdmin(sc.Spec))
 	sc.MissedNanos, sc.Failing = at, true
 	s.keepSchedule(sc)
-	if old.Failing && lastResultAt(old) <= old.MissedNanos && old.MissedNanos <= s.wall {
+	alerts{s}.jobDue(incident.JobOf(name, ""))
+	again := old.Failing && lastResultAt(old) <= old.MissedNanos && old.MissedNanos <= s.wall
+	if again && (!alerts{s}.owes() || isAlertSchedule(sc)) { // alerts that cannot start would fire each other
 		return
 	}
 	o.made++
@@ -84,6 +87,10 @@ func (s *State) miss(o *Outcome, name string, at int64, chain []string, why stri
 	}
 	if !old.Failing {
 		o.Events = append(o.Events, Event{ScheduleFailed, name, endDetail(t)})
+	}
+	if again {
+		alerts{s}.failed(o, t)
+		return
 	}
 	s.afterFailure(o, t)
 	s.answerFailure(o, t)

@@ -9,7 +9,6 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/incident"
-	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -58,26 +57,43 @@ func heeds(sc *wire.Schedule, t *wire.Task) bool {
 
 // ended closes the incidents that a task's end has shown to be over. If the task is an alert that
 // has not succeeded, its incidents count as unreported again.
-func (a alerts) ended(t *wire.Task) {
+// Recovered is the result of showsRecovery.
+func (a alerts) ended(o *Outcome, t *wire.Task, recovered bool) {
 	s := a.state
-	if i, known := s.findSchedule(t.Schedule); known && t.Status != Succeeded {
-		a.withdrawOldReports(i, t)
-		a.setAccount(i, accountOf(s.schedules[i]).Withdraw(t.Id))
+	if i, known := s.findSchedule(t.Schedule); known {
+		sc := s.schedules[i]
+		a.setOutbox(i, outboxOf(sc).Ended(t.Id, resultOf(sc, t), s.wall))
+		if t.Status != Succeeded {
+			a.withdrawOldReports(i, t)
+			a.setAccount(i, accountOf(s.schedules[i]).Withdraw(t.Id))
+		}
 	}
+	job := incident.JobOf(t.Schedule, t.Spec.Name)
 	for i, sc := range s.schedules {
-		if len(sc.Reports) == 0 || !WaitsForFailing(sc) || !heeds(sc, t) {
+		if len(sc.Reports)+len(sc.Owed) == 0 || !heeds(sc, t) {
 			continue
 		}
-		account, job := accountOf(sc), incident.JobOf(t.Schedule, t.Spec.Name)
+		outbox := outboxOf(sc).JobDue(job)
 		switch {
-		case !account.Has(job):
-		case succeededEverywhere(t) && !isPartial(t):
-			a.setAccount(i, account.CloseJob(job))
+		case eventKind(sc) == JobOverdue && succeededEverywhere(t):
+			outbox = outbox.DropJob(job)
+		case !hasIncident(sc, job):
+		case recovered && !isPartial(t):
+			a.setAccount(i, accountOf(sc).CloseJob(job))
+			outbox = outbox.DropJob(job)
 		default:
 			_, succeeded := a.machines(t)
-			a.setAccount(i, account.CloseOn(job, succeeded))
+			a.setAccount(i, accountOf(sc).CloseOn(job, succeeded))
+			outbox = outbox.Drop(func(of incident.Job, machine uint64) bool { return of == job && succeeded[machine] })
 		}
+		a.setOutbox(i, outbox)
+		a.cancelStale(o, i)
 	}
+}
+
+// hasIncident reports whether a schedule for failing:NAME has reported an open incident of a job, or owes that.
+func hasIncident(sc *wire.Schedule, job incident.Job) bool {
+	return WaitsForFailing(sc) && (accountOf(sc).Has(job) || outboxOf(sc).Waiting(job) != nil)
 }
 
 // succeededEverywhere reports whether the end of a task shows that its job works everywhere.
@@ -90,7 +106,7 @@ func isPartial(t *wire.Task) bool { return t.Schedule == "" && (!t.Spec.All || t
 // isOpen reports whether an alert with the same owner as sc has an open incident of a job.
 func (a alerts) isOpen(sc *wire.Schedule, job incident.Job) bool {
 	return slices.ContainsFunc(a.state.schedules, func(alert *wire.Schedule) bool {
-		return WaitsForFailing(alert) && alert.Spec.By == sc.Spec.By && Closed(alert.Spec) == Closed(sc.Spec) && accountOf(alert).Has(job)
+		return hasIncident(alert, job) && alert.Spec.By == sc.Spec.By && Closed(alert.Spec) == Closed(sc.Spec)
 	})
 }
 
@@ -128,6 +144,7 @@ func (a alerts) failed(o *Outcome, t *wire.Task) {
 	s, ev := a.state, endEvent(JobFailing, t)
 	_, scheduled := s.Schedule(t.Schedule)
 	removed := t.Schedule != "" && !scheduled
+	a.dropRecovered(o, t)
 	for i, sc := range s.schedules { // a record may be replaced meanwhile, and none is added
 		if sc.Paused || !s.waitsForJob(sc, ev) {
 			continue
@@ -137,11 +154,17 @@ func (a alerts) failed(o *Outcome, t *wire.Task) {
 		var alert []byte
 		switch {
 		case len(fresh) == 0:
+		case outboxOf(sc).Covers(ev.job(), fresh): // the alert keeps its pauses, however often the job fails
+			fresh = nil
 		case isReported(sc, ev) && len(fresh) == 1: // before the upgrade, which recorded no machines
 			s.forgetReport(i, ev)
 		default:
-			alert = a.fire(o, sc, t, fresh)
+			fresh = incident.Union(fresh, outboxOf(sc).Waiting(ev.job()).GetMachines())
+			alert = a.fire(o, i, t, fresh)
 			if alert == nil {
+				if !removed && outboxOf(s.schedules[i]).Waiting(ev.job()) != nil {
+					a.expectRecovery(t, sc)
+				}
 				continue
 			}
 			s.forgetReport(i, ev)
@@ -154,30 +177,44 @@ func (a alerts) failed(o *Outcome, t *wire.Task) {
 		}
 		a.expectRecovery(t, sc)
 	}
+	if removed {
+		a.dropJob(ev.job())
+	}
 }
 
 // fire makes the alert for a failed run's incidents on some machines, and returns its ID, or nil.
-func (a alerts) fire(o *Outcome, sc *wire.Schedule, t *wire.Task, machines []uint64) []byte {
+func (a alerts) fire(o *Outcome, i int, t *wire.Task, machines []uint64) []byte {
 	ev := endEvent(JobFailing, t)
+	alert := newAlert(o, ev)
+	alert.Machines = machines
 	if n := len(t.Attempts); n > 0 {
-		machines = []uint64{t.Attempts[n-1].Node}
+		alert.Cause.RanOn = t.Attempts[n-1].Node
+	}
+	return a.sendFailing(o, i, alert, ev, t.Missing)
+}
+
+// sendFailing is send for failing:NAME, whose task is told the names of the machines.
+func (a alerts) sendFailing(o *Outcome, i int, alert *wire.OwedAlert, ev jobEvent, missing []*wire.Missing) []byte {
+	machines := alert.Machines
+	if alert.Cause.RanOn != 0 {
+		machines = []uint64{alert.Cause.RanOn}
 	}
 	var names []string
 	for _, id := range machines {
-		if at := slices.IndexFunc(t.Missing, func(m *wire.Missing) bool { return m.Node == id }); at >= 0 {
-			names = append(names, t.Missing[at].Name) // it may have been forgotten
+		if at := slices.IndexFunc(missing, func(m *wire.Missing) bool { return m.Node == id }); at >= 0 {
+			names = append(names, missing[at].Name) // it may have been forgotten
 		} else if id != incident.WholeJob {
 			names = append(names, a.state.directory.NameOf(core.NodeID(id)))
 		}
 	}
 	slices.Sort(names)
-	if t.Spec.All && len(names) > 0 {
+	if alert.Cause.RanOn == 0 && len(names) > 0 {
 		ev.Detail += "; it has begun to fail on " + strings.Join(names[:min(len(names), maxDetailNodes)], ", ")
 	}
 	if len(names) > maxDetailNodes {
 		ev.Detail += fmt.Sprintf(" and %d more", len(names)-maxDetailNodes)
 	}
-	return a.state.answerJobWith(o, sc, ev, EnvEventNodes+"="+strings.Join(names[:min(len(names), maxAlertNodes)], ","))
+	return a.send(o, i, alert, ev, EnvEventNodes+"="+strings.Join(names[:min(len(names), maxAlertNodes)], ","))
 }
 
 // expectRecovery enters the job of a failed run, which the schedule reporter has reported, in the
@@ -216,8 +253,14 @@ func (a alerts) succeeded(o *Outcome, t *wire.Task, before *wire.Schedule) {
 		if !expected && !recovered || !s.waitsForJob(sc, ev) {
 			continue
 		}
+		_, names, _ := strings.Cut(sc.Event, ":")
+		unasked := a.owes() && isAlertSchedule(before) && !listHas(names, t.Schedule)
+		if unasked && !expected && !before.Overdue { // nobody was told that this alert had failed
+			continue
+		}
 		o.byNonAdmin = tainted || before.GetFailingByNonAdmin() && !before.GetOverdue()
-		if s.answerJobWith(o, sc, ev) != nil {
+		task := a.send(o, i, newAlert(o, ev), ev)
+		if task != nil || outboxOf(s.schedules[i]).Waiting(ev.job()) != nil {
 			a.setAccount(i, accountOf(s.schedules[i]).CloseJob(ev.job()))
 		}
 	}
@@ -227,6 +270,18 @@ func (a alerts) succeeded(o *Outcome, t *wire.Task, before *wire.Schedule) {
 func (a alerts) closeJob(job incident.Job) {
 	for i, sc := range a.state.schedules {
 		a.setAccount(i, accountOf(sc).CloseJob(job))
+	}
+	a.dropJob(job)
+}
+
+// overdue fires the schedules for overdue:NAME.
+func (a alerts) overdue(o *Outcome, job *wire.Schedule, detail string) {
+	a.dropRecovered(o, &wire.Task{Schedule: job.Name, Spec: job.Spec})
+	ev := jobEvent{Event: Event{JobOverdue, job.Name, detail}, schedule: job.Name, spec: job.Spec}
+	for i, sc := range a.state.schedules { // a record may be replaced meanwhile, and none is added
+		if !sc.Paused && a.state.waitsForJob(sc, ev) {
+			a.send(o, i, newAlert(o, ev), ev)
+		}
 	}
 }
 
@@ -246,11 +301,12 @@ func (a alerts) closeUndefined(earlier *wire.Agreed) {
 // closeDeparted ends the incidents on the machines that a command has removed.
 func (a alerts) closeDeparted(o *Outcome) {
 	for _, m := range o.Members {
-		if now := a.state.directory.Find(core.NodeID(m.Row.Id)); now != nil && now.State != directory.Left {
+		if !a.isGone(m.Row.Id) {
 			continue
 		}
 		for i, sc := range a.state.schedules {
 			a.setAccount(i, accountOf(sc).CloseMachine(m.Row.Id))
+			a.setOutbox(i, outboxOf(sc).Drop(func(_ incident.Job, machine uint64) bool { return machine == m.Row.Id }))
 		}
 	}
 }

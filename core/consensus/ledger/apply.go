@@ -134,6 +134,7 @@ func (s *State) apply(o *Outcome) {
 		s.cancel(o, b.Cancel)
 	case *wire.Command_Release:
 		s.release(o)
+		alerts{s}.repeatDue(o)
 	case *wire.Command_Expire:
 		s.expire(b.Expire)
 	case *wire.Command_DeleteTask:
@@ -141,7 +142,7 @@ func (s *State) apply(o *Outcome) {
 
 	// Schedules.
 	case *wire.Command_SetSchedule:
-		s.setSchedule(o, b.SetSchedule)
+		s.withOrphansCancelled(o, func(s *State, o *Outcome) { s.setSchedule(o, b.SetSchedule) })
 	case *wire.Command_DropSchedule:
 		s.withOrphansCancelled(o, removeSchedule)
 	case *wire.Command_ChangeSchedules:

@@ -55,7 +55,8 @@ func (s *State) elementJitter(parent, element *wire.Task) int64 {
 	return s.jitter(sc, element.Id)
 }
 
-// delayRetry starts the delay of a task that a command has queued again after a failure.
+// delayRetry starts the delay of a task that a command has queued again after a failure, or cancels
+// a stale retry.
 func (s *State) delayRetry(o *Outcome) {
 	t := o.Task
 	if o.Command.GetFinish() == nil || t.GetStatus() != Queued || t.NotBeforeNanos != 0 || !s.recordsRetryDelay(t) {
@@ -66,7 +67,9 @@ func (s *State) delayRetry(o *Outcome) {
 	}
 	t = revise(t)
 	t.NotBeforeNanos = plus(s.wall, DelayLength(t))
-	s.replace(o, s.lookup(o.Command.GetFinish().Task), t)
+	e := s.lookup(o.Command.GetFinish().Task)
+	s.replace(o, e, t)
+	Runs{s}.cancelIfStale(o, e)
 }
 
 // recordsRetryDelay reports whether the delay of a task's retry is in its record. The default delay is

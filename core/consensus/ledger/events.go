@@ -103,7 +103,7 @@ func (s *State) waitsForJob(sc *wire.Schedule, ev jobEvent) bool {
 		return false
 	}
 	if listHas(names, AnyJob) && s.features >= core.FeaturesJobState && ev.schedule != sc.Name &&
-		(ev.schedule != "" || len(ev.spec.Argv) == 0 && defines(s.Directory(), ev.task)) {
+		(ev.schedule != "" || len(ev.spec.Argv) == 0 && defines(s.Directory(), ev.task)) && !(alerts{s}).sameChannel(sc, ev.schedule) {
 		return true
 	}
 	return listHas(names, ev.task) || listHas(names, ev.schedule)
@@ -155,14 +155,17 @@ func (s *State) answerEnd(o *Outcome, t *wire.Task) {
 	}
 	o.origin, o.byNonAdmin = t.Origin, t.ByNonAdmin
 	before, _ := s.Schedule(t.Schedule)
-	s.noteRun(o, t)
-	alerts{s}.ended(t)
+	recovered := alerts{s}.showsRecovery(t)
+	s.noteRun(o, t, recovered)
+	alerts{s}.ended(o, t, recovered)
 	if t.Status == Succeeded {
-		if succeededEverywhere(t) {
+		if recovered {
 			alerts{s}.succeeded(o, t, before)
 			s.closeIncident(endEvent(EndSucceeded, t), provenance{s}.enabled() && isTainted(t))
 		}
 		s.answerJob(o, endEvent(EndSucceeded, t))
+	} else if isFailure(t, s.features) && isRepetition(before, t) {
+		alerts{s}.failed(o, t)
 	} else if isFailure(t, s.features) {
 		s.answerFailure(o, t)
 	}
@@ -248,6 +251,9 @@ func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []str
 		return
 	}
 	spec := s.scheduledSpec(sc, 0, append([]string{EnvEventKind + "=" + ev.Kind, EnvEventSubject + "=" + ev.Subject, EnvEventDetail + "=" + ev.Detail}, env...)...)
+	if o.repeating == sc.Name { // see isRepetition
+		spec.OnFailure = ""
+	}
 	t := &wire.Task{Id: id[:], Spec: spec, Schedule: sc.Name, Cause: madeByEvent + o.made, Chain: s.chain(chain, sc), By: sc.By, Origin: o.origin}
 	t.ByNonAdmin = s.byNonAdmin(spec, o.byNonAdmin || sc.ResumedBy != "" || overlap.byNonAdmin)
 	t.NotBeforeNanos = s.jitter(sc, t.Id)

@@ -62,6 +62,7 @@ func watchesState(sc *wire.Schedule) bool {
 func inheritState(sc, old *wire.Schedule, wall int64) {
 	sc.Runs, sc.SucceededNanos, sc.Failing = old.GetRuns(), old.GetSucceededNanos(), old.GetFailing()
 	sc.FailingByNonAdmin = old.GetFailingByNonAdmin()
+	sc.FailingOn = old.GetFailingOn()
 	if eventKind(sc) == eventKind(old) {
 		sc.Reports = old.GetReports()
 	}
@@ -111,7 +112,7 @@ func (s *State) markOverdue(o *Outcome, c *wire.Fire) {
 		detail += ": " + why
 	}
 	o.Events = append(o.Events, Event{ScheduleOverdue, sc.Name, detail})
-	s.answerJob(o, jobEvent{Event: Event{JobOverdue, sc.Name, detail}, schedule: sc.Name, spec: sc.Spec})
+	alerts{s}.overdue(o, sc, detail)
 }
 
 // overdueReason returns why a schedule has not succeeded, as far as the ledger shows it.
@@ -133,7 +134,8 @@ func overdueReason(s *State, sc *wire.Schedule) string {
 }
 
 // noteRun adds an ended task to the runs of its schedule, and reports a change of state.
-func (s *State) noteRun(o *Outcome, t *wire.Task) {
+// Recovered is the result of showsRecovery.
+func (s *State) noteRun(o *Outcome, t *wire.Task, recovered bool) {
 	old, known := s.Schedule(t.Schedule)
 	if !known || s.features < core.FeaturesJobState {
 		return
@@ -143,12 +145,19 @@ func (s *State) noteRun(o *Outcome, t *wire.Task) {
 	if slices.Equal(sc.BusyRun, t.Id) {
 		sc.BusyRun, sc.BusyOn = nil, ""
 	}
-	well := succeededEverywhere(t)
-	switch {
-	case well:
-		sc.SucceededNanos, sc.Failing, sc.Overdue = s.wall, false, false
+	if succeededEverywhere(t) {
+		sc.SucceededNanos = s.wall
+		sc.Overdue = false
+		o.InTime = o.InTime || old.Overdue
+	}
+	if recovered {
+		sc.Failing = false
 		sc.FailingByNonAdmin = false
-	case isFailure(t, s.features):
+		sc.FailingOn = nil
+	} else {
+		sc.FailingOn = alerts{s}.failingOn(sc, t)
+	}
+	if isFailure(t, s.features) {
 		provenance{s}.noteFailure(sc, isTainted(t))
 		sc.Failing = true
 	}
@@ -157,7 +166,7 @@ func (s *State) noteRun(o *Outcome, t *wire.Task) {
 	switch {
 	case sc.Failing && !old.Failing:
 		o.Events = append(o.Events, Event{ScheduleFailed, sc.Name, endDetail(t) + ", task " + id})
-	case well && (old.Failing || old.Overdue):
+	case recovered && (old.Failing || old.Overdue):
 		o.Events = append(o.Events, Event{ScheduleRecovered, sc.Name, "task " + id})
 	}
 }

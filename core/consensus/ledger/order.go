@@ -275,17 +275,19 @@ func (s *State) release(o *Outcome) {
 }
 
 // NextDue is the Unix time, in nanoseconds, at which the next task may begin that waits
-// for nothing else, or a delayed element gives up its member; not ok: there is none.
+// for nothing else, a delayed element gives up its member, or an alert is repeated; not ok: there is none.
 func (s *State) NextDue() (nanos int64, ok bool) {
-	absence := s.nextAbsence()
-	if s.tasks.order.due.len() == 0 {
-		return absence, absence != 0
+	ok = s.tasks.order.due.len() > 0
+	if ok {
+		nanos = s.tasks.order.due.entries()[0].task.Spec.AtNanos
 	}
-	nanos = s.tasks.order.due.entries()[0].task.Spec.AtNanos
-	if absence != 0 {
-		nanos = min(nanos, absence)
+	for _, at := range []int64{s.nextAbsence(), alerts{s}.nextDue()} {
+		if at != 0 && (!ok || at < nanos) {
+			nanos = at
+			ok = true
+		}
 	}
-	return nanos, true
+	return nanos, ok
 }
 
 // Held is how many tasks wait for others, or for their time.

@@ -38,6 +38,8 @@ type Outcome struct {
 	Locked bool
 	// Sessions are those that have begun, ended or got their lock.
 	Sessions []locktable.SessionID
+	// InTime says that a schedule has ceased to be overdue, and so can become overdue again.
+	InTime bool
 	// Events are for `hb events`, in order.
 	Events []Event
 
@@ -50,6 +52,7 @@ type Outcome struct {
 
 	origin     string // of the tasks that the event at hand makes; see wire.Task
 	byNonAdmin bool   // another user than an administrator has caused that event
+	repeating  string // the schedule that is repeating its alert about that event
 }
 
 // afterLastEntry returns an outcome for a change that no command makes. Its position follows those of

@@ -176,17 +176,23 @@ func (r Runs) cancel(o *Outcome, delayed []*entry, why string) {
 		case !isActive(run):
 			s.cancelElements(o, run, why)
 		default:
-			parent := revise(run.task)
-			parent.CutShort = why
-			s.cancelQueued(o, e, parent, why)
-			if gaveUp(parent) {
-				s.giveUpQueued(o, run, parent)
-			}
-			s.openNext(o, parent)
-			s.endParent(o, run, parent)
+			r.cutShort(o, run, e, why)
 		}
 	}
 	o.Task = subject
+}
+
+// cutShort cancels a queued element. Its run ends as cancelled once the other elements have ended.
+func (r Runs) cutShort(o *Outcome, run, element *entry, why string) {
+	s := r.Of
+	parent := revise(run.task)
+	parent.CutShort = why
+	s.cancelQueued(o, element, parent, why)
+	if gaveUp(parent) {
+		s.giveUpQueued(o, run, parent)
+	}
+	s.openNext(o, parent)
+	s.endParent(o, run, parent)
 }
 
 // replacedByHand returns what a run by hand cancels under OverlapSkip: the open runs, if all of them only

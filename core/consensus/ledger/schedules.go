@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/incident"
 	"hb/core/wire"
 )
 
@@ -169,6 +170,9 @@ func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
 		}
 	}
 	inheritState(want, old, s.wall)
+	if known {
+		alerts{s}.replaced(want, old)
+	}
 	s.keepSchedule(want)
 }
 
@@ -268,6 +272,9 @@ func checkSchedule(sc *wire.Schedule) error {
 	}
 	if len(sc.Group) > maxScheduleName {
 		return fmt.Errorf("schedule %q is of a group with a name of %d bytes", sc.Name, len(sc.Group))
+	}
+	if slices.ContainsFunc(sc.Owed, func(alert *wire.OwedAlert) bool { return alert.Cause == nil }) {
+		return fmt.Errorf("schedule %q owes an alert without a cause", sc.Name)
 	}
 	if sc.Order == 0 || len(sc.Task) != 0 && len(sc.Task) != len(core.TaskID{}) {
 		return fmt.Errorf("schedule %q has the place %d and the last task %x", sc.Name, sc.Order, sc.Task)
@@ -393,6 +400,7 @@ func (s *State) skip(o *Outcome, sc *wire.Schedule, why string) {
 		sc.SkippedSince++
 	}
 	s.keepSchedule(sc)
+	alerts{s}.jobDue(incident.JobOf(sc.Name, ""))
 	o.Events = append(o.Events, Event{"schedule-skipped", sc.Name, why})
 }
 
@@ -401,6 +409,10 @@ func (s *State) fired(o *Outcome, sc *wire.Schedule, t *wire.Task) {
 	sc.Task, sc.FiredNanos, sc.SkippedSince = t.Id, s.wall, 0
 	sc.Fired++
 	s.keepSchedule(sc)
+	// Alerts usually wait for the end of the run, which may make them false. But runs that pile up may never end.
+	if len(Runs{s}.open(sc.Name)) > 0 {
+		alerts{s}.jobDue(incident.JobOf(sc.Name, ""))
+	}
 	o.Events = append(o.Events, Event{"schedule-fired", sc.Name, core.TaskID(t.Id).String()})
 }
 

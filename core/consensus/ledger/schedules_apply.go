@@ -31,12 +31,18 @@ func (s *State) applyFire(o *Outcome, c *wire.Fire) {
 	}
 }
 
-// withOrphansCancelled calls apply for a command that may remove schedules, and cancels their delayed runs.
+// withOrphansCancelled calls apply for a command that may remove or replace schedules. It cancels the
+// delayed runs of removed schedules, and the delayed retries of replaced commands.
 func (s *State) withOrphansCancelled(o *Outcome, apply func(*State, *Outcome)) {
 	orphans := Runs{s}.orphanedBy(o.Command) // first, because it needs the schedules
+	retries := Runs{s}.retriesSetBy(o.Command)
 	apply(s, o)
-	if o.Verdict == nil {
-		Runs{s}.cancel(o, orphans, "its schedule was removed")
+	if o.Verdict != nil {
+		return
+	}
+	Runs{s}.cancel(o, orphans, reasonRemoved)
+	for _, e := range retries {
+		Runs{s}.cancelIfStale(o, e)
 	}
 }
 

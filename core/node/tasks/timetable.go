@@ -22,10 +22,7 @@ func (p *Part) EntryApplied(outcomes []ledger.Outcome) {
 	changed := due != p.nextDue
 	p.nextDue = due
 	for i := range outcomes {
-		changed = changed || isScheduleCommand(outcomes[i].Command)
-		for _, ev := range outcomes[i].Events {
-			changed = changed || ev.Kind == ledger.ScheduleRecovered // it can become overdue again
-		}
+		changed = changed || isScheduleCommand(outcomes[i].Command) || outcomes[i].InTime
 	}
 	if changed {
 		p.stepTimetable(timetable.Changed{})

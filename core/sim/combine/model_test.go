@@ -1,7 +1,6 @@
 package combine
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -17,35 +16,18 @@ type model struct {
 	open     map[string][]string   // the IDs of each schedule's open runs, oldest first
 	byHand   map[string]bool       // by ID
 
-	reported map[modelIncident]string // the ID of the alert that has succeeded or is open
-	failing  map[modelJob]bool
-	seen     map[string]int // how often each rule had something to check
+	facts   map[fact]*message
+	failing map[modelJob]bool   // or overdue
+	jobOf   map[string]modelJob // by the subject of an event
+	made    []*wire.Task        // the present command's alerts that are not explained yet
+	seen    map[string]int      // how often each rule had something to check
 }
-
-type modelJob struct{ schedule, task string }
-
-type modelIncident struct {
-	alert   string
-	job     modelJob
-	machine uint64 // 0 without --all
-}
-
-// These schedules wait for failing:NAME, and for recovered:NAME.
-const (
-	firstAlert  = "mail"
-	secondAlert = "page"
-	allClear    = "clear"
-)
 
 func newModel(seen map[string]int) *model {
 	return &model{
 		overlap: map[string]string{}, pausedAt: map[string]int64{}, records: map[string]*wire.Task{}, open: map[string][]string{},
-		byHand: map[string]bool{}, reported: map[modelIncident]string{}, failing: map[modelJob]bool{}, seen: seen,
+		byHand: map[string]bool{}, facts: map[fact]*message{}, jobOf: map[string]modelJob{}, failing: map[modelJob]bool{}, seen: seen,
 	}
-}
-
-func isAlert(t *wire.Task) bool {
-	return slices.Contains([]string{firstAlert, secondAlert, allClear}, t.Schedule)
 }
 
 func variable(t *wire.Task, name string) string {
@@ -80,9 +62,12 @@ func (m *model) accepted(now int64, c *wire.Command, changed []*wire.Task) {
 	}
 	m.byHand[string(c.GetFire().GetTask())] = true
 	ended, alerts := m.update(changed)
+	m.made = alerts
 	switch pause := c.GetPauseSchedule(); {
 	case c.GetSetSchedule() != nil:
 		m.overlap[c.GetSetSchedule().Schedule.Name] = c.GetSetSchedule().Schedule.Overlap
+	case c.GetFire().GetOverdue():
+		m.overdue(c.GetFire().Name)
 	case c.GetDropSchedule() != nil:
 		m.remove(now, c.GetDropSchedule().Name)
 	case pause != nil && !pause.On:
@@ -91,10 +76,10 @@ func (m *model) accepted(now int64, c *wire.Command, changed []*wire.Task) {
 		m.pausedAt[pause.Name] = now
 	}
 	for _, t := range ended {
-		alerts = m.end(t, alerts)
+		m.end(now, t)
 	}
-	for _, t := range alerts {
-		failf("%s has fired for %s without a reason", t.Schedule, variable(t, "HB_EVENT_NAME"))
+	for _, t := range m.made {
+		m.repeated(now, t)
 	}
 }
 
@@ -150,85 +135,4 @@ func (m *model) remove(now int64, name string) {
 	delete(m.overlap, name)
 	delete(m.pausedAt, name)
 	m.closeJob(modelJob{schedule: name})
-}
-
-func (m *model) closeJob(job modelJob) {
-	delete(m.failing, job)
-	for incident := range m.reported { // in any order
-		if incident.job == job {
-			delete(m.reported, incident)
-		}
-	}
-}
-
-// end takes the alerts that the end of a task must raise out of a list, and returns the rest.
-func (m *model) end(t *wire.Task, alerts []*wire.Task) []*wire.Task {
-	if isAlert(t) {
-		for incident, id := range m.reported { // in any order
-			if id == string(t.Id) && t.Status != "succeeded" {
-				delete(m.reported, incident)
-				m.seen["failed alert"]++
-			}
-		}
-		return alerts
-	}
-	job := modelJob{schedule: t.Schedule}
-	if t.Schedule == "" {
-		job.task = t.Spec.Name
-	}
-	take := func(schedule string) *wire.Task {
-		at := slices.IndexFunc(alerts, func(a *wire.Task) bool {
-			return a.Schedule == schedule && variable(a, "HB_EVENT_NAME") == job.schedule+job.task
-		})
-		if at < 0 {
-			failf("%s has not fired when %+v has ended as %s", schedule, job, t.Status)
-		}
-		alert := alerts[at]
-		alerts = slices.Delete(alerts, at, at+1)
-		m.seen[schedule]++
-		return alert
-	}
-	if t.Status == "succeeded" {
-		if m.failing[job] {
-			take(allClear)
-		}
-		m.closeJob(job)
-		return alerts
-	}
-	m.report(t, modelIncident{alert: firstAlert, job: job}, take)
-	m.report(t, modelIncident{alert: secondAlert, job: job}, take)
-	m.failing[job] = m.failing[job] || t.Status == "failed"
-	if t.Schedule != "" && m.overlap[t.Schedule] == "" {
-		m.closeJob(job)
-	}
-	return alerts
-}
-
-// report expects one alert for all incidents that begin with a task that has not succeeded.
-func (m *model) report(t *wire.Task, incident modelIncident, take func(schedule string) *wire.Task) {
-	var begun []modelIncident
-	var names []string
-	for _, part := range m.records { // in any order
-		counts := string(part.Parent) == string(t.Id) || part == t && !t.Spec.All
-		incident.machine = part.Target
-		switch {
-		case !counts:
-		case part.Status == "succeeded":
-			delete(m.reported, incident)
-		case t.Status == "failed" && part.Failures > 0 && m.reported[incident] == "":
-			begun = append(begun, incident)
-			names = append(names, fmt.Sprint("m", part.Attempts[len(part.Attempts)-1].Node))
-		}
-	}
-	if len(begun) == 0 {
-		return
-	}
-	alert := take(incident.alert)
-	slices.Sort(names)
-	if got, want := variable(alert, "HB_EVENT_NODES"), strings.Join(names, ","); got != want {
-		failf("the alert for %+v names the machines %q, want %q", incident.job, got, want)
-	}
-	for _, incident := range begun {
-		m.reported[incident] = string(alert.Id)
-	}
 }

@@ -24,7 +24,7 @@ func TestSchedulesFollowTheModel(t *testing.T) {
 			t.Fatalf("seed %d, entry %d: %v", seed, w.state.Applied(), err)
 		}
 	}
-	for _, rule := range []string{"order", "failed alert", firstAlert, allClear} {
+	for _, rule := range []string{"order", "repeated " + firstAlert, "repeated " + lateAlert, "repeated " + allClear} {
 		if seen[rule] == 0 {
 			t.Errorf("the model had nothing to check for %q", rule)
 		}
@@ -49,6 +49,7 @@ func (w *world) playSchedules(m *model) {
 	}
 	// The name x is that of a schedule, of the program of all jobs, and of tasks without a schedule.
 	apply(w.drawAlert(firstAlert, "failing:x"), w.drawAlert(secondAlert, "failing:x,y,z"), w.drawAlert(allClear, "recovered:x,y,z"))
+	apply(w.drawAlert(lateAlert, "overdue:x,y,z"))
 	jobs := []*wire.Schedule{w.drawJob("x"), w.drawJob("y"), w.drawJob("z")}
 	for step := range 250 {
 		w.pass(OneOf(w.Generator, time.Millisecond, time.Second, 3*time.Second))
@@ -64,6 +65,19 @@ func (w *world) playSchedules(m *model) {
 		}
 		apply(append(entry, w.drawJobRequest(OneOf(w.Generator, jobs...), step))...)
 	}
+	// The channels work again, and no job ends any more. Only the clock can send what is owed.
+	for range 40 {
+		w.pass(time.Minute)
+		w.leader.tick()
+		entry := w.leader.take()
+		for _, t := range w.state.OpenGrants() {
+			if isAlert(t) {
+				entry = append(entry, finishCommand(t.Id, ledger.OpenAttempt(t).Fence, &wire.Result{}))
+			}
+		}
+		apply(entry...)
+	}
+	m.checkAllTold()
 	w.calm()
 }
 
@@ -79,6 +93,7 @@ func (w *world) drawAlert(name, event string) *wire.Command {
 // drawJob returns a schedule that runs whenever the value of its name is set.
 func (w *world) drawJob(name string) *wire.Schedule {
 	sc := &wire.Schedule{Name: name, Event: "set:" + name, CatchUp: ledger.CatchUpOnce, JitterNanos: int64(OneOf(w.Generator, 0, 20*time.Second))}
+	sc.OverdueAfterNanos = int64(OneOf(w.Generator, 0, 20*time.Second, time.Minute))
 	sc.Overlap = OneOf(w.Generator, ledger.OverlapQueue, ledger.OverlapQueue, ledger.OverlapSkip, ledger.OverlapAllow)
 	sc.Spec = &wire.Spec{Name: "x", Argv: []string{"x"}, All: sc.Overlap != ledger.OverlapSkip && w.Chance(40)}
 	if w.Chance(60) {

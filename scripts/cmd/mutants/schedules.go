@@ -6,10 +6,35 @@ const scheduleModel = "core/sim/combine.TestSchedulesFollowTheModel"
 // scheduleBugs lose or repeat an alert, or mishandle a run that waits for a delay.
 var scheduleBugs = []bug{
 	{mutant{"schedule: a failed alert counts as given", []change{{
+		"core/consensus/incident/outbox.go",
+		"case result == Settled ||",
+		"case result != FailedOnce ||",
+	}}}, scheduleModel},
+	{mutant{"schedule: a failed alert from before the upgrade counts as given", []change{{
 		"core/consensus/incident/incident.go",
 		"return r.Alert == failed })",
 		"return r.Alert == failed+1 })",
+	}}}, "core/consensus/ledger.TestAMissedRunRepeatsAnAlertThatFailedAtLevel11"},
+	{mutant{"schedule: a false alert is repeated", []change{{
+		"core/consensus/incident/outbox.go",
+		"{ return other == job }",
+		"{ return other == job+1 }",
 	}}}, scheduleModel},
+	{mutant{"schedule: each failure of a job repeats its alert", []change{{
+		"core/consensus/incident/outbox.go",
+		"return len(named) > 0 &&",
+		"return named == nil &&",
+	}}}, scheduleModel},
+	{mutant{"schedule: a drain counts as a recovery", []change{{
+		"core/consensus/ledger/alerts_recovery.go",
+		"return fails && !a.isGone",
+		"return fails && a.isGone",
+	}}}, "core/consensus/ledger.TestTheLevelsOfAlerts"},
+	{mutant{"schedule: a replaced command is retried", []change{{
+		"core/consensus/ledger/runs_stale.go",
+		"if run.Order > sc.Order {",
+		"if run.Order < sc.Order {",
+	}}}, "core/consensus/ledger.TestTheLevelsOfStaleRetries"},
 	{mutant{"schedule: a second machine fails unreported", []change{{
 		"core/consensus/incident/incident.go",
 		"{ return reported[machine] }",
