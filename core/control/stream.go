@@ -216,7 +216,6 @@ func (s server) events(r *http.Request) (node.Request, func(any) any, error) {
 	}
 	kinds, subjects, details, by := r.URL.Query()["kind"], r.URL.Query()["subject"], r.URL.Query()["detail"], r.URL.Query()["by"]
 	among := func(words []string, word string) bool { return len(words) == 0 || slices.Contains(words, word) }
-	frequent := len(kinds) == 0 || slices.ContainsFunc(kinds, events.Frequent)
 	whose := func(v node.Record) bool {
 		return len(by) == 0 || slices.ContainsFunc(by, func(word string) bool { return ledger.AskedBy(v.By, word) })
 	}
@@ -224,7 +223,7 @@ func (s server) events(r *http.Request) (node.Request, func(any) any, error) {
 		return among(kinds, v.Kind) || slices.Contains(kinds, ledger.Administered) && ledger.IsDeed(v.Kind, v.By)
 	}
 	line := func(body any) any {
-		if v, is := body.(node.Record); is && (v.Kind == events.Gap && (frequent || !v.OnlyFrequent) || v.Kind != events.Gap && kind(v) && among(subjects, v.Subject) && among(details, v.Detail) && whose(v)) {
+		if v, is := body.(node.Record); is && (v.Kind == events.Gap && v.Concerns(kinds) || v.Kind != events.Gap && kind(v) && among(subjects, v.Subject) && among(details, v.Detail) && whose(v)) {
 			return eventOf(v)
 		}
 		return nil

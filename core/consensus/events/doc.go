@@ -21,5 +21,6 @@
 // Wherever events are missing, the reader gets a record of the kind Gap, whose time is the end
 // of the span that they are from. A gap in the log (a snapshot from a peer, a restore, a history
 // that begins later than the cluster) is stored like any event. A gap for what a buffer has
-// dropped is made up for each reader whose cursor lies before it.
+// dropped is made up for each reader whose cursor lies before it, and so is one for a restart.
+// Record.Concerns says whether a reader of only some kinds needs a gap.
 package events

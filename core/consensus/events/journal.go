@@ -254,6 +254,7 @@ func (j *Journal) After(since uint64, now int64) []Record {
 		since = 0
 	case since > 0 && since < j.first-1:
 		gap(loss{Cursor: j.first - 1, Wall: now}, false, "the node was started again: it saw nothing in between, and has only what its log tells")
+		out[0].Restart = true
 	}
 	if l := j.mark.Lost; l.Cursor > since {
 		gap(l, false, fmt.Sprintf("earlier events are not kept: the limits are %d days and %d MiB", KeepFor/(24*time.Hour), KeepBytes>>20))

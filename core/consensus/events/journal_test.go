@@ -221,3 +221,28 @@ func TestANodeThatRejoinsReportsTheEventsOfTasksAsMissing(t *testing.T) {
 		want(t, j, 0, text)
 	}
 }
+
+func TestARestartIsNoGapForWhatTheLogTells(t *testing.T) {
+	for _, c := range []struct {
+		kinds    string
+		snapshot uint64
+		gap      bool
+	}{
+		{"agreed-down schedule-failed", 2, false},
+		{"agreed-down", 9, true},
+		{"agreed-down member-dead", 2, true},
+		{"schedule-fired", 2, true},
+		{"", 2, true},
+	} {
+		db := memory{}
+		j := started(db, 1, 0)
+		heard := j.Add(logged(1, "agreed-up"))
+		j.Reached(2, 2)
+		got := slices.ContainsFunc(started(db, 2, c.snapshot).After(heard.Cursor, 2000), func(r Record) bool {
+			return r.Kind == Gap && r.Concerns(strings.Fields(c.kinds))
+		})
+		if got != c.gap {
+			t.Errorf("%+v: got a gap: %t", c, got)
+		}
+	}
+}

@@ -1,6 +1,11 @@
 package events
 
-import "hb/core"
+import (
+	"slices"
+	"strings"
+
+	"hb/core"
+)
 
 // Gap is the kind of a record that stands for missing events.
 const Gap = "gap"
@@ -19,6 +24,30 @@ type Record struct {
 	From int64 `json:"from,omitempty"`
 	// OnlyFrequent says of a gap that all missing events are of Frequent kinds.
 	OnlyFrequent bool `json:"-"`
+	// Restart says of a gap that the node was not running. It has since got the stored kinds of events
+	// from the log, or has recorded another gap for them.
+	Restart bool `json:"-"`
+}
+
+// Concerns reports whether a gap may hide an event of one of the kinds. No kinds means all.
+func (r *Record) Concerns(kinds []string) bool {
+	switch {
+	case len(kinds) == 0 || slices.ContainsFunc(kinds, Frequent):
+		return true
+	case r.Restart:
+		return slices.ContainsFunc(kinds, func(kind string) bool { return !fromLog(kind) })
+	}
+	return !r.OnlyFrequent
+}
+
+// fromLog reports whether all events of a kind come from the log, and none is a node's own observation.
+func fromLog(kind string) bool {
+	family, _, _ := strings.Cut(kind, "-")
+	switch family {
+	case "agreed", "schedule", "lock", "link", "drained", "resumed", "admin", "vote", "address":
+		return true
+	}
+	return kind == "member-impaired" || kind == "member-working"
 }
 
 // Frequent reports whether a busy cluster has events of a kind all the time. They are not stored.
