@@ -124,7 +124,7 @@ func TestAPartialHistoryIsNotOfferedAsWhole(t *testing.T) {
 		if patient.records.Fetching() || hasty.records.Fetching() || patient.records.Lacks() != "" || hasty.records.Lacks() == "" {
 			t.Errorf("%s: the peers have %+v and %+v", name, patient.records.Status(), hasty.records.Status())
 		}
-		hasty.check(hasty.records.Expire(hasty.now + int64(15*day)))
+		hasty.check(hasty.records.Expire(hasty.now+int64(15*day), hasty.state.Applied(), nil))
 		if hasty.records.Lacks() != "" {
 			t.Errorf("%s: it lacks what has expired", name)
 		}

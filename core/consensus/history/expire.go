@@ -11,8 +11,9 @@ import (
 	"hb/core/wire"
 )
 
-// Expire deletes the records that have expired by the Unix time now, in nanoseconds.
-func (h *Tasks) Expire(now int64) error {
+// Expire deletes the records that have expired by the Unix time now, in nanoseconds, except for the
+// last runs that outlast their expiry. Applied is the index of the ledger that last is from.
+func (h *Tasks) Expire(now int64, applied uint64, last LastRuns) error {
 	h.expired.Store(now)
 	if err := h.change(func() error { return h.forgetThinned(now) }); err != nil {
 		return err
@@ -25,7 +26,7 @@ func (h *Tasks) Expire(now int64) error {
 		failed = h.change(func() error {
 			value, err := h.db.Get(tasksBucket, key[8:])
 			if value != nil {
-				return h.remove(head{key[8:], value})
+				return h.expireRecord(head{key[8:], value}, applied, last)
 			}
 			if err == nil { // a repair has lost the record
 				var b Batch
@@ -37,6 +38,19 @@ func (h *Tasks) Expire(now int64) error {
 		return failed == nil
 	})
 	return cmp.Or(err, failed, h.change(h.findOldest))
+}
+
+func (h *Tasks) expireRecord(r head, applied uint64, last LastRuns) error {
+	t, err := r.task()
+	if err != nil {
+		return err
+	}
+	// A node that has not replayed its log yet does not know the last runs.
+	mayBeLast := t.Schedule != "" && core.Fence(t.Final).Index() > applied
+	if mayBeLast || last.Outlasts(core.TaskID(t.Id), ledger.Expires(t)) {
+		return nil
+	}
+	return h.remove(r)
 }
 
 // forgetThinned notes that the records which were deleted early would have expired by now.

@@ -148,7 +148,7 @@ func (m *member) sweep(room int64, urgent bool) Verdict {
 		expire.Tasks = append(expire.Tasks, id[:])
 	}
 	m.apply(&wire.Command{Body: &wire.Command_Expire{Expire: expire}})
-	m.check(m.records.Expire(m.now))
+	m.check(m.records.Expire(m.now, m.state.Applied(), LastRunsOf(m.state.Schedules())))
 	for i, o := range m.outputs {
 		m.outputs[i] = Output{Fence: o.Fence, Bytes: o.Bytes, Inodes: 1, Written: o.Written}
 	}

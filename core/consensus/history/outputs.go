@@ -23,8 +23,9 @@ const (
 	grace = time.Hour
 )
 
-// LastRuns is the set of the tasks that are among the last KeptRuns of a schedule.
-type LastRuns map[core.TaskID]bool
+// LastRuns holds the tasks that are among the last KeptRuns of a schedule. For the very last, the value is
+// the default expiry, which does not apply to it. For the others it is 0.
+type LastRuns map[core.TaskID]int64
 
 // LastRunsOf returns the last runs of schedules.
 func LastRunsOf(schedules []*wire.Schedule) LastRuns {
@@ -32,14 +33,26 @@ func LastRunsOf(schedules []*wire.Schedule) LastRuns {
 	for _, sc := range schedules {
 		for _, run := range append([]*wire.LastEnd{sc.Ended}, sc.Runs[max(0, len(sc.Runs)-KeptRuns):]...) {
 			if len(run.GetTask()) == len(core.TaskID{}) {
-				last[core.TaskID(run.Task)] = true
+				last[core.TaskID(run.Task)] = 0
 			}
+		}
+		if len(sc.Ended.GetTask()) == len(core.TaskID{}) && sc.Spec.GetKeepNanos() == 0 {
+			last[core.TaskID(sc.Ended.Task)] = sc.Ended.Nanos + int64(ledger.DefaultKeep)
 		}
 	}
 	return last
 }
 
-func (l LastRuns) has(id []byte) bool { return l[core.TaskID(id)] }
+func (l LastRuns) has(id []byte) bool {
+	_, ok := l[core.TaskID(id)]
+	return ok
+}
+
+// Outlasts reports whether a task stays beyond its expiry, until the next run of its schedule has ended.
+// One whose expiry somebody has chosen, with keep or by deleting it, does not.
+func (l LastRuns) Outlasts(task core.TaskID, expires int64) bool {
+	return expires != 0 && l[task] == expires
+}
 
 // An Output is what an attempt that has ended left on this member: what it printed, and its
 // directory.
@@ -205,9 +218,15 @@ func (s *Sweep) find(fence uint64) *Output {
 }
 
 func (s *Sweep) own(o *Output, by owner) {
-	o.owned, o.job, o.pinned = true, unique.Make(by.job), s.Last[by.task]
+	o.owned, o.job, o.pinned = true, unique.Make(by.job), s.Last.has(by.task[:])
 	if by.written {
 		o.expires = by.expires
+	}
+	// As in expireRecord. The outputs of a worker have no task.
+	mayBeLast := by.task != core.TaskID{} && o.Fence.Index() > s.Applied
+	if by.expires < s.Now && (mayBeLast || s.Last.Outlasts(by.task, by.expires)) {
+		o.expires = 1<<63 - 1
+		o.pinned = false // it gives way when the disk is short
 	}
 }
 
@@ -240,7 +259,7 @@ func (h *Tasks) ownByHistory(s *Sweep) error {
 		switch o, by := s.find(binary.BigEndian.Uint64(key)), decodeOwner(value); {
 		case o != nil && !o.owned:
 			s.own(o, by)
-		case o == nil && by.expires < s.Now:
+		case o == nil && by.expires < s.Now && !s.Last.Outlasts(by.task, by.expires):
 			var b Batch
 			b.Delete(outputsBucket, key)
 			h.db.Write(&b)

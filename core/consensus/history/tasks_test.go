@@ -302,7 +302,7 @@ func FuzzImport(f *testing.F) {
 		if h.Import(bytes.NewReader(b)) != nil {
 			return
 		}
-		if err := h.Expire(math.MaxInt64); err != nil {
+		if err := h.Expire(math.MaxInt64, math.MaxUint64, nil); err != nil {
 			t.Errorf("what was imported does not expire: %v", err)
 		}
 	})
@@ -363,5 +363,34 @@ func TestACopyOfAnotherMachinesResultsExpiresWithItsTask(t *testing.T) {
 func TestPoolTagBeginsThePoolOfAnAttempt(t *testing.T) {
 	if got := wire.Marshal(&wire.Attempt{Pool: "p"}); string(got) != poolTag+"\x01p" {
 		t.Errorf("an attempt's pool is encoded as %q", got)
+	}
+}
+
+func TestTheLastRunOfAScheduleStaysUntilTheNext(t *testing.T) {
+	for name, end := range map[string]func(*member, core.TaskID){
+		"the next run": func(m *member, _ core.TaskID) { m.fire("report", 0) },
+		"its deletion": func(m *member, id core.TaskID) {
+			m.apply(&wire.Command{Body: &wire.Command_DeleteTask{DeleteTask: &wire.DeleteTask{Task: id[:]}}})
+		},
+	} {
+		m := newMember(t)
+		m.schedule("report")
+		earlier := m.fire("report", 1)
+		last := m.fire("report", 2)
+		m.now += int64(40 * day)
+		m.sweep(1000, false)
+		// The node restarts, and sweeps before it has replayed its log.
+		m.check(m.records.Expire(m.now, 0, nil))
+		empty := ledger.New(core.ClusterID{1}, "test")
+		outputs := []Output{{Fence: m.outputs[0].Fence, Bytes: m.outputs[0].Bytes}}
+		v, err := m.records.Judge(Sweep{Outputs: outputs, Records: empty.View(), Now: m.now, Bytes: 1000})
+		m.check(err)
+		if len(v.Kept) != 1 || v.Kept[0].Bytes != 2 || m.task(last) == nil || m.task(earlier) != nil {
+			t.Fatalf("got %+v, want only the record and the output of the last run", v)
+		}
+		end(m, last)
+		if v := m.sweep(1000, false); len(v.Expired) != 1 || m.task(last) != nil {
+			t.Errorf("after %s: got %+v, want the record and the output deleted", name, v)
+		}
 	}
 }

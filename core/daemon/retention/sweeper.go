@@ -185,7 +185,7 @@ func (s *Sweeper) Sweep(urgent bool) error {
 	if err != nil {
 		return err
 	}
-	if err := s.Records.Expire(view.Now); err != nil {
+	if err := s.Records.Expire(view.Now, view.Applied, history.LastRunsOf(view.Schedules)); err != nil {
 		return err
 	}
 	summary, err := s.Records.Summary()
