@@ -31,6 +31,14 @@ exits 0. If it exists with a different definition, hb exits 65, unless you give
 --replace. That drops the options which you do not repeat, and names them on
 stderr. To change only a part of a schedule, use hb schedule edit.
 
+If you replace the command, or its variables, directory, input or files, the old
+command is not retried. hb cancels and names the runs that wait for a retry. A
+run that has not started yet still runs once, with the old command.
+
+A schedule's last run and its output stay until the next run has ended, even
+beyond the default of 14 days. That does not apply if you set --keep or [output]
+keep, delete the task, or run short of disk space.
+
 TIMES
 
 The day of the month and the weekday work together as in a crontab. If neither
@@ -87,14 +95,17 @@ failing:NAME fires at the first failure of a job, and then not again until that
 job has succeeded. Use it for alerts. hb-jobs(7) has recipes for mail, and for
 webhooks such as Slack. Each schedule is a job of its own, and so are the tasks
 of one name that no schedule has submitted. With --all, the event also fires
-when the job begins to fail on a further machine. If the alert itself fails,
-after all its retries, or is cancelled, the job's next failure fires it again.
+when the job begins to fail on a further machine.
 
 overdue:NAME fires once when the schedule NAME has not succeeded within its
 --overdue-after time. It fires even if the schedule is paused. recovered:NAME
 fires when a schedule that was overdue or failing succeeds again. With --all,
 the whole run must succeed. It also fires when any other job succeeds for which
-failing:NAME has fired.
+failing:NAME has fired. A run that skips a machine on which the job has failed
+is no recovery.
+
+If the task for one of these three events fails, hb submits it again later. See
+"When an alert cannot be sent" in hb-jobs(7).
 
 You can list several names. For example, succeeded:a,b starts one run when job a
 succeeds, and another run when job b succeeds. hb-jobs(7) shows how to wait for

@@ -82,6 +82,10 @@ func (c *Command) Apply(path string, dryRun bool) error {
 		if change.Change == removed {
 			c.tellCancelled(&change.Schedule)
 		}
+		old := slices.IndexFunc(there.Schedules, func(sc api.Schedule) bool { return sc.Name == change.Schedule.Name })
+		if change.Change == ledger.ScheduleReplaced && old >= 0 {
+			c.tellSuperseded(&there.Schedules[old])
+		}
 	}
 	if err == nil {
 		err = c.keepPaused(file, changes)

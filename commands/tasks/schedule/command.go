@@ -71,6 +71,7 @@ func (c *Command) Add(d *Definition, unknownTask string) error {
 	c.warnOfNewOwner(change)
 	if old != nil {
 		c.warnOfDropped(old, sc)
+		c.tellSuperseded(old)
 	}
 	c.warnOfShortened(d.NewSchedule)
 	if c.IsJSON() {

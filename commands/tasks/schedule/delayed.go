@@ -60,6 +60,19 @@ func (c *Command) tellCancelled(sc *api.Schedule) {
 	c.tellDelayed(&spared, "not cancelled, because they have started or you may not cancel them")
 }
 
+// tellSuperseded names the delayed retries that were cancelled when a schedule was replaced.
+func (c *Command) tellSuperseded(old *api.Schedule) {
+	var cancelled []string
+	for _, id := range old.Delayed {
+		if !c.isSpared(id) {
+			cancelled = append(cancelled, id)
+		}
+	}
+	if len(cancelled) > 0 {
+		fmt.Fprintf(c.Stderr, "hb: the retries of the old command of %s are cancelled: %s\n", old.Name, listRuns(cancelled))
+	}
+}
+
 // isSpared reports whether neither a run nor any of its elements is cancelled.
 func (c *Command) isSpared(id string) bool {
 	run, err := ask(c, func(ctx context.Context) (*api.Task, error) { return c.Client.Task(ctx, id) })

@@ -121,6 +121,7 @@ func (c *Command) applyEdit(old *api.Schedule, path string, text []byte) error {
 	if err != nil {
 		return err
 	}
+	before := c.peek(old.Name) // runs may have failed while the editor was open
 	sc, err := ask(c, func(ctx context.Context) (*api.Schedule, error) { return c.Client.AddSchedule(ctx, *want) })
 	if fault, ok := errors.AsType[*core.Fault](err); ok && fault.Code == core.CodeUsage {
 		fault.Code = core.CodeBadInput // the mistake is in the text, as for Apply
@@ -140,6 +141,7 @@ func (c *Command) applyEdit(old *api.Schedule, path string, text []byte) error {
 		c.printDifference(comparableSettings(old), comparableSettings(sc))
 	}
 	c.warnOfShortened(want)
+	c.tellSuperseded(before)
 	c.tellNext(sc)
 	c.tellUnknown(want)
 	return err

@@ -50,8 +50,14 @@ func (c *Command) warnOfShortLimit(sc *api.Schedule) {
 	if c.Quiet || sc.Cron == nil || sc.OverdueAfter == nil {
 		return
 	}
-	if pause := longestPause(*sc.Cron, time.Now()); pause.Seconds() >= *sc.OverdueAfter {
-		fmt.Fprintf(c.Stderr, "hb: %s will be overdue even if every run succeeds: up to %s pass between two runs\n", sc.Name, core.FormatDuration(pause))
+	pause := longestPause(*sc.Cron, time.Now())
+	jitter := time.Duration(sc.Jitter * float64(time.Second))
+	switch {
+	case pause.Seconds() >= *sc.OverdueAfter:
+		fmt.Fprintf(c.Stderr, "hb: %s will be overdue even if every run succeeds: up to %s pass between two runs\n", sc.Name, core.FormatDuration(pause+jitter))
+	case (pause + jitter).Seconds() >= *sc.OverdueAfter:
+		c.Warn(fmt.Sprintf("%s can be overdue even if every run succeeds: with its jitter, up to %s pass between two runs", sc.Name, core.FormatDuration(pause+jitter)),
+			"use a longer --overdue-after, or a shorter --jitter")
 	}
 }
 
