@@ -51,10 +51,12 @@ type (
 		// Bulk sends the frame on a second connection, so that others do not wait for it. It may
 		// then be overtaken, or lost without a StreamLost.
 		Bulk bool
-		// ID is the same for bulk frames of which only one needs to arrive.
+		// ID is the same for frames of which only one needs to arrive. The driver may drop a copy.
 		ID uint64
 		// Urgent lets the frame overtake a backlog. It may then arrive twice.
 		Urgent bool
+		// RenewsLock marks an urgent frame whose successors cannot wait for a new connection.
+		RenewsLock bool
 	}
 
 	// SetRoute says through which member the driver's own calls to an address go

@@ -12,16 +12,28 @@ import (
 // smallChunk is the most output that is not worth a connection of its own.
 const smallChunk = 4 << 10
 
-// classify marks the frame for an envelope as bulk or urgent, if it is either.
+// smallTails is the most output in a report whose copies are not worth looking for.
+const smallTails = 512
+
+// classify marks the frame for an envelope as bulk or urgent, and gives it an ID if it is large.
 func classify(f *SendFrame, e *wire.Envelope) {
 	switch body := e.Body.(type) {
 	case *wire.Envelope_OutputChunk:
 		f.Bulk = len(body.OutputChunk.Data) > smallChunk
-		f.ID = ChunkID(body.OutputChunk)
+		if f.Bulk {
+			f.ID = ChunkID(body.OutputChunk)
+		}
+	case *wire.Envelope_Done:
+		r := body.Done.GetResult()
+		if len(r.GetStdoutTail())+len(r.GetStderrTail()) > smallTails {
+			f.ID = body.Done.Fence
+		}
 	case *wire.Envelope_LeaseAsk:
 		f.Urgent = true
+		f.RenewsLock = len(body.LeaseAsk.GetLocks()) > 0
 	case *wire.Envelope_LeaseGiven:
 		f.Urgent = len(body.LeaseGiven.Locks) > 0 // that of a task must not overtake a Kill
+		f.RenewsLock = f.Urgent
 	case *wire.Envelope_Raft:
 		f.Urgent = isVoteOrHeartbeat(body.Raft)
 	}

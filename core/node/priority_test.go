@@ -44,3 +44,16 @@ func TestOutputIsBulkAndVotesAndLeasesAreUrgent(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyCopiesOfALargeReportShareAnID(t *testing.T) {
+	var ids []uint64
+	for _, fence := range []uint64{7, 7, 8} {
+		var f SendFrame
+		done := &wire.Done{Fence: fence, Result: &wire.Result{StdoutTail: make([]byte, 4<<10)}}
+		classify(&f, &wire.Envelope{Body: &wire.Envelope_Done{Done: done}})
+		ids = append(ids, f.ID)
+	}
+	if ids[0] != ids[1] || ids[0] == ids[2] {
+		t.Errorf("a report, its copy and another have the IDs %v", ids)
+	}
+}

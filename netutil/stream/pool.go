@@ -82,6 +82,9 @@ type outgoing struct {
 	bytes    int
 	overflow bool // frames were dropped since the last report
 	listed   bool // in Pool.queued
+
+	recent   Recent    // see Redundant
+	keptOpen time.Time // see KeepOpen
 }
 
 // NewPool returns a pool. Its goroutines call lost whenever frames to an address may have been

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// maxBacklog is how many bytes an urgent frame waits for: 50 ms of a link of 10 Mbit/s.
-	maxBacklog = 64 << 10
+	// maxBacklog is how many bytes an urgent frame waits for: 65 ms of a link of 1 Mbit/s.
+	maxBacklog = 8 << 10
 	// BulkTimeout is how long the write of one bulk frame may take.
 	BulkTimeout = frameLimit
 )
@@ -31,6 +31,34 @@ func (p *Pool) Overtake(to netip.AddrPort, key PeerKey, frame []byte) {
 	if p.backlog(to, key) > maxBacklog {
 		p.sendAside(&p.urgent, to, queuedFrame{key: key, frame: frame})
 	}
+}
+
+// KeepOpen sends a copy of an urgent frame just often enough to keep the side stream of Overtake
+// open. Once a slow link is full, a handshake can take longer than a lease.
+func (p *Pool) KeepOpen(to netip.AddrPort, key PeerKey, frame []byte) {
+	p.mu.Lock()
+	o := p.peers[to]
+	due := o != nil && time.Since(o.keptOpen) > p.idle/2
+	if due {
+		o.keptOpen = time.Now()
+	}
+	p.mu.Unlock()
+	if due {
+		p.sendAside(&p.urgent, to, queuedFrame{key: key, frame: frame})
+	}
+}
+
+// Redundant records that a frame with this id is about to be queued. It reports whether the caller
+// should drop it instead, because an earlier copy may still be in the backlog to that peer.
+func (p *Pool) Redundant(to netip.AddrPort, key PeerKey, id uint64) bool {
+	if id == 0 {
+		return false
+	}
+	p.mu.Lock()
+	o := p.peers[to]
+	repeated := o != nil && !o.recent.Add(id)
+	p.mu.Unlock()
+	return repeated && p.backlog(to, key) > maxBacklog
 }
 
 // sendAside sends a frame by one of p's side pools, which it creates at its first use.

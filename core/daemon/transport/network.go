@@ -217,12 +217,16 @@ func (n *Network) SendFrame(f node.SendFrame) {
 	if f.Via.IsValid() {
 		pool = n.relayPool(f.Via)
 	}
+	if f.RenewsLock {
+		pool.KeepOpen(f.To, f.Key, f.Data)
+	}
 	if f.Urgent {
 		pool.Overtake(f.To, f.Key, f.Data)
 	}
 	switch {
 	case f.Bulk:
 		pool.SendBulk(f.To, f.Key, f.ID, f.Data)
+	case pool.Redundant(f.To, f.Key, f.ID): // its sender repeats it
 	case f.Via.IsValid():
 		pool.Queue(f.To, f.Key, f.Data)
 		pool.Flush()
