@@ -37,6 +37,9 @@ func isScheduleCommand(c *wire.Command) bool {
 
 // Advance fires the schedules that are due, and releases the tasks whose start time has come.
 func (p *Part) Advance() {
+	if p.timetable.ZonesAreStale(p.view.Now()) {
+		p.stepTimetable(timetable.ReloadZones{})
+	}
 	if p.view.Now() >= p.timetable.Next() {
 		p.stepTimetable(timetable.Tick{})
 	}

@@ -80,6 +80,7 @@ type Machine struct {
 	pending   bool         // as in Clock
 	confirmed bool         // likewise
 	next      core.Instant // when something is due, at the latest
+	zonesRead int64        // the minute in which the zones were last read
 	lines     map[string]line
 	flying    map[string]flight       // by name: what was proposed
 	late      map[string]core.Instant // by name: when what is made good may begin
@@ -121,6 +122,8 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		m.leading, m.next, m.lines, m.flying, m.late = false, core.Never, nil, nil, nil
 	case Clock:
 		m.clock, m.pending, m.confirmed = ev.Offset, ev.Pending, ev.Confirmed
+	case ReloadZones:
+		m.reloadZones(now)
 	case Tick:
 		if now < m.next {
 			return nil
