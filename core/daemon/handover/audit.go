@@ -179,12 +179,24 @@ func (s *survey) pointOut(ctx context.Context, orphans map[core.NodeID][]*wire.T
 		s.adopt(s.plansOf(ctx, orphans[roster.Self]))
 	}
 	inParallel(slices.Collect(maps.Values(s.peers)), func(origin taskfiles.Peer) {
-		for batch := range slices.Chunk(orphans[origin.ID], adoptBatch) {
-			if !s.state.HasAnswered(origin.ID) || !s.notify(ctx, origin, "/originals", s.plansOf(ctx, batch)) {
-				return
-			}
-		}
+		s.pointOutTo(ctx, origin, orphans[origin.ID])
 	})
+}
+
+// pointOutTo is pointOut for one other machine. It reports whether that has heard of all of them.
+func (s *survey) pointOutTo(ctx context.Context, origin taskfiles.Peer, orphans []*wire.Task) bool {
+	told := 0
+	for batch := range slices.Chunk(orphans, adoptBatch) {
+		if !s.state.HasAnswered(origin.ID) {
+			return false
+		}
+		plans := s.plansOf(ctx, batch)
+		if !s.notify(ctx, origin, "/originals", plans) {
+			return false
+		}
+		told += len(plans)
+	}
+	return told == len(orphans)
 }
 
 // LostWith implements control.Results.

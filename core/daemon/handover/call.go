@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -25,6 +26,8 @@ const (
 	fanOut = 16
 )
 
+var errOlder = errors.New("runs an older hb")
+
 // post sends JSON to a machine, and decodes its answer unless that is nil.
 func (s *Service) post(ctx context.Context, to taskfiles.Peer, path string, request, answer any) error {
 	body, err := json.Marshal(request)
@@ -43,8 +46,8 @@ func (s *Service) post(ctx context.Context, to taskfiles.Peer, path string, requ
 	}
 	defer func() { _ = response.Body.Close() }() // it was only read
 	switch {
-	case response.StatusCode == http.StatusNotFound:
-		return fmt.Errorf("%s runs an older hb", to.Name())
+	case response.StatusCode == http.StatusNotFound, s.worker && response.StatusCode == http.StatusForbidden:
+		return fmt.Errorf("%s %w", to.Name(), errOlder)
 	case response.StatusCode == http.StatusConflict:
 		return fmt.Errorf("%s: %w", to.Name(), errEvicting)
 	case response.StatusCode != http.StatusOK:

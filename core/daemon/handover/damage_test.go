@@ -87,7 +87,7 @@ func TestAnOriginalWithoutAMarkGetsItsCopy(t *testing.T) {
 	}
 }
 
-func TestADrainDoesNotRelyOnAnEmptiedOriginal(t *testing.T) {
+func TestADrainDoesNotRelyOnADamagedOriginal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		origin := f.members[0]
@@ -99,6 +99,10 @@ func TestADrainDoesNotRelyOnAnEmptiedOriginal(t *testing.T) {
 		servicetest.AwaitEvent[node.ResultsSent](t, origin.events)
 		if sole := f.drain(holder, holder); sole.Count != 0 {
 			t.Errorf("beside a whole original: got %+v, want nothing", sole)
+		}
+		f.writeFile(path, []byte{0})
+		if sole := f.drain(holder, holder); sole.Count != 1 {
+			t.Errorf("beside a zeroed original: got %+v, want the task", sole)
 		}
 		f.writeFile(path, nil)
 		if sole := f.drain(holder, holder); sole.Count != 1 {

@@ -42,6 +42,7 @@ type fixture struct {
 	members   []*machine
 	worker    *machine
 	records   atomic.Pointer[[]*wire.Task]
+	schedules []*wire.Schedule
 	report    atomic.Pointer[wire.CopyReport] // the last
 	workerRow atomic.Pointer[wire.Agreed]
 	sent      atomic.Int64 // the bytes of all requests to members
@@ -144,6 +145,8 @@ func (f *fixture) answer(self *machine, q node.Request) any {
 	switch q := q.(type) {
 	case tasks.List:
 		return f.page(q.Query)
+	case tasks.GetRetention:
+		return tasks.RetentionView{Schedules: f.schedules}
 	case status.Get:
 		var view status.View
 		view.Features.Cluster = core.FeaturesCopyReport + 1

@@ -26,6 +26,8 @@ type plan struct {
 	Line    []byte   `json:"line"`
 	// Size is that of the archive which a member has handed over, or 0 if it is unknown.
 	Size int64 `json:"size,omitempty"`
+	// Sum is the checksum of that archive, or 0 if it is unknown.
+	Sum uint32 `json:"sum,omitempty"`
 	// Partial says that the members have an archive that lacks a file. Another cannot replace it.
 	Partial bool `json:"partial,omitempty"`
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
+	"hash/crc32"
 	"io"
 	"io/fs"
 	"os"
@@ -27,6 +28,8 @@ type packList struct {
 	exclude []string
 	// unreadable is why the archive lacks a file, or nil.
 	unreadable error
+	// sum is the checksum of the archive, once all of it has been packed.
+	sum uint32
 }
 
 // noteUnreadable records that the archive lacks a file. It keeps an error that may pass in
@@ -83,11 +86,16 @@ func (s *Service) newPacker(w io.Writer, list *packList) *packer {
 
 // pack writes the archive with what a list names.
 func (s *Service) pack(w io.Writer, list *packList) error {
-	buffered := bufio.NewWriterSize(w, bundle.BufferSize)
+	sum := crc32.NewIEEE() // not CRC-32C, which the same sum in the trailer could cancel out
+	buffered := bufio.NewWriterSize(io.MultiWriter(w, sum), bundle.BufferSize)
 	if err := s.newPacker(buffered, list).addAll(); err != nil {
 		return err
 	}
-	return buffered.Flush()
+	if err := buffered.Flush(); err != nil {
+		return err
+	}
+	list.sum = sum.Sum32()
+	return nil
 }
 
 // measure returns how many bytes pack would write, or 0 if it would fail. It reads no contents.

@@ -105,6 +105,9 @@ func (s *Service) verify(f core.Fence, progress *progressReport) bool {
 	if p == nil {
 		p = &plan{Fence: uint64(f)}
 	}
-	_, err := s.listResults(p)
-	return err == nil && runnerd.HasLeft(s.dataDir, f)
+	list, err := s.listResults(p)
+	if err != nil || !runnerd.HasLeft(s.dataDir, f) {
+		return false
+	}
+	return p.Sum == 0 || s.pack(progress, list) == nil && list.sum == p.Sum
 }

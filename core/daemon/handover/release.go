@@ -45,7 +45,7 @@ func unknownRemainder(cause error) remainder {
 
 // release passes on the results that are only on this machine. See taskfiles.Copier.Release.
 func (s *Service) release(ctx context.Context, leaving bool) (left remainder, stay func()) {
-	unsearched := s.adoptBeforeRelease(ctx)
+	unsearched := s.searchBeforeRelease(ctx, s.adoptUnmarked)
 	released, stay, err := s.copier.Release(ctx, leaving)
 	if err != nil {
 		return remainder{Why: "the hand-over has not finished"}, stay
@@ -82,7 +82,9 @@ func (s *Service) Release(ctx context.Context, q control.Release) (sole api.Resu
 	work, cancel := context.WithTimeout(ctx, cmp.Or(q.Limit, math.MaxInt64))
 	defer cancel()
 	left := remainder{Why: machine.Name + " is down"}
+	var unchecked error
 	if machine.Self {
+		unchecked = s.requestReminder(work)
 		left, stay = s.release(work, q.Leaving)
 	} else if machine.Status == core.Alive || machine.Status == core.Suspect {
 		unsearched := s.remindWorker(work, machine)
@@ -102,6 +104,8 @@ func (s *Service) Release(ctx context.Context, q control.Release) (sole api.Resu
 	}
 	if sole.Count > 0 {
 		sole.Why = left.Why
+	} else {
+		err = cmp.Or(err, unchecked)
 	}
 	return sole, stay, cmp.Or(ctx.Err(), err)
 }

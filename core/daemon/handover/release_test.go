@@ -148,3 +148,17 @@ func TestAWorkerCannotChangeWhatItHasHandedOver(t *testing.T) {
 		}
 	})
 }
+
+func TestADrainNamesTheLastRunOfAScheduleBeyondItsExpiry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		ended := time.Now().Add(-2 * ledger.DefaultKeep).UnixNano()
+		f.refusedTask(1).EndedNanos = ended
+		last := f.refusedTask(2)
+		last.EndedNanos = ended
+		f.schedules = []*wire.Schedule{{Ended: &wire.LastEnd{Task: last.Id, Nanos: ended}}}
+		if sole := f.drain(f.members[0], f.worker); !slices.Equal(sole.Tasks, []string{ledger.Name(last)}) {
+			t.Errorf("got %+v, want only %s", sole, ledger.Name(last))
+		}
+	})
+}

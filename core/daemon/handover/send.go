@@ -150,6 +150,7 @@ func (s *Service) sendOriginal(ctx context.Context, e copies.Send, member taskfi
 	if err == nil && !s.worker {
 		measured := *p
 		measured.Size = s.measure(list)
+		measured.Sum = list.sum
 		h.plan.Store(&measured)
 	}
 	switch {

@@ -42,10 +42,11 @@ type Service struct {
 	originals *originals
 	allMarked atomic.Bool // no original lacks its mark
 	relaying  relaySlots
-	evicting  atomic.Bool // this member is deleting copies because others have them
-	dropped   atomic.Bool // this member has deleted copies early, and has yet to tell the others
-	announced time.Time   // when it last did; only Run uses it
-	suspect   atomic.Bool // some member has, and the auditor has yet to hear of it
+	reminding chan struct{} // has an element for each request of a worker that serveRemind works on
+	evicting  atomic.Bool   // this member is deleting copies because others have them
+	dropped   atomic.Bool   // this member has deleted copies early, and has yet to tell the others
+	announced time.Time     // when it last did; only Run uses it
+	suspect   atomic.Bool   // some member has, and the auditor has yet to hear of it
 
 	mu       sync.Mutex
 	sending  map[core.Fence]*handOver
@@ -66,14 +67,15 @@ func New(env service.Env, o Options) *Service {
 		env: env, dataDir: o.DataDir, worker: o.Worker, store: o.Store, files: o.Files,
 		limits:    limits{silence: 25 * time.Second, forward: 10 * time.Second},
 		originals: newOriginals(o.DataDir, o.ID), sending: map[core.Fence]*handOver{},
+		reminding: make(chan struct{}, maxReminders),
 	}
 	affinity := copies.ResultKey(core.Fence(o.ID)) // IDs are random, so workers spread over the members
 	s.copier = o.Files.NewCopier(copies.Options{Kind: copies.Results, Worker: o.Worker, Affinity: affinity}, mover{s})
 	return s
 }
 
-// Routes adds the handlers for members to mux. Package workerlink passes the uploads of workers to
-// PUT /results, after it has checked them.
+// Routes adds the handlers for members to mux. Package workerlink passes the requests of workers to
+// PUT /results and POST /remind, after it has checked them.
 func (s *Service) Routes(mux *http.ServeMux) {
 	mux.HandleFunc("POST /copies", s.serveHas)
 	mux.HandleFunc("POST /originals", s.serveAdopt)
@@ -85,6 +87,7 @@ func (s *Service) Routes(mux *http.ServeMux) {
 	mux.HandleFunc("PUT /copies/{fence}", s.serveCopy)
 	mux.HandleFunc("GET /copies/{fence}", s.serveRange)
 	mux.HandleFunc("POST /recount", s.serveRecount)
+	mux.HandleFunc("POST /remind", s.serveRemind)
 }
 
 // currentRoster returns a recent roster.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/history"
 	"hb/core/consensus/ledger"
 	"hb/core/control"
 	"hb/core/daemon/taskfiles"
@@ -60,7 +61,11 @@ func (s *survey) ask(ctx context.Context, e copies.Ask, self core.NodeID) (has [
 		return s.askHas(ctx, s.peers[e.To], s.question, e.Keys, s.limit)
 	}
 	for _, key := range e.Keys {
-		has = append(has, s.has(key.Fence()))
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		f := key.Fence()
+		has = append(has, s.has(f) && (s.question != isWhole || s.verify(f, nil)))
 	}
 	return has, nil
 }
@@ -122,6 +127,11 @@ func (s *Service) eachRecord(ctx context.Context, match func(*wire.Task) bool, v
 			return !ledger.IsFinal(t.Status) || len(t.Attempts) == 0 || !ledger.MayHaveCopies(t, lastAttempt(t))
 		}))
 	}
+	retention, err := ask[tasks.RetentionView](ctx, s, tasks.GetRetention{})
+	if err != nil {
+		return err
+	}
+	last := history.LastRunsOf(retention.Schedules)
 	for query := (ledger.Query{Limit: pageSize}); ; {
 		page, err := ask[tasks.ListView](ctx, s, tasks.List{Query: query})
 		if err != nil {
@@ -131,7 +141,10 @@ func (s *Service) eachRecord(ctx context.Context, match func(*wire.Task) bool, v
 			return core.Faultf(core.CodeBusy, "this node has not got all records of tasks yet").WithHint("try again, or on another member")
 		}
 		soon := time.Now().Add(2 * answerLimit).UnixNano()
-		kept := slices.DeleteFunc(page.Tasks, func(t *wire.Task) bool { return ledger.IsFinal(t.Status) && ledger.Expires(t) < soon })
+		kept := slices.DeleteFunc(page.Tasks, func(t *wire.Task) bool {
+			expires := ledger.Expires(t)
+			return ledger.IsFinal(t.Status) && expires < soon && !last.Outlasts(core.TaskID(t.Id), expires)
+		})
 		kept = slices.DeleteFunc(kept, func(t *wire.Task) bool { return !match(t) })
 		if err := visitEnded(kept); err != nil {
 			return err

@@ -9,7 +9,6 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/files/copies"
 	"hb/core/node/status"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
@@ -63,37 +62,18 @@ func (s *Service) adoptUnmarked(ctx context.Context) error {
 	})
 }
 
-// adoptBeforeRelease calls adoptUnmarked. It waits a little for the records that a member fetches after
+// searchBeforeRelease runs a search of the records. It waits a little for those that a member fetches after
 // its start.
-func (s *Service) adoptBeforeRelease(ctx context.Context) error {
+func (s *Service) searchBeforeRelease(ctx context.Context, search func(context.Context) error) error {
 	ctx, cancel := withHalfTheTime(ctx)
 	defer cancel()
 	for began := time.Now(); ; {
-		err := s.adoptUnmarked(ctx)
+		err := search(ctx)
 		mayWait := ctx.Err() == nil && time.Since(began) < 2*answerLimit
 		if err == nil || !mayWait || !s.env.Sleep(rosterAge) {
 			return err
 		}
 	}
-}
-
-// remindWorker points out to a worker which of its results have no copies, if the log says that some
-// have none. For other machines it does nothing.
-func (s *Service) remindWorker(ctx context.Context, machine status.MemberView) error {
-	if s.worker || machine.Pool == "" || machine.Record.GetUncopied().GetTasks() == 0 {
-		return nil
-	}
-	ctx, cancel := withHalfTheTime(ctx)
-	defer cancel()
-	orphans := map[core.NodeID][]*wire.Task{}
-	survey := s.newSurvey(quickLimit)
-	_, err := survey.each(ctx, func(t *wire.Task) bool { return mayHold(machine, t) }, func(t *wire.Task, c copies.Census) {
-		if c.IsOrphan() {
-			orphans[machine.ID] = append(orphans[machine.ID], t)
-		}
-	})
-	survey.pointOut(ctx, orphans)
-	return err
 }
 
 // withHalfTheTime returns a context for a search, which leaves time for the hand-over after it.

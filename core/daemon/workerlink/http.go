@@ -36,7 +36,7 @@ func (h *Hub) Start(members http.Handler) {
 }
 
 // routes lists all that a worker may request: the blobs of its own open grants, and to hand over the
-// results of its own attempts.
+// results of its own attempts and have their copies checked.
 func (h *Hub) routes(members http.Handler) http.Handler {
 	granted := func(w http.ResponseWriter, r *http.Request) {
 		peer, key := stream.Caller(r.Context())
@@ -57,6 +57,7 @@ func (h *Hub) routes(members http.Handler) http.Handler {
 	}
 	mux.HandleFunc("GET /blobs/{id}/from", func(http.ResponseWriter, *http.Request) {}) // all pieces come from here
 	mux.HandleFunc("PUT /results/{fence}", h.checkUpload(members))
+	mux.HandleFunc("POST /remind", h.checkWorker(members))
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "not for workers", http.StatusForbidden) })
 	return mux
 }

@@ -29,15 +29,7 @@ func (h *Hub) checkUpload(members http.Handler) http.HandlerFunc {
 		who := identity{core.NodeID(peer), key}
 		again, refusal := h.checkResults(r.Context(), workers.CheckResults{Worker: who.id, Key: who.key, Task: task, Fence: core.Fence(fence)})
 		if refusal != nil {
-			status := http.StatusServiceUnavailable // this member may lag, and have no leader to ask
-			if refusal.Code == core.CodeDenied {
-				status = http.StatusForbidden
-			}
-			if refusal == errUnneeded {
-				w.Header().Set(service.UnneededHeader, "1")
-			}
-			h.env.Sleep(refusalDelay)
-			http.Error(w, refusal.Message, status)
+			h.refuse(w, refusal)
 			return
 		}
 		pool := h.groupOf(who)
@@ -53,6 +45,31 @@ func (h *Hub) checkUpload(members http.Handler) http.HandlerFunc {
 		r.URL.RawQuery = query.Encode()
 		members.ServeHTTP(w, r)
 	}
+}
+
+// checkWorker returns a handler that passes a request on to members if its worker may hand over results.
+func (h *Hub) checkWorker(members http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		peer, key := stream.Caller(r.Context())
+		if refusal := h.env.Check(r.Context(), workers.CheckResults{Worker: core.NodeID(peer), Key: key, Late: true}); refusal != nil {
+			h.refuse(w, refusal)
+			return
+		}
+		r.URL.RawQuery = "" // only its certificate says who it is
+		members.ServeHTTP(w, r)
+	}
+}
+
+func (h *Hub) refuse(w http.ResponseWriter, refusal *core.Fault) {
+	status := http.StatusServiceUnavailable // this member may lag, and have no leader to ask
+	if refusal.Code == core.CodeDenied {
+		status = http.StatusForbidden
+	}
+	if refusal == errUnneeded {
+		w.Header().Set(service.UnneededHeader, "1")
+	}
+	h.env.Sleep(refusalDelay)
+	http.Error(w, refusal.Message, status)
 }
 
 // errUnneeded is also the answer for the attempts of others, of which a worker must learn nothing.

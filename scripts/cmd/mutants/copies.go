@@ -30,7 +30,7 @@ var copyBugs = []bug{
 		"if hasEnd(s.path(pool, f)) {", "if pool != \"\" {",
 		"core/daemon/handover.TestADrainDoesNotRelyOnADamagedCopy"),
 	plant("copies: a drain overlooks an original without a mark", "core/daemon/handover/release.go",
-		"unsearched := s.adoptBeforeRelease(ctx)", "unsearched := ctx.Err()",
+		"unsearched := s.searchBeforeRelease(ctx, s.adoptUnmarked)", "unsearched := ctx.Err()",
 		"core/daemon/handover.TestAnOriginalWithoutAMarkGetsItsCopy"),
 	plant("copies: the body does not wait for the refusal", "core/daemon/handover/transfer.go",
 		"header.Set(\"Expect\", \"100-continue\")", "",
