@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/incident"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -200,7 +201,7 @@ func (a alerts) dropRecovered(o *Outcome, t *wire.Task) {
 }
 
 // cancelStale cancels the queued tasks of a schedule's stale alerts. A first attempt is spared for
-// a while, so that a short incident is reported, too.
+// a while, so that a short incident is reported, too, unless no machine can run it.
 func (a alerts) cancelStale(o *Outcome, i int) {
 	s := a.state
 	for _, alert := range s.schedules[i].Owed {
@@ -213,10 +214,20 @@ func (a alerts) cancelStale(o *Outcome, i int) {
 		}
 		stranded := s.wall-max(run.task.SubmittedNanos, run.task.NotBeforeNanos) >= int64(strandedAfter)
 		hasFailed := alert.Failures > 0 || run.task.Failures > 0
-		if stranded || hasFailed {
+		if stranded || hasFailed || !a.hasMachine(run.task.Spec) {
 			Runs{s}.cancel(o, []*entry{run}, reasonStaleAlert)
 		}
 	}
+}
+
+// hasMachine reports whether a machine that may run an alert is up.
+func (a alerts) hasMachine(spec *wire.Spec) bool {
+	for _, m := range a.state.directory.All() {
+		if m.State == directory.Up && Objection(spec, m) == "" {
+			return true
+		}
+	}
+	return false
 }
 
 // replaced gives the new definition of a schedule, which is not stored yet, the alerts of the old one that it

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"hb/core"
 	"hb/core/wire"
 )
 
@@ -131,6 +132,22 @@ func TestAlertsThatCannotStartDoNotPileUp(t *testing.T) {
 	}
 	if b.Open() != 1 {
 		t.Errorf("%d alerts wait, want 1", b.Open())
+	}
+}
+
+func TestOnlyTheTrueAlertWaitsForAMachineThatIsDown(t *testing.T) {
+	b := chained(t)
+	b.yes(upAt(2, "mail", uint32(core.FeaturesNow)))
+	b.yes(down(Crash, 2, 1))
+	page := spec("page")
+	page.On = "mail"
+	b.yes(onEvent("clear", "recovered:job", page))
+	b.alerted(JobFailing, page)
+	for n := range byte(9) {
+		b.runByHand("job", 10+n, exit(int32(n%2)))
+	}
+	if b.Open() != 1 || b.lastOf("clear").Status != Queued {
+		t.Errorf("%d alerts wait, want only the last recovery", b.Open())
 	}
 }
 
