@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -52,6 +53,7 @@ with --all, this member's part of the task fails.
 The other members replace the copies of results that the member kept. If it had
 the last copy of a result of a worker, or of a task with --replicate, hb forget
 names the task. hb status reports the loss until the task expires or is deleted.
+The search for such tasks takes at most two minutes, or half of --timeout.
 
 If a new machine will take over the name, do not use hb forget. Instead, run hb
 join --replace on the new machine. Tasks that are waiting for the old member
@@ -87,6 +89,9 @@ Examples:
 	}
 }
 
+// forgetTimeout is the default timeout once the node has answered. It leaves time to search for lost results.
+const forgetTimeout = 4 * time.Minute
+
 func runForget(c *call.Call) error {
 	if len(c.Words) == 0 {
 		return call.Usagef("hb forget needs a member's name or ID")
@@ -105,6 +110,11 @@ func runForget(c *call.Call) error {
 	defer cancel()
 	hint, before := keyHint(ctx, cl, c.Words[0]), tokensOf(ctx, cl)
 	pool := poolOf(ctx, cl, c.Words[0])
+	if ctx.Err() == nil {
+		limit, _ := c.Timeout(forgetTimeout) // RequestContext has checked it
+		ctx, cancel = c.WithTimeout(limit)
+		defer cancel()
+	}
 	departure, err := cl.ForgetWith(ctx, api.ForgetBody{Node: c.Words[0], Force: c.Bool("force")})
 	listLost(c.Stderr, departure)
 	warnOfResults(c, departure, "the results of %s are lost")

@@ -148,7 +148,7 @@ func (c *Client) SetVote(ctx context.Context, who, wish string, force bool) (*ap
 
 // Forget takes a member, by name or ID, out for good; with force even a live one.
 func (c *Client) Forget(ctx context.Context, who string, force bool) error {
-	_, err := c.ForgetWith(ctx, api.ForgetBody{Node: who, Force: force})
+	_, err := post[api.Departure](ctx, c, "/v1/forget", api.ForgetBody{Node: who, Force: force})
 	return err
 }
 

@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"fmt"
+	"time"
 
 	"hb/core/api"
 )
@@ -26,9 +28,14 @@ func (c *Client) LeaveWith(ctx context.Context, body api.LeaveBody) (*api.Depart
 	return post[api.Departure](ctx, c, "/v1/leave", nil)
 }
 
-// ForgetWith is like Forget, and returns the results that have gone with the machine.
+// ForgetWith is like Forget, and returns the results that have gone with the machine. The node
+// searches for them for up to half of the time that ctx has left.
 func (c *Client) ForgetWith(ctx context.Context, body api.ForgetBody) (*api.Departure, error) {
-	return post[api.Departure](ctx, c, "/v1/forget", body)
+	search := time.Hour
+	if deadline, limited := ctx.Deadline(); limited {
+		search = max(time.Second, time.Until(deadline)/2)
+	}
+	return post[api.Departure](ctx, c, fmt.Sprintf("/v1/forget?search_seconds=%d", search/time.Second), body)
 }
 
 // TaskWithCopies is like Task, but has the node ask the other machines which of the task's results they

@@ -22,8 +22,10 @@ import (
 const (
 	// forceLimit is how long a drain or a leave with force tries to hand results over.
 	forceLimit = 10 * time.Second
-	// lossLimit is how long the answer to a forget waits for the list of lost results.
-	lossLimit = 4 * time.Second
+	// lossLimit is how long the answer to a forget waits for the list of lost results, unless the client
+	// says how long it can wait. maxLossLimit is the most that it may say.
+	lossLimit    = 4 * time.Second
+	maxLossLimit = time.Hour
 	// namedTasks is how many tasks a refusal names.
 	namedTasks = 20
 )
@@ -135,14 +137,23 @@ func awaitReply(ctx context.Context, replies <-chan node.Reply) error {
 	}
 }
 
+// lossLimitOf returns how long a forget may search for lost results.
+func lossLimitOf(r *http.Request) (time.Duration, error) {
+	seconds, given, err := count(r, "search_seconds")
+	if !given {
+		return lossLimit, nil
+	}
+	return time.Duration(min(seconds, uint64(maxLossLimit/time.Second))) * time.Second, err
+}
+
 // lostWith returns the answer to a forget. The view is from before it.
-func (s server) lostWith(ctx context.Context, view status.MembersView, id core.NodeID) api.Departure {
+func (s server) lostWith(ctx context.Context, view status.MembersView, id core.NodeID, limit time.Duration) api.Departure {
 	results, ok := s.backend.(Results)
 	i := slices.IndexFunc(view.Members, func(m status.MemberView) bool { return m.ID == id })
 	if !ok || i < 0 {
 		return api.Departure{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, lossLimit)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	lost, err := results.LostWith(ctx, view.Members[i])
 	switch {

@@ -80,7 +80,7 @@ var operations = map[string]operation{
 	"GET /v1/voters":             {id: "voters", summary: "list the members that vote, and say why the others do not", answer: Voters{}},
 	"POST /v1/voters":            {id: "setVoters", summary: "set how many members vote: 1, 3, 5 or 7", body: api.VotersBody{}, answer: Voters{}},
 	"POST /v1/voters/vote":       {id: "setVote", summary: "make a member a voter, take its vote away, or let the leader decide", body: api.VoteBody{}, answer: Voters{}},
-	"POST /v1/forget":            {id: "forget", summary: "remove a dead member from the cluster for good", body: api.ForgetBody{}, answer: api.Departure{}},
+	"POST /v1/forget":            {id: "forget", summary: "remove a dead member from the cluster for good", query: []string{"search_seconds integer: how long to search for the results that are lost with the member, up to 3600; if absent: 4"}, body: api.ForgetBody{}, answer: api.Departure{}},
 	"GET /v1/keys":               {id: "keys", summary: "list the generations of the key that encrypts datagrams, without the key itself", answer: Keys{}},
 	"POST /v1/keys/rotate":       {id: "rotateKeys", summary: "replace the key that encrypts datagrams", answer: Keys{}},
 	"GET /v1/snapshot":           {id: "snapshot", summary: "fetch the state of the cluster as one file", query: []string{staleQuery}, answer: octets{}},

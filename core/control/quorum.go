@@ -60,6 +60,10 @@ func (s server) forget(r *http.Request) (any, error) {
 	if err := decode(r, &want); err != nil {
 		return nil, err
 	}
+	limit, err := lossLimitOf(r)
+	if err != nil {
+		return nil, err
+	}
 	view, err := one[status.MembersView](r.Context(), s, status.GetMembers{Called: want.Node})
 	if err != nil {
 		return nil, err
@@ -77,7 +81,7 @@ func (s server) forget(r *http.Request) (any, error) {
 	if _, err := one[api.Empty](r.Context(), s, node.Forget{Node: id, Force: want.Force}); err != nil {
 		return nil, err
 	}
-	return s.lostWith(r.Context(), view, id), nil
+	return s.lostWith(r.Context(), view, id, limit), nil
 }
 
 // departedFault is the answer to forgetting a machine that is gone already, and whose tokens are valid.
