@@ -13,12 +13,12 @@ import (
 const namedTasks = 100
 
 // listLost prints a line for each task whose results are lost, if they are too many for the warning.
-func listLost(w io.Writer, d *api.Departure) {
+func listLost(stderr io.Writer, d *api.Departure) {
 	if d == nil || d.Results == nil || len(d.Results.Tasks) <= namedTasks {
 		return
 	}
 	for _, task := range d.Results.Tasks {
-		fmt.Fprintln(w, "hb: lost: "+render.Safe(task))
+		fmt.Fprintln(stderr, "hb: lost: "+render.Safe(task))
 	}
 }
 

@@ -80,7 +80,7 @@ func expandWord(word string, room int) ([]string, error) {
 	case ranged != closed || strings.ContainsAny(prefix+suffix, "[],"):
 		return nil, fmt.Errorf("%q: expected one pair of brackets, as in web[1-3]", word)
 	case word == "!":
-		return nil, fmt.Errorf("a name must follow the !")
+		return nil, fmt.Errorf("a ! must be followed by a name")
 	case (!ranged || isCharacterSet(ranges)) && room > 0:
 		return []string{word}, nil
 	}

@@ -104,7 +104,7 @@ func (b *bench) playLanes(ctx context.Context, lanes []*lane, hosts []*host, res
 			if err := loop.start(); err != nil {
 				return err
 			}
-			defer loop.kill()
+			defer func() { _ = loop.kill() }() // it fails only if the loop has ended
 		}
 	}
 	outcomes := make([][]outcome, len(lanes))
