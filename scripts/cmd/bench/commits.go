@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"time"
 )
@@ -76,11 +77,7 @@ func (b *bench) rivals(ctx context.Context) (all []*rival, end func(), err error
 			f()
 		}
 	}
-	programs := []string{b.hb}
-	if b.beside != "" {
-		programs = append(programs, b.beside)
-	}
-	for n, program := range programs {
+	for _, program := range append([]string{b.hb}, b.older...) {
 		nodes, stop, err := b.clusterOf(3, func(i *instance) { i.hb = program })
 		if err != nil {
 			return nil, end, err
@@ -93,7 +90,7 @@ func (b *bench) rivals(ctx context.Context) (all []*rival, end func(), err error
 		for _, i := range nodes {
 			pids = append(pids, i.process.Process.Pid)
 		}
-		all = append(all, served([]string{"hb", "the hb beside"}[n], func(n int) putter { return nodes[n%len(nodes)].put(entryBytes) }, pids))
+		all = append(all, served(filepath.Base(program), func(n int) putter { return nodes[n%len(nodes)].put(entryBytes) }, pids))
 	}
 	if b.peers == "" {
 		return all, end, nil

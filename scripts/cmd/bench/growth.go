@@ -29,8 +29,8 @@ func (b *bench) growth(ctx context.Context) (rows []row, err error) {
 	}
 	for _, size := range sizes {
 		var cost, old taskCost
-		if cost, err = b.taskCost(ctx, b.hb, size); err == nil && b.beside != "" {
-			old, err = b.taskCost(ctx, b.beside, size)
+		if cost, err = b.taskCost(ctx, b.hb, size); err == nil && b.beside() != "" {
+			old, err = b.taskCost(ctx, b.beside(), size)
 		}
 		if err != nil {
 			return rows, err

@@ -36,7 +36,7 @@ type bench struct {
 	queued         int
 	length         time.Duration // of each load
 	peers          string        // the program of scripts/peers; empty: no peers
-	beside         string        // another hb, for commits; empty: none
+	older          []string      // other versions of hb, to measure by turns with it
 	past           int           // of the history
 	ended          int           // tasks, for retention and page
 	size           int           // of the crowd
@@ -45,6 +45,14 @@ type bench struct {
 	serf           string // the program, to measure beside the crowd; empty: none
 	plot           string // the file for the chart of balance; empty: none
 	machine        machine
+}
+
+// beside returns the first of the other versions of hb, or "" if there is none.
+func (b *bench) beside() string {
+	if len(b.older) == 0 {
+		return ""
+	}
+	return b.older[0]
 }
 
 // row is one figure: what was measured, and whether that is within the goal.
@@ -134,7 +142,10 @@ func main() {
 	flag.IntVar(&b.queued, "queued", 99_000, "how many tasks are to wait in the queue (the ledger takes 100,000)")
 	flag.DurationVar(&b.length, "length", 3*time.Second, "how long to keep up each load, three times")
 	flag.StringVar(&b.peers, "peers", os.Getenv("PEERS"), "put etcd and hashicorp/raft, as this `PROGRAM` (scripts/peers) has them, under the same load by turns (default: $PEERS)")
-	flag.StringVar(&b.beside, "beside", "", "put another hb, this `PROGRAM`, under the same commits, or results of workers, by turns: the one before a change")
+	flag.Func("beside", "also measure this `PROGRAM`, another version of hb; the figure commits takes several, the others the first", func(program string) error {
+		b.older = append(b.older, program)
+		return nil
+	})
 	only := flag.String("only", ".", "take only the figures ("+names()+") that match this `REGEXP`; long ones only if it names them")
 	where := flag.String("dir", "", "keep the nodes' data under `DIR`, whose disk is measured (default: the temporary directory)")
 	strict := flag.Bool("strict", false, "exit 1 when a goal is missed")

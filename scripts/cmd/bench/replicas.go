@@ -118,7 +118,7 @@ func (b *bench) replicaSpeed(ctx context.Context) ([]row, error) {
 		{name: fmt.Sprintf("commands a second of a state machine, %d bytes, clients: %d", entryBytes, clients), measured: beside(rivals, rate, whole), met: true},
 		{name: "  p99 of that", measured: beside(rivals, p99, inTime), met: true},
 	}
-	if b.beside != "" {
+	if b.beside() != "" {
 		ratio := rate[0].median / rate[1].median
 		rows = append(rows, row{"  commands, relative to the other hb", fmt.Sprintf("%.2f", ratio), "≥ 1", ratio >= 1})
 	}

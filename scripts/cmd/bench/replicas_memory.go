@@ -30,10 +30,10 @@ func (w *window) Restore(snapshot []byte) error {
 
 // programs returns the hb that is measured, and the one beside it, if any.
 func (b *bench) programs() []string {
-	if b.beside == "" {
+	if b.beside() == "" {
 		return []string{b.hb}
 	}
-	return []string{b.hb, b.beside}
+	return []string{b.hb, b.beside()}
 }
 
 // replicaMemory measures what large states cost three voters.

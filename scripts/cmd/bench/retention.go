@@ -29,7 +29,7 @@ type retentionCosts struct {
 // retention measures what ended tasks cost, beside another hb.
 func (b *bench) retention(ctx context.Context) ([]row, error) {
 	var costs []retentionCosts
-	for _, program := range []string{b.hb, b.beside} {
+	for _, program := range []string{b.hb, b.beside()} {
 		if program == "" {
 			continue
 		}

@@ -54,16 +54,16 @@ func (b *bench) transfer(ctx context.Context) ([]row, error) {
 		return nil, err
 	}
 	var old costs
-	if b.beside != "" {
-		if old, err = b.hbCosts(ctx, b.beside, dir); err != nil {
+	if b.beside() != "" {
+		if old, err = b.hbCosts(ctx, b.beside(), dir); err != nil {
 			return nil, err
 		}
 	}
 	var rows []row
 	add := func(name, peerName, goal string, met bool, text func(costs) string) {
 		rows = append(rows, row{name, text(own), goal, met}, row{"  " + peerName, text(*peer), "", true})
-		if b.beside != "" {
-			rows = append(rows, row{"  " + filepath.Base(b.beside), text(old), "", true})
+		if b.beside() != "" {
+			rows = append(rows, row{"  " + filepath.Base(b.beside()), text(old), "", true})
 		}
 	}
 	add("50 MB again with one small file changed, on the wire to two members", "rsync, to one", "≤ 1 MiB", own.again <= 1<<20,
@@ -105,10 +105,10 @@ func (b *bench) smallFiles(ctx context.Context, dir string) ([]row, error) {
 			return b.timeInPair(ctx, program, dir, `"$HB" run --on n2 --send many --fetch many:`+back+` -- true`)
 		}
 	}
-	names := []string{"20,000 files of up to 8 KiB, there and back", "  rsync -a over ssh", "  with --fsync on the way back", "  " + filepath.Base(b.beside)}
+	names := []string{"20,000 files of up to 8 KiB, there and back", "  rsync -a over ssh", "  with --fsync on the way back", "  " + filepath.Base(b.beside())}
 	tools := []func(string) (time.Duration, error){hb(b.hb), rsync("-a"), rsync("-a --fsync")}
-	if b.beside != "" {
-		tools = append(tools, hb(b.beside))
+	if b.beside() != "" {
+		tools = append(tools, hb(b.beside()))
 	}
 	rows, took := make([]row, len(tools)), make([]time.Duration, len(tools))
 	for i, tool := range tools {

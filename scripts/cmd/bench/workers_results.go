@@ -26,8 +26,8 @@ type resultFigures struct {
 // measures that program by turns, and compares.
 func (b *bench) workerResults(ctx context.Context) ([]row, error) {
 	programs := []string{b.hb}
-	if b.beside != "" {
-		programs = append(programs, b.beside)
+	if b.beside() != "" {
+		programs = append(programs, b.beside())
 	}
 	figures := make([]resultFigures, len(programs))
 	for round := range resultRounds {
