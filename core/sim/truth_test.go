@@ -33,6 +33,7 @@ const (
 )
 
 func TestNodesTellTheTruth(t *testing.T) {
+	t.Parallel()
 	stride := truthStride
 	if *truthAll {
 		stride = 1
