@@ -92,9 +92,16 @@ func TestTheServiceDoesWhatItsUnitPromises(t *testing.T) {
 	m.want("systemctl is-active hb-online.target", "active")
 
 	// Its end ends tasks, and leaves nothing.
+	m.sh("mkdir /tmp/container && mount --bind /run/hb /tmp/container")
 	m.sh("systemctl stop hb")
 	m.want("systemctl is-failed hb || true", "inactive")
 	m.sh("! pgrep -x sleep && ! pgrep -f '[h]b runner'")
+	m.want("setpriv --reuid 12345 --regid 12345 --clear-groups hb status 2>&1 || true", "/run/hb/hb.sock: no such socket")
+
+	// A bind mount of the socket's directory works again after a start.
+	m.sh("systemctl start hb && hb wait ready --socket /tmp/container/hb.sock --timeout 30s")
+	m.want("stat -c '%A %U %G' /run/hb", "drwxr-x--- root hb")
+	m.sh("systemctl stop hb")
 
 	// Without credentials it does not try again and again.
 	m.sh("mv /var/lib/hb /var/lib/hb.aside; systemctl start hb && exit 1; systemctl show -P ExecMainStatus hb | grep -x 78")
