@@ -47,6 +47,9 @@ func LoadKeys(data string) (*Keys, error) {
 	if len(blocks) != 2 {
 		return nil, damaged(path)
 	}
+	if err := checkFIPS(); err != nil {
+		return nil, err
+	}
 	var sign ed25519.PrivateKey
 	var wrap *ecdh.PrivateKey
 	for _, b := range blocks {

@@ -4,6 +4,7 @@ import (
 	"crypto/ecdh"
 	"crypto/ed25519"
 	"crypto/hkdf"
+	"crypto/fips140"
 	"crypto/hpke"
 	"crypto/sha256"
 	"encoding/binary"
@@ -46,6 +47,9 @@ const x25519Bytes = 32
 
 // NewKeys makes keys of 64 random bytes.
 func NewKeys(random io.Reader) (*Keys, error) {
+	if err := checkFIPS(); err != nil {
+		return nil, err
+	}
 	b := make([]byte, ed25519.SeedSize+x25519Bytes)
 	if _, err := io.ReadFull(random, b); err != nil {
 		return nil, err
@@ -55,6 +59,15 @@ func NewKeys(random io.Reader) (*Keys, error) {
 		return nil, err
 	}
 	return keysOf(ed25519.NewKeyFromSeed(b[:ed25519.SeedSize]), wrap), nil
+}
+
+// checkFIPS returns an error if Go refuses the algorithms of a node's keys.
+func checkFIPS() error {
+	if !fips140.Enforced() {
+		return nil
+	}
+	return core.Faultf(core.CodeConfig, "GODEBUG=fips140=only forbids X25519, which hb needs for its keys").
+		WithHint("remove fips140=only from GODEBUG in the environment of hb")
 }
 
 func keysOf(sign ed25519.PrivateKey, wrap *ecdh.PrivateKey) *Keys {
