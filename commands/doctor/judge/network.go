@@ -26,7 +26,7 @@ func (f *Facts) links() (found []Finding) {
 		case l.Wanted && len(l.Addrs) == 0:
 			found = append(found, bad("no-address", "the network interface %s, which hb.toml names, has no address", l.Name).
 				mend("ip addr show "+shellwords.Quote(l.Name)+", then give it one: DHCP, or ip addr add ADDRESS/BITS dev "+shellwords.Quote(l.Name)))
-		case l.Loopback:
+		case l.Loopback && !l.Wanted:
 		case l.Up && l.Carrier && len(l.Addrs) > 0:
 			usable = append(usable, l.Name+" "+l.Addrs[0].String())
 		case !l.Up:
