@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	mrand "math/rand/v2"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -29,6 +30,7 @@ import (
 	"hb/core/consensus/store"
 	"hb/core/files/planted"
 	"hb/core/files/replace"
+	"hb/core/text/shellwords"
 	"hb/core/text/textfile"
 )
 
@@ -181,6 +183,10 @@ func runSnapshotSave(c *call.Call) error {
 	}
 	if isStream(name) {
 		return writeStream(name, save)
+	}
+	if info, err := os.Stat(name); err == nil && info.IsDir() {
+		return core.Faultf(core.CodeIO, "%s is a directory", name).
+			WithHint("name a file in it: %s", shellwords.Join("hb", "snapshot", "save", filepath.Join(name, "hb.snapshot")))
 	}
 	path := followLink(name)
 	if link := planted.Examine(name).Link; link != nil {

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 )
 
 // A directory is an *os.Root or a prefix.
@@ -46,6 +47,9 @@ func Write(path string, write func(io.Writer) error) error {
 
 // Swap is like Write, but syncs nothing. It is atomic only while the machine stays up.
 func Swap(path string, write func(*os.File) error) error {
+	if info, err := os.Lstat(path); err == nil && info.IsDir() {
+		return &fs.PathError{Op: "replace", Path: path, Err: syscall.EISDIR} // os.Rename would say "file exists"
+	}
 	dir, name := filepath.Split(path)
 	file, temp, err := createTemp(prefix(dir), name, 0o600)
 	if err != nil {
