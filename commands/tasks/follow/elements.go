@@ -229,12 +229,22 @@ func (p *elementPrinter) failure(t *api.Task) string {
 		return statusText(t.Status, t.Exit) + ": " + render.Text(t.Reason)
 	case !p.rolling:
 		return statusText(t.Status, t.Exit)
+	case isUnprovenReboot(t):
+		return "reboot unknown: the node has restarted, but the kernel's boot ID is unchanged, as after systemctl soft-reboot"
+	case len(t.Attempts) > 0 && needsReason(t):
+		return t.Name + " " + statusText(t.Status, t.Exit) + ": " + render.Text(t.Reason)
 	case len(t.Attempts) > 0:
 		return t.Name + " " + statusText(t.Status, t.Exit) // the name says which step it was
 	case client.ReasonCause(t) != core.CauseNotStarted:
 		return render.Text(t.Reason)
 	}
 	return ""
+}
+
+// isUnprovenReboot reports whether a step of a rolling run is a reboot whose member has come back
+// with the same boot ID. A member that stays away reports no result.
+func isUnprovenReboot(t *api.Task) bool {
+	return t.Name == "reboot" && len(t.Argv) == 0 && t.Status == api.Unknown && t.Result != nil
 }
 
 // needsReason reports whether hb itself has ended an element or given it up, which its status does not say.
