@@ -29,7 +29,8 @@ hb COMMAND -h. Without arguments, hb help lists all commands and guides.
 hb help GUIDE prints a guide of the manual. For example, if a message refers you
 to hb-jobs(7), type hb help jobs. To see only part of a guide, add one or more
 WORDs. hb then prints the sections that have all these words in their heading.
-On a terminal, the guide opens in $PAGER, or else in less.
+On a terminal, the guide opens in $PAGER, or else in less. hb help faq lists
+common questions, each with the command that prints its answer.
 
 Examples:
 

@@ -11,3 +11,8 @@ import "embed"
 //
 //go:embed *.5.md *.7.md
 var Guides embed.FS
+
+// Index is the Markdown of the manual's first page, which has the common questions.
+//
+//go:embed README.md
+var Index string

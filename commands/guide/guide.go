@@ -19,6 +19,7 @@ func Names() []string {
 	for i, file := range files {
 		names[i] = shortName(file)
 	}
+	names = append(names, faqName)
 	slices.Sort(names)
 	return names
 }
@@ -26,6 +27,9 @@ func Names() []string {
 // Find returns the Markdown of a guide. The name may be written as jobs, hb-jobs or hb-jobs(7).
 func Find(name string) (markdown string, ok bool) {
 	name = shortName(name)
+	if strings.EqualFold(name, faqName) {
+		return faq(), true
+	}
 	for _, file := range []string{"hb-" + name + ".7.md", name + ".5.md"} {
 		text, err := man.Guides.ReadFile(file)
 		if err == nil {

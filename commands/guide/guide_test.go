@@ -1,12 +1,15 @@
 package guide
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
 	"github.com/russross/blackfriday/v2"
+
+	"hb/man"
 )
 
 func TestGuidesAreFoundAsHintsNameThem(t *testing.T) {
@@ -21,6 +24,23 @@ func TestGuidesAreFoundAsHintsNameThem(t *testing.T) {
 	for _, name := range []string{"", "run", "../man/hb-jobs", "*"} {
 		if _, ok := Find(name); ok {
 			t.Errorf("Find(%q) finds a guide", name)
+		}
+	}
+}
+
+func TestEachCommonQuestionLeadsToItsAnswer(t *testing.T) {
+	page, _ := Find("faq")
+	links := regexp.MustCompile(`(?m)^- \[.*#(.*)\)$`).FindAllStringSubmatch(man.Index, -1)
+	commands := regexp.MustCompile(`(?m)^hb help (\S+) (.*)$`).FindAllStringSubmatch(page, -1)
+	if len(links) == 0 || len(commands) != len(links) {
+		t.Fatalf("got %d commands for %d questions", len(commands), len(links))
+	}
+	toAnchor := strings.NewReplacer(" ", "-", ",", "", "'", "")
+	for i, command := range commands {
+		guide, _ := Find(command[1])
+		answer := Sections(guide, strings.Fields(command[2]))
+		if !strings.Contains(toAnchor.Replace(strings.ToLower(answer)), "#-"+links[i][1]+"\n") {
+			t.Errorf("%s does not print the section %s", command[0], links[i][1])
 		}
 	}
 }

@@ -109,6 +109,11 @@ var manFiles = sync.OnceValue(func() map[string][]byte {
 	for name, source := range sources {
 		files[name], files[name+".md"] = []byte(wrapTables(string(md2man.Render([]byte(source))))), []byte(hosted[name])
 	}
+	for _, c := range app.Commands {
+		for _, alias := range c.Aliases { // man finds these without the index of mandb
+			files["hb-"+alias+".1"] = []byte(".so man1/hb-" + c.Name + ".1\n")
+		}
+	}
 	return files
 })
 
@@ -255,6 +260,7 @@ func TestManPagesRenderWithoutWarnings(t *testing.T) {
 			continue
 		}
 		cmd := exec.Command("groff", "-t", "-man", "-Tutf8", "-ww", "-z", "-P-c")
+		cmd.Dir = manDir // as man does, for the pages of aliases
 		cmd.Stdin = bytes.NewReader(text)
 		if out, err := cmd.CombinedOutput(); err != nil || len(out) > 0 {
 			t.Errorf("%s: %v\n%s", name, err, out)
