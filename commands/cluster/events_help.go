@@ -52,9 +52,9 @@ KINDS OF EVENTS
                       why
 
 An event of the kind "gap" warns you that some events may be missing from the
-output. hb prints it even if you select other kinds with --kind, unless none of
-those can be missing. For example, a node that restarts gets agreed-down from
-the cluster's log, but has missed its own observations, such as member-dead.
+output. With --kind, hb prints a gap only if an event that you have selected may
+be missing. For example, a node that restarts gets agreed-down from the
+cluster's log, but has missed its own observations, such as member-dead.
 
 An event can also start a schedule, but hb schedule add --event has its own
 names for some kinds. For example, write failing:NAME instead of

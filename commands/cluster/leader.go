@@ -35,6 +35,8 @@ With --stale, this node answers without asking the voters, so the command also
 works without a majority. It prints the leader that this node last knew, and
 says how old that information is. Another member may have become leader since.
 
+The fields of -o plain are NAME, ID, ADDRESS, TERM, CONFIRMED and AGE.
+
 Examples:
 
     hb leader

@@ -20,8 +20,8 @@ nothing and exits 1. -E sets another exit code for this case. Even a very short
 If hb itself fails, it exits 125. It also exits 125 if the node or the cluster
 does not answer. With -n or -w 0, hb still waits up to 35 seconds for an answer.
 With any other -w time, hb allows five extra seconds for the answer: with -w 10,
-it waits up to 15 seconds. If the node is not running, -w waits up to ten of its
-seconds for it to start.
+it waits up to 15 seconds. If the node is not running, hb lock -w waits for it
+to start, but for ten seconds at most.
 
 If you wait for more than a second, hb says so and names the member that holds
 the lock. Without a terminal, this message comes after ten seconds.
