@@ -47,7 +47,7 @@ func Faultf(code Code, format string, args ...any) *Fault {
 	return &Fault{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
-// WithHint adds what to do about it.
+// WithHint adds what to do about it. A semicolon and a space separate remedies; see [Clauses].
 func (f *Fault) WithHint(format string, args ...any) *Fault {
 	f.Hint = fmt.Sprintf(format, args...)
 	return f

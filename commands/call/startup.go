@@ -32,10 +32,11 @@ func (c *Call) startHint() string {
 		data = config.DefaultData(own, os.Getenv)
 	}
 	start := "start it with "
+	const thenStart = "; then start the node with "
 	if i := slices.IndexFunc(findings, func(f config.Finding) bool { return !f.Private }); i >= 0 {
-		start = fmt.Sprintf("correct %v; then %s", findings[i], start)
+		start = fmt.Sprintf("the configuration has an error, which you must correct first; %v", findings[i]) + thenStart
 	} else if why := WhyEnded(c); why != "" {
-		start = why + "; then " + start
+		start = why + thenStart
 	}
 	_, noSocket := os.Stat(cmp.Or(c.String("socket"), os.Getenv("HB_SOCKET")))
 	switch system := config.DefaultData(0, os.Getenv); {
@@ -68,7 +69,7 @@ func WhyEnded(c *Call) string {
 	return "the node has ended: " + why + "; " + cmp.Or(hint, "hb doctor says more")
 }
 
-const doctorSaysWhy = " (hb doctor says why it does not run)"
+const doctorSaysWhy = "; hb doctor says why it does not run"
 
 // StartCommand returns the command that starts a node. The path is that of its hb.toml, unless that
 // is the default.

@@ -361,7 +361,11 @@ func memberNotes(ctx context.Context, c *call.Call, cl *client.Client, list *api
 		ofJobs := problems.KindOf(p.Code).Scope == problems.Job && !listed && p.Severity != api.Critical
 		return ofJobs || selected && !listed && p.Severity != api.Critical || problems.KindOf(p.Code).Scope == problems.Advice && p.Code != "member-suspect"
 	})) {
-		lines = append(lines, render.Safe(p.Text()+problemLabel(p)))
+		note := render.Safe(p.What + problemLabel(p))
+		for _, fact := range core.Clauses(p.Cause) {
+			note += "\n    " + render.Safe(fact)
+		}
+		lines = append(lines, note)
 	}
 	return lines
 }

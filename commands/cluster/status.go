@@ -94,8 +94,9 @@ func statusPage(s *api.Status) [][2]string {
 		{"health", s.Health},
 	}
 	for _, p := range problems.Fold(s.Problems) {
-		if page = append(page, [2]string{string(p.Severity), p.What + problemLabel(p)}); p.Cause != "" {
-			page = append(page, [2]string{causeLabel, p.Cause})
+		page = append(page, [2]string{string(p.Severity), p.What + problemLabel(p)})
+		if p.Cause != "" {
+			page = append(page, [2]string{causeLabel, problems.Sentences(p.Cause)})
 		}
 		for _, remedy := range p.Remedy {
 			page = append(page, [2]string{remedyLabel, remedy})

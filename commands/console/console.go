@@ -114,7 +114,15 @@ func (c *Console) Print(doc any, records []any, t *render.Table) error {
 
 // Warn prints a warning and a hint on the standard error, unless the user asked for quiet.
 func (c *Console) Warn(message, hint string) {
-	c.Notef("hb: %s\nhint: %s", render.Safe(message), render.Safe(hint))
+	c.Notef("hb: %s", render.Safe(message))
+	c.Hint(hint)
+}
+
+// Hint prints each remedy of a hint on a line of the standard error, unless the user asked for quiet.
+func (c *Console) Hint(hint string) {
+	if hint != "" {
+		c.Notef("%s", render.Hint(hint))
+	}
 }
 
 // Time formats t in the local zone, or for the plain form in UTC. It returns "" for nil.

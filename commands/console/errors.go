@@ -40,7 +40,7 @@ func Report(stderr io.Writer, err error, quiet bool) int {
 	if !quiet || fault.Code == core.CodeUsage {
 		fmt.Fprintf(stderr, "hb: %s\n", render.Safe(fault.Message))
 		if fault.Hint != "" {
-			fmt.Fprintf(stderr, "hint: %s\n", render.Safe(fault.Hint))
+			fmt.Fprintln(stderr, render.Hint(fault.Hint))
 		}
 	}
 	return int(fault.Code)

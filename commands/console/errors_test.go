@@ -22,6 +22,7 @@ func TestAnErrorIsOneLineAndAHint(t *testing.T) {
 		{core.Faultf(69, "no node"), false, 69, "hb: no node\n"},
 		{core.Faultf(69, "no node").WithHint("start one"), false, 69, "hb: no node\nhint: start one\n"},
 		{core.Faultf(69, "no node").WithHint("start one"), true, 69, ""},
+		{core.Faultf(69, "no node").WithHint("start one; or sh -c 'a; b'\n"), false, 69, "hb: no node\nhint: start one\nhint: or sh -c 'a; b'\\n\n"},
 		{call.Usagef("what?"), true, 64, "hb: what?\n"},
 		{core.Faultf(66, "no task \"\x1b[2J\nX\""), false, 66, "hb: no task \"\\x1b[2J\\nX\"\n"},
 		{errors.New("odd"), false, 70, "hb: odd\n"},

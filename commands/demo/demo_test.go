@@ -72,6 +72,7 @@ func checkNothingLeft(t *testing.T, dir string) {
 // demoLine matches the lines that belong to the demo.
 const demoLine = `^(|(\d\. )?[A-Z\d].*\.|All have ended.*|\$ .*` + // its own sentences, and the commands
 	`|(NAME|ID|[a-c]|[\da-v]{26})(  .*)?|\.\.\. and \d+ more|hello from [a-c]` + // their results
+	`|    ((called dead|suspected|confirmed) by [a-c].*|\d of 3 voters work: .*|its? .*)` + // the cause of a problem
 	`|hb: .* \[[a-z-]+\]|hint: hb status says what to do|hb: waiting.*)$` // the kill, and a slow machine
 
 func TestTheDemoIsTrueAndLeavesNothing(t *testing.T) {

@@ -211,7 +211,7 @@ func (s *setup) printJoined(got *enroll.Admitted, isNew bool) {
 		s.notef("%s (%v) joined the cluster %v; its certificate renews itself", id.Name, id.Node, id.Cluster)
 	}
 	if lost := s.restoreCommands(got.Replaced); len(lost) > 0 {
-		s.Warn("the replaced member had settings that this one lacks", "to restore them: "+strings.Join(lost, "; "))
+		s.Warn("the replaced member had settings that this one lacks", "to restore them: "+strings.Join(lost, " && "))
 	}
 	switch {
 	case got.Ignored != nil:

@@ -276,7 +276,7 @@ func WarnPending(c *call.Call, t api.Token) {
 		names = append(names, render.Text(m.Name))
 	}
 	fmt.Fprintf(c.Stderr, "hb: let in by token %s, but not started: %s\n", t.ID, render.Safe(hostlist.Some(names)))
-	fmt.Fprintln(c.Stderr, "hint: such a machine can still become a member; hb forget NODE keeps it out, and hb members --status pending lists all")
+	fmt.Fprintln(c.Stderr, "hint: such a machine can still become a member\nhint: hb members --status pending lists them all\nhint: hb forget NODE keeps one out")
 }
 
 // workerRights returns the rights that the flags give to workers, or nil for a token for members.

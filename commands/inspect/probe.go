@@ -288,7 +288,7 @@ func meshMembers(ctx context.Context, c *call.Call, cl *client.Client) (ids, dea
 	}
 	ids = probe.Sample(list.Members)
 	if len(ids) > 0 && !c.Quiet {
-		fmt.Fprintf(c.Stderr, "hb: %d of %d members take part; hb probe --mesh NAME... chooses others\n", len(ids), len(list.Members))
+		fmt.Fprintf(c.Stderr, "hb: %d of %d members take part\nhint: hb probe --mesh NAME... chooses others\n", len(ids), len(list.Members))
 	}
 	return ids, dead, nil
 }

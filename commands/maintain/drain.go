@@ -90,7 +90,7 @@ func runDrain(c *call.Call) error {
 	}
 	long := time.AfterFunc(delay, func() {
 		if !c.Bool("no-wait") {
-			c.Console().Tipf("hb: waiting for the tasks that run there, and for their results; hb tasks --status running lists them")
+			c.Console().Tipf("hb: waiting for the tasks that run there, and for their results\nhint: hb tasks --status running lists them")
 			c.Console().Tipf("hint: to end one that would run for ever, such as a tail -f of hb exec: hb task cancel ID")
 		}
 	})

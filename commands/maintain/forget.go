@@ -150,7 +150,7 @@ func runForget(c *call.Call) error {
 		fmt.Fprintf(c.Stderr, "hb: %s had already left\n", render.Safe(c.Words[0]))
 	}
 	if fault.Cause == core.CauseTokenValid {
-		fmt.Fprintf(c.Stderr, "hb: %s\nhint: %s\n", render.Safe(fault.Message), fault.Hint)
+		fmt.Fprintf(c.Stderr, "hb: %s\n%s\n", render.Safe(fault.Message), render.Hint(fault.Hint))
 	}
 	return nil
 }
@@ -178,7 +178,7 @@ func warnValidTokens(c *call.Call, tokens []api.Token) {
 		}
 	}
 	if len(lines) > 0 {
-		fmt.Fprintf(c.Stderr, "hint: it may know the join tokens that are still valid; to revoke them: %s\n", strings.Join(lines, "; "))
+		fmt.Fprintf(c.Stderr, "hint: it may know the join tokens that are still valid\nhint: to revoke them: %s\n", strings.Join(lines, "; "))
 	}
 }
 

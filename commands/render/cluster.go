@@ -38,9 +38,9 @@ func VotersAdvice(v *api.Voters) string {
 	}
 	text := fmt.Sprintf("hint: 3 of %d members vote: if two of them fail at once, the cluster has no majority", able)
 	if able == 4 {
-		return text + "; with a fifth member, hb voters set 5 prevents this"
+		return text + "\nhint: with a fifth member, hb voters set 5 prevents this"
 	}
-	return text + "; hb voters set 5 prevents this"
+	return text + "\nhint: hb voters set 5 prevents this"
 }
 
 // AbleToVote counts the members that vote or could.

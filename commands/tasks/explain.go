@@ -91,7 +91,7 @@ func explain(c *call.Call, cl *client.Client, spec api.Spec, turns *api.Turns) e
 		return err
 	}
 	if e.Once != nil {
-		fmt.Fprintf(c.Stderr, "hb: it runs at most once, by run_once in the hb.toml of %s\nhint: --rerun lifts that\n", render.Safe(*e.Once))
+		fmt.Fprintf(c.Stderr, "hb: it runs at most once, by run_once in the hb.toml of %s\nhint: to let hb run it again after a failure, add --rerun\n", render.Safe(*e.Once))
 	}
 	few, rest := bestCandidates(c, e)
 	if err := candidateTable(few).Write(c.Stderr, 0, false); err != nil {

@@ -39,7 +39,7 @@ func (c Caller) toward(spec *wire.Spec) Caller {
 // notYours is the answer to whoever wants what belongs to others.
 func notYours(t *wire.Task, what string) *core.Fault {
 	if ledger.Closed(t.GetSpec()) {
-		return ledger.NotAdmin("what task " + ledger.Name(t) + " has " + what)
+		return ledger.NotAdmin("access to what task " + ledger.Name(t) + " has " + what)
 	}
 	owner := t.GetSpec().GetBy()
 	if owner == "" {

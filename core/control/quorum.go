@@ -92,7 +92,7 @@ func departedFault(machine string, tokens []string) *core.Fault {
 	}
 	return core.Faultf(core.CodeUnheard, "%.80q is no longer in the cluster, but could join again with the token %s", machine, strings.Join(tokens, " or ")).
 		WithCause(core.CauseTokenValid).
-		WithHint("to keep it out, and all other machines that have yet to join with that token: %s", strings.Join(commands, "; "))
+		WithHint("to keep it out, and all other machines that have yet to join with that token: %s", strings.Join(commands, " && "))
 }
 
 func (s server) positions(r *http.Request) (any, error) {

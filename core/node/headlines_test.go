@@ -48,7 +48,7 @@ func TestTheLogTellsWhatMattersOnceAndInFewLines(t *testing.T) {
 		"agreed-down web[001-200], 200 in all: crash",
 		"agreed-down db1: shutdown",
 		"leader web2: term 9",
-		"agreed-up web3: instance 4 at 10.0.0.3:7117",
+		"agreed-up web3: instance 4 at 10.0.0.3:7117 (the member is up, and the number counts the starts of its node)",
 		"agreed-up web4, web5",
 		"agreed-down web6: overdue",
 	}

@@ -75,8 +75,8 @@ func (j *judge) leader() {
 			j.explained[m.ID] = true
 		}
 	}
-	if s.ToDo != nil {
-		p.fix("%s", strings.ReplaceAll(*s.ToDo, ": ", ", ")) // nothing in it is to be pasted unread
+	for _, remedy := range core.Clauses(text(s.ToDo)) {
+		p.fix("%s", strings.ReplaceAll(remedy, ": ", ", ")) // nothing in it is to be pasted unread
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"hb/core"
@@ -129,6 +130,23 @@ func Fold(list []api.Problem) (short []api.Problem) {
 		}
 	}
 	return short
+}
+
+// openers are words with which a clause of a problem may begin. Any other word may be a name or a
+// command, which must keep its case.
+var openers = []string{"called", "confirmed", "either", "if", "it", "its", "no", "nobody", "suspected", "the", "they", "this", "until", "without"}
+
+// Sentences turns the clauses of a problem's text into sentences, for people to read. The JSON and
+// the line of hb check keep their semicolons.
+func Sentences(text string) string {
+	clauses := core.Clauses(text)
+	for i, clause := range clauses {
+		first, _, _ := strings.Cut(clause, " ")
+		if i > 0 && slices.Contains(openers, first) {
+			clauses[i] = strings.ToUpper(clause[:1]) + clause[1:]
+		}
+	}
+	return strings.Join(clauses, ". ")
 }
 
 func text(s *string) string { return *cmp.Or(s, new("")) }

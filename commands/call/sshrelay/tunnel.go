@@ -230,6 +230,7 @@ func ownDirectory(dir string) bool {
 func (t *Tunnel) explain(err error, stderr string) error {
 	stderr = strings.TrimSpace(stderr)
 	text, hint, _ := strings.Cut(stderr, "\nhint: ")
+	hint = strings.ReplaceAll(hint, "\nhint: ", "; ")
 	lines := strings.Split(text, "\n")
 	last := strings.TrimPrefix(strings.TrimSpace(lines[len(lines)-1]), "hb: ")
 	code := 0

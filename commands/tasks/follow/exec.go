@@ -88,6 +88,6 @@ func (r *run) hintAtShell(t *api.Task, f failures) {
 	}
 	hint := cmp.Or(render.ShellHint(t.Argv), pathHint(t))
 	if hint != "" {
-		r.console.Notef("hint: %s", render.Safe(hint))
+		r.console.Hint(hint)
 	}
 }

@@ -38,9 +38,9 @@ func submitError(ctx context.Context, id string, err error) error {
 	var d detached
 	switch {
 	case errors.As(context.Cause(ctx), &d):
-		return core.Faultf(d.code(), "stopped by a signal; task %s may or may not have been submitted", id).WithHint("hb task show %s", id)
+		return core.Faultf(d.code(), "stopped by a signal, so task %s may or may not have been submitted", id).WithHint("hb task show %s", id)
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return core.Faultf(core.CodeTaskLost, "the node did not answer in time; task %s may or may not have been submitted", id).WithHint("hb task show %s", id)
+		return core.Faultf(core.CodeTaskLost, "the node did not answer in time, so task %s may or may not have been submitted", id).WithHint("hb task show %s", id)
 	}
 	return waitError(ctx, id, err)
 }

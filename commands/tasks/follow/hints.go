@@ -40,14 +40,14 @@ func startHint(t *api.Task, job *client.Job) string {
 	return cmp.Or(fileHint(t, job), withUnsentProgram(render.ShellHint(t.Argv), t), pathHint(t))
 }
 
-// pathHint returns the hint for a command that the caller's PATH has and the task's lacks, or "".
+// pathHint returns the hint for a command that is not on the task's PATH, or "".
 func pathHint(t *api.Task) string {
-	if len(t.Argv) == 0 || strings.Contains(t.Argv[0], "/") {
+	if len(t.Argv) == 0 || strings.Contains(t.Argv[0], "/") || t.Here {
 		return ""
 	}
 	path, err := exec.LookPath(t.Argv[0])
-	if err != nil || t.Here {
-		return ""
+	if err != nil {
+		return "if the program is installed outside of the task's PATH, as in /snap/bin, give its full path"
 	}
 	return "a task does not get your PATH, so try the full path: " + shellwords.Quote(path)
 }

@@ -98,7 +98,7 @@ func (r *run) cancelTask(task *client.TaskHandle) {
 		answer <- err
 	}()
 	if !c.Quiet && id != "" {
-		fmt.Fprintf(c.Stderr, "hb: cancelling task %s; press ^C again to exit without waiting for it to end\n", id)
+		fmt.Fprintf(c.Stderr, "hb: cancelling task %s\nhint: press ^C again to exit without waiting for it to end\n", id)
 	}
 	if err := <-answer; err != nil {
 		console.Report(c.Stderr, err, c.Quiet)

@@ -172,9 +172,9 @@ func (p *linePrinter) summarize(task *api.Task) {
 	} else if p.cannotRun == p.started {
 		hint = "when the command can run: " + hint
 	}
-	p.c.Notef("hb: %s%s\nhint: %s", render.Safe(render.Text(task.Reason)), unstarted, render.Safe(hint))
+	p.c.Warn(render.Text(task.Reason)+unstarted, hint)
 	if hint := p.failures.definitionHint(task); hint != "" {
-		p.c.Notef("hint: first %s", render.Safe(hint))
+		p.c.Hint("first " + hint)
 	}
 	p.failures.noteUser(p.c, task)
 }

@@ -39,6 +39,6 @@ func (r *remarks) print(c *console.Console, mayExec func() bool) {
 		}
 	}
 	if len(r.unlimited) > 0 {
-		c.Tipf("hb: the limit on %s was not enforced; hb doctor on the task's member says why", render.Safe(strings.Join(r.unlimited, " and ")))
+		c.Tipf("hb: the limit on %s was not enforced\nhint: hb doctor on the task's member says why", render.Safe(strings.Join(r.unlimited, " and ")))
 	}
 }

@@ -166,7 +166,7 @@ func (f failures) note(c *console.Console, t *api.Task) {
 		c.Notef("hint: %s", line)
 	}
 	if hint := f.definitionHint(t); hint != "" {
-		c.Notef("hint: %s", hint)
+		c.Hint(hint)
 	}
 	f.noteUser(c, t)
 }
@@ -176,9 +176,9 @@ func (f failures) noteUser(c *console.Console, t *api.Task) {
 	switch {
 	case t.User != "" || t.Exec:
 	case f.needsRoot && len(t.Argv) > 0, f.denied && t.Here && fromRoot(t):
-		c.Notef("hint: %s", asRootHint)
+		c.Hint(asRootHint)
 	case f.closedDir && len(t.Argv) > 0 && t.Progress != nil: // a single task's error has this hint
-		c.Notef("hint: %s", closedDirHint(t))
+		c.Hint(closedDirHint(t))
 	case f.denied && t.Here:
 		c.Notef(`hint: tasks have your rights only on members with run_as = "submitter" under [node] in hb.toml`)
 	}

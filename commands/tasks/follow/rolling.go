@@ -44,7 +44,7 @@ func (r *run) runRolling(ctx context.Context) error {
 		return rollingError(ctx, r.console, err)
 	}
 	if !r.console.IsJSON() && !task.IsLocal() {
-		r.console.Notef("hb: task %s continues even if this command ends; hb task wait %[1]s follows it again", task.ID)
+		r.console.Notef("hb: task %s continues even if this command ends\nhint: hb task wait %[1]s follows it again", task.ID)
 		if turns.Reboot {
 			r.console.Notef("hb: if this machine reboots, too, this command ends with exit code 125, which says nothing about the run")
 		}

@@ -64,7 +64,8 @@ func (conv *conversion) remark(e *cron.Entry, user string) {
 	if user != "" {
 		return
 	}
-	conv.noteAt(e, "runs as the user hb, on members with allow_exec = true, and what it leaves running is ended; with --user NAME it becomes a task of that user")
+	conv.noteAt(e, "runs as the user hb, unless you name another with --user NAME")
+	conv.remarkOnUndefined(e)
 	if startsBackground(e) {
 		conv.noteAt(e, "the run lasts, and keeps its slot, until its background processes have ended; with --user they go on by themselves")
 	}
@@ -76,11 +77,16 @@ func (conv *conversion) remark(e *cron.Entry, user string) {
 	}
 }
 
+// remarkOnUndefined notes the limits of a job that no hb.toml defines.
+func (conv *conversion) remarkOnUndefined(e *cron.Entry) {
+	conv.noteAt(e, "the job runs only on members with allow_exec = true")
+	conv.noteAt(e, "hb ends the processes that the job leaves running")
+}
+
 // remarkOnCommand notes how a command with --user differs from a task of that user.
 func (conv *conversion) remarkOnCommand(e *cron.Entry, user string) {
 	conv.noteAt(e, "only an administrator can apply this job")
-	conv.noteAt(e, "the job runs only on members with allow_exec = true")
-	conv.noteAt(e, "hb ends the processes that the job leaves running")
+	conv.remarkOnUndefined(e)
 	if user != "root" {
 		conv.noteAt(e, "sudo, sendmail and other setuid programs need allow_setuid = true under [node] in the members' hb.toml")
 	}

@@ -74,7 +74,7 @@ func (s *State) judgeSpec(c *wire.Submit) *wire.Verdict {
 		return refuse(core.CodeBadInput, "prefer %q: there is only %s", spec.Prefer, PreferIdle)
 	case spec.Once && spec.Retries > 0:
 		v := refuse(core.CodeBadInput, "a task that runs at most once cannot have %d retries", spec.Retries)
-		v.Hint = "--on and --all imply --once; --rerun lifts that"
+		v.Hint = "--on and --all imply --once; to allow retries with them, add --rerun"
 		return v
 	}
 	if fault := CheckBatchOptions(spec); fault != nil {

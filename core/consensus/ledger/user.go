@@ -21,7 +21,8 @@ func Closed(spec *wire.Spec) bool { return spec.GetUser() != "" || spec.GetExec(
 
 // NotAdmin returns the refusal of another user's request about a closed task or schedule.
 func NotAdmin(what string) *core.Fault {
-	return core.Faultf(core.CodeDenied, "%s is for administrators only, because of --user or hb exec", what)
+	return core.Faultf(core.CodeDenied, "%s is for administrators only", what).
+		WithHint("hb protects all that runs with --user or hb exec in this way; ask an administrator, or use sudo")
 }
 
 // maxUserName is the most characters in the name of a user, without a final $.

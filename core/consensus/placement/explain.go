@@ -37,7 +37,7 @@ func (p *plan) moves(target int) (moves []Move) {
 		case len(p.old) == 2:
 			why = p.next[0].name() + " has taken it over (hb voters promote chooses the only voter)"
 		case len(p.next) < target:
-			why = fmt.Sprintf("too few members are left for %d voters (hb voters promote chooses who stays)", len(p.next)+2)
+			why = fmt.Sprintf("the number of voters must be odd, and too few members are left for %d (hb voters promote chooses who keeps a vote)", len(p.next)+2)
 		}
 		moves = append(moves, Move{from.name(), from.name() + " loses its vote: " + why})
 	}

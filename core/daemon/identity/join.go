@@ -59,7 +59,7 @@ func (s *JoinServer) Serve(ctx context.Context, from netip.AddrPort, conn *tls.C
 			return nil, v
 		case admission.Enrolled:
 			if !v.Routine {
-				s.env.Log(false, fmt.Sprintf("gave %s (%v) another certificate: the one before had expired, or its node had long heard of no member", a.Name, core.NodeID(a.Node)))
+				s.env.Log(false, fmt.Sprintf("issued a new certificate to %s (%v). A node asks for one if its certificate has expired, or if it has been cut off for long", a.Name, core.NodeID(a.Node)))
 			}
 			return &wire.Enrolled{Certificate: v.Certificate, Cluster: v.Cluster.ID[:], ClusterName: v.Cluster.Name, Epoch: uint64(v.Cluster.Epoch), Detector: v.Detector}, nil
 		default:

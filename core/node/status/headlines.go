@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"hb/core"
@@ -76,19 +77,32 @@ func (p *Part) Flush() {
 		})
 		slices.Sort(names)
 		names = slices.Compact(names)
-		detail := first.Detail
-		if len(names) > 1 {
-			detail = sharedDetail(first)
-		}
-		text := first.Kind + " " + hostlist.Some(names)
-		if first.Kind == directory.LinkDown || first.Kind == directory.LinkUp {
-			text = first.Kind // the detail names both ends, and either may be at fault
-		}
-		if detail != "" {
-			text += ": " + detail
-		}
-		p.out.Log(isFailure(first), text)
+		p.out.Log(isFailure(first), headlineText(first, names))
 	}
+}
+
+// headlineText returns the line for events like rec, one for each of the names. People search the
+// journal for the kind, the name and the detail, so an explanation comes after those.
+func headlineText(rec events.Record, names []string) string {
+	detail := rec.Detail
+	if len(names) > 1 {
+		detail = sharedDetail(rec)
+	}
+	text := rec.Kind + " " + hostlist.Some(names)
+	switch {
+	case rec.Kind == directory.LinkDown || rec.Kind == directory.LinkUp:
+		text = rec.Kind // the detail names both ends, and either may be at fault
+	case rec.Kind == ledger.Administered && len(names) > 1:
+		text = rec.Kind + " changes to " + hostlist.Some(names)
+	case rec.Kind == "agreed-up" && strings.HasPrefix(detail, "instance "):
+		detail += " (the member is up, and the number counts the starts of its node)"
+	case rec.Kind == "agreed-down" && detail == ledger.Restart:
+		detail += " (planned, and running tasks go on)"
+	}
+	if detail == "" {
+		return text
+	}
+	return text + ": " + detail
 }
 
 // isHeadline reports whether an event is important enough to be logged. Events of tasks and

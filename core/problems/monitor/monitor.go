@@ -99,10 +99,10 @@ func (m *Monitor) record(list *api.Problems, jobsUnknown bool) {
 		}
 	}
 	for _, p := range problems.Fold(ended) {
-		m.Log(false, "resolved "+p.Code+": "+p.What)
+		m.Log(false, "resolved "+p.Code+`: the problem "`+p.What+`" has ended`)
 	}
 	for _, p := range problems.Fold(begun) {
-		m.Log(p.Severity != api.Note, "problem "+p.Code+": "+p.Text()+"; "+p.Remedy[0])
+		m.Log(p.Severity != api.Note, "problem "+p.Code+": "+problems.Sentences(p.Text())+". To do: "+p.Remedy[0])
 	}
 }
 

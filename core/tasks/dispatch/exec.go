@@ -40,7 +40,7 @@ func (m *Machine) fillExec(now core.Instant) {
 		h := m.byID[core.NodeID(t.Target)]
 		switch {
 		case h == nil || now >= m.startDeadline(now, t):
-			m.leaveOut(now, l, "too late to start it: "+cmp.Or(t.Reason, "the cluster could not assign it in time"))
+			m.leaveOut(now, l, cmp.Or(t.Reason, "the cluster was too slow")+", so the command did not start in time")
 		case ledger.Outdated(t.Spec, h.row.Row) != "":
 			m.leaveOut(now, l, "too old for hb exec")
 		case h.state != directory.Up || m.restarted(h.id) || m.opt.Ledger().Paused():
