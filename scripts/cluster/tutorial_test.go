@@ -94,10 +94,27 @@ func TestEveryCommandOfTheTutorialPrintsWhatThePageShows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	followLessons(t, string(page), 7201, 20)
+}
+
+func TestTheFirstCommandsOfTheREADMEPrintWhatItShows(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	top, _, _ := strings.Cut(string(page), "\n## ")
+	followLessons(t, top, 7202, 5)
+}
+
+// followLessons types the commands of a page, of which there must be at least minimum. The first
+// node listens on port.
+func followLessons(t *testing.T, page string, port, minimum int) {
+	t.Helper()
 	// Another test run on this machine must not use the same address. Its length decides which columns fit.
-	address := fmt.Sprintf("127.7.%d.%d:7201", os.Getpid()/9%10, os.Getpid()%9+1)
-	lessons := lessonsOf(strings.ReplaceAll(string(page), "127.0.0.1:7201", address))
-	if len(lessons) < 20 {
+	address := fmt.Sprintf("127.7.%d.%d:%d", os.Getpid()/9%10, os.Getpid()%9+1, port)
+	lessons := lessonsOf(strings.ReplaceAll(page, "127.0.0.1:7201", address))
+	if len(lessons) < minimum {
 		t.Fatalf("found only %d commands", len(lessons))
 	}
 	input, terminal := startTutorialShell(t)
@@ -106,7 +123,7 @@ func TestEveryCommandOfTheTutorialPrintsWhatThePageShows(t *testing.T) {
 	for _, l := range lessons {
 		printed, ok := l.try(t, input, terminal)
 		// hb members shows one node's view, which may trail what the majority has agreed on.
-		for end := time.Now().Add(time.Minute); !ok && l.command == "hb members" && time.Now().Before(end); {
+		for end := time.Now().Add(time.Minute); !ok && strings.HasPrefix(l.command, "hb members") && time.Now().Before(end); {
 			<-again.C
 			printed, ok = l.try(t, input, terminal)
 		}
