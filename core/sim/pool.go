@@ -30,11 +30,11 @@ func newPool(o Options, n int) *World {
 	return w
 }
 
-// poolDrill runs tasks on two honest workers and a liar while machines and links fail. It adds its
+// PoolDrill runs tasks on two honest workers and a liar while machines and links fail. It adds its
 // hash to r.
-func poolDrill(o Options, r *Report) error { return runPoolDrill(newPool(o, 3), o, r) }
+func PoolDrill(o Options, r *Report) error { return runPoolDrill(newPool(o, 3), o, r) }
 
-// runPoolDrill is poolDrill in a world that it closes.
+// runPoolDrill is PoolDrill in a world that it closes.
 func runPoolDrill(w *World, o Options, r *Report) error {
 	defer w.Close()
 	w.insist(0, values.Set{Command: &wire.SetValue{Key: "app/url", Value: []byte(private)}})
@@ -70,7 +70,7 @@ func runPoolDrill(w *World, o Options, r *Report) error {
 const (
 	// hogElements is how many tasks the liar gives back again and again.
 	hogElements = 2
-	// maxHonestBytes exceeds what the ledger of poolDrill takes without the liar.
+	// maxHonestBytes exceeds what the ledger of PoolDrill takes without the liar.
 	maxHonestBytes = 100 << 10
 	// maxLiarBytes adds the largest record of each hog, with an open attempt.
 	maxLiarBytes = maxHonestBytes + hogElements*(330<<10)
@@ -182,7 +182,7 @@ func poolTask(luck *rand.Rand) *wire.Spec {
 	return spec
 }
 
-// maxPoolFault is the longest fault of poolDrill. It exceeds a lease and a worker's timeout.
+// maxPoolFault is the longest fault of PoolDrill. It exceeds a lease and a worker's timeout.
 const maxPoolFault = 16 * time.Second
 
 func poolFault(w *World, luck *rand.Rand) {

@@ -53,7 +53,7 @@ func Run(o Options) (Report, error) {
 		err = drill(o, &report)
 	}
 	if err == nil && o.Drills && o.Seed%4 < 2 {
-		err = poolDrill(o, &report)
+		err = PoolDrill(o, &report)
 	}
 	if err == nil && o.Drills {
 		err = failoverDrill(o, &report)

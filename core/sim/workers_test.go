@@ -59,18 +59,6 @@ func (p pool) state(host int) string {
 	return m.GetState()
 }
 
-func TestWorkersBesideALiar(t *testing.T) {
-	seeds := uint64(150)
-	if testing.Short() {
-		seeds = 4
-	}
-	for seed := range seeds {
-		if err := poolDrill(Options{Seed: 4*(seed/2) + seed%2}, &Report{}); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
-
 func TestWorkersKeepTasksAndLeases(t *testing.T) {
 	for name, fault := range map[string]func(pool){
 		"the leader is killed":   func(p pool) { p.Kill(p.Leader()) },
