@@ -22,12 +22,12 @@ import (
 func TestWhatReleasedVersionsLeftIsOpenedAndAnsweredAsByThem(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	for _, tool := range []string{"unshare", "curl", "tar"} {
+	for _, tool := range []string{"bash", "unshare", "curl", "tar"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			t.Skipf("SKIPPED: %s is not installed, so the data of released versions is NOT tested in this run", tool)
 		}
 	}
-	if out, err := exec.Command("unshare", "--user", "--map-root-user", "--net", "--mount", "true").CombinedOutput(); err != nil && os.Geteuid() != 0 {
+	if out, err := exec.Command("bash", "-c", ". ../../testdata/released/world && inside true").CombinedOutput(); err != nil {
 		t.Skipf("SKIPPED: no namespaces here, so the data of released versions is NOT tested in this run: %s", out)
 	}
 	releases, err := filepath.Glob("../../testdata/released/*/data.tgz")

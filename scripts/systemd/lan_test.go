@@ -26,7 +26,9 @@ func newLAN(t *testing.T) lan {
 		t.Skip("SKIPPED: a network of machines needs root, so this is NOT tested in this run")
 	}
 	l := lan{t, fmt.Sprintf("hb-lan-%d-%d", os.Getpid(), lans.Add(1))}
-	l.ip("netns", "add", l.name)
+	if out, err := exec.Command("ip", "netns", "add", l.name).CombinedOutput(); err != nil {
+		t.Skipf("SKIPPED: no network namespaces here, so a network of machines is NOT tested in this run: %v: %s", err, out)
+	}
 	t.Cleanup(func() { exec.Command("ip", "netns", "del", l.name).Run() })
 	l.ip("-n", l.name, "link", "add", "br0", "up", "type", "bridge")
 	return l

@@ -95,6 +95,7 @@ func TestOnlyWhatComputesIsCachedAndOnlyWhatIsConcurrentIsWatched(t *testing.T) 
 	}
 	dir, pids, flags, watched := write(t, of), map[string]bool{}, []string{}, false
 	if _, err := exec.LookPath("cc"); err == nil { // which the race detector needs
+		t.Setenv("CGO_ENABLED", "1")
 		flags, watched = []string{"-race"}, true
 	}
 	for range 2 {
