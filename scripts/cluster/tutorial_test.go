@@ -41,8 +41,10 @@ func steadyPart(output string) []string {
 	figure := regexp.MustCompile(`\S*\d\S*`)
 	message := regexp.MustCompile(`^(hb|hint|bash): `)
 	var lines []string
+	inMessage := false
 	for line := range strings.Lines(output) {
-		if !message.MatchString(line) {
+		inMessage = message.MatchString(line) || inMessage && strings.HasPrefix(line, "    ")
+		if !inMessage {
 			lines = append(lines, strings.Join(strings.Fields(figure.ReplaceAllString(line, "-")), " "))
 		}
 	}
