@@ -1,10 +1,10 @@
 package cluster
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -276,18 +276,28 @@ func TestAWorkerWorksThroughAProxyThatOnlyItsJoinWasToldOf(t *testing.T) {
 // metric returns the value of a series on a node, or "".
 func (c *cluster) metric(n *node, series string) string {
 	c.t.Helper()
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", n.Socket)
-	}}}
-	resp, err := client.Get("http://hb/metrics")
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	for lines := bufio.NewScanner(resp.Body); lines.Scan(); {
-		if value, ok := strings.CutPrefix(lines.Text(), series+" "); ok {
+	for line := range strings.SplitSeq(c.get(n, "/metrics"), "\n") {
+		if value, ok := strings.CutPrefix(line, series+" "); ok {
 			return value
 		}
 	}
 	return ""
+}
+
+// get returns a node's answer to a GET request.
+func (c *cluster) get(n *node, path string) string {
+	c.t.Helper()
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "unix", n.Socket)
+	}}}
+	resp, err := client.Get("http://hb" + path)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return string(body)
 }
