@@ -38,9 +38,13 @@ func ExecCommand() *cli.Command {
 
 func runExec(c *call.Call) error {
 	if len(c.Words) > 0 {
-		hint := "put the command after --: hb exec -- " + render.AsCommand(c.Words)
-		if len(c.Words)+len(c.Rest) > 1 {
-			hint = "name machines with --on, and put the command after --: hb exec --on NODE -- CMD..."
+		line := call.CommandLine(c.Context) // without its flags, the command would run on all machines
+		hint := "put the command after --: " + line + " -- " + render.AsCommand(c.Words)
+		switch {
+		case len(c.Rest) > 0 && c.IsSet("on"):
+			hint = "to name several machines, give --on a list like web1,web2"
+		case len(c.Words)+len(c.Rest) > 1 && !c.IsSet("on"):
+			hint = "name machines with --on, and put the command after --: " + line + " --on NODE -- CMD..."
 		}
 		return call.Usagef("hb exec takes no argument before --: %.80q", c.Words[0]).WithHint("%s", hint)
 	}
