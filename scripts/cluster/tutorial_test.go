@@ -125,7 +125,7 @@ func followLessons(t *testing.T, page string, port, minimum int) {
 	for _, l := range lessons {
 		printed, ok := l.try(t, input, terminal)
 		// hb members shows one node's view, which may trail what the majority has agreed on.
-		for end := time.Now().Add(time.Minute); !ok && strings.HasPrefix(l.command, "hb members") && time.Now().Before(end); {
+		for end := time.Now().Add(time.Minute); !ok && l.command == "hb members" && time.Now().Before(end); {
 			<-again.C
 			printed, ok = l.try(t, input, terminal)
 		}
