@@ -177,7 +177,7 @@ func Run(app *cli.App, args []string) int {
 	warn := func() {
 		for _, warning := range line.Warnings {
 			if !quiet {
-				fmt.Fprintln(app.ErrWriter, "hb:", render.Safe(warning))
+				fmt.Fprintln(app.ErrWriter, render.Warning(warning))
 			}
 		}
 	}

@@ -157,7 +157,7 @@ func (c *Call) Sockets() ([]string, error) {
 	if explicit {
 		_, findings := config.Load(path)
 		if findings = slices.DeleteFunc(findings, func(f config.Finding) bool { return f.Private }); len(findings) > 0 {
-			return nil, core.Faultf(core.CodeConfig, "%v", findings[0]).WithHint("hb config check lists all errors in the file")
+			return nil, ConfigFault(path, findings[0])
 		}
 	}
 	sockets, _ := paths.Sockets(path) // a faulty default file must not lock the user out

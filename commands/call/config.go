@@ -9,6 +9,7 @@ import (
 	"hb/commands/doctor"
 	"hb/core"
 	"hb/core/config"
+	"hb/core/text/shellwords"
 )
 
 // ConfigPath returns the path of the configuration, and whether the user named it. The path is
@@ -24,6 +25,11 @@ func (c *Call) ConfigPath() (path string, explicit bool) {
 		return "", false
 	}
 	return path, false
+}
+
+// ConfigFault returns the error for the first finding in the configuration at path.
+func ConfigFault(path string, first config.Finding) *core.Fault {
+	return core.Faultf(core.CodeConfig, "%v", first).WithHint("to list all errors: hb config check --config %s", shellwords.Quote(path))
 }
 
 // LoadConfig reads the configuration in effect, and prints its errors.

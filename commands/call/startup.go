@@ -33,17 +33,20 @@ func (c *Call) startHint() string {
 	}
 	start := "start it with "
 	const thenStart = "; then start the node with "
+	diagnose := "" // needed only if the cause is unknown
 	if i := slices.IndexFunc(findings, func(f config.Finding) bool { return !f.Private }); i >= 0 {
 		start = fmt.Sprintf("the configuration has an error, which you must correct first; %v", findings[i]) + thenStart
 	} else if why := WhyEnded(c); why != "" {
 		start = why + thenStart
+	} else {
+		diagnose = "; " + shellwords.Join(withConfig("doctor", path)...) + " says why it does not run"
 	}
 	_, noSocket := os.Stat(cmp.Or(c.String("socket"), os.Getenv("HB_SOCKET")))
 	switch system := config.DefaultData(0, os.Getenv); {
 	case IsMember(data) && path == "" && own == 0 && HasUnit():
-		return start + "systemctl start hb" + doctorSaysWhy
+		return start + "systemctl start hb" + diagnose
 	case IsMember(data):
-		return start + shellwords.Join(StartCommand(path)...) + doctorSaysWhy
+		return start + shellwords.Join(StartCommand(path)...) + diagnose
 	case WhyEnded(c) != "": // its credentials are incomplete
 		return WhyEnded(c)
 	case IsMember(system):
@@ -51,9 +54,9 @@ func (c *Call) startHint() string {
 	case noSocket == nil: // left by a node with another data directory
 		return "the node has stopped; start it again with the same hb node command"
 	case own == 0 && HasUnit():
-		return "hb join TOKEN joins a cluster, hb init founds one"
+		return "hb join TOKEN joins a cluster; hb init founds one"
 	}
-	return "hb join TOKEN joins a cluster, hb init founds one, and hb node --dev only tries hb out on this machine"
+	return "hb join TOKEN joins a cluster; hb init founds one; hb node --dev only tries hb out on this machine"
 }
 
 // WhyEnded returns why this machine's node has ended by itself and what to do, or "".
@@ -69,12 +72,13 @@ func WhyEnded(c *Call) string {
 	return "the node has ended: " + why + "; " + cmp.Or(hint, "hb doctor says more")
 }
 
-const doctorSaysWhy = "; hb doctor says why it does not run"
-
 // StartCommand returns the command that starts a node. The path is that of its hb.toml, unless that
 // is the default.
-func StartCommand(path string) []string {
-	command := []string{"hb", "node"}
+func StartCommand(path string) []string { return withConfig("node", path) }
+
+// withConfig returns a subcommand of hb that reads the configuration at path, or the default one.
+func withConfig(name, path string) []string {
+	command := []string{"hb", name}
 	if path != "" {
 		command = append(command, "--config", path)
 	}

@@ -3,6 +3,7 @@ package call
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"hb/commands/console"
@@ -24,7 +25,8 @@ func (c *Call) qualify(err error) error {
 	}
 	fault, _ := err.(*core.Fault)
 	notFound := fault != nil && (fault.Code == core.CodeUnheard || fault.Cause == console.CauseNotFound)
-	if !notFound || !c.lacksLeader() {
+	isLocalFile := strings.HasPrefix(c.Name(), "hb snapshot ")
+	if !notFound || isLocalFile || !c.lacksLeader() {
 		return err
 	}
 	unsure := *fault

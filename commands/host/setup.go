@@ -118,7 +118,7 @@ func newSetup(c *call.Call) (*setup, error) {
 		return nil, core.Faultf(core.CodeConfig, "%v", err)
 	default:
 		if findings := s.conf.AddDropIns(s.path); len(findings) > 0 {
-			return nil, core.Faultf(core.CodeConfig, "%v", findings[0]).WithHint("hb config check lists all errors")
+			return nil, call.ConfigFault(s.path, findings[0])
 		}
 	}
 	s.dropClonedSettings()

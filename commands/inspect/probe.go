@@ -258,7 +258,7 @@ func lanConfig(c *call.Call) (*config.Config, error) {
 	if path, explicit := c.ConfigPath(); path != "" {
 		loaded, findings := config.Load(path)
 		if explicit && len(findings) > 0 {
-			return nil, core.Faultf(core.CodeConfig, "%v", findings[0]).WithHint("hb config check lists all errors in the file")
+			return nil, call.ConfigFault(path, findings[0])
 		}
 		if len(findings) == 0 {
 			conf = loaded

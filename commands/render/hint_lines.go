@@ -14,3 +14,8 @@ func Hint(hint string) string {
 	}
 	return strings.Join(clauses, "\n")
 }
+
+// Warning is like Hint, for a text whose first clause says what has happened.
+func Warning(text string) string {
+	return "hb: " + strings.TrimPrefix(Hint(text), "hint: ")
+}

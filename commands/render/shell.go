@@ -9,8 +9,12 @@ import (
 	"hb/core/text/shellwords"
 )
 
-// needsShell begins the hint for a command that only a shell can run.
-const needsShell = "to run it in a shell: "
+// These begin the hints. They say where the command belongs, because at a prompt it would run on
+// the user's own machine.
+const (
+	needsShell = "give hb this command instead, to run it in a shell: "
+	needsEnv   = "give hb this command instead, because a variable needs env: "
+)
 
 // ShellHint suggests a shell if only a shell can run a command, and env if the command begins
 // with a variable. Otherwise it returns "".
@@ -22,7 +26,7 @@ func ShellHint(argv []string) string {
 	case len(argv) > 1 && argv[0] == "-c": // as with flock(1)
 		return needsShell + "sh " + shellwords.Join(argv...)
 	case len(env) > 0 && !isAssignment(command[0]):
-		return "a variable needs env: " + shellwords.Join(append(env, command...)...)
+		return needsEnv + shellwords.Join(append(env, command...)...)
 	}
 	return ""
 }

@@ -97,7 +97,7 @@ func (c *Client) noNode(u *unreached) *core.Fault {
 func admittance(socket string) string {
 	stat := innermost(socket)
 	if stat == nil || stat.Gid == 0 || stat.Mode&0o070 == 0 {
-		return "only root and the user who runs the node may use it"
+		return "only root and the user who runs the node may use it, so try sudo"
 	}
 	group := groupName(strconv.Itoa(int(stat.Gid)))
 	return fmt.Sprintf("join the group %s (usermod -aG %s YOU, then log in again), or use sudo", group, shellwords.Quote(group))

@@ -45,6 +45,9 @@ func pathHint(t *api.Task) string {
 	if len(t.Argv) == 0 || strings.Contains(t.Argv[0], "/") || t.Here {
 		return ""
 	}
+	if strings.ContainsAny(t.Argv[0], " \t") {
+		return "hb took " + shellwords.Quote(t.Argv[0]) + " for the name of a program, so leave out its quotes"
+	}
 	path, err := exec.LookPath(t.Argv[0])
 	if err != nil {
 		return "if the program is installed outside of the task's PATH, as in /snap/bin, give its full path"

@@ -74,9 +74,9 @@ func (o *Options) warnOfPlaceholders(c *console.Console) {
 	switch {
 	case o.Each != "" || hasOwnMarks:
 	case o.Array != "":
-		warn("the command", marks, "only --each fills it in; "+inShell, o.Command...)
+		warn("the command", marks, "only --each fills it in, but "+inShell, o.Command...)
 	default: // on all members, a {} that is no part of a path is probably JSON
-		warn("the command", `[-_./](\{#?\})`, "only --each fills it in; "+inShell, o.Command...)
+		warn("the command", `[-_./](\{#?\})`, "only --each fills it in, but "+inShell, o.Command...)
 	}
 	if o.Array != "" {
 		warn("the command", `[-_./](%[aAj])(?:[-_./\n]|$)`, inShell, o.Command...)

@@ -54,7 +54,7 @@ func (r realFS) Lock() (func() error, error) {
 			who = "process " + pid
 		}
 		return nil, core.Faultf(core.CodeBusy, "%s is in use by %s", r.dir, who).
-			WithHint("two nodes cannot share a data directory: stop the other node, or choose another directory with --data")
+			WithHint("two nodes cannot share a data directory, so stop the other node; or choose another directory with --data")
 	}
 	if err := f.Truncate(0); err == nil {
 		fmt.Fprintln(f, os.Getpid())

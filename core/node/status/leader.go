@@ -40,7 +40,7 @@ func (p *Part) handleGetLeader(id uint64, q GetLeader) {
 // it is known.
 func (p *Part) NoQuorum() *core.Fault {
 	if !p.view.Self().Joined {
-		return core.Faultf(core.CodeNoQuorum, "this node is not in a cluster yet")
+		return core.Faultf(core.CodeNoQuorum, "this node is not in a cluster yet").WithHint("hb wait ready waits until it is; hb doctor says what keeps it out")
 	}
 	if why, hint := p.noLeaderReason(); why != "" {
 		return core.Faultf(core.CodeNoQuorum, "no leader: %s", why).WithHint("%s", hint)
@@ -124,7 +124,7 @@ func (p *Part) noLeaderReason() (why, hint string) {
 	case able < need:
 		return fmt.Sprintf("an election needs %d of the %d voters%s%s", need, len(voters),
 				p.clause(unresponsive, "does not answer", "do not answer"), p.clause(void, "has lost its log", "have lost their logs")),
-			"start the missing voters, and nothing is lost; if too many are gone for good, " + recoverHint +
+			"start the missing voters, and nothing is lost; only if a majority can never come back, " + recoverHint +
 				"; if the cluster has gone on with other voters, join it again with hb join TOKEN HOST"
 	case len(doubtful) > 0 && len(p.unresponsive(p.host.Log().Witnesses(), void)) > 0:
 		unresponsive = p.unresponsive(p.host.Log().Witnesses(), void)

@@ -153,7 +153,7 @@ func (p *Part) whereHint(spec *wire.Spec) string {
 		if strings.ContainsAny(tag, "./:") {
 			tag = strconv.Quote(tag)
 		}
-		return fmt.Sprintf("to give %s a tag, type hb tag %s there, or set tags = {%s = %q} under [node] in its hb.toml and reload it",
+		return fmt.Sprintf("to give %s a tag, type hb tag %s there; or set tags = {%s = %q} under [node] in its hb.toml and reload it",
 			cmp.Or(spec.On, "a member"), shellwords.Quote(condition), tag, value)
 	}
 	return "one member must meet all conditions; hb members shows the tags"
