@@ -42,6 +42,10 @@ func TestRealNodesTellTheTruth(t *testing.T) {
 			t.Parallel()
 			var now, before truthResult
 			t.Run("build", func(t *testing.T) { now = playTruth(t, s, binary(t)) })
+			if now.wrong == nil && now.took <= clearlySlower { // no time of the release could fail it
+				t.Logf("%v: %v", s, now)
+				return
+			}
 			t.Run("release", func(t *testing.T) { before = playTruth(t, s, old) })
 			t.Logf("%v: %v; hb %s: %v", s, now, release.Version, before)
 			if now.wrong != nil {
