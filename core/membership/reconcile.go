@@ -20,6 +20,9 @@ type reconcile struct {
 	last    wire.Tag      // the cluster that the table is of
 	next    core.Instant  // not before this
 	wait    time.Duration // grows while it does not help
+	// nextAcked takes the place of next for a member that has just sent an ack. Any other sender may
+	// be deaf, and an exchange with it must not hold back one that can succeed.
+	nextAcked core.Instant
 	// fresh says that this node has just come and knows to be behind.
 	fresh bool
 	// born is when it came, check when it next asks somebody for a view to
@@ -87,7 +90,12 @@ func (m *Machine) compare(now core.Instant, from netip.AddrPort, p *wire.Packet)
 		return
 	}
 	m.reconcile.agreed = m.reconcile.agreed[:0]
-	if now < m.reconcile.next {
+	acked := p.Kind == wire.KindAck
+	next := m.reconcile.next
+	if acked {
+		next = m.reconcile.nextAcked
+	}
+	if now < next {
 		return
 	}
 	// News goes round in Limit bulletins; twice that is ample.
@@ -104,6 +112,9 @@ func (m *Machine) compare(now core.Instant, from netip.AddrPort, p *wire.Packet)
 		from = row.Addr
 	}
 	m.syncWith(now, from, least)
+	if !acked {
+		m.reconcile.nextAcked = now.Add(least + m.overload.Slack())
+	}
 }
 
 // compareInstance exchanges tables with a member that has restarted unnoticed. Where only streams
@@ -119,6 +130,7 @@ func (m *Machine) compareInstance(now core.Instant, e Streamed) {
 func (m *Machine) syncWith(now core.Instant, to netip.AddrPort, minWait time.Duration) {
 	m.reconcile.wait = min(max(2*m.reconcile.wait, minWait), maxSyncWait)
 	m.reconcile.next = now.Add(m.reconcile.wait + m.overload.Slack())
+	m.reconcile.nextAcked = m.reconcile.next
 	m.showTable(now, to)
 }
 

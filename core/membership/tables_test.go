@@ -69,6 +69,31 @@ func TestLargeTablesSettleADifferenceWithFewRows(t *testing.T) {
 	}
 }
 
+// A member that receives nothing pings often, has another view, and never answers a table.
+func TestADeafMemberDoesNotTakeEveryExchangeOfTables(t *testing.T) {
+	const deaf, healthy = 2, 3
+	m := knowing(1, 7)
+	start := core.Instant(time.Hour)
+	m.Step(start, membership.Tick{})
+	var exchanges []time.Duration // with the healthy member
+	for elapsed := time.Duration(0); elapsed < time.Minute; elapsed += 10 * time.Millisecond {
+		p := &wire.Packet{Kind: wire.KindPing, Cluster: tag, From: deaf, Instance: 1, Nonce: 1, Target: 1, View: m.Table().Hash() + 1}
+		if elapsed%time.Second == 550*time.Millisecond {
+			p.Kind = wire.KindAck
+			p.From = healthy
+		}
+		for _, e := range m.Step(start.Add(elapsed), membership.Packet{From: address(int(p.From)), P: p}) {
+			if rows, ok := e.(membership.SendRows); ok && rows.To == address(healthy) {
+				exchanges = append(exchanges, elapsed)
+			}
+		}
+	}
+	// Nothing is learned from them either, so they must still become rare.
+	if len(exchanges) == 0 || exchanges[0] > 3*time.Second || len(exchanges) > 6 {
+		t.Errorf("got exchanges after %v, want the first within 3s, and at most 6", exchanges)
+	}
+}
+
 func TestSmallTablesAreShownAtOnce(t *testing.T) {
 	a, b := knowing(1, 20, 17, 18), knowing(2, 20, 9)
 	rows := settle(t, a, b, func(ev *membership.Rows) {

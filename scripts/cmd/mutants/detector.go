@@ -226,4 +226,8 @@ var detectorRules = []bug{
 		"core/membership/detect/swim/swim.go",
 		"s.probeNow(now, e.ID)", "",
 	}}}, "TestMissedHeartbeatsHastenTheVerdictOnAVoter"},
+	{mutant{"detector: a deaf member takes every exchange of tables", []change{{
+		"core/membership/reconcile.go",
+		"next = m.reconcile.nextAcked", "",
+	}}}, "core/membership.TestADeafMemberDoesNotTakeEveryExchangeOfTables"},
 }
