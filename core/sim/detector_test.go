@@ -79,7 +79,6 @@ func TestEveryDetectorAndDisseminationServesWholeNodes(t *testing.T) {
 // TestTheSeedsHoldUnderEveryDetectorAndDissemination runs the worst of weathers
 // once for each.
 func TestTheSeedsHoldUnderEveryDetectorAndDissemination(t *testing.T) {
-	t.Parallel()
 	skipIfShort(t)
 	for i, o := range ways() {
 		o.Seed, o.Faults, o.Time = uint64(100+i), AllFaults(), 30*time.Second

@@ -50,7 +50,6 @@ func form(t *testing.T, w *World, limit time.Duration) (took, each time.Duration
 }
 
 func TestMembersThatShareAProcessorFormAClusterAndFormItAgain(t *testing.T) {
-	t.Parallel()
 	for _, c := range []struct {
 		name  string
 		nodes int

@@ -75,7 +75,6 @@ func (r *replica) follow() {
 }
 
 func TestReplicasApplyEachCommandOnceThroughFaults(t *testing.T) {
-	t.Parallel()
 	seeds := uint64(30)
 	if testing.Short() {
 		seeds = 1

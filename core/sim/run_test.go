@@ -23,7 +23,6 @@ func simulate(t *testing.T, o Options) Report {
 }
 
 func TestEveryKindOfFaultIsSurvivedAlone(t *testing.T) {
-	t.Parallel()
 	skipIfShort(t)
 	all := reflect.ValueOf(AllFaults())
 	for i := range all.NumField() {

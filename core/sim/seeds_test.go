@@ -16,7 +16,6 @@ var (
 
 // TestSeeds is the first of the seeds that scripts/soak seeds runs by the thousand.
 func TestSeeds(t *testing.T) {
-	t.Parallel()
 	first, last := uint64(1), *howMany
 	if testing.Short() {
 		last = 1

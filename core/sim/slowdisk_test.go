@@ -196,7 +196,6 @@ func TestACandidateIsNotElectedBeforeItsTermIsOnDisk(t *testing.T) {
 // A leader that is paused during a write first takes its disk for stalled, and then learns that
 // it has been deposed.
 func TestALeaderThatWasPausedDuringAWriteIsHealthyAfterwards(t *testing.T) {
-	t.Parallel()
 	w := startVoters(t, 392, 3)
 	leader := w.Leader()
 	w.StallDisk(leader, 6*time.Second)

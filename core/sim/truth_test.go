@@ -33,7 +33,6 @@ const (
 )
 
 func TestNodesTellTheTruth(t *testing.T) {
-	t.Parallel()
 	stride := truthStride
 	if *truthAll {
 		stride = 1
