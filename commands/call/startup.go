@@ -76,7 +76,7 @@ func WhyEnded(c *Call) string {
 // is the default.
 func StartCommand(path string) []string { return withConfig("node", path) }
 
-// withConfig returns a subcommand of hb that reads the configuration at path, or the default one.
+// withConfig returns the command line of the named subcommand, with --config unless path is empty.
 func withConfig(name, path string) []string {
 	command := []string{"hb", name}
 	if path != "" {

@@ -9,7 +9,7 @@ import (
 	"hb/core/text/shellwords"
 )
 
-// These begin the hints. They say where the command belongs, because at a prompt it would run on
+// Prefixes of the hints. They say where the command belongs, because at a prompt it would run on
 // the user's own machine.
 const (
 	needsShell = "give hb this command instead, to run it in a shell: "
