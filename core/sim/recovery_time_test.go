@@ -13,34 +13,42 @@ import (
 	"hb/core/node/status"
 )
 
-var failoverSeeds = flag.Uint64("failovers", 100, "how many seeds TestEveryRecoveryIsQuick runs")
+var failoverSeeds = flag.Uint64("failovers", 100, "how many seeds the tests of random failovers run")
 
-func TestEveryRecoveryIsQuick(t *testing.T) {
-	first, last := uint64(1), *failoverSeeds
+// failoverOptions returns the options for each seed that the flags choose, by default from first on.
+func failoverOptions(first uint64) []Options {
+	count := *failoverSeeds
 	if testing.Short() {
-		last = 10
+		count = 10
 	}
 	if *oneSeed != 0 {
-		first, last = *oneSeed, *oneSeed
+		first = *oneSeed
+		count = 1
 	}
-	for seed := first; seed <= last; seed++ {
+	var all []Options
+	for seed := first; seed < first+count; seed++ {
 		o := Options{Seed: seed, Sealed: seed%3 == 0}
 		if *tracing {
 			o.Trace = os.Stdout
 		}
+		all = append(all, o)
+	}
+	return all
+}
+
+func TestEveryRecoveryIsQuick(t *testing.T) {
+	for _, o := range failoverOptions(1) {
 		if v, ok := errors.AsType[*Violation](failoverDrill(o, &Report{})); ok {
-			t.Errorf("-seed %d: %s: %s", seed, v.Invariant, v.Detail)
+			t.Errorf("-seed %d: %s: %s", o.Seed, v.Invariant, v.Detail)
 		}
 	}
 }
 
 func TestRecoveryIsQuickWithOneVoter(t *testing.T) {
-	seeds := *failoverSeeds
-	if testing.Short() {
-		seeds = 10
-	}
-	for seed := range seeds {
-		w := New(Options{Seed: seed, Nodes: 2 + int(seed%2), Voters: 1, Sealed: seed%3 == 0})
+	for _, o := range failoverOptions(0) {
+		o.Nodes = 2 + int(o.Seed%2)
+		o.Voters = 1
+		w := New(o)
 		d := startFailovers(w, w.chance("script"))
 		others := d.hostsBut(w.Leader())
 		for range drillFailures {
@@ -48,7 +56,7 @@ func TestRecoveryIsQuickWithOneVoter(t *testing.T) {
 		}
 		w.Close()
 		if v, ok := errors.AsType[*Violation](w.Err()); ok {
-			t.Errorf("seed %d: %s: %s", seed, v.Invariant, v.Detail)
+			t.Errorf("-seed %d: %s: %s", o.Seed, v.Invariant, v.Detail)
 		}
 	}
 }
