@@ -16,9 +16,12 @@ import (
 // refutes in turn. The rest follows by news and anti-entropy.
 type heal struct {
 	next core.Instant
-	// told is when a member was last told something out of turn.
-	told map[core.NodeID]core.Instant
+	// told is when each correction was last sent.
+	told map[correction]core.Instant
 }
+
+// A correction is a row that a member is sent out of turn. Its subject is the receiver or this node.
+type correction struct{ to, subject core.NodeID }
 
 const (
 	// healPeriods is how many periods pass between two attempts, on average.
@@ -55,9 +58,9 @@ func (m *Machine) tryHealing(now core.Instant) {
 	}
 	m.heal.next = m.healTime(now)
 	m.table.Forget(now, keepDead, m.belongs)
-	for id, at := range m.heal.told { // no effect depends on the order
+	for c, at := range m.heal.told { // no effect depends on the order
 		if now.Sub(at) > m.period {
-			delete(m.heal.told, id)
+			delete(m.heal.told, c)
 		}
 	}
 	if m.leave != nil {

@@ -136,15 +136,16 @@ func (m *Machine) accused(now core.Instant, e member.Evidence) {
 	}
 }
 
-// tell sends one row to one member, at most once a period to each.
+// tell sends one row to one member, at most once a period for each receiver and subject.
 func (m *Machine) tell(now core.Instant, to core.NodeID, addr netip.AddrPort, row member.Row) {
 	if m.without.Has(detect.Correction) {
 		return
 	}
-	if last, told := m.heal.told[to]; told && now.Sub(last) < m.period+m.overload.Slack() || m.detector == nil {
+	c := correction{to: to, subject: row.ID}
+	if last, told := m.heal.told[c]; told && now.Sub(last) < m.period+m.overload.Slack() || m.detector == nil {
 		return
 	}
-	m.heal.told[to] = now
+	m.heal.told[c] = now
 	m.sendRow(to, addr, row)
 }
 

@@ -112,7 +112,7 @@ func New(o Options) *Machine {
 		cluster: o.Cluster, table: table, belongs: o.Belongs,
 		news:  newNews(o),
 		notes: notes{said: map[string]bool{}}, testimonies: map[core.NodeID]testimony{}, unrest: map[core.NodeID]*unrest{},
-		reconcile: reconcile{fresh: true, last: o.Cluster, check: core.Never}, heal: heal{told: map[core.NodeID]core.Instant{}},
+		reconcile: reconcile{fresh: true, last: o.Cluster, check: core.Never}, heal: heal{told: map[correction]core.Instant{}},
 	}
 }
 
