@@ -43,13 +43,26 @@ func TestNodesTellTheTruth(t *testing.T) {
 		if i%stride != 0 {
 			continue
 		}
-		t.Run(s.String(), func(t *testing.T) {
-			w := New(Options{Seed: *truthSeed + uint64(i), Nodes: s.Members, Voters: s.Voters, Sealed: true, Log: replog.Limits{SnapshotEntries: 10_000}})
-			defer w.Close()
-			trial := &truthTrial{t: t, w: w}
-			trial.play(s)
-		})
+		t.Run(s.String(), func(t *testing.T) { playSituation(t, s, *truthSeed+uint64(i)) })
 	}
+}
+
+// If an idle leader loses TCP together with members that do not vote, the time for the election
+// and the time for the new leader's verdict add up. How long that takes depends on the seed.
+func TestANewLeaderPutsDownMembersWithoutTCPInTime(t *testing.T) {
+	skipIfShort(t)
+	all := truth.Situations()
+	i := slices.IndexFunc(all, func(s truth.Situation) bool { return s.String() == "5of7,minority,no-tcp,one-restarts,discovery" })
+	for seed := range uint64(10) {
+		playSituation(t, all[i], *truthSeed+uint64(i)+seed)
+	}
+}
+
+func playSituation(t *testing.T, s truth.Situation, seed uint64) {
+	w := New(Options{Seed: seed, Nodes: s.Members, Voters: s.Voters, Sealed: true, Log: replog.Limits{SnapshotEntries: 10_000}})
+	defer w.Close()
+	trial := &truthTrial{t: t, w: w}
+	trial.play(s)
 }
 
 // A truthTrial plays one situation.

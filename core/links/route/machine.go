@@ -15,6 +15,9 @@ const (
 	// relayedEvery that of a broken one.
 	watchEvery   = 5 * time.Second
 	relayedEvery = 2 * time.Second
+	// watchFirst is the wait before the first probe of a watched link. A new leader's dials must not
+	// delay its first commits, but a member may have lacked TCP since long before the election.
+	watchFirst = 250 * time.Millisecond
 	// directPatience is how long, beyond three round trips, the direct link may
 	// take to answer before relays are tried.
 	directPatience = 250 * time.Millisecond
@@ -328,7 +331,7 @@ func (m *Machine) watch(now core.Instant, peers []core.NodeID) {
 		if p := m.path(peer); !p.watched {
 			p.watched = true
 			p.asking = 0 // an old probe may have been lost, and never repeated
-			m.wake(p, now.Add(searchFirst))
+			m.wake(p, now.Add(watchFirst))
 		}
 	}
 }

@@ -71,10 +71,10 @@ func TestARoundTripOfMoreThanASecondIsMeasured(t *testing.T) {
 	const trip = 1500 * time.Millisecond
 	r := newRig(t)
 	r.step(Watch{Peers: []core.NodeID{peer}})
-	r.pass(trip, true)
+	r.pass(watchFirst+trip, true)
 	for nonce := uint64(1); nonce <= 3; nonce++ {
-		r.pass(searchFirst, true)
 		r.step(Answered{Peer: peer, Nonce: nonce})
+		r.pass(searchFirst, true)
 	}
 	if got := r.m.RTT(peer); got != trip {
 		t.Errorf("the round trip is %v, want %v", got, trip)
