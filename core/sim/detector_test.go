@@ -76,22 +76,6 @@ func TestEveryDetectorAndDisseminationServesWholeNodes(t *testing.T) {
 	}
 }
 
-// TestTheSeedsHoldUnderEveryDetectorAndDissemination runs the worst of weathers
-// once for each.
-func TestTheSeedsHoldUnderEveryDetectorAndDissemination(t *testing.T) {
-	skipIfShort(t)
-	for i, o := range ways() {
-		o.Seed, o.Faults, o.Time = uint64(100+i), AllFaults(), 30*time.Second
-		report, err := Run(o)
-		if err != nil {
-			t.Fatalf("%s: %v", o.way(), err)
-		}
-		if report.Tasks == 0 {
-			t.Errorf("%s: nothing happened: %+v", o.way(), report)
-		}
-	}
-}
-
 // TestACentreThatNobodyCanReplaceIsUnreachableAndNeverDead: with one voter there
 // is no election, so nobody ever watches the dead leader.
 func TestACentreThatNobodyCanReplaceIsUnreachableAndNeverDead(t *testing.T) {

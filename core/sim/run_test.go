@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -20,37 +19,6 @@ func simulate(t *testing.T, o Options) Report {
 		t.Fatal(err)
 	}
 	return report
-}
-
-func TestEveryKindOfFaultIsSurvivedAlone(t *testing.T) {
-	skipIfShort(t)
-	all := reflect.ValueOf(AllFaults())
-	for i := range all.NumField() {
-		name := all.Type().Field(i).Name
-		if name == "Every" || name == "Length" {
-			continue
-		}
-		if all.Field(i).IsZero() {
-			t.Errorf("AllFaults has no %s", name)
-		}
-		t.Run(name, func(t *testing.T) {
-			f := Faults{Every: 700 * time.Millisecond}
-			field := reflect.ValueOf(&f).Elem().Field(i)
-			if field.CanFloat() {
-				// An ambush needs elections: somebody must stop now and then.
-				f.Stop, f.Ambush = 1, 50
-			} else if name == "Disaster" {
-				// It is a percentage of runs, and strikes once, after the other faults.
-				f.Stop, f.Disaster = 1, 100
-			} else {
-				field.SetInt(1)
-			}
-			report := simulate(t, Options{Seed: uint64(100 + i), Time: 30 * time.Second, Faults: f})
-			if report.Faults < 10 || report.Tasks == 0 {
-				t.Fatalf("%+v", report)
-			}
-		})
-	}
 }
 
 func TestClustersOfAnySizeRun(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The seeds follow the eight that core/sim tests. scripts/soak seeds runs more.
+// The seeds follow the eight that core/sim/chaostest runs. scripts/soak seeds runs more.
 func TestSeedsWithLastingFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED by -short: the seeds are NOT tested in this run")

@@ -1,10 +1,13 @@
-package sim
+package chaostest
 
 import (
 	"flag"
 	"os"
+	"runtime/debug"
 	"testing"
 	"time"
+
+	"hb/core/sim"
 )
 
 var (
@@ -14,22 +17,29 @@ var (
 	duration = flag.Duration("simulate", time.Minute, "virtual time of each seed")
 )
 
-// TestSeeds is the first of the seeds that scripts/soak seeds runs by the thousand.
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // a simulation has a small heap and much garbage
+	m.Run()
+}
+
+// TestSeeds runs the first of the seeds that scripts/soak seeds runs by the thousand.
 func TestSeeds(t *testing.T) {
-	first, last := uint64(1), *howMany
+	first := uint64(1)
+	last := *howMany
 	if testing.Short() {
 		last = 1
 	}
 	if *oneSeed != 0 {
-		first, last = *oneSeed, *oneSeed
+		first = *oneSeed
+		last = *oneSeed
 	}
 	for seed := first; seed <= last; seed++ {
-		o := DrawOptions(seed)
+		o := sim.DrawOptions(seed)
 		o.Time = *duration
 		if *tracing {
 			o.Trace = os.Stdout
 		}
-		report, err := Run(o)
+		report, err := sim.Run(o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -37,7 +47,7 @@ func TestSeeds(t *testing.T) {
 			t.Errorf("nothing happened: %+v", report)
 		}
 		o.Trace = nil
-		if again, err := Run(o); err != nil || again != report {
+		if again, err := sim.Run(o); err != nil || again != report {
 			t.Fatalf("two runs of seed %d differ: %+v and %+v (%v)", seed, report, again, err)
 		}
 	}
