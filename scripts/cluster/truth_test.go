@@ -214,7 +214,7 @@ func (r *truthTrial) observe(phase string, started []int) (lastWrong time.Durati
 			for last := false; !last; <-poll.C {
 				at := time.Since(began)
 				last = at >= truthFault
-				a, err := r.ask(r.nodes[i], last)
+				a, found, err := r.ask(r.nodes[i], last)
 				var early error
 				if err == nil {
 					err = r.facts.Judge(i, a)
@@ -227,7 +227,8 @@ func (r *truthTrial) observe(phase string, started []int) (lastWrong time.Durati
 					lastWrong = max(lastWrong, at)
 				}
 				if r.wrong == nil && (early != nil || err != nil && at >= truth.Bound) {
-					r.wrong = fmt.Errorf("%.0f s after %s, machine %d says: %w\nfacts: %+v", at.Seconds(), phase, i, errors.Join(early, err), r.facts)
+					r.wrong = fmt.Errorf("%.0f s after %s, machine %d says: %w\nfacts: %+v\nproblems: %q",
+						at.Seconds(), phase, i, errors.Join(early, err), r.facts, found)
 				}
 				mu.Unlock()
 			}
@@ -244,18 +245,18 @@ func (r *truthTrial) examine(n *node) {
 	}
 }
 
-// ask returns what a node says. With check, the severity is that of the command hb check.
-func (r *truthTrial) ask(n *node, check bool) (truth.Answer, error) {
+// ask returns what a node says, and its problems. With check, the severity is that of the command hb check.
+func (r *truthTrial) ask(n *node, check bool) (truth.Answer, []string, error) {
 	cl := n.client()
 	defer cl.Close()
 	a := truth.Answer{Status: make([]string, len(r.nodes)), Agreed: make([]string, len(r.nodes)), Members: -1, Severity: "OK"}
 	members, err := cl.Members(r.t.Context())
 	if err != nil {
-		return a, err
+		return a, nil, err
 	}
 	list, err := cl.Problems(r.t.Context(), false)
 	if err != nil {
-		return a, err
+		return a, nil, err
 	}
 	for _, m := range members.Members {
 		a.Status[r.number(&m.Name)] = m.Status
@@ -268,7 +269,9 @@ func (r *truthTrial) ask(n *node, check bool) (truth.Answer, error) {
 	}
 	a.Members = list.Status.Members
 	a.Leader = r.number(list.Status.Leader.Name)
+	var found []string
 	for _, p := range list.All() {
+		found = append(found, fmt.Sprint(p.Code, ": ", p.What))
 		if p.Severity == api.Critical {
 			a.Severity = "CRITICAL"
 		} else if p.Severity == api.Warning && a.Severity == "OK" && p.Code != "node-starved" {
@@ -280,5 +283,5 @@ func (r *truthTrial) ask(n *node, check bool) (truth.Answer, error) {
 		err = json.Unmarshal([]byte(r.hb(n, "check", "--json", "--warning", "node-starved=").out), &result)
 		a.Severity = result.Status
 	}
-	return a, err
+	return a, found, err
 }
