@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/api"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/replog"
 	"hb/core/control"
 	"hb/core/node"
@@ -286,5 +287,34 @@ func TestNeitherARestartUnderAFaultNorARepairCausesAFalseEntry(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// After a repair, a relay may answer first, then the direct link, and only then gossip.
+func TestARepairInStepsIsNoSecondLoss(t *testing.T) {
+	for relayed := time.Second; relayed < 16*time.Second; relayed += 2 * time.Second {
+		t.Run(relayed.String(), func(t *testing.T) {
+			w := whole(t, 1, 3, 3)
+			voters := voterHosts(w)
+			leader := voters[0]
+			relay := voters[1]
+			victim := voters[2]
+			setBoth(w, victim, leader, Link{NoUDP: true, NoTCP: true})
+			setBoth(w, victim, relay, Link{NoUDP: true, NoTCP: true})
+			passes(t, w, 30*time.Second)
+
+			setBoth(w, victim, relay, Link{NoUDP: true})
+			passes(t, w, relayed)
+			setBoth(w, victim, leader, Link{NoUDP: true})
+			passes(t, w, 10*time.Second)
+			setBoth(w, victim, leader, Link{})
+			setBoth(w, victim, relay, Link{})
+			passes(t, w, truth.Bound)
+
+			m, _ := w.referee.ledger.Directory().Member(w.referee.who[victim])
+			if m.State != directory.Up || m.Losses.GetCount() != 1 {
+				t.Errorf("the member is %s after %d losses, want up after one", m.State, m.Losses.GetCount())
+			}
+		})
 	}
 }

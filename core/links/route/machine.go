@@ -215,8 +215,13 @@ func (m *Machine) Bypassed(now core.Instant, peer core.NodeID) bool {
 // BypassedUntil returns when Bypassed ends unless the peer answers again.
 func (m *Machine) BypassedUntil(peer core.NodeID) core.Instant {
 	p := m.paths[peer]
-	if p == nil || p.searching != 0 || p.via == 0 && !p.noUDP {
+	switch {
+	case p == nil:
 		return 0
+	case p.searching != 0:
+		return min(p.grace, p.searching.Add(directPatience)) // a redial causes a short search
+	case p.via == 0 && !p.noUDP:
+		return p.grace
 	}
 	return p.confirmed.Add(relayedEvery + m.probeLimit(p))
 }
@@ -279,6 +284,9 @@ func (m *Machine) GotDatagram(now core.Instant, peer core.NodeID) {
 	p := m.paths[peer]
 	if p == nil {
 		return
+	}
+	if p.grace != 0 && m.opt.Alive(peer) {
+		p.grace = 0
 	}
 	if p.expected = 0; p.noUDP {
 		p.noUDP = false

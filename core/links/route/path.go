@@ -29,6 +29,10 @@ type path struct {
 	expected core.Instant // since when a datagram is expected; 0: none is
 	noUDP    bool
 	reported Link // zero: the link is not reported as broken
+
+	// grace is until when a peer still counts as bypassed after its relay was given up. By then the
+	// failure detector has it alive again, or it is known to lack UDP.
+	grace core.Instant
 }
 
 // search is the state of a search for a path that answers.
@@ -299,6 +303,9 @@ func (m *Machine) switchTo(now core.Instant, p *path, via core.NodeID) {
 	m.wake(p, now.Add(relayedEvery))
 	if p.expected != 0 {
 		p.expected = now
+	}
+	if p.via != 0 && via == 0 {
+		p.grace = now.Add(relayedEvery + m.probeLimit(p))
 	}
 	if via != p.via {
 		p.via, p.samples = via, samples{}
