@@ -94,12 +94,18 @@ func TestWhatCannotBeMeantIsAUsageErrorWithAGuess(t *testing.T) {
 
 func TestAHintForTheDashesIsTheLineThatWorks(t *testing.T) {
 	for line, want := range map[string]string{
-		"run ls -l /tmp":                       "hb run -- ls -l /tmp",
-		"lock nightly backup --full":           "hb lock nightly -- backup --full",
-		"lock -w 5s nightly backup --full x":   "hb lock --wait=5s nightly -- backup --full x",
-		"leader run --wait backup --full":      "hb leader run --wait -- backup --full",
-		"schedule add x @daily tar --zstd /a":  "hb schedule add x @daily -- tar --zstd /a",
-		"submit --on a backup --full -- --x y": "hb submit --on=a -- backup --full -- --x y",
+		"exec echo -n hi --on b":                 "hb exec --on b -- echo -n hi",
+		"exec uname -s --where=a=b --parallel 1": "hb exec --where=a=b --parallel 1 -- uname -s",
+		"exec b uname -s":                        "hb exec --on NODE -- CMD...",
+		"run dump -x --where id --on b":          "hb run --on b -- dump -x --where id",
+		"run A=1 ls -l":                          "hb run -- env A=1 ls -l",
+		"lock l switch -z --on":                  "hb lock l -- switch -z --on",
+		"run ls -l /tmp":                         "hb run -- ls -l /tmp",
+		"lock nightly backup --full":             "hb lock nightly -- backup --full",
+		"lock -w 5s nightly backup --full x":     "hb lock --wait=5s nightly -- backup --full x",
+		"leader run --wait backup --full":        "hb leader run --wait -- backup --full",
+		"schedule add x @daily tar --zstd /a":    "hb schedule add x @daily -- tar --zstd /a",
+		"submit --on a backup --full -- --x y":   "hb submit --on=a -- backup --full -- --x y",
 	} {
 		_, err := cmdline.Arrange(commands.App(""), append([]string{"hb"}, strings.Fields(line)...))
 		var fault *core.Fault

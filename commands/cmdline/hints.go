@@ -118,12 +118,6 @@ func (a *arranger) unknownCommand(word string, known []*cli.Command) error {
 	return fault.WithHint("%s lists the commands", strings.TrimSpace("hb help "+a.name()))
 }
 
-// dashed returns the line with "--" in front of the argument that was read last.
-func (a *arranger) dashed() string {
-	own := slices.Concat([]string{"hb"}, a.global, strings.Fields(a.name()), a.local, a.words[:len(a.words)-1])
-	return shellwords.Join(own...) + " -- " + shellwords.Join(a.left...)
-}
-
 func (a *arranger) unknownFlag(shown string) *core.Fault {
 	candidates := []string{"help"}
 	lists := [][]cli.Flag{a.app.Flags}

@@ -129,5 +129,8 @@ func AsCommand(words []string) string {
 	if IsShellLine(words) {
 		return "sh -c " + shellwords.Join(words...)
 	}
+	if len(words) > 1 && isAssignment(words[0]) {
+		return "env " + shellwords.Join(words...)
+	}
 	return shellwords.Join(words...)
 }

@@ -40,7 +40,10 @@ func runExec(c *call.Call) error {
 	if len(c.Words) > 0 {
 		line := call.CommandLine(c.Context) // without its flags, the command would run on all machines
 		hint := "put the command after --: " + line + " -- " + render.AsCommand(c.Words)
+		dashed, _ := c.App.Metadata[call.DashedKey].(string)
 		switch {
+		case dashed != "":
+			hint = "put the command after --: " + dashed
 		case len(c.Rest) > 0 && c.IsSet("on"):
 			hint = "to name several machines, give --on a list like web1,web2"
 		case len(c.Words)+len(c.Rest) > 1 && !c.IsSet("on"):
