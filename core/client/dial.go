@@ -29,14 +29,16 @@ func (u *unreached) Error() string {
 	}
 	var parts []string
 	for i, path := range u.paths {
-		parts = append(parts, path+": "+reason(u.errs[i]))
+		parts = append(parts, path+": "+reason(path, u.errs[i]))
 	}
 	return strings.Join(parts, "; ")
 }
 
 // reason says in words what connecting to a socket met with.
-func reason(err error) string {
+func reason(path string, err error) string {
 	switch {
+	case isOtherFile(path):
+		return "not a socket"
 	case errors.Is(err, syscall.ENOENT):
 		return "no such socket"
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -51,6 +53,12 @@ func reason(err error) string {
 		return errno.Error()
 	}
 	return err.Error()
+}
+
+// isOtherFile reports whether path exists, but is no socket.
+func isOtherFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().Type() != os.ModeSocket
 }
 
 // opensWithin is how long a node that starts may take to give its socket, and the directory
@@ -85,11 +93,19 @@ func (c *Client) noNode(u *unreached) *core.Fault {
 			return core.Faultf(core.CodeDenied, "you may not use the node's socket: %v", u).WithHint("%s", admittance(u.paths[i]))
 		}
 	}
+	fault := core.Faultf(core.CodeNoNode, "no node answers: %v", u)
+	if len(u.paths) == 1 && isOtherFile(u.paths[0]) {
+		inside := filepath.Join(u.paths[0], "hb.sock")
+		if _, err := os.Stat(inside); err == nil {
+			return fault.WithHint("name the socket in that directory: --socket %s", shellwords.Quote(inside))
+		}
+		return fault.WithHint("name the node's socket with --socket or HB_SOCKET")
+	}
 	how := "start one with hb node"
 	if c.Starting != nil {
 		how = c.Starting()
 	}
-	return core.Faultf(core.CodeNoNode, "no node answers: %v", u).WithHint("%s; if a node runs, name its socket with --socket or HB_SOCKET", how)
+	return fault.WithHint("%s; if a node runs, name its socket with --socket or HB_SOCKET", how)
 }
 
 // admittance says how to be let in to a socket: as a member of its group, which

@@ -49,6 +49,21 @@ func TestAClientNamesEverySocketItTried(t *testing.T) {
 	}
 }
 
+func TestADirectoryIsNotTakenForAStoppedNode(t *testing.T) {
+	dir := t.TempDir()
+	socket := filepath.Join(dir, "hb.sock")
+	l, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	_, err = NewClient(dir).Members(soon(t))
+	fault, ok := errors.AsType[*core.Fault](err)
+	if !ok || fault.Code != core.CodeNoNode || !strings.HasSuffix(fault.Message, ": not a socket") || !strings.Contains(fault.Hint, socket) {
+		t.Errorf("got %#v, want a hint that names %s", err, socket)
+	}
+}
+
 func TestAClientTakesTheFirstSocketThatAnswers(t *testing.T) {
 	alive := serve(t, adminServer(backend(example)))
 	got, err := NewClient(filepath.Join(t.TempDir(), "absent"), alive).Append(soon(t), []byte("x"))
