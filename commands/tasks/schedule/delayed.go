@@ -39,32 +39,42 @@ func (c *Command) peek(name string) *api.Schedule {
 }
 
 // tellDelayed names the delayed runs of a schedule, if it has any, and says what has happened to them.
-func (c *Command) tellDelayed(sc *api.Schedule, fate string) {
+func (c *Command) tellDelayed(sc *api.Schedule, f fate) {
 	if len(sc.Delayed) > 0 {
-		fmt.Fprintf(c.Stderr, "hb: the runs of %s that were waiting for --jitter or --retry-delay are %s: %s\n", sc.Name, fate, listRuns(sc.Delayed))
+		fmt.Fprintf(c.Stderr, "hb: the runs of %s that were waiting for --jitter or --retry-delay are %s: %s\n", sc.Name, f, listRuns(sc.Delayed))
 	}
 }
 
-// tellCancelled says what has become of the delayed runs of a removed schedule. A run is spared if it
-// has started meanwhile, or if this user may not cancel it.
+// A fate is what has happened to a delayed run, in the words of the message.
+type fate string
+
+const (
+	fateCancelled fate = "cancelled"
+	fatePartly    fate = "cancelled in part, and their other elements run unless you use hb task cancel"
+	fateSpared    fate = "not cancelled, because they have started or you may not cancel them"
+	fateHeld      fate = "held until it is resumed"
+)
+
+// tellCancelled says what has become of the delayed runs of a removed schedule.
 func (c *Command) tellCancelled(sc *api.Schedule) {
-	cancelled, spared := api.Schedule{Name: sc.Name}, api.Schedule{Name: sc.Name}
+	runs := map[fate][]string{}
 	for i, id := range sc.Delayed {
-		if i < maxNamedRuns && c.isSpared(id) {
-			spared.Delayed = append(spared.Delayed, id)
-		} else {
-			cancelled.Delayed = append(cancelled.Delayed, id)
+		f := fateCancelled
+		if i < maxNamedRuns {
+			f = c.fateOf(id)
 		}
+		runs[f] = append(runs[f], id)
 	}
-	c.tellDelayed(&cancelled, "cancelled")
-	c.tellDelayed(&spared, "not cancelled, because they have started or you may not cancel them")
+	for _, f := range []fate{fateCancelled, fatePartly, fateSpared} {
+		c.tellDelayed(&api.Schedule{Name: sc.Name, Delayed: runs[f]}, f)
+	}
 }
 
 // tellSuperseded names the delayed retries that were cancelled when a schedule was replaced.
 func (c *Command) tellSuperseded(old *api.Schedule) {
 	var cancelled []string
 	for _, id := range old.Delayed {
-		if !c.isSpared(id) {
+		if c.fateOf(id) != fateSpared {
 			cancelled = append(cancelled, id)
 		}
 	}
@@ -73,13 +83,16 @@ func (c *Command) tellSuperseded(old *api.Schedule) {
 	}
 }
 
-// isSpared reports whether neither a run nor any of its elements is cancelled.
-func (c *Command) isSpared(id string) bool {
+// fateOf returns how much of a run is cancelled.
+func (c *Command) fateOf(id string) fate {
 	run, err := ask(c, func(ctx context.Context) (*api.Task, error) { return c.Client.Task(ctx, id) })
 	if err != nil || run.Status == api.Cancelled {
-		return false
+		return fateCancelled
 	}
-	return !slices.ContainsFunc(run.Elements, func(e api.Element) bool { return e.Status == api.Cancelled })
+	if slices.ContainsFunc(run.Elements, func(e api.Element) bool { return e.Status == api.Cancelled }) {
+		return fatePartly
+	}
+	return fateSpared
 }
 
 // Remove removes a schedule.
@@ -96,7 +109,7 @@ func (c *Command) Remove(name string) error {
 func (c *Command) pauseOne(name, verb string) error {
 	err := c.Change(name, verb)
 	if err == nil && verb == "pause" {
-		c.tellDelayed(c.peek(name), "held until it is resumed")
+		c.tellDelayed(c.peek(name), fateHeld)
 	}
 	return err
 }
