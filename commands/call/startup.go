@@ -52,7 +52,7 @@ func (c *Call) startHint() string {
 	case IsMember(system):
 		return "have root start it: systemctl start hb, or hb node"
 	case noSocket == nil: // left by a node with another data directory
-		return "the node has stopped; start it again with the same hb node command"
+		return "start the node again with the same hb node command"
 	case own == 0 && HasUnit():
 		return "hb join TOKEN joins a cluster; hb init founds one"
 	}

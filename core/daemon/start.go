@@ -185,7 +185,7 @@ func (o *Options) guarded(credentials bool) *core.Fault {
 		return identity.LoadFault(cmp.Or(err, errors.New("the credentials have just changed")))
 	case !o.Dev:
 		return core.Faultf(core.CodeConfig, "this machine is not a member of a cluster yet: %s contains no credentials", o.Config.Node.Data).
-			WithHint("hb init creates a cluster, hb join TOKEN joins one; hb node --dev needs no credentials, but works on loopback only")
+			WithHint("hb init creates a cluster; hb join TOKEN joins one; hb node --dev needs no credentials, but works on loopback only")
 	}
 	for _, at := range addresses(o.Config.Node.Bind...) {
 		if !at.Addr().IsLoopback() {
