@@ -18,6 +18,7 @@ import (
 	"hb/core/problems"
 	collect "hb/core/problems/gather"
 	"hb/core/sim/truth"
+	"hb/core/wire"
 )
 
 var (
@@ -317,4 +318,21 @@ func TestARepairInStepsIsNoSecondLoss(t *testing.T) {
 			}
 		})
 	}
+}
+
+// On a real network, the first frame on an idle stream reaches a mute machine, long after its fault began.
+func TestAStrayFrameShowsAMuteNodeNoLivingMember(t *testing.T) {
+	w := whole(t, 1, 3, 3)
+	voters := voterHosts(w)
+	mute := voters[1]
+	sender := w.hosts[voters[2]]
+	cluster := statusOn(t, w, mute).Cluster.ID
+	r := &truthTrial{t: t, w: w, facts: truth.Facts{Members: 3, Voters: voters, Fault: truth.Mute, Victims: []int{mute}}}
+	r.begin("the fault")
+	r.strike()
+	passes(t, w, truth.Bound-time.Second)
+
+	stray := &wire.Envelope{From: uint64(sender.identity()), Instance: 1, Cluster: cluster[:], Body: &wire.Envelope_PathProbe{PathProbe: &wire.PathProbe{}}}
+	w.hosts[mute].later(time.Millisecond, node.Frame{From: sender.addr, Peer: sender.identity(), Data: wire.EncodeEnvelope(stray)})
+	r.observe(truth.Bound, 2*truth.Bound)
 }

@@ -272,10 +272,14 @@ func (p *Part) hasWord(id core.NodeID) bool {
 }
 
 // reachedWithoutUDP reports whether a node that gets no datagrams has evidence of a member: its
-// frames, or the verdict of a leader whose frames arrive.
+// frames, or the verdict of the leader. Frames also reach a node whose own packets are lost, so they
+// count only while it leads, or gets the leader's frames too.
 func (p *Part) reachedWithoutUDP(id core.NodeID) bool {
+	if p.view.Leading() {
+		return p.streams(id)
+	}
 	m, _ := p.view.Ledger().Directory().Member(id)
-	return p.streams(id) || m.GetState() == directory.Up && p.streams(p.view.Leader().ID)
+	return p.streams(p.view.Leader().ID) && (p.streams(id) || m.GetState() == directory.Up)
 }
 
 // streams reports whether a member's frames have kept coming after all datagrams had stopped.
