@@ -71,8 +71,8 @@ func TestACrashIsConfirmedAlthoughItsObserversCrashToo(t *testing.T) {
 }
 
 func TestAMemberThatIsBackSoonLearnsOfAnothersReturn(t *testing.T) {
-	for seed := range uint64(30) {
-		l := cluster(t, seed, 3)
+	for seed := range uint64(60) {
+		l := cluster(t, seed/2, 3+2*int(seed%2))
 		l.impair(l.nodes[0], 1, 1, 7*time.Second)
 		l.impair(l.nodes[1], 1, 1, 7*time.Second)
 		l.until(time.Second, "the second is back", func() bool { return l.agree(core.Alive, l.nodes[1]) })
@@ -102,5 +102,17 @@ func TestMissedHeartbeatsStartASearchForTheDead(t *testing.T) {
 		l.impair(l.nodes[0], 1, 1, time.Minute) // each calls the other dead
 		l.step(l.nodes[0], membership.Missed{ID: 3})
 		l.until(100*time.Millisecond, "both alive", l.allAlive)
+	}
+}
+
+func TestAVoterIsSuspectedOnePeriodAfterItsHeartbeatsAreMissed(t *testing.T) {
+	for seed := range uint64(10) {
+		l := cluster(t, seed, 5)
+		l.silent = true
+		leader := l.nodes[0]
+		voter := l.nodes[1]
+		l.kill(voter)
+		l.step(leader, membership.Missed{ID: voter.id})
+		l.until(1050*time.Millisecond, "it is suspected", func() bool { return leader.status(voter) == core.Suspect })
 	}
 }

@@ -25,7 +25,7 @@ var detectorRules = []bug{
 	{mutant{"detector: a probe never dials", []change{{
 		"core/node/view.go",
 		"n.tryConnection(f.ID)", "",
-	}}}, "TestAKillIsNoticedByAMemberThatHasJustRestarted"},
+	}}}, "TestKillsAreNoticedWithoutICMP"},
 	{mutant{"detector: a dial waits for no ack", []change{{
 		"core/membership/packet.go",
 		"m.cancelDial(p.From)", "",
@@ -89,7 +89,7 @@ var detectorRules = []bug{
 	{mutant{"detector: hearsay is a full suspicion", []change{{
 		"core/membership/detect/swim/suspicion.go",
 		"row.Why == wire.ReasonHearsay", "false",
-	}}}, "core/membership.TestAMemberThatIsBackSoonLearnsOfADeath"},
+	}}}, "core/membership/detect/swim.TestADeathFromAnotherTableNeedsNoFurtherAccuser"},
 	{mutant{"detector: a suspect that sends is never dead", []change{{
 		"core/membership/detect/swim/suspicion.go",
 		"maxReprieve = 3", "maxReprieve = 1000",
@@ -225,7 +225,7 @@ var detectorRules = []bug{
 	{mutant{"detector: missed heartbeats are ignored", []change{{
 		"core/membership/detect/swim/swim.go",
 		"s.probeNow(now, e.ID)", "",
-	}}}, "TestMissedHeartbeatsHastenTheVerdictOnAVoter"},
+	}}}, "core/membership.TestAVoterIsSuspectedOnePeriodAfterItsHeartbeatsAreMissed"},
 	{mutant{"detector: a deaf member takes every exchange of tables", []change{{
 		"core/membership/reconcile.go",
 		"next = m.reconcile.nextAcked", "",

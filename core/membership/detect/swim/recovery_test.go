@@ -124,3 +124,17 @@ func TestADesertedNodeJudgesAlthoughItHearsNobody(t *testing.T) {
 		t.Errorf("%d members count as living, want only this one", got)
 	}
 }
+
+// The others have judged already, so only this node will confirm the suspicion.
+func TestADeathFromAnotherTableNeedsNoFurtherAccuser(t *testing.T) {
+	b := among(t, 5)
+	b.accusation(2, 3, wire.ReasonHearsay)
+	b.accusation(2, 1, wire.ReasonSilent)
+	for range 3 {
+		b.receive(3, wire.Packet{Kind: wire.KindPing, Nonce: 1, Target: 1})
+		b.run(time.Second)
+	}
+	if got := b.status(2); got != core.Dead {
+		t.Errorf("three periods after the news of its death it is %v, want dead", got)
+	}
+}
