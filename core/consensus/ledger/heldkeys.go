@@ -45,17 +45,20 @@ func keyLife(spec *wire.Spec, status string) int64 {
 func keyUntil(p *past) int64 { return plus(p.ended, keyLife(p.spec, p.status)) }
 
 // workOf returns a hash that is equal for specs that sameButTime considers equal.
-func workOf(spec *wire.Spec) []byte {
+func workOf(level core.Features, spec *wire.Spec) []byte {
+	if level >= core.FeaturesTurnOrder {
+		spec = WithoutTurnOrder(spec)
+	}
 	spec = proto.CloneOf(signedLike(withoutFetchPlan(spec), nil))
 	spec.AtNanos = min(spec.AtNanos, 1)
 	sum := hashOf(wire.Marshal(spec))
 	return sum[:]
 }
 
-func heldKey(p *past, until int64) *wire.HeldKey {
+func heldKey(level core.Features, p *past, until int64) *wire.HeldKey {
 	name, id := hashOf([]byte(keyOf(p.spec))), p.id
 	return &wire.HeldKey{
-		Name: name[:], Task: id[:], Order: p.submitted.at, Work: workOf(p.spec), UntilNanos: until, By: p.spec.By, Admin: p.spec.Admin,
+		Name: name[:], Task: id[:], Order: p.submitted.at, Work: workOf(level, p.spec), UntilNanos: until, By: p.spec.By, Admin: p.spec.Admin,
 	}
 }
 
@@ -117,7 +120,7 @@ func (s *State) judgeKey(o *Outcome, spec *wire.Spec) (answered bool) {
 	if first != nil {
 		o.Task, holder, same = first.record(), first.id(), sameButTime(s.features, first.spec(), spec)
 	} else if held := s.archive.keys.find(spec); held != nil {
-		o.Earlier, holder, same = held, core.TaskID(held.Task), bytes.Equal(held.Work, workOf(spec))
+		o.Earlier, holder, same = held, core.TaskID(held.Task), bytes.Equal(held.Work, workOf(s.features, spec))
 	} else {
 		o.Verdict = s.roomForKey(spec)
 		return o.Verdict != nil

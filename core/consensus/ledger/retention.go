@@ -210,7 +210,7 @@ func (s *State) move(e *entry) {
 	a.millis = max(a.millis, Minted(p.id, p.ended))
 	a.moved = append(a.moved, Record{s.applied, p, e.ends})
 	if p.spec.Key != "" {
-		a.keys.add(heldKey(p, keyUntil(p)))
+		a.keys.add(heldKey(s.features, p, keyUntil(p)))
 	}
 	s.tasks.drop(e)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"hb/core"
+	"hb/core/wire"
 )
 
 func TestElementsFollowTheListOrTheNames(t *testing.T) {
@@ -27,4 +28,39 @@ func TestElementsFollowTheListOrTheNames(t *testing.T) {
 		}
 		b.yes(submit(byte(11+i), WithoutTurnOrder(s))) // for its key, this is the same task
 	}
+}
+
+// keyedOn returns a task with a key for the machines of a list.
+func keyedOn(among ...uint64) *wire.Spec {
+	s := everywhere()
+	s.Key = "deploy"
+	s.Among = among
+	return s
+}
+
+// submitAndMove submits task 1, and has it end and move to the history.
+func (b *book) submitAndMove(s *wire.Spec) {
+	b.bounds = newArchivingBook(b.T).bounds
+	b.yes(submit(1, s))
+	b.yes(cancel(1))
+	b.runToEnd(2, spec("other"), 0)
+	b.runToEnd(3, spec("other"), 0)
+	b.wantMoved(1)
+}
+
+func TestAKeyIgnoresTheOrderOfMachines(t *testing.T) {
+	beginsAt(t, 12, "while its task is in the ledger", func(b *book) bool {
+		b.yes(submit(1, keyedOn(1, 2)))
+		return b.accepts(submit(10, keyedOn(2, 1)))
+	})
+	beginsAt(t, 12, "after its task has moved", func(b *book) bool {
+		b.submitAndMove(keyedOn(2, 1))
+		return b.accepts(submit(10, keyedOn(1, 2)))
+	})
+	beginsAt(t, 12, "if an older level has sorted them", func(b *book) bool {
+		old := bookAt(b.T, 10)
+		old.submitAndMove(keyedOn(1, 2))
+		old.yes(raise(uint32(b.features)))
+		return old.accepts(submit(10, keyedOn(2, 1)))
+	})
 }

@@ -14,7 +14,7 @@ var retentionBugs = []bug{
 	}}}, "core/consensus/history.TestTheLargestJobGivesWayFirst"},
 	{mutant{"a key is forgotten with its record", []change{{
 		"core/consensus/ledger/retention.go",
-		"		a.keys.add(heldKey(p, keyUntil(p)))\n",
-		"		_ = heldKey(p, keyUntil(p))\n",
+		"		a.keys.add(heldKey(s.features, p, keyUntil(p)))\n",
+		"		_ = heldKey(s.features, p, keyUntil(p))\n",
 	}}}, "core/consensus/ledger.TestAKeyOutlastsTheMoveOfItsTaskAndEndsInTime"},
 }
