@@ -3,7 +3,6 @@ package sim
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -19,18 +18,6 @@ func simulate(t *testing.T, o Options) Report {
 		t.Fatal(err)
 	}
 	return report
-}
-
-func TestClustersOfAnySizeRun(t *testing.T) {
-	skipIfShort(t)
-	for _, n := range []int{1, 2, 3, 4, 7, 12} {
-		t.Run(fmt.Sprint(n), func(t *testing.T) {
-			report := simulate(t, Options{Seed: uint64(n), Nodes: n, Time: 40 * time.Second, Faults: AllFaults()})
-			if report.Tasks == 0 || report.Starts < n {
-				t.Fatalf("%+v", report)
-			}
-		})
-	}
 }
 
 // The clients drain members and roll over them, so leaders hand over. But no voter times out.

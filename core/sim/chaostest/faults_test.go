@@ -1,6 +1,7 @@
 package chaostest
 
 import (
+	"fmt"
 	"reflect"
 	"testing"
 	"time"
@@ -67,6 +68,21 @@ func TestTheSeedsHoldUnderEveryDetectorAndDissemination(t *testing.T) {
 			}
 			if report.Tasks == 0 {
 				t.Errorf("nothing happened: %+v", report)
+			}
+		})
+	}
+}
+
+func TestClustersOfAnySizeRun(t *testing.T) {
+	skipIfShort(t)
+	for _, n := range []int{1, 2, 3, 4, 7, 12} {
+		t.Run(fmt.Sprint(n), func(t *testing.T) {
+			report, err := sim.Run(sim.Options{Seed: uint64(n), Nodes: n, Time: 40 * time.Second, Faults: sim.AllFaults()})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if report.Tasks == 0 || report.Starts < n {
+				t.Fatalf("%+v", report)
 			}
 		})
 	}
