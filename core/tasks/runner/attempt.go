@@ -124,7 +124,8 @@ func (m *Machine) granted(now core.Instant, g *wire.Grant, uptime time.Duration)
 		a.boot = m.opt.Boot
 	}
 	a.handsOver = m.opt.HandsOver || g.Spec.Replicate
-	a.early = (a.spec.Repeatable() || a.isExec()) && !a.reboots() && g.Instance != 0 && m.opt.Instance != 0
+	// After a restart, only the journal shows which resources a surviving process still uses.
+	a.early = (a.spec.Repeatable() || a.isExec()) && !a.reboots() && len(a.has) == 0 && g.Instance != 0 && m.opt.Instance != 0
 	m.insert(a)
 	m.fetch(a)
 	if a.needsLease() {

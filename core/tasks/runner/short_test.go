@@ -107,3 +107,15 @@ func TestNothingBeginsEarlyOnAStuckDisk(t *testing.T) {
 	b.sync()
 	b.want("exec 3;")
 }
+
+// Without the intent, a restarted node would give the GPU to the next task while this one still runs.
+func TestAnAttemptWithResourcesWaitsForItsIntent(t *testing.T) {
+	b := newBench(t, 1)
+	g := grant(1, 1, 1)
+	g.Instance = 1
+	g.Has = []*wire.Share{{Name: "gpu", Pieces: []uint32{0}, Amount: 1}}
+	b.do(Granted{Grant: g})
+	b.want("journal intent 1;")
+	b.sync()
+	b.want("exec 1;")
+}
