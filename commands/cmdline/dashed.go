@@ -37,8 +37,9 @@ func (a *arranger) cutLimits(words []string) (limits, others []string) {
 	return limits, append(others, words...)
 }
 
-// limitsMachines reports whether word is a flag of hb that limits where a command runs. Names that
-// other programs use too count only for hb exec, which runs everywhere without them.
+// limitsMachines reports whether word is a flag of hb that limits where a command runs. Other
+// programs also have --where, --pool and --parallel, so those count only for hb exec, which
+// by default runs on all members at once.
 func (a *arranger) limitsMachines(word string) bool {
 	name, _, _ := strings.Cut(word, "=")
 	switch name {

@@ -55,7 +55,7 @@ func reason(path string, err error) string {
 	return err.Error()
 }
 
-// isOtherFile reports whether path exists, but is no socket.
+// isOtherFile reports whether path exists and is not a socket.
 func isOtherFile(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Mode().Type() != os.ModeSocket

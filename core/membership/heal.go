@@ -20,7 +20,8 @@ type heal struct {
 	told map[correction]core.Instant
 }
 
-// A correction is a row that a member is sent out of turn. Its subject is the receiver or this node.
+// A correction identifies a row that is sent directly to one member, for rate limiting.
+// The subject of the row is either the receiver or this node.
 type correction struct{ to, subject core.NodeID }
 
 const (

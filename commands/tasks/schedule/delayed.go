@@ -45,7 +45,7 @@ func (c *Command) tellDelayed(sc *api.Schedule, f fate) {
 	}
 }
 
-// A fate is what has happened to a delayed run, in the words of the message.
+// A fate describes what a command has done to a delayed run. Its value is printed.
 type fate string
 
 const (
@@ -83,7 +83,7 @@ func (c *Command) tellSuperseded(old *api.Schedule) {
 	}
 }
 
-// fateOf returns how much of a run is cancelled.
+// fateOf reports whether a run is cancelled wholly, in part, or not at all.
 func (c *Command) fateOf(id string) fate {
 	run, err := ask(c, func(ctx context.Context) (*api.Task, error) { return c.Client.Task(ctx, id) })
 	if err != nil || run.Status == api.Cancelled {

@@ -26,7 +26,8 @@
 // run (supervise tells that after 20 ms), when it fails, and before this run of the node ends
 // in order. If the node crashes earlier, the next one does not name the attempt in its Adopt,
 // so it is ended, and lost when the leader asks for it: the task runs again. An attempt with
-// resources waits for its intent, so that the next node holds them until it has ended.
+// resources begins only after its intent is on disk, so that a restarted node knows that they
+// are in use.
 //
 // A success is reported while it is written, and not written at all if the journal has no
 // intent and the log knows of it soon. Should the machine lose the end before the log has it,
