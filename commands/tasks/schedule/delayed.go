@@ -53,40 +53,49 @@ const (
 	fatePartly    fate = "cancelled in part, and their other elements run unless you use hb task cancel"
 	fateSpared    fate = "not cancelled, because they have started or you may not cancel them"
 	fateHeld      fate = "held until it is resumed"
+	fateUnknown   fate = "in an unknown state, so check them with hb task show"
 )
 
 // tellCancelled says what has become of the delayed runs of a removed schedule.
 func (c *Command) tellCancelled(sc *api.Schedule) {
-	runs := map[fate][]string{}
-	for i, id := range sc.Delayed {
-		f := fateCancelled
-		if i < maxNamedRuns {
-			f = c.fateOf(id)
-		}
-		runs[f] = append(runs[f], id)
-	}
-	for _, f := range []fate{fateCancelled, fatePartly, fateSpared} {
+	runs := groupByFate(sc.Delayed, c.lookUpRun)
+	for _, f := range []fate{fateCancelled, fatePartly, fateSpared, fateUnknown} {
 		c.tellDelayed(&api.Schedule{Name: sc.Name, Delayed: runs[f]}, f)
 	}
 }
 
 // tellSuperseded names the delayed retries that were cancelled when a schedule was replaced.
 func (c *Command) tellSuperseded(old *api.Schedule) {
-	var cancelled []string
-	for _, id := range old.Delayed {
-		if c.fateOf(id) != fateSpared {
-			cancelled = append(cancelled, id)
-		}
-	}
-	if len(cancelled) > 0 {
+	runs := groupByFate(old.Delayed, c.lookUpRun)
+	if cancelled := slices.Concat(runs[fateCancelled], runs[fatePartly]); len(cancelled) > 0 {
 		fmt.Fprintf(c.Stderr, "hb: the retries of the old command of %s are cancelled: %s\n", old.Name, listRuns(cancelled))
 	}
+	c.tellDelayed(&api.Schedule{Name: old.Name, Delayed: runs[fateUnknown]}, fateUnknown)
+}
+
+func (c *Command) lookUpRun(id string) (*api.Task, error) {
+	return ask(c, func(ctx context.Context) (*api.Task, error) { return c.Client.Task(ctx, id) })
+}
+
+// groupByFate looks up runs and groups their IDs. It stops at the first error, because each further
+// request could take a whole timeout.
+func groupByFate(ids []string, lookUp func(id string) (*api.Task, error)) map[fate][]string {
+	runs := map[fate][]string{}
+	for i, id := range ids {
+		run, err := lookUp(id)
+		if err != nil {
+			runs[fateUnknown] = ids[i:]
+			break
+		}
+		f := fateOf(run)
+		runs[f] = append(runs[f], id)
+	}
+	return runs
 }
 
 // fateOf reports whether a run is cancelled wholly, in part, or not at all.
-func (c *Command) fateOf(id string) fate {
-	run, err := ask(c, func(ctx context.Context) (*api.Task, error) { return c.Client.Task(ctx, id) })
-	if err != nil || run.Status == api.Cancelled {
+func fateOf(run *api.Task) fate {
+	if run.Status == api.Cancelled {
 		return fateCancelled
 	}
 	if slices.ContainsFunc(run.Elements, func(e api.Element) bool { return e.Status == api.Cancelled }) {
