@@ -130,7 +130,7 @@ func nodeKeys() []key {
 func addressKeys() []key {
 	return []key{
 		{"node", "bind", list, fmt.Sprintf(`["0.0.0.0:%d"]`, Port),
-			`IP:PORT, like "0.0.0.0:7117" or "[::]:7117"`, checkBind,
+			`IP:PORT, like "0.0.0.0:7117", "[::]:7117" or, with --dev, "127.0.0.1:7117"`, checkBind,
 			"Addresses and ports to listen on, by UDP and TCP. With port 0, the node takes any free port. With \"[::]:7117\", it listens on both IPv6 and IPv4. A wildcard such as 0.0.0.0:7117 already covers 10.0.0.1:7117, so listing both adds nothing.",
 			func(c *Config) any { return &c.Node.Bind }},
 		{"node", "advertise", list, `[]`,

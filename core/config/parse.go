@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 
@@ -32,7 +33,11 @@ const (
 func LoadFile(path string) (*Config, []Finding) {
 	data, err := textfile.Read(path, maxFile)
 	if err != nil {
-		return New(), []Finding{{File: path, Problem: "cannot be read: " + err.Error(), Want: wantFile}}
+		want := wantFile
+		if errors.Is(err, fs.ErrNotExist) {
+			want = "check the path"
+		}
+		return New(), []Finding{{File: path, Problem: "cannot be read: " + err.Error(), Want: want}}
 	}
 	return Parse(path, data)
 }

@@ -253,7 +253,7 @@ func TestAFileThatCannotBeReadIsAFinding(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, problem := range map[string]string{
-		filepath.Join(dir, "none"): "no such file",
+		filepath.Join(dir, "none"): "no such file or directory: check the path",
 		dir:                        "is a directory",
 		big:                        "at most 1048576 are read",
 	} {
