@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/membership/detect/kinds"
 	"hb/core/node"
 	"hb/core/node/status"
 )
@@ -12,7 +13,7 @@ import (
 // ways are the detectors and disseminations besides those of every other test.
 func ways() []Options {
 	var list []Options
-	for _, kind := range []string{"central", "ring", "ring-bi", "all-to-all", "gossip"} {
+	for _, kind := range kinds.Names()[1:] {
 		list = append(list, Options{Detector: kind})
 	}
 	return append(list, Options{Spread: "unicast"}, Options{Spread: "multicast"},

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"hb/core/membership/detect/kinds"
 	"hb/core/sim"
 )
 
@@ -47,17 +48,17 @@ func TestEveryKindOfFaultIsSurvivedAlone(t *testing.T) {
 
 func TestTheSeedsHoldUnderEveryDetectorAndDissemination(t *testing.T) {
 	skipIfShort(t)
-	for i, o := range []sim.Options{
-		{Detector: "central"},
-		{Detector: "ring"},
-		{Detector: "ring-bi"},
-		{Detector: "all-to-all"},
-		{Detector: "gossip"},
-		{Spread: "unicast"},
-		{Spread: "multicast"},
-		{Detector: "ring", Spread: "unicast"},
-		{Detector: "central", Spread: "multicast"},
-	} {
+	var variants []sim.Options
+	for _, kind := range kinds.Names()[1:] { // the other tests have the default
+		variants = append(variants, sim.Options{Detector: kind})
+	}
+	variants = append(variants,
+		sim.Options{Spread: "unicast"},
+		sim.Options{Spread: "multicast"},
+		sim.Options{Detector: "ring", Spread: "unicast"},
+		sim.Options{Detector: "central", Spread: "multicast"},
+	)
+	for i, o := range variants {
 		o.Seed = uint64(100 + i)
 		o.Faults = sim.AllFaults()
 		o.Time = 30 * time.Second
