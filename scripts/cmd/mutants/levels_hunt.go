@@ -5,13 +5,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 )
 
 // storedLogs matches the logs that the test of core/sim/replay verifies.
 const storedLogs = "testdata/released/*/logs.gob.gz"
 
-// huntLevelBugs activates each bug in turn. It counts those that survive without a reason in
-// harmlessLevelBugs, and those that are caught although they have one.
+// huntLevelBugs activates each bug in turn. It counts those that levelVerdict does not accept.
 func huntLevelBugs(dir string, bugs []levelBug) (missed int, err error) {
 	if len(bugs) == 0 {
 		return 0, nil
@@ -41,22 +41,29 @@ func huntLevelBugs(dir string, bugs []levelBug) (missed int, err error) {
 		return 0, fmt.Errorf("the checks fail without a bug: %s", failure)
 	}
 	for _, bug := range bugs {
-		failure := b.firstFailure(logs, packages, bug)
-		reason, listed := harmlessLevelBugs[bug.name]
-		verdict := "caught: " + failure
-		switch {
-		case failure == "" && listed:
-			verdict = "harmless: " + reason
-		case failure == "":
+		verdict, ok := levelVerdict(b.firstFailure(logs, packages, bug), harmlessLevelBugs[bug.name])
+		if !ok {
 			missed++
-			verdict = "SURVIVED: write a test, or give the reason in harmlessLevelBugs"
-		case listed:
-			missed++
-			verdict = "STALE in harmlessLevelBugs, because it is " + verdict
 		}
 		fmt.Printf("%-70s %s\n", bug.name, verdict)
 	}
 	return missed, nil
+}
+
+// levelVerdict judges a bug by the first failure that it caused, and by its reason in
+// harmlessLevelBugs. Either may be empty.
+func levelVerdict(failure, reason string) (verdict string, ok bool) {
+	switch {
+	case strings.HasPrefix(failure, "panic: test timed out"), failure == "signal: killed":
+		return "UNDECIDED, so repeat it on a quiet machine: " + failure, false
+	case failure == "" && reason != "":
+		return "harmless: " + reason, true
+	case failure == "":
+		return "SURVIVED: write a test, or give the reason in harmlessLevelBugs", false
+	case reason != "":
+		return "STALE in harmlessLevelBugs, because it is caught: " + failure, false
+	}
+	return "caught: " + failure, true
 }
 
 // firstFailure replays logs and runs the short tests of packages, as scripts/test does.

@@ -36,3 +36,22 @@ func f() bool { return s.level < core.FeaturesA || core.FeaturesA <= old || row 
 		t.Errorf("the bugs are %q (%v), want %q", got, err, want)
 	}
 }
+
+func TestOnlyAFailedCheckCatchesALevelBug(t *testing.T) {
+	for _, c := range []struct {
+		failure string
+		reason  string
+		ok      bool
+	}{
+		{"--- FAIL: TestPause", "", true},
+		{"--- FAIL: TestPause", "it changes nothing", false},
+		{"", "", false},
+		{"", "it changes nothing", true},
+		{"panic: test timed out after 5m0s", "", false},
+		{"signal: killed", "", false},
+	} {
+		if verdict, ok := levelVerdict(c.failure, c.reason); ok != c.ok {
+			t.Errorf("%+v: got %q, %v", c, verdict, ok)
+		}
+	}
+}
