@@ -4,37 +4,80 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/urfave/cli/v2"
+
 	"hb/commands/render"
 	"hb/core/text/shellwords"
 )
 
 // dashed returns the line with "--" in front of the argument that was read last. Flags that limit
-// the machines move in front of the "--", or the suggested line would run on too many.
+// the machines move in front of the "--", together with all flags after them. If a wrong guess could
+// run the command on too many machines, dashed returns only the form of the line.
 func (a *arranger) dashed() string {
-	limits, command := a.cutLimits(a.left)
-	own := slices.Concat([]string{"hb"}, a.global, strings.Fields(a.name()), a.local, limits, a.words[:len(a.words)-1])
-	mayBeHost := len(command) > 1 && !strings.HasPrefix(command[1], "-") // as with ssh
-	if a.name() == "exec" && mayBeHost && !slices.ContainsFunc(own, a.limitsMachines) {
-		return shellwords.Join(own...) + " --on NODE -- CMD..."
+	command, trailing := a.cutAtLimit(a.left)
+	own := slices.Concat([]string{"hb"}, a.global, strings.Fields(a.name()), a.local)
+	arguments := a.words[:len(a.words)-1]
+	selected := slices.ContainsFunc(slices.Concat(own, trailing), selectsMachines)
+	if !a.onlyOwnFlags(trailing) || a.name() == "exec" && a.ambiguousExec(command, selected) {
+		if !slices.ContainsFunc(own, selectsMachines) {
+			own = append(own, "--on", "NODE")
+		}
+		return shellwords.Join(slices.Concat(own, arguments)...) + " -- CMD..."
 	}
-	return shellwords.Join(own...) + " -- " + render.AsCommand(command)
+	return shellwords.Join(slices.Concat(own, trailing, arguments)...) + " -- " + render.AsCommand(command)
 }
 
-// cutLimits separates the flags that limit the machines, with their values, from the other words.
-func (a *arranger) cutLimits(words []string) (limits, others []string) {
-	for len(words) > 0 && words[0] != "--" {
-		n := 1
-		if a.limitsMachines(words[0]) {
-			if !strings.Contains(words[0], "=") && len(words) > 1 {
-				n = 2
-			}
-			limits = append(limits, words[:n]...)
-		} else {
-			others = append(others, words[0])
-		}
-		words = words[n:]
+// cutAtLimit splits words in front of the first flag that limits the machines.
+func (a *arranger) cutAtLimit(words []string) (before, rest []string) {
+	i := slices.IndexFunc(words, a.limitsMachines)
+	if i < 0 || slices.Contains(words[:i], "--") {
+		return words, nil
 	}
-	return limits, append(others, words...)
+	return words[:i], words[i:]
+}
+
+// ambiguousExec reports whether an argument of command may be meant for hb exec: as one of its flags,
+// or, unless machines are selected already, as the name of a machine.
+func (a *arranger) ambiguousExec(command []string, selected bool) bool {
+	return slices.ContainsFunc(command[1:], func(word string) bool {
+		mayNameMachine := !strings.HasPrefix(word, "-") || strings.Contains(word, "=")
+		return a.longFlag(word) != nil || mayNameMachine && !selected
+	})
+}
+
+// onlyOwnFlags reports whether words consists of hb's long flags and their values.
+func (a *arranger) onlyOwnFlags(words []string) bool {
+	needsValue := false
+	for _, word := range words {
+		if needsValue {
+			needsValue = false
+			continue
+		}
+		flag := a.longFlag(word)
+		if flag == nil {
+			return false
+		}
+		_, isBool := flag.(*cli.BoolFlag)
+		needsValue = !isBool && !strings.Contains(word, "=")
+	}
+	return !needsValue
+}
+
+// longFlag returns the flag of hb that a word like --name or --name=value sets, or nil.
+func (a *arranger) longFlag(word string) cli.Flag {
+	name, long := strings.CutPrefix(word, "--")
+	if !long {
+		return nil
+	}
+	name, _, _ = strings.Cut(name, "=")
+	flag, _ := a.find(name)
+	return flag
+}
+
+// selectsMachines reports whether word is --on, --where or --pool.
+func selectsMachines(word string) bool {
+	name, _, _ := strings.Cut(word, "=")
+	return name == "--on" || name == "--where" || name == "--pool"
 }
 
 // limitsMachines reports whether word is a flag of hb that limits where a command runs. Other
@@ -44,8 +87,7 @@ func (a *arranger) limitsMachines(word string) bool {
 	name, _, _ := strings.Cut(word, "=")
 	switch name {
 	case "--on":
-		flag, _ := a.find("on")
-		return flag != nil
+		return a.longFlag(word) != nil
 	case "--where", "--pool", "--parallel":
 		return a.name() == "exec"
 	}

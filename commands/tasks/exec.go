@@ -45,7 +45,7 @@ func runExec(c *call.Call) error {
 		case dashed != "":
 			hint = "put the command after --: " + dashed
 		case len(c.Rest) > 0 && c.IsSet("on"):
-			hint = "to name several machines, give --on a list like web1,web2"
+			hint = "put the whole command after --; to name several machines, give --on a list like web1,web2"
 		case len(c.Words)+len(c.Rest) > 1 && !c.IsSet("on"):
 			hint = "name machines with --on, and put the command after --: " + line + " --on NODE -- CMD..."
 		}
