@@ -51,25 +51,28 @@ type fate string
 const (
 	fateCancelled fate = "cancelled"
 	fatePartly    fate = "cancelled in part, and their other elements run unless you use hb task cancel"
+	fateRest      fate = "cancelled in part, and their other elements had already ended"
 	fateSpared    fate = "not cancelled, because they have started or you may not cancel them"
 	fateHeld      fate = "held until it is resumed"
+	fateUnchanged fate = "not cancelled, and keep their old command and options"
 	fateUnknown   fate = "in an unknown state, so check them with hb task show"
 )
 
 // tellCancelled says what has become of the delayed runs of a removed schedule.
 func (c *Command) tellCancelled(sc *api.Schedule) {
 	runs := groupByFate(sc.Delayed, c.lookUpRun)
-	for _, f := range []fate{fateCancelled, fatePartly, fateSpared, fateUnknown} {
+	for _, f := range []fate{fateCancelled, fateRest, fatePartly, fateSpared, fateUnknown} {
 		c.tellDelayed(&api.Schedule{Name: sc.Name, Delayed: runs[f]}, f)
 	}
 }
 
-// tellSuperseded names the delayed retries that were cancelled when a schedule was replaced.
+// tellSuperseded says what has become of the delayed runs of a replaced schedule.
 func (c *Command) tellSuperseded(old *api.Schedule) {
 	runs := groupByFate(old.Delayed, c.lookUpRun)
-	if cancelled := slices.Concat(runs[fateCancelled], runs[fatePartly]); len(cancelled) > 0 {
+	if cancelled := slices.Concat(runs[fateCancelled], runs[fateRest], runs[fatePartly]); len(cancelled) > 0 {
 		fmt.Fprintf(c.Stderr, "hb: the retries of the old command of %s are cancelled: %s\n", old.Name, listRuns(cancelled))
 	}
+	c.tellDelayed(&api.Schedule{Name: old.Name, Delayed: runs[fateSpared]}, fateUnchanged)
 	c.tellDelayed(&api.Schedule{Name: old.Name, Delayed: runs[fateUnknown]}, fateUnknown)
 }
 
@@ -96,6 +99,9 @@ func groupByFate(ids []string, lookUp func(id string) (*api.Task, error)) map[fa
 // fateOf reports whether a run is cancelled wholly, in part, or not at all.
 func fateOf(run *api.Task) fate {
 	if run.Status == api.Cancelled {
+		if slices.ContainsFunc(run.Elements, func(e api.Element) bool { return e.Status != api.Cancelled }) {
+			return fateRest
+		}
 		return fateCancelled
 	}
 	if slices.ContainsFunc(run.Elements, func(e api.Element) bool { return e.Status == api.Cancelled }) {

@@ -38,3 +38,10 @@ func TestARunThatCannotBeLookedUpIsNotCalledCancelled(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestABatchThatHasRunSomewhereIsCancelledOnlyInPart(t *testing.T) {
+	run := &api.Task{Status: api.Cancelled, Elements: []api.Element{{Status: api.Succeeded}, {Status: api.Cancelled}}}
+	if got := fateOf(run); got != fateRest {
+		t.Errorf("got %q, want %q", got, fateRest)
+	}
+}
