@@ -190,7 +190,7 @@ func (o *Options) guarded(credentials bool) *core.Fault {
 	for _, at := range addresses(o.Config.Node.Bind...) {
 		if !at.Addr().IsLoopback() {
 			return core.Faultf(core.CodeConfig, "without credentials a node may listen on loopback only, not on %v", at).
-				WithHint("type hb init or hb join, which give this machine credentials, and start the node without --dev")
+				WithHint("to try hb on this machine, give --bind 127.0.0.1:%d; for a real cluster, type hb init or hb join, which give this machine credentials, and start the node without --dev", at.Port())
 		}
 	}
 	return nil
