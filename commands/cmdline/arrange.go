@@ -26,7 +26,7 @@ type Line struct {
 	// Warnings describe the parts of the line that have no effect.
 	Warnings []string
 	// Dashed is the line with "--" in front of what looks like a command, if hb has taken a flag
-	// from that command for its own.
+	// from that command for its own, or if a word of it may be meant to exclude machines.
 	Dashed string
 }
 
@@ -104,6 +104,9 @@ func (a *arranger) word(word string) error {
 	}
 	if a.words = append(a.words, word); a.withDashes == "" && a.inCommand() {
 		a.withDashes = a.dashed()
+	}
+	if a.name() == "exec" && mayExclude(word) {
+		a.out.Dashed = a.withDashes
 	}
 	return nil
 }

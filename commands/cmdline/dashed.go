@@ -37,12 +37,17 @@ func (a *arranger) cutAtLimit(words []string) (before, rest []string) {
 }
 
 // ambiguousExec reports whether an argument of command may be meant for hb exec: as one of its flags,
-// or, unless machines are selected already, as the name of a machine.
+// as an exclusion, or, unless machines are selected already, as the name of a machine.
 func (a *arranger) ambiguousExec(command []string, selected bool) bool {
 	return slices.ContainsFunc(command[1:], func(word string) bool {
 		mayNameMachine := !strings.HasPrefix(word, "-") || strings.Contains(word, "=")
-		return a.longFlag(word) != nil || mayNameMachine && !selected
+		return a.longFlag(word) != nil || mayExclude(word) || mayNameMachine && !selected
 	})
+}
+
+// mayExclude reports whether word looks like a selector that leaves machines out: !NODE or TAG!=VALUE.
+func mayExclude(word string) bool {
+	return strings.HasPrefix(word, "!") || strings.Contains(word, "!=")
 }
 
 // onlyOwnFlags reports whether words consists of hb's long flags and their values.
