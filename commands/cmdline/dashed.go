@@ -12,19 +12,19 @@ import (
 
 // dashed returns the line with "--" in front of the argument that was read last. Flags that limit
 // the machines move in front of the "--", together with all flags after them. If a wrong guess could
-// run the command on too many machines, dashed returns only the form of the line.
+// run the command on too many machines, dashed returns a line with placeholders instead.
 func (a *arranger) dashed() string {
 	command, trailing := a.cutAtLimit(a.left)
-	own := slices.Concat([]string{"hb"}, a.global, strings.Fields(a.name()), a.local)
+	start := slices.Concat([]string{"hb"}, a.global, strings.Fields(a.name()))
+	flags := slices.Concat(a.local, trailing)
 	arguments := a.words[:len(a.words)-1]
-	selected := slices.ContainsFunc(slices.Concat(own, trailing), selectsMachines)
-	if !a.onlyOwnFlags(trailing) || a.name() == "exec" && a.ambiguousExec(command, selected) {
-		if !slices.ContainsFunc(own, selectsMachines) {
-			own = append(own, "--on", "NODE")
-		}
-		return shellwords.Join(slices.Concat(own, arguments)...) + " -- CMD..."
+	selected := slices.ContainsFunc(flags, selectsMachines)
+	ambiguous := a.name() == "exec" && a.ambiguousExec(command, selected)
+	if ambiguous || !a.onlyOwnFlags(trailing) {
+		// Repeating only some of the flags would look complete, and could lose an exclusion.
+		return shellwords.Join(slices.Concat(start, arguments)...) + " [FLAGS] --on NODE -- CMD..."
 	}
-	return shellwords.Join(slices.Concat(own, trailing, arguments)...) + " -- " + render.AsCommand(command)
+	return shellwords.Join(slices.Concat(start, flags, arguments)...) + " -- " + render.AsCommand(command)
 }
 
 // cutAtLimit splits words in front of the first flag that limits the machines.
@@ -36,8 +36,9 @@ func (a *arranger) cutAtLimit(words []string) (before, rest []string) {
 	return words[:i], words[i:]
 }
 
-// ambiguousExec reports whether an argument of command may be meant for hb exec: as one of its flags,
-// as an exclusion, or, unless machines are selected already, as the name of a machine.
+// ambiguousExec reports whether an argument of command may have been meant for hb exec itself.
+// That is true of hb's long flags and of exclusions. If no flag has selected machines, it is also
+// true of any word that could name a machine.
 func (a *arranger) ambiguousExec(command []string, selected bool) bool {
 	return slices.ContainsFunc(command[1:], func(word string) bool {
 		mayNameMachine := !strings.HasPrefix(word, "-") || strings.Contains(word, "=")
