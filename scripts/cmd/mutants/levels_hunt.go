@@ -11,7 +11,8 @@ import (
 // storedLogs matches the logs that the test of core/sim/replay verifies.
 const storedLogs = "testdata/released/*/logs.gob.gz"
 
-// huntLevelBugs activates each bug in turn. It counts those that levelVerdict does not accept.
+// huntLevelBugs activates each bug in turn. It returns the number of bugs that survive without a
+// reason in harmlessLevelBugs, are caught although they have one, or remain undecided.
 func huntLevelBugs(dir string, bugs []levelBug) (missed int, err error) {
 	if len(bugs) == 0 {
 		return 0, nil
@@ -50,8 +51,8 @@ func huntLevelBugs(dir string, bugs []levelBug) (missed int, err error) {
 	return missed, nil
 }
 
-// levelVerdict judges a bug by the first failure that it caused, and by its reason in
-// harmlessLevelBugs. Either may be empty.
+// levelVerdict returns the text to print for a bug, and whether the result is acceptable. The failure
+// is empty if all checks passed, and the reason is empty unless the bug is listed as harmless.
 func levelVerdict(failure, reason string) (verdict string, ok bool) {
 	switch {
 	case strings.HasPrefix(failure, "panic: test timed out"), failure == "signal: killed":
