@@ -95,6 +95,10 @@ func (l *loop) run(ctx context.Context) *core.Fault {
 			l.takeMore(min(len(l.queue.in), together))
 		case i := <-l.queue.datagrams:
 			l.wakeUp()
+			l.takeDatagram(i)
+			l.takeMore(min(len(l.queue.in), together))
+		case i := <-l.queue.excess:
+			l.wakeUp()
 			l.take(i)
 			l.takeMore(min(len(l.queue.in), together))
 		case ev := <-l.queue.disk:
@@ -157,9 +161,15 @@ func (l *loop) takeMore(n int) {
 func (l *loop) takeUrgent(n int) {
 	l.takeWritten()
 	for n = min(n, len(l.queue.datagrams)); n > 0 && !l.stopped; n-- {
-		l.take(<-l.queue.datagrams)
+		l.takeDatagram(<-l.queue.datagrams)
 		l.takeWritten()
 	}
+}
+
+// takeDatagram is like take for what was received from queue.datagrams.
+func (l *loop) takeDatagram(i input) {
+	l.queue.release(i)
+	l.take(i)
 }
 
 // takeWritten gives the machine what the disk has done.

@@ -386,8 +386,8 @@ func TestDatagramsOvertakeFramesButDoNotHoldThemUp(t *testing.T) {
 			for range frames {
 				l.queue.tell(frame("a"))
 			}
-			for range datagrams {
-				l.queue.offer(node.Datagram{})
+			for port := range datagrams {
+				l.queue.offer(datagramFrom(port))
 			}
 		})
 		await(t, r.ended, "the end")

@@ -24,7 +24,7 @@ type (
 		From   netip.AddrPort
 		Data   []byte
 		Beacon bool
-		// Arrived is when the driver read it, or 0 if that is now.
+		// Arrived is when the driver read it, or 0 if its wait is no sign of overload.
 		Arrived core.Instant
 	}
 

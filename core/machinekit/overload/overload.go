@@ -72,7 +72,7 @@ func (g *Gauge) ObserveQueue(now core.Instant, waiting int) {
 }
 
 // ObserveBacklog records that a datagram has waited for the node. If peers are as slow, a
-// round trip takes twice that, and the slack is twice that again.
+// round trip takes twice that, and the slack of a large cluster is twice that again.
 func (g *Gauge) ObserveBacklog(now core.Instant, waited time.Duration) {
 	if delay := 4 * waited / factor; delay > max(g.late, 2*onTime) {
 		g.raise(now, min(delay, max(2*g.late, onTime)))
