@@ -93,13 +93,9 @@ func (l *loop) run(ctx context.Context) *core.Fault {
 			l.wakeUp()
 			l.take(i)
 			l.takeMore(min(len(l.queue.in), together))
-		case i := <-l.queue.datagrams:
+		case i := <-l.queue.datagrams.ready:
 			l.wakeUp()
 			l.takeDatagram(i)
-			l.takeMore(min(len(l.queue.in), together))
-		case i := <-l.queue.excess:
-			l.wakeUp()
-			l.take(i)
 			l.takeMore(min(len(l.queue.in), together))
 		case ev := <-l.queue.disk:
 			l.wakeUp()
@@ -160,15 +156,15 @@ func (l *loop) takeMore(n int) {
 // takeUrgent gives the machine what the disk has done, and at most n datagrams.
 func (l *loop) takeUrgent(n int) {
 	l.takeWritten()
-	for n = min(n, len(l.queue.datagrams)); n > 0 && !l.stopped; n-- {
-		l.takeDatagram(<-l.queue.datagrams)
+	for n = min(n, len(l.queue.datagrams.ready)); n > 0 && !l.stopped; n-- {
+		l.takeDatagram(<-l.queue.datagrams.ready)
 		l.takeWritten()
 	}
 }
 
-// takeDatagram is like take for what was received from queue.datagrams.
+// takeDatagram is like take for what was received from the queue of datagrams.
 func (l *loop) takeDatagram(i input) {
-	l.queue.release(i)
+	l.queue.datagrams.release(i)
 	l.take(i)
 }
 

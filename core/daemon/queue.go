@@ -1,19 +1,11 @@
 package daemon
 
-import (
-	"net/netip"
-	"sync"
-
-	"hb/core/node"
-)
+import "hb/core/node"
 
 // queueLength bounds what waits for the loop. A step takes microseconds, so a
 // full queue means that the machine is overloaded: streams and clients then
 // wait their turn, datagrams are dropped like on any overloaded network.
 const queueLength = 1024
-
-// senderShare is how many datagrams of one sender may wait in front of those of others.
-const senderShare = 32
 
 // input is one event on its way to the loop, with the client who asked it.
 type input struct {
@@ -30,22 +22,14 @@ type queue struct {
 	disk chan node.Event
 	// datagrams overtake frames and requests too. A leader whose acks and heartbeats waited
 	// behind its work would be taken for dead whenever it has much to do.
-	datagrams chan input
-	// excess has the datagrams beyond their sender's share. They overtake nothing, so that
-	// a flood from one socket neither delays nor displaces the heartbeats of members.
-	excess chan input
-	done   chan struct{} // closed when the loop takes no more
-
-	mu      sync.Mutex
-	waiting map[netip.AddrPort]int // the entries of datagrams, counted by sender
+	datagrams *datagramQueue
+	done      chan struct{} // closed when the loop takes no more
 }
 
 func newQueue() *queue {
 	return &queue{
-		in: make(chan input, queueLength), disk: make(chan node.Event, queueLength), datagrams: make(chan input, queueLength),
-		excess:  make(chan input, queueLength),
-		done:    make(chan struct{}),
-		waiting: map[netip.AddrPort]int{},
+		in: make(chan input, queueLength), disk: make(chan node.Event, queueLength), datagrams: newDatagramQueue(),
+		done: make(chan struct{}),
 	}
 }
 
@@ -74,38 +58,11 @@ func (q *queue) tell(ev node.Event) bool { return q.put(input{ev: ev}) }
 
 // offer drops the event when there is no room, and says so.
 func (q *queue) offer(ev node.Event) bool {
-	d, is := ev.(node.Datagram)
-	if !is {
-		return trySend(q.in, ev)
+	if d, is := ev.(node.Datagram); is {
+		return q.datagrams.offer(d)
 	}
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.waiting[d.From] >= senderShare {
-		d.Arrived = 0 // its wait must not lengthen the timeouts for others
-		return trySend(q.excess, d)
-	}
-	if !trySend(q.datagrams, ev) {
-		return false
-	}
-	q.waiting[d.From]++
-	return true
-}
-
-// release gives a sender its place back. It must follow each receive from q.datagrams.
-func (q *queue) release(i input) {
-	from := i.ev.(node.Datagram).From
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.waiting[from]--
-	if q.waiting[from] == 0 {
-		delete(q.waiting, from)
-	}
-}
-
-// trySend adds ev to a lane, and reports whether there was room.
-func trySend(lane chan<- input, ev node.Event) bool {
 	select {
-	case lane <- input{ev: ev}:
+	case q.in <- input{ev: ev}:
 		return true
 	default:
 		return false

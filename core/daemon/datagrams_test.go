@@ -61,8 +61,33 @@ func TestTheQueueForgetsSendersOnceTheirDatagramsAreGone(t *testing.T) {
 			}
 		})
 		synctest.Wait()
-		if n := len(r.queue.waiting); n != 0 {
+		if n := len(r.queue.datagrams.senders); n != 0 {
 			t.Errorf("the empty queue remembers %d senders", n)
 		}
 	})
+}
+
+func TestABurstOfOneSenderKeepsItsOrder(t *testing.T) {
+	q := newDatagramQueue()
+	var sent, got []byte
+	receive := func() {
+		i := <-q.ready
+		q.release(i)
+		got = append(got, i.ev.(node.Datagram).Data...)
+	}
+	for n := range byte(250) {
+		d := datagramFrom(1)
+		d.Data = []byte{n}
+		q.offer(d)
+		sent = append(sent, n)
+		if n%2 == 1 {
+			receive()
+		}
+	}
+	for q.length() > 0 {
+		receive()
+	}
+	if !slices.Equal(got, sent) {
+		t.Errorf("got %v, want %v", got, sent)
+	}
 }
