@@ -47,6 +47,9 @@ type Schedule struct {
 	// Delayed lists the IDs of its runs that wait for their jitter or retry delay, oldest first. A pause
 	// holds these runs, and removing the schedule cancels them.
 	Delayed []string `json:"delayed,omitempty"`
+	// Retrying lists the IDs of its runs whose retry waits for its delay or for a machine, oldest first.
+	// Removing the schedule or replacing its command cancels them.
+	Retrying []string `json:"retrying,omitempty"`
 	// Next are the next times at which it is due; empty if it is paused or waits for an event.
 	Next    []time.Time `json:"next"`
 	Set     *time.Time  `json:"set"`

@@ -237,10 +237,13 @@ func (s server) oneSchedule(ctx context.Context, name string) (any, error) {
 	return withDelayed(scheduleFor(ctx, v.Schedules[0]), v), nil
 }
 
-// withDelayed adds to a schedule its runs that wait for a delay.
+// withDelayed adds to a schedule its runs that wait for a delay or a retry.
 func withDelayed(sc Schedule, v tasks.SchedulesView) Schedule {
 	for _, id := range v.Delayed[sc.Name] {
 		sc.Delayed = append(sc.Delayed, id.String())
+	}
+	for _, id := range v.Retrying[sc.Name] {
+		sc.Retrying = append(sc.Retrying, id.String())
 	}
 	return sc
 }

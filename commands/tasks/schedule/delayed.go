@@ -41,7 +41,7 @@ func (c *Command) peek(name string) *api.Schedule {
 // tellDelayed names the delayed runs of a schedule, if it has any, and says what has happened to them.
 func (c *Command) tellDelayed(sc *api.Schedule, f fate) {
 	if len(sc.Delayed) > 0 {
-		fmt.Fprintf(c.Stderr, "hb: the runs of %s that were waiting for --jitter or --retry-delay are %s: %s\n", sc.Name, f, listRuns(sc.Delayed))
+		fmt.Fprintf(c.Stderr, "hb: the runs of %s that were waiting for --jitter or a retry are %s: %s\n", sc.Name, f, listRuns(sc.Delayed))
 	}
 }
 
@@ -58,9 +58,20 @@ const (
 	fateUnknown   fate = "in an unknown state, so check them with hb task show"
 )
 
+// waitingRuns returns the runs of a schedule that wait for a delay or a retry.
+func waitingRuns(sc *api.Schedule) []string {
+	runs := slices.Clone(sc.Delayed)
+	for _, id := range sc.Retrying {
+		if !slices.Contains(sc.Delayed, id) {
+			runs = append(runs, id)
+		}
+	}
+	return runs
+}
+
 // tellCancelled says what has become of the delayed runs of a removed schedule.
 func (c *Command) tellCancelled(sc *api.Schedule) {
-	runs := groupByFate(sc.Delayed, c.lookUpRun)
+	runs := groupByFate(waitingRuns(sc), c.lookUpRun)
 	for _, f := range []fate{fateCancelled, fateRest, fatePartly, fateSpared, fateUnknown} {
 		c.tellDelayed(&api.Schedule{Name: sc.Name, Delayed: runs[f]}, f)
 	}
@@ -68,7 +79,7 @@ func (c *Command) tellCancelled(sc *api.Schedule) {
 
 // tellSuperseded says what has become of the delayed runs of a replaced schedule.
 func (c *Command) tellSuperseded(old *api.Schedule) {
-	runs := groupByFate(old.Delayed, c.lookUpRun)
+	runs := groupByFate(waitingRuns(old), c.lookUpRun)
 	if cancelled := slices.Concat(runs[fateCancelled], runs[fateRest], runs[fatePartly]); len(cancelled) > 0 {
 		fmt.Fprintf(c.Stderr, "hb: the retries of the old command of %s are cancelled: %s\n", old.Name, listRuns(cancelled))
 	}

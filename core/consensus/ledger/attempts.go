@@ -66,7 +66,7 @@ func (s *State) settleFailure(o *Outcome, e *entry, r *wire.Result) {
 	switch {
 	case s.repeatsCheck(o, t, r):
 		s.queueAgain(o, e, t, "repeated after "+Ending(r))
-	case t.Failures <= t.Spec.Retries:
+	case t.Failures <= t.Spec.Retries && !Runs{s}.forbidsRetry(t):
 		s.queueAgain(o, e, t, fmt.Sprintf("retry %d of %d after %s", t.Failures, t.Spec.Retries, Ending(r)))
 	case r.TimedOut:
 		s.end(o, e, t, TimedOut, Ending(r), r)

@@ -9,7 +9,7 @@ import (
 
 // An event fires a schedule with --user only if no ordinary user had a hand in its cause. A task is
 // tainted if such a user has submitted, retried, started or cancelled it or one of its elements, has
-// resumed its schedule, or has tainted a task or an event that it waited for.
+// resumed its schedule, has taken its retries away, or has tainted a task or an event that it waited for.
 
 // isTainted reports whether an ordinary user had a hand in a task.
 func isTainted(t *wire.Task) bool { return t.ByNonAdmin || !ByAdmin(t.Spec) }

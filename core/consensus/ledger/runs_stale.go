@@ -37,16 +37,81 @@ func isSuperseded(run *wire.Task, sc *wire.Schedule) bool {
 	return !sameProgram || !sameContext || !sameData
 }
 
-// retriesSetBy returns the delayed retries of the schedules that a command would set.
-func (r Runs) retriesSetBy(c *wire.Command) []*entry {
+// queuedRetries returns the run, or those of its elements, whose retry waits for a delay or a machine.
+func (r Runs) queuedRetries(run *entry) []*entry {
+	if run.task.Spec.Retries == 0 {
+		return nil
+	}
+	var retries []*entry
+	for _, e := range r.queued(run) {
+		if e.task.Failures > 0 && StepName(e.task) != "check" {
+			retries = append(retries, e)
+		}
+	}
+	return retries
+}
+
+// Retrying returns the runs of a schedule that wait for a retry, as a whole or in part, oldest first.
+func (r Runs) Retrying(sc *wire.Schedule) []core.TaskID {
+	var ids []core.TaskID
+	for _, run := range r.open(sc.GetName()) {
+		if belongsTo(run.task, sc.Spec) && len(r.queuedRetries(run)) > 0 {
+			ids = append(ids, run.id())
+		}
+	}
+	return ids
+}
+
+// changedBy returns the open runs with --retries of the schedules that a command would set or remove.
+func (r Runs) changedBy(c *wire.Command) []*entry {
 	if !r.cancelsStale() {
 		return nil
 	}
-	delayed := r.cancellable(c, c.GetSetSchedule().GetSchedule().GetName())
+	names := []string{c.GetSetSchedule().GetSchedule().GetName(), c.GetDropSchedule().GetName()}
+	names = append(names, c.GetChangeSchedules().GetDrop()...)
 	for _, set := range c.GetChangeSchedules().GetSet() {
-		delayed = append(delayed, r.cancellable(c, set.GetSchedule().GetName())...)
+		names = append(names, set.GetSchedule().GetName())
 	}
-	return slices.DeleteFunc(delayed, func(e *entry) bool { return e.task.Failures == 0 })
+	var runs []*entry
+	for _, name := range names {
+		sc, known := r.Of.Schedule(name)
+		if !known {
+			continue
+		}
+		for _, run := range r.open(name) {
+			if belongsTo(run.task, sc.Spec) && run.task.Spec.Retries > 0 {
+				runs = append(runs, run)
+			}
+		}
+	}
+	return runs
+}
+
+// endRetries cancels the queued retries of a run that a change of its schedule has made stale. An
+// ordinary user who takes a run's retries away has a hand in how it ends.
+func (r Runs) endRetries(o *Outcome, run *entry) {
+	if run.task == nil { // it has ended with the schedule
+		return
+	}
+	p := provenance{r.Of}
+	if p.byOrdinaryUser(o.Command) && r.forbidsRetry(run.task) {
+		p.taint(run)
+	}
+	for _, e := range r.queuedRetries(run) {
+		r.cancelIfStale(o, e)
+	}
+}
+
+// forbidsRetry reports whether the failure of a task or an element is final, because its schedule was
+// removed or has another command. An ordinary user may have done that, and must not decide how a run
+// ends for which a task with --user waits.
+func (r Runs) forbidsRetry(t *wire.Task) bool {
+	if !r.cancelsStale() {
+		return false
+	}
+	run := r.Of.tasks.taskOf(t)
+	why := r.whyStale(run.task)
+	return (why == reasonRemoved || why == reasonNewCommand) && provenance{r.Of}.closedWaiter(run) == nil
 }
 
 // whyStale returns why a run is not to be retried, or "".

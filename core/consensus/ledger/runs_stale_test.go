@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"testing"
+	"time"
 
 	"hb/core/wire"
 )
@@ -22,7 +23,7 @@ func TestTheLevelsOfStaleRetries(t *testing.T) {
 			b.scheduled(schedule("job", withRetry("v1")))
 			b.yes(fireByHand("job", 1))
 			b.yes(change)
-			return b.runs(b.task(1), exit(1)).Task.Status == Cancelled
+			return b.runs(b.task(1), exit(1)).Task.Status == Failed
 		})
 	}
 }
@@ -49,5 +50,55 @@ func TestOnlyANewCommandCancelsAndOnlyRetries(t *testing.T) {
 	define("v2", "@daily")
 	want(Cancelled, Queued)
 	b.run(1, 2, 1, exit(1))
-	want(Cancelled, Cancelled)
+	want(Cancelled, Failed)
+}
+
+func TestARetryThatWaitsForAMachineIsCancelledToo(t *testing.T) {
+	replace := setSchedule(schedule("job", withRetry("v2")), true)
+	for _, change := range []*wire.Command{replace, dropSchedule("job")} {
+		beginsAt(t, 12, "a retry is cancelled after its delay", func(b *book) bool {
+			b.scheduled(schedule("job", withRetry("v1")))
+			b.runByHand("job", 1, exit(1))
+			b.later(2 * time.Hour)
+			b.yes(change)
+			return b.task(1).Status == Cancelled
+		})
+	}
+}
+
+func TestARunThatIsNotRetriedReportsItsFailure(t *testing.T) {
+	replace := setSchedule(schedule("job", withRetry("v2")), true)
+	for _, change := range []*wire.Command{replace, dropSchedule("job")} {
+		b := chained(t)
+		old := withRetry("v1")
+		old.OnFailure = "/bin/page"
+		b.scheduled(schedule("job", old))
+		b.yes(fireByHand("job", 1))
+		b.yes(change)
+		b.runs(b.task(1), exit(7))
+		b.wantStatus(1, Failed, "exit 7")
+		if _, paged := b.Task(FollowUpID(tid(1))); !paged {
+			t.Errorf("after %v, the failure started no --on-failure", change)
+		}
+	}
+}
+
+func TestAnOrdinaryUserWhoEndsTheRetriesTaintsTheRun(t *testing.T) {
+	for _, admin := range []bool{true, false} {
+		b := chained(t)
+		job := withRetry("v1")
+		job.Admin = true
+		b.scheduled(schedule("job", job))
+		fire := fireByHand("job", 1)
+		fire.Admin = true
+		b.yes(fire)
+		drop := dropSchedule("job")
+		drop.User = "alice@n1"
+		drop.Admin = admin
+		b.yes(drop)
+		failed := b.runs(b.task(1), exit(7)).Task
+		if isTainted(failed) == admin {
+			t.Errorf("removed by an administrator: %t; the run is tainted: %t", admin, isTainted(failed))
+		}
+	}
 }

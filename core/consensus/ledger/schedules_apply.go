@@ -32,17 +32,17 @@ func (s *State) applyFire(o *Outcome, c *wire.Fire) {
 }
 
 // withOrphansCancelled calls apply for a command that may remove or replace schedules. It cancels the
-// delayed runs of removed schedules, and the delayed retries of replaced commands.
+// delayed runs of removed schedules, and the queued retries of removed or replaced commands.
 func (s *State) withOrphansCancelled(o *Outcome, apply func(*State, *Outcome)) {
 	orphans := Runs{s}.orphanedBy(o.Command) // first, because it needs the schedules
-	retries := Runs{s}.retriesSetBy(o.Command)
+	runs := Runs{s}.changedBy(o.Command)
 	apply(s, o)
 	if o.Verdict != nil {
 		return
 	}
 	Runs{s}.cancel(o, orphans, reasonRemoved)
-	for _, e := range retries {
-		Runs{s}.cancelIfStale(o, e)
+	for _, run := range runs {
+		Runs{s}.endRetries(o, run)
 	}
 }
 

@@ -26,21 +26,29 @@ type ListSchedules struct {
 type SchedulesView struct {
 	Schedules []*wire.Schedule
 	Delayed   map[string][]core.TaskID // by schedule, the runs that wait for a delay
+	Retrying  map[string][]core.TaskID // by schedule, the runs that wait for a retry
 }
 
 func (p *Part) viewOf(schedules ...*wire.Schedule) SchedulesView {
 	v := SchedulesView{Schedules: schedules}
+	runs := ledger.Runs{Of: p.view.Ledger()}
 	for _, sc := range schedules {
-		runs := ledger.Runs{Of: p.view.Ledger()}.Delayed(sc)
-		if len(runs) == 0 {
-			continue
-		}
-		if v.Delayed == nil {
-			v.Delayed = map[string][]core.TaskID{}
-		}
-		v.Delayed[sc.Name] = runs
+		v.Delayed = withRuns(v.Delayed, sc.GetName(), runs.Delayed(sc))
+		v.Retrying = withRuns(v.Retrying, sc.GetName(), runs.Retrying(sc))
 	}
 	return v
+}
+
+// withRuns adds the runs of a schedule, if it has any, to a map that may be nil.
+func withRuns(bySchedule map[string][]core.TaskID, name string, runs []core.TaskID) map[string][]core.TaskID {
+	if len(runs) == 0 {
+		return bySchedule
+	}
+	if bySchedule == nil {
+		bySchedule = map[string][]core.TaskID{}
+	}
+	bySchedule[name] = runs
+	return bySchedule
 }
 
 func (p *Part) handleListSchedules(id uint64, q ListSchedules) {
