@@ -19,7 +19,7 @@ func (a *arranger) dashed() string {
 	flags := slices.Concat(a.local, trailing)
 	arguments := a.words[:len(a.words)-1]
 	selected := slices.ContainsFunc(flags, selectsMachines)
-	ambiguous := a.name() == "exec" && a.ambiguousExec(command, selected)
+	ambiguous := a.name() == "exec" && (ambiguousExec(command, selected) || slices.ContainsFunc(flags, namesScript))
 	if ambiguous || !a.onlyOwnFlags(trailing) {
 		// Repeating only some of the flags would look complete, and could lose an exclusion.
 		return shellwords.Join(slices.Concat(start, arguments)...) + " [FLAGS] --on NODE -- CMD..."
@@ -37,12 +37,12 @@ func (a *arranger) cutAtLimit(words []string) (before, rest []string) {
 }
 
 // ambiguousExec reports whether an argument of command may have been meant for hb exec itself.
-// That is true of hb's long flags and of exclusions. If no flag has selected machines, it is also
-// true of any word that could name a machine.
-func (a *arranger) ambiguousExec(command []string, selected bool) bool {
+// That is true of exclusions, and of all long flags, which may be mistyped. If no flag has selected
+// machines, it is also true of any word that could name a machine.
+func ambiguousExec(command []string, selected bool) bool {
 	return slices.ContainsFunc(command[1:], func(word string) bool {
 		mayNameMachine := !strings.HasPrefix(word, "-") || strings.Contains(word, "=")
-		return a.longFlag(word) != nil || mayExclude(word) || mayNameMachine && !selected
+		return strings.HasPrefix(word, "--") || mayExclude(word) || mayNameMachine && !selected
 	})
 }
 
@@ -84,6 +84,12 @@ func (a *arranger) longFlag(word string) cli.Flag {
 func selectsMachines(word string) bool {
 	name, _, _ := strings.Cut(word, "=")
 	return name == "--on" || name == "--where" || name == "--pool"
+}
+
+// namesScript reports whether word is --script, beside which no argument is a command.
+func namesScript(word string) bool {
+	name, _, _ := strings.Cut(word, "=")
+	return name == "--script"
 }
 
 // limitsMachines reports whether word is a flag of hb that limits where a command runs. Other

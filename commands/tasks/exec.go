@@ -42,6 +42,8 @@ func runExec(c *call.Call) error {
 		hint := "put the command after --: " + line + " -- " + render.AsCommand(c.Words)
 		dashed, _ := c.App.Metadata[call.DashedKey].(string)
 		switch {
+		case c.IsSet("script"):
+			hint = "name machines with --on, and put the script's arguments after --"
 		case dashed != "":
 			hint = "put the command after --: " + dashed
 		case len(c.Rest) > 0 && c.IsSet("on"):
