@@ -3,12 +3,9 @@ package history
 import (
 	"cmp"
 	"encoding/binary"
-	"maps"
-	"slices"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/wire"
 )
 
 // Expire deletes the records that have expired by the Unix time now, in nanoseconds, except for the
@@ -84,74 +81,4 @@ func (h *Tasks) delete(id core.TaskID) error {
 		return err
 	}
 	return h.remove(r)
-}
-
-// Shrink deletes records before their time if they take more than limit bytes: the oldest of the
-// jobs that take the most, until a tenth of the limit is free. It spares the last runs of
-// schedules, and returns how many records of each job it has deleted.
-func (h *Tasks) Shrink(limit, now int64, last LastRuns) (dropped map[string]int64, err error) {
-	h.shrinking.Lock()
-	defer h.shrinking.Unlock()
-	limit = Limit(limit)
-	if s, err := h.Summary(); err != nil || s.Bytes <= limit {
-		return nil, err
-	}
-	sizes := map[string]int64{}
-	eachTask := func(visit func(head, *wire.Task) error) error {
-		return h.each(nil, func(r head) (bool, error) {
-			t, err := r.task()
-			if err != nil {
-				return false, err
-			}
-			return true, visit(r, t)
-		})
-	}
-	err = eachTask(func(r head, t *wire.Task) error {
-		sizes[ledger.Job(t)] += r.size()
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	left := limit - limit/10
-	excess, share := sum(slices.Collect(maps.Values(sizes)))-left, fairShare(slices.Collect(maps.Values(sizes)), left)
-	dropped = map[string]int64{}
-	return dropped, eachTask(func(r head, t *wire.Task) error {
-		job := ledger.Job(t)
-		if excess <= 0 || sizes[job] <= share || last.has(t.Id) {
-			return nil
-		}
-		sizes[job], excess = sizes[job]-r.size(), excess-r.size()
-		dropped[job] += 1 + int64(t.Elements)
-		return h.change(func() error {
-			value, err := h.db.Get(tasksBucket, r.key)
-			if value == nil {
-				return err
-			}
-			s := &h.summary
-			s.Dropped, s.DroppedJob, s.DroppedAt = s.Dropped+1+int64(t.Elements), job, now
-			s.Thinned, s.ThinnedUntil = s.Thinned.with(span{0, r.moved()}), max(s.ThinnedUntil, ledger.Expires(t))
-			return h.remove(head{r.key, value})
-		})
-	})
-}
-
-func sum(sizes []int64) (total int64) {
-	for _, size := range sizes {
-		total += size
-	}
-	return total
-}
-
-// fairShare returns the largest size to which the jobs can be cut so that together they take at
-// most room. Smaller jobs lose nothing. It sorts sizes.
-func fairShare(sizes []int64, room int64) int64 {
-	slices.Sort(sizes)
-	for i, size := range sizes {
-		if share := max(0, room) / int64(len(sizes)-i); size > share {
-			return share
-		}
-		room -= size
-	}
-	return 1<<63 - 1
 }

@@ -60,6 +60,13 @@ type Tasks struct {
 	// repair has lost records.
 	Replay func(upTo uint64) (ledger.Moved, error)
 
+	// OverQuota, if set, reports whether records of a size take too much of the disk, and then returns
+	// their quota. Reclaimed must be set with it, and is called after records were deleted for that
+	// quota. Both are called with mu held.
+	OverQuota func(size int64) (q Quota, over bool)
+	Reclaimed func(Quota)
+	unchecked int64 // bytes stored since the last call of OverQuota; guarded by mu
+
 	expired   atomic.Int64 // the time of the last Expire
 	searching sync.Mutex   // held by Find
 	shrinking sync.Mutex   // held by Shrink
@@ -252,7 +259,11 @@ func (h *Tasks) store(m ledger.Moved) error {
 		t := r.Task()
 		key := keyOf(ledger.CursorOf(t))
 		size := h.storeParts(key, r)
-		if err := h.insert(head{key, newHead(r.Index, t, size)}); err != nil {
+		stored := head{key, newHead(r.Index, t, size)}
+		if err := h.insert(stored); err != nil {
+			return err
+		}
+		if err := h.reclaim(stored.size()); err != nil {
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"hb/core"
+	"hb/core/consensus/history"
 	"hb/core/consensus/ledger/directory"
 	"hb/core/daemon/taskfiles"
 	"hb/core/files/space"
@@ -111,9 +112,9 @@ type shrinkingReader struct {
 
 // Read implements io.Reader.
 func (r *shrinkingReader) Read(p []byte) (int, error) {
-	if r.unseen >= fitEvery {
+	if r.unseen >= history.CheckQuotaEvery {
 		r.unseen = 0
-		u, _ := space.Of(r.keeper.dir) // shrink returns the error
+		u, _ := space.Of(r.keeper.dir) // the sweeper reports an error
 		if err := cmp.Or(r.keeper.shrink(), u.Check(space.Amount{})); err != nil {
 			return 0, err
 		}

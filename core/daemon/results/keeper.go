@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -41,6 +42,7 @@ type Keeper struct {
 	records *history.Tasks
 	sweeper *retention.Sweeper
 	peers   *taskfiles.Manager // set by Start, because the history opens before the network
+	evicted atomic.Int64       // when records were last evicted for their quota, in Unix nanoseconds
 }
 
 // Open opens the history of a data directory.
@@ -49,6 +51,8 @@ func Open(env service.Env, o Options) *Keeper {
 	k.db.OnDamage(o.Damaged)
 	k.records = history.NewTasks(k.db)
 	k.records.Replay = o.Replay
+	k.records.OverQuota = k.overQuota
+	k.records.Reclaimed = k.reportEviction
 	k.sweeper = retention.New(retention.Options{
 		Disk: outputDisk{runnerd.OutputOf(k.dir), k.dir, o.LiveFences, nil}, Records: k.records, Keep: o.Keep, Now: time.Now, Log: env.Log,
 		View: func() (tasks.RetentionView, error) { return k.view(env.Context) },
@@ -106,8 +110,6 @@ const (
 	maxFetchPause = time.Minute
 	// maxPartialCopies is after how many members that lack some records a node stops asking for them.
 	maxPartialCopies = 5
-	// fitEvery is after how many bytes of a copy the history is held to its share of the disk.
-	fitEvery = 256 << 10
 	// compactEvery is how often the history's file is checked for changes and for unused space.
 	compactEvery = 5 * time.Second
 	// All of it is read again after verifyRest times as long as that took, or maxVerifyPause at the latest.
@@ -181,20 +183,35 @@ func (k *Keeper) shrink() error {
 	if err != nil {
 		return err
 	}
-	u, err := space.Of(k.dir)
-	limit := history.Limit(u.Share().Bytes)
-	if err != nil || s.Bytes <= limit {
-		return err
-	}
-	view, err := k.view(k.env.Context)
-	if err != nil {
-		return err
-	}
-	dropped, err := k.records.Shrink(limit, time.Now().UnixNano(), history.LastRunsOf(view.Schedules))
-	if len(dropped) > 0 && time.Since(time.Unix(0, s.DroppedAt)) > maxFetchPause {
-		k.env.Log(true, fmt.Sprintf("the records of tasks may take %d MiB here: this node is deleting some before their time; hb status counts them", limit>>20))
+	if q, over := k.overQuota(s.Bytes); over {
+		var dropped map[string]int64
+		dropped, err = k.records.Shrink(q.Bytes, q.Now, q.Spare)
+		if len(dropped) > 0 {
+			k.reportEviction(q)
+		}
 	}
 	return err
+}
+
+// overQuota implements history.Tasks.OverQuota.
+func (k *Keeper) overQuota(size int64) (history.Quota, bool) {
+	u, _ := space.Of(k.dir) // the sweeper reports an error
+	limit := history.Limit(u.Share().Bytes)
+	if size <= limit {
+		return history.Quota{}, false
+	}
+	view, err := k.view(k.env.Context)
+	if err != nil { // the node is stopping
+		return history.Quota{}, false
+	}
+	return history.Quota{Bytes: limit, Now: time.Now().UnixNano(), Spare: history.LastRunsOf(view.Schedules)}, true
+}
+
+// reportEviction logs a warning, unless other records were evicted shortly before.
+func (k *Keeper) reportEviction(q history.Quota) {
+	if q.Now-k.evicted.Swap(q.Now) > int64(maxFetchPause) {
+		k.env.Log(true, fmt.Sprintf("the records of tasks may take %d MiB here: this node is deleting some before their time; hb status counts them", q.Bytes>>20))
+	}
 }
 
 // compact checks the file, and gives its unused space back.
