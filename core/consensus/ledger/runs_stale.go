@@ -37,7 +37,8 @@ func isSuperseded(run *wire.Task, sc *wire.Schedule) bool {
 	return !sameProgram || !sameContext || !sameData
 }
 
-// queuedRetries returns the run, or those of its elements, whose retry waits for a delay or a machine.
+// queuedRetries returns the entries of a run that have failed and are queued again: the run itself,
+// or some of its elements.
 func (r Runs) queuedRetries(run *entry) []*entry {
 	if run.task.Spec.Retries == 0 {
 		return nil
@@ -87,14 +88,14 @@ func (r Runs) changedBy(c *wire.Command) []*entry {
 	return runs
 }
 
-// endRetries cancels the queued retries of a run that a change of its schedule has made stale. An
-// ordinary user who takes a run's retries away has a hand in how it ends.
+// endRetries cancels the queued retries of a run after its schedule was changed. If an ordinary user
+// has removed the schedule or replaced its command, endRetries also taints the run.
 func (r Runs) endRetries(o *Outcome, run *entry) {
 	if run.task == nil { // it has ended with the schedule
 		return
 	}
 	p := provenance{r.Of}
-	if p.byOrdinaryUser(o.Command) && r.forbidsRetry(run.task) {
+	if p.byOrdinaryUser(o.Command) && r.isOutdated(run.task) {
 		p.taint(run)
 	}
 	for _, e := range r.queuedRetries(run) {
@@ -102,16 +103,24 @@ func (r Runs) endRetries(o *Outcome, run *entry) {
 	}
 }
 
-// forbidsRetry reports whether the failure of a task or an element is final, because its schedule was
-// removed or has another command. An ordinary user may have done that, and must not decide how a run
-// ends for which a task with --user waits.
+// forbidsRetry reports whether a task or an element has lost its retries, because its run is outdated.
+// A tainted run keeps them while a task with --user waits for it. Otherwise an ordinary user could
+// decide whether that task starts.
 func (r Runs) forbidsRetry(t *wire.Task) bool {
 	if !r.cancelsStale() {
 		return false
 	}
 	run := r.Of.tasks.taskOf(t)
-	why := r.whyStale(run.task)
-	return (why == reasonRemoved || why == reasonNewCommand) && provenance{r.Of}.closedWaiter(run) == nil
+	if !r.isOutdated(run.task) {
+		return false
+	}
+	return !isTainted(run.task) || provenance{r.Of}.closedWaiter(run) == nil
+}
+
+// isOutdated reports whether the schedule of a run was removed, or has another command.
+func (r Runs) isOutdated(run *wire.Task) bool {
+	why := r.whyStale(run)
+	return why == reasonRemoved || why == reasonNewCommand
 }
 
 // whyStale returns why a run is not to be retried, or "".
@@ -139,7 +148,7 @@ func (r Runs) cancelIfStale(o *Outcome, e *entry) {
 	run := r.Of.tasks.taskOf(e.task)
 	why := r.whyStale(run.task)
 	p := provenance{r.Of}
-	// After a failed attempt it is not known who has changed the schedule. It may be an ordinary user.
+	// Only an administrator may cancel a run for which a task with --user waits.
 	if why == "" || !o.Command.GetAdmin() && p.closedWaiter(run) != nil {
 		return
 	}

@@ -102,3 +102,34 @@ func TestAnOrdinaryUserWhoEndsTheRetriesTaintsTheRun(t *testing.T) {
 		}
 	}
 }
+
+func TestRetriesOfARunForWhichATaskWithAUserWaits(t *testing.T) {
+	for _, test := range []struct {
+		name         string
+		remover      signer
+		cancelWaiter bool
+		status       string
+		tainted      bool
+	}{
+		{"an administrator ends them", byRoot, false, Failed, false},
+		{"an ordinary user cannot end them", bySam, false, Queued, true},
+		{"the taint outlasts the waiter", bySam, true, Failed, true},
+	} {
+		b := chained(t)
+		job := withRetry("v1")
+		job.Admin = true
+		b.scheduled(schedule("job", job))
+		b.yes(byRoot(fireByHand("job", 1)))
+		waiter := ofRoot("deploy", "root")
+		waiter.After = idBytes(tid(1))
+		b.yes(byRoot(submit(2, waiter)))
+		b.yes(test.remover(dropSchedule("job")))
+		if test.cancelWaiter {
+			b.yes(byRoot(cancelID(tid(2))))
+		}
+		run := b.runs(b.task(1), exit(7)).Task
+		if run.Status != test.status || isTainted(run) != test.tainted {
+			t.Errorf("%s: the run is %s, tainted %t; want %s, %t", test.name, run.Status, isTainted(run), test.status, test.tainted)
+		}
+	}
+}
