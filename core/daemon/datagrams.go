@@ -10,6 +10,10 @@ import (
 // senderShare is how many datagrams of one sender may wait in front of those of others.
 const senderShare = 8
 
+// maxHeld is how many datagrams may wait beyond their senders' shares. One sender gets at most
+// queueLength of these places, so its flood leaves room for the bursts of others.
+const maxHeld = 2 * queueLength
+
 // A datagramQueue is fair to its senders, so that a flood from one socket neither delays nor
 // displaces the heartbeats of members. It keeps each sender's order, by which probes count losses.
 type datagramQueue struct {
@@ -19,7 +23,7 @@ type datagramQueue struct {
 	mu       sync.Mutex
 	senders  map[netip.AddrPort]senderQueue
 	admitted int // of all senders; at most queueLength, so a send to ready never blocks
-	held     int // of all senders; at most queueLength
+	held     int // of all senders; at most maxHeld
 }
 
 // A senderQueue is one sender's part of a datagramQueue.
@@ -45,7 +49,7 @@ func (q *datagramQueue) offer(d node.Datagram) bool {
 		s.admitted++
 		q.admitted++
 		q.ready <- input{ev: d}
-	case s.admitted == senderShare && q.held < queueLength:
+	case s.admitted == senderShare && len(s.held) < queueLength && q.held < maxHeld:
 		d.Arrived = 0 // its wait must not lengthen the timeouts for others
 		s.held = append(s.held, d)
 		q.held++
@@ -56,7 +60,8 @@ func (q *datagramQueue) offer(d node.Datagram) bool {
 	return true
 }
 
-// release gives the place of a received datagram to the next one of its sender, or frees it.
+// release records that i was received from ready. It then admits the oldest held datagram of the
+// same sender, if there is one.
 func (q *datagramQueue) release(i input) {
 	from := i.ev.(node.Datagram).From
 	q.mu.Lock()

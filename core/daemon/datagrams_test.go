@@ -91,3 +91,15 @@ func TestABurstOfOneSenderKeepsItsOrder(t *testing.T) {
 		t.Errorf("got %v, want %v", got, sent)
 	}
 }
+
+func TestAFloodLeavesRoomForTheBurstOfAnotherSender(t *testing.T) {
+	q := newDatagramQueue()
+	for range 10 * queueLength {
+		q.offer(datagramFrom(1))
+	}
+	for n := range 500 {
+		if !q.offer(datagramFrom(2)) {
+			t.Fatalf("the queue dropped datagram %d of the burst", n+1)
+		}
+	}
+}

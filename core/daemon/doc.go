@@ -40,7 +40,8 @@
 //
 // Events come over one bounded queue. When it is full, whoever can be held up
 // is (streams, clients, the disk's own reports), and datagrams are dropped, as
-// an overloaded network would.
+// an overloaded network would. Each sender of datagrams has a share of the queue
+// (datagrams.go). What it sends beyond that may wait behind other events and ticks.
 //
 // A tick comes at Node.Next. Mail that was there before it is read first: a
 // process that was paused, or whose machine was, must not judge others by the

@@ -162,7 +162,7 @@ func (l *loop) takeUrgent(n int) {
 	}
 }
 
-// takeDatagram is like take for what was received from the queue of datagrams.
+// takeDatagram frees a datagram's place in the queue, and gives the datagram to the machine.
 func (l *loop) takeDatagram(i input) {
 	l.queue.datagrams.release(i)
 	l.take(i)

@@ -46,7 +46,7 @@ func (d *daemon) Figures() []metric.Family {
 		metric.Counter("hb_pauses_total", "Times that this node, or its machine, stood still for a quarter of a second or longer.", float64(f.pauses.Load())),
 		metric.Counter("hb_paused_seconds_total", "How long it stood still in all.", time.Duration(f.paused.Load()).Seconds()),
 		metric.Gauge("hb_overload_slack_seconds", "How much longer this node's timeouts are because it is short of processor time.", d.slack.get().Seconds()),
-		metric.By("hb_queue_length", "What waits for the node's loop (it holds 1024 datagrams and 1024 other events) and for its disk.", "gauge", "queue",
+		metric.By("hb_queue_length", "What waits for the node's loop (it holds 3072 datagrams and 1024 other events) and for its disk.", "gauge", "queue",
 			[]string{"events", "disk"}, map[string]int{"events": len(d.queue.in) + d.queue.datagrams.length(), "disk": d.writer.Queued()}),
 		metric.Gauge("hb_files_bytes", "What the files of tasks take on this member's disk.", float64(d.Stored().Bytes)),
 		metric.By("hb_files_bytes_total", "Bytes of the files of tasks, from and to other members.", "counter", "direction", []string{"in", "out"}, map[string]uint64{"in": uint64(in), "out": uint64(out)}),
