@@ -31,16 +31,19 @@ func (h *Tasks) Shrink(limit, now int64, last LastRuns) (dropped map[string]int6
 	return h.evict(q, h.change)
 }
 
-// reclaim is called with mu held, after a record of the given size was stored. A member that catches
+// reclaim is called with mu held, after the records have grown by size bytes. A member that catches
 // up stores records faster than Shrink deletes them, so reclaim evicts some itself once they exceed
 // their quota by a quarter. Below that it leaves the work to Shrink, which does not block readers.
 func (h *Tasks) reclaim(size int64) error {
 	h.unchecked += size
-	if h.OverQuota == nil || h.unchecked < CheckQuotaEvery {
+	if h.OverQuota == nil || size <= 0 || h.unchecked < CheckQuotaEvery {
 		return nil
 	}
+	q, over, err := h.OverQuota(h.summary.Bytes / 5 * 4)
+	if err != nil {
+		return err
+	}
 	h.unchecked = 0
-	q, over := h.OverQuota(h.summary.Bytes / 5 * 4)
 	if !over {
 		return nil
 	}

@@ -20,8 +20,12 @@ func TestABacklogOfRecordsStaysNearItsQuota(t *testing.T) {
 	m := newMember(t)
 	m.schedule("backup")
 	backup := m.fire("backup", 0)
-	m.records.OverQuota = func(size int64) (Quota, bool) {
-		return Quota{Bytes: quota, Now: m.now, Spare: LastRunsOf(m.state.Schedules())}, size > quota
+	stopping := true
+	m.records.OverQuota = func(size int64) (Quota, bool, error) {
+		if size > quota && stopping {
+			return Quota{}, false, os.ErrClosed
+		}
+		return Quota{Bytes: quota, Now: m.now, Spare: LastRunsOf(m.state.Schedules())}, size > quota, nil
 	}
 	reported := false
 	m.records.Reclaimed = func(Quota) { reported = true }
@@ -37,7 +41,12 @@ func TestABacklogOfRecordsStaysNearItsQuota(t *testing.T) {
 			{Body: &wire.Command_Cancel{Cancel: &wire.Cancel{Task: id[:]}}},
 		}})
 	}
-	m.apply()
+	backlog, _ := m.state.TakeMoved()
+	m.records.Add(backlog)
+	if m.records.Sync() == nil {
+		t.Error("Sync succeeded, although the backlog could neither be kept nor evicted")
+	}
+	stopping = false
 	m.check(m.records.Sync())
 
 	file, err := os.Stat(filepath.Join(m.dir, FileName))

@@ -62,8 +62,8 @@ type Tasks struct {
 
 	// OverQuota, if set, reports whether records of a size take too much of the disk, and then returns
 	// their quota. Reclaimed must be set with it, and is called after records were deleted for that
-	// quota. Both are called with mu held.
-	OverQuota func(size int64) (q Quota, over bool)
+	// quota. Both are called with mu held. After an error, the added records stay in the queue.
+	OverQuota func(size int64) (q Quota, over bool, err error)
 	Reclaimed func(Quota)
 	unchecked int64 // bytes stored since the last call of OverQuota; guarded by mu
 
@@ -259,11 +259,11 @@ func (h *Tasks) store(m ledger.Moved) error {
 		t := r.Task()
 		key := keyOf(ledger.CursorOf(t))
 		size := h.storeParts(key, r)
-		stored := head{key, newHead(r.Index, t, size)}
-		if err := h.insert(stored); err != nil {
+		before := h.summary.Bytes
+		if err := h.insert(head{key, newHead(r.Index, t, size)}); err != nil {
 			return err
 		}
-		if err := h.reclaim(stored.size()); err != nil {
+		if err := h.reclaim(h.summary.Bytes - before); err != nil {
 			return err
 		}
 	}

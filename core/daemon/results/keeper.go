@@ -2,6 +2,7 @@ package results
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -119,7 +120,11 @@ const (
 
 // Close stores the last records and closes the history.
 func (k *Keeper) Close() {
-	if err := cmp.Or(k.records.Settle(), k.db.Close()); err != nil {
+	err := k.records.Settle()
+	if errors.Is(err, retention.ErrStopping) {
+		err = nil // the next start takes the backlog from the log again
+	}
+	if err = cmp.Or(err, k.db.Close()); err != nil {
 		k.env.Log(true, fmt.Sprintf("this node cannot write the last of its history: %v", err))
 	}
 }
@@ -183,28 +188,29 @@ func (k *Keeper) shrink() error {
 	if err != nil {
 		return err
 	}
-	if q, over := k.overQuota(s.Bytes); over {
-		var dropped map[string]int64
-		dropped, err = k.records.Shrink(q.Bytes, q.Now, q.Spare)
-		if len(dropped) > 0 {
-			k.reportEviction(q)
-		}
+	q, over, err := k.overQuota(s.Bytes)
+	if !over {
+		return err
+	}
+	dropped, err := k.records.Shrink(q.Bytes, q.Now, q.Spare)
+	if len(dropped) > 0 {
+		k.reportEviction(q)
 	}
 	return err
 }
 
 // overQuota implements history.Tasks.OverQuota.
-func (k *Keeper) overQuota(size int64) (history.Quota, bool) {
+func (k *Keeper) overQuota(size int64) (history.Quota, bool, error) {
 	u, _ := space.Of(k.dir) // the sweeper reports an error
 	limit := history.Limit(u.Share().Bytes)
 	if size <= limit {
-		return history.Quota{}, false
+		return history.Quota{}, false, nil
 	}
 	view, err := k.view(k.env.Context)
-	if err != nil { // the node is stopping
-		return history.Quota{}, false
+	if err != nil {
+		return history.Quota{}, false, err
 	}
-	return history.Quota{Bytes: limit, Now: time.Now().UnixNano(), Spare: history.LastRunsOf(view.Schedules)}, true
+	return history.Quota{Bytes: limit, Now: time.Now().UnixNano(), Spare: history.LastRunsOf(view.Schedules)}, true, nil
 }
 
 // reportEviction logs a warning, unless other records were evicted shortly before.
