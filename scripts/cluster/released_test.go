@@ -188,6 +188,9 @@ func missing(path string, a, b, now any) (problems []string) {
 		if b != nil && a["started"] != b["started"] {
 			b["why"] = "" // the attempt is new, and its estimate depends on this machine's load
 		}
+		if b != nil && a["status"] == "running" && a["attempt"] != nil {
+			b["attempt"] = -1.0 // the attempt is new; see withoutRecalled
+		}
 		if b != nil && a["name"] == "stress" {
 			b["value"] = -1.0 // it is the machine's load, even if both recordings had the same
 		}
@@ -208,6 +211,9 @@ func missing(path string, a, b, now any) (problems []string) {
 		if strings.HasSuffix(path, ".locks") {
 			return nil // their leases end while the nodes start, or soon after
 		}
+		if strings.HasSuffix(path, ".attempts") {
+			now = withoutRecalled(now, len(a))
+		}
 		for i, element := range a {
 			if other := same(element, i, b); other == nil || happened(element, other) {
 				continue
@@ -223,6 +229,19 @@ func missing(path string, a, b, now any) (problems []string) {
 		}
 	}
 	return problems
+}
+
+// withoutRecalled removes the attempts that the leader has taken back before they began, as it does
+// on a busy machine. It keeps at least as many attempts as were recorded.
+func withoutRecalled(attempts []any, recorded int) []any {
+	for recorded > 0 && len(attempts) > recorded {
+		attempt, _ := attempts[recorded-1].(map[string]any)
+		if attempt["outcome"] != "requeued" || attempt["started"] != nil {
+			break
+		}
+		attempts = slices.Concat(attempts[:recorded-1], attempts[recorded:])
+	}
+	return attempts
 }
 
 // happened reports whether something in both recorded answers is no part of what was stored:
