@@ -70,7 +70,7 @@ Examples:
 
     hb schedule resume disks`},
 			name("remove", "remove a schedule",
-				"Removes a schedule. hb cancels and names the runs that are waiting for their\n--jitter or for a retry. Its other tasks continue, but are not retried.\n\nExamples:\n\n    hb schedule remove disks", runScheduleRemove),
+				"Removes a schedule. hb cancels and names the runs that are waiting for their\n--jitter or for a retry. The schedule's other runs continue, but are not\nretried.\n\nExamples:\n\n    hb schedule remove disks", runScheduleRemove),
 		},
 	}
 }
