@@ -205,7 +205,11 @@ func (a *arranger) flag(shown, name, value string, has bool, rest []string) ([]s
 		value, rest = rest[0], rest[1:]
 	}
 	if value == "" {
-		return nil, core.Faultf(core.CodeUsage, "%s is given an empty word", shown).WithHint("leave it out, or give it a value")
+		hint := "leave it out, or give it a value"
+		if selectsMachines(shown) { // without it, the command would run on other machines
+			hint = "give it a value"
+		}
+		return nil, core.Faultf(core.CodeUsage, "%s is given an empty word", shown).WithHint("%s", hint)
 	}
 	if n := f.Names(); a.name() == "check" && n[0] == "timeout" && strings.Trim(value, "0123456789") == "" {
 		value += "s" // likewise

@@ -106,6 +106,7 @@ func TestAHintForTheDashesIsTheLineThatWorks(t *testing.T) {
 		"exec uname -r --where n!=1 n!=2":        "hb exec [FLAGS] --on NODE -- CMD...",
 		"exec --on w* echo hi --exclude w2":      "hb exec [FLAGS] --on NODE -- CMD...",
 		"exec --script s b -x":                   "hb exec [FLAGS] --on NODE -- CMD...",
+		"exec --on w* !w2 uname -r":              "hb exec [FLAGS] --on NODE -- CMD...",
 		"exec uname -r --on":                     "hb exec [FLAGS] --on NODE -- CMD...",
 		"exec --parallel 1 uname -r b":           "hb exec [FLAGS] --on NODE -- CMD...",
 		"exec --on b uname -r --socket s":        "hb exec [FLAGS] --on NODE -- CMD...",

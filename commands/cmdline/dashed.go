@@ -40,7 +40,7 @@ func (a *arranger) cutAtLimit(words []string) (before, rest []string) {
 // That is true of exclusions, and of all long flags, which may be mistyped. If no flag has selected
 // machines, it is also true of any word that could name a machine.
 func ambiguousExec(command []string, selected bool) bool {
-	return slices.ContainsFunc(command[1:], func(word string) bool {
+	return mayExclude(command[0]) || slices.ContainsFunc(command[1:], func(word string) bool {
 		mayNameMachine := !strings.HasPrefix(word, "-") || strings.Contains(word, "=")
 		return strings.HasPrefix(word, "--") || mayExclude(word) || mayNameMachine && !selected
 	})
@@ -86,7 +86,7 @@ func selectsMachines(word string) bool {
 	return name == "--on" || name == "--where" || name == "--pool"
 }
 
-// namesScript reports whether word is --script, beside which no argument is a command.
+// namesScript reports whether word is --script. With that flag, the other words are not a command.
 func namesScript(word string) bool {
 	name, _, _ := strings.Cut(word, "=")
 	return name == "--script"

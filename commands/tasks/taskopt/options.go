@@ -114,7 +114,7 @@ func (o *Options) readCommand(job *client.Job) error {
 	case o.Script != "" && o.Defined != "":
 		return call.Usagef("--script and a NAME exclude each other: %q", o.Defined).WithHint("put the arguments of the script after --: --script %s -- %s", shellwords.Quote(o.Script), shellwords.Join(append([]string{o.Defined}, o.Command...)...))
 	case o.Defined == "" && o.Script == "" && len(o.Command) == 0 && !o.Reboot:
-		return call.Usagef("nothing to run").WithHint("put the command after --: %s -- CMD...", o.CommandName)
+		return call.Usagef("nothing to run").WithHint("add the command at the end of the line: -- CMD...")
 	case o.Label != "" && (o.Defined != "" || o.Script == "" && len(o.Command) == 0):
 		return call.Usagef("--name is for a command or a script: a task that hb.toml defines has its name")
 	case o.Given["signal"] && o.Signal == "":
