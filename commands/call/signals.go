@@ -10,7 +10,8 @@ import (
 )
 
 // Interruptible calls do with a context that SIGINT, SIGTERM and SIGHUP cancel, so that do can
-// clean up before hb exits.
+// clean up before hb exits. It reports a signal even if do succeeds, because the command would
+// otherwise go on as if there had been none.
 func (c *Call) Interruptible(do func(context.Context) error) error {
 	limited, cancel := c.WaitContext()
 	defer cancel()
@@ -18,17 +19,20 @@ func (c *Call) Interruptible(do func(context.Context) error) error {
 	defer end(nil)
 	signals := make(chan os.Signal, 1)
 	console.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
-	defer signal.Stop(signals)
+	received := make(chan error, 1)
 	go func() {
-		select {
-		case sig := <-signals:
-			end(console.SignalError(sig.(syscall.Signal)))
-		case <-ctx.Done():
+		defer close(received)
+		if sig, ok := <-signals; ok {
+			err := console.SignalError(sig.(syscall.Signal))
+			end(err)
+			received <- err
 		}
 	}()
 	err := do(ctx)
-	if err != nil && limited.Err() == nil && ctx.Err() != nil {
-		return context.Cause(ctx)
+	signal.Stop(signals)
+	close(signals)
+	if interrupted := <-received; interrupted != nil {
+		return interrupted
 	}
 	return err
 }
