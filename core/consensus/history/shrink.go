@@ -8,19 +8,19 @@ import (
 	"hb/core/wire"
 )
 
-// CheckQuotaEvery is after how many bytes of new records their size is compared with the quota.
+// CheckQuotaEvery is the number of bytes stored between two checks of the quota.
 const CheckQuotaEvery = 256 << 10
 
-// A Quota says how far the records are to shrink.
+// A Quota limits the total size of the records.
 type Quota struct {
 	Bytes int64
-	Now   int64 // in Unix nanoseconds
-	Spare LastRuns
+	Now   int64    // the time of the eviction, in Unix nanoseconds
+	Spare LastRuns // records that are never evicted
 }
 
-// Shrink deletes records before their time if they take more than limit bytes: the oldest of the
-// jobs that take the most, until a tenth of the limit is free. It spares the last runs of
-// schedules, and returns how many records of each job it has deleted.
+// Shrink evicts records if their total size exceeds limit bytes. It evicts the oldest records of
+// the largest jobs until a tenth of the limit is free, and spares the last runs of schedules. It
+// returns the number of evicted records for each job.
 func (h *Tasks) Shrink(limit, now int64, last LastRuns) (dropped map[string]int64, err error) {
 	h.shrinking.Lock()
 	defer h.shrinking.Unlock()
@@ -31,19 +31,19 @@ func (h *Tasks) Shrink(limit, now int64, last LastRuns) (dropped map[string]int6
 	return h.evict(q, h.change)
 }
 
-// reclaim is called with mu held, after the records have grown by size bytes. A member that catches
-// up stores records faster than Shrink deletes them, so reclaim evicts some itself once they exceed
-// their quota by a quarter. Below that it leaves the work to Shrink, which does not block readers.
+// reclaim evicts records if they exceed their quota by a quarter. This happens when a member catches
+// up, and stores records faster than Shrink evicts them. A smaller excess is left to Shrink, which
+// does not block readers. The caller holds mu, and has just stored size more bytes.
 func (h *Tasks) reclaim(size int64) error {
-	h.unchecked += size
-	if h.OverQuota == nil || size <= 0 || h.unchecked < CheckQuotaEvery {
+	h.untilCheck -= size
+	if h.OverQuota == nil || size <= 0 || h.untilCheck > 0 {
 		return nil
 	}
 	q, over, err := h.OverQuota(h.summary.Bytes / 5 * 4)
 	if err != nil {
 		return err
 	}
-	h.unchecked = 0
+	h.untilCheck = CheckQuotaEvery
 	if !over {
 		return nil
 	}
@@ -51,7 +51,12 @@ func (h *Tasks) reclaim(size int64) error {
 	if len(dropped) > 0 {
 		h.Reclaimed(q)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	// An eviction scans all records, and frees nothing if they are spared. This amortizes its cost.
+	h.untilCheck = h.summary.Bytes / 4
+	return nil
 }
 
 // evict deletes records as Shrink describes. The function locked calls its argument with mu held.
@@ -100,7 +105,7 @@ func (h *Tasks) eachTask(visit func(head, *wire.Task) error) error {
 	})
 }
 
-// noteEvicted counts a task that was archived at a log index, and is deleted before its time.
+// noteEvicted records the eviction of t. Index is the log index at which t was archived.
 func (s *Summary) noteEvicted(t *wire.Task, index uint64, now int64) {
 	s.Dropped += 1 + int64(t.Elements)
 	s.DroppedJob = ledger.Job(t)

@@ -11,29 +11,13 @@ import (
 	"hb/core/wire"
 )
 
-// A member that catches up gets the records of many tasks before Shrink has a turn.
-func TestABacklogOfRecordsStaysNearItsQuota(t *testing.T) {
-	const (
-		quota = 4 << 20
-		tasks = 3000
-	)
-	m := newMember(t)
-	m.schedule("backup")
-	backup := m.fire("backup", 0)
-	stopping := true
-	m.records.OverQuota = func(size int64) (Quota, bool, error) {
-		if size > quota && stopping {
-			return Quota{}, false, os.ErrClosed
-		}
-		return Quota{Bytes: quota, Now: m.now, Spare: LastRunsOf(m.state.Schedules())}, size > quota, nil
-	}
-	reported := false
-	m.records.Reclaimed = func(Quota) { reported = true }
-
+// cancelLargeTasks submits and cancels tasks of 14 kB. It returns their IDs, and the records that
+// have left the ledger. Those are not yet added to the history.
+func (m *member) cancelLargeTasks(count int64) ([]core.TaskID, ledger.Moved) {
 	bulky := job("bulky")
 	bulky.Argv = append(bulky.Argv, strings.Repeat("x", 14000))
 	var ids []core.TaskID
-	for n := range int64(tasks) {
+	for n := range count {
 		id := core.MintTaskID(m.now/1e6+n, [10]byte{1})
 		ids = append(ids, id)
 		m.state.Apply(m.state.Applied()+1, &wire.Entry{WallNanos: m.now + n*1e6, Commands: []*wire.Command{
@@ -42,11 +26,41 @@ func TestABacklogOfRecordsStaysNearItsQuota(t *testing.T) {
 		}})
 	}
 	backlog, _ := m.state.TakeMoved()
-	m.records.Add(backlog)
-	if m.records.Sync() == nil {
-		t.Error("Sync succeeded, although the backlog could neither be kept nor evicted")
+	return ids, backlog
+}
+
+// A member that catches up gets the records of many tasks before Shrink has a turn. This one also
+// restarts in the middle of them.
+func TestABacklogOfRecordsStaysNearItsQuota(t *testing.T) {
+	const quota = 4 << 20
+	m := newMember(t)
+	m.schedule("backup")
+	backup := m.fire("backup", 0)
+	ids, backlog := m.cancelLargeTasks(3000)
+
+	// A node that is stopping cannot tell which records to spare.
+	m.records.OverQuota = func(size int64) (Quota, bool, error) {
+		if size > quota {
+			return Quota{}, false, os.ErrClosed
+		}
+		return Quota{}, false, nil
 	}
-	stopping = false
+	m.records.Add(backlog)
+	for range 2 {
+		if m.records.Sync() == nil {
+			t.Error("Sync succeeded, although the backlog could neither be kept nor evicted")
+		}
+	}
+	m.check(m.db.Close())
+
+	// After the restart, the log yields the same backlog again.
+	m.open()
+	m.records.OverQuota = func(size int64) (Quota, bool, error) {
+		return Quota{Bytes: quota, Now: m.now, Spare: LastRunsOf(m.state.Schedules())}, size > quota, nil
+	}
+	reported := false
+	m.records.Reclaimed = func(Quota) { reported = true }
+	m.records.Add(backlog)
 	m.check(m.records.Sync())
 
 	file, err := os.Stat(filepath.Join(m.dir, FileName))
@@ -69,5 +83,31 @@ func TestABacklogOfRecordsStaysNearItsQuota(t *testing.T) {
 	}
 	if m.task(backup).GetStatus() != ledger.Succeeded {
 		t.Error("the last run of the schedule is gone")
+	}
+}
+
+// Each eviction scans all records, so evictions that free nothing must become rarer.
+func TestSparedRecordsAboveTheQuotaAreRarelyScanned(t *testing.T) {
+	const quota = 4 << 20
+	m := newMember(t)
+	ids, backlog := m.cancelLargeTasks(3000)
+	spare := LastRuns{}
+	for _, id := range ids {
+		spare[id] = 0
+	}
+	scans := 0
+	m.records.OverQuota = func(size int64) (Quota, bool, error) {
+		if size > quota {
+			scans++
+		}
+		return Quota{Bytes: quota, Now: m.now, Spare: spare}, size > quota, nil
+	}
+	m.records.Reclaimed = func(Quota) { t.Error("a spared record was evicted") }
+	m.records.Add(backlog)
+	m.check(m.records.Sync())
+
+	// Growing by a quarter, 5 MiB become more than the backlog's 42 MB in ten steps.
+	if scans == 0 || scans > 10 {
+		t.Errorf("got %d scans, want 1 to 10", scans)
 	}
 }

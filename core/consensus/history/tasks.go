@@ -65,7 +65,8 @@ type Tasks struct {
 	// quota. Both are called with mu held. After an error, the added records stay in the queue.
 	OverQuota func(size int64) (q Quota, over bool, err error)
 	Reclaimed func(Quota)
-	unchecked int64 // bytes stored since the last call of OverQuota; guarded by mu
+
+	untilCheck int64 // bytes to store before the next call of OverQuota; guarded by mu
 
 	expired   atomic.Int64 // the time of the last Expire
 	searching sync.Mutex   // held by Find
