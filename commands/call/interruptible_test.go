@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"os"
+	"os/signal"
 	"syscall"
 	"testing"
 
@@ -14,15 +15,23 @@ import (
 )
 
 func TestASignalCountsAlthoughTheStepSucceeds(t *testing.T) {
-	c := &Call{Context: cli.NewContext(cli.NewApp(), flag.NewFlagSet("hb", flag.ContinueOnError), nil)}
-	err := c.Interruptible(func(ctx context.Context) error {
-		if err := syscall.Kill(os.Getpid(), syscall.SIGTERM); err != nil {
-			return err
-		}
-		<-ctx.Done()
-		return nil
-	})
-	if !errors.Is(err, console.Exit(143)) {
-		t.Errorf("got %v, want the exit code 143", err)
+	codes := map[syscall.Signal]int{syscall.SIGHUP: 129, syscall.SIGINT: 130, syscall.SIGTERM: 143}
+	for sig, code := range codes {
+		t.Run(sig.String(), func(t *testing.T) {
+			if signal.Ignored(sig) {
+				t.Skipf("the test was started with the signal %q ignored, so hb ignores it too", sig)
+			}
+			c := &Call{Context: cli.NewContext(cli.NewApp(), flag.NewFlagSet("hb", flag.ContinueOnError), nil)}
+			err := c.Interruptible(func(ctx context.Context) error {
+				if err := syscall.Kill(os.Getpid(), sig); err != nil {
+					return err
+				}
+				<-ctx.Done()
+				return nil
+			})
+			if !errors.Is(err, console.Exit(code)) {
+				t.Errorf("got %v, want the exit code %d", err, code)
+			}
+		})
 	}
 }
