@@ -15,12 +15,7 @@ import (
 // founder must not run.
 func (n *node) authority(t *testing.T) *pki.Authority {
 	t.Helper()
-	return authorityIn(t, n.Data())
-}
-
-// authorityIn takes it up from the data directory of a voter.
-func authorityIn(t *testing.T, data string) *pki.Authority {
-	t.Helper()
+	data := n.Data()
 	own, err := pki.Load(data)
 	if err != nil {
 		t.Fatal(err)
@@ -45,12 +40,7 @@ func authorityIn(t *testing.T, data string) *pki.Authority {
 // until has a machine's certificate end at another time.
 func (n *node) until(t *testing.T, a *pki.Authority, end time.Time) {
 	t.Helper()
-	renew(t, n.Data(), a, end)
-}
-
-// renew gives the node of a data directory a certificate that ends then.
-func renew(t *testing.T, data string, a *pki.Authority, end time.Time) {
-	t.Helper()
+	data := n.Data()
 	own, err := pki.Load(data)
 	if err != nil {
 		t.Fatal(err)

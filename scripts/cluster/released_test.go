@@ -12,8 +12,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"hb/core/trust/pki"
 )
 
 // testdata/released has what released versions left on disks, and what they answered
@@ -34,6 +32,9 @@ func TestWhatReleasedVersionsLeftIsOpenedAndAnsweredAsByThem(t *testing.T) {
 	if err != nil || len(releases) == 0 {
 		t.Fatalf("no data of any release: %v", err)
 	}
+	// Events and certificates expire, and schedules fall due. So the nodes run an hour after the data
+	// was written, whatever today's date is. They see their directory as /mnt.
+	program := buildWithFakeClock(t, "/mnt/clock-offset")
 	for _, data := range releases {
 		release := filepath.Dir(data)
 		t.Run(filepath.Base(release), func(t *testing.T) {
@@ -42,8 +43,12 @@ func TestWhatReleasedVersionsLeftIsOpenedAndAnsweredAsByThem(t *testing.T) {
 			if out, err := exec.Command("tar", "-xzf", data, "--no-same-owner", "-C", dir).CombinedOutput(); err != nil {
 				t.Fatalf("%v: %s", err, out)
 			}
-			renewAll(t, dir)
-			play := exec.Command("../../testdata/released/play", binary(t), dir)
+			snapshot, err := os.Stat(filepath.Join(dir, "snapshot"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			setClockOffset(t, filepath.Join(dir, "clock-offset"), time.Until(snapshot.ModTime())+time.Hour)
+			play := exec.Command("../../testdata/released/play", program, dir)
 			var said bytes.Buffer
 			play.Stderr = &said
 			now, err := play.Output()
@@ -58,23 +63,6 @@ func TestWhatReleasedVersionsLeftIsOpenedAndAnsweredAsByThem(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-// renewAll gives the nodes certificates of today: a machine that was off for months
-// would have to join again.
-func renewAll(t *testing.T, dir string) {
-	t.Helper()
-	authority := authorityIn(t, filepath.Join(dir, "voter"))
-	if made, err := os.Stat(filepath.Join(dir, "snapshot")); err != nil || time.Now().Before(made.ModTime()) {
-		t.Skipf("SKIPPED: this machine's clock is before the release, so the data of released versions is NOT tested in this run (%v)", err)
-	}
-	nodes := []string{"voter", "member"}
-	if _, err := os.Stat(filepath.Join(dir, "worker")); err == nil {
-		nodes = append(nodes, "worker")
-	}
-	for _, node := range nodes {
-		renew(t, filepath.Join(dir, node), authority, time.Now().Add(pki.Lifetime))
 	}
 }
 
