@@ -25,6 +25,7 @@ func (c *Call) Interruptible(do func(context.Context) error) error {
 		if sig, ok := <-signals; ok {
 			err := console.SignalError(sig.(syscall.Signal))
 			end(err)
+			console.AbortBlockedOutput()
 			received <- err
 		}
 	}()

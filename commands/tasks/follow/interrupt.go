@@ -34,6 +34,7 @@ func (r *run) followSignals(ctx context.Context, detach context.CancelCauseFunc)
 			case sig := <-signals:
 				if sig != syscall.SIGINT || !first {
 					detach(detached{sig, !first && r.awaitCancellation()})
+					console.AbortBlockedOutput()
 					return
 				}
 				close(r.interrupt)
