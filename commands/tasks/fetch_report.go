@@ -54,7 +54,7 @@ func (r *fetchReporter) conclude(ctx context.Context, report client.DownloadRepo
 	if err := ctx.Err(); err != nil && len(report.Missing) > 0 {
 		return report.Missing[len(report.Missing)-1].Err
 	}
-	if r.later && !elements && len(report.Partial) > 0 {
+	if !elements && len(report.Partial) > 0 && (r.later || report.Partial[0].Status == api.Cancelled) {
 		r.note(fmt.Sprintf("the status of task %s is %s, so its files may be incomplete", r.id, report.Partial[0].Status))
 	}
 	faults, open, failed := r.faults(report)
