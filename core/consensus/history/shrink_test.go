@@ -59,7 +59,12 @@ func TestABacklogOfRecordsStaysNearItsQuota(t *testing.T) {
 		return Quota{Bytes: quota, Now: m.now, Spare: LastRunsOf(m.state.Schedules())}, size > quota, nil
 	}
 	reported := false
-	m.records.Reclaimed = func(Quota) { reported = true }
+	m.records.Reclaimed = func(Quota) {
+		reported = true
+		if m.records.Status().Records == 0 {
+			t.Error("during the backlog, the status lacks the records from before the restart")
+		}
+	}
 	m.records.Add(backlog)
 	m.check(m.records.Sync())
 

@@ -152,7 +152,7 @@ func (h *Tasks) Sync() error {
 func (h *Tasks) change(do func() error) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	defer func() { h.status.Store(&Status{h.summary, !h.summary.Have.contains(span{0, h.want})}) }()
+	defer h.publishStatus()
 	if err := h.load(); err != nil {
 		return err
 	}
@@ -160,6 +160,7 @@ func (h *Tasks) change(do func() error) error {
 	count := len(h.queue)
 	h.queueMu.Unlock()
 	for range count {
+		h.publishStatus() // a backlog may take many seconds to store
 		h.queueMu.Lock()
 		m := h.queue[0]
 		h.queueMu.Unlock()
@@ -175,6 +176,11 @@ func (h *Tasks) change(do func() error) error {
 		return err
 	}
 	return do()
+}
+
+// publishStatus updates the result of Status. The caller holds mu.
+func (h *Tasks) publishStatus() {
+	h.status.Store(&Status{h.summary, !h.summary.Have.contains(span{0, h.want})})
 }
 
 // load reads the summary, and brings it up to date after a repair.
