@@ -19,7 +19,7 @@ func TestASignalCountsAlthoughTheStepSucceeds(t *testing.T) {
 	for sig, code := range codes {
 		t.Run(sig.String(), func(t *testing.T) {
 			if signal.Ignored(sig) {
-				t.Skipf("the test was started with the signal %q ignored, so hb ignores it too", sig)
+				t.Skipf("SKIPPED: the parent process ignores the signal %q, so it is NOT tested in this run", sig)
 			}
 			c := &Call{Context: cli.NewContext(cli.NewApp(), flag.NewFlagSet("hb", flag.ContinueOnError), nil)}
 			err := c.Interruptible(func(ctx context.Context) error {
