@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"hb/scripts/fakeclock"
 )
 
 // clockSet sets one member's clock a day ahead, then a day back, and has it right
@@ -11,7 +13,7 @@ import (
 func clockSet(f *faulty) {
 	n, stopped := f.member(), f.c.leader(f.c.nodes[0])
 	file := filepath.Join(f.t.TempDir(), "clock-offset")
-	program := buildWithFakeClock(f.t, file)
+	program := fakeclock.Build(f.t, file)
 	f.sick(n) // it is stopped first, which its host tells the others
 	f.c.halt(n)
 	n.Program = program
@@ -19,7 +21,7 @@ func clockSet(f *faulty) {
 	f.c.must(n, "wait", "ready", "members=5", "--timeout", "60s")
 	before := f.deaths(n)
 	for _, by := range []time.Duration{24 * time.Hour, -24 * time.Hour, 0} {
-		setClockOffset(f.t, file, by)
+		fakeclock.SetOffset(f.t, file, by)
 		f.wait(8 * time.Second) // the node looks at the wall clock every few seconds
 		f.stopped(3*time.Second, stopped)
 		f.settled()

@@ -27,8 +27,9 @@ func reservedPackages() []reserved {
 		{"pgregory.net/rapid", nil, "it is for tests"},
 		{"github.com/rogpeppe/go-internal", []string{"commands/apptest/"}, "it is for tests"},
 		{"hb/commands/apptest", nil, "it is for tests"},
+		{"hb/scripts/fakeclock", nil, "it is for tests"},
 		{"hb/commands/fakenode", []string{"commands/apptest/"}, "it is for tests"},
-		{"testing", []string{"core/membership/detect/detecttest/", "core/wire/alloctest/", "core/wire/released/", "core/client/clienttest/", "netutil/nettest/", "core/daemon/service/servicetest/", "core/text/shellwords/shelltest/", "commands/apptest/"}, "it is for tests"},
+		{"testing", []string{"scripts/fakeclock/", "core/membership/detect/detecttest/", "core/wire/alloctest/", "core/wire/released/", "core/client/clienttest/", "netutil/nettest/", "core/daemon/service/servicetest/", "core/text/shellwords/shelltest/", "commands/apptest/"}, "it is for tests"},
 	}
 }
 

@@ -1,8 +1,9 @@
-package cluster
+package released
 
 import (
 	"bytes"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,14 +13,23 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"hb/scripts/fakeclock"
 )
 
-// testdata/released has what released versions left on disks, and what they answered
-// when they opened it (README.md there). Whoever upgrades has the same: this hb opens it,
-// and its answers have at least what theirs had.
-func TestWhatReleasedVersionsLeftIsOpenedAndAnsweredAsByThem(t *testing.T) {
-	skipIfShort(t)
-	t.Parallel()
+func TestMain(m *testing.M) {
+	// The subtests mostly wait, so more of them run at once than there are processors.
+	if err := flag.Set("test.parallel", "8"); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
+
+// This hb opens the data of each release. Its answers must contain all that the release answered.
+func TestReleasedDataGivesTheRecordedAnswers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: the data of released versions is NOT tested in this run")
+	}
 	for _, tool := range []string{"bash", "unshare", "curl", "tar"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			t.Skipf("SKIPPED: %s is not installed, so the data of released versions is NOT tested in this run", tool)
@@ -34,7 +44,7 @@ func TestWhatReleasedVersionsLeftIsOpenedAndAnsweredAsByThem(t *testing.T) {
 	}
 	// Events and certificates expire, and schedules fall due. So the nodes run an hour after the data
 	// was written, whatever today's date is. They see their directory as /mnt.
-	program := buildWithFakeClock(t, "/mnt/clock-offset")
+	program := fakeclock.Build(t, "/mnt/clock-offset")
 	for _, data := range releases {
 		release := filepath.Dir(data)
 		t.Run(filepath.Base(release), func(t *testing.T) {
@@ -47,7 +57,7 @@ func TestWhatReleasedVersionsLeftIsOpenedAndAnsweredAsByThem(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			setClockOffset(t, filepath.Join(dir, "clock-offset"), time.Until(snapshot.ModTime())+time.Hour)
+			fakeclock.SetOffset(t, filepath.Join(dir, "clock-offset"), time.Until(snapshot.ModTime())+time.Hour)
 			play := exec.Command("../../testdata/released/play", program, dir)
 			var said bytes.Buffer
 			play.Stderr = &said
@@ -66,7 +76,7 @@ func TestWhatReleasedVersionsLeftIsOpenedAndAnsweredAsByThem(t *testing.T) {
 	}
 }
 
-// answer is what one call came to.
+// An answer is the exit code and the output of one call.
 type answer struct {
 	call, exit string
 	records    any
@@ -160,8 +170,8 @@ func compareAnswers(t *testing.T, release string, text []byte) {
 	}
 }
 
-// missing tells what an answer lacks of what both recorded ones have: keys, the types of
-// their values, the members of lists, and the values that stand on disk.
+// missing compares the answer now with the two recorded answers a and b. It reports missing keys,
+// missing elements of lists, changed types, and changes to stored values.
 func missing(path string, a, b, now any) (problems []string) {
 	if a == nil || b == nil {
 		return nil
@@ -232,8 +242,8 @@ func withoutRecalled(attempts []any, recorded int) []any {
 	return attempts
 }
 
-// happened reports whether something in both recorded answers is no part of what was stored:
-// it happened while the release opened that, at another time in each.
+// happened reports whether an element arose during the recording, and is not part of the stored
+// data. Such an element has different times in the two recorded answers.
 func happened(a, b any) bool {
 	fields, _ := a.(map[string]any)
 	others, _ := b.(map[string]any)
@@ -243,8 +253,8 @@ func happened(a, b any) bool {
 	return fields["time"] != others["time"] || fields["name"] == "unplaced" // a figure that counts tasks by their age
 }
 
-// same finds the element of a list that stands for the same thing: by what names it, or
-// by its place. One that is alone needs no name.
+// same returns the counterpart of element in list. It matches by name, or by position if the
+// element has no name or the list has only one.
 func same(element any, place int, list []any) any {
 	name := nameOf(element)
 	if len(list) == 1 && place == 0 {

@@ -1,4 +1,6 @@
-package cluster
+// Package fakeclock builds an hb whose wall clock a test can set. Linux has no namespace for the
+// wall clock, so the build patches the standard library.
+package fakeclock
 
 import (
 	"encoding/json"
@@ -10,8 +12,8 @@ import (
 	"time"
 )
 
-// fakeClockSource is added to the package time, whose own Now is renamed to realNow.
-const fakeClockSource = `package time
+// patch is added to the package time, whose own Now is renamed to realNow.
+const patch = `package time
 
 import "sync/atomic"
 
@@ -44,10 +46,9 @@ func init() {
 }
 `
 
-// buildWithFakeClock builds an hb that adds the duration in offsetFile to its wall clock, and returns
-// its path. Its monotonic clock is unchanged. Linux has no namespace for the wall clock, so the build
-// patches the standard library.
-func buildWithFakeClock(t *testing.T, offsetFile string) string {
+// Build builds an hb that adds the duration in offsetFile to its wall clock, and returns
+// its path. Its monotonic clock is unchanged.
+func Build(t *testing.T, offsetFile string) string {
 	t.Helper()
 	dir := t.TempDir()
 	write := func(name, text string) string {
@@ -77,7 +78,7 @@ func buildWithFakeClock(t *testing.T, offsetFile string) string {
 	added := filepath.Join(root, "src/time/fake.go")
 	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {
 		original: write("time.go", strings.Replace(string(source), "\nfunc Now(", "\nfunc realNow(", 1)),
-		added:    write("fake.go", fakeClockSource),
+		added:    write("fake.go", patch),
 	}})
 	if err != nil {
 		t.Fatal(err)
@@ -95,8 +96,8 @@ func buildWithFakeClock(t *testing.T, offsetFile string) string {
 	return program
 }
 
-// setClockOffset writes the offset of a fake clock. Running programs read it within 100 ms.
-func setClockOffset(t *testing.T, offsetFile string, offset time.Duration) {
+// SetOffset writes the offset of a fake clock. Running programs read it within 100 ms.
+func SetOffset(t *testing.T, offsetFile string, offset time.Duration) {
 	t.Helper()
 	next := offsetFile + ".next"
 	if err := os.WriteFile(next, []byte(offset.String()), 0o644); err != nil {
