@@ -203,7 +203,7 @@ func (a *arranger) flag(shown, name, value string, has bool, rest []string) ([]s
 			return nil, core.Faultf(core.CodeUsage, "%s is given no value in front of --", shown).WithHint("is a variable empty?")
 		}
 		value, rest = rest[0], rest[1:]
-		if a.longFlag(value) != nil {
+		if a.longFlag(value) != nil || value == "--help" {
 			a.out.Warnings = append(a.out.Warnings, fmt.Sprintf("%s is taken as the value of %s, and not as a flag", shellwords.Quote(value), shown))
 		}
 	}
