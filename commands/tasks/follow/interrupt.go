@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hb/commands/console"
+	"hb/core"
 	"hb/core/client"
 )
 
@@ -50,11 +51,26 @@ func (r *run) followSignals(ctx context.Context, detach context.CancelCauseFunc)
 // it, because timeout(1) sends its signal twice.
 func (r *run) awaitCancellation() bool {
 	select {
-	case <-r.cancelled:
-		return true
+	case accepted := <-r.cancelled:
+		return accepted
 	case <-time.After(submitGrace):
 		return false
 	}
+}
+
+// detachTimeout limits the last request that hb makes after a signal has told it to exit.
+const detachTimeout = time.Second
+
+// detachedAfterEnd returns the error for a signal that came while hb was still printing an ended
+// task, as with a slow reader. It returns nil unless the task is known to have ended.
+func (r *run) detachedAfterEnd(d detached, id string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), detachTimeout)
+	defer cancel()
+	task, err := r.client.Task(ctx, id)
+	if err != nil || task.Ended == nil {
+		return nil
+	}
+	return core.Faultf(d.code(), "detached from task %s, which has ended as %s", id, task.Status).WithHint("see all of its output: hb logs %s", id)
 }
 
 // cancelOn calls cancel when interrupt is closed, unless ctx ends first.
@@ -93,9 +109,7 @@ func (r *run) cancelTask(task *client.TaskHandle) {
 	id, answer := task.Current(), make(chan error, 1)
 	go func() {
 		err := task.Cancel(ctx)
-		if err == nil {
-			close(r.cancelled)
-		}
+		r.cancelled <- err == nil
 		answer <- err
 	}()
 	if !c.Quiet && id != "" {

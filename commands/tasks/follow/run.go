@@ -65,7 +65,7 @@ type run struct {
 	client     *client.Client
 	job        *client.Job   // nil if the task was submitted earlier
 	interrupt  chan struct{} // closed at the first ^C
-	cancelled  chan struct{} // closed when the node has confirmed the cancellation
+	cancelled  chan bool     // receives whether the node has accepted the cancellation
 	noOutput   bool
 	noWait     bool
 	hinted     bool // see hintAtExec
@@ -80,7 +80,7 @@ func Run(ctx context.Context, c *console.Console, cl *client.Client, job *client
 	ctx, detach := context.WithCancelCause(ctx)
 	defer detach(nil)
 	console.SurviveSIGPIPE()
-	r := &run{Options: o, console: c, client: cl, job: job, interrupt: make(chan struct{}), cancelled: make(chan struct{}), noOutput: c.Quiet}
+	r := &run{Options: o, console: c, client: cl, job: job, interrupt: make(chan struct{}), cancelled: make(chan bool, 1), noOutput: c.Quiet}
 	defer r.followSignals(ctx, detach)()
 	err := r.submitAndFollow(ctx)
 	select {
@@ -135,6 +135,9 @@ func (r *run) follow(ctx context.Context, task *client.TaskHandle) (err error) {
 	}
 	if errors.Is(err, console.ErrUnread) {
 		return leaveUnread(ctx, r.console, r.client, task.ID, r.interrupt)
+	}
+	if d, ok := errors.AsType[detached](context.Cause(ctx)); ok && err != nil {
+		return cmp.Or(r.detachedAfterEnd(d, task.ID), err)
 	}
 	return err
 }
