@@ -260,4 +260,7 @@ Other signals do not cancel the task. After SIGTERM or SIGHUP, hb exits 125.
 Under nohup, hb ignores SIGHUP. If hb writes to a closed pipe, as in
 "hb run -- yes | head -1", it exits 141. ^Z suspends hb, but not the task. To
 end a task that is still running, look up its ID with "hb tasks", and then use
-"hb task cancel".`
+"hb task cancel".
+
+Once the task has ended and hb fetches its files, a signal stops the copy. If
+the task has succeeded, hb then exits with 128 plus the number of the signal.`
