@@ -22,8 +22,8 @@ func AbortBlockedOutput() {
 	})
 }
 
-// abortIfBlocked makes the pending write to f fail, and all later ones, unless f has room for more
-// data. Fd is the descriptor of f. If a step fails, hb keeps waiting for the reader.
+// abortIfBlocked makes pending and future writes to f fail if its descriptor, fd, is not ready for
+// writing. It is best effort: after an error, the writes stay blocked.
 func abortIfBlocked(f *os.File, fd int) {
 	ready, _ := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLOUT}}, 0)
 	if ready > 0 {

@@ -262,5 +262,6 @@ Under nohup, hb ignores SIGHUP. If hb writes to a closed pipe, as in
 end a task that is still running, look up its ID with "hb tasks", and then use
 "hb task cancel".
 
-Once the task has ended and hb fetches its files, a signal stops the copy. If
-the task has succeeded, hb then exits with 128 plus the number of the signal.`
+With --fetch, hb copies the task's files after the task has ended. ^C, SIGTERM
+and SIGHUP stop that copy. If the task itself succeeded, hb's exit code is then
+128 plus the number of the signal, such as 143 for SIGTERM.`

@@ -70,7 +70,7 @@ Examples:
 
     hb schedule resume disks`},
 			name("remove", "remove a schedule",
-				"Removes a schedule. hb cancels and names the runs that are waiting for their\n--jitter or for a retry. The schedule's other runs continue, but are not\nretried.\n\nThere is one exception if an ordinary user removes an administrator's schedule:\na run keeps its retries while a task with --user waits for it.\n\nExamples:\n\n    hb schedule remove disks", runScheduleRemove),
+				"Removes a schedule. hb cancels and names the runs that are waiting for their\n--jitter or for a retry. The schedule's other runs continue, but are not\nretried.\n\nThere is one exception. If an ordinary user removes an administrator's schedule,\na run is still retried as long as another task, submitted with --user, waits for\nthat run to end.\n\nExamples:\n\n    hb schedule remove disks", runScheduleRemove),
 		},
 	}
 }

@@ -105,7 +105,7 @@ func (h *Tasks) eachTask(visit func(head, *wire.Task) error) error {
 	})
 }
 
-// noteEvicted records the eviction of t. Index is the log index at which t was archived.
+// noteEvicted records the eviction of t, which was archived at the given log index.
 func (s *Summary) noteEvicted(t *wire.Task, index uint64, now int64) {
 	s.Dropped += 1 + int64(t.Elements)
 	s.DroppedJob = ledger.Job(t)
