@@ -34,7 +34,8 @@ type Features uint16
 //	10	hb 0.7: likewise
 //	11	hb 0.8: likewise
 //	12	hb 0.9: likewise
-const FeaturesNow Features = 12
+//	13	hb 0.10: likewise
+const FeaturesNow Features = 13
 
 // FeaturesWorkers is the level from which tokens admit workers, and tasks name their pools.
 const FeaturesWorkers Features = 9
