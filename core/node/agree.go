@@ -316,7 +316,7 @@ func (n *Node) overdue() *wire.MemberDown {
 
 func (n *Node) proposeAgreed(c *wire.Command) {
 	n.agreement.flying++
-	n.commit.Propose(c, func(a commit.Result) {
+	n.commit.Decide(c, func(a commit.Result) {
 		n.agreement.flying--
 		n.agreeSoon()
 		if a.Err() != nil {

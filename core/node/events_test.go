@@ -20,7 +20,7 @@ func TestWhoIsForgottenDidNotLeaveOnItsOwnWish(t *testing.T) {
 		{Body: &wire.Command_Forget{Forget: &wire.Forget{Node: 9, Instance: 1, Force: true}}},
 	} {
 		applied := false
-		s.n.commit.Propose(c, func(commit.Result) { applied = true })
+		s.n.commit.Decide(c, func(commit.Result) { applied = true })
 		s.until(fmt.Sprintf("applies %T", c.Body), func() bool { return applied })
 	}
 	var told []string

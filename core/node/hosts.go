@@ -36,6 +36,10 @@ func (h commitHost) MayPropose(from core.NodeID, c *wire.Command) bool {
 	return h.n.has(from, commandRight(from, c))
 }
 
+func (h commitHost) LeaderOnly(c *wire.Command) bool {
+	return commandRight(h.n.self.ID, c) == nobodys
+}
+
 func (h commitHost) Screen(c *wire.Command) {
 	switch c.Body.(type) {
 	case *wire.Command_Admit:

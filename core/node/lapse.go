@@ -49,7 +49,7 @@ func (n *Node) forgetLapsed() {
 		}
 		n.log(false, fmt.Sprintf("%s has been down for %v, so the cluster forgets it: its join token says so (--forget-after)", m.Row.Name, core.FormatDuration(time.Duration(at-m.SinceNanos))))
 		forget := &wire.Forget{Node: m.Row.Id, Instance: m.Row.Instance, Lapsed: true}
-		n.commit.Propose(&wire.Command{Body: &wire.Command_Forget{Forget: forget}}, func(commit.Result) {})
+		n.commit.Decide(&wire.Command{Body: &wire.Command_Forget{Forget: forget}}, func(commit.Result) {})
 	}
 }
 

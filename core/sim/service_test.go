@@ -6,22 +6,14 @@ import (
 	"time"
 
 	"hb/core/consensus/ledger/directory"
-	"hb/core/locks/hold"
 )
 
 // addressLease is the default lease of hb lock --address.
 const addressLease = 2500 * time.Millisecond
 
 // shareAddress runs hb lock --address on the hosts. The first gets the address.
-func shareAddress(d *failovers, hosts ...int) (holders []*holder) {
-	l := newLockers(d.w)
-	o := hold.Options{Address: "address", Lease: addressLease, Wait: true, Service: true}
-	for _, host := range hosts {
-		holders = append(holders, l.newHolder(host, serviceRequest(addressLease, false), o, func() {}))
-		d.within("the first host has the address", d.w.now, 5*time.Second, func() bool { return holders[0].hasAddress })
-	}
-	d.wait(time.Second + d.upTo(time.Second))
-	return holders
+func shareAddress(d *failovers, hosts ...int) []*holder {
+	return holdService(d, addressLease, hosts...)
 }
 
 // stutter makes all nodes stand still and run in turns, for about stop and run, until a moment.

@@ -131,7 +131,7 @@ func (m *Machine) endSilent(now core.Instant, id Session, x *wire.LockSession) {
 	}
 	if now >= end {
 		k.ending, end = now, now.Add(endAgain)
-		m.put(End{Command: &wire.Command{Body: &wire.Command_ReleaseLock{ReleaseLock: &wire.ReleaseLock{Session: x.Session, Lost: true}}}})
+		m.put(Verdict{Command: &wire.Command{Body: &wire.Command_ReleaseLock{ReleaseLock: &wire.ReleaseLock{Session: x.Session, Lost: true}}}})
 	}
 	m.keeper.leases[id] = k
 	m.wake(end)

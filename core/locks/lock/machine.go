@@ -142,6 +142,9 @@ type (
 	// End is to be put in the log; nobody waits for an answer.
 	End struct{ Command *wire.Command }
 
+	// Verdict is what this leader has found, and may put in the log only during its term.
+	Verdict struct{ Command *wire.Command }
+
 	// AskLease asks the leader to renew. Ready are those of the sessions that could take over.
 	AskLease struct {
 		ID              uint64
@@ -170,6 +173,7 @@ type (
 
 func (Acquire) effect()  {}
 func (End) effect()      {}
+func (Verdict) effect()  {}
 func (AskLease) effect() {}
 func (Held) effect()     {}
 func (Waiting) effect()  {}

@@ -94,6 +94,10 @@ func (l *lab) do(i int, ev Event) {
 			if !l.cut[i] {
 				l.apply(f.Command)
 			}
+		case Verdict:
+			if !l.cut[i] {
+				l.apply(f.Command)
+			}
 		}
 	}
 }

@@ -78,7 +78,7 @@ func (m *Machine) keepReadiness(now core.Instant) {
 				if r.proposed == 0 || now.Sub(r.proposed) >= readyAgain {
 					r.proposed = now
 					c := &wire.SetLockReady{Name: l.Name, Node: node, Fence: holder.Fence, Ready: !listed}
-					m.put(End{Command: &wire.Command{Body: &wire.Command_SetLockReady{SetLockReady: c}}})
+					m.put(Verdict{Command: &wire.Command{Body: &wire.Command_SetLockReady{SetLockReady: c}}})
 				}
 			}
 			if listed { // look again when it can expire, and then each second

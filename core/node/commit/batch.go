@@ -68,7 +68,7 @@ func (p *Pipeline) HandlePropose(from core.NodeID, m *wire.Propose) {
 		p.Redirect(c)
 	case p.pending.has(p.view.Log().Term(), c):
 	case !p.host.MayPropose(from, c):
-		p.Reject(c, core.Faultf(core.CodeDenied, "only the leader itself proposes this"))
+		p.Reject(c, errLeaderOnly())
 	default:
 		p.host.Screen(c)
 	}
@@ -81,10 +81,10 @@ func (p *Pipeline) Reject(c *wire.Command, why *core.Fault) {
 
 // Redirect tells the proposer of c that this node does not lead.
 func (p *Pipeline) Redirect(c *wire.Command) {
-	p.Reject(c, core.Faultf(core.CodeNoQuorum, "this node does not lead"))
+	p.Reject(c, errNotLeading())
 }
 
-// Enqueue adds c to the leader's batch.
+// Enqueue adds a command that has passed Host.Screen to the leader's batch.
 func (p *Pipeline) Enqueue(c *wire.Command) {
 	if x := c.GetExpire(); x != nil {
 		x.DoubtNanos = p.view.ClusterWall() - p.view.ExpiryWall()

@@ -1,8 +1,10 @@
 // Package commit brings commands into the replicated log and confirms linearizable
 // reads, wherever the leader is.
 //
-// A proposal is sent to the leader, and sent again after a while or a change of leader
-// unless it is a note, which the ledger cannot recognize as a repeat. The leader screens
+// A command is either a request or a verdict. Any leader may commit a request ([Pipeline.Propose]).
+// It is sent to the leader, and sent again after a while or a change of leader unless it is a
+// note, which the ledger cannot recognize as a repeat. A verdict is what a leader has found out
+// itself ([Pipeline.Decide]), and ends with that leader's term. The leader screens
 // commands and gathers them in a batch while its disk is busy. A read uses Raft's read
 // index (Ongaro 2014, section 6.4); reads that wait at the same time share one round.
 //
@@ -34,6 +36,8 @@ type Host interface {
 	StepLog(replog.Event)
 	// MayPropose reports whether another member has the right to propose a command.
 	MayPropose(from core.NodeID, c *wire.Command) bool
+	// LeaderOnly reports whether a command can only be a verdict. Propose refuses those.
+	LeaderOnly(*wire.Command) bool
 	// Screen is the leader's check of a proposal. It must lead to Enqueue, Reject or Redirect.
 	Screen(*wire.Command)
 	// WithGrants returns the commands of an entry, each submit followed by its grant if
@@ -97,8 +101,9 @@ func (p *Pipeline) Resend() {
 	}
 }
 
-// Deposed tells the proposers of the batch to ask the next leader.
+// Deposed tells the proposers of the batch to ask the next leader, and fails the open verdicts.
 func (p *Pipeline) Deposed() {
+	p.withdrawVerdicts()
 	p.returnBatch()
 	clear(p.reads.remote)
 }

@@ -1,6 +1,7 @@
 package commit
 
 import (
+	"fmt"
 	"time"
 
 	"hb/core"
@@ -43,6 +44,11 @@ func (r Result) Err() *core.Fault {
 	return r.Verdict.Fault()
 }
 
+// redirected reports whether the member that got the command did not lead.
+func (r Result) redirected() bool {
+	return r.Fence == 0 && r.Verdict.GetCode() == uint32(core.CodeNoQuorum)
+}
+
 // A proposal is a command of this node that waits for its result.
 type proposal struct {
 	command    *wire.Command
@@ -55,6 +61,7 @@ type proposal struct {
 	confirming bool          // extend waits for the leader
 	copies     int           // how many that were sent may be in the log
 	repeatable bool          // applying it twice does no harm
+	verdict    bool          // it came by Decide, and is never sent again
 }
 
 type proposals struct {
@@ -64,7 +71,8 @@ type proposals struct {
 	last  uint64
 }
 
-// Propose sends c to the log. It calls done when c was applied or refused, or its time is over.
+// Propose sends a request to the log, through whichever member leads. It calls done when c was
+// applied or refused, or its time is over. What a leader has found out itself goes through Decide.
 func (p *Pipeline) Propose(c *wire.Command, done func(Result)) { p.propose(0, c, done) }
 
 // ProposeAs is like Propose for a client's request. The command names the client's user.
@@ -92,6 +100,16 @@ func (p *Pipeline) ProposeFor(client uint64, c *wire.Command, done func(Result))
 }
 
 func (p *Pipeline) propose(client uint64, c *wire.Command, done func(Result)) {
+	if p.host.LeaderOnly(c) {
+		p.out.Log(true, fmt.Sprintf("a bug in hb: %T was proposed as a request, and is dropped", c.Body))
+		done(Result{Verdict: wire.VerdictOf(errLeaderOnly())})
+		return
+	}
+	p.send(p.register(client, c, done))
+}
+
+// register numbers c, and opens a proposal for it.
+func (p *Pipeline) register(client uint64, c *wire.Command, done func(Result)) *proposal {
 	all, self := &p.proposals, p.view.Self()
 	all.last++
 	c.Proposer, c.Id = uint64(self.ID), uint64(self.Instance)<<40|all.last
@@ -100,13 +118,13 @@ func (p *Pipeline) propose(client uint64, c *wire.Command, done func(Result)) {
 	all.open[c.Id] = pr
 	all.order = append(all.order, pr)
 	all.due = core.Earlier(all.due, p.view.Now().Add(proposeTick))
-	p.send(pr)
+	return pr
 }
 
 // send passes a proposal to the leader, if there is one.
 func (p *Pipeline) send(pr *proposal) {
 	switch leader := p.view.Leader().ID; {
-	case leader == 0 || p.view.Now() >= pr.deadline:
+	case pr.verdict || leader == 0 || p.view.Now() >= pr.deadline:
 		return
 	case p.view.Log().Leading() && p.pending.has(p.view.Log().Term(), pr.command):
 		return
@@ -173,12 +191,12 @@ func (p *Pipeline) HandleProposed(m *wire.Proposed) {
 	p.settle(m.Id, Result{Fence: core.NewFence(m.Index, int(m.Position)), Verdict: m.Verdict, Node: core.NodeID(m.Node), Task: m.Task})
 }
 
-// settle completes a proposal. One that was redirected keeps waiting for the next leader.
+// settle completes a proposal. A request that was redirected keeps waiting for the next leader.
 func (p *Pipeline) settle(id uint64, r Result) {
 	pr, ok := p.proposals.open[id]
 	switch {
 	case !ok:
-	case r.Fence == 0 && r.Verdict.GetCode() == uint32(core.CodeNoQuorum):
+	case r.redirected() && !pr.verdict:
 		pr.sent = 0
 		pr.copies--
 	default:

@@ -126,7 +126,7 @@ func (p *Part) proposeReport() {
 		report = &wire.Health{}
 	}
 	p.reporting = true
-	p.commit.Propose(&wire.Command{Body: &wire.Command_SetHealth{SetHealth: report}}, func(commit.Result) { p.reporting = false })
+	p.commit.Decide(&wire.Command{Body: &wire.Command_SetHealth{SetHealth: report}}, func(commit.Result) { p.reporting = false })
 }
 
 // Verdict returns this leader's verdict on a member. On a follower it is always health.Working.

@@ -113,7 +113,11 @@ func (p *Part) rotate(client uint64, why string, done func(*core.Fault)) {
 	p.rotation.inFlight = true
 	rotate := &wire.RotateKey{Generation: uint32(g), Wraps: wraps, Why: why, Earlier: p.sealEarlierKeys(g, key)}
 	c := p.commit.WithUser(client, &wire.Command{Body: &wire.Command_RotateKey{RotateKey: rotate}})
-	p.commit.Propose(c, func(r commit.Result) { done(r.Err()) })
+	propose := p.commit.Propose
+	if client == 0 { // the next leader may have the key that this one lacks
+		propose = p.commit.Decide
+	}
+	propose(c, func(r commit.Result) { done(r.Err()) })
 }
 
 // wrapMissing proposes copies of the newest key for the members that have none in the log.

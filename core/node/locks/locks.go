@@ -156,6 +156,8 @@ func (p *Part) perform(f lock.Effect) {
 		p.performAcquire(f)
 	case lock.End:
 		p.commit.Propose(f.Command, func(commit.Result) {}) // if a release fails, the lease expires
+	case lock.Verdict:
+		p.commit.Decide(f.Command, func(commit.Result) {}) // the machine repeats it while it is true
 	case lock.AskLease:
 		p.host.AskLease(&wire.LeaseAsk{Id: f.ID, Locks: f.Sessions, Ready: f.Ready})
 	case lock.Waiting:

@@ -56,6 +56,6 @@ func (p *Part) performTimetable(f timetable.Effect) {
 		p.out.Log(true, f.Note)
 	}
 	if f.Propose != nil && p.view.Leading() {
-		p.commit.Enqueue(f.Propose)
+		p.commit.Decide(f.Propose, nil)
 	}
 }

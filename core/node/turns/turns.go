@@ -58,7 +58,7 @@ func (p *Part) perform(f rolling.Effect) {
 		p.host.HandOver(to)
 	}
 	if f.Propose != nil && p.view.Leading() {
-		p.commit.Enqueue(f.Propose)
+		p.commit.Decide(f.Propose, nil)
 	}
 }
 

@@ -17,7 +17,7 @@ func (p *Part) performDispatcher(f dispatch.Effect) {
 	switch f := f.(type) {
 	case dispatch.Propose:
 		if p.view.Leading() {
-			p.commit.Enqueue(f.Command)
+			p.commit.Decide(f.Command, nil)
 		}
 	case dispatch.Grant:
 		if f.Node == p.view.ID() {

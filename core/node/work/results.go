@@ -31,7 +31,7 @@ func (p *Part) HandleDone(from core.NodeID, d *wire.Done) {
 	}
 	p.finishing[fence] = true
 	finish := &wire.Finish{Task: d.Task, Fence: d.Fence, Result: p.view.Ledger().Brief(task, d.Result)}
-	p.commit.Propose(&wire.Command{Body: &wire.Command_Finish{Finish: finish}}, func(r commit.Result) {
+	p.commit.Decide(&wire.Command{Body: &wire.Command_Finish{Finish: finish}}, func(r commit.Result) {
 		delete(p.finishing, fence)
 		if r.Unanswered == nil && r.Fence != 0 {
 			p.sendDoneAck(from, fence)

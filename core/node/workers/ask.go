@@ -40,8 +40,8 @@ func (p *Part) handleAsk(s *session, q *wire.WorkerAsk) {
 		reply(core.Faultf(core.CodeBusy, "this worker has made too many changes").WithHint("try again in a few seconds"))
 	case q.Drain != nil:
 		drain := &wire.Drain{Node: uint64(s.id), On: q.Drain.On, Evict: q.Drain.Evict, Own: true}
-		p.commit.Propose(&wire.Command{Body: &wire.Command_Drain{Drain: drain}}, func(r commit.Result) {
-			if p.sessions[s.id] == s {
+		p.commit.Decide(&wire.Command{Body: &wire.Command_Drain{Drain: drain}}, func(r commit.Result) {
+			if p.sessions[s.id] == s { // otherwise the worker asks the next leader
 				p.sendStatus(s)
 				reply(r.Err())
 			}

@@ -195,7 +195,7 @@ func (p *Part) record(s *session) {
 	}
 	s.proposing = len(commands)
 	for _, c := range commands {
-		p.commit.Propose(c, func(r commit.Result) {
+		p.commit.Decide(c, func(r commit.Result) {
 			s.proposing--
 			if r.Verdict != nil && r.Fence != 0 {
 				s.refused = r.Verdict.Message
@@ -286,7 +286,7 @@ func (p *Part) proposeSilent() {
 			down.Ids, down.Instances = append(down.Ids, m.Row.Id), append(down.Instances, m.Row.Instance)
 		}
 	}
-	if len(down.Ids) > 0 { // not Propose, which would repeat it to a later leader that hears them
-		p.commit.Enqueue(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: down}})
+	if len(down.Ids) > 0 {
+		p.commit.Decide(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: down}}, nil)
 	}
 }

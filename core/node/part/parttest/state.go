@@ -97,6 +97,7 @@ type host struct{ c *Cluster }
 
 func (h host) StepLog(ev replog.Event)                           { h.c.log = append(h.c.log, ev) }
 func (host) MayPropose(core.NodeID, *wire.Command) bool          { return true }
+func (host) LeaderOnly(*wire.Command) bool                       { return false }
 func (host) WithGrants(commands []*wire.Command) []*wire.Command { return commands }
 func (host) Dropped([]*wire.Command)                             {}
 func (h host) Diverged(core.NodeID, uint64)                      { h.c.Lines = append(h.c.Lines, "diverged") }
