@@ -35,13 +35,13 @@ type LeaseQuestions struct {
 	// Due is when the next is to be asked; Never while nobody needs one.
 	Due Instant
 
-	last uint64
+	next func() uint64
 	sent map[uint64]Instant
 }
 
-// NewLeaseQuestions has none under way and none due.
-func NewLeaseQuestions() LeaseQuestions {
-	return LeaseQuestions{Due: Never, sent: map[uint64]Instant{}}
+// NewLeaseQuestions has none under way and none due. Next numbers the questions.
+func NewLeaseQuestions(next func() uint64) LeaseQuestions {
+	return LeaseQuestions{Due: Never, next: next, sent: map[uint64]Instant{}}
 }
 
 // Ask numbers a question that is sent now, and sets when the next is due.
@@ -51,10 +51,10 @@ func (q *LeaseQuestions) Ask(now Instant) (id uint64) {
 			delete(q.sent, id)
 		}
 	}
-	q.last++
-	q.sent[q.last] = now
+	id = q.next()
+	q.sent[id] = now
 	q.WaitFrom(now)
-	return q.last
+	return id
 }
 
 // WaitFrom sets when the next is due if none is asked now.

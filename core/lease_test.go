@@ -3,7 +3,7 @@ package core
 import "testing"
 
 func TestAYesCountsFromItsQuestionAndOnce(t *testing.T) {
-	q := NewLeaseQuestions()
+	q := NewLeaseQuestions(counter())
 	if q.Due != Never {
 		t.Fatal("something is due of which nobody has need")
 	}
@@ -27,10 +27,18 @@ func TestAYesCountsFromItsQuestionAndOnce(t *testing.T) {
 }
 
 func TestAQuestionThatNobodyAnswersIsForgottenWithItsLease(t *testing.T) {
-	q := NewLeaseQuestions()
+	q := NewLeaseQuestions(counter())
 	old := q.Ask(0)
 	q.Ask(Instant(Lease))
 	if _, ok := q.Answered(old); ok {
 		t.Error("a yes counts that came after the lease")
+	}
+}
+
+func counter() func() uint64 {
+	var n uint64
+	return func() uint64 {
+		n++
+		return n
 	}
 }

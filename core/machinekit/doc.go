@@ -3,4 +3,5 @@
 //	agenda    what is due when, in virtual time
 //	mark      rare branches that the simulator must reach
 //	overload  slowing down when short of CPU, and token buckets
+//	ticket    the numbers of requests, unique across restarts
 package machinekit

@@ -205,11 +205,11 @@ func (n *Node) taskFrame(from core.NodeID, e *wire.Envelope) {
 	case *wire.Envelope_Explain:
 		n.work.HandleExplain(from, body.Explain)
 	case *wire.Envelope_Explained:
-		n.clients.Answered(body.Explained.Id, body.Explained.Leading, body.Explained)
+		n.clients.Answered(from, body.Explained.Id, body.Explained.Leading, body.Explained)
 	case *wire.Envelope_RunsAsk:
 		n.work.HandleRunsAsk(from, body.RunsAsk)
 	case *wire.Envelope_Runs:
-		n.work.HandleRuns(body.Runs)
+		n.work.HandleRuns(from, body.Runs)
 	case *wire.Envelope_OutputPull:
 		n.tasks.HandleOutputPull(from, body.OutputPull)
 	case *wire.Envelope_OutputChunk:

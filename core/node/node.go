@@ -167,7 +167,7 @@ func New(o Options, from Restored) *Node {
 		Detector: o.Detector, Period: o.Period, Offer: o.Offer,
 	}
 	n.view, n.out = cluster.View{State: state{n}, Overload: n.opts.Overload}, outlet{n}
-	n.clients = requests.New(n.view.Now, func(id uint64, body any, last bool) { n.put(Reply{ID: id, Body: body, Last: last}) })
+	n.clients = requests.New(from.Instance, n.view.Now, func(id uint64, body any, last bool) { n.put(Reply{ID: id, Body: body, Last: last}) })
 	n.commit = commit.New(n.view, n.out, n.clients, commitHost{n})
 	env := part.Env{View: n.view, Out: n.out, Clients: n.clients, Commit: n.commit}
 	// What follows may stop the node, which flushes the log lines of this part.
@@ -244,6 +244,7 @@ func (n *Node) makeMachines(from Restored) {
 	})
 	n.replog = replog.New(replog.Options{
 		Self: n.self.Raft, Node: n.self.ID, Rand: n.fork(), Limits: n.opts.Log, Marks: n.opts.Marks, Overload: n.opts.Overload,
+		Tickets:  n.clients.Tickets(),
 		Annotate: func(moves []placement.Move) []byte { return encodeMoves(n.view, moves) },
 	}, replog.Restored{
 		Hard: from.Hard, Snapshot: from.Snapshot, Body: body, Entries: from.Entries,

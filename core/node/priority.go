@@ -54,5 +54,8 @@ func isVoteOrHeartbeat(data []byte) bool {
 }
 
 // ChunkID returns the SendFrame.ID that all answers to one pull share, or 0 for nil. It includes the
-// fence, because a member numbers its pulls anew after a restart.
-func ChunkID(c *wire.OutputChunk) uint64 { return c.GetId() ^ bits.Reverse64(c.GetFence()) }
+// fence and the offset, because a member with hb 0.9 numbers its pulls anew after a restart.
+func ChunkID(c *wire.OutputChunk) uint64 {
+	const odd = 0x9e3779b97f4a7c15 // spreads the offset over all bits
+	return c.GetId() ^ bits.Reverse64(c.GetFence()) ^ c.GetFrom()*odd
+}

@@ -63,6 +63,7 @@ func (n *Node) Step(now core.Instant, ev Event) []Effect {
 // what was committed.
 func (n *Node) begin(now core.Instant) {
 	n.now, n.self.Started = now, now
+	n.clients.Tickets().Offset(uint64(now))
 	n.keys.Start()
 	if n.self.Joined { // whoever meant another cluster should see it at once
 		what := "member of"

@@ -37,7 +37,7 @@ func allowedSideways() []sideways {
 		output    = "commands/console commands/render"
 	)
 	return []sideways{
-		{"text/cron bundle delta files/replace links/quorum machinekit/overload wire", "core", "they use its IDs and faults"},
+		{"text/cron bundle delta files/replace links/quorum machinekit/overload machinekit/ticket wire", "core", "they use its IDs and faults"},
 		{"fetch files/replace", "files/planted", "they write where other users may, too"},
 		{"bundle fetch files/planted files/replace", "linux/platform", "they build for other systems, too"},
 		{"bundle text/hostlist", "text/glob", "they select by patterns"},

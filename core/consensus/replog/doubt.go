@@ -139,7 +139,7 @@ func (l *Log) tickDoubt() {
 
 func (l *Log) askCensus() {
 	d := &l.doubt
-	d.round++
+	d.round = l.opt.Tickets.Next()
 	d.answers = map[core.RaftID]position{l.opt.Self: l.tail.lastPosition()}
 	for _, id := range l.Witnesses() {
 		if id != l.opt.Self {

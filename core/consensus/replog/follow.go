@@ -45,7 +45,6 @@ type follow struct {
 	usual core.NodeID
 	asked asked
 	late  []asked // the latest that were given up: what they bring may still be of use
-	nonce uint64
 
 	// piece is a snapshot as far as it has come. All of it comes from one
 	// member: another's at the same index may be laid out differently.
@@ -144,8 +143,8 @@ func (l *Log) pullMore() {
 	if to == f.usual && f.heard[to] <= l.Commit() {
 		wait = max(wait, usualWait)
 	}
-	f.nonce++
-	p := &wire.Pull{Nonce: f.nonce, From: l.Commit() + 1, MaxBytes: uint32(f.pace.bytes(l.opt.Limits.MessageBytes)), WaitMillis: uint32(wait.Milliseconds())}
+	nonce := l.opt.Tickets.Next()
+	p := &wire.Pull{Nonce: nonce, From: l.Commit() + 1, MaxBytes: uint32(f.pace.bytes(l.opt.Limits.MessageBytes)), WaitMillis: uint32(wait.Milliseconds())}
 	if f.piece != nil {
 		p.SnapshotIndex, p.SnapshotOffset = f.piece.GetMetadata().GetIndex(), uint64(len(f.piece.Data))
 	}
@@ -156,7 +155,7 @@ func (l *Log) pullMore() {
 	if to == f.lender && !f.pace.quick { // it would be asked again, and the same pull would wait in its queue twice
 		timeout = max(timeout, lenderTimeout)
 	}
-	f.asked = asked{to: to, nonce: f.nonce, commit: l.Commit(), at: l.now, deadline: l.now.Add(timeout + wait), news: wait == liveWait}
+	f.asked = asked{to: to, nonce: nonce, commit: l.Commit(), at: l.now, deadline: l.now.Add(timeout + wait), news: wait == liveWait}
 	l.emit(Pull{To: to, Pull: p})
 }
 

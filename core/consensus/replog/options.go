@@ -1,6 +1,7 @@
 package replog
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"hb/core/consensus/placement"
 	"hb/core/machinekit/mark"
 	"hb/core/machinekit/overload"
+	"hb/core/machinekit/ticket"
 
 	"go.etcd.io/raft/v3/raftpb"
 )
@@ -39,6 +41,8 @@ type Options struct {
 	Overload *overload.Gauge
 	// Marks records the rare branches that were taken; nil outside the simulator.
 	Marks *mark.Set
+	// Tickets numbers the pulls and the rounds of a census. If it is nil, they count from 1.
+	Tickets *ticket.Source
 
 	Limits Limits
 }
@@ -95,6 +99,7 @@ func (o Options) withDefaults() Options {
 	setDuration(&o.Tick, DefaultTick)
 	setDuration(&o.ReplaceAfter, 10*time.Second)
 	setInt(&o.Voters, 3)
+	o.Tickets = cmp.Or(o.Tickets, new(ticket.Source))
 	l := &o.Limits
 	setInt(&l.EntryBytes, 1<<20)
 	setInt(&l.MessageBytes, 1<<20)

@@ -8,6 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/machinekit/overload"
+	"hb/core/machinekit/ticket"
 )
 
 const (
@@ -69,6 +70,8 @@ type Options struct {
 	RTT func(peer core.NodeID) time.Duration
 	// Overload lengthens all timeouts; nil if there is no gauge.
 	Overload *overload.Gauge
+	// Tickets numbers the probes. If it is nil, they count from 1.
+	Tickets *ticket.Source
 }
 
 // Machine holds one member's paths. It is not safe for concurrent use.
@@ -76,12 +79,12 @@ type Machine struct {
 	opt     Options
 	paths   map[core.NodeID]*path
 	next    core.Instant
-	nonce   uint64
 	effects []Effect
 }
 
 // New returns a machine whose paths are all direct.
 func New(opt Options) *Machine {
+	opt.Tickets = cmp.Or(opt.Tickets, new(ticket.Source))
 	return &Machine{opt: opt, paths: map[core.NodeID]*path{}, next: core.Never}
 }
 

@@ -88,13 +88,13 @@ func (m *Machine) probeLimit(p *path) time.Duration {
 }
 
 func (m *Machine) probe(now core.Instant, p *path, via core.NodeID) {
-	m.nonce++
+	nonce := m.opt.Tickets.Next()
 	if p.asking == 0 {
 		p.asking = now
 	}
-	p.open = append(p.open[max(0, len(p.open)-openMost+1):], sentProbe{m.nonce, via, now})
+	p.open = append(p.open[max(0, len(p.open)-openMost+1):], sentProbe{nonce, via, now})
 	broken := p.searching != 0 || p.via != 0
-	m.put(Probe{Peer: p.peer, Via: via, Nonce: m.nonce, Large: broken, Ping: !broken && p.expected != 0})
+	m.put(Probe{Peer: p.peer, Via: via, Nonce: nonce, Large: broken, Ping: !broken && p.expected != 0})
 }
 
 // wanted reports whether a path was used within d, or must be tracked anyway.

@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/ledger/locktable"
+	"hb/core/machinekit/ticket"
 	"hb/core/wire"
 )
 
@@ -37,6 +39,8 @@ type Options struct {
 	Self core.NodeID
 	// Ledger gives the ledger as it is now; its answer may change between steps.
 	Ledger func() *ledger.State
+	// Tickets numbers the requests for leases. If it is nil, they count from 1.
+	Tickets *ticket.Source
 }
 
 // Event is what the node tells the machine.
@@ -204,8 +208,9 @@ type Machine struct {
 
 // New makes a machine without clients that does not lead.
 func New(opt Options) *Machine {
+	opt.Tickets = cmp.Or(opt.Tickets, new(ticket.Source))
 	return &Machine{
-		opt: opt, sessions: map[Session]*client{}, leases: core.NewLeaseQuestions(), strays: map[Session]core.Instant{}, next: core.Never,
+		opt: opt, sessions: map[Session]*client{}, leases: core.NewLeaseQuestions(opt.Tickets.Next), strays: map[Session]core.Instant{}, next: core.Never,
 	}
 }
 

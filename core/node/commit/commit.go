@@ -23,7 +23,6 @@ import (
 	"cmp"
 
 	"hb/core"
-	"hb/core/consensus/events"
 	"hb/core/consensus/replog"
 	"hb/core/node/cluster"
 	"hb/core/node/requests"
@@ -73,8 +72,7 @@ func New(view cluster.View, out cluster.Out, clients *requests.Table, host Host)
 	return &Pipeline{
 		view: view, out: out, clients: clients, host: host,
 		proposals: proposals{open: map[uint64]*proposal{}, due: core.Never},
-		// An answer to a question of an earlier start must match no ticket.
-		reads: reads{remote: map[uint64]remoteRead{}, last: uint64(view.Self().Instance) << events.InstanceBits},
+		reads:     reads{remote: map[uint64]remoteRead{}},
 	}
 }
 

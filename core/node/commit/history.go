@@ -64,8 +64,7 @@ func (p *Pipeline) HeardLeader(leader core.NodeID, term, commit uint64) {
 // Verify compares this node's history with that of a member, if a quorum confirms it as leader.
 func (p *Pipeline) Verify(leader core.NodeID) {
 	if v := &p.verification; leader != 0 && leader != p.view.ID() && p.view.Now() >= v.next {
-		p.reads.last++
-		v.ticket, v.commit, v.next = p.reads.last, p.view.Log().Commit(), p.view.Deadline(verifyPause)
+		v.ticket, v.commit, v.next = p.clients.Ticket(), p.view.Log().Commit(), p.view.Deadline(verifyPause)
 		p.askReadIndex(leader, v.ticket)
 	}
 }

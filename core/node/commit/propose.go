@@ -68,7 +68,6 @@ type proposals struct {
 	open  map[uint64]*proposal // by Command.Id
 	order []*proposal          // oldest first; may include settled ones until due
 	due   core.Instant         // when to check them, or Never
-	last  uint64
 }
 
 // Propose sends a request to the log, through whichever member leads. It calls done when c was
@@ -110,9 +109,9 @@ func (p *Pipeline) propose(client uint64, c *wire.Command, done func(Result)) {
 
 // register numbers c, and opens a proposal for it.
 func (p *Pipeline) register(client uint64, c *wire.Command, done func(Result)) *proposal {
-	all, self := &p.proposals, p.view.Self()
-	all.last++
-	c.Proposer, c.Id = uint64(self.ID), uint64(self.Instance)<<40|all.last
+	all := &p.proposals
+	c.Proposer = uint64(p.view.ID())
+	c.Id = p.clients.Ticket()
 	_, note := c.Body.(*wire.Command_Note)
 	pr := &proposal{command: c, done: done, deadline: p.view.Deadline(ProposeLimit), client: client, repeatable: !note}
 	all.open[c.Id] = pr

@@ -44,12 +44,11 @@ type reads struct {
 	asked   []*read // in the current round
 	lagging []*read // confirmed, but not yet applied here
 
-	// The current round has used the tickets from first to ticket, which is 0 between rounds.
+	// The current round has used tickets between first and ticket, which is 0 between rounds.
 	first, ticket uint64
 	commit        uint64 // this node's commit index when the round began
 	retry         core.Instant
 	remote        map[uint64]remoteRead // rounds of other members at this leader, by ticket
-	last          uint64                // the last ticket used
 }
 
 type remoteRead struct {
@@ -97,15 +96,14 @@ func (p *Pipeline) WhenApplied(index uint64, done func()) {
 // startRound begins a round for all waiting reads.
 func (p *Pipeline) startRound() {
 	r := &p.reads
-	r.asked, r.waiting, r.first, r.commit = r.waiting, nil, r.last+1, p.view.Log().Commit()
+	r.asked, r.waiting, r.first, r.commit = r.waiting, nil, p.clients.Ticket(), p.view.Log().Commit()
 	p.askRound()
 }
 
 // askRound sends the question of the current round under a new ticket.
 func (p *Pipeline) askRound() {
 	r := &p.reads
-	r.last++
-	r.ticket, r.retry = r.last, p.view.Now().Add(readRetry+2*p.view.RoundTrip())
+	r.ticket, r.retry = p.clients.Ticket(), p.view.Now().Add(readRetry+2*p.view.RoundTrip())
 	switch leader := p.view.Leader().ID; {
 	case p.view.Log().Leading():
 		p.host.StepLog(replog.Read{Ticket: r.ticket})
@@ -159,9 +157,9 @@ func (p *Pipeline) HandleReadIndex(from core.NodeID, m *wire.ReadIndex) {
 		p.out.Answer(from, &wire.Envelope{Body: &wire.Envelope_ReadIndexed{ReadIndexed: &wire.ReadIndexed{Id: m.Id}}})
 		return
 	}
-	p.reads.last++
-	p.reads.remote[p.reads.last] = remoteRead{from, m}
-	p.host.StepLog(replog.Read{Ticket: p.reads.last})
+	ticket := p.clients.Ticket()
+	p.reads.remote[ticket] = remoteRead{from, m}
+	p.host.StepLog(replog.Read{Ticket: ticket})
 }
 
 // HandleReadIndexed takes the leader's answer.

@@ -57,7 +57,7 @@ type Part struct {
 // New returns a Part without clients. clock identifies the node's clock, and may be empty.
 func New(env part.Env, host Host, clock string) *Part {
 	p := &Part{view: env.View, clients: env.Clients, commit: env.Commit, host: host, clock: clock}
-	p.machine = lock.New(lock.Options{Self: env.View.ID(), Ledger: env.View.Ledger})
+	p.machine = lock.New(lock.Options{Self: env.View.ID(), Ledger: env.View.Ledger, Tickets: env.Clients.Tickets()})
 	p.stepper = part.NewStepper(p.machine.Step, p.perform)
 	p.vacancies = vacancy.New(p.holderOf)
 	p.vacancies.Down = p.isDown

@@ -88,7 +88,7 @@ type Part struct {
 // New returns a Part whose paths are all direct.
 func New(env part.Env, host Host) *Part {
 	p := &Part{view: env.View, host: host}
-	p.routes = p.newRoutes()
+	p.routes = p.newRoutes(env.Clients.Tickets())
 	p.stepper = part.NewStepper(p.routes.Step, p.perform)
 	return p
 }

@@ -9,14 +9,15 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger/directory"
 	"hb/core/links/route"
+	"hb/core/machinekit/ticket"
 	"hb/core/membership/member"
 	"hb/core/wire"
 )
 
 // newRoutes returns a route machine that reads this node's view.
-func (p *Part) newRoutes() *route.Machine {
+func (p *Part) newRoutes(tickets *ticket.Source) *route.Machine {
 	return route.New(route.Options{
-		Relays: p.relaysTo, Overload: p.view.Overload,
+		Relays: p.relaysTo, Overload: p.view.Overload, Tickets: tickets,
 		Alive: func(id core.NodeID) bool {
 			row, ok := p.view.Table().Get(id)
 			return ok && row.Living()

@@ -1,6 +1,7 @@
 package requests
 
 import (
+	"slices"
 	"time"
 
 	"hb/core"
@@ -30,6 +31,7 @@ type question struct {
 	view  cluster.View
 	out   cluster.Out
 	retry core.Instant
+	asked []core.NodeID // the leaders to which it was sent
 }
 
 // AskLeader puts q to whichever member leads, until it is answered or its deadline passes.
@@ -48,6 +50,7 @@ func (w *question) Serve() core.Instant {
 	default:
 		w.retry = now.Add(questionRetry)
 		if leader := w.view.Leader().ID; leader != 0 && leader != w.view.ID() {
+			w.asked = append(w.asked, leader)
 			w.out.Send(leader, w.q.Frame)
 		}
 	}
@@ -55,10 +58,10 @@ func (w *question) Serve() core.Instant {
 }
 
 // Answered passes a member's answer to the client of a question. It ignores the
-// answer of a member that does not lead.
-func (t *Table) Answered(ticket uint64, leading bool, answer any) {
+// answer of a member that does not lead, or was not asked.
+func (t *Table) Answered(from core.NodeID, ticket uint64, leading bool, answer any) {
 	for w := range Waiting[*question](t) {
-		if w.q.Ticket == ticket && leading {
+		if w.q.Ticket == ticket && leading && slices.Contains(w.asked, from) {
 			t.Reply(w.ID, answer)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"hb/core"
+	"hb/core/machinekit/ticket"
 )
 
 // A Request is something that a local client asks. The comment of each type names its
@@ -66,7 +67,7 @@ type Table struct {
 	resumed []resumed
 	ended   bool         // waiting has requests that are no longer open
 	due     core.Instant // when a waiter must be served
-	tickets uint64
+	tickets *ticket.Source
 }
 
 // resumed is a request whose wait is over and that is handled anew.
@@ -75,9 +76,12 @@ type resumed struct {
 	handle func()
 }
 
-// New returns an empty table that delivers replies by calling send.
-func New(now func() core.Instant, send func(id uint64, body any, last bool)) *Table {
-	return &Table{now: now, send: send, open: map[uint64]bool{}, users: map[uint64]string{}, gone: map[uint64]func(){}}
+// New returns an empty table for an instance of a node. It delivers replies by calling send.
+func New(instance core.Instance, now func() core.Instant, send func(id uint64, body any, last bool)) *Table {
+	return &Table{
+		now: now, send: send, tickets: ticket.NewSource(instance),
+		open: map[uint64]bool{}, users: map[uint64]string{}, gone: map[uint64]func(){},
+	}
 }
 
 // Open adds a request. User is empty if it is not known who asks.
@@ -158,12 +162,12 @@ func (t *Table) Wait(w Waiter) {
 // table calls handle once it has served all waiters, unless the request is closed by then.
 func (t *Table) Resume(id uint64, handle func()) { t.resumed = append(t.resumed, resumed{id, handle}) }
 
-// Ticket returns a number that it has not returned before. Tickets go on the wire and
-// into shared machines, so everything in a node draws them from this one counter.
-func (t *Table) Ticket() uint64 {
-	t.tickets++
-	return t.tickets
-}
+// Ticket returns a number for a request to another process. No earlier request of this node has
+// had it, not even before a restart.
+func (t *Table) Ticket() uint64 { return t.tickets.Next() }
+
+// Tickets returns the source of those numbers, for the machines that number their own requests.
+func (t *Table) Tickets() *ticket.Source { return t.tickets }
 
 // waits reports whether the request of a waiter is still open.
 func (t *Table) waits(w Waiter) bool { return !t.ended || t.open[w.Client()] }

@@ -73,11 +73,12 @@ func TestAResumedRequestIsHandledAndWaitsNoLonger(t *testing.T) {
 
 func TestAQuestionIsAnsweredByTheLeaderOrItsFallback(t *testing.T) {
 	for want, event := range map[string]func(*parttest.Cluster){
-		"remote": func(c *parttest.Cluster) { c.Clients.Answered(7, true, "remote") },
+		"remote": func(c *parttest.Cluster) { c.Clients.Answered(2, 7, true, "remote") },
 		"local":  func(c *parttest.Cluster) { c.Leader = 1 },
 		"fallback": func(c *parttest.Cluster) {
-			c.Clients.Answered(7, false, "deposed")
-			c.Clients.Answered(8, true, "other")
+			c.Clients.Answered(2, 7, false, "deposed")
+			c.Clients.Answered(2, 8, true, "other")
+			c.Clients.Answered(3, 7, true, "not asked")
 		},
 	} {
 		c := parttest.New(3, nil)

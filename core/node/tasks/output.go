@@ -94,7 +94,7 @@ func (p *Part) handleFollowOutput(id uint64, q FollowOutput) {
 // HandleOutputChunk passes a chunk to the client whose pull it answers, if from ran the attempt.
 func (p *Part) HandleOutputChunk(from core.NodeID, c *wire.OutputChunk) {
 	for r := range requests.Waiting[*outputReader](p.clients) {
-		if r.pull != 0 && r.pull == c.Id && r.source == from {
+		if r.source == from && r.awaits(c) {
 			r.pull = 0
 			if len(c.Data) > 0 {
 				p.postponeRetries(r)
@@ -103,6 +103,14 @@ func (p *Part) HandleOutputChunk(from core.NodeID, c *wire.OutputChunk) {
 			return
 		}
 	}
+}
+
+// awaits reports whether a chunk has the number, the attempt and the offset of the open pull.
+func (r *outputReader) awaits(c *wire.OutputChunk) bool {
+	if r.pull == 0 || r.pull != c.Id || r.attempt >= len(r.task.Attempts) {
+		return false
+	}
+	return c.Fence == r.task.Attempts[r.attempt].Fence && c.From == r.offset
 }
 
 // postponeRetries restarts the timeouts of the pulls whose chunks may be queued behind the one that
@@ -292,10 +300,9 @@ func (r *outputReader) advance() {
 	r.skipWorkers(t)
 	if out, whole := recordedOutput(t, r.attempt); r.attempt < len(t.Attempts) && (!whole || len(out.Data) > 0) {
 		a := t.Attempts[r.attempt]
-		p.lastOutputID++
 		r.asked = p.view.Now()
 		r.suspended, r.fromCopy = r.mayContinue(t), r.hasCopy(a)
-		r.pull, r.wasClosed, r.retries, r.unsent = p.lastOutputID, a.Outcome != "" && !r.suspended, 0, 0
+		r.pull, r.wasClosed, r.retries, r.unsent = p.clients.Ticket(), a.Outcome != "" && !r.suspended, 0, 0
 		r.sendPull(a)
 		return
 	}

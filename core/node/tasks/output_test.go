@@ -38,12 +38,18 @@ func (f *fixture) pulls() (pulls []*wire.OutputPull) {
 
 func (f *fixture) lastPull() *wire.OutputPull { return f.pulls()[len(f.pulls())-1] }
 
-// answerPull answers the last pull with c.
+// answerPull answers the last pull with c, after some chunks that the reader must ignore.
 func (f *fixture) answerPull(c *wire.OutputChunk) {
 	c.Id = f.lastPull().Id
+	c.Fence = f.lastPull().Fence
+	c.From = f.lastPull().From
 	sent := parttest.Sent[*wire.Envelope_OutputPull](f.Cluster)
-	f.part.HandleOutputChunk(99, &wire.OutputChunk{Id: c.Id, Data: record(1, "forged"), Eof: true})
-	f.part.HandleOutputChunk(sent[len(sent)-1].To, c)
+	source := sent[len(sent)-1].To
+	foreign := record(1, "foreign")
+	f.part.HandleOutputChunk(99, &wire.OutputChunk{Id: c.Id, Fence: c.Fence, From: c.From, Data: foreign, Eof: true})
+	f.part.HandleOutputChunk(source, &wire.OutputChunk{Id: c.Id, Fence: c.Fence + 1, From: c.From, Data: foreign, Eof: true})
+	f.part.HandleOutputChunk(source, &wire.OutputChunk{Id: c.Id, Fence: c.Fence, From: c.From + 1, Data: foreign, Eof: true})
+	f.part.HandleOutputChunk(source, c)
 	f.Settle()
 }
 
@@ -286,7 +292,7 @@ func TestAPullIsNotRepeatedWhileEarlierOnesAreAnswered(t *testing.T) {
 	answerSlowly := func(pulls []*wire.OutputPull) {
 		for _, pull := range pulls {
 			f.Pass(time.Second)
-			f.part.HandleOutputChunk(2, &wire.OutputChunk{Id: pull.Id, Data: record(1, "a")})
+			f.part.HandleOutputChunk(2, &wire.OutputChunk{Id: pull.Id, Fence: pull.Fence, From: pull.From, Data: record(1, "a")})
 			f.Settle()
 		}
 	}

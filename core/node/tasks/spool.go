@@ -35,8 +35,7 @@ func (p *Part) HandleOutputPull(from core.NodeID, pull *wire.OutputPull) {
 func (p *Part) readSpool(r spoolRead) {
 	read := SpoolRead(r.from, r.pull)
 	if !r.pull.Later {
-		p.lastOutputID++
-		read.Ticket = p.lastOutputID
+		read.Ticket = p.clients.Ticket()
 		p.spoolReads[read.Ticket] = r
 	}
 	if r.copy {

@@ -47,8 +47,7 @@ type Part struct {
 	history History
 	recalls map[uint64]func(Recalled) // by ticket
 
-	spoolReads   map[uint64]spoolRead // by ticket
-	lastOutputID uint64               // numbers both pulls and the tickets of spoolReads
+	spoolReads map[uint64]spoolRead // by ticket
 
 	timetable *timetable.Machine
 	stepper   part.Stepper[timetable.Event, timetable.Effect]

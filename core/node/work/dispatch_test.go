@@ -161,7 +161,7 @@ func TestAFollowerAsksTheLeaderWhichAttemptsRun(t *testing.T) {
 	f := newFixture(t, 2)
 	id := f.ask(work.GetRuns{Tasks: []core.TaskID{task}})
 	ask := parttest.Sent[*wire.Envelope_RunsAsk](f.Cluster)[0].GetRunsAsk()
-	f.part.HandleRuns(&wire.Runs{Id: ask.Id, Leading: true, Fences: []uint64{7, 8}, SinceNanos: []int64{42}})
+	f.part.HandleRuns(2, &wire.Runs{Id: ask.Id, Leading: true, Fences: []uint64{7, 8}, SinceNanos: []int64{42}})
 	if body, _ := f.Answer(id); !maps.Equal(body.(work.RunsView), work.RunsView{7: 42, 8: 0}) {
 		t.Errorf("runs %v", body)
 	}

@@ -51,7 +51,9 @@ func (p *Part) HandleRunsAsk(from core.NodeID, q *wire.RunsAsk) {
 }
 
 // HandleRuns passes the leader's answer to the client of a GetRuns.
-func (p *Part) HandleRuns(m *wire.Runs) { p.clients.Answered(m.Id, m.Leading, runsView(m)) }
+func (p *Part) HandleRuns(from core.NodeID, m *wire.Runs) {
+	p.clients.Answered(from, m.Id, m.Leading, runsView(m))
+}
 
 // runs returns the running attempts of the tasks in q, or none if this node does not lead.
 func (p *Part) runs(q *wire.RunsAsk) *wire.Runs {

@@ -61,9 +61,10 @@ func New(o Options, from node.Restored) *Worker {
 	if from.Damaged != nil { // of the empty log; the store replaces it under a new Raft ID
 		w.identity.Raft = node.Mint(o.ID, o.Rand).Raft
 	}
-	w.clients = requests.New(func() core.Instant { return w.now }, func(id uint64, body any, last bool) {
+	w.clients = requests.New(from.Instance, func() core.Instant { return w.now }, func(id uint64, body any, last bool) {
 		w.put(node.Reply{ID: id, Body: body, Last: last})
 	})
+	w.clients.Tickets().Offset(w.mark)
 	w.setMembers(w.identity.Worker.Voters)
 	w.profile = profile{revision: 1, tags: node.SetTags{}.Apply(w.identity, o.Tags)}
 

@@ -34,7 +34,7 @@ func (p *Part) handleGetLoads(client uint64) {
 // HandleLoads answers the GetLoads of another member, or takes the leader's answer.
 func (p *Part) HandleLoads(from core.NodeID, m *wire.WorkerLoads) {
 	if m.Reply {
-		p.clients.Answered(m.Id, true, loadsOf(m.Loads))
+		p.clients.Answered(from, m.Id, true, loadsOf(m.Loads))
 	} else if p.view.Leading() {
 		p.out.Answer(from, &wire.Envelope{Body: &wire.Envelope_WorkerLoads{WorkerLoads: &wire.WorkerLoads{Id: m.Id, Reply: true, Loads: p.loads()}}})
 	}

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/machinekit/overload"
+	"hb/core/machinekit/ticket"
 	"hb/core/wire"
 )
 
@@ -60,6 +62,8 @@ type Options struct {
 	Overload *overload.Gauge
 	// HandsOver says that the results of every attempt go to the members, as on a worker.
 	HandsOver bool
+	// Tickets numbers the requests for leases. If it is nil, they count from 1.
+	Tickets *ticket.Source
 }
 
 // Event is what the node tells the machine.
@@ -288,7 +292,8 @@ type Machine struct {
 // order in which it was written.
 func New(opt Options, journal []*wire.Record) *Machine {
 	opt.Slots = max(1, opt.Slots)
-	m := &Machine{opt: opt, past: newPast(), tasks: map[core.TaskID]int{}, leases: core.NewLeaseQuestions(), heldSent: longAgo, heldDue: core.Never, laterDue: core.Never, endsDue: core.Never}
+	opt.Tickets = cmp.Or(opt.Tickets, new(ticket.Source))
+	m := &Machine{opt: opt, past: newPast(), tasks: map[core.TaskID]int{}, leases: core.NewLeaseQuestions(opt.Tickets.Next), heldSent: longAgo, heldDue: core.Never, laterDue: core.Never, endsDue: core.Never}
 	m.leaveExecsAt = core.Never
 	for _, r := range journal {
 		m.recall(r)

@@ -90,7 +90,7 @@ func New(n int, charter func(*ledger.State)) *Cluster {
 		Name: self.Name, Addr: self.Addr, Version: self.Version, Features: self.Features, Detector: "swim", Period: time.Second,
 	}
 	c.View, c.Out = cluster.View{State: state{c}}, outlet{c}
-	c.Clients = requests.New(c.View.Now, func(id uint64, body any, last bool) {
+	c.Clients = requests.New(c.Self.Instance, c.View.Now, func(id uint64, body any, last bool) {
 		c.Replies[id] = append(c.Replies[id], Reply{body, last})
 	})
 	c.Commit = commit.New(c.View, c.Out, c.Clients, host{c})
