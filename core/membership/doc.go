@@ -54,4 +54,5 @@
 //	spread    which news rides on which packet, and how often
 //	discover  beacons, seeds and joining
 //	agree     which silent members the log calls down, and when
+//	repair    the time that members get to return after an outage
 package membership

@@ -13,6 +13,7 @@ import (
 	"hb/core/membership"
 	"hb/core/membership/agree"
 	"hb/core/membership/member"
+	"hb/core/membership/repair"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
 	"hb/core/node/probe"
@@ -23,13 +24,13 @@ import (
 // own table says into commands, one at a time. Who came or left on its own wish
 // is taken as it is; whether a silent member is down is decided by core/membership/agree.
 type agreement struct {
-	flying  int          // commands on their way
-	look    core.Instant // when to compare again at the latest
-	begun   core.Instant // when it began to lead
-	resumed core.Instant // when the cluster last had a leader again after an outage of all
-	lapses  core.Instant // when to look next for members that were down for too long
-	filter  *agree.Machine
-	asks    map[uint64]core.NodeID // the filter's open questions, by ticket
+	flying int          // commands on their way
+	look   core.Instant // when to compare again at the latest
+	begun  core.Instant // when it began to lead
+	lapses core.Instant // when to look next for members that were down for too long
+	repair repair.Tracker
+	filter *agree.Machine
+	asks   map[uint64]core.NodeID // the filter's open questions, by ticket
 }
 
 // Why a member is not up.
@@ -54,18 +55,11 @@ func (n *Node) beginAgreement() {
 // After outageOfAll without a leader, members that return within straggleTime were merely late.
 const outageOfAll, straggleTime = 5 * time.Second, 30 * time.Second
 
-// leaderHeard records word of a leader, given when there last was any.
-func (a *agreement) leaderHeard(now, last core.Instant, newTerm bool) {
-	if newTerm && last != 0 && now.Sub(last) >= outageOfAll {
-		a.resumed = now
-	}
-}
-
 // excuseStragglers gives the uptime of a leader that has just started if all the members were put
 // down only as an outage of all ended. The ledger then holds it against none of them.
 func (a *agreement) excuseStragglers(v cluster.View, up *wire.MemberUp) {
-	since := v.Now().Sub(a.resumed)
-	if a.resumed != 0 && since < straggleTime && !slices.ContainsFunc(up.Rows, func(r *wire.Row) bool {
+	since := v.Now().Sub(a.repair.Repaired())
+	if a.repair.Outage() >= outageOfAll && since < straggleTime && !slices.ContainsFunc(up.Rows, func(r *wire.Row) bool {
 		m, _ := v.Ledger().Directory().Member(core.NodeID(r.Id))
 		return m.GetState() != directory.Down || m.Row.Instance != r.Instance || v.ClusterWall()-m.SinceNanos > int64(since+time.Second)
 	}) {
@@ -133,7 +127,7 @@ func (n *Node) agree() {
 		n.proposeAgreed(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: late}})
 	}
 	n.raiseFeatures(coming)
-	n.filterSilent(silent)
+	n.filterSilent(n.withoutSpared(silent))
 	n.forgetLapsed()
 }
 
@@ -166,6 +160,22 @@ func rowsOfOneCommand(rows []*wire.Row) []*wire.Row {
 		}
 	}
 	return rows
+}
+
+// withoutSpared drops the silent members that may be on their way back from an outage, and pings them.
+func (n *Node) withoutSpared(silent []member.Row) []member.Row {
+	tracker := &n.agreement.repair
+	ping := tracker.StartPings(n.now)
+	return slices.DeleteFunc(silent, func(row member.Row) bool {
+		if !tracker.Spares(n.now, n.presence.LastHeard(row), row.Why == wire.ReasonRefused) {
+			return false
+		}
+		if ping {
+			presenceHost{n}.Ping(row)
+		}
+		n.agreement.look = min(n.agreement.look, tracker.Next())
+		return true
+	})
 }
 
 // heardLately is how many periods ago a member was heard at most that must not

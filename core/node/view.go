@@ -281,7 +281,7 @@ func (n *Node) leaderChanged() {
 		n.repeatToLeader()
 	}
 	if leader.ID != 0 {
-		n.agreement.leaderHeard(n.now, n.lastLeader.Heard, n.lastLeader.Term != leader.Term)
+		n.agreement.repair.HasLeader(n.now)
 		n.lastLeader = leader
 	}
 }

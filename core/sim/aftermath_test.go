@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/locks/hold"
 	"hb/core/node/tasks"
 	"hb/core/wire"
@@ -64,4 +66,61 @@ func TestARestartedReaderTakesNoOldAnswer(t *testing.T) {
 			t.Errorf("the reader got %q (%T), want second", got.Data, out.Replies[0])
 		}
 	})
+}
+
+// isUp reports whether the log has a host's member up.
+func isUp(w *World, host int) bool {
+	m, _ := w.referee.ledger.Directory().Member(w.referee.who[host])
+	return m.GetState() == directory.Up
+}
+
+// stayUp lets time pass, and fails the run as soon as one of the hosts is down.
+func stayUp(w *World, hosts []int, length time.Duration) {
+	down := func(host int) bool { return !isUp(w, host) }
+	began := w.now
+	w.advance(func() bool { return slices.ContainsFunc(hosts, down) }, length)
+	if i := slices.IndexFunc(hosts, down); i >= 0 {
+		w.fail("a healthy member stays up", "%s is down after %v", w.hosts[hosts[i]].name, w.now-began)
+	}
+}
+
+// unplugOnly cuts these hosts off, and ends all other cuts.
+func unplugOnly(d *failovers, hosts ...int) {
+	d.w.Heal()
+	for _, host := range hosts {
+		d.w.Partition([]int{host}, d.hostsBut(host))
+	}
+}
+
+// All five machines fail. Two voters return, and then within three seconds all others but one.
+func TestARepairPutsOnlyTheMissingMemberDown(t *testing.T) {
+	for _, kind := range []failure{failCable, failPower, failKill, failFreeze} {
+		t.Run(string(kind), func(t *testing.T) {
+			onManySeeds(t, 5, func(d *failovers, hosts []int) {
+				w := d.w
+				d.luck.Shuffle(3, func(i, j int) { hosts[i], hosts[j] = hosts[j], hosts[i] })
+				d.luck.Shuffle(3, func(i, j int) { hosts[2+i], hosts[2+j] = hosts[2+j], hosts[2+i] })
+				for _, host := range hosts {
+					d.strike(host, kind)
+				}
+				bringBack := func(n int) {
+					for _, host := range hosts[:n] {
+						d.repair(host, kind)
+					}
+					if kind == failCable {
+						unplugOnly(d, hosts[n:]...)
+					}
+				}
+				d.wait(3*time.Second + d.upTo(20*time.Second>>d.luck.IntN(4)))
+				bringBack(2)
+				majority := w.now
+				stayUp(w, hosts[:4], 3*time.Second-d.upTo(3*time.Second>>d.luck.IntN(8)))
+				bringBack(4)
+				stayUp(w, hosts[:4], majority+10*time.Second-w.now)
+				if isUp(w, hosts[4]) {
+					w.fail("a member that is gone is put down", "%s is up ten seconds after the repair", w.hosts[hosts[4]].name)
+				}
+			})
+		})
+	}
 }

@@ -121,17 +121,10 @@ func (d *failovers) fail(victim int, kind failure) {
 	d.note(victim, string(kind))
 	survivors := d.hostsBut(victim)
 	writeLimit, deadLimit := writeAfterSilence, deadAfterSilence
-	switch kind {
-	case failPower:
-		w.PowerCut(victim)
-	case failCable:
-		w.Partition([]int{victim}, survivors)
-	case failFreeze:
-		w.Pause(victim, time.Hour)
-	case failKill:
-		w.Kill(victim)
+	if kind == failKill {
 		writeLimit, deadLimit = writeAfterKill, deadAfterKill
 	}
+	d.strike(victim, kind)
 	since, single := max(w.now, d.recovered), w.now >= d.recovered
 	d.within("a write succeeds", since, writeLimit, d.writer(survivors))
 	d.within("all call the member dead", since, deadLimit, func() bool {
@@ -145,6 +138,20 @@ func (d *failovers) fail(victim int, kind failure) {
 		m, _ := w.referee.ledger.Directory().Member(w.referee.who[victim])
 		return m.GetState() == directory.Down
 	})
+}
+
+// strike fails a machine.
+func (d *failovers) strike(victim int, kind failure) {
+	switch kind {
+	case failPower:
+		d.w.PowerCut(victim)
+	case failCable:
+		d.w.Partition([]int{victim}, d.hostsBut(victim))
+	case failFreeze:
+		d.w.Pause(victim, time.Hour)
+	case failKill:
+		d.w.Kill(victim)
+	}
 }
 
 // repair ends a failure.

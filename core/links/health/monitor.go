@@ -84,6 +84,8 @@ type (
 		Period time.Duration
 		// Slack lengthens all limits while the leader is overloaded.
 		Slack time.Duration
+		// Repaired is when the leader's own last outage ended, or 0. Earlier silence puts nobody down.
+		Repaired core.Instant
 	}
 
 	// Links brings all broken links of one member, as it sees them.
@@ -210,8 +212,7 @@ func (m *Monitor) look(now core.Instant, ev Look) {
 		} else if s.verdict == Working && s.misses > 1 && !s.explained { // it gets a task again, but has proved nothing yet
 			impaired = append(impaired, &wire.Impaired{Node: uint64(o.Node), Reason: NotStarting.String(), Votes: true})
 		}
-		silent := o.Silent >= silentPeriods*(max(ev.Period, time.Second)+ev.Slack)
-		if silent || o.NoPath >= max(downAfter, downPeriods*ev.Period)+downPeriods*ev.Slack {
+		if ev.isGone(now, o) {
 			down = append(down, o)
 		}
 	}
@@ -220,6 +221,16 @@ func (m *Monitor) look(now core.Instant, ev Look) {
 	if len(down) > 0 {
 		m.effects = append(m.effects, Down{down})
 	}
+}
+
+// isGone reports whether a member has been silent, or without a path, for long enough to be put down.
+func (l Look) isGone(now core.Instant, o Observation) bool {
+	if l.Repaired != 0 {
+		o.Silent = min(o.Silent, now.Sub(l.Repaired))
+		o.NoPath = min(o.NoPath, now.Sub(l.Repaired))
+	}
+	silent := o.Silent >= silentPeriods*(max(l.Period, time.Second)+l.Slack)
+	return silent || o.NoPath >= max(downAfter, downPeriods*l.Period)+downPeriods*l.Slack
 }
 
 // forgetAbsent drops the members that are not up any more.

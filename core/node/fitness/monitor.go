@@ -41,7 +41,10 @@ func (p *Part) observe() {
 	p.host.MeasureRoundTrip()
 	if p.view.Leading() {
 		p.ReportLinks(p.view.ID(), p.host.BrokenLinks())
-		p.step(health.Look{Members: p.observations(), Commit: p.view.Log().Commit(), Period: p.view.Self().Period, Slack: p.view.Overload.Slack()})
+		p.step(health.Look{
+			Members: p.observations(), Commit: p.view.Log().Commit(), Period: p.view.Self().Period, Slack: p.view.Overload.Slack(),
+			Repaired: p.host.Repaired(),
+		})
 		p.proposeReport()
 	}
 	p.host.WatchLinks()

@@ -64,6 +64,8 @@ type contact struct {
 	ever     bool
 	answered core.Instance // the latest that has shown that it hears this node
 	frame    core.Instant  // the last one; 0: none
+	last     core.Instant  // when a frame or datagram last came
+	instance core.Instance // that has sent it
 }
 
 // New returns a Part that has heard nobody.
@@ -74,6 +76,7 @@ func New(env part.Env, host Host) *Part {
 // HeardDatagram records a datagram of a member.
 func (p *Part) HeardDatagram(packet *wire.Packet) {
 	c := p.heard[packet.From]
+	c.instance = packet.Instance
 	if packet.Kind == wire.KindAck {
 		c.answered = packet.Instance
 	}
@@ -82,7 +85,7 @@ func (p *Part) HeardDatagram(packet *wire.Packet) {
 
 // HeardFrame records a frame of a member, which may have come through a relay.
 func (p *Part) HeardFrame(id core.NodeID, instance core.Instance) {
-	p.record(id, contact{frame: p.view.Now(), answered: instance})
+	p.record(id, contact{frame: p.view.Now(), answered: instance, instance: instance})
 }
 
 // record stores a contact if it is with another member.
@@ -100,6 +103,7 @@ func (p *Part) record(id core.NodeID, c contact) {
 	}
 	first := c.answered > p.heard[id].answered
 	c.ever = true
+	c.last = p.view.Now()
 	p.heard[id] = c
 	if first {
 		p.host.Answered(id)
@@ -108,6 +112,14 @@ func (p *Part) record(id core.NodeID, c contact) {
 
 // HasAnswered reports whether a start of a member has shown that messages pass in both directions.
 func (p *Part) HasAnswered(row member.Row) bool { return p.heard[row.ID].answered >= row.Instance }
+
+// LastHeard returns when a start of a member was last heard, or 0 if another start was heard since.
+func (p *Part) LastHeard(row member.Row) core.Instant {
+	if c := p.heard[row.ID]; c.instance == row.Instance {
+		return c.last
+	}
+	return 0
+}
 
 // Left forgets a member that has left.
 func (p *Part) Left(id core.NodeID) { delete(p.heard, id) }
