@@ -202,7 +202,7 @@ func (h pathsHost) SendDatagram(to netip.AddrPort, id core.NodeID, data []byte) 
 // returned repeats what may have been lost while a member was away, without waiting for its timeout.
 func (h pathsHost) returned(id core.NodeID) {
 	h.n.replogStep(replog.Returned{Node: id})
-	if id == h.n.leader().ID {
+	if id == h.n.leaseGiver() {
 		h.n.commit.Resend()
 		h.n.locks.Resend()
 	}
@@ -214,7 +214,7 @@ func (h pathsHost) Switched(id core.NodeID) {
 	if raft, ok := n.view.RaftOf(id); ok && (n.leading || !n.view.Votes()) {
 		n.replogStep(replog.Lost{Raft: raft})
 	}
-	if id == n.leader().ID {
+	if id == n.leaseGiver() {
 		n.repeatToLeader()
 	}
 	n.tasks.PathChanged(id)

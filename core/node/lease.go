@@ -1,14 +1,21 @@
 package node
 
 import (
+	"cmp"
+
 	"hb/core"
 	"hb/core/node/commit"
 	"hb/core/wire"
 )
 
+// leaseGiver returns the member that is asked for leases, or 0. A voter that has lost its link to
+// the leader knows none for a moment, although a relay may still reach it. To ask a former leader
+// is safe, because no majority confirms it.
+func (n *Node) leaseGiver() core.NodeID { return cmp.Or(n.leader().ID, n.lastLeader.ID) }
+
 // askLease sends a question about leases to the leader.
 func (n *Node) askLease(ask *wire.LeaseAsk) {
-	switch leader := n.leader().ID; {
+	switch leader := n.leaseGiver(); {
 	case n.replog.Leading():
 		n.leaseAsked(n.self.ID, ask)
 	case leader != 0 && leader != n.self.ID:

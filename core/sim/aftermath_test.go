@@ -124,3 +124,25 @@ func TestARepairPutsOnlyTheMissingMemberDown(t *testing.T) {
 		})
 	}
 }
+
+// keepsLock lets time pass, and fails the run if a service has to give up its lock.
+func keepsLock(w *World, k *holder, length time.Duration) {
+	began := w.now
+	w.advance(func() bool { return !k.hasAddress }, length)
+	if !k.hasAddress {
+		w.fail("a healthy holder keeps its lock", "it is gone after %v", w.now-began)
+	}
+}
+
+func TestOneBrokenLinkCostsNoLock(t *testing.T) {
+	for name, link := range map[string]Link{"cut": {NoUDP: true, NoTCP: true}, "no TCP": {NoTCP: true}} {
+		t.Run(name, func(t *testing.T) {
+			onManySeeds(t, 4, func(d *failovers, hosts []int) {
+				holder := hosts[1+d.luck.IntN(3)]
+				k := shareAddress(d, holder)[0]
+				setBoth(d.w, hosts[0], holder, link)
+				keepsLock(d.w, k, 10*time.Second)
+			})
+		})
+	}
+}
