@@ -30,8 +30,10 @@ Processes that CMD leaves behind go on running. If hb ends CMD, it spares only
 daemons: processes that have their own session, and no longer descend from CMD.
 
 CMD gets hb's standard input only with --stdin. Without that flag, hb warns if
-the input holds data. If you have typed the redirection or pipe at the prompt of
-bash, zsh or sh, hb runs nothing and exits 64. </dev/null avoids both.
+the input holds data. If you have typed hb exec or sudo hb exec with a
+redirection or pipe at the prompt of bash or zsh, hb runs nothing and exits 64.
+</dev/null avoids both. A redirection in a function of that shell counts as
+typed, and so does one inside a file that an interactive bash sources.
 
 WHEN IT STARTS
 

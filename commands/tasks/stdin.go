@@ -75,7 +75,8 @@ func warnOfUnreadInput(c *call.Call, o *taskopt.Options) bool {
 // awaitsWriter reports whether a shell has made a pipe for hb alone, whose writer may still send data.
 // An idle pipe that a whole script has inherited, as from sshd, does not count.
 func awaitsWriter(in *os.File) bool {
-	job, _ := outermostWrapper()
+	pid, _ := outermostWrapper()
+	job, _ := proc.StatOf(pid)
 	if name, _ := commandOf(job.Parent); !slices.Contains(shells, name) {
 		return false
 	}
@@ -91,15 +92,16 @@ var shells = []string{"bash", "zsh", "sh", "dash", "ash", "ksh"}
 
 // outermostWrapper returns hb's process, or that of a program like sudo which waits for it. It also
 // returns the names of all such programs.
-func outermostWrapper() (job proc.Stat, wrappers []string) {
-	job, _ = proc.StatOf(os.Getpid())
+func outermostWrapper() (pid int, wrappers []string) {
+	pid = os.Getpid()
 	for {
+		job, _ := proc.StatOf(pid)
 		name, _ := commandOf(job.Parent)
 		if !slices.Contains([]string{"sudo", "doas", "timeout", "time"}, name) {
-			return job, wrappers
+			return pid, wrappers
 		}
 		wrappers = append(wrappers, name)
-		job, _ = proc.StatOf(job.Parent)
+		pid = job.Parent
 	}
 }
 
@@ -112,53 +114,74 @@ func refuseTypedInput(c *call.Call, o *taskopt.Options) error {
 		return nil
 	}
 	in := unusedInput(c, o)
-	if in == nil || !redirectedAtPrompt(in) || isExhausted(in) {
+	if in == nil || !redirectedAtPrompt() || isExhausted(in) {
 		return nil
 	}
 	return call.Usagef("nothing was run, because the command would not get hb's standard input").WithHint("to pass the input on, add --stdin")
 }
 
-// redirectedAtPrompt reports whether an interactive shell has started hb, and has redirected the input in
-// for this command alone. In a loop like "while read", the shell has that input itself.
-func redirectedAtPrompt(in *os.File) bool {
-	job, wrappers := outermostWrapper()
-	name, args := commandOf(job.Parent)
+// redirectedAtPrompt reports whether hb or sudo hb was typed at the prompt of a shell, which has redirected
+// the input for this command alone. In a loop like "while read", the shell has that input itself.
+//
+// Only bash and zsh record which program they have started. Under other shells, hb could be a script that
+// has ended in exec.
+func redirectedAtPrompt() bool {
+	pid, wrappers := outermostWrapper()
+	if slices.ContainsFunc(wrappers, func(name string) bool { return name != "sudo" }) {
+		return false
+	}
+	sudoProgram, _, _ := strings.Cut(os.Getenv("SUDO_COMMAND"), " ")
+	if len(wrappers) > 0 && !runsProgram(os.Getpid(), sudoProgram) {
+		return false
+	}
+	job, _ := proc.StatOf(pid)
 	shell, _ := proc.StatOf(job.Parent)
 	hasJobControl := shell.Group != job.Group
-	if !hasJobControl || runsScript(args) {
+	if !hasJobControl || !readsTerminal(job.Parent) {
 		return false
 	}
-	switch name {
-	case "bash", "zsh":
-		return isTerminalOf(job.Parent, 0) && !replacesScript(wrappers)
-	case "sh", "dash", "ash", "ksh":
-		// These redirect their own input even for one command. A loop would have read some of the file.
-		offset, err := in.Seek(0, io.SeekCurrent)
-		unread := err == nil && offset == 0
-		return isTerminalOf(job.Parent, 0) || unread && isTerminalOf(job.Parent, 2)
-	}
-	return false
+	return runsProgram(pid, startedProgram(pid))
 }
 
-// replacesScript reports whether the command typed in bash or zsh was a script that has become hb by exec.
-func replacesScript(wrappers []string) bool {
-	typed := os.Getenv("_") // these shells set it to the program that they start, and the exec of bash removes it
-	switch {
-	case slices.Contains(wrappers, "doas"): // it leaves no trace of the command
-		return false
-	case slices.Contains(wrappers, "sudo"):
-		typed, _, _ = strings.Cut(os.Getenv("SUDO_COMMAND"), " ")
-	}
-	if typed == "" || slices.Contains(shells, filepath.Base(typed)) {
-		return true
-	}
-	f, err := os.Open(typed)
-	if err != nil {
+// readsTerminal reports whether a process is a bash or zsh that takes its commands from a terminal.
+func readsTerminal(pid int) bool {
+	name, args := commandOf(pid)
+	if runsScript(args) || !isTerminalOf(pid, 0) {
 		return false
 	}
-	defer func() { _ = f.Close() }()
-	start, _ := io.ReadAll(io.LimitReader(f, 2))
-	return string(start) == "#!"
+	return name == "bash" || name == "zsh" && !sourcesScript(pid)
+}
+
+// sourcesScript reports whether a zsh has a script open. Bash closes a script before it runs it.
+func sourcesScript(pid int) bool {
+	descriptors, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/??", pid)) // those from 10 on are the shell's own
+	return slices.ContainsFunc(descriptors, func(fd string) bool {
+		path, _ := os.Readlink(fd)
+		if filepath.Ext(path) == ".zwc" { // compiled functions stay open
+			return false
+		}
+		info, err := os.Stat(path)
+		return err == nil && info.Mode().IsRegular()
+	})
+}
+
+// startedProgram returns the path of the program that a shell has started as the process pid, or "".
+// The shell passes it in the variable _.
+func startedProgram(pid int) string {
+	environment, _ := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid))
+	for variable := range strings.SplitSeq(string(environment), "\x00") {
+		if path, ok := strings.CutPrefix(variable, "_="); ok {
+			return path
+		}
+	}
+	return ""
+}
+
+// runsProgram reports whether a process executes the file at path.
+func runsProgram(pid int, path string) bool {
+	running, _ := os.Stat(fmt.Sprintf("/proc/%d/exe", pid))
+	named, _ := os.Stat(path)
+	return os.SameFile(running, named) // false if either is missing
 }
 
 // commandOf returns the name and arguments of a process. The name is "." if the process is unknown.
