@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"hb/core/items"
 	"hb/core/text/shellwords"
@@ -32,7 +33,9 @@ func ShellHint(argv []string) string {
 }
 
 // endsCommand matches shell code after which a further word would not be an argument.
-var endsCommand = regexp.MustCompile(`([;&|)\n]|[;&\n]\s*(done|fi|esac|\}))\s*$`)
+var endsCommand = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`([;&|)\n]|[;&\n]\s*(done|fi|esac|\}))\s*$`)
+})
 
 // ListShellHint is ShellHint for the command of a list, which GNU parallel would give to a shell.
 // The shell that it suggests gets each line as an argument, and not as code.
@@ -47,7 +50,7 @@ func ListShellHint(argv []string) string {
 		return ShellHint(argv)
 	}
 	readsLine := slices.ContainsFunc(typed, items.Marked) || strings.Contains(code, "HB_ARRAY_ITEM")
-	if !readsLine && !endsCommand.MatchString(code) {
+	if !readsLine && !endsCommand().MatchString(code) {
 		code += " {}"
 	}
 	code, marks := items.ShellArguments(code)
@@ -90,11 +93,13 @@ func shellCode(command []string) string {
 }
 
 // bashCommand matches the builtins that a POSIX shell lacks, or has with fewer features than users know from bash.
-var bashCommand = regexp.MustCompile(`(^|[;&|(\n])\s*(source|\.|ulimit|\[\[)\s`)
+var bashCommand = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(^|[;&|(\n])\s*(source|\.|ulimit|\[\[)\s`)
+})
 
 // shellFor returns "bash" if code uses a builtin that needs bash, and otherwise "sh".
 func shellFor(code string) string {
-	if bashCommand.MatchString(code) {
+	if bashCommand().MatchString(code) {
 		return "bash"
 	}
 	return "sh"

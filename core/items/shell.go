@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // ShellArguments rewrites a line of shell code so that it reads the item from
@@ -36,7 +37,9 @@ type hereDocument struct {
 }
 
 // hereOperator matches the start of a here-document, with a plain or quoted delimiter.
-var hereOperator = regexp.MustCompile(`^<<(-?)[ \t]*(\\?[\w.-]+|'[\w.-]+'|"[\w.-]+")`)
+var hereOperator = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^<<(-?)[ \t]*(\\?[\w.-]+|'[\w.-]+'|"[\w.-]+")`)
+})
 
 // take copies prefix if the code continues with it.
 func (r *shellRewriter) take(prefix string) (ok bool) {
@@ -142,7 +145,7 @@ func (r *shellRewriter) expansion() bool {
 // redirection copies the operator of a here-document, if one follows. It unquotes the
 // delimiter, so that parameters are expanded in the document.
 func (r *shellRewriter) redirection() bool {
-	m := hereOperator.FindStringSubmatch(r.rest)
+	m := hereOperator().FindStringSubmatch(r.rest)
 	if m == nil {
 		return false
 	}

@@ -21,13 +21,15 @@ const passwordHint = "check the user and password in HTTPS_PROXY; write characte
 var errPassword = errors.New("refuses the user or password")
 
 // offersBasic matches a list of challenges that has one for the scheme Basic.
-var offersBasic = regexp.MustCompile(`(?i)(^|,)\s*basic(\s|,|$)`)
+var offersBasic = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?i)(^|,)\s*basic(\s|,|$)`)
+})
 
 // loginError explains a refused login by the proxy's challenges. Its error continues a sentence
 // about the proxy.
 func (p *Proxy) loginError(challenges []string) (hint string, err error) {
 	switch {
-	case len(challenges) > 0 && !slices.ContainsFunc(challenges, offersBasic.MatchString):
+	case len(challenges) > 0 && !slices.ContainsFunc(challenges, offersBasic().MatchString):
 		scheme, _, _ := strings.Cut(challenges[0], " ")
 		return "have the proxy accept Basic, or let this machine pass without a login",
 			fmt.Errorf("asks for a login by %.20q, and hb supports only Basic", scheme)

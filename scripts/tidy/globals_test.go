@@ -13,7 +13,7 @@ func constantCalls() []string {
 		"errors.New", "fmt.Errorf", "regexp.MustCompile", "strings.NewReplacer",
 		"netip.MustParseAddr", "netip.MustParsePrefix", "netip.MustParseAddrPort", "netip.AddrFrom4",
 		"base32.HexEncoding.WithPadding", "crc32.MakeTable", "proto.MarshalOptions", "core.Faultf",
-		"reflect.TypeFor", "template.Must",
+		"reflect.TypeFor", "template.Must", "sync.OnceValue",
 	}
 }
 

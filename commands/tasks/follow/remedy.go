@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"hb/commands/console"
@@ -21,13 +22,15 @@ import (
 type failures struct{ timedOut, outOfMemory, denied, needsRoot, notFound, closedDir bool }
 
 // asksForRoot matches what systemctl, apt, dnf, sudo and others say to a user who is not root.
-var asksForRoot = regexp.MustCompile(`(?i)interactive authentication required|are you root|must be (run as )?(root|superuser)|superuser privilege|"no new privileges" flag`)
+var asksForRoot = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?i)interactive authentication required|are you root|must be (run as )?(root|superuser)|superuser privilege|"no new privileges" flag`)
+})
 
 func (f *failures) add(status string, outOfMemory bool, stderr string) {
 	f.timedOut = f.timedOut || status == api.TimedOut
 	f.outOfMemory = f.outOfMemory || outOfMemory
 	f.denied = f.denied || status == api.Failed && strings.Contains(stderr, "ermission denied")
-	f.needsRoot = f.needsRoot || status == api.Failed && asksForRoot.MatchString(stderr)
+	f.needsRoot = f.needsRoot || status == api.Failed && asksForRoot().MatchString(stderr)
 }
 
 // failuresOf returns the failures that the record of a task shows.

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"hb/core/text/cron"
 	"hb/core/text/shellwords"
@@ -111,12 +112,14 @@ func jobScript(e *cron.Entry, env []string, isTask, needsHome bool) string {
 }
 
 // wrappedJob matches the line of a jobScript that runs the job and collects its output.
-var wrappedJob = regexp.MustCompile(`(?m)^hb_status=\$\(\{ \{\n  \S+ -c '(.*)' 2>&1 8>&-`)
+var wrappedJob = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?m)^hb_status=\$\(\{ \{\n  \S+ -c '(.*)' 2>&1 8>&-`)
+})
 
 // importedJob returns the crontab's command if a jobScript wraps it, and otherwise "". All such
 // scripts begin alike, so a list that shortens them shows nothing of the jobs.
 func importedJob(argv []string) string {
-	match := wrappedJob.FindStringSubmatch(strings.Join(argv, " "))
+	match := wrappedJob().FindStringSubmatch(strings.Join(argv, " "))
 	if match == nil {
 		return ""
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"sync"
 )
 
 // A Condition selects machines by a tag. A machine without the tag has the empty value.
@@ -26,9 +27,13 @@ func (c Condition) Matches(tags map[string]string) bool { return (tags[c.Tag] ==
 
 var (
 	// condition matches one condition, which may have spaces around its sign.
-	condition = regexp.MustCompile(`^\s*([A-Za-z0-9._-]+)\s*(!?)=([^=].*|)$`)
+	condition = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`^\s*([A-Za-z0-9._-]+)\s*(!?)=([^=].*|)$`)
+	})
 	// next matches the start of a further condition. Other commas and spaces belong to the value.
-	next = regexp.MustCompile(`[,\s]\s*[A-Za-z0-9._-]+\s*!?=`)
+	next = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`[,\s]\s*[A-Za-z0-9._-]+\s*!?=`)
+	})
 )
 
 // ParseConditions parses the values of --where, each of which may have several conditions. It refuses
@@ -38,12 +43,12 @@ func ParseConditions(texts []string) (all []Condition, err error) {
 		rest := strings.TrimSpace(text)
 		for more := true; more; {
 			first := rest
-			at := next.FindStringIndex(rest)
+			at := next().FindStringIndex(rest)
 			if more = at != nil; more {
 				first = rest[:at[0]]
 				rest = strings.TrimSpace(rest[at[0]+1:])
 			}
-			parts := condition.FindStringSubmatch(first)
+			parts := condition().FindStringSubmatch(first)
 			if parts == nil {
 				return nil, fmt.Errorf("%q is not a condition on tags: expected TAG=VALUE or TAG!=VALUE", text)
 			}

@@ -34,7 +34,8 @@ const (
 	maxSections = 4096
 )
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+// castagnoli returns the table, which package crc32 computes at the first call.
+func castagnoli() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) }
 
 // ErrMalformed is the error for bytes that are not an archive.
 var ErrMalformed = errors.New("the archive of results is malformed")
@@ -72,7 +73,7 @@ func (w *Writer) BeginFiles(path, pattern string) {
 func (w *Writer) Write(b []byte) (int, error) {
 	n, err := w.w.Write(b)
 	*w.size += uint64(n)
-	w.sum = crc32.Update(w.sum, castagnoli, b[:n])
+	w.sum = crc32.Update(w.sum, castagnoli(), b[:n])
 	return n, err
 }
 
@@ -86,7 +87,7 @@ func (w *Writer) Close() error {
 	if _, err := decodeIndex(index); err != nil {
 		return errors.New("--fetch names too many paths, or too long ones")
 	}
-	sum := crc32.Update(w.sum, castagnoli, index)
+	sum := crc32.Update(w.sum, castagnoli(), index)
 	end := binary.BigEndian.AppendUint32(index, uint32(len(index)))
 	end = binary.BigEndian.AppendUint32(end, sum)
 	_, err := w.w.Write(append(end, magic...))

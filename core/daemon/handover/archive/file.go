@@ -29,7 +29,7 @@ func blockSum(fence core.Fence, block int64, data []byte) uint32 {
 	var place [16]byte
 	binary.BigEndian.PutUint64(place[:], uint64(fence))
 	binary.BigEndian.PutUint64(place[8:], uint64(block))
-	return crc32.Update(crc32.Checksum(place[:], castagnoli), castagnoli, data)
+	return crc32.Update(crc32.Checksum(place[:], castagnoli()), castagnoli(), data)
 }
 
 // Store writes the archive that r gives in the form that it has on a disk, one block to each Write.
