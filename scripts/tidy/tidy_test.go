@@ -25,7 +25,7 @@ type fixture map[string]string
 func rules() []rule {
 	return []rule{
 		floorsRule, subjectsRule, mapRule, methodsRule, hostRule, purityRule, orderRule, globalsRule, startupRule,
-		importersRule, wordingRule, statementRule, packageDocsRule, exportedDocsRule, sleepRule, skipRule,
+		importersRule, wordingRule, statementRule, packageDocsRule, exportedDocsRule, sleepRule, skipRule, stopRule,
 		decodersRule, messagesRule, weighedRule, schemaRule, commandsRule, configRule,
 		placesRule, namedFilesRule, fileLengthRule, functionLengthRule,
 	}
