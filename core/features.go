@@ -160,6 +160,9 @@ const (
 	FeaturesScheduleEdits Features = 12 // an edit names the version of the schedule that it replaces, and keeps its owner
 )
 
+// FeaturesRequired is the level from which a run with --parallel stops at a dead machine that --on names singly.
+const FeaturesRequired Features = 13
+
 // What came with level 12 for alerts and schedules.
 const (
 	FeaturesOwedAlerts   Features = 12 // an alert is repeated until it is sent, and only a success is a recovery

@@ -85,7 +85,7 @@ func runCopy(c *call.Call) error {
 	}
 	c.WarnOfConditions(cl, job.Spec.Where)
 	if job.Spec.Parallel > 0 {
-		warnOfIgnoredOrder(c, cl, job.Spec.On)
+		warnOfIgnoredOrder(c, cl, &job.Spec)
 	}
 	if err := upload(c, cl, job, true); err != nil {
 		return err

@@ -46,6 +46,10 @@ every machine's turn at once. "hb task retry --failed ID" runs CMD on the
 machines where it has failed or not started.
 
 With --parallel, machines take their turns in the order of --on, or by name.
+A machine that --on names singly, and that is down or does not start CMD, counts
+as one failure at its turn, unless you give --skip-down. So if the replica is
+off, "--parallel 1 --on replica,primary" leaves the primary alone.
+
 --parallel does not protect the majority, so "--parallel 1 -- systemctl reboot"
 can take two voters down together. Use hb run --all --drain --reboot instead.
 

@@ -105,7 +105,7 @@ func submitWith(c *call.Call, o *taskopt.Options) (err error) {
 	warnOfUnrunnableHook(c, cl, o.OnFailure)
 	c.WarnOfConditions(cl, o.Where)
 	if o.Parallel > 0 || o.Drain {
-		warnOfIgnoredOrder(c, cl, o.On)
+		warnOfIgnoredOrder(c, cl, &job.Spec)
 	}
 	if o.Wait || o.DryRun {
 		o.ReportStart(c.Console())

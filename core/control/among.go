@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -21,6 +22,7 @@ func (s server) specAmong(ctx context.Context, want Spec) (*wire.Spec, *core.Fau
 	if err != nil {
 		return nil, core.Faultf(core.CodeUsage, "on %.80q: %v", want.On, err)
 	}
+	singles := hostlist.Singles(want.On)
 	want.On = ""
 	spec, fault := specOf(&want)
 	if fault != nil {
@@ -34,6 +36,12 @@ func (s server) specAmong(ctx context.Context, want Spec) (*wire.Spec, *core.Fau
 	if fault != nil {
 		return nil, fault
 	}
+	for _, word := range singles {
+		id, _ := findListed(&view, word) // selectListed has found it
+		spec.Required = append(spec.Required, uint64(id))
+	}
+	slices.Sort(spec.Required)
+	spec.Required = slices.Compact(spec.Required)
 	return spec, nil
 }
 

@@ -107,8 +107,9 @@ func newSpecs() map[protoreflect.Name]*wire.Spec {
 var unsaid = map[protoreflect.Name]*wire.Spec{
 	"by": {By: "alice@web1"}, "rerun": {Rerun: true},
 	"admin": {Admin: true}, "groups": {Groups: []string{"ops"}}, "owners_only": {OwnersOnly: true},
-	"fetch": {Fetch: &wire.FetchPlan{}},
-	"avoid": {Avoid: []uint64{7}},
+	"fetch":    {Fetch: &wire.FetchPlan{}},
+	"avoid":    {Avoid: []uint64{7}},
+	"required": {Required: []uint64{7}},
 }
 
 // While a member runs the last release, the cluster takes nothing that this one could not

@@ -133,7 +133,7 @@ func (s *State) departedAmong(spec *wire.Spec) (missing []*wire.Missing) {
 		}
 		tombstone, _ := s.directory.Forgotten(id)
 		name := cmp.Or(m.GetRow().GetName(), tombstone.GetName(), id.String())
-		missing = append(missing, &wire.Missing{Node: node, Name: name, Why: directory.Left, SinceNanos: m.GetSinceNanos()})
+		missing = append(missing, &wire.Missing{Node: node, Name: name, Why: directory.Left, SinceNanos: m.GetSinceNanos(), Failure: Requires(spec, id)})
 	}
 	return missing
 }

@@ -85,7 +85,8 @@ func (s *State) split(spec *wire.Spec) (targets []core.NodeID, missing []*wire.M
 			names[id] = m.Row.Name
 			continue
 		}
-		missing = append(missing, &wire.Missing{Node: uint64(id), Name: m.Row.Name, Why: why, SinceNanos: m.SinceNanos})
+		failure := m.State == directory.Down && Requires(spec, id)
+		missing = append(missing, &wire.Missing{Node: uint64(id), Name: m.Row.Name, Why: why, SinceNanos: m.SinceNanos, Failure: failure})
 	}
 	if s.features >= core.FeaturesTurnOrder {
 		sortTargets(spec, targets, names)
@@ -99,11 +100,13 @@ func (s *State) addElements(o *Outcome, p *wire.Task, targets []core.NodeID) *wi
 	for i, target := range targets {
 		s.addElement(o, p, uint32(i+1), target, p.ReleasedNanos)
 	}
-	if len(targets) == 0 {
-		ended := revise(p)
-		s.endParent(o, s.tasks.taskOf(p), ended)
-		return ended
+	if len(targets) > 0 && !missesRequired(p) {
+		return p
 	}
+	parent := s.tasks.taskOf(p)
+	p = revise(p)
+	stopAtDead(s, o, parent, p)
+	s.endParent(o, parent, p)
 	return p
 }
 
@@ -134,6 +137,7 @@ func (s *State) elementEnded(o *Outcome, t *wire.Task) {
 	if gaveUp(p) {
 		s.giveUpQueued(o, e, p)
 	}
+	stopAtDead(s, o, e, p)
 	if s.features >= core.FeaturesNoStranding {
 		s.skipLaterSteps(o, p, t)
 	}
@@ -265,7 +269,8 @@ func ranNowhere(p *wire.Task) string {
 func failureSummary(p *wire.Task, level core.Features) string {
 	total := max(p.Elements, p.Spec.Array)
 	unstarted := p.Skipped + total - p.Elements
-	if level < core.FeaturesBatch || unstarted == 0 || !gaveUp(p) {
+	stopped := gaveUp(p) || missesRequired(p)
+	if level < core.FeaturesBatch || unstarted == 0 || !stopped {
 		return fmt.Sprintf("%d of %d did not succeed", p.Failed, total)
 	}
 	return fmt.Sprintf("%d of %d did not succeed: %d failed, and %d never started because --max-failures is %d",

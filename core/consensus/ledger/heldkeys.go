@@ -50,6 +50,7 @@ func workOf(level core.Features, spec *wire.Spec) []byte {
 		spec = WithoutTurnOrder(spec)
 	}
 	spec = proto.CloneOf(signedLike(withoutFetchPlan(spec), nil))
+	spec.Required = nil
 	spec.AtNanos = min(spec.AtNanos, 1)
 	sum := hashOf(wire.Marshal(spec))
 	return sum[:]

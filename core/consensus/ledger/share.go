@@ -31,6 +31,8 @@ func (s shared) of(spec *wire.Spec) *wire.Spec {
 // sameWork reports whether two specs describe the same work, regardless of their submitter and of where
 // their results go.
 func sameWork(a, b *wire.Spec) bool {
+	a = WithoutRequired(a)
+	b = WithoutRequired(b)
 	return proto.Equal(withoutFetchPlan(a), withoutFetchPlan(signedLike(b, a)))
 }
 

@@ -63,6 +63,8 @@ func skipElement(s *State, o *Outcome, e *entry, t *wire.Task, why string) {
 	s.tasks.set(e, t)
 	o.Also = append(o.Also, t)
 	p.Done++
-	p.Missing = append(slices.Clone(p.Missing), &wire.Missing{Node: t.Target, Name: name, Why: why, SinceNanos: s.wall})
+	failure := Requires(p.Spec, core.NodeID(t.Target))
+	p.Missing = append(slices.Clone(p.Missing), &wire.Missing{Node: t.Target, Name: name, Why: why, SinceNanos: s.wall, Failure: failure})
+	stopAtDead(s, o, parent, p)
 	s.endParent(o, parent, p)
 }

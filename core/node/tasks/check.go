@@ -54,6 +54,7 @@ func (p *Part) ifOffered(id uint64, spec *wire.Spec, then func(*wire.Spec)) {
 	if p.view.Ledger().Features() < core.FeaturesTurnOrder { // for a --key, the order would count as a difference
 		spec = ledger.WithoutTurnOrder(spec)
 	}
+	spec = p.withoutUnusedRequired(spec)
 	if checked, f := p.checkOffers(spec); f == nil {
 		then(checked)
 		return
@@ -66,6 +67,15 @@ func (p *Part) ifOffered(id uint64, spec *wire.Spec, then func(*wire.Spec)) {
 		}
 		then(checked)
 	})
+}
+
+// withoutUnusedRequired returns spec without its required machines if they take no turns, or if older members
+// would ignore them.
+func (p *Part) withoutUnusedRequired(spec *wire.Spec) *wire.Spec {
+	if spec.GetParallel() == 0 || p.view.Ledger().Features() < core.FeaturesRequired {
+		return ledger.WithoutRequired(spec)
+	}
+	return spec
 }
 
 // checkFeatures returns an error if spec has a field that older members would ignore.

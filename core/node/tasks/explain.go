@@ -32,7 +32,7 @@ func (p *Part) handleExplain(id uint64, q Explain) {
 
 // askDispatcher puts q to the leader's dispatcher.
 func (p *Part) askDispatcher(client uint64, q Explain) {
-	ask := &wire.Explain{Id: p.clients.Ticket(), Spec: q.Spec}
+	ask := &wire.Explain{Id: p.clients.Ticket(), Spec: p.withoutUnusedRequired(q.Spec)}
 	if !q.Task.IsZero() {
 		ask.Task = q.Task[:]
 	}

@@ -256,14 +256,21 @@ func (m *Machine) giveTurns(now core.Instant, t *wire.Task, waiting []core.NodeI
 		why, warn = strings.Join(away, ", ")+" was told to reboot, and is not back; hb resume NODE overrides that", true
 	}
 	unstable := m.unstable(t)
+	var down uint32 // how many required members have been passed over
 	for _, node := range waiting {
 		row, _ := l.Directory().Member(node)
 		if busy+given >= ledger.MostAtOnce(t.Spec) {
 			break
 		}
+		if down > 0 && t.Failed+down+uint32(len(ledger.DeadBefore(t, node))) >= ledger.FailureLimit(t.Spec) {
+			break // they count as failures unless they come back
+		}
 		switch needed := m.serviceObjection(now, id, node); {
 		case row.GetState() != directory.Up || row.TurnState.GetRebooting():
 			why, warn = cmp.Or(why, nameOf(l, node)+" is down"), true
+			if ledger.Requires(t.Spec, node) {
+				down++
+			}
 		case node == m.opt.Self && busy+given > 0:
 		case !m.spared(now, node, nil): // nor does another lead then: it would hand over in its turn
 			why, warn = cmp.Or(why, "without "+nameOf(l, node)+" too few of the voters would be there"), true

@@ -2,6 +2,7 @@ package hostlist
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -31,15 +32,9 @@ func Clean(word string) string {
 // Expand returns the names of a list such as web[01-03,7].lan,db1, in order and
 // each once. A range keeps the width of its first number. Patterns and exclusions are left to Select.
 func Expand(list string) ([]string, error) {
-	list = Clean(list)
-	if strings.Contains(list, "\n") { // the contents of a file
-		list = strings.Join(strings.FieldsFunc(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }), ",")
-	}
 	var names []string
 	seen := map[string]bool{}
-	for rest, more := list, true; more; {
-		var word string
-		word, rest, more = cutWord(rest)
+	for _, word := range Split(list) {
 		some, err := expandWord(word, mostExpanded-len(names))
 		if err != nil {
 			return nil, err
@@ -52,6 +47,23 @@ func Expand(list string) ([]string, error) {
 	}
 	return names, nil
 }
+
+// Split returns the parts of a list as they were written: names, ranges, patterns and exclusions.
+func Split(list string) (parts []string) {
+	list = Clean(list)
+	if strings.Contains(list, "\n") { // the contents of a file
+		list = strings.Join(strings.FieldsFunc(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) }), ",")
+	}
+	for more := true; more; {
+		var part string
+		part, list, more = cutWord(list)
+		parts = append(parts, strings.TrimSpace(part))
+	}
+	return parts
+}
+
+// Singles returns the parts of a list that name one machine each, without a range or pattern.
+func Singles(list string) []string { return slices.DeleteFunc(Split(list), IsList) }
 
 // cutWord cuts a list at its first comma outside of brackets.
 func cutWord(list string) (word, rest string, more bool) {
@@ -71,7 +83,6 @@ func cutWord(list string) (word, rest string, more bool) {
 
 // expandWord returns the names of one member of a list, which may be at most room.
 func expandWord(word string, room int) ([]string, error) {
-	word = strings.TrimSpace(word)
 	prefix, rest, ranged := strings.Cut(word, "[")
 	ranges, suffix, closed := strings.Cut(rest, "]")
 	switch {
