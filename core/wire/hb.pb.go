@@ -11164,6 +11164,7 @@ type Spec struct {
 	Avoid           []uint64 `protobuf:"fixed64,1752,rep,packed,name=avoid,proto3" json:"avoid,omitempty"`                                      // members on which the task that it repeats has failed; no part of what is run
 	Replicate       bool     `protobuf:"varint,1600,opt,name=replicate,proto3" json:"replicate,omitempty"`                                      // its results are copied to other members; since feature level 10
 	Exec            bool     `protobuf:"varint,1970,opt,name=exec,proto3" json:"exec,omitempty"`                                                // it follows the rules of hb exec; since feature level 11
+	Required        []uint64 `protobuf:"fixed64,1979,rep,packed,name=required,proto3" json:"required,omitempty"`                                // those of among that --on names singly; no part of what is run; since feature level 13
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -11588,6 +11589,13 @@ func (x *Spec) GetExec() bool {
 		return x.Exec
 	}
 	return false
+}
+
+func (x *Spec) GetRequired() []uint64 {
+	if x != nil {
+		return x.Required
+	}
+	return nil
 }
 
 // ResultIndex lists the sections of an archive of results (core/daemon/handover/archive), in their order.
@@ -15108,6 +15116,7 @@ type Missing struct {
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Why           string                 `protobuf:"bytes,3,opt,name=why,proto3" json:"why,omitempty"`
 	SinceNanos    int64                  `protobuf:"varint,4,opt,name=since_nanos,json=sinceNanos,proto3" json:"since_nanos,omitempty"`
+	Failure       bool                   `protobuf:"varint,1979,opt,name=failure,proto3" json:"failure,omitempty"` // it counts towards max_failures of the machines after it; since feature level 13
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -15168,6 +15177,13 @@ func (x *Missing) GetSinceNanos() int64 {
 		return x.SinceNanos
 	}
 	return 0
+}
+
+func (x *Missing) GetFailure() bool {
+	if x != nil {
+		return x.Failure
+	}
+	return false
 }
 
 // Attempt is one grant of a task.
@@ -17622,7 +17638,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x1c\n" +
 	"\tabsent_at\x18\xb6\a \x01(\x04R\babsentAt\x12\x11\n" +
 	"\x03met\x18\xb7\a \x03(\fR\x03met\x12\x1b\n" +
-	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\xff\v\n" +
+	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\x9c\f\n" +
 	"\x04Spec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04argv\x18\x02 \x03(\tR\x04argv\x12\x10\n" +
@@ -17693,7 +17709,8 @@ const file_hb_proto_rawDesc = "" +
 	"\venvironment\x18\xd7\r \x01(\v2\b.hb.BlobR\venvironment\x12\x15\n" +
 	"\x05avoid\x18\xd8\r \x03(\x06R\x05avoid\x12\x1d\n" +
 	"\treplicate\x18\xc0\f \x01(\bR\treplicate\x12\x13\n" +
-	"\x04exec\x18\xb2\x0f \x01(\bR\x04execJ\x04\b4\x105J\x04\b5\x106\"y\n" +
+	"\x04exec\x18\xb2\x0f \x01(\bR\x04exec\x12\x1b\n" +
+	"\brequired\x18\xbb\x0f \x03(\x06R\brequiredJ\x04\b4\x105J\x04\b5\x106\"y\n" +
 	"\vResultIndex\x12)\n" +
 	"\x06output\x18\x01 \x03(\v2\x11.hb.OutputSectionR\x06output\x12%\n" +
 	"\x05files\x18\x02 \x03(\v2\x0f.hb.FileSectionR\x05files\x12\x18\n" +
@@ -18034,13 +18051,14 @@ const file_hb_proto_rawDesc = "" +
 	"\x04boot\x18\x03 \x01(\x06R\x04boot\x12\x16\n" +
 	"\x06kernel\x18\x04 \x01(\tR\x06kernel\x12,\n" +
 	"\x12schedule_set_nanos\x18\x05 \x01(\x03R\x10scheduleSetNanos\x12&\n" +
-	"\x0fschedule_set_by\x18\x06 \x01(\tR\rscheduleSetBy\"d\n" +
+	"\x0fschedule_set_by\x18\x06 \x01(\tR\rscheduleSetBy\"\x7f\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
 	"\x03why\x18\x03 \x01(\tR\x03why\x12\x1f\n" +
 	"\vsince_nanos\x18\x04 \x01(\x03R\n" +
-	"sinceNanos\"\xc5\x03\n" +
+	"sinceNanos\x12\x19\n" +
+	"\afailure\x18\xbb\x0f \x01(\bR\afailure\"\xc5\x03\n" +
 	"\aAttempt\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x12\n" +
