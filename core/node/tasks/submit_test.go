@@ -126,3 +126,14 @@ func TestRetrySubmitsAnEndedTaskWithoutItsKey(t *testing.T) {
 		t.Errorf("answer %+v with the record %v", got, task)
 	}
 }
+
+func TestRequiredMachinesReachTheLogFromLevel13(t *testing.T) {
+	for level, want := range map[core.Features]int{12: 0, 13: 1} {
+		f := newFixture(t)
+		f.downgrade(level)
+		f.submit(taskID(1), specWith(&wire.Spec{All: true, Parallel: 1, Among: []uint64{1}, Required: []uint64{1}}))
+		if task, _ := f.Ledger.Task(taskID(1)); len(task.Spec.Required) != want {
+			t.Errorf("level %d: got %v, want %d required machines", level, task.Spec, want)
+		}
+	}
+}

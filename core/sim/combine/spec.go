@@ -23,6 +23,7 @@ func (g *Generator) Spec() *wire.Spec {
 		s.Among = []uint64{OneOf(g, g.Members...).Id, OneOf(g, g.Members...).Id}
 		slices.Sort(s.Among)
 		s.Among = slices.Compact(s.Among)
+		s.Required = []uint64{s.Among[0]}
 	}
 	if g.option("key") {
 		s.Key = OneOf(g, "a", "b", "c", g.word(1000))

@@ -72,7 +72,11 @@ func (w *world) drawTaskRequest() *wire.Command {
 		}
 		return w.submit(spec, t.Schedule)
 	}
-	return w.submit(w.Spec(), "")
+	spec := w.Spec()
+	if w.state.Features() < core.FeaturesRequired { // as the node does
+		spec.Required = nil
+	}
+	return w.submit(spec, "")
 }
 
 func (w *world) submit(s *wire.Spec, schedule string) *wire.Command {

@@ -30,7 +30,7 @@ type crew struct {
 
 var task = core.TaskID{1}
 
-func newCrew(t *testing.T, members, parallel int) *crew {
+func newCrew(t *testing.T, members, parallel int, named ...uint64) *crew {
 	c := &crew{T: t, state: ledger.New(core.ClusterID{1}, "test"), leader: 1, dead: map[core.NodeID]bool{}}
 	var rows []*wire.Row
 	for id := range uint64(members) {
@@ -42,6 +42,7 @@ func newCrew(t *testing.T, members, parallel int) *crew {
 	c.lead(1)
 	c.apply(&wire.Command{Body: &wire.Command_Submit{Submit: &wire.Submit{Task: task[:], Spec: &wire.Spec{
 		Name: "restart", Argv: []string{"restart"}, All: true, Once: true, Parallel: uint32(parallel), Turns: &wire.Turns{Check: []string{"well"}},
+		Among: named, Required: named,
 	}}}})
 	return c
 }
@@ -261,5 +262,16 @@ func TestARunThatToleratesFailuresGoesOnToTheOtherVoters(t *testing.T) {
 	slices.Sort(ran)
 	if !slices.Equal(ran, []uint64{1, 2, 3}) || run.Status != ledger.Failed {
 		t.Errorf("steps ran on %v and the run is %s; want one step on each of 1, 2 and 3, and a failed run", ran, run.Status)
+	}
+}
+
+func TestNobodyGoesAheadOfANamedMemberThatIsDown(t *testing.T) {
+	c := newCrew(t, 6, 1, 4, 5, 6)
+	c.dead[5] = true
+	c.apply(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: &wire.MemberDown{Ids: []uint64{5}, Instances: []uint32{1}}}})
+	c.pass(20 * time.Minute)
+	c.ends(ledger.Failed)
+	if got, want := strings.Join(c.order, " "), "n4:restart n4:well"; got != want {
+		t.Errorf("got the steps %q, want %q", got, want)
 	}
 }
