@@ -32,6 +32,20 @@ func SelectMachines(words []string, all []api.Member, unknown func(word string) 
 	return ids, err
 }
 
+// SelectListed returns the IDs of the machines that a value of --on selects. Unknown names select nothing.
+func SelectListed(list string, all []api.Member) ([]string, error) {
+	words, err := hostlist.Expand(list)
+	if err != nil {
+		return nil, err
+	}
+	return SelectMachines(words, all, IgnoreUnknown)
+}
+
+// MachinesOfPool returns the workers of a pool, or the members for "", without those that have left.
+func MachinesOfPool(list *api.Members, pool string) []api.Member {
+	return slices.DeleteFunc(slices.Clone(list.All()), func(m api.Member) bool { return m.Pool != pool || m.Status == "left" })
+}
+
 // IgnoreUnknown is the argument of SelectMachines by which an unknown name selects nothing.
 func IgnoreUnknown(string) ([]string, error) { return nil, nil }
 
@@ -68,7 +82,7 @@ func (c *Call) ExpandArguments(args []string, all []api.Member) (words []string,
 		slices.Sort(matched)
 		if len(ranged) > 0 && !slices.Equal(ranged, matched) {
 			c.Warn("the brackets of "+arg+" match one character here, but --on reads them as numbers",
-				"to select what --on would, type "+shellwords.Quote(listed[0]+","+arg))
+				"to see what --on selects: "+shellwords.Join("hb", "exec", "--dry-run", "--on", arg, "--", "true"))
 		}
 	}
 	return words, nil

@@ -83,7 +83,7 @@ APPLIED, VERSION and TAGS. HAS and POOL follow if any listed machine has them.
 SELECTING MACHINES
 
 The arguments of hb members and hb probe, and --on of hb exec, hb run, hb submit
-and hb copy, take these forms. Use hb members to see what a selection matches.
+and hb copy, take these forms. hb exec --dry-run shows what --on selects.
 
     web1,db,@leader   names, IDs, and the member that leads now
     'web[1-3,7]'      a range of numbers

@@ -24,6 +24,7 @@ func ExecCommand() *cli.Command {
 			taskopt.FlagWithUsage(where, "skip-down", "do not fail for machines that were not reached"),
 			taskopt.FlagWithUsage(where, "parallel", "run on `N` machines at a time; stop at a failure"),
 			taskopt.FlagWithUsage(where, "max-failures", "with --parallel: stop after `N` failures, or \"all\""),
+			taskopt.FlagWithUsage(where, "dry-run", "list the machines in their order, and run nothing"),
 			taskopt.FlagWithUsage(how, "time-limit", "end the command after `DURATION`"),
 			taskopt.FlagWithUsage(how, "user", "run as the user `NAME` instead of yourself"),
 			taskopt.FlagWithUsage(how, "cwd", "run in `DIR` instead of the user's home"),

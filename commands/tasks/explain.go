@@ -20,54 +20,84 @@ import (
 // dryRun prints how the leader would place a task.
 func dryRun(c *call.Call, cl *client.Client, spec api.Spec, turns *api.Turns) error {
 	e, err := askExplanation(c, cl, spec, turns)
-	if err == nil {
-		follow.NoteWarnings(c.Console(), e.Warnings)
-	}
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case spec.All:
-		if spec.On != "" {
-			if e.Candidates, err = namedCandidates(c, cl, spec.On, e.Candidates); err != nil {
-				return err
-			}
-		}
-		return printExplanation(c, e, describeTargets(c, e))
 	}
-	return printExplanation(c, e, "")
+	follow.NoteWarnings(c.Console(), e.Warnings)
+	if !spec.All {
+		return printExplanation(c, e, "")
+	}
+	if e.Candidates, err = inTurnOrder(c, cl, spec.On, e.Candidates); err != nil {
+		return err
+	}
+	if spec.Exec {
+		return printExecTargets(c, e)
+	}
+	return printExplanation(c, e, describeTargets(c, e))
 }
 
-// namedCandidates returns the candidates that a list of members selects.
-func namedCandidates(c *call.Call, cl *client.Client, list string, all []api.Candidate) ([]api.Candidate, error) {
-	words, err := hostlist.Expand(list)
+// inTurnOrder returns the candidates that a list of machines selects, in the order of their turns.
+// An empty list selects all.
+func inTurnOrder(c *call.Call, cl *client.Client, list string, all []api.Candidate) ([]api.Candidate, error) {
+	members, err := call.Ask(c, cl.Members)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := c.WaitContext()
-	defer cancel()
-	members, err := cl.Members(ctx)
-	if err != nil {
-		return nil, err
-	}
-	machines := slices.DeleteFunc(slices.Clone(members.All()), func(m api.Member) bool { return m.Pool != c.String("pool") })
-	ids, err := call.SelectMachines(words, machines, call.IgnoreUnknown)
-	if err != nil {
-		return nil, err
-	}
-	selected := map[string]bool{}
-	for _, m := range machines {
-		if slices.Contains(ids, m.ID) {
-			selected[m.Name] = true
+	machines := call.MachinesOfPool(members, c.String("pool"))
+	var ids []string
+	if list != "" {
+		if ids, err = call.SelectListed(list, machines); err != nil {
+			return nil, err
 		}
 	}
-	return slices.DeleteFunc(all, func(m api.Candidate) bool { return !selected[m.Node] }), nil
+	places := map[string]int{} // by name, from 1; 0 if it is not selected
+	for _, m := range machines {
+		place := 1
+		if list != "" {
+			place += slices.Index(ids, m.ID)
+		}
+		goesLast := m.Role == "leader" && c.Bool("drain")
+		if place > 0 && goesLast {
+			place = math.MaxInt
+		}
+		places[m.Name] = place
+	}
+	if list != "" {
+		all = slices.DeleteFunc(all, func(m api.Candidate) bool { return places[m.Node] == 0 })
+	}
+	slices.SortFunc(all, func(a, b api.Candidate) int {
+		return cmp.Or(cmp.Compare(places[a.Node], places[b.Node]), strings.Compare(a.Node, b.Node))
+	})
+	return all, nil
 }
+
+// printExecTargets prints all machines that hb exec selects. It shows no loads, because hb exec ignores them.
+func printExecTargets(c *call.Call, e *api.Explanation) error {
+	t := &render.Table{Header: []string{"NODE", "RESULT"}, Shrink: []string{"RESULT"}}
+	var records []any
+	for _, m := range e.Candidates {
+		result := "would run"
+		if !wouldRun(m) {
+			result = follow.MissingReason(*m.Why)
+		}
+		t.Rows = append(t.Rows, []string{m.Node, result})
+		records = append(records, m)
+	}
+	if err := c.Print(e, records, t); err != nil || c.Format != "table" {
+		return err
+	}
+	_, err := fmt.Fprintf(c.Stdout, "\n%s\n", describeTargets(c, e))
+	return err
+}
+
+// wouldRun reports whether a task with --all would run on a candidate, now or once that has room.
+func wouldRun(m api.Candidate) bool { return m.Why == nil || m.Completion != nil }
 
 // describeTargets describes the members on which a task with --all would run.
 func describeTargets(c *call.Call, e *api.Explanation) string {
 	var names []string
 	for _, m := range e.Candidates {
-		if m.Why == nil || m.Completion != nil { // now, or once it has room
+		if wouldRun(m) {
 			names = append(names, render.Safe(m.Node))
 		}
 	}

@@ -1,6 +1,8 @@
 package work
 
 import (
+	"slices"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/tasks/dispatch"
@@ -32,6 +34,9 @@ func (p *Part) Explain(q *wire.Explain) *wire.Explained {
 	var task core.TaskID
 	copy(task[:], q.Task)
 	e := p.dispatcher.Explain(p.view.Now(), q.Spec, task)
+	if q.Spec.All && task.IsZero() {
+		applyPreview(&e, q.Spec, ledger.Preview(state, q.Spec))
+	}
 	answer.Choice, answer.DemandNanos = uint64(e.Choice), int64(e.Demand)
 	if t, known := state.Task(task); known && t.N > 0 && q.Spec.Turns != nil { // a step of a rolling run
 		if why := p.host.TurnWaitReason(core.TaskID(t.Parent)); why != "" {
@@ -47,6 +52,27 @@ func (p *Part) Explain(q *wire.Explain) *wire.Explained {
 		answer.Candidates = append(answer.Candidates, candidateToWire(&e.Candidates[i]))
 	}
 	return answer
+}
+
+// applyPreview corrects the explanation of a new task for all machines by the reasons of ledger.Preview.
+// For hb exec, which ignores slots and health, only those reasons count.
+func applyPreview(e *dispatch.Explanation, spec *wire.Spec, reasons map[core.NodeID]string) {
+	if spec.Exec {
+		e.Candidates = slices.DeleteFunc(e.Candidates, func(c dispatch.Candidate) bool {
+			_, selected := reasons[c.Node]
+			return !selected
+		})
+	}
+	for i := range e.Candidates {
+		c := &e.Candidates[i]
+		if why := reasons[c.Node]; why != "" || spec.Exec {
+			c.Why = why
+			c.Completion = 0
+		}
+	}
+	if reasons[e.Choice] != "" {
+		e.Choice = 0
+	}
 }
 
 // maxCandidateWhy bounds the reason for each member, which may quote the task's options. An
