@@ -3,7 +3,10 @@ package call
 import (
 	"fmt"
 	"slices"
+	"strings"
+	"sync"
 
+	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/text/hostlist"
@@ -15,26 +18,66 @@ func (c *Call) WarnOfConditions(cl *client.Client, where []string) {
 		return
 	}
 	conditions, _ := hostlist.ParseConditions(where) // the request that follows reports an error
+	members := sync.OnceValues(func() (*api.Members, error) { return Ask(c, cl.Members) })
 	for _, w := range conditions {
 		switch {
 		case w.Value == "" && !w.Differs && !w.Quoted:
 			c.Warn(fmt.Sprintf("--where %s has no value, so it selects all machines without the tag %s", w, w.Tag),
 				fmt.Sprintf(`if you mean that, type --where '%s""'`, w))
 		case w.Value != "" && w.Differs:
-			c.warnOfUnknownTag(cl, w)
+			list, err := members()
+			if err != nil {
+				return
+			}
+			why, hint := doubtCondition(w, list)
+			// Elsewhere, a list in --on could turn one task into one for each machine.
+			runsOnAll := c.Name() == "hb exec" && !c.IsSet("on")
+			if runsOnAll && HasMember(list, w.Value) {
+				hint = fmt.Sprintf("to leave a machine out by name, add --on '!%s'", w.Value)
+			}
+			if why != "" {
+				c.Warn(fmt.Sprintf("--where %s excludes no member, because %s", w, why), hint)
+			}
 		}
 	}
 }
 
-// warnOfUnknownTag warns of a TAG!=VALUE that excludes nobody because no member has the tag.
-func (c *Call) warnOfUnknownTag(cl *client.Client, w hostlist.Condition) {
-	list, err := Ask(c, cl.Members)
-	if err != nil || slices.ContainsFunc(list.All(), func(m api.Member) bool { return m.Tags[w.Tag] != "" }) {
-		return
+// doubtCondition returns a reason and a hint if TAG!=VALUE excludes nobody and looks mistaken.
+// A value that merely has no machine at present, as in state!=repair, is no mistake.
+func doubtCondition(w hostlist.Condition, list *api.Members) (why, hint string) {
+	var values []string
+	for _, m := range list.All() {
+		if value := m.Tags[w.Tag]; value != "" && m.Status != "left" {
+			values = append(values, value)
+		}
 	}
-	hint := "hb members shows the tags"
-	if HasMember(list, w.Value) {
-		hint = fmt.Sprintf("to leave a machine out by name, select '!%s', as in hb exec --on '!%[1]s'", w.Value)
+	slices.Sort(values)
+	values = slices.Compact(values)
+	repeat := fmt.Sprintf("give --where once for each value to leave out; the tag %s has %s", w.Tag, hostlist.Some(values))
+	switch {
+	case slices.Contains(values, w.Value):
+		return "", ""
+	case len(values) == 0 && HasMember(list, w.Value):
+		return "none has the tag " + w.Tag, fmt.Sprintf("--where compares tags, not names; to give %s that tag, type hb tag %s=%[1]s there", w.Value, w.Tag)
+	case len(values) == 0:
+		return "none has the tag " + w.Tag, "hb members shows the tags"
+	case strings.ContainsAny(w.Value, "*?[^$"):
+		return "its value is not read as a pattern", repeat
+	case strings.ContainsAny(w.Value, ",;| \t"):
+		return "its value is not read as a list", repeat
 	}
-	c.Warn(fmt.Sprintf("--where %s excludes no member, because none has the tag %s", w, w.Tag), hint)
+	for _, value := range values {
+		if isNearMiss(w.Value, value) {
+			return "none has that value", fmt.Sprintf("the tag %s has %s", w.Tag, hostlist.Some(values))
+		}
+	}
+	return "", ""
+}
+
+// isNearMiss reports whether two values differ only by a typing mistake, by case, or by their ends.
+func isNearMiss(a, b string) bool {
+	a = strings.ToLower(a)
+	b = strings.ToLower(b)
+	shortened := strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
+	return shortened || core.Nearest(a, []string{b}) != ""
 }

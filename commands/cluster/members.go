@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -94,6 +95,10 @@ and hb copy, take these forms. hb exec --dry-run shows what --on selects.
 Each part must match a machine. With --on, a pattern matches only members, or
 the workers of --pool. --where narrows a selection by tags.
 
+A ! covers only one part, so '!db1,db2' selects db2 alone. The value of --where
+is neither a list nor a pattern. hb warns of an exclusion that looks mistaken in
+these ways, or misspelt, and then goes on.
+
 With --parallel or --drain, machines take their turns in the order of --on.
 Those of a pattern go by name, but 'db*,db1' takes db1 last.
 --drain still takes the leader last, and
@@ -174,6 +179,7 @@ func runMembers(c *call.Call) error {
 		return err
 	}
 	c.WarnOfConditions(cl, c.StringSlice("where"))
+	c.WarnOfExclusions(cl, strings.Join(c.Words, ","))
 	if err := filterMembers(c, list); err != nil {
 		return err
 	}

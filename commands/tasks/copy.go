@@ -84,6 +84,7 @@ func runCopy(c *call.Call) error {
 		return err
 	}
 	c.WarnOfConditions(cl, job.Spec.Where)
+	c.WarnOfExclusions(cl, job.Spec.On)
 	if job.Spec.Parallel > 0 {
 		warnOfIgnoredOrder(c, cl, &job.Spec)
 	}

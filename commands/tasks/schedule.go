@@ -175,8 +175,9 @@ func withSchedules(run func(*call.Call, *schedule.Command) error) func(*call.Cal
 		}
 		return run(c, &schedule.Command{
 			Console: c.Console(), Client: cl, Deadline: c.RequestContext, Flags: scheduleAddCommand().Flags,
-			Upload: func(job *client.Job) error { return upload(c, cl, job, false) },
-			Define: func(e *schedule.Entry) (*schedule.Definition, error) { return defineEntry(c.Console(), e) },
+			WarnOfConditions: func(where []string) { c.WarnOfConditions(cl, where) },
+			Upload:           func(job *client.Job) error { return upload(c, cl, job, false) },
+			Define:           func(e *schedule.Entry) (*schedule.Definition, error) { return defineEntry(c.Console(), e) },
 		})
 	}
 }

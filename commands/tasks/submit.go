@@ -104,6 +104,7 @@ func submitWith(c *call.Call, o *taskopt.Options) (err error) {
 	defer func() { hintAtUndefined(c, cl, o, err) }()
 	warnOfUnrunnableHook(c, cl, o.OnFailure)
 	c.WarnOfConditions(cl, o.Where)
+	c.WarnOfExclusions(cl, o.On)
 	if o.Parallel > 0 || o.Drain {
 		warnOfIgnoredOrder(c, cl, &job.Spec)
 	}

@@ -62,8 +62,10 @@ func (c *Command) Apply(path string, dryRun bool) error {
 		all = append(all, wanted[name])
 	}
 	c.tellUnknown(all...)
+	var conditions []string
 	for _, change := range changes {
 		if change.Change != removed {
+			conditions = append(conditions, wanted[change.Schedule.Name].Spec.Where...)
 			c.warnOfShortLimit(&change.Schedule)
 			c.warnOfShortened(wanted[change.Schedule.Name])
 			c.warnOfLongJitter(&change.Schedule)
@@ -71,6 +73,8 @@ func (c *Command) Apply(path string, dryRun bool) error {
 		c.warnOfNewOwner(&change)
 		c.warnOfDuplicates(&change, staying)
 	}
+	slices.Sort(conditions)
+	c.WarnOfConditions(slices.Compact(conditions))
 	if dryRun {
 		if err := c.printChanges(changes, there.Schedules); err != nil || len(changes) == 0 {
 			return err

@@ -23,6 +23,8 @@ type Command struct {
 	Deadline func() (context.Context, context.CancelFunc, error)
 	// Upload sends the files and input of a job.
 	Upload func(*client.Job) error
+	// WarnOfConditions warns of values of --where that look mistaken.
+	WarnOfConditions func(where []string)
 	// Flags are those of hb schedule add, and so the keys of a schedule in a file.
 	Flags []cli.Flag
 	// Define checks an entry as hb schedule add would, and reads the local files that it names.

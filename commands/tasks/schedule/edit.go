@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"slices"
 	"syscall"
 
 	"hb/commands/console"
@@ -139,6 +140,9 @@ func (c *Command) applyEdit(old *api.Schedule, path string, text []byte) error {
 	err = c.printChanges([]api.ScheduleChange{change}, nil)
 	if !c.IsJSON() && c.Form != "plain" {
 		c.printDifference(comparableSettings(old), comparableSettings(sc))
+	}
+	if !slices.Equal(old.Spec.Where, sc.Spec.Where) {
+		c.WarnOfConditions(want.Spec.Where)
 	}
 	c.warnOfShortened(want)
 	c.tellSuperseded(before)
