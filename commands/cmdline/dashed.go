@@ -7,6 +7,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/render"
+	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 )
 
@@ -20,6 +21,7 @@ func (a *arranger) dashed() string {
 	arguments := a.words[:len(a.words)-1]
 	selected := slices.ContainsFunc(flags, selectsMachines)
 	ambiguous := a.name() == "exec" && (ambiguousExec(command, selected) || slices.ContainsFunc(flags, namesScript))
+	ambiguous = ambiguous || a.runsOnMany() && slices.ContainsFunc(command, mayExclude)
 	if ambiguous || !a.onlyOwnFlags(trailing) {
 		// Repeating only some of the flags would look complete, and could lose an exclusion.
 		return shellwords.Join(slices.Concat(start, arguments)...) + " [FLAGS] --on NODE -- CMD..."
@@ -93,15 +95,26 @@ func namesScript(word string) bool {
 }
 
 // limitsMachines reports whether word is a flag of hb that limits where a command runs. Other
-// programs also have --where, --pool and --parallel, so those count only for hb exec, which
-// by default runs on all members at once.
+// programs also have flags like --where and --dry-run, so those count only for a line that
+// would otherwise run on many machines at once.
 func (a *arranger) limitsMachines(word string) bool {
 	name, _, _ := strings.Cut(word, "=")
 	switch name {
 	case "--on":
 		return a.longFlag(word) != nil
-	case "--where", "--pool", "--parallel":
-		return a.name() == "exec"
+	case "--where", "--pool", "--parallel", "--dry-run":
+		return a.runsOnMany()
 	}
 	return false
+}
+
+// runsOnMany reports whether the line is one of hb exec, or has --all or a list for --on so far.
+func (a *arranger) runsOnMany() bool {
+	for i, word := range a.local {
+		namesMachines := strings.HasPrefix(word, "--on=") || i > 0 && a.local[i-1] == "--on"
+		if word == "--all" || namesMachines && hostlist.IsList(word) {
+			return true
+		}
+	}
+	return a.name() == "exec"
 }

@@ -87,6 +87,18 @@ var flagSynonyms = map[string]string{
 	"j": "parallel", "P": "parallel", "jobs": "parallel", "max-procs": "parallel", "halt": "max-failures", "arg-file": "each",
 	"dependency": "after", "begin": "at", "time": "time-limit", "gres": "need", "gpus": "need", "mem": "need", "cpus": "need",
 	"e": "env", "u": "user", "become": "user", "sudo": "user", "random-delay": "jitter", "splay": "jitter",
+	"serial": "parallel", "forks": "parallel", "fanout": "parallel", "hosts": "on", "nodes": "on",
+	"is-me": "is-self", "is-leader": "is-self", "list-hosts": "dry-run", "noop": "dry-run",
+}
+
+// flagHints has a hint for each flag that users try on one command, where no flag simply replaces it.
+var flagHints = map[string]string{
+	"probe from":        "hb probe --mesh NODE... measures the links between other members",
+	"members sort":      "hb top --sort sorts the members; in a script, pass hb members -o plain to sort",
+	"members failed":    "hb members --status dead lists the members that have failed",
+	"members dead":      "hb members --status dead lists the members that have failed",
+	"members down":      "hb members --agreed --status down lists the members that the majority has put down",
+	"node check-config": "hb config check checks the configuration without starting a node",
 }
 
 // taskFlagHints has a hint for each flag that users try on a command that submits a task.
@@ -139,6 +151,9 @@ func (a *arranger) unknownFlag(shown string) *core.Fault {
 	name := strings.TrimLeft(shown, "-") // the dashes would make everything look near
 	if slices.Contains([]string{"format", "fmt", "write-out", "yaml", "csv", "tsv", "plain", "jsonl", "no-headers"}, name) {
 		return fault.WithHint("-o json, -o jsonl and -o plain choose the format")
+	}
+	if hint := flagHints[a.name()+" "+name]; hint != "" {
+		return fault.WithHint("%s", hint)
 	}
 	if taskFlagHints[name] != "" && slices.Contains(candidates, "retries") {
 		return fault.WithHint("%s", taskFlagHints[name])

@@ -1,12 +1,18 @@
 package tasks
 
 import (
+	"maps"
+	"slices"
+	"strings"
+
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/call"
 	"hb/commands/render"
 	"hb/commands/tasks/taskopt"
+	"hb/core"
 	"hb/core/api"
+	"hb/core/text/hostlist"
 )
 
 // ExecCommand returns the command hb exec.
@@ -45,6 +51,8 @@ func runExec(c *call.Call) error {
 		switch {
 		case c.IsSet("script"):
 			hint = "name machines with --on, and put the script's arguments after --"
+		case !c.IsSet("on") && maySelect(c, c.Words[0]):
+			hint = "name machines with --on, and put the command after --: hb exec [FLAGS] --on NODE -- CMD..."
 		case dashed != "":
 			hint = "put the command after --: " + dashed
 		case len(c.Rest) > 0 && c.IsSet("on"):
@@ -55,4 +63,25 @@ func runExec(c *call.Call) error {
 		return call.Usagef("hb exec takes no argument before --: %.80q", c.Words[0]).WithHint("%s", hint)
 	}
 	return submitWith(c, &taskopt.Options{Spec: api.Spec{Exec: true, All: true}, Wait: true})
+}
+
+// maySelect reports whether a word could be meant to select machines, as the first argument of ssh does.
+func maySelect(c *call.Call, word string) bool {
+	word, _, _ = strings.Cut(word, " ")
+	if hostlist.IsList(word) || strings.ContainsAny(word, "@=") {
+		return true
+	}
+	cl, err := c.Client()
+	if err != nil {
+		return true
+	}
+	list, err := call.Ask(c, cl.Members)
+	if err != nil {
+		return true
+	}
+	host, _, _ := strings.Cut(word, ".")
+	return slices.ContainsFunc(list.All(), func(m api.Member) bool {
+		labels := slices.AppendSeq([]string{m.Name, m.ID, m.Pool}, maps.Values(m.Tags))
+		return slices.Contains(labels, word) || core.Nearest(host, []string{m.Name}) != ""
+	})
 }
