@@ -48,6 +48,7 @@ func TestEachCommandSelectsTheSameMachines(t *testing.T) {
 		"members -o plain NAMES",
 		"probe -o plain NAMES",
 		"exec ON -- echo",
+		"exec --dry-run ON -- echo",
 		"run --all ON -- echo",
 		"run --all --dry-run ON -- echo",
 		"submit --wait --all ON -- echo",
@@ -132,5 +133,17 @@ func TestMachinesTakeTurnsInTheOrderOfOn(t *testing.T) {
 		if got, err := os.ReadFile(log); string(got) != c.want {
 			t.Errorf("hb %s: got %q (%v), want %q", c.command, got, err, c.want)
 		}
+	}
+}
+
+func TestTurnsArePrintedInTheirOrder(t *testing.T) {
+	n := startNode(t, "--name", "a")
+	n.Join(t, "--name", "b")
+	mustHB(t, n, "", "wait", "members=2")
+	// The long output of b is still on its way when a prints.
+	const script = `[ $HB_NODE = a ] || seq 200000; echo end`
+	got := mustHB(t, n, "", "exec", "--parallel", "1", "--on", "b,a", "--", "sh", "-c", script)
+	if want := "b: end\na: end\n"; !strings.HasSuffix(got, want) {
+		t.Errorf("the output ends with %q, want %q", got[max(0, len(got)-40):], want)
 	}
 }

@@ -202,10 +202,14 @@ type taskStream struct {
 	FollowOptions
 	events     chan TaskEvent // unbuffered, so that a slow reader slows the transfer down
 	incomplete atomic.Bool
-	stalls     sync.Map // the reported reasons why no output comes
+	stalls     sync.Map     // the reported reasons why no output comes
+	order      elementOrder // set before the first event of an element
 }
 
 func (s *taskStream) emit(ctx context.Context, e TaskEvent) error {
+	if e.Element > 0 {
+		s.order.await(ctx, s.TaskHandle, e.Element)
+	}
 	select {
 	case s.events <- e:
 		return nil
@@ -245,6 +249,7 @@ func (s *taskStream) readElements(ctx context.Context) (*api.Task, error) {
 	if err := s.emit(ctx, TaskEvent{Kind: Started, Task: task}); err != nil {
 		return nil, err
 	}
+	s.order = newElementOrder(task)
 	whole, each, stop := s.watchSilence(ctx, task)
 	defer stop()
 	if !s.NoOutput || s.GiveUpAfter > 0 {
@@ -255,6 +260,7 @@ func (s *taskStream) readElements(ctx context.Context) (*api.Task, error) {
 			slots <- struct{}{}
 			all.Go(func() {
 				defer func() { <-slots }()
+				defer s.order.finish(e.N)
 				errs[i] = orSilent(each[i], s.readElement(each[i], e.N))
 			})
 		}
