@@ -25,7 +25,7 @@ type Call struct {
 	// Stdout discards its output with --quiet. Its write errors are faults.
 	Stdout, Stderr io.Writer
 
-	lastClient atomic.Pointer[client.Client]
+	client atomic.Pointer[client.Client] // nil until Client has succeeded
 }
 
 // Action adapts run to the CLI library. It accepts at most max arguments before "--", or any number

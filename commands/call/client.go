@@ -68,8 +68,21 @@ func (c *Call) WithTimeout(limit time.Duration) (context.Context, context.Cancel
 	return context.WithTimeout(c.Context.Context, limit)
 }
 
-// Client returns a client of the node that the flags and the environment select.
+// Client returns the client of the node that the flags and the environment select. All requests of a
+// command share it, and so reuse its connections and its ssh process.
 func (c *Call) Client() (*client.Client, error) {
+	if cl := c.client.Load(); cl != nil {
+		return cl, nil
+	}
+	cl, err := c.newClient()
+	if err != nil {
+		return nil, err
+	}
+	c.client.Store(cl)
+	return cl, nil
+}
+
+func (c *Call) newClient() (*client.Client, error) {
 	host, err := c.Via()
 	if err != nil {
 		return nil, err
@@ -81,7 +94,6 @@ func (c *Call) Client() (*client.Client, error) {
 		}
 		tunnel := sshrelay.Open(host, c.String("socket"), cmp.Or(limit, RequestTimeout))
 		cl := client.New()
-		c.lastClient.Store(cl)
 		cl.Dial, cl.Gone, cl.AwaitLeader = tunnel.Dial, c.reportNodeGone, c.awaitsLeader()
 		return cl, nil
 	}
@@ -90,7 +102,6 @@ func (c *Call) Client() (*client.Client, error) {
 		return nil, err
 	}
 	cl := client.New(sockets...)
-	c.lastClient.Store(cl)
 	cl.Starting = c.startHint
 	cl.Gone, cl.AwaitLeader = c.reportNodeGone, c.awaitsLeader()
 	return cl, nil

@@ -37,7 +37,7 @@ func (c *Call) qualify(err error) error {
 
 // lacksLeader reports whether the command has asked a node, and that node says that it has no leader.
 func (c *Call) lacksLeader() bool {
-	cl := c.lastClient.Load()
+	cl := c.client.Load()
 	if cl == nil {
 		return false
 	}

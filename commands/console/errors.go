@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"syscall"
 
 	"hb/commands/render"
@@ -70,3 +71,13 @@ var ErrUnread = errors.New("nobody reads any more")
 
 // Checked returns a writer whose errors are faults with CodeIO, or ErrUnread for a broken pipe.
 func Checked(w io.Writer) io.Writer { return checkedWriter{w} }
+
+// EndsCommand reports whether an error is no fault of one argument or record, so that a command need not
+// try the others. That is true of signals, and of a node or cluster that does not answer.
+func EndsCommand(err error) bool {
+	fault, ok := errors.AsType[*core.Fault](err)
+	if !ok {
+		return err != nil
+	}
+	return slices.Contains([]core.Code{core.CodeNoNode, core.CodeNoQuorum, core.CodeTimeout}, fault.Code)
+}

@@ -95,6 +95,9 @@ func cancelBatch(c *call.Call, cl *client.Client, ids []string) error {
 	return failed
 }
 
+// maxUnanswered is after how many cancellations in a row without an answer hb gives up.
+const maxUnanswered = 3
+
 // runTaskCancel cancels each task, and continues after an error.
 func runTaskCancel(c *call.Call) error {
 	if c.IsSet("by") {
@@ -104,6 +107,7 @@ func runTaskCancel(c *call.Call) error {
 	if len(c.Words) == 0 {
 		_, failed = taskArg(c)
 	}
+	unanswered := 0
 	for i, word := range c.Words {
 		id, err := resolveID(c, word)
 		if err == nil {
@@ -115,10 +119,23 @@ func runTaskCancel(c *call.Call) error {
 			})
 		}
 		if err == nil {
+			unanswered = 0
 			continue
 		}
-		if failed = err; i < len(c.Words)-1 {
-			console.Report(c.Stderr, err, c.Quiet)
+		failed = err
+		rest := c.Words[i+1:]
+		if len(rest) == 0 {
+			break
+		}
+		code := console.Report(c.Stderr, err, c.Quiet)
+		if !console.EndsCommand(err) {
+			continue
+		}
+		// One such error may be an election. After several, each further ID would only wait as long.
+		unanswered++
+		if unanswered == maxUnanswered {
+			c.Console().Notef("hb: did not try to cancel %s, from %s on", render.Plural(len(rest), "more task"), render.Safe(rest[0]))
+			return call.Exit(code)
 		}
 	}
 	return failed

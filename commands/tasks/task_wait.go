@@ -31,6 +31,9 @@ func runTaskWait(c *call.Call) error {
 		} else if err != nil && ctx.Err() == nil {
 			console.Report(c.Stderr, err, c.Quiet)
 		}
+		if first != nil && ctx.Err() != nil {
+			break
+		}
 	}
 	return first
 }

@@ -9,12 +9,21 @@ import (
 	"hb/commands/render"
 	"hb/commands/tasks/follow"
 	"hb/core"
+	"hb/core/api"
 	"hb/core/client"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
 )
 
 // upload sends the files and input of a job, with a progress bar. If the caller will wait for
 // the task, a failure has the exit code 125.
 func upload(c *call.Call, cl *client.Client, job *client.Job, wait bool) error {
+	if err := checkArguments(&job.Spec); err != nil {
+		if wait {
+			return follow.OwnFailure(err)
+		}
+		return err
+	}
 	var bar *console.Transfer
 	var size int64
 	job.Progress = func(n int64) client.Progress {
@@ -32,6 +41,18 @@ func upload(c *call.Call, cl *client.Client, job *client.Job, wait bool) error {
 		}
 		return err
 	})
+}
+
+// checkArguments refuses a command line that no node would accept, so that its files are not sent in vain.
+func checkArguments(spec *api.Spec) error {
+	if n := len(spec.Argv) + len(spec.Args); n > api.MaxValues {
+		return core.Faultf(core.CodeBadInput, "the command has too many words (%d; limit %d)", n, api.MaxValues).
+			WithHint("to run it once for each argument, give them to --each as lines")
+	}
+	if fault := ledger.CheckSize(&wire.Spec{Argv: spec.Argv, Args: spec.Args}, ledger.MaxSpecBytes); fault != nil {
+		return fault
+	}
+	return nil
 }
 
 // runJob submits an uploaded job, and prints its output until it ends.

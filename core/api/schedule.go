@@ -122,6 +122,9 @@ type ScheduleChange struct {
 	FormerOwner string `json:"former_owner,omitempty"`
 }
 
+// MaxValues is how many values the JSON of a request may have, such as the arguments of a task.
+const MaxValues = 8 << 10
+
 // MaxScheduleBatch is the size of the largest ScheduleBatch, in bytes of JSON.
 const MaxScheduleBatch = 768 << 10
 

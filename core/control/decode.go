@@ -9,11 +9,12 @@ import (
 	"net/http"
 	"slices"
 
-	"hb/core"
-
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"hb/core"
+	"hb/core/api"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 	maxBody = 256<<10 - 1<<10
 	// maxValues bounds the values in it: a word that says nothing takes three
 	// bytes here, and sixteen in a list.
-	maxValues = 8 << 10
+	maxValues = api.MaxValues
 )
 
 // decode reads a JSON body. A field that this version does not know is
@@ -106,7 +107,8 @@ func (l *lists) Read(b []byte) (int, error) {
 		}
 	}
 	if l.values < 0 {
-		return 0, core.Faultf(core.CodeBadInput, "the request is too big: at most %d values fit", maxValues)
+		return 0, core.Faultf(core.CodeBadInput, "the request is too big: at most %d values fit", maxValues).
+			WithHint("if these are the arguments of a task, give them to --each as lines")
 	}
 	return n, err
 }

@@ -35,6 +35,9 @@ func (c *Command) Apply(path string, dryRun bool) error {
 		return file.fault("edits", "this text is for hb schedule edit").
 			WithHint("to apply it, delete that line, and fill in each value that says %s", unchanged)
 	}
+	if err := c.checkCount(file); err != nil {
+		return err
+	}
 	wanted, changes, err := file.compare(c)
 	if err != nil {
 		return err
@@ -95,6 +98,29 @@ func (c *Command) Apply(path string, dryRun bool) error {
 		err = c.keepPaused(file, changes)
 	}
 	return errors.Join(c.printChanges(done, nil), err)
+}
+
+// checkCount refuses a file with far too many schedules, before hb checks and uploads each of them.
+// Near the limit, the cluster decides later, because it knows the reserve of each user.
+func (c *Command) checkCount(f *File) error {
+	count := len(f.schedules)
+	if count <= ledger.MaxSchedules {
+		return nil
+	}
+	there, err := ask(c, c.Client.Schedules)
+	if err != nil {
+		return err
+	}
+	const largestReserve = ledger.MaxSchedules / 2 // that of administrators
+	if count-len(there.Schedules) <= largestReserve {
+		return nil
+	}
+	for _, sc := range there.Schedules {
+		if f.schedules[sc.Name] == nil && !f.has(sc) {
+			count++
+		}
+	}
+	return ledger.TooManySchedules(count)
 }
 
 // batchOf returns the request for changes.
@@ -162,9 +188,8 @@ func (f *File) compare(c *Command) (map[string]*api.NewSchedule, []api.ScheduleC
 	var faults []error
 	for _, name := range slices.Sorted(maps.Keys(f.schedules)) {
 		made, change, err := f.compareOne(c, name)
-		var fault *core.Fault
 		switch {
-		case errors.As(err, &fault) && (fault.Code == core.CodeNoNode || fault.Code == core.CodeNoQuorum || fault.Code == core.CodeTimeout):
+		case console.EndsCommand(err):
 			return nil, nil, err // it is not the file's
 		case err != nil:
 			faults = append(faults, err)
@@ -189,7 +214,7 @@ func (f *File) compareOne(c *Command, name string) (*api.NewSchedule, *api.Sched
 		return c.Client.CheckScheduleOfBatch(ctx, *made.NewSchedule)
 	})
 	var fault *core.Fault
-	if errors.As(err, &fault) && fault.Code != core.CodeNoNode && fault.Code != core.CodeNoQuorum && fault.Code != core.CodeTimeout {
+	if errors.As(err, &fault) && !console.EndsCommand(err) {
 		told := f.fault("schedules."+name, strings.TrimPrefix(fault.Message, "schedule "+name+": "))
 		if told.Code, told.Hint = max(fault.Code, core.CodeBadInput), fault.Hint; fault.Code == core.CodeUnheard {
 			told.Hint = "hb task defined lists them; for a program write command = [\"" + made.Spec.Name + "\"] instead of task"

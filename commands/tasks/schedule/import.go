@@ -15,9 +15,11 @@ import (
 	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/files/planted"
 	"hb/core/linux"
 	"hb/core/text/cron"
+	"hb/core/text/hostlist"
 	"hb/core/text/textfile"
 )
 
@@ -56,6 +58,12 @@ func Import(c *console.Console, path string, o ImportOptions) error {
 		if conv.lookupErr != nil {
 			return conv.lookupErr
 		}
+	}
+	if hostlist.IsList(o.On) {
+		conv.note("hb schedule apply will refuse --on %s, because a schedule takes one machine and no list; import once for each machine, or use the key where", o.On)
+	}
+	if jobs := len(entries) - len(conv.failures); jobs > ledger.MaxSchedules {
+		conv.note("hb schedule apply will refuse these %d jobs, because a cluster holds %d schedules", jobs, ledger.MaxSchedules)
 	}
 	conv.remarkOnSlots(entries, time.Now())
 	if conv.prefix+conv.group == "" {
