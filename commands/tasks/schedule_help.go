@@ -7,6 +7,13 @@ hb schedule apply. Paths in it start at your current directory.
 All that you do not edit stays, including the owner, the group and a pause. Sent
 files, the lines of --each and large input appear as "(unchanged)". Leave that
 value to keep them. Only the owner and administrators may edit a schedule.
+Comments are not stored. The file lies in a directory that only you can enter.
+
+If a job was imported with MAILTO, you can change MAILTO and MAILFROM under env.
+hb warns if such a change cannot affect the mail.
+
+In another user's schedule, the destinations of fetch appear as "[hidden]".
+Leave such an entry as it is to keep its destination.
 
 If the text has a mistake, or the editor fails, hb changes nothing, and names a
 file with your text. So it does if somebody has replaced or removed the schedule

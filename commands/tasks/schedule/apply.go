@@ -92,6 +92,9 @@ func (c *Command) Apply(path string, dryRun bool) error {
 		old := slices.IndexFunc(there.Schedules, func(sc api.Schedule) bool { return sc.Name == change.Schedule.Name })
 		if change.Change == ledger.ScheduleReplaced && old >= 0 {
 			c.tellSuperseded(&there.Schedules[old])
+			if keepsImportedScript(&there.Schedules[old], &change.Schedule) {
+				c.warnOfIdleVariables(&there.Schedules[old], &change.Schedule)
+			}
 		}
 	}
 	if err == nil {

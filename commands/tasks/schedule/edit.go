@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"syscall"
 
@@ -35,7 +37,7 @@ func (c *Command) Edit(name string) error {
 		return err
 	}
 	before := editableText(old)
-	path, err := writeTemp("hb-"+old.Name+"-*.toml", before)
+	path, err := writeTemp(old.Name+".toml", before)
 	if err != nil {
 		return err
 	}
@@ -43,9 +45,10 @@ func (c *Command) Edit(name string) error {
 	after, readErr := textfile.Read(path, maxScheduleFile)
 	switch {
 	case readErr != nil:
+		_ = os.Remove(filepath.Dir(path)) // only if it is empty
 		return core.Faultf(core.CodeIO, "cannot read %s: %v", path, linux.Errno(readErr))
 	case string(after) == before && err != nil:
-		_ = os.Remove(path) // it has none of the user's work
+		_ = removeTemp(path) // it has none of the user's work
 		return err
 	case string(after) == before:
 		err = c.printUnchanged(name)
@@ -55,7 +58,10 @@ func (c *Command) Edit(name string) error {
 	if err != nil {
 		return c.reportFailedEdit(old, path, err)
 	}
-	return os.Remove(path)
+	if addsComment(before, string(after)) {
+		c.Warn("your comments were dropped, because the cluster stores none", "to keep comments, keep the schedule in a file for hb schedule apply")
+	}
+	return removeTemp(path)
 }
 
 // checkEditable returns an error if the node would refuse every edit of a schedule by this user.
@@ -85,18 +91,22 @@ func chooseEditor() (string, error) {
 	return "", usage("neither VISUAL nor EDITOR names an editor").WithHint("export EDITOR=nano")
 }
 
-// writeTemp writes text to a new file that only the user can read, and returns its path.
-func writeTemp(pattern, text string) (string, error) {
-	f, err := os.CreateTemp("", pattern)
+// writeTemp writes text to a file in a new private directory, and returns its path. The directory also
+// protects what an editor puts beside the file, or in its place.
+func writeTemp(name, text string) (string, error) {
+	dir, err := os.MkdirTemp("", "hb-edit-")
 	if err == nil {
-		_, err = f.WriteString(text)
-		err = cmp.Or(err, f.Close())
+		path := filepath.Join(dir, name)
+		if err = os.WriteFile(path, []byte(text), 0o600); err == nil {
+			return path, nil
+		}
+		_ = removeTemp(path) // the first error says more
 	}
-	if err != nil {
-		return "", core.Faultf(core.CodeIO, "cannot write a temporary file: %v", err).WithHint("set TMPDIR to another directory")
-	}
-	return f.Name(), nil
+	return "", core.Faultf(core.CodeIO, "cannot write a temporary file: %v", err).WithHint("set TMPDIR to another directory")
 }
+
+// removeTemp removes a file of writeTemp with its directory.
+func removeTemp(path string) error { return os.RemoveAll(filepath.Dir(path)) }
 
 func (c *Command) runEditor(editor, path string) error {
 	// These keys are meant for the editor, so neither hb nor the shell may die of them.
@@ -139,8 +149,9 @@ func (c *Command) applyEdit(old *api.Schedule, path string, text []byte) error {
 	}
 	err = c.printChanges([]api.ScheduleChange{change}, nil)
 	if !c.IsJSON() && c.Form != "plain" {
-		c.printDifference(comparableSettings(old), comparableSettings(sc))
+		c.printDifference(comparableSettings(withoutSharedVariables(old, sc)), comparableSettings(withoutSharedVariables(sc, old)))
 	}
+	c.warnOfIdleVariables(old, sc)
 	if !slices.Equal(old.Spec.Where, sc.Spec.Where) {
 		c.WarnOfConditions(want.Spec.Where)
 	}
@@ -165,9 +176,20 @@ func (c *Command) reportFailedEdit(old *api.Schedule, path string, why error) er
 	now, err := ask(c, func(ctx context.Context) (*api.Schedule, error) { return c.Client.Schedule(ctx, old.Name) })
 	current := err == nil && sameVersion(now, old)
 	if current && !errors.Is(why, errOutdatedText) {
-		c.Warn("your text is kept in "+path, "correct that file, then type: VISUAL="+shellwords.Quote(shellwords.Join("cp", path))+" "+again)
+		c.Warn("your text is kept in "+path, "correct that file, then type: "+sudoPrefix()+"VISUAL="+shellwords.Quote(shellwords.Join("cp", path))+" "+again)
 	} else { // the file would undo another's change
-		c.Warn("your text is kept in "+path, "to start from the schedule as it is now: "+again)
+		c.Warn("your text is kept in "+path, "to start from the schedule as it is now: "+sudoPrefix()+again)
 	}
 	return console.Exit(code)
+}
+
+// sudoPrefix returns the words that repeat a command as the same user if hb runs under sudo, and otherwise "".
+func sudoPrefix() string {
+	switch {
+	case os.Getenv("SUDO_USER") == "":
+		return ""
+	case os.Getuid() == 0:
+		return "sudo "
+	}
+	return fmt.Sprintf("sudo -u '#%d' ", os.Getuid())
 }

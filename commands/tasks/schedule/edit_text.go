@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"maps"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/config"
 	"hb/core/wire"
 )
 
@@ -29,6 +29,27 @@ func editableText(sc *api.Schedule) string {
 		"# The schedule keeps its owner, its group and any pause.\n" +
 		"edits = " + quoted(versionOf(sc).UTC().Format(time.RFC3339Nano)) + " # the version that you are changing\n\n" +
 		formatTable(sc.Name, s.lines)
+}
+
+// addsComment reports whether the TOML text after has a comment that before lacks.
+func addsComment(before, after string) bool {
+	old := slices.Collect(strings.Lines(before))
+	tree, _, _ := config.Tree("", []byte(after), maxScheduleFile)
+	end := 0
+	for line := range strings.Lines(after) {
+		end += len(line)
+		line = strings.TrimRight(line, "\r\n")
+		if !strings.Contains(line, "#") || slices.Contains(old, line+"\n") {
+			continue
+		}
+		// A # may also be part of a string. Only in a comment does a second one change nothing.
+		at := strings.LastIndexByte(after[:end], '#')
+		doubled, _, _ := config.Tree("", []byte(after[:at]+"#"+after[at:]), maxScheduleFile)
+		if reflect.DeepEqual(tree, doubled) {
+			return true
+		}
+	}
+	return false
 }
 
 // versionOf returns the time that identifies a version of a schedule.
@@ -96,11 +117,11 @@ func (c *Command) readEdit(old *api.Schedule, path string, text []byte) (*api.Ne
 		delete(keys, "send")
 	}
 	if e.keepsLines() { // the other keys are checked as those of a list
-		list, err := writeTemp("hb-lines-*", "line\n")
+		list, err := writeTemp("lines", "line\n")
 		if err != nil {
 			return nil, err
 		}
-		defer func() { _ = os.Remove(list) }()
+		defer func() { _ = removeTemp(list) }()
 		keys["each"] = list
 	}
 	d, err := file.Define(old.Name)

@@ -262,6 +262,14 @@ func (l *scheduleEntry) command(named bool) error {
 	return nil
 }
 
+const pauseHint = "hb schedule pause and hb schedule resume turn a schedule off and on"
+
+// keyHints has a hint for each key that users try, and that no other key replaces.
+var keyHints = map[string]string{
+	"paused": pauseHint, "pause": pauseHint, "enabled": pauseHint, "disabled": pauseHint, "suspend": pauseHint,
+	"mailto": "an imported job has MAILTO among the variables of env",
+}
+
 // flag stores a key that is a flag of hb schedule add.
 func (l *scheduleEntry) flag(flags []cli.Flag, key string, value any) error {
 	var names []string
@@ -276,6 +284,9 @@ func (l *scheduleEntry) flag(flags []cli.Flag, key string, value any) error {
 		}
 	}
 	if f == nil {
+		if hint := keyHints[strings.ToLower(key)]; hint != "" {
+			return l.fault(key, "there is no such key; %s", hint)
+		}
 		names = append(names, "cron", "command", "task", "args", "name", "replaces")
 		if near := core.Nearest(key, names); near != "" {
 			return l.fault(key, "there is no such key; did you mean %s?", near)

@@ -57,6 +57,12 @@ func startsBackground(e *cron.Entry) bool {
 	return regexp.MustCompile(`&|\b(setsid|screen|tmux|daemonize|start-stop-daemon)\s`).MatchString(command)
 }
 
+// A jobScript changes to the home directory with one of these lines.
+const (
+	enterHome = "cd || exit"
+	tryHome   = "cd 2>/dev/null"
+)
+
 // jobScript returns a script for /bin/sh that exports env and does what cron does for an entry.
 // isTask says that it is for a defined task, whose children outlive it. With needsHome, the script
 // fails where the home directory is missing, because relative paths would mean other files.
@@ -68,9 +74,9 @@ func jobScript(e *cron.Entry, env []string, isTask, needsHome bool) string {
 		lines = append(lines, "export "+variable+"="+quote(value))
 	}
 	if needsHome {
-		lines = append(lines, "cd || exit")
+		lines = append(lines, enterHome)
 	} else {
-		lines = append(lines, "cd 2>/dev/null")
+		lines = append(lines, tryHome)
 	}
 	shell, _ := e.Getenv("SHELL")
 	to, _ := e.Getenv("MAILTO")
@@ -100,12 +106,9 @@ func jobScript(e *cron.Entry, env []string, isTask, needsHome bool) string {
 	}
 	lines = append(lines, "exec 8>&1", "hb_status=$({ {", "  "+job, "  echo $? >&9", "} | "+tee+" >&8; } 9>&1)")
 	if to != "" {
-		headers := quote("To: " + to)
-		if from, _ := e.Getenv("MAILFROM"); from != "" {
-			headers += " " + quote("From: "+from)
-		}
-		lines = append(lines, `[ ! -s "$hb_mail" ] ||`,
-			`  printf '%s\n' `+headers+` "Subject: Cron <$LOGNAME@$HB_NODE> $HB_SCHEDULE" "" | command -p cat - "$hb_mail" |`,
+		// The script reads the addresses at each run, so that an edit of the variables takes effect.
+		lines = append(lines, `[ ! -s "$hb_mail" ] || [ -z "$MAILTO" ] ||`,
+			`  printf '%s\n' "To: $MAILTO" ${MAILFROM:+"From: $MAILFROM"} "Subject: Cron <$LOGNAME@$HB_NODE> $HB_SCHEDULE" "" | command -p cat - "$hb_mail" |`,
 			`  /usr/sbin/sendmail -odi -i -t || echo "hb: the output was not mailed" >&2`)
 	}
 	return strings.Join(append(lines, `exit "$hb_status"`), "\n") + "\n"

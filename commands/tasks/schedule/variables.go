@@ -1,0 +1,55 @@
+package schedule
+
+import (
+	"slices"
+	"strings"
+
+	"hb/core/api"
+	"hb/core/text/cron"
+)
+
+// warnOfIdleVariables warns of changed variables that cron would obey, but the schedule does not.
+func (c *Command) warnOfIdleVariables(old, now *api.Schedule) {
+	changed := func(name string) bool {
+		before, _ := (&cron.Entry{Env: old.Spec.Env}).Getenv(name)
+		after, _ := (&cron.Entry{Env: now.Spec.Env}).Getenv(name)
+		return before != after
+	}
+	script := strings.Join(now.Spec.Argv, " ")
+	prefix := "schedule " + now.Name + ": "
+	for _, name := range []string{"MAILTO", "MAILFROM"} {
+		reads := strings.Contains(script, "$"+name) || strings.Contains(script, "${"+name)
+		switch {
+		case reads || !changed(name):
+		case strings.Contains(script, "'To: "): // hb 0.9 and earlier have imported it
+			c.Warn(prefix+name+" does not change its mail, because the addresses are written into its command",
+				"change them there, too, or import the crontab again")
+		default:
+			c.Warn(prefix+"its command gets "+name+", but hb does not mail its output",
+				"only a job that is imported from a crontab with MAILTO mails its output")
+		}
+	}
+	if changed("CRON_TZ") {
+		c.Warn(prefix+"CRON_TZ does not change its times", "the key tz does")
+	}
+	if changed("SHELL") && keepsImportedScript(old, now) {
+		c.Warn(prefix+"SHELL does not change the shell that runs the job", "name that shell in the command, or import the crontab again")
+	}
+}
+
+// keepsImportedScript reports whether two versions of a schedule run the same result of jobScript.
+func keepsImportedScript(old, now *api.Schedule) bool {
+	argv := now.Spec.Argv
+	if len(argv) < 3 || !slices.Equal(old.Spec.Argv, argv) {
+		return false
+	}
+	first, _, _ := strings.Cut(argv[2], "\n")
+	return first == enterHome || first == tryHome
+}
+
+// withoutSharedVariables returns a copy of sc without the variables that other has, too. They may be secret.
+func withoutSharedVariables(sc, other *api.Schedule) *api.Schedule {
+	own := *sc
+	own.Spec.Env = slices.DeleteFunc(slices.Clone(sc.Spec.Env), func(kv string) bool { return slices.Contains(other.Spec.Env, kv) })
+	return &own
+}
