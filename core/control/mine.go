@@ -93,6 +93,9 @@ func scheduleFor(ctx context.Context, sc *wire.Schedule) Schedule {
 	out := shownSchedule(sc, time.Now())
 	if sc.GetSpec().GetBy() != c.name() {
 		out.Spec.Fetch = nil // as in forCaller
+		if c.Right >= Admin {
+			out.Spec.Fetch = fetchPlanOf(hideDestinations(sc.GetSpec().GetFetch()))
+		}
 	}
 	out.Foreign = c.OwnersOnly && !ledger.SameOwner(sc.GetSpec(), &wire.Spec{By: c.name(), Admin: c.Right >= Admin})
 	return out

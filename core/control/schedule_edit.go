@@ -2,10 +2,13 @@ package control
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -55,8 +58,29 @@ func (c Caller) keepOwner(sc *wire.Schedule, old *wire.Spec) error {
 	spec.Admin = old.Admin
 	spec.OwnersOnly = old.OwnersOnly
 	spec.Groups = old.Groups
-	spec.Fetch = cmp.Or(spec.Fetch, old.Fetch) // only the owner is shown it
+	shown := hideDestinations(old.Fetch).GetPaths()
+	if len(shown) == 0 { // an editor cannot have deleted what it did not see
+		spec.Fetch = cmp.Or(spec.Fetch, old.Fetch)
+	}
+	for i, path := range spec.Fetch.GetPaths() {
+		if at := slices.Index(shown, path); at >= 0 {
+			spec.Fetch.Paths[i] = old.Fetch.Paths[at]
+		}
+	}
 	return nil
+}
+
+// hideDestinations returns another user's fetch plan as an administrator sees it. Applying an export makes
+// the administrator the owner, and hb fetch must not then write where that user has said. Each destination
+// becomes a numbered directory, so that the plan stays valid and an edit can restore it.
+func hideDestinations(plan *wire.FetchPlan) *wire.FetchPlan {
+	plan = proto.CloneOf(plan)
+	for i, rule := range plan.GetPaths() {
+		if path, _, found := strings.Cut(rule, ":"); found {
+			plan.Paths[i] = fmt.Sprintf("%s:[hidden]/%d/", path, i+1)
+		}
+	}
+	return plan
 }
 
 // keepsDays reports whether an edit leaves the days of a cron line as they are, so that they must still be

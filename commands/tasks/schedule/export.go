@@ -299,6 +299,8 @@ func unexportable(sc *api.Schedule) string {
 	add(t.Input != nil || !utf8.Valid(t.Stdin), "its standard input")
 	add(t.Items != nil, "its lines")
 	add((sc.Foreign || t.User != "") && slices.ContainsFunc(slices.Concat(t.Env, t.Argv), isHidden), "what only its owner may see")
+	hidesDestination := func(rule string) bool { return strings.Contains(rule, ":[hidden]/") }
+	add(t.Fetch != nil && slices.ContainsFunc(t.Fetch.Paths, hidesDestination), "the destinations of fetch, which only its owner may see")
 	return strings.Join(parts, " and ")
 }
 
