@@ -1,8 +1,10 @@
 package core
 
 import (
+	"errors"
 	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -28,6 +30,9 @@ func ParseDuration(text string) (time.Duration, error) {
 		}
 		part, err := partOf(rest[:number], rest[number:number+unit])
 		if err != nil || part > math.MaxInt64-sum {
+			if isWellFormed(rest[:number], rest[number:number+unit]) {
+				return 0, fmt.Errorf("%q is %w", text, ErrLongDuration)
+			}
 			return 0, fmt.Errorf("%q is not a duration", text)
 		}
 		sum, rest = sum+part, rest[number+unit:]
@@ -36,6 +41,16 @@ func ParseDuration(text string) (time.Duration, error) {
 		sum = -sum
 	}
 	return sum, nil
+}
+
+// ErrLongDuration is wrapped by the error of ParseDuration for more than a time.Duration can hold.
+var ErrLongDuration = errors.New("longer than the limit of 292 years")
+
+// isWellFormed reports whether a number and a unit make a duration, of whatever size.
+func isWellFormed(number, unit string) bool {
+	_, badNumber := strconv.ParseFloat(number, 64)
+	_, badUnit := partOf("1", unit)
+	return badNumber == nil && badUnit == nil
 }
 
 // partOf is a number of one unit.

@@ -53,3 +53,6 @@ type Load struct {
 	// added by whoever reads them.
 	Granted Fence
 }
+
+// MaxSlots is how many slots of a machine the leader uses, however many the machine reports.
+const MaxSlots = 1024

@@ -58,7 +58,7 @@ func CheckNotEmpty(c *Call, flags ...string) error {
 func CheckTags(c *Call, flag string) error {
 	for _, word := range c.StringSlice(flag) {
 		if k, _, is := strings.Cut(word, "="); !is || k == "" {
-			return Usagef("--%s %s: must be K=V, like disk=big", flag, word)
+			return Usagef("--%s %.80s: must be K=V, like disk=big", flag, word)
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package cmdline
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -18,6 +19,9 @@ func CheckValue(f cli.Flag, shown, value string) error {
 	switch f.(type) {
 	case *cli.DurationFlag:
 		d, err := core.ParseDuration(value)
+		if errors.Is(err, core.ErrLongDuration) {
+			return core.Faultf(core.CodeUsage, "%s %s: is %v", shown, value, core.ErrLongDuration)
+		}
 		if err != nil {
 			return core.Faultf(core.CodeUsage, "%s %s: must be a duration, like 10s, 5m, 1h30m, 7d or 2w", shown, value)
 		}

@@ -208,6 +208,9 @@ func ApplyFlags(c *call.Call, conf *config.Config) error {
 			return err
 		}
 	}
+	if conf.Node.Slots > core.MaxSlots {
+		c.Console().Notef("hb: only %d of the %d slots will be used, which is the limit for one machine", core.MaxSlots, conf.Node.Slots)
+	}
 	return nil
 }
 

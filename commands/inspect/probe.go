@@ -1,7 +1,9 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -124,7 +126,33 @@ func runProbe(c *call.Call) error {
 	if o.Targets, err = probeTargets(ctx, c, cl); err != nil {
 		return err
 	}
-	return probe.Links(c.Context.Context, c.Console(), cl, o)
+	err = probe.Links(c.Context.Context, c.Console(), cl, o)
+	if errors.Is(err, client.ErrTimeout) {
+		return cmp.Or(lookupTimeout(c.Context.Context, cl, o.Targets), err)
+	}
+	return err
+}
+
+// lookupTimeout returns the error for a probe that has timed out, if the node itself answers and had to look
+// up the name of a host. Otherwise it returns nil.
+func lookupTimeout(ctx context.Context, cl *client.Client, targets []string) error {
+	var hosts []string
+	for _, target := range targets {
+		host, _, err := net.SplitHostPort(target)
+		if _, notIP := netip.ParseAddr(host); err == nil && notIP != nil {
+			hosts = append(hosts, host)
+		}
+	}
+	if len(hosts) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if _, err := cl.Status(ctx); err != nil {
+		return nil
+	}
+	return core.Faultf(core.CodeTimeout, "looking up and probing %s took too long; the node answers, but its name server may not", hostlist.Some(hosts)).
+		WithHint("an IP address, or a member's name without a port, needs no name server")
 }
 
 // runProbeLAN finds the nodes on the local network. It needs no node here.

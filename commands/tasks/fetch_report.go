@@ -102,6 +102,12 @@ func (r *fetchReporter) faults(report client.DownloadReport) (faults []*core.Fau
 		case isLine && m.Part.Status != api.Succeeded && fault.Code == core.CodeUnheard:
 			failed++
 			continue
+		case m.Absent() && strings.Contains(m.Path, ":"):
+			fault.Message = m.Path + ": the task has no such file, and a colon in PATH is part of the name"
+			fault.Hint = "for PATH:TO, type " + fetchLine(r.id, []string{"--fetch", m.Path})
+		case m.Absent() && !api.IsFinal(m.Part.Status):
+			fault.Message = m.Path + ": the task has not ended, and has no such file yet"
+			fault.Hint = "hb task wait " + r.id + "; " + fetchLine(r.id, r.words)
 		case fault.Cause == core.CauseNoConnection:
 			fault.Hint += ": " + fetchLine(r.id, r.words)
 		case m.Away():

@@ -34,9 +34,14 @@ func (u *unreached) Error() string {
 	return strings.Join(parts, "; ")
 }
 
+// maxSocketPath is the length of the longest path of a socket on Linux.
+const maxSocketPath = 107
+
 // reason says in words what connecting to a socket met with.
 func reason(path string, err error) string {
 	switch {
+	case len(path) > maxSocketPath:
+		return fmt.Sprintf("the path of a socket may have %d bytes, but this one has %d", maxSocketPath, len(path))
 	case isOtherFile(path):
 		return "not a socket"
 	case errors.Is(err, syscall.ENOENT):

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -199,11 +200,11 @@ func checkTag(s string) string {
 	k, v, ok := strings.Cut(s, "=")
 	switch {
 	case !ok:
-		return fmt.Sprintf("%q has no =", s)
+		return fmt.Sprintf("%.80q has no =", s)
 	case k == "" || len(k) > 63 || strings.IndexFunc(k, notInName) >= 0:
-		return fmt.Sprintf("%q is not a name for a tag (letters, digits, . _ -, at most 63)", k)
+		return fmt.Sprintf("%.80q is not a name for a tag (letters, digits, . _ -, at most 63)", k)
 	case len(v) > 63:
-		return fmt.Sprintf("%q is longer than 63 bytes", v)
+		return fmt.Sprintf("%.80q is longer than 63 bytes", v)
 	case strings.ContainsFunc(v, func(r rune) bool { return !unicode.IsPrint(r) }):
 		return fmt.Sprintf("%q has characters that cannot be printed", v)
 	}
@@ -229,6 +230,8 @@ func between(low, high time.Duration) func(string) string {
 
 func outside(s string, err error, below, above bool) string {
 	switch {
+	case errors.Is(err, core.ErrLongDuration):
+		return err.Error()
 	case err != nil:
 		return fmt.Sprintf("%q cannot be read", s)
 	case below:

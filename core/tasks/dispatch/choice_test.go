@@ -373,7 +373,7 @@ func TestAMemberThatLiesIsBelievedWithinBounds(t *testing.T) {
 	d.do(Heard{Node: 2, Load: core.Load{Slots: 4, Strength: 100}, Known: true})
 	d.do(Heard{Node: 1, Load: core.Load{Slots: 65535, Strength: 65535, Slowdown: 1}, Known: true})
 	liar, honest := d.byID[1], d.byID[2]
-	if liar.slots() != mostSlots || liar.speed.Slowness() < 1.0/16 || honest.speed.Slowness() > 16 {
+	if liar.slots() != core.MaxSlots || liar.speed.Slowness() < 1.0/16 || honest.speed.Slowness() > 16 {
 		t.Fatalf("it has %d slots, and is %g times as slow as others; the other is %g", liar.slots(), liar.speed.Slowness(), honest.speed.Slowness())
 	}
 	// Its runs, as slow as the other's, have the last word.

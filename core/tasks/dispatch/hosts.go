@@ -48,15 +48,12 @@ type host struct {
 	unfitSince core.Instant
 }
 
-// mostSlots bounds what a member may say of its slots.
-const mostSlots = 1024
-
 // slots is how many tasks it may run at once.
 func (h *host) slots() int {
 	if !h.known {
 		return 1
 	}
-	return min(mostSlots, int(h.load.Slots))
+	return min(core.MaxSlots, int(h.load.Slots))
 }
 
 func (h *host) busy() int { return h.open + len(h.plans) + h.wide - h.extra }
