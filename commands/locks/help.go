@@ -130,8 +130,8 @@ one does, hb waits up to twelve seconds for that machine to drop the address. If
 the address is still in use then, hb exits 125.
 
 When the holder fails, another machine takes over the address after about three
-seconds, or after four if the holder was also the leader. An IPv6 address takes
-up to two seconds more, for duplicate address detection.
+seconds, even if the holder was also the leader. An IPv6 address takes up to two
+seconds more, for duplicate address detection.
 
 HEALTH CHECKS
 
