@@ -2034,9 +2034,15 @@ func (x *Page) GetDigest() *Digest {
 
 // Propose asks the leader to put a command in the log.
 type Propose struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"` // the proposer's own, unique within its instance
-	Command       *Command               `protobuf:"bytes,2,opt,name=command,proto3" json:"command,omitempty"`
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Id      uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"` // the proposer's own, unique within its instance
+	Command *Command               `protobuf:"bytes,2,opt,name=command,proto3" json:"command,omitempty"`
+	// By these the leader recognizes a late copy; since hb 0.10:
+	Serial        uint64 `protobuf:"varint,3,opt,name=serial,proto3" json:"serial,omitempty"`   // rises with each Propose of the sender
+	Term          uint64 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`       // of the leader to which it was sent
+	Repeat        bool   `protobuf:"varint,5,opt,name=repeat,proto3" json:"repeat,omitempty"`   // an earlier copy may be in the log
+	Applied       uint64 `protobuf:"varint,6,opt,name=applied,proto3" json:"applied,omitempty"` // but not up to this index
+	Stamp         int64  `protobuf:"varint,7,opt,name=stamp,proto3" json:"stamp,omitempty"`     // of the last Challenge in that term; 0: none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2085,6 +2091,103 @@ func (x *Propose) GetCommand() *Command {
 	return nil
 }
 
+func (x *Propose) GetSerial() uint64 {
+	if x != nil {
+		return x.Serial
+	}
+	return 0
+}
+
+func (x *Propose) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *Propose) GetRepeat() bool {
+	if x != nil {
+		return x.Repeat
+	}
+	return false
+}
+
+func (x *Propose) GetApplied() uint64 {
+	if x != nil {
+		return x.Applied
+	}
+	return 0
+}
+
+func (x *Propose) GetStamp() int64 {
+	if x != nil {
+		return x.Stamp
+	}
+	return 0
+}
+
+// Challenge says that the leader has dropped a copy of a proposal, because it may be late. A
+// sender that still waits for the result sends it again.
+type Challenge struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Term          uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	Serial        uint64                 `protobuf:"varint,2,opt,name=serial,proto3" json:"serial,omitempty"` // the highest that the leader has got from the sender
+	Stamp         int64                  `protobuf:"varint,3,opt,name=stamp,proto3" json:"stamp,omitempty"`   // the leader's monotonic clock
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Challenge) Reset() {
+	*x = Challenge{}
+	mi := &file_hb_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Challenge) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Challenge) ProtoMessage() {}
+
+func (x *Challenge) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Challenge.ProtoReflect.Descriptor instead.
+func (*Challenge) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *Challenge) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *Challenge) GetSerial() uint64 {
+	if x != nil {
+		return x.Serial
+	}
+	return 0
+}
+
+func (x *Challenge) GetStamp() int64 {
+	if x != nil {
+		return x.Stamp
+	}
+	return 0
+}
+
 // Proposed answers when the command was applied, or says why it was not.
 type Proposed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2092,15 +2195,16 @@ type Proposed struct {
 	Index         uint64                 `protobuf:"varint,2,opt,name=index,proto3" json:"index,omitempty"`
 	Position      uint32                 `protobuf:"varint,3,opt,name=position,proto3" json:"position,omitempty"`
 	Verdict       *Verdict               `protobuf:"bytes,4,opt,name=verdict,proto3" json:"verdict,omitempty"`
-	Node          uint64                 `protobuf:"fixed64,5,opt,name=node,proto3" json:"node,omitempty"` // where a submitted task went, when that is known
-	Task          []byte                 `protobuf:"bytes,6,opt,name=task,proto3" json:"task,omitempty"`   // the task of a submit: another than asked for when its key was known
+	Node          uint64                 `protobuf:"fixed64,5,opt,name=node,proto3" json:"node,omitempty"`         // where a submitted task went, when that is known
+	Task          []byte                 `protobuf:"bytes,6,opt,name=task,proto3" json:"task,omitempty"`           // the task of a submit: another than asked for when its key was known
+	Challenge     *Challenge             `protobuf:"bytes,7,opt,name=challenge,proto3" json:"challenge,omitempty"` // with the verdict that the receiver does not lead
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Proposed) Reset() {
 	*x = Proposed{}
-	mi := &file_hb_proto_msgTypes[17]
+	mi := &file_hb_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2112,7 +2216,7 @@ func (x *Proposed) String() string {
 func (*Proposed) ProtoMessage() {}
 
 func (x *Proposed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[17]
+	mi := &file_hb_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2125,7 +2229,7 @@ func (x *Proposed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Proposed.ProtoReflect.Descriptor instead.
 func (*Proposed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{17}
+	return file_hb_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Proposed) GetId() uint64 {
@@ -2170,6 +2274,13 @@ func (x *Proposed) GetTask() []byte {
 	return nil
 }
 
+func (x *Proposed) GetChallenge() *Challenge {
+	if x != nil {
+		return x.Challenge
+	}
+	return nil
+}
+
 // ReadIndex asks the leader for an index at which a read is linearizable.
 type ReadIndex struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2181,7 +2292,7 @@ type ReadIndex struct {
 
 func (x *ReadIndex) Reset() {
 	*x = ReadIndex{}
-	mi := &file_hb_proto_msgTypes[18]
+	mi := &file_hb_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2193,7 +2304,7 @@ func (x *ReadIndex) String() string {
 func (*ReadIndex) ProtoMessage() {}
 
 func (x *ReadIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[18]
+	mi := &file_hb_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2206,7 +2317,7 @@ func (x *ReadIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndex.ProtoReflect.Descriptor instead.
 func (*ReadIndex) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{18}
+	return file_hb_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ReadIndex) GetId() uint64 {
@@ -2240,7 +2351,7 @@ type ReadIndexed struct {
 
 func (x *ReadIndexed) Reset() {
 	*x = ReadIndexed{}
-	mi := &file_hb_proto_msgTypes[19]
+	mi := &file_hb_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2252,7 +2363,7 @@ func (x *ReadIndexed) String() string {
 func (*ReadIndexed) ProtoMessage() {}
 
 func (x *ReadIndexed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[19]
+	mi := &file_hb_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2265,7 +2376,7 @@ func (x *ReadIndexed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexed.ProtoReflect.Descriptor instead.
 func (*ReadIndexed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{19}
+	return file_hb_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ReadIndexed) GetId() uint64 {
@@ -2336,7 +2447,7 @@ type PositionAsk struct {
 
 func (x *PositionAsk) Reset() {
 	*x = PositionAsk{}
-	mi := &file_hb_proto_msgTypes[20]
+	mi := &file_hb_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2348,7 +2459,7 @@ func (x *PositionAsk) String() string {
 func (*PositionAsk) ProtoMessage() {}
 
 func (x *PositionAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[20]
+	mi := &file_hb_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2361,7 +2472,7 @@ func (x *PositionAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionAsk.ProtoReflect.Descriptor instead.
 func (*PositionAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{20}
+	return file_hb_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PositionAsk) GetNonce() uint64 {
@@ -2397,7 +2508,7 @@ type Digest struct {
 
 func (x *Digest) Reset() {
 	*x = Digest{}
-	mi := &file_hb_proto_msgTypes[21]
+	mi := &file_hb_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2409,7 +2520,7 @@ func (x *Digest) String() string {
 func (*Digest) ProtoMessage() {}
 
 func (x *Digest) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[21]
+	mi := &file_hb_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2422,7 +2533,7 @@ func (x *Digest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Digest.ProtoReflect.Descriptor instead.
 func (*Digest) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{21}
+	return file_hb_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Digest) GetIndex() uint64 {
@@ -2462,7 +2573,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_hb_proto_msgTypes[22]
+	mi := &file_hb_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2474,7 +2585,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[22]
+	mi := &file_hb_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2487,7 +2598,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{22}
+	return file_hb_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Position) GetNonce() uint64 {
@@ -2601,7 +2712,7 @@ type Standing struct {
 
 func (x *Standing) Reset() {
 	*x = Standing{}
-	mi := &file_hb_proto_msgTypes[23]
+	mi := &file_hb_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2613,7 +2724,7 @@ func (x *Standing) String() string {
 func (*Standing) ProtoMessage() {}
 
 func (x *Standing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[23]
+	mi := &file_hb_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2626,7 +2737,7 @@ func (x *Standing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Standing.ProtoReflect.Descriptor instead.
 func (*Standing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{23}
+	return file_hb_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Standing) GetRaft() uint64 {
@@ -2666,7 +2777,7 @@ type MeshAsk struct {
 
 func (x *MeshAsk) Reset() {
 	*x = MeshAsk{}
-	mi := &file_hb_proto_msgTypes[24]
+	mi := &file_hb_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2678,7 +2789,7 @@ func (x *MeshAsk) String() string {
 func (*MeshAsk) ProtoMessage() {}
 
 func (x *MeshAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[24]
+	mi := &file_hb_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2691,7 +2802,7 @@ func (x *MeshAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeshAsk.ProtoReflect.Descriptor instead.
 func (*MeshAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{24}
+	return file_hb_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *MeshAsk) GetNonce() uint64 {
@@ -2735,7 +2846,7 @@ type Mesh struct {
 
 func (x *Mesh) Reset() {
 	*x = Mesh{}
-	mi := &file_hb_proto_msgTypes[25]
+	mi := &file_hb_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2747,7 +2858,7 @@ func (x *Mesh) String() string {
 func (*Mesh) ProtoMessage() {}
 
 func (x *Mesh) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[25]
+	mi := &file_hb_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2760,7 +2871,7 @@ func (x *Mesh) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mesh.ProtoReflect.Descriptor instead.
 func (*Mesh) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{25}
+	return file_hb_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Mesh) GetNonce() uint64 {
@@ -2805,7 +2916,7 @@ type MeshView struct {
 
 func (x *MeshView) Reset() {
 	*x = MeshView{}
-	mi := &file_hb_proto_msgTypes[26]
+	mi := &file_hb_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2817,7 +2928,7 @@ func (x *MeshView) String() string {
 func (*MeshView) ProtoMessage() {}
 
 func (x *MeshView) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[26]
+	mi := &file_hb_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2830,7 +2941,7 @@ func (x *MeshView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MeshView.ProtoReflect.Descriptor instead.
 func (*MeshView) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{26}
+	return file_hb_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *MeshView) GetId() uint64 {
@@ -2883,7 +2994,7 @@ type LinkCounts struct {
 
 func (x *LinkCounts) Reset() {
 	*x = LinkCounts{}
-	mi := &file_hb_proto_msgTypes[27]
+	mi := &file_hb_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2895,7 +3006,7 @@ func (x *LinkCounts) String() string {
 func (*LinkCounts) ProtoMessage() {}
 
 func (x *LinkCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[27]
+	mi := &file_hb_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2908,7 +3019,7 @@ func (x *LinkCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkCounts.ProtoReflect.Descriptor instead.
 func (*LinkCounts) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{27}
+	return file_hb_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *LinkCounts) GetSent() uint32 {
@@ -2966,7 +3077,7 @@ type LinkDirection struct {
 
 func (x *LinkDirection) Reset() {
 	*x = LinkDirection{}
-	mi := &file_hb_proto_msgTypes[28]
+	mi := &file_hb_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2978,7 +3089,7 @@ func (x *LinkDirection) String() string {
 func (*LinkDirection) ProtoMessage() {}
 
 func (x *LinkDirection) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[28]
+	mi := &file_hb_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2991,7 +3102,7 @@ func (x *LinkDirection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkDirection.ProtoReflect.Descriptor instead.
 func (*LinkDirection) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{28}
+	return file_hb_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *LinkDirection) GetSent() uint32 {
@@ -3032,7 +3143,7 @@ type Transfer struct {
 
 func (x *Transfer) Reset() {
 	*x = Transfer{}
-	mi := &file_hb_proto_msgTypes[29]
+	mi := &file_hb_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3044,7 +3155,7 @@ func (x *Transfer) String() string {
 func (*Transfer) ProtoMessage() {}
 
 func (x *Transfer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[29]
+	mi := &file_hb_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3057,7 +3168,7 @@ func (x *Transfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Transfer.ProtoReflect.Descriptor instead.
 func (*Transfer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{29}
+	return file_hb_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Transfer) GetTo() uint64 {
@@ -3084,7 +3195,7 @@ type Grant struct {
 
 func (x *Grant) Reset() {
 	*x = Grant{}
-	mi := &file_hb_proto_msgTypes[30]
+	mi := &file_hb_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3096,7 +3207,7 @@ func (x *Grant) String() string {
 func (*Grant) ProtoMessage() {}
 
 func (x *Grant) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[30]
+	mi := &file_hb_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3109,7 +3220,7 @@ func (x *Grant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Grant.ProtoReflect.Descriptor instead.
 func (*Grant) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{30}
+	return file_hb_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Grant) GetTask() []byte {
@@ -3184,7 +3295,7 @@ type Kill struct {
 
 func (x *Kill) Reset() {
 	*x = Kill{}
-	mi := &file_hb_proto_msgTypes[31]
+	mi := &file_hb_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3196,7 +3307,7 @@ func (x *Kill) String() string {
 func (*Kill) ProtoMessage() {}
 
 func (x *Kill) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[31]
+	mi := &file_hb_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3209,7 +3320,7 @@ func (x *Kill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kill.ProtoReflect.Descriptor instead.
 func (*Kill) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{31}
+	return file_hb_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Kill) GetTask() []byte {
@@ -3278,7 +3389,7 @@ type Running struct {
 
 func (x *Running) Reset() {
 	*x = Running{}
-	mi := &file_hb_proto_msgTypes[32]
+	mi := &file_hb_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3290,7 +3401,7 @@ func (x *Running) String() string {
 func (*Running) ProtoMessage() {}
 
 func (x *Running) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[32]
+	mi := &file_hb_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3303,7 +3414,7 @@ func (x *Running) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Running.ProtoReflect.Descriptor instead.
 func (*Running) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{32}
+	return file_hb_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Running) GetFences() []uint64 {
@@ -3373,7 +3484,7 @@ type RunsAsk struct {
 
 func (x *RunsAsk) Reset() {
 	*x = RunsAsk{}
-	mi := &file_hb_proto_msgTypes[33]
+	mi := &file_hb_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3385,7 +3496,7 @@ func (x *RunsAsk) String() string {
 func (*RunsAsk) ProtoMessage() {}
 
 func (x *RunsAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[33]
+	mi := &file_hb_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3398,7 +3509,7 @@ func (x *RunsAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunsAsk.ProtoReflect.Descriptor instead.
 func (*RunsAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{33}
+	return file_hb_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *RunsAsk) GetId() uint64 {
@@ -3428,7 +3539,7 @@ type Runs struct {
 
 func (x *Runs) Reset() {
 	*x = Runs{}
-	mi := &file_hb_proto_msgTypes[34]
+	mi := &file_hb_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3440,7 +3551,7 @@ func (x *Runs) String() string {
 func (*Runs) ProtoMessage() {}
 
 func (x *Runs) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[34]
+	mi := &file_hb_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3453,7 +3564,7 @@ func (x *Runs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Runs.ProtoReflect.Descriptor instead.
 func (*Runs) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{34}
+	return file_hb_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Runs) GetId() uint64 {
@@ -3496,7 +3607,7 @@ type Explain struct {
 
 func (x *Explain) Reset() {
 	*x = Explain{}
-	mi := &file_hb_proto_msgTypes[35]
+	mi := &file_hb_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3508,7 +3619,7 @@ func (x *Explain) String() string {
 func (*Explain) ProtoMessage() {}
 
 func (x *Explain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[35]
+	mi := &file_hb_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3521,7 +3632,7 @@ func (x *Explain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Explain.ProtoReflect.Descriptor instead.
 func (*Explain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{35}
+	return file_hb_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Explain) GetId() uint64 {
@@ -3566,7 +3677,7 @@ type Explained struct {
 
 func (x *Explained) Reset() {
 	*x = Explained{}
-	mi := &file_hb_proto_msgTypes[36]
+	mi := &file_hb_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3578,7 +3689,7 @@ func (x *Explained) String() string {
 func (*Explained) ProtoMessage() {}
 
 func (x *Explained) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[36]
+	mi := &file_hb_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3591,7 +3702,7 @@ func (x *Explained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Explained.ProtoReflect.Descriptor instead.
 func (*Explained) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{36}
+	return file_hb_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Explained) GetId() uint64 {
@@ -3693,7 +3804,7 @@ type TaskProblem struct {
 
 func (x *TaskProblem) Reset() {
 	*x = TaskProblem{}
-	mi := &file_hb_proto_msgTypes[37]
+	mi := &file_hb_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3705,7 +3816,7 @@ func (x *TaskProblem) String() string {
 func (*TaskProblem) ProtoMessage() {}
 
 func (x *TaskProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[37]
+	mi := &file_hb_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3718,7 +3829,7 @@ func (x *TaskProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskProblem.ProtoReflect.Descriptor instead.
 func (*TaskProblem) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{37}
+	return file_hb_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *TaskProblem) GetKind() string {
@@ -3786,7 +3897,7 @@ type Candidate struct {
 
 func (x *Candidate) Reset() {
 	*x = Candidate{}
-	mi := &file_hb_proto_msgTypes[38]
+	mi := &file_hb_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3798,7 +3909,7 @@ func (x *Candidate) String() string {
 func (*Candidate) ProtoMessage() {}
 
 func (x *Candidate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[38]
+	mi := &file_hb_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3811,7 +3922,7 @@ func (x *Candidate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Candidate.ProtoReflect.Descriptor instead.
 func (*Candidate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{38}
+	return file_hb_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Candidate) GetNode() uint64 {
@@ -3925,7 +4036,7 @@ type LeaseAsk struct {
 
 func (x *LeaseAsk) Reset() {
 	*x = LeaseAsk{}
-	mi := &file_hb_proto_msgTypes[39]
+	mi := &file_hb_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3937,7 +4048,7 @@ func (x *LeaseAsk) String() string {
 func (*LeaseAsk) ProtoMessage() {}
 
 func (x *LeaseAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[39]
+	mi := &file_hb_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3950,7 +4061,7 @@ func (x *LeaseAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseAsk.ProtoReflect.Descriptor instead.
 func (*LeaseAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{39}
+	return file_hb_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *LeaseAsk) GetId() uint64 {
@@ -3995,7 +4106,7 @@ type LeaseGiven struct {
 
 func (x *LeaseGiven) Reset() {
 	*x = LeaseGiven{}
-	mi := &file_hb_proto_msgTypes[40]
+	mi := &file_hb_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4007,7 +4118,7 @@ func (x *LeaseGiven) String() string {
 func (*LeaseGiven) ProtoMessage() {}
 
 func (x *LeaseGiven) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[40]
+	mi := &file_hb_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4020,7 +4131,7 @@ func (x *LeaseGiven) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseGiven.ProtoReflect.Descriptor instead.
 func (*LeaseGiven) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{40}
+	return file_hb_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *LeaseGiven) GetId() uint64 {
@@ -4063,7 +4174,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_hb_proto_msgTypes[41]
+	mi := &file_hb_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4075,7 +4186,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[41]
+	mi := &file_hb_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4088,7 +4199,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{41}
+	return file_hb_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Refused) GetTask() []byte {
@@ -4124,7 +4235,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_hb_proto_msgTypes[42]
+	mi := &file_hb_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4136,7 +4247,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[42]
+	mi := &file_hb_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4149,7 +4260,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{42}
+	return file_hb_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Done) GetTask() []byte {
@@ -4183,7 +4294,7 @@ type DoneAck struct {
 
 func (x *DoneAck) Reset() {
 	*x = DoneAck{}
-	mi := &file_hb_proto_msgTypes[43]
+	mi := &file_hb_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4195,7 +4306,7 @@ func (x *DoneAck) String() string {
 func (*DoneAck) ProtoMessage() {}
 
 func (x *DoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[43]
+	mi := &file_hb_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4208,7 +4319,7 @@ func (x *DoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoneAck.ProtoReflect.Descriptor instead.
 func (*DoneAck) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{43}
+	return file_hb_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *DoneAck) GetFence() uint64 {
@@ -4234,7 +4345,7 @@ type OutputPull struct {
 
 func (x *OutputPull) Reset() {
 	*x = OutputPull{}
-	mi := &file_hb_proto_msgTypes[44]
+	mi := &file_hb_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4246,7 +4357,7 @@ func (x *OutputPull) String() string {
 func (*OutputPull) ProtoMessage() {}
 
 func (x *OutputPull) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[44]
+	mi := &file_hb_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4259,7 +4370,7 @@ func (x *OutputPull) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputPull.ProtoReflect.Descriptor instead.
 func (*OutputPull) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{44}
+	return file_hb_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *OutputPull) GetId() uint64 {
@@ -4329,7 +4440,7 @@ type OutputChunk struct {
 
 func (x *OutputChunk) Reset() {
 	*x = OutputChunk{}
-	mi := &file_hb_proto_msgTypes[45]
+	mi := &file_hb_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4341,7 +4452,7 @@ func (x *OutputChunk) String() string {
 func (*OutputChunk) ProtoMessage() {}
 
 func (x *OutputChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[45]
+	mi := &file_hb_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4354,7 +4465,7 @@ func (x *OutputChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputChunk.ProtoReflect.Descriptor instead.
 func (*OutputChunk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{45}
+	return file_hb_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *OutputChunk) GetId() uint64 {
@@ -4427,7 +4538,7 @@ type WorkerRights struct {
 
 func (x *WorkerRights) Reset() {
 	*x = WorkerRights{}
-	mi := &file_hb_proto_msgTypes[46]
+	mi := &file_hb_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4439,7 +4550,7 @@ func (x *WorkerRights) String() string {
 func (*WorkerRights) ProtoMessage() {}
 
 func (x *WorkerRights) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[46]
+	mi := &file_hb_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4452,7 +4563,7 @@ func (x *WorkerRights) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRights.ProtoReflect.Descriptor instead.
 func (*WorkerRights) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{46}
+	return file_hb_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *WorkerRights) GetPool() string {
@@ -4504,7 +4615,7 @@ type WorkerHello struct {
 
 func (x *WorkerHello) Reset() {
 	*x = WorkerHello{}
-	mi := &file_hb_proto_msgTypes[47]
+	mi := &file_hb_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4516,7 +4627,7 @@ func (x *WorkerHello) String() string {
 func (*WorkerHello) ProtoMessage() {}
 
 func (x *WorkerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[47]
+	mi := &file_hb_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4529,7 +4640,7 @@ func (x *WorkerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerHello.ProtoReflect.Descriptor instead.
 func (*WorkerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{47}
+	return file_hb_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *WorkerHello) GetLoad() *WorkerLoad {
@@ -4580,7 +4691,7 @@ type WorkerProfile struct {
 
 func (x *WorkerProfile) Reset() {
 	*x = WorkerProfile{}
-	mi := &file_hb_proto_msgTypes[48]
+	mi := &file_hb_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4592,7 +4703,7 @@ func (x *WorkerProfile) String() string {
 func (*WorkerProfile) ProtoMessage() {}
 
 func (x *WorkerProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[48]
+	mi := &file_hb_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4605,7 +4716,7 @@ func (x *WorkerProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerProfile.ProtoReflect.Descriptor instead.
 func (*WorkerProfile) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{48}
+	return file_hb_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *WorkerProfile) GetVersion() string {
@@ -4647,7 +4758,7 @@ type WorkerCopy struct {
 
 func (x *WorkerCopy) Reset() {
 	*x = WorkerCopy{}
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4659,7 +4770,7 @@ func (x *WorkerCopy) String() string {
 func (*WorkerCopy) ProtoMessage() {}
 
 func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4672,7 +4783,7 @@ func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerCopy.ProtoReflect.Descriptor instead.
 func (*WorkerCopy) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{49}
+	return file_hb_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *WorkerCopy) GetAddr() string {
@@ -4707,7 +4818,7 @@ type WorkerLoad struct {
 
 func (x *WorkerLoad) Reset() {
 	*x = WorkerLoad{}
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4719,7 +4830,7 @@ func (x *WorkerLoad) String() string {
 func (*WorkerLoad) ProtoMessage() {}
 
 func (x *WorkerLoad) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4732,7 +4843,7 @@ func (x *WorkerLoad) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerLoad.ProtoReflect.Descriptor instead.
 func (*WorkerLoad) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{50}
+	return file_hb_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *WorkerLoad) GetNode() uint64 {
@@ -4821,7 +4932,7 @@ type WorkerStatus struct {
 
 func (x *WorkerStatus) Reset() {
 	*x = WorkerStatus{}
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4833,7 +4944,7 @@ func (x *WorkerStatus) String() string {
 func (*WorkerStatus) ProtoMessage() {}
 
 func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4846,7 +4957,7 @@ func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerStatus.ProtoReflect.Descriptor instead.
 func (*WorkerStatus) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{51}
+	return file_hb_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *WorkerStatus) GetLeader() *Contact {
@@ -4962,7 +5073,7 @@ type Contact struct {
 
 func (x *Contact) Reset() {
 	*x = Contact{}
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4974,7 +5085,7 @@ func (x *Contact) String() string {
 func (*Contact) ProtoMessage() {}
 
 func (x *Contact) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4987,7 +5098,7 @@ func (x *Contact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contact.ProtoReflect.Descriptor instead.
 func (*Contact) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{52}
+	return file_hb_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Contact) GetNode() uint64 {
@@ -5044,7 +5155,7 @@ type WorkerAsk struct {
 
 func (x *WorkerAsk) Reset() {
 	*x = WorkerAsk{}
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5056,7 +5167,7 @@ func (x *WorkerAsk) String() string {
 func (*WorkerAsk) ProtoMessage() {}
 
 func (x *WorkerAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5069,7 +5180,7 @@ func (x *WorkerAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerAsk.ProtoReflect.Descriptor instead.
 func (*WorkerAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{53}
+	return file_hb_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *WorkerAsk) GetId() uint64 {
@@ -5106,7 +5217,7 @@ type WorkerAnswer struct {
 
 func (x *WorkerAnswer) Reset() {
 	*x = WorkerAnswer{}
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5118,7 +5229,7 @@ func (x *WorkerAnswer) String() string {
 func (*WorkerAnswer) ProtoMessage() {}
 
 func (x *WorkerAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5131,7 +5242,7 @@ func (x *WorkerAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerAnswer.ProtoReflect.Descriptor instead.
 func (*WorkerAnswer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{54}
+	return file_hb_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *WorkerAnswer) GetId() uint64 {
@@ -5176,7 +5287,7 @@ type WorkerCall struct {
 
 func (x *WorkerCall) Reset() {
 	*x = WorkerCall{}
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5188,7 +5299,7 @@ func (x *WorkerCall) String() string {
 func (*WorkerCall) ProtoMessage() {}
 
 func (x *WorkerCall) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5201,7 +5312,7 @@ func (x *WorkerCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerCall.ProtoReflect.Descriptor instead.
 func (*WorkerCall) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{55}
+	return file_hb_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *WorkerCall) GetWorker() uint64 {
@@ -5244,7 +5355,7 @@ type WorkerLoads struct {
 
 func (x *WorkerLoads) Reset() {
 	*x = WorkerLoads{}
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5256,7 +5367,7 @@ func (x *WorkerLoads) String() string {
 func (*WorkerLoads) ProtoMessage() {}
 
 func (x *WorkerLoads) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5269,7 +5380,7 @@ func (x *WorkerLoads) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerLoads.ProtoReflect.Descriptor instead.
 func (*WorkerLoads) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{56}
+	return file_hb_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *WorkerLoads) GetId() uint64 {
@@ -5305,7 +5416,7 @@ type TaskSecret struct {
 
 func (x *TaskSecret) Reset() {
 	*x = TaskSecret{}
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5317,7 +5428,7 @@ func (x *TaskSecret) String() string {
 func (*TaskSecret) ProtoMessage() {}
 
 func (x *TaskSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5330,7 +5441,7 @@ func (x *TaskSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskSecret.ProtoReflect.Descriptor instead.
 func (*TaskSecret) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{57}
+	return file_hb_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *TaskSecret) GetKey() string {
@@ -5367,7 +5478,7 @@ type WorkerState struct {
 
 func (x *WorkerState) Reset() {
 	*x = WorkerState{}
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5379,7 +5490,7 @@ func (x *WorkerState) String() string {
 func (*WorkerState) ProtoMessage() {}
 
 func (x *WorkerState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5392,7 +5503,7 @@ func (x *WorkerState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerState.ProtoReflect.Descriptor instead.
 func (*WorkerState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{58}
+	return file_hb_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *WorkerState) GetVoters() []*Contact {
@@ -5448,7 +5559,7 @@ type Enroll struct {
 
 func (x *Enroll) Reset() {
 	*x = Enroll{}
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5460,7 +5571,7 @@ func (x *Enroll) String() string {
 func (*Enroll) ProtoMessage() {}
 
 func (x *Enroll) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5473,7 +5584,7 @@ func (x *Enroll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enroll.ProtoReflect.Descriptor instead.
 func (*Enroll) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{59}
+	return file_hb_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *Enroll) GetVersion() uint32 {
@@ -5603,7 +5714,7 @@ type Enrolled struct {
 
 func (x *Enrolled) Reset() {
 	*x = Enrolled{}
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5615,7 +5726,7 @@ func (x *Enrolled) String() string {
 func (*Enrolled) ProtoMessage() {}
 
 func (x *Enrolled) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5628,7 +5739,7 @@ func (x *Enrolled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrolled.ProtoReflect.Descriptor instead.
 func (*Enrolled) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{60}
+	return file_hb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Enrolled) GetVersion() uint32 {
@@ -5733,7 +5844,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5745,7 +5856,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5758,7 +5869,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{61}
+	return file_hb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Entry) GetWallNanos() int64 {
@@ -5836,7 +5947,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5848,7 +5959,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5861,7 +5972,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{62}
+	return file_hb_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Command) GetProposer() uint64 {
@@ -6567,7 +6678,7 @@ type Deed struct {
 
 func (x *Deed) Reset() {
 	*x = Deed{}
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6579,7 +6690,7 @@ func (x *Deed) String() string {
 func (*Deed) ProtoMessage() {}
 
 func (x *Deed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6592,7 +6703,7 @@ func (x *Deed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deed.ProtoReflect.Descriptor instead.
 func (*Deed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{63}
+	return file_hb_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Deed) GetSubject() string {
@@ -6625,7 +6736,7 @@ type Act struct {
 
 func (x *Act) Reset() {
 	*x = Act{}
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6637,7 +6748,7 @@ func (x *Act) String() string {
 func (*Act) ProtoMessage() {}
 
 func (x *Act) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6650,7 +6761,7 @@ func (x *Act) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Act.ProtoReflect.Descriptor instead.
 func (*Act) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{64}
+	return file_hb_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Act) GetIndex() uint64 {
@@ -6718,7 +6829,7 @@ type Value struct {
 
 func (x *Value) Reset() {
 	*x = Value{}
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6730,7 +6841,7 @@ func (x *Value) String() string {
 func (*Value) ProtoMessage() {}
 
 func (x *Value) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6743,7 +6854,7 @@ func (x *Value) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Value.ProtoReflect.Descriptor instead.
 func (*Value) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{65}
+	return file_hb_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Value) GetKey() string {
@@ -6811,7 +6922,7 @@ type SetValue struct {
 
 func (x *SetValue) Reset() {
 	*x = SetValue{}
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6823,7 +6934,7 @@ func (x *SetValue) String() string {
 func (*SetValue) ProtoMessage() {}
 
 func (x *SetValue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6836,7 +6947,7 @@ func (x *SetValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetValue.ProtoReflect.Descriptor instead.
 func (*SetValue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{66}
+	return file_hb_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *SetValue) GetKey() string {
@@ -6901,7 +7012,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6913,7 +7024,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6926,7 +7037,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{67}
+	return file_hb_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Verdict) GetCode() uint32 {
@@ -6968,7 +7079,7 @@ type MemberUp struct {
 
 func (x *MemberUp) Reset() {
 	*x = MemberUp{}
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6980,7 +7091,7 @@ func (x *MemberUp) String() string {
 func (*MemberUp) ProtoMessage() {}
 
 func (x *MemberUp) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6993,7 +7104,7 @@ func (x *MemberUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberUp.ProtoReflect.Descriptor instead.
 func (*MemberUp) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{68}
+	return file_hb_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *MemberUp) GetRows() []*Row {
@@ -7021,7 +7132,7 @@ type Absence struct {
 
 func (x *Absence) Reset() {
 	*x = Absence{}
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7033,7 +7144,7 @@ func (x *Absence) String() string {
 func (*Absence) ProtoMessage() {}
 
 func (x *Absence) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7046,7 +7157,7 @@ func (x *Absence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Absence.ProtoReflect.Descriptor instead.
 func (*Absence) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{69}
+	return file_hb_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Absence) GetOutages() uint32 {
@@ -7078,7 +7189,7 @@ type AddressMove struct {
 
 func (x *AddressMove) Reset() {
 	*x = AddressMove{}
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7090,7 +7201,7 @@ func (x *AddressMove) String() string {
 func (*AddressMove) ProtoMessage() {}
 
 func (x *AddressMove) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7103,7 +7214,7 @@ func (x *AddressMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddressMove.ProtoReflect.Descriptor instead.
 func (*AddressMove) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{70}
+	return file_hb_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *AddressMove) GetId() int64 {
@@ -7159,7 +7270,7 @@ type VoteMoves struct {
 
 func (x *VoteMoves) Reset() {
 	*x = VoteMoves{}
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7171,7 +7282,7 @@ func (x *VoteMoves) String() string {
 func (*VoteMoves) ProtoMessage() {}
 
 func (x *VoteMoves) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7184,7 +7295,7 @@ func (x *VoteMoves) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VoteMoves.ProtoReflect.Descriptor instead.
 func (*VoteMoves) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{71}
+	return file_hb_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *VoteMoves) GetWallNanos() int64 {
@@ -7213,7 +7324,7 @@ type MemberSettings struct {
 
 func (x *MemberSettings) Reset() {
 	*x = MemberSettings{}
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7225,7 +7336,7 @@ func (x *MemberSettings) String() string {
 func (*MemberSettings) ProtoMessage() {}
 
 func (x *MemberSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7238,7 +7349,7 @@ func (x *MemberSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberSettings.ProtoReflect.Descriptor instead.
 func (*MemberSettings) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{72}
+	return file_hb_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *MemberSettings) GetDrained() bool {
@@ -7274,7 +7385,7 @@ type MemberDown struct {
 
 func (x *MemberDown) Reset() {
 	*x = MemberDown{}
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7286,7 +7397,7 @@ func (x *MemberDown) String() string {
 func (*MemberDown) ProtoMessage() {}
 
 func (x *MemberDown) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7299,7 +7410,7 @@ func (x *MemberDown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberDown.ProtoReflect.Descriptor instead.
 func (*MemberDown) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{73}
+	return file_hb_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *MemberDown) GetIds() []uint64 {
@@ -7333,7 +7444,7 @@ type SetVoters struct {
 
 func (x *SetVoters) Reset() {
 	*x = SetVoters{}
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7345,7 +7456,7 @@ func (x *SetVoters) String() string {
 func (*SetVoters) ProtoMessage() {}
 
 func (x *SetVoters) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7358,7 +7469,7 @@ func (x *SetVoters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVoters.ProtoReflect.Descriptor instead.
 func (*SetVoters) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{74}
+	return file_hb_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *SetVoters) GetTarget() uint32 {
@@ -7379,7 +7490,7 @@ type SetVote struct {
 
 func (x *SetVote) Reset() {
 	*x = SetVote{}
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7391,7 +7502,7 @@ func (x *SetVote) String() string {
 func (*SetVote) ProtoMessage() {}
 
 func (x *SetVote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7404,7 +7515,7 @@ func (x *SetVote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVote.ProtoReflect.Descriptor instead.
 func (*SetVote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{75}
+	return file_hb_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *SetVote) GetNode() uint64 {
@@ -7432,7 +7543,7 @@ type RaiseFeatures struct {
 
 func (x *RaiseFeatures) Reset() {
 	*x = RaiseFeatures{}
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7444,7 +7555,7 @@ func (x *RaiseFeatures) String() string {
 func (*RaiseFeatures) ProtoMessage() {}
 
 func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7457,7 +7568,7 @@ func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseFeatures.ProtoReflect.Descriptor instead.
 func (*RaiseFeatures) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{76}
+	return file_hb_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *RaiseFeatures) GetTo() uint32 {
@@ -7480,7 +7591,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7492,7 +7603,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7505,7 +7616,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{77}
+	return file_hb_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Forget) GetNode() uint64 {
@@ -7552,7 +7663,7 @@ type AcquireLock struct {
 
 func (x *AcquireLock) Reset() {
 	*x = AcquireLock{}
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7564,7 +7675,7 @@ func (x *AcquireLock) String() string {
 func (*AcquireLock) ProtoMessage() {}
 
 func (x *AcquireLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7577,7 +7688,7 @@ func (x *AcquireLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLock.ProtoReflect.Descriptor instead.
 func (*AcquireLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{78}
+	return file_hb_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *AcquireLock) GetName() string {
@@ -7640,7 +7751,7 @@ type LockService struct {
 
 func (x *LockService) Reset() {
 	*x = LockService{}
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7652,7 +7763,7 @@ func (x *LockService) String() string {
 func (*LockService) ProtoMessage() {}
 
 func (x *LockService) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7665,7 +7776,7 @@ func (x *LockService) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockService.ProtoReflect.Descriptor instead.
 func (*LockService) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{79}
+	return file_hb_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *LockService) GetAddresses() []string {
@@ -7696,7 +7807,7 @@ type SetLockReady struct {
 
 func (x *SetLockReady) Reset() {
 	*x = SetLockReady{}
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7708,7 +7819,7 @@ func (x *SetLockReady) String() string {
 func (*SetLockReady) ProtoMessage() {}
 
 func (x *SetLockReady) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7721,7 +7832,7 @@ func (x *SetLockReady) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLockReady.ProtoReflect.Descriptor instead.
 func (*SetLockReady) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{80}
+	return file_hb_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *SetLockReady) GetName() string {
@@ -7765,7 +7876,7 @@ type MoveLock struct {
 
 func (x *MoveLock) Reset() {
 	*x = MoveLock{}
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7777,7 +7888,7 @@ func (x *MoveLock) String() string {
 func (*MoveLock) ProtoMessage() {}
 
 func (x *MoveLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7790,7 +7901,7 @@ func (x *MoveLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLock.ProtoReflect.Descriptor instead.
 func (*MoveLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{81}
+	return file_hb_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *MoveLock) GetName() string {
@@ -7834,7 +7945,7 @@ type ReleaseLock struct {
 
 func (x *ReleaseLock) Reset() {
 	*x = ReleaseLock{}
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7846,7 +7957,7 @@ func (x *ReleaseLock) String() string {
 func (*ReleaseLock) ProtoMessage() {}
 
 func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7859,7 +7970,7 @@ func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLock.ProtoReflect.Descriptor instead.
 func (*ReleaseLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{82}
+	return file_hb_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ReleaseLock) GetSession() []byte {
@@ -7902,7 +8013,7 @@ type SetSchedule struct {
 
 func (x *SetSchedule) Reset() {
 	*x = SetSchedule{}
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7914,7 +8025,7 @@ func (x *SetSchedule) String() string {
 func (*SetSchedule) ProtoMessage() {}
 
 func (x *SetSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7927,7 +8038,7 @@ func (x *SetSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSchedule.ProtoReflect.Descriptor instead.
 func (*SetSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{83}
+	return file_hb_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *SetSchedule) GetSchedule() *Schedule {
@@ -7961,7 +8072,7 @@ type DropSchedule struct {
 
 func (x *DropSchedule) Reset() {
 	*x = DropSchedule{}
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7973,7 +8084,7 @@ func (x *DropSchedule) String() string {
 func (*DropSchedule) ProtoMessage() {}
 
 func (x *DropSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7986,7 +8097,7 @@ func (x *DropSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropSchedule.ProtoReflect.Descriptor instead.
 func (*DropSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{84}
+	return file_hb_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *DropSchedule) GetName() string {
@@ -8007,7 +8118,7 @@ type ChangeSchedules struct {
 
 func (x *ChangeSchedules) Reset() {
 	*x = ChangeSchedules{}
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8019,7 +8130,7 @@ func (x *ChangeSchedules) String() string {
 func (*ChangeSchedules) ProtoMessage() {}
 
 func (x *ChangeSchedules) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8032,7 +8143,7 @@ func (x *ChangeSchedules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeSchedules.ProtoReflect.Descriptor instead.
 func (*ChangeSchedules) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{85}
+	return file_hb_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *ChangeSchedules) GetDrop() []string {
@@ -8060,7 +8171,7 @@ type PauseSchedule struct {
 
 func (x *PauseSchedule) Reset() {
 	*x = PauseSchedule{}
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8072,7 +8183,7 @@ func (x *PauseSchedule) String() string {
 func (*PauseSchedule) ProtoMessage() {}
 
 func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8085,7 +8196,7 @@ func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSchedule.ProtoReflect.Descriptor instead.
 func (*PauseSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{86}
+	return file_hb_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *PauseSchedule) GetName() string {
@@ -8119,7 +8230,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8131,7 +8242,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8144,7 +8255,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{87}
+	return file_hb_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *Fire) GetName() string {
@@ -8212,7 +8323,7 @@ type Unpause struct {
 
 func (x *Unpause) Reset() {
 	*x = Unpause{}
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8224,7 +8335,7 @@ func (x *Unpause) String() string {
 func (*Unpause) ProtoMessage() {}
 
 func (x *Unpause) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8237,7 +8348,7 @@ func (x *Unpause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unpause.ProtoReflect.Descriptor instead.
 func (*Unpause) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{88}
+	return file_hb_proto_rawDescGZIP(), []int{89}
 }
 
 // Release lets the tasks begin whose time has come.
@@ -8249,7 +8360,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8261,7 +8372,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8274,7 +8385,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{89}
+	return file_hb_proto_rawDescGZIP(), []int{90}
 }
 
 // Schedule is a task that is made again and again. What is in the record from paused to
@@ -8330,7 +8441,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8342,7 +8453,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8355,7 +8466,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{90}
+	return file_hb_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Schedule) GetName() string {
@@ -8661,7 +8772,7 @@ type OwedAlert struct {
 
 func (x *OwedAlert) Reset() {
 	*x = OwedAlert{}
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8673,7 +8784,7 @@ func (x *OwedAlert) String() string {
 func (*OwedAlert) ProtoMessage() {}
 
 func (x *OwedAlert) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8686,7 +8797,7 @@ func (x *OwedAlert) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwedAlert.ProtoReflect.Descriptor instead.
 func (*OwedAlert) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{91}
+	return file_hb_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *OwedAlert) GetJob() uint64 {
@@ -8755,7 +8866,7 @@ type AlertCause struct {
 
 func (x *AlertCause) Reset() {
 	*x = AlertCause{}
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8767,7 +8878,7 @@ func (x *AlertCause) String() string {
 func (*AlertCause) ProtoMessage() {}
 
 func (x *AlertCause) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8780,7 +8891,7 @@ func (x *AlertCause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertCause.ProtoReflect.Descriptor instead.
 func (*AlertCause) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{92}
+	return file_hb_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *AlertCause) GetSubject() string {
@@ -8854,7 +8965,7 @@ type WantLock struct {
 
 func (x *WantLock) Reset() {
 	*x = WantLock{}
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8866,7 +8977,7 @@ func (x *WantLock) String() string {
 func (*WantLock) ProtoMessage() {}
 
 func (x *WantLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8879,7 +8990,7 @@ func (x *WantLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantLock.ProtoReflect.Descriptor instead.
 func (*WantLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{93}
+	return file_hb_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *WantLock) GetName() string {
@@ -8929,7 +9040,7 @@ type IncidentReport struct {
 
 func (x *IncidentReport) Reset() {
 	*x = IncidentReport{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8941,7 +9052,7 @@ func (x *IncidentReport) String() string {
 func (*IncidentReport) ProtoMessage() {}
 
 func (x *IncidentReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8954,7 +9065,7 @@ func (x *IncidentReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncidentReport.ProtoReflect.Descriptor instead.
 func (*IncidentReport) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *IncidentReport) GetJob() uint64 {
@@ -8994,7 +9105,7 @@ type LastEnd struct {
 
 func (x *LastEnd) Reset() {
 	*x = LastEnd{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9006,7 +9117,7 @@ func (x *LastEnd) String() string {
 func (*LastEnd) ProtoMessage() {}
 
 func (x *LastEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9019,7 +9130,7 @@ func (x *LastEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastEnd.ProtoReflect.Descriptor instead.
 func (*LastEnd) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *LastEnd) GetTask() []byte {
@@ -9086,7 +9197,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9098,7 +9209,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9111,7 +9222,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *CreateToken) GetId() []byte {
@@ -9166,7 +9277,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9178,7 +9289,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9191,7 +9302,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *RevokeToken) GetId() []byte {
@@ -9220,7 +9331,7 @@ type Admit struct {
 
 func (x *Admit) Reset() {
 	*x = Admit{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9232,7 +9343,7 @@ func (x *Admit) String() string {
 func (*Admit) ProtoMessage() {}
 
 func (x *Admit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9245,7 +9356,7 @@ func (x *Admit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admit.ProtoReflect.Descriptor instead.
 func (*Admit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Admit) GetToken() []byte {
@@ -9324,7 +9435,7 @@ type Certify struct {
 
 func (x *Certify) Reset() {
 	*x = Certify{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9336,7 +9447,7 @@ func (x *Certify) String() string {
 func (*Certify) ProtoMessage() {}
 
 func (x *Certify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9349,7 +9460,7 @@ func (x *Certify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certify.ProtoReflect.Descriptor instead.
 func (*Certify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Certify) GetNode() uint64 {
@@ -9392,7 +9503,7 @@ type Recertify struct {
 
 func (x *Recertify) Reset() {
 	*x = Recertify{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9404,7 +9515,7 @@ func (x *Recertify) String() string {
 func (*Recertify) ProtoMessage() {}
 
 func (x *Recertify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9417,7 +9528,7 @@ func (x *Recertify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recertify.ProtoReflect.Descriptor instead.
 func (*Recertify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Recertify) GetNode() uint64 {
@@ -9447,7 +9558,7 @@ type Entrust struct {
 
 func (x *Entrust) Reset() {
 	*x = Entrust{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9459,7 +9570,7 @@ func (x *Entrust) String() string {
 func (*Entrust) ProtoMessage() {}
 
 func (x *Entrust) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9472,7 +9583,7 @@ func (x *Entrust) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entrust.ProtoReflect.Descriptor instead.
 func (*Entrust) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Entrust) GetNode() uint64 {
@@ -9517,7 +9628,7 @@ type RotateKey struct {
 
 func (x *RotateKey) Reset() {
 	*x = RotateKey{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9529,7 +9640,7 @@ func (x *RotateKey) String() string {
 func (*RotateKey) ProtoMessage() {}
 
 func (x *RotateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9542,7 +9653,7 @@ func (x *RotateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKey.ProtoReflect.Descriptor instead.
 func (*RotateKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *RotateKey) GetGeneration() uint32 {
@@ -9584,7 +9695,7 @@ type WrapKey struct {
 
 func (x *WrapKey) Reset() {
 	*x = WrapKey{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9596,7 +9707,7 @@ func (x *WrapKey) String() string {
 func (*WrapKey) ProtoMessage() {}
 
 func (x *WrapKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9609,7 +9720,7 @@ func (x *WrapKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrapKey.ProtoReflect.Descriptor instead.
 func (*WrapKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *WrapKey) GetGeneration() uint32 {
@@ -9638,7 +9749,7 @@ type WrappedKey struct {
 
 func (x *WrappedKey) Reset() {
 	*x = WrappedKey{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9650,7 +9761,7 @@ func (x *WrappedKey) String() string {
 func (*WrappedKey) ProtoMessage() {}
 
 func (x *WrappedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9663,7 +9774,7 @@ func (x *WrappedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrappedKey.ProtoReflect.Descriptor instead.
 func (*WrappedKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *WrappedKey) GetNode() uint64 {
@@ -9702,7 +9813,7 @@ type DatagramKey struct {
 
 func (x *DatagramKey) Reset() {
 	*x = DatagramKey{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9714,7 +9825,7 @@ func (x *DatagramKey) String() string {
 func (*DatagramKey) ProtoMessage() {}
 
 func (x *DatagramKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9727,7 +9838,7 @@ func (x *DatagramKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatagramKey.ProtoReflect.Descriptor instead.
 func (*DatagramKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *DatagramKey) GetGeneration() uint32 {
@@ -9790,7 +9901,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9802,7 +9913,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9815,7 +9926,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *JoinToken) GetId() []byte {
@@ -9904,7 +10015,7 @@ type Credential struct {
 
 func (x *Credential) Reset() {
 	*x = Credential{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9916,7 +10027,7 @@ func (x *Credential) String() string {
 func (*Credential) ProtoMessage() {}
 
 func (x *Credential) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9929,7 +10040,7 @@ func (x *Credential) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credential.ProtoReflect.Descriptor instead.
 func (*Credential) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Credential) GetNode() uint64 {
@@ -10045,7 +10156,7 @@ type Endorsement struct {
 
 func (x *Endorsement) Reset() {
 	*x = Endorsement{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10057,7 +10168,7 @@ func (x *Endorsement) String() string {
 func (*Endorsement) ProtoMessage() {}
 
 func (x *Endorsement) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10070,7 +10181,7 @@ func (x *Endorsement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Endorsement.ProtoReflect.Descriptor instead.
 func (*Endorsement) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Endorsement) GetBy() uint64 {
@@ -10118,7 +10229,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10130,7 +10241,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10143,7 +10254,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Note) GetText() []byte {
@@ -10176,7 +10287,7 @@ type StateMachine struct {
 
 func (x *StateMachine) Reset() {
 	*x = StateMachine{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10188,7 +10299,7 @@ func (x *StateMachine) String() string {
 func (*StateMachine) ProtoMessage() {}
 
 func (x *StateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10201,7 +10312,7 @@ func (x *StateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMachine.ProtoReflect.Descriptor instead.
 func (*StateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *StateMachine) GetName() string {
@@ -10308,7 +10419,7 @@ type ReplicaFailure struct {
 
 func (x *ReplicaFailure) Reset() {
 	*x = ReplicaFailure{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10320,7 +10431,7 @@ func (x *ReplicaFailure) String() string {
 func (*ReplicaFailure) ProtoMessage() {}
 
 func (x *ReplicaFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10333,7 +10444,7 @@ func (x *ReplicaFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaFailure.ProtoReflect.Descriptor instead.
 func (*ReplicaFailure) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ReplicaFailure) GetText() string {
@@ -10378,7 +10489,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10390,7 +10501,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10403,7 +10514,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Batch) GetWriter() uint64 {
@@ -10458,7 +10569,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10470,7 +10581,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10483,7 +10594,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Checkpoint) GetWriter() uint64 {
@@ -10559,7 +10670,7 @@ type ChangeStateMachine struct {
 
 func (x *ChangeStateMachine) Reset() {
 	*x = ChangeStateMachine{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10571,7 +10682,7 @@ func (x *ChangeStateMachine) String() string {
 func (*ChangeStateMachine) ProtoMessage() {}
 
 func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10584,7 +10695,7 @@ func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeStateMachine.ProtoReflect.Descriptor instead.
 func (*ChangeStateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *ChangeStateMachine) GetName() string {
@@ -10688,7 +10799,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10700,7 +10811,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10713,7 +10824,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -10819,7 +10930,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10831,7 +10942,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10844,7 +10955,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Unable) GetWhy() string {
@@ -10893,7 +11004,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10905,7 +11016,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10918,7 +11029,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Definition) GetName() string {
@@ -11034,7 +11145,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11046,7 +11157,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11059,7 +11170,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -11171,7 +11282,7 @@ type Spec struct {
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11183,7 +11294,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11196,7 +11307,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Spec) GetName() string {
@@ -11610,7 +11721,7 @@ type ResultIndex struct {
 
 func (x *ResultIndex) Reset() {
 	*x = ResultIndex{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11622,7 +11733,7 @@ func (x *ResultIndex) String() string {
 func (*ResultIndex) ProtoMessage() {}
 
 func (x *ResultIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11635,7 +11746,7 @@ func (x *ResultIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultIndex.ProtoReflect.Descriptor instead.
 func (*ResultIndex) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *ResultIndex) GetOutput() []*OutputSection {
@@ -11671,7 +11782,7 @@ type OutputSection struct {
 
 func (x *OutputSection) Reset() {
 	*x = OutputSection{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11683,7 +11794,7 @@ func (x *OutputSection) String() string {
 func (*OutputSection) ProtoMessage() {}
 
 func (x *OutputSection) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11696,7 +11807,7 @@ func (x *OutputSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputSection.ProtoReflect.Descriptor instead.
 func (*OutputSection) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *OutputSection) GetSize() uint64 {
@@ -11732,7 +11843,7 @@ type FileSection struct {
 
 func (x *FileSection) Reset() {
 	*x = FileSection{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11744,7 +11855,7 @@ func (x *FileSection) String() string {
 func (*FileSection) ProtoMessage() {}
 
 func (x *FileSection) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11757,7 +11868,7 @@ func (x *FileSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSection.ProtoReflect.Descriptor instead.
 func (*FileSection) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *FileSection) GetSize() uint64 {
@@ -11794,7 +11905,7 @@ type FetchPlan struct {
 
 func (x *FetchPlan) Reset() {
 	*x = FetchPlan{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11806,7 +11917,7 @@ func (x *FetchPlan) String() string {
 func (*FetchPlan) ProtoMessage() {}
 
 func (x *FetchPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11819,7 +11930,7 @@ func (x *FetchPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchPlan.ProtoReflect.Descriptor instead.
 func (*FetchPlan) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *FetchPlan) GetPaths() []string {
@@ -11864,7 +11975,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11876,7 +11987,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11889,7 +12000,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Turns) GetBare() bool {
@@ -11932,7 +12043,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11944,7 +12055,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11957,7 +12068,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Amount) GetName() string {
@@ -11987,7 +12098,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11999,7 +12110,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12012,7 +12123,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Share) GetName() string {
@@ -12050,7 +12161,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12062,7 +12173,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12075,7 +12186,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Place) GetTo() string {
@@ -12125,7 +12236,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12137,7 +12248,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12150,7 +12261,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Blob) GetId() []byte {
@@ -12182,7 +12293,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12194,7 +12305,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12207,7 +12318,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -12264,7 +12375,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12276,7 +12387,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12289,7 +12400,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -12329,7 +12440,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12341,7 +12452,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12354,7 +12465,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{131}
+	return file_hb_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -12410,7 +12521,7 @@ type ResumeAttempt struct {
 
 func (x *ResumeAttempt) Reset() {
 	*x = ResumeAttempt{}
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12422,7 +12533,7 @@ func (x *ResumeAttempt) String() string {
 func (*ResumeAttempt) ProtoMessage() {}
 
 func (x *ResumeAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12435,7 +12546,7 @@ func (x *ResumeAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeAttempt.ProtoReflect.Descriptor instead.
 func (*ResumeAttempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{132}
+	return file_hb_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ResumeAttempt) GetTask() []byte {
@@ -12466,7 +12577,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12478,7 +12589,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12491,7 +12602,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{133}
+	return file_hb_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -12540,7 +12651,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12552,7 +12663,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12565,7 +12676,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{134}
+	return file_hb_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -12594,7 +12705,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12606,7 +12717,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12619,7 +12730,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{135}
+	return file_hb_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -12646,7 +12757,7 @@ type DeleteTask struct {
 
 func (x *DeleteTask) Reset() {
 	*x = DeleteTask{}
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12658,7 +12769,7 @@ func (x *DeleteTask) String() string {
 func (*DeleteTask) ProtoMessage() {}
 
 func (x *DeleteTask) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12671,7 +12782,7 @@ func (x *DeleteTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTask.ProtoReflect.Descriptor instead.
 func (*DeleteTask) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{136}
+	return file_hb_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *DeleteTask) GetTask() []byte {
@@ -12714,7 +12825,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12726,7 +12837,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12739,7 +12850,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{137}
+	return file_hb_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Result) GetExit() int32 {
@@ -12930,7 +13041,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12942,7 +13053,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12955,7 +13066,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{138}
+	return file_hb_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -13085,7 +13196,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13097,7 +13208,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13110,7 +13221,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{139}
+	return file_hb_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -13138,7 +13249,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13150,7 +13261,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13163,7 +13274,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{140}
+	return file_hb_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -13195,7 +13306,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13207,7 +13318,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13220,7 +13331,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{141}
+	return file_hb_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -13285,7 +13396,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13297,7 +13408,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13310,7 +13421,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{142}
+	return file_hb_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -13432,7 +13543,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13444,7 +13555,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13457,7 +13568,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{143}
+	return file_hb_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -13693,7 +13804,7 @@ type HeldKey struct {
 
 func (x *HeldKey) Reset() {
 	*x = HeldKey{}
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13705,7 +13816,7 @@ func (x *HeldKey) String() string {
 func (*HeldKey) ProtoMessage() {}
 
 func (x *HeldKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13718,7 +13829,7 @@ func (x *HeldKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
 func (*HeldKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{144}
+	return file_hb_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *HeldKey) GetName() []byte {
@@ -13785,7 +13896,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13797,7 +13908,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13810,7 +13921,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{145}
+	return file_hb_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Lock) GetName() string {
@@ -13866,7 +13977,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13878,7 +13989,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13891,7 +14002,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{146}
+	return file_hb_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -13926,7 +14037,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13938,7 +14049,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13951,7 +14062,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{147}
+	return file_hb_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -14033,7 +14144,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14045,7 +14156,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14058,7 +14169,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{148}
+	return file_hb_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -14139,7 +14250,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14151,7 +14262,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14164,7 +14275,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{149}
+	return file_hb_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -14321,7 +14432,7 @@ type ResultSet struct {
 
 func (x *ResultSet) Reset() {
 	*x = ResultSet{}
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14333,7 +14444,7 @@ func (x *ResultSet) String() string {
 func (*ResultSet) ProtoMessage() {}
 
 func (x *ResultSet) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14346,7 +14457,7 @@ func (x *ResultSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultSet.ProtoReflect.Descriptor instead.
 func (*ResultSet) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{150}
+	return file_hb_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *ResultSet) GetCount() uint32 {
@@ -14397,7 +14508,7 @@ type CopyReport struct {
 
 func (x *CopyReport) Reset() {
 	*x = CopyReport{}
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14409,7 +14520,7 @@ func (x *CopyReport) String() string {
 func (*CopyReport) ProtoMessage() {}
 
 func (x *CopyReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14422,7 +14533,7 @@ func (x *CopyReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyReport.ProtoReflect.Descriptor instead.
 func (*CopyReport) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{151}
+	return file_hb_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *CopyReport) GetNode() uint64 {
@@ -14465,7 +14576,7 @@ type UncopiedChange struct {
 
 func (x *UncopiedChange) Reset() {
 	*x = UncopiedChange{}
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14477,7 +14588,7 @@ func (x *UncopiedChange) String() string {
 func (*UncopiedChange) ProtoMessage() {}
 
 func (x *UncopiedChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14490,7 +14601,7 @@ func (x *UncopiedChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UncopiedChange.ProtoReflect.Descriptor instead.
 func (*UncopiedChange) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{152}
+	return file_hb_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *UncopiedChange) GetNode() uint64 {
@@ -14527,7 +14638,7 @@ type Uncopied struct {
 
 func (x *Uncopied) Reset() {
 	*x = Uncopied{}
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14539,7 +14650,7 @@ func (x *Uncopied) String() string {
 func (*Uncopied) ProtoMessage() {}
 
 func (x *Uncopied) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14552,7 +14663,7 @@ func (x *Uncopied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Uncopied.ProtoReflect.Descriptor instead.
 func (*Uncopied) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{153}
+	return file_hb_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *Uncopied) GetTasks() uint32 {
@@ -14594,7 +14705,7 @@ type Losses struct {
 
 func (x *Losses) Reset() {
 	*x = Losses{}
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14606,7 +14717,7 @@ func (x *Losses) String() string {
 func (*Losses) ProtoMessage() {}
 
 func (x *Losses) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14619,7 +14730,7 @@ func (x *Losses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Losses.ProtoReflect.Descriptor instead.
 func (*Losses) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{154}
+	return file_hb_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *Losses) GetCount() uint32 {
@@ -14649,7 +14760,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14661,7 +14772,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14674,7 +14785,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{155}
+	return file_hb_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -14750,7 +14861,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14762,7 +14873,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14775,7 +14886,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{156}
+	return file_hb_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *Task) GetId() []byte {
@@ -15039,7 +15150,7 @@ type Circumstances struct {
 
 func (x *Circumstances) Reset() {
 	*x = Circumstances{}
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15051,7 +15162,7 @@ func (x *Circumstances) String() string {
 func (*Circumstances) ProtoMessage() {}
 
 func (x *Circumstances) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15064,7 +15175,7 @@ func (x *Circumstances) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Circumstances.ProtoReflect.Descriptor instead.
 func (*Circumstances) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{157}
+	return file_hb_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *Circumstances) GetVersion() string {
@@ -15123,7 +15234,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15135,7 +15246,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15148,7 +15259,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{158}
+	return file_hb_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -15212,7 +15323,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15224,7 +15335,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15237,7 +15348,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{159}
+	return file_hb_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -15378,7 +15489,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15390,7 +15501,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15403,7 +15514,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{160}
+	return file_hb_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -15604,7 +15715,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15616,7 +15727,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15629,7 +15740,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{161}
+	return file_hb_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -15776,7 +15887,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15788,7 +15899,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15801,7 +15912,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{162}
+	return file_hb_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -15851,7 +15962,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15863,7 +15974,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15876,7 +15987,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{163}
+	return file_hb_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -15926,7 +16037,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15938,7 +16049,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15951,7 +16062,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{164}
+	return file_hb_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -16141,7 +16252,7 @@ type RunnerRlimit struct {
 
 func (x *RunnerRlimit) Reset() {
 	*x = RunnerRlimit{}
-	mi := &file_hb_proto_msgTypes[165]
+	mi := &file_hb_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16153,7 +16264,7 @@ func (x *RunnerRlimit) String() string {
 func (*RunnerRlimit) ProtoMessage() {}
 
 func (x *RunnerRlimit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[165]
+	mi := &file_hb_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16166,7 +16277,7 @@ func (x *RunnerRlimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRlimit.ProtoReflect.Descriptor instead.
 func (*RunnerRlimit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{165}
+	return file_hb_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *RunnerRlimit) GetResource() int32 {
@@ -16202,7 +16313,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[166]
+	mi := &file_hb_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16214,7 +16325,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[166]
+	mi := &file_hb_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16227,7 +16338,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{166}
+	return file_hb_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -16264,7 +16375,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[167]
+	mi := &file_hb_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16276,7 +16387,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[167]
+	mi := &file_hb_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16289,7 +16400,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{167}
+	return file_hb_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -16330,7 +16441,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[168]
+	mi := &file_hb_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16342,7 +16453,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[168]
+	mi := &file_hb_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16355,7 +16466,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{168}
+	return file_hb_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -16384,7 +16495,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[169]
+	mi := &file_hb_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16396,7 +16507,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[169]
+	mi := &file_hb_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16409,7 +16520,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{169}
+	return file_hb_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -16446,7 +16557,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[170]
+	mi := &file_hb_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16458,7 +16569,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[170]
+	mi := &file_hb_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16471,7 +16582,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{170}
+	return file_hb_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -16523,7 +16634,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[171]
+	mi := &file_hb_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16535,7 +16646,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[171]
+	mi := &file_hb_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16548,7 +16659,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{171}
+	return file_hb_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -16603,7 +16714,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[172]
+	mi := &file_hb_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16615,7 +16726,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[172]
+	mi := &file_hb_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16628,7 +16739,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{172}
+	return file_hb_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -16828,17 +16939,27 @@ const file_hb_proto_rawDesc = "" +
 	"\rsnapshot_data\x18\b \x01(\fR\fsnapshotData\x12\"\n" +
 	"\fsnapshot_sum\x18\xbe\x01 \x01(\rR\vsnapshotSum\x12#\n" +
 	"\x06digest\x18\xa0\x06 \x01(\v2\n" +
-	".hb.DigestR\x06digest\"@\n" +
+	".hb.DigestR\x06digest\"\xb4\x01\n" +
 	"\aPropose\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12%\n" +
-	"\acommand\x18\x02 \x01(\v2\v.hb.CommandR\acommand\"\x9b\x01\n" +
+	"\acommand\x18\x02 \x01(\v2\v.hb.CommandR\acommand\x12\x16\n" +
+	"\x06serial\x18\x03 \x01(\x04R\x06serial\x12\x12\n" +
+	"\x04term\x18\x04 \x01(\x04R\x04term\x12\x16\n" +
+	"\x06repeat\x18\x05 \x01(\bR\x06repeat\x12\x18\n" +
+	"\aapplied\x18\x06 \x01(\x04R\aapplied\x12\x14\n" +
+	"\x05stamp\x18\a \x01(\x03R\x05stamp\"M\n" +
+	"\tChallenge\x12\x12\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x16\n" +
+	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x14\n" +
+	"\x05stamp\x18\x03 \x01(\x03R\x05stamp\"\xc8\x01\n" +
 	"\bProposed\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x1a\n" +
 	"\bposition\x18\x03 \x01(\rR\bposition\x12%\n" +
 	"\averdict\x18\x04 \x01(\v2\v.hb.VerdictR\averdict\x12\x12\n" +
 	"\x04node\x18\x05 \x01(\x06R\x04node\x12\x12\n" +
-	"\x04task\x18\x06 \x01(\fR\x04task\"5\n" +
+	"\x04task\x18\x06 \x01(\fR\x04task\x12+\n" +
+	"\tchallenge\x18\a \x01(\v2\r.hb.ChallengeR\tchallenge\"5\n" +
 	"\tReadIndex\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\"\xd2\x01\n" +
@@ -18203,7 +18324,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 177)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 178)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -18222,210 +18343,211 @@ var file_hb_proto_goTypes = []any{
 	(*Pull)(nil),               // 14: hb.Pull
 	(*Page)(nil),               // 15: hb.Page
 	(*Propose)(nil),            // 16: hb.Propose
-	(*Proposed)(nil),           // 17: hb.Proposed
-	(*ReadIndex)(nil),          // 18: hb.ReadIndex
-	(*ReadIndexed)(nil),        // 19: hb.ReadIndexed
-	(*PositionAsk)(nil),        // 20: hb.PositionAsk
-	(*Digest)(nil),             // 21: hb.Digest
-	(*Position)(nil),           // 22: hb.Position
-	(*Standing)(nil),           // 23: hb.Standing
-	(*MeshAsk)(nil),            // 24: hb.MeshAsk
-	(*Mesh)(nil),               // 25: hb.Mesh
-	(*MeshView)(nil),           // 26: hb.MeshView
-	(*LinkCounts)(nil),         // 27: hb.LinkCounts
-	(*LinkDirection)(nil),      // 28: hb.LinkDirection
-	(*Transfer)(nil),           // 29: hb.Transfer
-	(*Grant)(nil),              // 30: hb.Grant
-	(*Kill)(nil),               // 31: hb.Kill
-	(*Running)(nil),            // 32: hb.Running
-	(*RunsAsk)(nil),            // 33: hb.RunsAsk
-	(*Runs)(nil),               // 34: hb.Runs
-	(*Explain)(nil),            // 35: hb.Explain
-	(*Explained)(nil),          // 36: hb.Explained
-	(*TaskProblem)(nil),        // 37: hb.TaskProblem
-	(*Candidate)(nil),          // 38: hb.Candidate
-	(*LeaseAsk)(nil),           // 39: hb.LeaseAsk
-	(*LeaseGiven)(nil),         // 40: hb.LeaseGiven
-	(*Refused)(nil),            // 41: hb.Refused
-	(*Done)(nil),               // 42: hb.Done
-	(*DoneAck)(nil),            // 43: hb.DoneAck
-	(*OutputPull)(nil),         // 44: hb.OutputPull
-	(*OutputChunk)(nil),        // 45: hb.OutputChunk
-	(*WorkerRights)(nil),       // 46: hb.WorkerRights
-	(*WorkerHello)(nil),        // 47: hb.WorkerHello
-	(*WorkerProfile)(nil),      // 48: hb.WorkerProfile
-	(*WorkerCopy)(nil),         // 49: hb.WorkerCopy
-	(*WorkerLoad)(nil),         // 50: hb.WorkerLoad
-	(*WorkerStatus)(nil),       // 51: hb.WorkerStatus
-	(*Contact)(nil),            // 52: hb.Contact
-	(*WorkerAsk)(nil),          // 53: hb.WorkerAsk
-	(*WorkerAnswer)(nil),       // 54: hb.WorkerAnswer
-	(*WorkerCall)(nil),         // 55: hb.WorkerCall
-	(*WorkerLoads)(nil),        // 56: hb.WorkerLoads
-	(*TaskSecret)(nil),         // 57: hb.TaskSecret
-	(*WorkerState)(nil),        // 58: hb.WorkerState
-	(*Enroll)(nil),             // 59: hb.Enroll
-	(*Enrolled)(nil),           // 60: hb.Enrolled
-	(*Entry)(nil),              // 61: hb.Entry
-	(*Command)(nil),            // 62: hb.Command
-	(*Deed)(nil),               // 63: hb.Deed
-	(*Act)(nil),                // 64: hb.Act
-	(*Value)(nil),              // 65: hb.Value
-	(*SetValue)(nil),           // 66: hb.SetValue
-	(*Verdict)(nil),            // 67: hb.Verdict
-	(*MemberUp)(nil),           // 68: hb.MemberUp
-	(*Absence)(nil),            // 69: hb.Absence
-	(*AddressMove)(nil),        // 70: hb.AddressMove
-	(*VoteMoves)(nil),          // 71: hb.VoteMoves
-	(*MemberSettings)(nil),     // 72: hb.MemberSettings
-	(*MemberDown)(nil),         // 73: hb.MemberDown
-	(*SetVoters)(nil),          // 74: hb.SetVoters
-	(*SetVote)(nil),            // 75: hb.SetVote
-	(*RaiseFeatures)(nil),      // 76: hb.RaiseFeatures
-	(*Forget)(nil),             // 77: hb.Forget
-	(*AcquireLock)(nil),        // 78: hb.AcquireLock
-	(*LockService)(nil),        // 79: hb.LockService
-	(*SetLockReady)(nil),       // 80: hb.SetLockReady
-	(*MoveLock)(nil),           // 81: hb.MoveLock
-	(*ReleaseLock)(nil),        // 82: hb.ReleaseLock
-	(*SetSchedule)(nil),        // 83: hb.SetSchedule
-	(*DropSchedule)(nil),       // 84: hb.DropSchedule
-	(*ChangeSchedules)(nil),    // 85: hb.ChangeSchedules
-	(*PauseSchedule)(nil),      // 86: hb.PauseSchedule
-	(*Fire)(nil),               // 87: hb.Fire
-	(*Unpause)(nil),            // 88: hb.Unpause
-	(*Release)(nil),            // 89: hb.Release
-	(*Schedule)(nil),           // 90: hb.Schedule
-	(*OwedAlert)(nil),          // 91: hb.OwedAlert
-	(*AlertCause)(nil),         // 92: hb.AlertCause
-	(*WantLock)(nil),           // 93: hb.WantLock
-	(*IncidentReport)(nil),     // 94: hb.IncidentReport
-	(*LastEnd)(nil),            // 95: hb.LastEnd
-	(*CreateToken)(nil),        // 96: hb.CreateToken
-	(*RevokeToken)(nil),        // 97: hb.RevokeToken
-	(*Admit)(nil),              // 98: hb.Admit
-	(*Certify)(nil),            // 99: hb.Certify
-	(*Recertify)(nil),          // 100: hb.Recertify
-	(*Entrust)(nil),            // 101: hb.Entrust
-	(*RotateKey)(nil),          // 102: hb.RotateKey
-	(*WrapKey)(nil),            // 103: hb.WrapKey
-	(*WrappedKey)(nil),         // 104: hb.WrappedKey
-	(*DatagramKey)(nil),        // 105: hb.DatagramKey
-	(*JoinToken)(nil),          // 106: hb.JoinToken
-	(*Credential)(nil),         // 107: hb.Credential
-	(*Endorsement)(nil),        // 108: hb.Endorsement
-	(*Note)(nil),               // 109: hb.Note
-	(*StateMachine)(nil),       // 110: hb.StateMachine
-	(*ReplicaFailure)(nil),     // 111: hb.ReplicaFailure
-	(*Batch)(nil),              // 112: hb.Batch
-	(*Checkpoint)(nil),         // 113: hb.Checkpoint
-	(*ChangeStateMachine)(nil), // 114: hb.ChangeStateMachine
-	(*Offer)(nil),              // 115: hb.Offer
-	(*Unable)(nil),             // 116: hb.Unable
-	(*Definition)(nil),         // 117: hb.Definition
-	(*Submit)(nil),             // 118: hb.Submit
-	(*Spec)(nil),               // 119: hb.Spec
-	(*ResultIndex)(nil),        // 120: hb.ResultIndex
-	(*OutputSection)(nil),      // 121: hb.OutputSection
-	(*FileSection)(nil),        // 122: hb.FileSection
-	(*FetchPlan)(nil),          // 123: hb.FetchPlan
-	(*Turns)(nil),              // 124: hb.Turns
-	(*Amount)(nil),             // 125: hb.Amount
-	(*Share)(nil),              // 126: hb.Share
-	(*Place)(nil),              // 127: hb.Place
-	(*Blob)(nil),               // 128: hb.Blob
-	(*Assign)(nil),             // 129: hb.Assign
-	(*Finish)(nil),             // 130: hb.Finish
-	(*Requeue)(nil),            // 131: hb.Requeue
-	(*ResumeAttempt)(nil),      // 132: hb.ResumeAttempt
-	(*Drain)(nil),              // 133: hb.Drain
-	(*Cancel)(nil),             // 134: hb.Cancel
-	(*Expire)(nil),             // 135: hb.Expire
-	(*DeleteTask)(nil),         // 136: hb.DeleteTask
-	(*Result)(nil),             // 137: hb.Result
-	(*Record)(nil),             // 138: hb.Record
-	(*Mark)(nil),               // 139: hb.Mark
-	(*Intent)(nil),             // 140: hb.Intent
-	(*Started)(nil),            // 141: hb.Started
-	(*Identity)(nil),           // 142: hb.Identity
-	(*Ledger)(nil),             // 143: hb.Ledger
-	(*HeldKey)(nil),            // 144: hb.HeldKey
-	(*Lock)(nil),               // 145: hb.Lock
-	(*Succession)(nil),         // 146: hb.Succession
-	(*LockSession)(nil),        // 147: hb.LockSession
-	(*Tombstone)(nil),          // 148: hb.Tombstone
-	(*Agreed)(nil),             // 149: hb.Agreed
-	(*ResultSet)(nil),          // 150: hb.ResultSet
-	(*CopyReport)(nil),         // 151: hb.CopyReport
-	(*UncopiedChange)(nil),     // 152: hb.UncopiedChange
-	(*Uncopied)(nil),           // 153: hb.Uncopied
-	(*Losses)(nil),             // 154: hb.Losses
-	(*TurnState)(nil),          // 155: hb.TurnState
-	(*Task)(nil),               // 156: hb.Task
-	(*Circumstances)(nil),      // 157: hb.Circumstances
-	(*Missing)(nil),            // 158: hb.Missing
-	(*Attempt)(nil),            // 159: hb.Attempt
-	(*ToRunner)(nil),           // 160: hb.ToRunner
-	(*FromRunner)(nil),         // 161: hb.FromRunner
-	(*RunnerHello)(nil),        // 162: hb.RunnerHello
-	(*RunnerAdopt)(nil),        // 163: hb.RunnerAdopt
-	(*RunnerExec)(nil),         // 164: hb.RunnerExec
-	(*RunnerRlimit)(nil),       // 165: hb.RunnerRlimit
-	(*RunnerUser)(nil),         // 166: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 167: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 168: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 169: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 170: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 171: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 172: hb.RunnerNote
-	nil,                        // 173: hb.Row.TagsEntry
-	nil,                        // 174: hb.WorkerProfile.TagsEntry
-	nil,                        // 175: hb.MemberSettings.TagsEntry
-	nil,                        // 176: hb.Identity.TagsEntry
+	(*Challenge)(nil),          // 17: hb.Challenge
+	(*Proposed)(nil),           // 18: hb.Proposed
+	(*ReadIndex)(nil),          // 19: hb.ReadIndex
+	(*ReadIndexed)(nil),        // 20: hb.ReadIndexed
+	(*PositionAsk)(nil),        // 21: hb.PositionAsk
+	(*Digest)(nil),             // 22: hb.Digest
+	(*Position)(nil),           // 23: hb.Position
+	(*Standing)(nil),           // 24: hb.Standing
+	(*MeshAsk)(nil),            // 25: hb.MeshAsk
+	(*Mesh)(nil),               // 26: hb.Mesh
+	(*MeshView)(nil),           // 27: hb.MeshView
+	(*LinkCounts)(nil),         // 28: hb.LinkCounts
+	(*LinkDirection)(nil),      // 29: hb.LinkDirection
+	(*Transfer)(nil),           // 30: hb.Transfer
+	(*Grant)(nil),              // 31: hb.Grant
+	(*Kill)(nil),               // 32: hb.Kill
+	(*Running)(nil),            // 33: hb.Running
+	(*RunsAsk)(nil),            // 34: hb.RunsAsk
+	(*Runs)(nil),               // 35: hb.Runs
+	(*Explain)(nil),            // 36: hb.Explain
+	(*Explained)(nil),          // 37: hb.Explained
+	(*TaskProblem)(nil),        // 38: hb.TaskProblem
+	(*Candidate)(nil),          // 39: hb.Candidate
+	(*LeaseAsk)(nil),           // 40: hb.LeaseAsk
+	(*LeaseGiven)(nil),         // 41: hb.LeaseGiven
+	(*Refused)(nil),            // 42: hb.Refused
+	(*Done)(nil),               // 43: hb.Done
+	(*DoneAck)(nil),            // 44: hb.DoneAck
+	(*OutputPull)(nil),         // 45: hb.OutputPull
+	(*OutputChunk)(nil),        // 46: hb.OutputChunk
+	(*WorkerRights)(nil),       // 47: hb.WorkerRights
+	(*WorkerHello)(nil),        // 48: hb.WorkerHello
+	(*WorkerProfile)(nil),      // 49: hb.WorkerProfile
+	(*WorkerCopy)(nil),         // 50: hb.WorkerCopy
+	(*WorkerLoad)(nil),         // 51: hb.WorkerLoad
+	(*WorkerStatus)(nil),       // 52: hb.WorkerStatus
+	(*Contact)(nil),            // 53: hb.Contact
+	(*WorkerAsk)(nil),          // 54: hb.WorkerAsk
+	(*WorkerAnswer)(nil),       // 55: hb.WorkerAnswer
+	(*WorkerCall)(nil),         // 56: hb.WorkerCall
+	(*WorkerLoads)(nil),        // 57: hb.WorkerLoads
+	(*TaskSecret)(nil),         // 58: hb.TaskSecret
+	(*WorkerState)(nil),        // 59: hb.WorkerState
+	(*Enroll)(nil),             // 60: hb.Enroll
+	(*Enrolled)(nil),           // 61: hb.Enrolled
+	(*Entry)(nil),              // 62: hb.Entry
+	(*Command)(nil),            // 63: hb.Command
+	(*Deed)(nil),               // 64: hb.Deed
+	(*Act)(nil),                // 65: hb.Act
+	(*Value)(nil),              // 66: hb.Value
+	(*SetValue)(nil),           // 67: hb.SetValue
+	(*Verdict)(nil),            // 68: hb.Verdict
+	(*MemberUp)(nil),           // 69: hb.MemberUp
+	(*Absence)(nil),            // 70: hb.Absence
+	(*AddressMove)(nil),        // 71: hb.AddressMove
+	(*VoteMoves)(nil),          // 72: hb.VoteMoves
+	(*MemberSettings)(nil),     // 73: hb.MemberSettings
+	(*MemberDown)(nil),         // 74: hb.MemberDown
+	(*SetVoters)(nil),          // 75: hb.SetVoters
+	(*SetVote)(nil),            // 76: hb.SetVote
+	(*RaiseFeatures)(nil),      // 77: hb.RaiseFeatures
+	(*Forget)(nil),             // 78: hb.Forget
+	(*AcquireLock)(nil),        // 79: hb.AcquireLock
+	(*LockService)(nil),        // 80: hb.LockService
+	(*SetLockReady)(nil),       // 81: hb.SetLockReady
+	(*MoveLock)(nil),           // 82: hb.MoveLock
+	(*ReleaseLock)(nil),        // 83: hb.ReleaseLock
+	(*SetSchedule)(nil),        // 84: hb.SetSchedule
+	(*DropSchedule)(nil),       // 85: hb.DropSchedule
+	(*ChangeSchedules)(nil),    // 86: hb.ChangeSchedules
+	(*PauseSchedule)(nil),      // 87: hb.PauseSchedule
+	(*Fire)(nil),               // 88: hb.Fire
+	(*Unpause)(nil),            // 89: hb.Unpause
+	(*Release)(nil),            // 90: hb.Release
+	(*Schedule)(nil),           // 91: hb.Schedule
+	(*OwedAlert)(nil),          // 92: hb.OwedAlert
+	(*AlertCause)(nil),         // 93: hb.AlertCause
+	(*WantLock)(nil),           // 94: hb.WantLock
+	(*IncidentReport)(nil),     // 95: hb.IncidentReport
+	(*LastEnd)(nil),            // 96: hb.LastEnd
+	(*CreateToken)(nil),        // 97: hb.CreateToken
+	(*RevokeToken)(nil),        // 98: hb.RevokeToken
+	(*Admit)(nil),              // 99: hb.Admit
+	(*Certify)(nil),            // 100: hb.Certify
+	(*Recertify)(nil),          // 101: hb.Recertify
+	(*Entrust)(nil),            // 102: hb.Entrust
+	(*RotateKey)(nil),          // 103: hb.RotateKey
+	(*WrapKey)(nil),            // 104: hb.WrapKey
+	(*WrappedKey)(nil),         // 105: hb.WrappedKey
+	(*DatagramKey)(nil),        // 106: hb.DatagramKey
+	(*JoinToken)(nil),          // 107: hb.JoinToken
+	(*Credential)(nil),         // 108: hb.Credential
+	(*Endorsement)(nil),        // 109: hb.Endorsement
+	(*Note)(nil),               // 110: hb.Note
+	(*StateMachine)(nil),       // 111: hb.StateMachine
+	(*ReplicaFailure)(nil),     // 112: hb.ReplicaFailure
+	(*Batch)(nil),              // 113: hb.Batch
+	(*Checkpoint)(nil),         // 114: hb.Checkpoint
+	(*ChangeStateMachine)(nil), // 115: hb.ChangeStateMachine
+	(*Offer)(nil),              // 116: hb.Offer
+	(*Unable)(nil),             // 117: hb.Unable
+	(*Definition)(nil),         // 118: hb.Definition
+	(*Submit)(nil),             // 119: hb.Submit
+	(*Spec)(nil),               // 120: hb.Spec
+	(*ResultIndex)(nil),        // 121: hb.ResultIndex
+	(*OutputSection)(nil),      // 122: hb.OutputSection
+	(*FileSection)(nil),        // 123: hb.FileSection
+	(*FetchPlan)(nil),          // 124: hb.FetchPlan
+	(*Turns)(nil),              // 125: hb.Turns
+	(*Amount)(nil),             // 126: hb.Amount
+	(*Share)(nil),              // 127: hb.Share
+	(*Place)(nil),              // 128: hb.Place
+	(*Blob)(nil),               // 129: hb.Blob
+	(*Assign)(nil),             // 130: hb.Assign
+	(*Finish)(nil),             // 131: hb.Finish
+	(*Requeue)(nil),            // 132: hb.Requeue
+	(*ResumeAttempt)(nil),      // 133: hb.ResumeAttempt
+	(*Drain)(nil),              // 134: hb.Drain
+	(*Cancel)(nil),             // 135: hb.Cancel
+	(*Expire)(nil),             // 136: hb.Expire
+	(*DeleteTask)(nil),         // 137: hb.DeleteTask
+	(*Result)(nil),             // 138: hb.Result
+	(*Record)(nil),             // 139: hb.Record
+	(*Mark)(nil),               // 140: hb.Mark
+	(*Intent)(nil),             // 141: hb.Intent
+	(*Started)(nil),            // 142: hb.Started
+	(*Identity)(nil),           // 143: hb.Identity
+	(*Ledger)(nil),             // 144: hb.Ledger
+	(*HeldKey)(nil),            // 145: hb.HeldKey
+	(*Lock)(nil),               // 146: hb.Lock
+	(*Succession)(nil),         // 147: hb.Succession
+	(*LockSession)(nil),        // 148: hb.LockSession
+	(*Tombstone)(nil),          // 149: hb.Tombstone
+	(*Agreed)(nil),             // 150: hb.Agreed
+	(*ResultSet)(nil),          // 151: hb.ResultSet
+	(*CopyReport)(nil),         // 152: hb.CopyReport
+	(*UncopiedChange)(nil),     // 153: hb.UncopiedChange
+	(*Uncopied)(nil),           // 154: hb.Uncopied
+	(*Losses)(nil),             // 155: hb.Losses
+	(*TurnState)(nil),          // 156: hb.TurnState
+	(*Task)(nil),               // 157: hb.Task
+	(*Circumstances)(nil),      // 158: hb.Circumstances
+	(*Missing)(nil),            // 159: hb.Missing
+	(*Attempt)(nil),            // 160: hb.Attempt
+	(*ToRunner)(nil),           // 161: hb.ToRunner
+	(*FromRunner)(nil),         // 162: hb.FromRunner
+	(*RunnerHello)(nil),        // 163: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 164: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 165: hb.RunnerExec
+	(*RunnerRlimit)(nil),       // 166: hb.RunnerRlimit
+	(*RunnerUser)(nil),         // 167: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 168: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 169: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 170: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 171: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 172: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 173: hb.RunnerNote
+	nil,                        // 174: hb.Row.TagsEntry
+	nil,                        // 175: hb.WorkerProfile.TagsEntry
+	nil,                        // 176: hb.MemberSettings.TagsEntry
+	nil,                        // 177: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
-	108, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
-	57,  // 1: hb.Envelope.secrets:type_name -> hb.TaskSecret
+	109, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
+	58,  // 1: hb.Envelope.secrets:type_name -> hb.TaskSecret
 	8,   // 2: hb.Envelope.join:type_name -> hb.Join
 	9,   // 3: hb.Envelope.welcome:type_name -> hb.Welcome
 	10,  // 4: hb.Envelope.refusal:type_name -> hb.Refusal
 	14,  // 5: hb.Envelope.pull:type_name -> hb.Pull
 	15,  // 6: hb.Envelope.page:type_name -> hb.Page
 	16,  // 7: hb.Envelope.propose:type_name -> hb.Propose
-	17,  // 8: hb.Envelope.proposed:type_name -> hb.Proposed
-	18,  // 9: hb.Envelope.read_index:type_name -> hb.ReadIndex
-	19,  // 10: hb.Envelope.read_indexed:type_name -> hb.ReadIndexed
-	30,  // 11: hb.Envelope.grant:type_name -> hb.Grant
-	31,  // 12: hb.Envelope.kill:type_name -> hb.Kill
-	42,  // 13: hb.Envelope.done:type_name -> hb.Done
-	43,  // 14: hb.Envelope.done_ack:type_name -> hb.DoneAck
-	44,  // 15: hb.Envelope.output_pull:type_name -> hb.OutputPull
-	45,  // 16: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
+	18,  // 8: hb.Envelope.proposed:type_name -> hb.Proposed
+	19,  // 9: hb.Envelope.read_index:type_name -> hb.ReadIndex
+	20,  // 10: hb.Envelope.read_indexed:type_name -> hb.ReadIndexed
+	31,  // 11: hb.Envelope.grant:type_name -> hb.Grant
+	32,  // 12: hb.Envelope.kill:type_name -> hb.Kill
+	43,  // 13: hb.Envelope.done:type_name -> hb.Done
+	44,  // 14: hb.Envelope.done_ack:type_name -> hb.DoneAck
+	45,  // 15: hb.Envelope.output_pull:type_name -> hb.OutputPull
+	46,  // 16: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
 	13,  // 17: hb.Envelope.echo:type_name -> hb.Echo
 	11,  // 18: hb.Envelope.rows:type_name -> hb.Rows
-	29,  // 19: hb.Envelope.transfer:type_name -> hb.Transfer
-	41,  // 20: hb.Envelope.refused:type_name -> hb.Refused
-	32,  // 21: hb.Envelope.running:type_name -> hb.Running
-	35,  // 22: hb.Envelope.explain:type_name -> hb.Explain
-	36,  // 23: hb.Envelope.explained:type_name -> hb.Explained
-	33,  // 24: hb.Envelope.runs_ask:type_name -> hb.RunsAsk
-	34,  // 25: hb.Envelope.runs:type_name -> hb.Runs
-	39,  // 26: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
-	40,  // 27: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
-	20,  // 28: hb.Envelope.position_ask:type_name -> hb.PositionAsk
-	22,  // 29: hb.Envelope.position:type_name -> hb.Position
-	24,  // 30: hb.Envelope.mesh_ask:type_name -> hb.MeshAsk
-	25,  // 31: hb.Envelope.mesh:type_name -> hb.Mesh
+	30,  // 19: hb.Envelope.transfer:type_name -> hb.Transfer
+	42,  // 20: hb.Envelope.refused:type_name -> hb.Refused
+	33,  // 21: hb.Envelope.running:type_name -> hb.Running
+	36,  // 22: hb.Envelope.explain:type_name -> hb.Explain
+	37,  // 23: hb.Envelope.explained:type_name -> hb.Explained
+	34,  // 24: hb.Envelope.runs_ask:type_name -> hb.RunsAsk
+	35,  // 25: hb.Envelope.runs:type_name -> hb.Runs
+	40,  // 26: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
+	41,  // 27: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
+	21,  // 28: hb.Envelope.position_ask:type_name -> hb.PositionAsk
+	23,  // 29: hb.Envelope.position:type_name -> hb.Position
+	25,  // 30: hb.Envelope.mesh_ask:type_name -> hb.MeshAsk
+	26,  // 31: hb.Envelope.mesh:type_name -> hb.Mesh
 	3,   // 32: hb.Envelope.watch:type_name -> hb.Watch
 	1,   // 33: hb.Envelope.key_ask:type_name -> hb.KeyAsk
 	2,   // 34: hb.Envelope.key_given:type_name -> hb.KeyGiven
 	4,   // 35: hb.Envelope.path_probe:type_name -> hb.PathProbe
-	47,  // 36: hb.Envelope.worker_hello:type_name -> hb.WorkerHello
-	51,  // 37: hb.Envelope.worker_status:type_name -> hb.WorkerStatus
-	53,  // 38: hb.Envelope.worker_ask:type_name -> hb.WorkerAsk
-	54,  // 39: hb.Envelope.worker_answer:type_name -> hb.WorkerAnswer
-	55,  // 40: hb.Envelope.worker_call:type_name -> hb.WorkerCall
-	56,  // 41: hb.Envelope.worker_loads:type_name -> hb.WorkerLoads
+	48,  // 36: hb.Envelope.worker_hello:type_name -> hb.WorkerHello
+	52,  // 37: hb.Envelope.worker_status:type_name -> hb.WorkerStatus
+	54,  // 38: hb.Envelope.worker_ask:type_name -> hb.WorkerAsk
+	55,  // 39: hb.Envelope.worker_answer:type_name -> hb.WorkerAnswer
+	56,  // 40: hb.Envelope.worker_call:type_name -> hb.WorkerCall
+	57,  // 41: hb.Envelope.worker_loads:type_name -> hb.WorkerLoads
 	5,   // 42: hb.PathProbe.links:type_name -> hb.BrokenLink
 	5,   // 43: hb.Health.links:type_name -> hb.BrokenLink
 	6,   // 44: hb.Health.members:type_name -> hb.Impaired
@@ -18434,199 +18556,200 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 47: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 48: hb.Welcome.log:type_name -> hb.Page
 	12,  // 49: hb.Rows.rows:type_name -> hb.Row
-	173, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
-	49,  // 51: hb.Row.copy:type_name -> hb.WorkerCopy
-	21,  // 52: hb.Page.digest:type_name -> hb.Digest
-	62,  // 53: hb.Propose.command:type_name -> hb.Command
-	67,  // 54: hb.Proposed.verdict:type_name -> hb.Verdict
-	21,  // 55: hb.ReadIndexed.digest:type_name -> hb.Digest
-	23,  // 56: hb.Position.standings:type_name -> hb.Standing
-	21,  // 57: hb.Position.digest:type_name -> hb.Digest
-	26,  // 58: hb.Mesh.views:type_name -> hb.MeshView
-	27,  // 59: hb.MeshView.counts:type_name -> hb.LinkCounts
-	28,  // 60: hb.LinkCounts.out:type_name -> hb.LinkDirection
-	28,  // 61: hb.LinkCounts.back:type_name -> hb.LinkDirection
-	119, // 62: hb.Grant.spec:type_name -> hb.Spec
-	126, // 63: hb.Grant.has:type_name -> hb.Share
-	119, // 64: hb.Explain.spec:type_name -> hb.Spec
-	38,  // 65: hb.Explained.candidates:type_name -> hb.Candidate
-	37,  // 66: hb.Explained.problems:type_name -> hb.TaskProblem
-	137, // 67: hb.Done.result:type_name -> hb.Result
-	50,  // 68: hb.WorkerHello.load:type_name -> hb.WorkerLoad
-	48,  // 69: hb.WorkerHello.profile:type_name -> hb.WorkerProfile
-	174, // 70: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
-	115, // 71: hb.WorkerProfile.offer:type_name -> hb.Offer
-	52,  // 72: hb.WorkerStatus.leader:type_name -> hb.Contact
-	52,  // 73: hb.WorkerStatus.members:type_name -> hb.Contact
-	133, // 74: hb.WorkerAsk.drain:type_name -> hb.Drain
-	67,  // 75: hb.WorkerAnswer.refused:type_name -> hb.Verdict
-	65,  // 76: hb.WorkerAnswer.values:type_name -> hb.Value
-	52,  // 77: hb.WorkerCall.member:type_name -> hb.Contact
-	44,  // 78: hb.WorkerCall.pull:type_name -> hb.OutputPull
-	50,  // 79: hb.WorkerLoads.loads:type_name -> hb.WorkerLoad
-	67,  // 80: hb.TaskSecret.refused:type_name -> hb.Verdict
-	52,  // 81: hb.WorkerState.voters:type_name -> hb.Contact
-	52,  // 82: hb.WorkerState.witnesses:type_name -> hb.Contact
-	67,  // 83: hb.Enrolled.refused:type_name -> hb.Verdict
-	72,  // 84: hb.Enrolled.replaced:type_name -> hb.MemberSettings
-	62,  // 85: hb.Entry.commands:type_name -> hb.Command
-	68,  // 86: hb.Command.member_up:type_name -> hb.MemberUp
-	73,  // 87: hb.Command.member_down:type_name -> hb.MemberDown
-	118, // 88: hb.Command.submit:type_name -> hb.Submit
-	129, // 89: hb.Command.assign:type_name -> hb.Assign
-	130, // 90: hb.Command.finish:type_name -> hb.Finish
-	134, // 91: hb.Command.cancel:type_name -> hb.Cancel
-	109, // 92: hb.Command.note:type_name -> hb.Note
-	131, // 93: hb.Command.requeue:type_name -> hb.Requeue
-	135, // 94: hb.Command.expire:type_name -> hb.Expire
-	133, // 95: hb.Command.drain:type_name -> hb.Drain
-	74,  // 96: hb.Command.set_voters:type_name -> hb.SetVoters
-	75,  // 97: hb.Command.set_vote:type_name -> hb.SetVote
-	77,  // 98: hb.Command.forget:type_name -> hb.Forget
-	76,  // 99: hb.Command.raise_features:type_name -> hb.RaiseFeatures
-	83,  // 100: hb.Command.set_schedule:type_name -> hb.SetSchedule
-	84,  // 101: hb.Command.drop_schedule:type_name -> hb.DropSchedule
-	86,  // 102: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
-	87,  // 103: hb.Command.fire:type_name -> hb.Fire
-	89,  // 104: hb.Command.release:type_name -> hb.Release
-	115, // 105: hb.Command.offer:type_name -> hb.Offer
-	96,  // 106: hb.Command.create_token:type_name -> hb.CreateToken
-	97,  // 107: hb.Command.revoke_token:type_name -> hb.RevokeToken
-	98,  // 108: hb.Command.admit:type_name -> hb.Admit
-	99,  // 109: hb.Command.certify:type_name -> hb.Certify
-	100, // 110: hb.Command.recertify:type_name -> hb.Recertify
-	101, // 111: hb.Command.entrust:type_name -> hb.Entrust
-	102, // 112: hb.Command.rotate_key:type_name -> hb.RotateKey
-	103, // 113: hb.Command.wrap_key:type_name -> hb.WrapKey
-	78,  // 114: hb.Command.acquire_lock:type_name -> hb.AcquireLock
-	82,  // 115: hb.Command.release_lock:type_name -> hb.ReleaseLock
-	80,  // 116: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
-	81,  // 117: hb.Command.move_lock:type_name -> hb.MoveLock
-	93,  // 118: hb.Command.want_lock:type_name -> hb.WantLock
-	66,  // 119: hb.Command.set_value:type_name -> hb.SetValue
-	63,  // 120: hb.Command.deed:type_name -> hb.Deed
-	70,  // 121: hb.Command.move_address:type_name -> hb.AddressMove
-	151, // 122: hb.Command.report_copies:type_name -> hb.CopyReport
-	88,  // 123: hb.Command.unpause:type_name -> hb.Unpause
-	7,   // 124: hb.Command.set_health:type_name -> hb.Health
-	136, // 125: hb.Command.delete_task:type_name -> hb.DeleteTask
-	85,  // 126: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
-	114, // 127: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
-	132, // 128: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
-	12,  // 129: hb.MemberUp.rows:type_name -> hb.Row
-	63,  // 130: hb.VoteMoves.moves:type_name -> hb.Deed
-	175, // 131: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
-	79,  // 132: hb.AcquireLock.service:type_name -> hb.LockService
-	90,  // 133: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	83,  // 134: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
-	119, // 135: hb.Schedule.spec:type_name -> hb.Spec
-	95,  // 136: hb.Schedule.ended:type_name -> hb.LastEnd
-	95,  // 137: hb.Schedule.runs:type_name -> hb.LastEnd
-	94,  // 138: hb.Schedule.reports:type_name -> hb.IncidentReport
-	91,  // 139: hb.Schedule.owed:type_name -> hb.OwedAlert
-	92,  // 140: hb.OwedAlert.cause:type_name -> hb.AlertCause
-	46,  // 141: hb.CreateToken.worker:type_name -> hb.WorkerRights
-	108, // 142: hb.Entrust.endorsements:type_name -> hb.Endorsement
-	104, // 143: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	104, // 144: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	104, // 145: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	46,  // 146: hb.JoinToken.worker:type_name -> hb.WorkerRights
-	72,  // 147: hb.Credential.inherited:type_name -> hb.MemberSettings
-	108, // 148: hb.Credential.endorsements:type_name -> hb.Endorsement
-	46,  // 149: hb.Credential.worker:type_name -> hb.WorkerRights
-	113, // 150: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
-	112, // 151: hb.StateMachine.batches:type_name -> hb.Batch
-	112, // 152: hb.StateMachine.writers:type_name -> hb.Batch
-	113, // 153: hb.StateMachine.upload:type_name -> hb.Checkpoint
-	111, // 154: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
-	111, // 155: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
-	112, // 156: hb.ChangeStateMachine.batch:type_name -> hb.Batch
-	113, // 157: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
-	111, // 158: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
-	117, // 159: hb.Offer.tasks:type_name -> hb.Definition
-	116, // 160: hb.Offer.unable:type_name -> hb.Unable
-	125, // 161: hb.Offer.has:type_name -> hb.Amount
-	125, // 162: hb.Definition.need:type_name -> hb.Amount
-	119, // 163: hb.Submit.spec:type_name -> hb.Spec
-	128, // 164: hb.Spec.files:type_name -> hb.Blob
-	128, // 165: hb.Spec.input:type_name -> hb.Blob
-	127, // 166: hb.Spec.place:type_name -> hb.Place
-	125, // 167: hb.Spec.need:type_name -> hb.Amount
-	125, // 168: hb.Spec.at_most:type_name -> hb.Amount
-	128, // 169: hb.Spec.items:type_name -> hb.Blob
-	124, // 170: hb.Spec.turns:type_name -> hb.Turns
-	123, // 171: hb.Spec.fetch:type_name -> hb.FetchPlan
-	128, // 172: hb.Spec.environment:type_name -> hb.Blob
-	121, // 173: hb.ResultIndex.output:type_name -> hb.OutputSection
-	122, // 174: hb.ResultIndex.files:type_name -> hb.FileSection
-	137, // 175: hb.Finish.result:type_name -> hb.Result
-	140, // 176: hb.Record.intent:type_name -> hb.Intent
-	141, // 177: hb.Record.started:type_name -> hb.Started
-	42,  // 178: hb.Record.ended:type_name -> hb.Done
-	139, // 179: hb.Record.mark:type_name -> hb.Mark
-	30,  // 180: hb.Intent.grant:type_name -> hb.Grant
-	176, // 181: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	58,  // 182: hb.Identity.worker:type_name -> hb.WorkerState
-	149, // 183: hb.Ledger.members:type_name -> hb.Agreed
-	156, // 184: hb.Ledger.tasks:type_name -> hb.Task
-	148, // 185: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	90,  // 186: hb.Ledger.schedules:type_name -> hb.Schedule
-	106, // 187: hb.Ledger.tokens:type_name -> hb.JoinToken
-	107, // 188: hb.Ledger.credentials:type_name -> hb.Credential
-	105, // 189: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	145, // 190: hb.Ledger.locks:type_name -> hb.Lock
-	65,  // 191: hb.Ledger.values:type_name -> hb.Value
-	64,  // 192: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 193: hb.Ledger.health:type_name -> hb.Health
-	144, // 194: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	110, // 195: hb.Ledger.state_machines:type_name -> hb.StateMachine
-	147, // 196: hb.Lock.sessions:type_name -> hb.LockSession
-	146, // 197: hb.Lock.succession:type_name -> hb.Succession
-	81,  // 198: hb.Lock.move:type_name -> hb.MoveLock
-	79,  // 199: hb.LockSession.service:type_name -> hb.LockService
-	72,  // 200: hb.Tombstone.settings:type_name -> hb.MemberSettings
-	12,  // 201: hb.Agreed.row:type_name -> hb.Row
-	115, // 202: hb.Agreed.offer:type_name -> hb.Offer
-	155, // 203: hb.Agreed.turn_state:type_name -> hb.TurnState
-	69,  // 204: hb.Agreed.absence:type_name -> hb.Absence
-	70,  // 205: hb.Agreed.move:type_name -> hb.AddressMove
-	154, // 206: hb.Agreed.losses:type_name -> hb.Losses
-	153, // 207: hb.Agreed.uncopied:type_name -> hb.Uncopied
-	150, // 208: hb.Agreed.few_copies:type_name -> hb.ResultSet
-	150, // 209: hb.Agreed.lost_results:type_name -> hb.ResultSet
-	150, // 210: hb.CopyReport.few_copies:type_name -> hb.ResultSet
-	150, // 211: hb.CopyReport.lost_results:type_name -> hb.ResultSet
-	152, // 212: hb.CopyReport.uncopied:type_name -> hb.UncopiedChange
-	153, // 213: hb.UncopiedChange.from:type_name -> hb.Uncopied
-	153, // 214: hb.UncopiedChange.to:type_name -> hb.Uncopied
-	119, // 215: hb.Task.spec:type_name -> hb.Spec
-	159, // 216: hb.Task.attempts:type_name -> hb.Attempt
-	137, // 217: hb.Task.result:type_name -> hb.Result
-	158, // 218: hb.Task.missing:type_name -> hb.Missing
-	157, // 219: hb.Task.circumstances:type_name -> hb.Circumstances
-	137, // 220: hb.Attempt.result:type_name -> hb.Result
-	126, // 221: hb.Attempt.has:type_name -> hb.Share
-	125, // 222: hb.Attempt.limits:type_name -> hb.Amount
-	162, // 223: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	163, // 224: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	164, // 225: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	168, // 226: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	169, // 227: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	170, // 228: hb.ToRunner.read:type_name -> hb.RunnerRead
-	162, // 229: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	141, // 230: hb.FromRunner.started:type_name -> hb.Started
-	42,  // 231: hb.FromRunner.ended:type_name -> hb.Done
-	171, // 232: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	172, // 233: hb.FromRunner.note:type_name -> hb.RunnerNote
-	141, // 234: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	166, // 235: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	167, // 236: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	165, // 237: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
-	238, // [238:238] is the sub-list for method output_type
-	238, // [238:238] is the sub-list for method input_type
-	238, // [238:238] is the sub-list for extension type_name
-	238, // [238:238] is the sub-list for extension extendee
-	0,   // [0:238] is the sub-list for field type_name
+	174, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	50,  // 51: hb.Row.copy:type_name -> hb.WorkerCopy
+	22,  // 52: hb.Page.digest:type_name -> hb.Digest
+	63,  // 53: hb.Propose.command:type_name -> hb.Command
+	68,  // 54: hb.Proposed.verdict:type_name -> hb.Verdict
+	17,  // 55: hb.Proposed.challenge:type_name -> hb.Challenge
+	22,  // 56: hb.ReadIndexed.digest:type_name -> hb.Digest
+	24,  // 57: hb.Position.standings:type_name -> hb.Standing
+	22,  // 58: hb.Position.digest:type_name -> hb.Digest
+	27,  // 59: hb.Mesh.views:type_name -> hb.MeshView
+	28,  // 60: hb.MeshView.counts:type_name -> hb.LinkCounts
+	29,  // 61: hb.LinkCounts.out:type_name -> hb.LinkDirection
+	29,  // 62: hb.LinkCounts.back:type_name -> hb.LinkDirection
+	120, // 63: hb.Grant.spec:type_name -> hb.Spec
+	127, // 64: hb.Grant.has:type_name -> hb.Share
+	120, // 65: hb.Explain.spec:type_name -> hb.Spec
+	39,  // 66: hb.Explained.candidates:type_name -> hb.Candidate
+	38,  // 67: hb.Explained.problems:type_name -> hb.TaskProblem
+	138, // 68: hb.Done.result:type_name -> hb.Result
+	51,  // 69: hb.WorkerHello.load:type_name -> hb.WorkerLoad
+	49,  // 70: hb.WorkerHello.profile:type_name -> hb.WorkerProfile
+	175, // 71: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
+	116, // 72: hb.WorkerProfile.offer:type_name -> hb.Offer
+	53,  // 73: hb.WorkerStatus.leader:type_name -> hb.Contact
+	53,  // 74: hb.WorkerStatus.members:type_name -> hb.Contact
+	134, // 75: hb.WorkerAsk.drain:type_name -> hb.Drain
+	68,  // 76: hb.WorkerAnswer.refused:type_name -> hb.Verdict
+	66,  // 77: hb.WorkerAnswer.values:type_name -> hb.Value
+	53,  // 78: hb.WorkerCall.member:type_name -> hb.Contact
+	45,  // 79: hb.WorkerCall.pull:type_name -> hb.OutputPull
+	51,  // 80: hb.WorkerLoads.loads:type_name -> hb.WorkerLoad
+	68,  // 81: hb.TaskSecret.refused:type_name -> hb.Verdict
+	53,  // 82: hb.WorkerState.voters:type_name -> hb.Contact
+	53,  // 83: hb.WorkerState.witnesses:type_name -> hb.Contact
+	68,  // 84: hb.Enrolled.refused:type_name -> hb.Verdict
+	73,  // 85: hb.Enrolled.replaced:type_name -> hb.MemberSettings
+	63,  // 86: hb.Entry.commands:type_name -> hb.Command
+	69,  // 87: hb.Command.member_up:type_name -> hb.MemberUp
+	74,  // 88: hb.Command.member_down:type_name -> hb.MemberDown
+	119, // 89: hb.Command.submit:type_name -> hb.Submit
+	130, // 90: hb.Command.assign:type_name -> hb.Assign
+	131, // 91: hb.Command.finish:type_name -> hb.Finish
+	135, // 92: hb.Command.cancel:type_name -> hb.Cancel
+	110, // 93: hb.Command.note:type_name -> hb.Note
+	132, // 94: hb.Command.requeue:type_name -> hb.Requeue
+	136, // 95: hb.Command.expire:type_name -> hb.Expire
+	134, // 96: hb.Command.drain:type_name -> hb.Drain
+	75,  // 97: hb.Command.set_voters:type_name -> hb.SetVoters
+	76,  // 98: hb.Command.set_vote:type_name -> hb.SetVote
+	78,  // 99: hb.Command.forget:type_name -> hb.Forget
+	77,  // 100: hb.Command.raise_features:type_name -> hb.RaiseFeatures
+	84,  // 101: hb.Command.set_schedule:type_name -> hb.SetSchedule
+	85,  // 102: hb.Command.drop_schedule:type_name -> hb.DropSchedule
+	87,  // 103: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
+	88,  // 104: hb.Command.fire:type_name -> hb.Fire
+	90,  // 105: hb.Command.release:type_name -> hb.Release
+	116, // 106: hb.Command.offer:type_name -> hb.Offer
+	97,  // 107: hb.Command.create_token:type_name -> hb.CreateToken
+	98,  // 108: hb.Command.revoke_token:type_name -> hb.RevokeToken
+	99,  // 109: hb.Command.admit:type_name -> hb.Admit
+	100, // 110: hb.Command.certify:type_name -> hb.Certify
+	101, // 111: hb.Command.recertify:type_name -> hb.Recertify
+	102, // 112: hb.Command.entrust:type_name -> hb.Entrust
+	103, // 113: hb.Command.rotate_key:type_name -> hb.RotateKey
+	104, // 114: hb.Command.wrap_key:type_name -> hb.WrapKey
+	79,  // 115: hb.Command.acquire_lock:type_name -> hb.AcquireLock
+	83,  // 116: hb.Command.release_lock:type_name -> hb.ReleaseLock
+	81,  // 117: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
+	82,  // 118: hb.Command.move_lock:type_name -> hb.MoveLock
+	94,  // 119: hb.Command.want_lock:type_name -> hb.WantLock
+	67,  // 120: hb.Command.set_value:type_name -> hb.SetValue
+	64,  // 121: hb.Command.deed:type_name -> hb.Deed
+	71,  // 122: hb.Command.move_address:type_name -> hb.AddressMove
+	152, // 123: hb.Command.report_copies:type_name -> hb.CopyReport
+	89,  // 124: hb.Command.unpause:type_name -> hb.Unpause
+	7,   // 125: hb.Command.set_health:type_name -> hb.Health
+	137, // 126: hb.Command.delete_task:type_name -> hb.DeleteTask
+	86,  // 127: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
+	115, // 128: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
+	133, // 129: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
+	12,  // 130: hb.MemberUp.rows:type_name -> hb.Row
+	64,  // 131: hb.VoteMoves.moves:type_name -> hb.Deed
+	176, // 132: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
+	80,  // 133: hb.AcquireLock.service:type_name -> hb.LockService
+	91,  // 134: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	84,  // 135: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
+	120, // 136: hb.Schedule.spec:type_name -> hb.Spec
+	96,  // 137: hb.Schedule.ended:type_name -> hb.LastEnd
+	96,  // 138: hb.Schedule.runs:type_name -> hb.LastEnd
+	95,  // 139: hb.Schedule.reports:type_name -> hb.IncidentReport
+	92,  // 140: hb.Schedule.owed:type_name -> hb.OwedAlert
+	93,  // 141: hb.OwedAlert.cause:type_name -> hb.AlertCause
+	47,  // 142: hb.CreateToken.worker:type_name -> hb.WorkerRights
+	109, // 143: hb.Entrust.endorsements:type_name -> hb.Endorsement
+	105, // 144: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	105, // 145: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	105, // 146: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	47,  // 147: hb.JoinToken.worker:type_name -> hb.WorkerRights
+	73,  // 148: hb.Credential.inherited:type_name -> hb.MemberSettings
+	109, // 149: hb.Credential.endorsements:type_name -> hb.Endorsement
+	47,  // 150: hb.Credential.worker:type_name -> hb.WorkerRights
+	114, // 151: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
+	113, // 152: hb.StateMachine.batches:type_name -> hb.Batch
+	113, // 153: hb.StateMachine.writers:type_name -> hb.Batch
+	114, // 154: hb.StateMachine.upload:type_name -> hb.Checkpoint
+	112, // 155: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
+	112, // 156: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
+	113, // 157: hb.ChangeStateMachine.batch:type_name -> hb.Batch
+	114, // 158: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
+	112, // 159: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
+	118, // 160: hb.Offer.tasks:type_name -> hb.Definition
+	117, // 161: hb.Offer.unable:type_name -> hb.Unable
+	126, // 162: hb.Offer.has:type_name -> hb.Amount
+	126, // 163: hb.Definition.need:type_name -> hb.Amount
+	120, // 164: hb.Submit.spec:type_name -> hb.Spec
+	129, // 165: hb.Spec.files:type_name -> hb.Blob
+	129, // 166: hb.Spec.input:type_name -> hb.Blob
+	128, // 167: hb.Spec.place:type_name -> hb.Place
+	126, // 168: hb.Spec.need:type_name -> hb.Amount
+	126, // 169: hb.Spec.at_most:type_name -> hb.Amount
+	129, // 170: hb.Spec.items:type_name -> hb.Blob
+	125, // 171: hb.Spec.turns:type_name -> hb.Turns
+	124, // 172: hb.Spec.fetch:type_name -> hb.FetchPlan
+	129, // 173: hb.Spec.environment:type_name -> hb.Blob
+	122, // 174: hb.ResultIndex.output:type_name -> hb.OutputSection
+	123, // 175: hb.ResultIndex.files:type_name -> hb.FileSection
+	138, // 176: hb.Finish.result:type_name -> hb.Result
+	141, // 177: hb.Record.intent:type_name -> hb.Intent
+	142, // 178: hb.Record.started:type_name -> hb.Started
+	43,  // 179: hb.Record.ended:type_name -> hb.Done
+	140, // 180: hb.Record.mark:type_name -> hb.Mark
+	31,  // 181: hb.Intent.grant:type_name -> hb.Grant
+	177, // 182: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	59,  // 183: hb.Identity.worker:type_name -> hb.WorkerState
+	150, // 184: hb.Ledger.members:type_name -> hb.Agreed
+	157, // 185: hb.Ledger.tasks:type_name -> hb.Task
+	149, // 186: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	91,  // 187: hb.Ledger.schedules:type_name -> hb.Schedule
+	107, // 188: hb.Ledger.tokens:type_name -> hb.JoinToken
+	108, // 189: hb.Ledger.credentials:type_name -> hb.Credential
+	106, // 190: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	146, // 191: hb.Ledger.locks:type_name -> hb.Lock
+	66,  // 192: hb.Ledger.values:type_name -> hb.Value
+	65,  // 193: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 194: hb.Ledger.health:type_name -> hb.Health
+	145, // 195: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	111, // 196: hb.Ledger.state_machines:type_name -> hb.StateMachine
+	148, // 197: hb.Lock.sessions:type_name -> hb.LockSession
+	147, // 198: hb.Lock.succession:type_name -> hb.Succession
+	82,  // 199: hb.Lock.move:type_name -> hb.MoveLock
+	80,  // 200: hb.LockSession.service:type_name -> hb.LockService
+	73,  // 201: hb.Tombstone.settings:type_name -> hb.MemberSettings
+	12,  // 202: hb.Agreed.row:type_name -> hb.Row
+	116, // 203: hb.Agreed.offer:type_name -> hb.Offer
+	156, // 204: hb.Agreed.turn_state:type_name -> hb.TurnState
+	70,  // 205: hb.Agreed.absence:type_name -> hb.Absence
+	71,  // 206: hb.Agreed.move:type_name -> hb.AddressMove
+	155, // 207: hb.Agreed.losses:type_name -> hb.Losses
+	154, // 208: hb.Agreed.uncopied:type_name -> hb.Uncopied
+	151, // 209: hb.Agreed.few_copies:type_name -> hb.ResultSet
+	151, // 210: hb.Agreed.lost_results:type_name -> hb.ResultSet
+	151, // 211: hb.CopyReport.few_copies:type_name -> hb.ResultSet
+	151, // 212: hb.CopyReport.lost_results:type_name -> hb.ResultSet
+	153, // 213: hb.CopyReport.uncopied:type_name -> hb.UncopiedChange
+	154, // 214: hb.UncopiedChange.from:type_name -> hb.Uncopied
+	154, // 215: hb.UncopiedChange.to:type_name -> hb.Uncopied
+	120, // 216: hb.Task.spec:type_name -> hb.Spec
+	160, // 217: hb.Task.attempts:type_name -> hb.Attempt
+	138, // 218: hb.Task.result:type_name -> hb.Result
+	159, // 219: hb.Task.missing:type_name -> hb.Missing
+	158, // 220: hb.Task.circumstances:type_name -> hb.Circumstances
+	138, // 221: hb.Attempt.result:type_name -> hb.Result
+	127, // 222: hb.Attempt.has:type_name -> hb.Share
+	126, // 223: hb.Attempt.limits:type_name -> hb.Amount
+	163, // 224: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	164, // 225: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	165, // 226: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	169, // 227: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	170, // 228: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	171, // 229: hb.ToRunner.read:type_name -> hb.RunnerRead
+	163, // 230: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	142, // 231: hb.FromRunner.started:type_name -> hb.Started
+	43,  // 232: hb.FromRunner.ended:type_name -> hb.Done
+	172, // 233: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	173, // 234: hb.FromRunner.note:type_name -> hb.RunnerNote
+	142, // 235: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	167, // 236: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	168, // 237: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	166, // 238: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
+	239, // [239:239] is the sub-list for method output_type
+	239, // [239:239] is the sub-list for method input_type
+	239, // [239:239] is the sub-list for extension type_name
+	239, // [239:239] is the sub-list for extension extendee
+	0,   // [0:239] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -18677,7 +18800,7 @@ func file_hb_proto_init() {
 		(*Envelope_WorkerCall)(nil),
 		(*Envelope_WorkerLoads)(nil),
 	}
-	file_hb_proto_msgTypes[62].OneofWrappers = []any{
+	file_hb_proto_msgTypes[63].OneofWrappers = []any{
 		(*Command_MemberUp)(nil),
 		(*Command_MemberDown)(nil),
 		(*Command_Submit)(nil),
@@ -18722,13 +18845,13 @@ func file_hb_proto_init() {
 		(*Command_ChangeStateMachine)(nil),
 		(*Command_ResumeAttempt)(nil),
 	}
-	file_hb_proto_msgTypes[114].OneofWrappers = []any{
+	file_hb_proto_msgTypes[115].OneofWrappers = []any{
 		(*ChangeStateMachine_Batch)(nil),
 		(*ChangeStateMachine_Checkpoint)(nil),
 		(*ChangeStateMachine_Delete)(nil),
 		(*ChangeStateMachine_Failure)(nil),
 	}
-	file_hb_proto_msgTypes[138].OneofWrappers = []any{
+	file_hb_proto_msgTypes[139].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -18737,7 +18860,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[160].OneofWrappers = []any{
+	file_hb_proto_msgTypes[161].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -18750,7 +18873,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[161].OneofWrappers = []any{
+	file_hb_proto_msgTypes[162].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -18766,7 +18889,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   177,
+			NumMessages:   178,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
