@@ -101,6 +101,7 @@ func (n *Node) install(s *raftpb.Snapshot) {
 	for _, m := range n.ledger.Directory().Members() {
 		n.agreedChanged(m)
 	}
+	n.commit.LedgerReplaced()
 	n.keys.LedgerReplaced()
 	n.locks.LedgerReplaced()
 	n.workers.LedgerReplaced()

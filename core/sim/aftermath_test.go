@@ -8,6 +8,8 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger/directory"
 	"hb/core/locks/hold"
+	"hb/core/locks/lock"
+	"hb/core/node/locks"
 	"hb/core/node/tasks"
 	"hb/core/wire"
 )
@@ -144,5 +146,42 @@ func TestOneBrokenLinkCostsNoLock(t *testing.T) {
 				keepsLock(d.w, k, 10*time.Second)
 			})
 		})
+	}
+}
+
+// The first copy of the request waits in a stalled stream, while a relay carries the second and the release.
+func TestAReleasedLockIsNotTakenAgain(t *testing.T) {
+	onThreeVoters(t, func(d *failovers, leader, a, _ int) {
+		w := d.w
+		session := lock.Session{1}
+		setBoth(w, leader, a, Link{NoTCP: true})
+		call := w.Ask(a, locks.Hold{Name: "job", Session: session})
+		until(t, w, 5*time.Second, func() bool { return len(call.Replies) > 0 })
+		end := w.Ask(a, locks.End{Session: session})
+		until(t, w, 5*time.Second, func() bool { return end.Done })
+		d.wait(100 * time.Millisecond)
+		setBoth(w, leader, a, Link{})
+		taken := func() bool { return len(w.referee.ledger.Locks().All()) > 0 }
+		w.advance(taken, 10*time.Second)
+		if taken() {
+			t.Errorf("the locks are %v, want none", w.referee.ledger.Locks().All())
+		}
+	})
+}
+
+func TestAnAbandonedExecDoesNotStartWhenTheLeaderThaws(t *testing.T) {
+	for freezeAfter := time.Duration(0); freezeAfter < 2*time.Millisecond; freezeAfter += 100 * time.Microsecond {
+		w := New(Options{Seed: 1, Nodes: 2, Voters: 1})
+		d := startFailovers(w, w.chance("script"))
+		w.Ask(1, tasks.Submit{Task: w.mintTask(), Spec: execSpec("1s"), Admin: true})
+		d.wait(freezeAfter)
+		w.Pause(0, 35*time.Second)
+		d.wait(30 * time.Second)
+		before := len(w.referee.runs.runs)
+		pass(t, w, 30*time.Second)
+		w.Close()
+		if late := len(w.referee.runs.runs) - before; late > 0 {
+			t.Errorf("frozen after %v: %d commands have started late, want none", freezeAfter, late)
+		}
 	}
 }

@@ -26,6 +26,7 @@ type batch struct {
 	commands []*wire.Command
 	bytes    int
 	due      core.Instant // when Flush stops waiting for the last entry, or 0
+	repeats  bool         // some of the commands may be in the log already
 	// offered holds the commands of a replog.Propose while the log decides on it.
 	offered []*wire.Command
 }
@@ -37,18 +38,19 @@ type proposalID struct{ proposer, id uint64 }
 // It ignores copies of them, which all members would have to store and apply.
 type pending struct {
 	term uint64
-	ids  map[proposalID]bool
+	ids  map[proposalID]core.Instant // when each was accepted
 }
 
-func (s *pending) add(term uint64, c *wire.Command) {
+func (s *pending) add(now core.Instant, term uint64, c *wire.Command) {
 	if s.ids == nil || s.term != term {
-		s.term, s.ids = term, map[proposalID]bool{}
+		s.term, s.ids = term, map[proposalID]core.Instant{}
 	}
-	s.ids[proposalID{c.Proposer, c.Id}] = true
+	s.ids[proposalID{c.Proposer, c.Id}] = now
 }
 
 func (s *pending) has(term uint64, c *wire.Command) bool {
-	return s.term == term && s.ids[proposalID{c.Proposer, c.Id}]
+	_, accepted := s.ids[proposalID{c.Proposer, c.Id}]
+	return s.term == term && accepted
 }
 
 func (s *pending) remove(c *wire.Command) { delete(s.ids, proposalID{c.Proposer, c.Id}) }
@@ -57,26 +59,43 @@ func (s *pending) remove(c *wire.Command) { delete(s.ids, proposalID{c.Proposer,
 func (b *batch) take() []*wire.Command {
 	commands := b.commands
 	b.commands, b.bytes = nil, 0
+	b.repeats = false
 	return commands
 }
 
 // HandlePropose takes another member's proposal.
 func (p *Pipeline) HandlePropose(from core.NodeID, m *wire.Propose) {
-	switch c := m.Command; {
-	case c == nil || c.Body == nil || c.Id != m.Id || core.NodeID(c.Proposer) != from:
-	case !p.view.Log().Leading():
+	c := m.Command
+	if c.GetBody() == nil || c.Id != m.Id || core.NodeID(c.Proposer) != from {
+		return
+	}
+	if !p.view.Log().Leading() {
 		p.Redirect(c)
+		return
+	}
+	overtaken := p.serials.observe(from, m.Serial)
+	result, answered := p.results.find(m)
+	switch {
 	case p.pending.has(p.view.Log().Term(), c):
+	case answered:
+		p.Answer(c, result)
 	case !p.host.MayPropose(from, c):
 		p.Reject(c, errLeaderOnly())
+	case p.mayBeLate(m, overtaken):
+		p.challenge(c)
 	default:
+		p.batch.repeats = p.batch.repeats || m.Repeat
 		p.host.Screen(c)
 	}
 }
 
 // Reject tells the proposer of c that it does not go into the log.
 func (p *Pipeline) Reject(c *wire.Command, why *core.Fault) {
-	p.Answer(c, Result{Verdict: wire.VerdictOf(why)})
+	r := Result{Verdict: wire.VerdictOf(why)}
+	if !r.redirected() {
+		p.results.add(c, r, p.view.Ledger().Applied())
+	}
+	p.Answer(c, r)
 }
 
 // Redirect tells the proposer of c that this node does not lead.
@@ -98,7 +117,7 @@ func (p *Pipeline) Enqueue(c *wire.Command) {
 		return
 	}
 	if c.Id != 0 {
-		p.pending.add(p.view.Log().Term(), c)
+		p.pending.add(p.view.Now(), p.view.Log().Term(), c)
 	}
 	p.batch.commands = append(p.batch.commands, c)
 	p.batch.bytes += size
@@ -135,8 +154,9 @@ func (p *Pipeline) Flush() {
 	case b.bytes < batchBytes && p.view.Now() < log.BatchUntil():
 		b.due = log.BatchUntil()
 	case log.HandsOver(), p.view.ClockPending():
+	case b.repeats && !p.view.Leading(): // until the entries of the earlier leaders are applied
 	default:
-		p.offer(p.batch.take())
+		p.offer(p.takeBatch())
 	}
 }
 
@@ -150,6 +170,9 @@ func (p *Pipeline) returnBatch() {
 
 // offer splits commands into entries, of which the log takes all or none.
 func (p *Pipeline) offer(commands []*wire.Command) {
+	if len(commands) == 0 {
+		return
+	}
 	var data [][]byte
 	var offered []*wire.Command
 	for len(commands) > 0 {

@@ -12,6 +12,8 @@
 //   - The callback of a proposal or read runs at most once, and within a time limit
 //     unless its client has gone away.
 //   - A proposal fails with "nothing was written" only if no leader can have it.
+//   - A copy of a request that another has overtaken takes effect only if its sender
+//     still waits for it (late.go).
 //   - A read is confirmed only by a round that began after it, and only if the leader has
 //     this node's history.
 //
@@ -63,6 +65,8 @@ type Pipeline struct {
 	proposals    proposals
 	batch        batch
 	pending      pending
+	serials      serials
+	results      results
 	reads        reads
 	verification verification
 }
@@ -72,6 +76,7 @@ func New(view cluster.View, out cluster.Out, clients *requests.Table, host Host)
 	return &Pipeline{
 		view: view, out: out, clients: clients, host: host,
 		proposals: proposals{open: map[uint64]*proposal{}, due: core.Never},
+		serials:   serials{},
 		reads:     reads{remote: map[uint64]remoteRead{}},
 	}
 }
@@ -103,6 +108,7 @@ func (p *Pipeline) Resend() {
 func (p *Pipeline) Deposed() {
 	p.withdrawVerdicts()
 	p.returnBatch()
+	clear(p.serials)
 	clear(p.reads.remote)
 }
 

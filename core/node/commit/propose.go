@@ -53,21 +53,24 @@ func (r Result) redirected() bool {
 type proposal struct {
 	command    *wire.Command
 	done       func(Result)
-	client     uint64        // the request that it is for, or 0
-	sent       core.Instant  // when a leader last got it, or 0
-	term       uint64        // of that leader
-	deadline   core.Instant  // after which it is not sent again
-	extension  time.Duration // how much longer it waits for its result
-	confirming bool          // extend waits for the leader
-	copies     int           // how many that were sent may be in the log
-	repeatable bool          // applying it twice does no harm
-	verdict    bool          // it came by Decide, and is never sent again
+	client     uint64          // the request that it is for, or 0
+	sent       core.Instant    // when a leader last got it, or 0
+	term       uint64          // of that leader
+	deadline   core.Instant    // after which it is not sent again
+	extension  time.Duration   // how much longer it waits for its result
+	confirming bool            // extend waits for the leader
+	copies     int             // how many that were sent may be in the log
+	repeatable bool            // applying it twice does no harm
+	verdict    bool            // it came by Decide, and is never sent again
+	applied    uint64          // the ledger's index when it was proposed
+	challenge  *wire.Challenge // the last that a leader has sent, or nil
 }
 
 type proposals struct {
-	open  map[uint64]*proposal // by Command.Id
-	order []*proposal          // oldest first; may include settled ones until due
-	due   core.Instant         // when to check them, or Never
+	open   map[uint64]*proposal // by Command.Id
+	order  []*proposal          // oldest first; may include settled ones until due
+	due    core.Instant         // when to check them, or Never
+	serial uint64               // of the last copy that was sent
 }
 
 // Propose sends a request to the log, through whichever member leads. It calls done when c was
@@ -114,32 +117,41 @@ func (p *Pipeline) register(client uint64, c *wire.Command, done func(Result)) *
 	c.Id = p.clients.Ticket()
 	_, note := c.Body.(*wire.Command_Note)
 	pr := &proposal{command: c, done: done, deadline: p.view.Deadline(ProposeLimit), client: client, repeatable: !note}
+	pr.applied = p.view.Ledger().Applied()
 	all.open[c.Id] = pr
 	all.order = append(all.order, pr)
 	all.due = core.Earlier(all.due, p.view.Now().Add(proposeTick))
 	return pr
 }
 
-// send passes a proposal to the leader, if there is one.
+// send transmits a request unless its time is over.
 func (p *Pipeline) send(pr *proposal) {
+	if !pr.verdict && p.view.Now() < pr.deadline {
+		p.transmit(pr)
+	}
+}
+
+// transmit passes a request to the leader, if there is one.
+func (p *Pipeline) transmit(pr *proposal) {
 	switch leader := p.view.Leader().ID; {
-	case pr.verdict || leader == 0 || p.view.Now() >= pr.deadline:
+	case leader == 0:
 		return
 	case p.view.Log().Leading() && p.pending.has(p.view.Log().Term(), pr.command):
 		return
 	case p.view.Log().Leading():
+		p.batch.repeats = p.batch.repeats || pr.copies > 0
 		p.host.Screen(pr.command)
 	case leader == p.view.ID():
 		return
 	default:
-		p.out.Send(leader, &wire.Envelope{Body: &wire.Envelope_Propose{Propose: &wire.Propose{Id: pr.command.Id, Command: pr.command}}})
+		p.out.Send(leader, &wire.Envelope{Body: &wire.Envelope_Propose{Propose: p.nextCopy(pr)}})
 	}
 	pr.sent, pr.term = p.view.Now(), p.view.Leader().Term
 	pr.copies++
 }
 
 // Withdraw stops repeating the open proposals that match, and fails them with why.
-// A copy that was already sent may still reach the log.
+// A copy that was already sent may still reach the log, but not after a later proposal.
 func (p *Pipeline) Withdraw(match func(*wire.Command) bool, why *core.Fault) {
 	for _, pr := range p.proposals.order {
 		if p.proposals.open[pr.command.Id] != nil && match(pr.command) {
@@ -167,6 +179,7 @@ func (p *Pipeline) Applied(o *ledger.Outcome) {
 	if o.Earlier != nil {
 		r.Task, r.Fence = o.Earlier.Task, core.Fence(o.Earlier.Order)
 	}
+	p.results.add(c, r, o.Fence.Index())
 	if core.NodeID(c.Proposer) == p.view.ID() || p.view.Log().Leading() {
 		p.Answer(c, r)
 	}
@@ -187,6 +200,10 @@ func (p *Pipeline) Answer(c *wire.Command, r Result) {
 
 // HandleProposed takes the leader's answer to a proposal of this node.
 func (p *Pipeline) HandleProposed(m *wire.Proposed) {
+	if m.Challenge != nil {
+		p.handleChallenge(m.Id, m.Challenge)
+		return
+	}
 	p.settle(m.Id, Result{Fence: core.NewFence(m.Index, int(m.Position)), Verdict: m.Verdict, Node: core.NodeID(m.Node), Task: m.Task})
 }
 

@@ -14,6 +14,7 @@
 //     the time of a lease. If the lease is not renewed, its [Hold] ends with an error.
 //   - A session is released when its local client goes away or its lease expires.
 //   - Once a client has returned to a session, no earlier release of it is sent again.
+//   - Once a session is released, no earlier request for it is sent again.
 //   - Only the leader renews a lease, and only for the member that the session is on.
 //   - No command uses a feature above the cluster's level.
 package locks
@@ -155,6 +156,7 @@ func (p *Part) perform(f lock.Effect) {
 	case lock.Acquire:
 		p.performAcquire(f)
 	case lock.End:
+		p.withdrawAcquires(lock.Session(f.Command.GetReleaseLock().Session))
 		p.commit.Propose(f.Command, func(commit.Result) {}) // if a release fails, the lease expires
 	case lock.Verdict:
 		p.commit.Decide(f.Command, func(commit.Result) {}) // the machine repeats it while it is true

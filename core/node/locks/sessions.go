@@ -98,6 +98,15 @@ func (p *Part) withdrawReleases(session lock.Session) {
 	}, core.Faultf(core.CodeNo, "the client of this session has come back"))
 }
 
+// withdrawAcquires withdraws this node's unanswered requests for a session that ends. If one were
+// sent again, it could reach the log after the release, and take the lock for nobody.
+func (p *Part) withdrawAcquires(session lock.Session) {
+	p.commit.Withdraw(func(c *wire.Command) bool {
+		acquire := c.GetAcquireLock()
+		return acquire != nil && lock.Session(acquire.Session) == session
+	}, core.Faultf(core.CodeNo, "the lock was released"))
+}
+
 // Renew reports that the client of an open session is alive. Its answer is a [View].
 type Renew struct {
 	request
@@ -138,6 +147,7 @@ type End struct {
 func (p *Part) handleEnd(id uint64, q End) {
 	p.nameSuccessor(q.Session)
 	p.step(lock.Ended{Session: q.Session})
+	p.withdrawAcquires(q.Session)
 	c := lock.Release(q.Session, p.view.ID())
 	if p.view.Ledger().Features() >= core.FeaturesServices {
 		c.GetReleaseLock().Reason = q.Reason

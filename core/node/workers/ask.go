@@ -36,12 +36,18 @@ func (p *Part) handleAsk(s *session, q *wire.WorkerAsk) {
 	switch tooLarge := wire.CheckWorkerAsk(q); {
 	case tooLarge != nil:
 		reply(tooLarge)
+	case q.Drain != nil && s.drain != 0 && q.Id <= s.drain: // a late copy must not undo what has followed it
+		p.sendStatus(s)
+		reply(nil)
 	case q.Drain != nil && !s.entries.take(p.view.Now(), entryRate):
 		reply(core.Faultf(core.CodeBusy, "this worker has made too many changes").WithHint("try again in a few seconds"))
 	case q.Drain != nil:
 		drain := &wire.Drain{Node: uint64(s.id), On: q.Drain.On, Evict: q.Drain.Evict, Own: true}
 		p.commit.Decide(&wire.Command{Body: &wire.Command_Drain{Drain: drain}}, func(r commit.Result) {
 			if p.sessions[s.id] == s { // otherwise the worker asks the next leader
+				if r.Err() == nil {
+					s.drain = max(s.drain, q.Id)
+				}
 				p.sendStatus(s)
 				reply(r.Err())
 			}

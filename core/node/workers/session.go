@@ -62,6 +62,7 @@ type run struct {
 	conn    netip.AddrPort // of its last heartbeat; only that connection gets frames
 	goodbye string
 	roster  uint64 // the digest of the roster that the worker has
+	drain   uint64 // the ID of its latest request to drain or resume that has taken effect
 
 	revision uint64
 	profile  *wire.WorkerProfile // cleaned; nil until it has come
