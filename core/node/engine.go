@@ -35,6 +35,7 @@ func (n *Node) sendRaft(f replog.Send) {
 	streamed := kind == wire.KindEngineAnswer && n.questions.now.IsValid()
 	// Datagrams alone must not keep a leader in office that can send no entries.
 	streamed = streamed || kind == wire.KindEngineBeat && n.view.PathDown(id) >= beatsWithoutPath
+	streamed = streamed || kind == wire.KindEngineBeat && n.paths.StreamsBlocked()
 	if ok && !streamed && n.sendBeat(id, wire.Packet{Kind: kind, Engine: beat}) && !overdue {
 		return
 	}

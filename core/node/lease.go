@@ -44,6 +44,9 @@ func (n *Node) leaseAsked(from core.NodeID, ask *wire.LeaseAsk) {
 		answer()
 		return
 	}
+	if len(ask.Fences) > 0 && from != n.self.ID {
+		n.paths.TaskLeased()
+	}
 	n.commit.Read(func(res commit.ReadIndex) {
 		if res.OK && n.leading && res.Leader == n.self.ID {
 			answer()

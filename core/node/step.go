@@ -193,6 +193,7 @@ func (n *Node) settle() {
 	n.workers.Advance()
 	n.work.AdvanceOffer()
 	n.paths.AdvanceWatches()
+	n.paths.CheckStreams(n.locks.RenewalInterval())
 	n.work.AdvanceLoad()
 	n.commit.Advance()
 	n.clients.Advance() // after commit, whose callbacks begin and end waits

@@ -185,3 +185,19 @@ func TestAnAbandonedExecDoesNotStartWhenTheLeaderThaws(t *testing.T) {
 		}
 	}
 }
+
+func TestALeaderThatCannotRenewGivesWayInTime(t *testing.T) {
+	for name, inbound := range map[string]Link{"no TCP": {NoTCP: true}, "deaf": {NoUDP: true, NoTCP: true}} {
+		t.Run(name, func(t *testing.T) {
+			onManySeeds(t, 4, func(d *failovers, hosts []int) {
+				lease := addressLease << d.luck.IntN(3)
+				k := holdService(d, lease, hosts[1+d.luck.IntN(3)])[0]
+				d.wait(d.upTo(5 * time.Second))
+				for _, other := range hosts[1:] {
+					d.w.SetLink(other, hosts[0], inbound)
+				}
+				keepsLock(d.w, k, 12*time.Second)
+			})
+		})
+	}
+}

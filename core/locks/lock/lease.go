@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"cmp"
 	"time"
 
 	"hb/core"
@@ -19,12 +20,21 @@ func (m *Machine) renew(now core.Instant, c *client) {
 				m.ask.Ready = append(m.ask.Ready, c.session[:])
 			}
 		}
-		lease := max(core.Scaled(core.Lease, c.lease), core.LeaseShortest)
-		every := core.Instant(core.LeaseEvery / ((core.Lease-1)/lease + 1))
+		every := core.Instant(renewalInterval(c.lease))
 		c.pulse.renewAt = now - now%every + every
 	}
 	m.wake(c.pulse.renewAt)
 }
+
+// renewalInterval returns the time between two renewals of a lease; 0 is core.Lease.
+func renewalInterval(lease time.Duration) time.Duration {
+	lease = max(core.Scaled(core.Lease, lease), core.LeaseShortest)
+	return core.LeaseEvery / ((core.Lease-1)/lease + 1)
+}
+
+// RenewalInterval returns the shortest time between two renewals that this leader expects from
+// another member, or 0. A session that has ended may still count until its lease is over.
+func (m *Machine) RenewalInterval() time.Duration { return m.keeper.interval }
 
 // renewAll makes the renewals of all clients due.
 func (m *Machine) renewAll(now core.Instant) {
@@ -73,9 +83,10 @@ func (c *client) extend(fence core.Fence, until core.Instant) {
 
 // keeper is the leader's end.
 type keeper struct {
-	led    Led
-	leases map[Session]keptLease
-	ready  map[standby]readiness
+	led      Led
+	leases   map[Session]keptLease
+	ready    map[standby]readiness
+	interval time.Duration // see RenewalInterval
 }
 
 // keptLease is the leader's record of one session.
@@ -120,6 +131,10 @@ func (m *Machine) endSilent(now core.Instant, id Session, x *wire.LockSession) {
 	if x == nil {
 		delete(m.keeper.leases, id)
 		return
+	}
+	if core.NodeID(x.Node) != m.opt.Self {
+		interval := renewalInterval(time.Duration(x.LeaseNanos))
+		m.keeper.interval = min(interval, cmp.Or(m.keeper.interval, interval))
 	}
 	k, seen := m.keeper.leases[id]
 	if !seen {

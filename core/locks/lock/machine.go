@@ -285,6 +285,7 @@ func (m *Machine) review(now core.Instant, id Session) {
 // reviewAll reviews every session, and finds the next deadline.
 func (m *Machine) reviewAll(now core.Instant) {
 	m.next = core.Never
+	m.keeper.interval = 0
 	state := m.opt.Ledger()
 	for _, c := range slices.Clone(m.clients) {
 		m.review(now, c.session)

@@ -3,6 +3,7 @@ package locks
 import (
 	"bytes"
 	"slices"
+	"time"
 
 	"hb/core"
 	"hb/core/locks/lock"
@@ -31,3 +32,7 @@ func (p *Part) RenewLeases(from core.NodeID, ask *wire.LeaseAsk) (sessions [][]b
 func (p *Part) HandleLeaseGiven(given *wire.LeaseGiven) {
 	p.step(lock.Leased{ID: given.Id, Sessions: given.Locks, Fences: given.LockFences})
 }
+
+// RenewalInterval returns the shortest time between two renewals that this leader expects from
+// another member, or 0 if it expects none.
+func (p *Part) RenewalInterval() time.Duration { return p.machine.RenewalInterval() }

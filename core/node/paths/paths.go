@@ -11,8 +11,8 @@
 // failure detection.
 //
 // Besides the machine, the state is the list of links that are probed while idle, the watch
-// streams, and the round-trip time by which the node extends its timeouts. The part has no
-// requests.
+// streams, a leader's check of its streams, and the round-trip time by which the node extends
+// its timeouts. The part has no requests.
 //
 // Invariants:
 //   - A probe is answered on the path on which it came, and a padded one with padding.
@@ -32,6 +32,7 @@ import (
 
 	"hb/core"
 	"hb/core/links/route"
+	"hb/core/links/streamcheck"
 	"hb/core/membership/member"
 	"hb/core/node/cluster"
 	"hb/core/node/part"
@@ -83,6 +84,7 @@ type Part struct {
 	probedAt  core.Instant  // when a leader last probed this node
 	roundTrip time.Duration
 	watches   watches
+	streams   streamcheck.Machine
 }
 
 // New returns a Part whose paths are all direct.
@@ -102,8 +104,8 @@ func (p *Part) Advance() {
 	}
 }
 
-// Next returns when Advance and AdvanceWatches must be called.
-func (p *Part) Next() core.Instant { return core.Earlier(p.routes.Next(), p.nextWatches()) }
+// Next returns when Advance, AdvanceWatches and CheckStreams must be called.
+func (p *Part) Next() core.Instant { return min(p.routes.Next(), p.nextWatches(), p.streams.Next()) }
 
 // Deposed stops expecting the datagrams that members send to a leader.
 func (p *Part) Deposed() { p.routes.ExpectNothing(p.view.Now()) }
