@@ -148,7 +148,7 @@ func (s *swim) verdict(c *suspicion) core.Instant {
 		ends = max(ends, c.begun.Add(s.periods(s.tuning.Min)))
 	}
 	if p := s.peers[c.row.ID]; p != nil && p.heard != 0 && !s.without.Has(detect.SilenceGate) {
-		ends = max(ends, min(p.heard.Add(s.periods(silence)), c.ends().Add(s.periods(maxReprieve))))
+		ends = max(ends, min(p.heard.Add(s.periods(s.silence())), c.ends().Add(s.periods(maxReprieve))))
 	}
 	return ends
 }
