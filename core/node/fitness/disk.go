@@ -53,3 +53,7 @@ func (p *Part) Synced(seq uint64) { p.disk.synced(p.view.Now(), seq) }
 func (p *Part) DiskStalled() bool {
 	return p.disk.stalled(p.view.Now().Add(-stallSlacks * p.view.Overload.Slack()))
 }
+
+// diskHung reports whether a stall has outlasted a sync of the slowest disk that hb supports.
+// Only then does hb check take the disk for one that cannot write.
+func (p *Part) diskHung() bool { return p.DiskStalled() && p.view.Now().Sub(p.disk.since) > maxUsual }

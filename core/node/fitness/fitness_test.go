@@ -2,6 +2,7 @@ package fitness
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -194,3 +195,15 @@ func TestAVoterThatCannotWorkDoesNotCountForAQuorum(t *testing.T) {
 }
 
 func (f *fixture) Unanswered(core.NodeID) time.Duration { return 0 }
+
+// Package problems counts a voter as unable to write if its obstacle begins with these words.
+func TestOneSlowSyncIsNoDiskThatCannotWrite(t *testing.T) {
+	for wait, want := range map[time.Duration]bool{5 * time.Second: false, 7 * time.Second: true} {
+		f := newFixture(2)
+		f.part.Appending(1)
+		f.Pass(wait)
+		if why := f.part.Obstacle(); why == "" || strings.HasPrefix(why, "the disk of ") != want {
+			t.Errorf("after %v the obstacle is %q, want one for which it is %t that the disk cannot write", wait, why, want)
+		}
+	}
+}
