@@ -108,10 +108,22 @@ func (v *Facts) Apply(limits Limits) *Result {
 	}
 	for _, f := range s.Figures {
 		if states[f.Name] != OK && counts[f.Name] == 0 {
-			s.add(states[f.Name], fmt.Sprintf(cmp.Or(f.format, f.Name+": %s"), plainNumber(f.Value)), nil)
+			s.add(states[f.Name], fmt.Sprintf(cmp.Or(f.format, f.Name+": %s"), cmp.Or(v.absent(f.Name), plainNumber(f.Value))), nil)
 		}
 	}
 	return s
+}
+
+// absent names the members that the figure dead, suspect or unreachable counts. The list of problems
+// may not have them, because it was made a moment earlier, or by an older node.
+func (v *Facts) absent(figure string) string {
+	var names []string
+	for _, m := range v.Members {
+		if m.Status == figure && figure != "alive" && !m.ScaledIn() {
+			names = append(names, m.Name)
+		}
+	}
+	return hostlist.Some(names)
 }
 
 // Require adds a problem for each of the named locks that lacks a holder or a standby.

@@ -193,3 +193,12 @@ func TestTheAlertsHaveTheLimitsOfTheCommands(t *testing.T) {
 		}
 	}
 }
+
+func TestAMemberThatDiesBetweenTwoRequestsIsNamed(t *testing.T) {
+	v := vital()
+	facts := Facts{List: problems.Judge(&v.Facts), Members: v.Members, Disk: -1, Now: v.Now}
+	facts.Members[2].Status = "dead"
+	if got := facts.Apply(DefaultLimits()).Line(); !strings.Contains(got, "dead: c;") {
+		t.Errorf("got %s, want dead: c", got)
+	}
+}
