@@ -30,14 +30,11 @@ func holdConfig(c *call.Call, want api.NewLock) (cfg holdd.Config, err error) {
 	cfg = holdd.Config{
 		Request: want, Notify: console.Notify,
 		Note:      func(n hold.Note) { holdNote(c, n) },
-		Impatient: func(holders []string) { sayWaits(c, want.Name, holders) },
+		Impatient: func(holders []string, obstacle string) { sayWaits(c, want.Name, holders, obstacle) },
 	}
 	cfg.Options = hold.Options{
 		Lease: time.Duration(want.Lease * float64(time.Second)), Wait: want.Wait, Timeout: c.Duration("timeout"), Patience: lockPatience(c, want.Name),
 		Leader: want.Name == "",
-	}
-	if lease := cfg.Options.Lease; lease != 0 && lease < core.Lease {
-		cfg.Options.ExpiryAdvice = "on busy machines or slow links, use a --lease longer than " + core.FormatDuration(lease)
 	}
 	if c.Bool("service") {
 		cfg.Unit = &holdd.Unit{}
@@ -166,6 +163,9 @@ func holdLock(c *call.Call, cfg holdd.Config, conflict call.Exit) (err error) {
 	}
 	console.SurviveSIGPIPE()
 	r := holdd.Run(c.Context.Context, cfg)
+	if r.Expired {
+		r.Fault.Hint = holdd.ExplainExpiry(c.Context.Context, cfg.Client, cfg.Options.Lease)
+	}
 	switch {
 	case r.Cause == hold.Conflict:
 		return conflict
@@ -268,13 +268,15 @@ func lockPatience(c *call.Call, name string) time.Duration {
 // runsUnder reports whether this process runs under the lock of that name.
 func runsUnder(name string) bool { return name != "" && os.Getenv("HB_LOCK") == name }
 
-func sayWaits(c *call.Call, name string, holders []string) {
+func sayWaits(c *call.Call, name string, holders []string, obstacle string) {
 	text := "waiting for the lock " + name
 	switch {
 	case name == "":
 		text = "waiting until this node leads"
 	case runsUnder(name):
 		text += ", under which this command runs itself"
+	case obstacle != "":
+		text += ": " + obstacle
 	case len(holders) > 0:
 		text += ", which is held on " + strings.Join(holders, ", ")
 	default:

@@ -40,8 +40,9 @@ type Config struct {
 	Notify func(chan<- os.Signal, ...syscall.Signal)
 	// Note prints a line for the user.
 	Note func(hold.Note)
-	// Impatient gets the members that hold the lock when the wait has become long.
-	Impatient func(holders []string)
+	// Impatient gets the members that hold the lock when the wait has become long, or else why
+	// nobody here can get it.
+	Impatient func(holders []string, obstacle string)
 }
 
 // exitReportLimit is how long the report of a failed start may delay the next holder.
@@ -143,7 +144,7 @@ func (h *holder) carry(f hold.Effect) {
 			go h.reportUnfit(f, lease.AnswerWithin)
 		}
 	case hold.Impatient:
-		h.findHolders()
+		go h.explainWait(h.lease.Session())
 	case hold.Start:
 		h.start(f)
 	case hold.Terminate:
@@ -165,6 +166,9 @@ func (h *holder) carry(f hold.Effect) {
 		}
 	case hold.Note:
 		h.Note(f)
+		if f.Expired {
+			go h.noteExpiry()
+		}
 	case hold.Exit:
 		h.result.Exit, h.done = f, true
 	default:

@@ -51,7 +51,7 @@ func (h *holder) findHolders() {
 			}
 		}
 		if !h.lease.Granted() {
-			h.Impatient(holders)
+			h.Impatient(holders, "")
 		}
 	})
 }

@@ -1,7 +1,6 @@
 package hold
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -10,7 +9,7 @@ import (
 
 // holdAddress returns a machine that has just taken an address, with so much left of its lease.
 func holdAddress(t *testing.T, lease, left time.Duration) *bench {
-	b := newBench(t, Options{Address: "10.0.0.9", Lease: lease, Wait: true, Service: true, ExpiryAdvice: "use a longer lease"})
+	b := newBench(t, Options{Address: "10.0.0.9", Lease: lease, Wait: true, Service: true})
 	b.step(Renewed{Sent: b.now, Fence: 7, Left: left})
 	b.step(Probed{})
 	b.step(AddressSet{Usable: true})
@@ -51,12 +50,12 @@ func TestAnAddressIsAnnouncedForAsLongAsItIsHeld(t *testing.T) {
 	}
 }
 
-func TestOnlyAnExpiredLeaseGetsTheAdvice(t *testing.T) {
+func TestOnlyAnExpiredLeaseIsReportedAsOne(t *testing.T) {
 	for link, want := range map[string]bool{"": true, "no carrier": false} {
 		b := holdAddress(t, core.LeaseShortest, core.LeaseShortest)
 		b.link = link
 		b.pass(core.LeaseShortest)
-		if len(b.warnings) == 0 || strings.HasSuffix(b.warnings[0], "use a longer lease") != want {
+		if len(b.warnings) == 0 || b.expired != want {
 			t.Errorf("with the link's problem %q, the warnings are %q", link, b.warnings)
 		}
 	}

@@ -179,14 +179,16 @@ type (
 
 	// Note is a line for the user. Warn marks a fault.
 	Note struct {
-		Text string
-		Warn bool
+		Text    string
+		Warn    bool
+		Expired bool // it says that the work ends because the lease does
 	}
 
 	// Exit is the last effect. Fault is set if Cause is Failed.
 	Exit struct {
-		Cause Cause
-		Fault *core.Fault
+		Cause   Cause
+		Fault   *core.Fault
+		Expired bool // the work has ended because the lease did
 	}
 )
 

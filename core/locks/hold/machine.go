@@ -28,8 +28,6 @@ type Options struct {
 
 	// Lease is the length of the lease; 0 means core.Lease.
 	Lease time.Duration
-	// ExpiryAdvice is added to the message if the work ends because the lease does.
-	ExpiryAdvice string
 	// StandbyTimeout is how long the standby may take to exit after SIGTERM; 0 means 30 seconds.
 	StandbyTimeout time.Duration
 	// Leader says that the lock is the one that only the leader's clients get.
@@ -337,7 +335,7 @@ func (m *Machine) end(o outcome) {
 	case m.phase < stopping:
 		m.phase, m.outcome = stopping, o
 		if o.retry {
-			m.put(Note{Text: o.exit.Fault.Message, Warn: true})
+			m.put(Note{Text: o.exit.Fault.Message, Warn: true, Expired: o.exit.Expired})
 		}
 	case m.outcome.retry && !o.retry:
 		m.outcome.exit, m.outcome.retry = o.exit, false
@@ -360,11 +358,9 @@ func (m *Machine) giveUp(reason string) {
 	case m.round.worked:
 		text = reason + "; " + m.opt.Command + " was ended"
 	}
-	if expired := m.round.worked && m.left() <= m.scaled(termBefore); expired && m.opt.ExpiryAdvice != "" {
-		text += "; " + m.opt.ExpiryAdvice
-	}
+	expired := m.round.worked && m.left() <= m.scaled(termBefore)
 	m.end(outcome{
-		exit:   Exit{Cause: Failed, Fault: core.Faultf(core.CodeTaskLost, "%s", text)},
+		exit:   Exit{Cause: Failed, Fault: core.Faultf(core.CodeTaskLost, "%s", text), Expired: expired},
 		reason: reason,
 		retry:  !m.quit && (m.opt.Service || m.opt.Wait && !m.round.worked),
 	})

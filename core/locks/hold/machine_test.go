@@ -13,6 +13,7 @@ const start = core.Instant(time.Hour)
 
 // bench drives a machine, and records its effects with the time since its start.
 type bench struct {
+	expired  bool
 	warnings []string
 	*testing.T
 	m    *Machine
@@ -35,6 +36,7 @@ func (b *bench) step(ev Event) {
 			defer b.step(Link{Problem: b.link})
 			continue
 		case Note:
+			b.expired = b.expired || f.Expired
 			if f.Warn {
 				b.warnings = append(b.warnings, f.Text)
 			}

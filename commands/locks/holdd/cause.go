@@ -1,0 +1,75 @@
+package holdd
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"hb/core"
+	"hb/core/api"
+	"hb/core/client"
+	"hb/core/locks/hold"
+)
+
+// diagnosisLimit bounds the search for the cause of a lost lease or a long wait, on a local network.
+const diagnosisLimit = time.Second
+
+const noMajority = "this node reaches no leader with a majority (hb status says why)"
+
+// ExplainExpiry returns why a lease was not renewed, as far as the node can tell. Only if the cluster
+// is in order does it advise a longer lease. The result is empty if there is nothing to say.
+func ExplainExpiry(ctx context.Context, c *client.Client, lease time.Duration) string {
+	ctx, cancel := context.WithTimeout(ctx, diagnosisLimit)
+	defer cancel()
+	status, err := c.Status(ctx)
+	if err != nil {
+		return "the node does not answer"
+	}
+	if !hasMajority(ctx, c, status) {
+		return noMajority
+	}
+	for _, link := range status.Links {
+		if slices.ContainsFunc(link.Between, func(end api.Named) bool { return end.ID != nil && *end.ID == status.ID }) {
+			return link.Text
+		}
+	}
+	if lease == 0 || lease >= core.Lease {
+		return ""
+	}
+	return "on busy machines or slow links, use a --lease longer than " + core.FormatDuration(lease)
+}
+
+// hasMajority reports whether a majority confirms the node's leader before ctx ends. On a link
+// that is too long for that, it takes the node's word.
+func hasMajority(ctx context.Context, c *client.Client, status *api.Status) bool {
+	if 4*status.RoundTrip > diagnosisLimit.Seconds() {
+		return status.Leader.ID != nil
+	}
+	_, err := c.Leader(ctx, false)
+	return err == nil
+}
+
+// noteExpiry prints why the lease of a service has ended. It runs in a goroutine of its own,
+// because the holder must end the command meanwhile.
+func (h *holder) noteExpiry() {
+	if cause := ExplainExpiry(h.ctx, h.brief, h.Options.Lease); cause != "" {
+		h.post(func() { h.Note(hold.Note{Text: cause, Warn: true}) })
+	}
+}
+
+// explainWait says what a long wait is for. Without a majority, the holders that the node knows may
+// be long gone, so it names that cause instead. It runs in a goroutine of its own.
+func (h *holder) explainWait(session string) {
+	ctx, cancel := context.WithTimeout(h.ctx, diagnosisLimit)
+	defer cancel()
+	status, err := h.brief.Status(ctx)
+	cutOff := err == nil && !hasMajority(ctx, h.brief, status)
+	h.lease.InSession(session, func() {
+		switch {
+		case !cutOff:
+			h.findHolders()
+		case !h.lease.Granted():
+			h.Impatient(nil, noMajority)
+		}
+	})
+}
