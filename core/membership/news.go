@@ -26,6 +26,7 @@ func newNews(o Options) news {
 	if o.Ticking {
 		n.haste = spread.NewTicking(o.Rand, o.Gap)
 	}
+	n.haste.SetLogged(o.Self.Instance > 1) // a node that restarts is about to have a leader again
 	if n.mode == spread.Multicast && !o.CanCast {
 		n.mode, n.alone = spread.Unicast, true
 	}

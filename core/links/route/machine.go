@@ -19,6 +19,8 @@ const (
 	// watchFirst is the wait before the first probe of a watched link. A new leader's dials must not
 	// delay its first commits, but a member may have lacked TCP since long before the election.
 	watchFirst = 250 * time.Millisecond
+	// shortTrip is a round trip, handshake included, below which one sample of a link is enough.
+	shortTrip = 50 * time.Millisecond
 	// directPatience is how long, beyond three round trips, the direct link may
 	// take to answer before relays are tried.
 	directPatience = 250 * time.Millisecond

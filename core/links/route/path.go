@@ -292,10 +292,16 @@ func (m *Machine) answered(now core.Instant, ev Answered) {
 	if sent.via == p.via && p.searching == 0 {
 		p.confirmed = now
 		p.samples.add(sent.at, now)
+		if p.isQuiet() && m.opt.Alive(p.peer) && now.Sub(sent.at) < shortTrip && !p.samples.full() {
+			p.due = max(p.due, sent.at.Add(watchEvery)) // further samples would change no timeout
+		}
 		p.noUDP = p.via == 0 && p.expected != 0 && sent.at.Sub(p.expected) >= relayedEvery+2*m.trip(p.peer)
 	}
 	m.report(now, p)
 }
+
+// isQuiet reports whether a link is probed only because it is watched.
+func (p *path) isQuiet() bool { return p.watched && p.via == 0 && p.expected == 0 && p.grace == 0 }
 
 // switchTo ends a search, or the use of a relay, with a path that has answered.
 func (m *Machine) switchTo(now core.Instant, p *path, via core.NodeID) {

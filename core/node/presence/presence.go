@@ -29,6 +29,8 @@ import (
 const (
 	// verdictPeriods is how many periods the cluster needs to put a silent member down.
 	verdictPeriods = 7
+	// bootPeriods is how many periods members that start together get to appear in the log.
+	bootPeriods = 3
 	// frameFresh is how long a frame shows that its sender lives. Links that matter are probed
 	// every five seconds.
 	frameFresh = 7 * time.Second
@@ -55,6 +57,8 @@ type Part struct {
 	isolated   core.Instant            // since when the detector is isolated; 0: it is not
 	caughtUp   core.Instant            // when the log first had this start up; 0: not yet
 	upIndex    uint64                  // of that entry
+	upWall     int64                   // its Unix time
+	stored     uint64                  // the index that this node had applied when it first heard a member
 	nextPing   core.Instant            // Never until a member is heard, and after the last ping
 	lastPinged core.NodeID             // members are pinged in the order of their IDs
 }
@@ -96,10 +100,10 @@ func (p *Part) record(id core.NodeID, c contact) {
 		}
 	}
 	if len(p.heard) == 0 { // the network works
-		p.nextPing = p.view.Now()
-		if !p.view.Small() { // the log is likely to come first
-			p.nextPing = p.nextPing.Add(p.periods(verdictPeriods))
-		}
+		p.stored = p.view.Ledger().Applied()
+	}
+	if !p.heard[id].ever && p.lastPinged == 0 {
+		p.nextPing = min(p.nextPing, p.view.Now().Add(p.firstPingDelay(id, c.instance)))
 	}
 	first := c.answered > p.heard[id].answered
 	c.ever = true
@@ -108,6 +112,19 @@ func (p *Part) record(id core.NodeID, c contact) {
 	if first {
 		p.host.Answered(id)
 	}
+}
+
+// firstPingDelay returns how long the log gets to bring word of the members, given one that this
+// node has just heard. If that has restarted too, as after a power cut, all would ping all.
+func (p *Part) firstPingDelay(id core.NodeID, instance core.Instance) time.Duration {
+	m, known := p.view.Ledger().Directory().Member(id)
+	switch {
+	case !p.view.Small():
+		return p.periods(verdictPeriods)
+	case known && (core.Instance(m.Row.Instance) < instance || m.Index > p.stored):
+		return p.periods(bootPeriods)
+	}
+	return 0
 }
 
 // HasAnswered reports whether a start of a member has shown that messages pass in both directions.
@@ -130,6 +147,7 @@ func (p *Part) Advance() {
 		own, _ := p.view.Ledger().Directory().Member(p.view.ID())
 		p.caughtUp = p.view.Now()
 		p.upIndex = own.Index
+		p.upWall = own.SinceNanos
 	}
 	if !p.view.Members().Isolated() {
 		p.isolated = 0
@@ -159,7 +177,11 @@ func (p *Part) pingUnheard() {
 	}
 	p.nextPing = p.view.Now().Add(p.periods(1))
 	first := max(0, slices.IndexFunc(unheard, func(row member.Row) bool { return row.ID > p.lastPinged }))
-	for i := range min(len(unheard), cluster.SmallCluster) {
+	count := min(len(unheard), cluster.SmallCluster)
+	if !p.view.Small() && p.view.Overload.Slack() > 0 { // the pings would only delay the log
+		count = 1
+	}
+	for i := range count {
 		row := unheard[(first+i)%len(unheard)]
 		p.lastPinged = row.ID
 		p.host.Ping(row)
@@ -273,7 +295,7 @@ func (p *Part) hasWord(id core.NodeID) bool {
 		return true
 	case p.caughtUp == 0:
 		return false
-	case m.Index >= p.upIndex:
+	case m.Index >= p.upIndex, p.cameUpTogether(m):
 		return true
 	case len(p.heard) == 0: // an only voter catches up with nothing but its own disk
 		return false
@@ -281,6 +303,12 @@ func (p *Part) hasWord(id core.NodeID) bool {
 	// After an outage of all, the log has members up that are still off. A small cluster can afford
 	// to ask each of them until the leader has had the time to find out.
 	return !p.view.Small() || p.view.Now().Sub(p.caughtUp) >= p.periods(verdictPeriods)
+}
+
+// cameUpTogether reports whether the leader put a member up shortly before this node, and this
+// node's disk did not have that entry.
+func (p *Part) cameUpTogether(m *wire.Agreed) bool {
+	return p.stored != 0 && m.Index > p.stored && time.Duration(p.upWall-m.SinceNanos).Abs() < p.periods(verdictPeriods)
 }
 
 // reachedWithoutUDP reports whether a node that gets no datagrams has evidence of a member: its
