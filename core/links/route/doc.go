@@ -30,7 +30,8 @@
 // While a relay is in use, both it and the direct link are probed. The machine
 // returns to the direct link after two answers in a row.
 //
-// A relay that the caller reports as Silent starts a search for all paths through it.
+// A relay that the caller reports as Silent starts a search for all paths through it. So does,
+// for one path, a probe of the peer that arrives only on the direct link.
 //
 // # After an outage
 //

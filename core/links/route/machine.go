@@ -328,6 +328,7 @@ func (m *Machine) tick(now core.Instant) {
 	m.next = core.Never
 	for _, peer := range slices.Sorted(maps.Keys(m.paths)) {
 		p := m.paths[peer]
+		m.checkRelay(now, p)
 		if now >= p.due {
 			p.due = core.Never
 			m.visit(now, p)

@@ -19,6 +19,9 @@ type outage struct {
 	// Until preferDirect, one direct answer ends the use of a relay. The relay has then only won
 	// the race after an outage, and the link is not known to be unreliable.
 	preferDirect core.Instant
+
+	relayed  core.Instant // when the peer last probed through a relay
+	relayDue core.Instant // when it should have done so again, or 0
 }
 
 // Hear records that something has arrived from a peer on the direct link. It reports whether that
@@ -58,4 +61,31 @@ func (m *Machine) avoid(now core.Instant, relay core.NodeID) {
 			m.beginSearch(now, p)
 		}
 	}
+}
+
+// expectRelayedProbe notes a probe of a peer that this member reaches through a relay. Such a peer
+// probes both ways at once. If only the direct probe comes, the relay has failed, or the peer has
+// left it. The peer may be the only one of the two that can see the relay fall silent.
+func (m *Machine) expectRelayedProbe(now core.Instant, p *path, via core.NodeID) {
+	patience := directPatience + 3*m.trip(p.peer)
+	switch {
+	case via != 0:
+		p.relayed = now
+		p.relayDue = 0
+	case p.via != 0 && p.relayDue == 0 && now.Sub(p.relayed) > patience:
+		p.relayDue = now.Add(patience)
+		m.next = min(m.next, p.relayDue)
+	}
+}
+
+// checkRelay begins a search if the relayed probe has not come.
+func (m *Machine) checkRelay(now core.Instant, p *path) {
+	if now < p.relayDue {
+		m.next = min(m.next, p.relayDue)
+		return
+	}
+	if p.relayDue != 0 && p.via != 0 && p.searching == 0 {
+		m.beginSearch(now, p)
+	}
+	p.relayDue = 0
 }

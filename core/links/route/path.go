@@ -143,9 +143,11 @@ func (m *Machine) beginSearch(now core.Instant, p *path) {
 // sign that the direct link is broken.
 func (m *Machine) asked(now core.Instant, ev Asked) {
 	p := m.paths[ev.Peer]
-	switch {
-	case p == nil:
+	if p == nil {
 		return
+	}
+	m.expectRelayedProbe(now, p, ev.Via)
+	switch {
 	case ev.Via == 0:
 		if p.searching != 0 && p.rounds > 0 {
 			m.probe(now, p, 0)
