@@ -313,7 +313,7 @@ func (m *Machine) switchTo(now core.Instant, p *path, via core.NodeID) {
 		p.expected = now
 	}
 	if p.via != 0 && via == 0 {
-		p.grace = now.Add(relayedEvery + m.probeLimit(p))
+		p.grace = now.Add(relayedEvery + m.probeLimit(p) + directPatience) // until the second probe is answered
 	}
 	if via != p.via {
 		p.via, p.samples = via, samples{}
