@@ -1,14 +1,8 @@
 package sim
 
 import (
-	"flag"
 	"runtime/debug"
 	"testing"
-)
-
-var (
-	oneSeed = flag.Uint64("seed", 0, "run this seed only")
-	tracing = flag.Bool("trace", false, "with -seed: print every event and effect")
 )
 
 func TestMain(m *testing.M) {

@@ -2,8 +2,6 @@ package sim
 
 import (
 	"errors"
-	"flag"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -11,41 +9,25 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger/directory"
 	"hb/core/node/status"
+	"hb/core/sim/simtest"
 )
 
-var failoverSeeds = flag.Uint64("failovers", 100, "how many seeds the tests of random failovers run")
-
-// failoverOptions returns the options for each seed that the flags choose, by default from first on.
-func failoverOptions(first uint64) []Options {
-	count := *failoverSeeds
-	if testing.Short() {
-		count = 10
-	}
-	if *oneSeed != 0 {
-		first = *oneSeed
-		count = 1
-	}
-	var all []Options
-	for seed := first; seed < first+count; seed++ {
-		o := Options{Seed: seed, Sealed: seed%3 == 0}
-		if *tracing {
-			o.Trace = os.Stdout
-		}
-		all = append(all, o)
-	}
-	return all
+// failoverOptions returns the options of a seed.
+func failoverOptions(seed uint64) Options {
+	return Options{Seed: seed, Sealed: seed%3 == 0, Trace: simtest.Trace()}
 }
 
 func TestEveryRecoveryIsQuick(t *testing.T) {
-	for _, o := range failoverOptions(1) {
-		if v, ok := errors.AsType[*Violation](failoverDrill(o, &Report{})); ok {
-			t.Errorf("-seed %d: %s: %s", o.Seed, v.Invariant, v.Detail)
+	simtest.Each(t, simtest.Counts{Short: 10, Full: 100, First: 1}, func(t *testing.T, seed uint64) {
+		if v, ok := errors.AsType[*Violation](failoverDrill(failoverOptions(seed), &Report{})); ok {
+			t.Errorf("%s: %s", v.Invariant, v.Detail)
 		}
-	}
+	})
 }
 
 func TestRecoveryIsQuickWithOneVoter(t *testing.T) {
-	for _, o := range failoverOptions(0) {
+	simtest.Each(t, simtest.Counts{Short: 10, Full: 100}, func(t *testing.T, seed uint64) {
+		o := failoverOptions(seed)
 		o.Nodes = 2 + int(o.Seed%2)
 		o.Voters = 1
 		w := New(o)
@@ -56,9 +38,9 @@ func TestRecoveryIsQuickWithOneVoter(t *testing.T) {
 		}
 		w.Close()
 		if v, ok := errors.AsType[*Violation](w.Err()); ok {
-			t.Errorf("-seed %d: %s: %s", o.Seed, v.Invariant, v.Detail)
+			t.Errorf("%s: %s", v.Invariant, v.Detail)
 		}
-	}
+	})
 }
 
 // onThreeVoters plays a script on several seeds.

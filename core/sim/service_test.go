@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hb/core/consensus/ledger/directory"
+	"hb/core/sim/simtest"
 )
 
 // addressLease is the default lease of hb lock --address.
@@ -35,12 +36,8 @@ func stutter(w *World, luck *rand.Rand, stop, run time.Duration, end moment) {
 // leader, the other voters, and then the rest.
 func onManySeeds(t *testing.T, members int, script func(d *failovers, hosts []int)) {
 	t.Helper()
-	seeds := *failoverSeeds
-	if testing.Short() {
-		seeds = 10
-	}
-	for seed := range seeds {
-		w := New(Options{Seed: seed, Nodes: members, Voters: 3})
+	simtest.Each(t, simtest.Counts{Short: 10, Full: 100}, func(t *testing.T, seed uint64) {
+		w := New(Options{Seed: seed, Nodes: members, Voters: 3, Trace: simtest.Trace()})
 		d := startFailovers(w, w.chance("script"))
 		hosts := voterHosts(w)
 		for i := range w.hosts {
@@ -51,9 +48,9 @@ func onManySeeds(t *testing.T, members int, script func(d *failovers, hosts []in
 		script(d, hosts)
 		w.Close()
 		if v := w.broken; v != nil {
-			t.Errorf("seed %d: %s: %s", seed, v.Invariant, v.Detail)
+			t.Errorf("%s: %s", v.Invariant, v.Detail)
 		}
-	}
+	})
 }
 
 func TestAHealthyHolderOutlastsAnElection(t *testing.T) {

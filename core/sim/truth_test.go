@@ -17,6 +17,7 @@ import (
 	"hb/core/node/status"
 	"hb/core/problems"
 	collect "hb/core/problems/gather"
+	"hb/core/sim/simtest"
 	"hb/core/sim/truth"
 	"hb/core/wire"
 )
@@ -27,7 +28,7 @@ var (
 )
 
 // The whole table takes up to ten minutes, so scripts/soak plays it. Other runs skip through it in strides
-// that share no factor with the number of values in a column. Without -short, they play each fault of
+// that share no factor with the number of values in a column. With -full, they play each fault of
 // each target in each cluster at least twice.
 const (
 	truthStride      = 5
@@ -38,15 +39,15 @@ func TestNodesTellTheTruth(t *testing.T) {
 	stride := truthStride
 	if *truthAll {
 		stride = 1
-	} else if testing.Short() {
+	} else if !simtest.Full() {
 		stride = truthStrideShort
 	}
-	for i, s := range truth.Situations() {
-		if i%stride != 0 {
-			continue
-		}
-		t.Run(s.String(), func(t *testing.T) { playSituation(t, s, *truthSeed+uint64(i)) })
-	}
+	all := truth.Situations()
+	rows := uint64((len(all) + stride - 1) / stride)
+	simtest.Each(t, simtest.Counts{Short: rows, Full: rows}, func(t *testing.T, row uint64) {
+		i := row * uint64(stride)
+		t.Run(all[i].String(), func(t *testing.T) { playSituation(t, all[i], *truthSeed+i) })
+	})
 }
 
 // If an idle leader loses TCP together with members that do not vote, the time for the election
@@ -61,7 +62,7 @@ func TestANewLeaderPutsDownMembersWithoutTCPInTime(t *testing.T) {
 }
 
 func playSituation(t *testing.T, s truth.Situation, seed uint64) {
-	w := New(Options{Seed: seed, Nodes: s.Members, Voters: s.Voters, Sealed: true, Log: replog.Limits{SnapshotEntries: 10_000}})
+	w := New(Options{Seed: seed, Nodes: s.Members, Voters: s.Voters, Sealed: true, Log: replog.Limits{SnapshotEntries: 10_000}, Trace: simtest.Trace()})
 	defer w.Close()
 	trial := &truthTrial{t: t, w: w}
 	trial.play(s)

@@ -3,22 +3,25 @@ package linear
 import (
 	"runtime/debug"
 	"testing"
+
+	"hb/core/sim/simtest"
 )
 
-// The seeds follow the eight that core/sim/chaostest runs. scripts/soak seeds runs more.
+// The seeds follow the eight that core/sim runs. scripts/soak seeds runs more.
 func TestSeedsWithLastingFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED by -short: the seeds are NOT tested in this run")
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // simulations are small and short-lived
-	const first, count = 9, 50
-	for seed := uint64(first); seed < first+count; seed++ {
-		report, err := Simulate(SeedOptions(seed))
+	simtest.Each(t, simtest.Counts{Short: 4, Full: 50, First: 9}, func(t *testing.T, seed uint64) {
+		o := SeedOptions(seed)
+		o.Trace = simtest.Trace()
+		report, err := Simulate(o)
 		if err == nil {
 			err = Replay(SeedOptions(seed), report)
 		}
 		if err != nil {
-			t.Fatalf("%v\nreplay: scripts/soak seeds --seed %d --trace", err, seed)
+			t.Fatal(err)
 		}
-	}
+	})
 }

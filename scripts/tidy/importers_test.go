@@ -29,7 +29,7 @@ func reservedPackages() []reserved {
 		{"hb/commands/apptest", nil, "it is for tests"},
 		{"hb/scripts/fakeclock", nil, "it is for tests"},
 		{"hb/commands/fakenode", []string{"commands/apptest/"}, "it is for tests"},
-		{"testing", []string{"scripts/fakeclock/", "core/membership/detect/detecttest/", "core/wire/alloctest/", "core/wire/released/", "core/client/clienttest/", "netutil/nettest/", "core/daemon/service/servicetest/", "core/text/shellwords/shelltest/", "commands/apptest/"}, "it is for tests"},
+		{"testing", []string{"scripts/fakeclock/", "core/sim/simtest/", "core/membership/detect/detecttest/", "core/wire/alloctest/", "core/wire/released/", "core/client/clienttest/", "netutil/nettest/", "core/daemon/service/servicetest/", "core/text/shellwords/shelltest/", "commands/apptest/"}, "it is for tests"},
 	}
 }
 

@@ -31,7 +31,7 @@ var poolBugs = []bug{
 		"core/consensus/ledger/trim.go",
 		" || added.bytes > maxAddedBytes {",
 		" {",
-	}}}, "core/sim/pooldrill.TestWorkersBesideALiar"},
+	}}}, "TestWorkersBesideALiar"},
 	{mutant{"pool: a forgotten worker keeps its bytes", []change{{
 		"core/consensus/ledger/trim.go",
 		"if !body.Forget.GetLapsed() {",

@@ -6,7 +6,7 @@ var resultBugs = []bug{
 		"core/tasks/runner/attempt.go",
 		"\tcase a.mustSend(r):\n\t\tm.beginSending(now, a, r)\n",
 		"",
-	}}}, "core/sim/pooldrill.TestWorkersBesideALiar"},
+	}}}, "TestWorkersBesideALiar"},
 	{mutant{"results: a restart skips the hand-over", []change{{
 		"core/tasks/runner/handover.go",
 		"\tintent.Replicate = true\n",

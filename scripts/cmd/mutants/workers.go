@@ -6,12 +6,12 @@ var workerBugs = []bug{
 		"core/node/workers/clean.go",
 		"\tm.SetUnknown(nil)\n",
 		"",
-	}}}, "core/sim/pooldrill.TestWorkersBesideALiar"},
+	}}}, "TestWorkersBesideALiar"},
 	{mutant{"worker: it learns the tasks of others", []change{{
 		"core/node/workers/frames.go",
 		"if !p.holds(id, body.Kill.Fence) {",
 		"if false {",
-	}}}, "core/sim/pooldrill.TestWorkersBesideALiar"},
+	}}}, "TestWorkersBesideALiar"},
 	{mutant{"worker: it reads every value", []change{{
 		"core/node/workers/ask.go",
 		"if !allowed(key) {",
