@@ -114,7 +114,11 @@ func (k *holder) carry(f hold.Effect) {
 		l.w.ask(l.w.hosts[k.host], locks.Want{Name: serviceLock, Reason: f.Reason, Tries: f.Tries, Exited: f.Exited}, func(*Call) {})
 	case hold.Exit:
 		k.exit()
-	case hold.Announce, hold.Note:
+	case hold.Note:
+		if f.Warn && l.onLoss != nil && k.running[hold.Command] != nil {
+			l.onLoss(k, f.Text)
+		}
+	case hold.Announce:
 	default:
 		panic(fmt.Sprintf("sim: no way to carry out %T", f))
 	}

@@ -31,6 +31,8 @@ type lockers struct {
 	luck   *rand.Rand
 	minted uint64
 	closed bool // nothing new is begun
+	// onLoss, if set, hears of each service that must stop, and why.
+	onLoss func(k *holder, why string)
 
 	working   []*holder      // whose command runs, or whose address is in use
 	addresses map[int]moment // by host: until when its kernel has the shared address

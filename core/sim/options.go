@@ -77,6 +77,8 @@ type Network struct {
 	// dropped, that it arrives twice, and that it is overtaken. A lost piece of
 	// a stream is sent again and only costs time.
 	Loss, Duplicate, Reorder float64
+	// Stragglers lets frames outlive their connections, and take side streams (stragglers.go).
+	Stragglers bool
 }
 
 // Storage is how long disks take.

@@ -37,6 +37,8 @@ type referee struct {
 
 	handOvers handOverBook
 	resumes   resumeBook
+	// onOutcome, if set, sees what each command of the agreed log has done.
+	onOutcome func(*ledger.Outcome)
 
 	// reconfigured is when the voters or learners changed last.
 	reconfigured moment
@@ -129,6 +131,9 @@ func (r *referee) apply(rec status.LogRecord, entry *wire.Entry) {
 	}
 	for _, o := range r.ledger.Apply(rec.Index, entry) {
 		r.check("a closed grant comes back only where that does no harm", r.resumes.see(&o, r.tasks.last(o.Task)))
+		if r.onOutcome != nil {
+			r.onOutcome(&o)
+		}
 		for _, t := range o.Also {
 			r.check("a task has one final record, and its grants only advance", r.tasks.see(t))
 		}

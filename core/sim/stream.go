@@ -64,6 +64,9 @@ type parcel struct {
 func (n *network) frame(from *host, e node.SendFrame, whom core.NodeID) {
 	to := n.w.hostAt(e.To)
 	next := parcel{whom: whom, data: e.Data}
+	if n.sendAside(from, to, e) {
+		return
+	}
 	if e.Via.IsValid() {
 		n.relay(from, e)
 		return
@@ -340,6 +343,7 @@ func (n *network) answered(s *stream) {
 // lose ends a stream with all that is under way in it, and tells who dialled it.
 func (n *network) lose(s *stream, after time.Duration, refused bool) {
 	delete(n.streams, [2]int{s.from.i, s.to.i})
+	n.salvage(s)
 	to, life := s.to.addr, s.life[0]
 	if s.made {
 		n.w.after(after, func() { s.from.deliver(life, node.StreamLost{To: to, Refused: refused}) })
@@ -353,6 +357,7 @@ func (n *network) lose(s *stream, after time.Duration, refused bool) {
 // the host still has power and the way is open, else when they next send.
 func (n *network) reset(h *host) {
 	for i := range n.w.hosts {
+		n.salvage(n.streams[[2]int{h.i, i}])
 		delete(n.streams, [2]int{h.i, i})
 		s := n.streams[[2]int{i, h.i}]
 		if s != nil && !s.forgotten(n.w.now) && h.powered && n.passes(h, s.from) && !n.links[h.i][i].NoTCP {
