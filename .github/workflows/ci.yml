@@ -16,6 +16,10 @@ jobs:
   test:
     runs-on: ubuntu-latest
     timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [simulations, race, clusters]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -24,5 +28,5 @@ jobs:
         with:
           go-version-file: go.mod
       # The tests with real nodes need root, for network namespaces of their own.
-      - name: Run every test and check
-        run: sudo env "PATH=$PATH" CI=true .ci/run
+      - name: Run one part of the tests and checks
+        run: sudo env "PATH=$PATH" CI=true .ci/run ${{ matrix.part }}

@@ -27,6 +27,9 @@ var globalsRule = rule{
 	why:  "state in a package belongs to nobody: two nodes in one process would share it, and a seed would not decide it",
 	check: func(t *tree) (found []finding) {
 		for _, dir := range t.dirs() {
+			if dir == "core/sim/simtest" { // go test parses only flags that exist before it starts
+				continue
+			}
 			code := t.code(dir)
 			changed := map[string]bool{}
 			for _, f := range code {

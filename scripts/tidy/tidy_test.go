@@ -26,7 +26,7 @@ func rules() []rule {
 	return []rule{
 		floorsRule, subjectsRule, mapRule, methodsRule, hostRule, purityRule, orderRule, globalsRule, startupRule,
 		importersRule, wordingRule, statementRule, packageDocsRule, exportedDocsRule, sleepRule, skipRule, stopRule,
-		decodersRule, messagesRule, weighedRule, schemaRule, commandsRule, configRule,
+		decodersRule, messagesRule, weighedRule, schemaRule, commandsRule, configRule, simulationsRule,
 		placesRule, namedFilesRule, fileLengthRule, functionLengthRule,
 	}
 }

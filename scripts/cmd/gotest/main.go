@@ -6,13 +6,18 @@
 //	SKIPPED package.Test: reason
 //	PROGRESS 12 of 84 packages done; running: commands core/daemon
 //
-// Usage: go run ./scripts/cmd/gotest [-race] [flags of go test]
+// Usage: go run ./scripts/cmd/gotest [-race] [-only=PART] [flags of go test]
 //
 // The race detector makes a program up to ten times slower, so -race is only for packages
 // of hb in which something runs at the same time as something else: not for most of them,
 // nor for simulations and the tools below scripts, which compute for minutes, each worker
 // by itself. And results are taken from the cache only of packages that start no programs:
 // go test does not see when a program changes or is installed.
+//
+// The packages whose tests make worlds go through package simrun, which has a cache of its own.
+//
+// PART is simulations (with all else that only computes), race (what the race detector is for) or
+// clusters (the rest, which starts programs).
 //
 // With -short, the packages of tools and experiments are skipped without being built.
 //
@@ -28,27 +33,41 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 )
 
 func main() {
 	race := slices.Contains(os.Args, "-race")
-	flags := slices.DeleteFunc(os.Args[1:], func(flag string) bool { return flag == "-race" })
+	flags := slices.DeleteFunc(slices.Clone(os.Args[1:]), func(flag string) bool { return flag == "-race" || strings.HasPrefix(flag, "-only=") })
 	all, err := packages()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "gotest:", err)
 		os.Exit(1)
 	}
+	for _, flag := range os.Args {
+		if part, is := strings.CutPrefix(flag, "-only="); is {
+			maps.DeleteFunc(all, func(k kind, _ []string) bool { return k.part() != part })
+		}
+	}
 	short := slices.Contains(flags, "-short")
-	niceness := "10"
+	niceness := 10
 	if short {
 		skipTools(all)
-		niceness = "2" // or else a run beside other programs would take ten times as long
+		niceness = 2 // or else a run beside other programs would take ten times as long
 	}
 	var runs sync.WaitGroup // side by side: those with real nodes wait for most of their time
 	var failed atomic.Bool
 	out := newSummary(os.Stdout)
+	if names := all[simulation]; len(names) > 0 {
+		delete(all, simulation)
+		runs.Go(func() {
+			if !out.simulate(names, short, niceness) {
+				failed.Store(true)
+			}
+		})
+	}
 	for _, names := range all {
 		out.packages += len(names)
 	}
@@ -56,7 +75,7 @@ func main() {
 		args := append([]string{"go", "test", "-json"}, flags...)
 		if kind == pure {
 			args = append([]string{"env", "GOGC=400", "GOMEMLIMIT=2GiB"}, args...) // small heaps and much garbage
-			args = append([]string{"nice", "-n", niceness}, args...)               // tests with real clocks go first
+			args = append([]string{"nice", "-n", strconv.Itoa(niceness)}, args...) // tests with real clocks go first
 		} else {
 			args = append(args, "-count=1")
 		}
@@ -82,7 +101,7 @@ func main() {
 
 // skipTools removes the packages of tools and experiments, and prints a line for each.
 func skipTools(all map[kind][]string) {
-	tool := regexp.MustCompile(`/(scripts/(cmd/.*|linear|systemd)|sim/(lab|balance))$`)
+	tool := regexp.MustCompile(`/(scripts/(cmd/.*|linear|simrun|systemd)|sim/(lab|balance))$`)
 	for kind, names := range maps.Clone(all) {
 		delete(all, kind)
 		for _, name := range names {

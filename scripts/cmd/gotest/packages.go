@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"hb/scripts/simrun"
 )
 
 // listed is what go list tells of a package, or of one as its tests have it.
@@ -28,7 +30,13 @@ const (
 	pure       kind = iota // it only computes: results are cached
 	outward                // it starts other programs
 	concurrent             // it does several things at once, and is neither a tool nor a simulation
+	simulation             // its tests make worlds, and go through package simrun
 )
+
+// part returns the part of scripts/test --all that tests such packages.
+func (k kind) part() string {
+	return [...]string{pure: "simulations", simulation: "simulations", concurrent: "race", outward: "clusters"}[k]
+}
 
 // traits is a set of behaviours found in source code.
 type traits uint8
@@ -42,6 +50,8 @@ const (
 // module. The goroutines of tools and simulations are independent workers.
 func kindOf(name string, t traits) kind {
 	switch {
+	case slices.Contains(simrun.Packages(), strings.TrimPrefix(name, "hb/")):
+		return simulation
 	case t&startsGoroutines != 0 && !strings.Contains(name, "/scripts/") && !strings.Contains(name+"/", "/sim/"):
 		return concurrent
 	case t&startsPrograms != 0:
@@ -53,6 +63,8 @@ func kindOf(name string, t traits) kind {
 // packages lists those that have tests.
 func packages() (map[kind][]string, error) {
 	list := exec.Command("go", "list", "-deps", "-test", "-json=ImportPath,Dir,ForTest,GoFiles,Deps,Module", "./...")
+	// The patterns of -gcflags in GOFLAGS would be matched against each package, which takes seconds.
+	list.Env = append(os.Environ(), "GOFLAGS=-buildvcs=false")
 	list.Stderr = os.Stderr
 	out, err := list.Output()
 	if err != nil {

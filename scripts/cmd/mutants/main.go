@@ -80,7 +80,7 @@ func run(only string, seeds int) (missed int, err error) {
 
 // copyModule copies the sources of the simulator and of hb, which some tests build, to dir.
 func copyModule(dir string) error {
-	for _, name := range []string{"commands", "core", "man", "netutil", "scripts/cmd", "scripts/linear"} {
+	for _, name := range []string{"commands", "core", "man", "netutil", "scripts/cmd", "scripts/linear", "scripts/simrun"} {
 		if err := os.CopyFS(filepath.Join(dir, name), os.DirFS(name)); err != nil {
 			return err
 		}

@@ -1,10 +1,13 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os/exec"
 	"slices"
 	"strings"
+
+	"hb/scripts/simrun"
 )
 
 // bug is a mutant and what must catch it.
@@ -20,7 +23,7 @@ func planted() (all []bug) {
 	for _, m := range slices.Concat(mutants, timeMutants, networkMutants) {
 		all = append(all, bug{mutant: m})
 	}
-	return slices.Concat(all, scriptedBugs, probeBugs, userBugs, execBugs, workerBugs, resultBugs, copyBugs, poolBugs, linkBugs, eventBugs, retentionBugs, fileBugs, leaseBugs, serviceBugs, libraryBugs, daemonBugs, inputBugs, scheduleBugs, voterRules, detectorRules, failoverBugs, logRules)
+	return slices.Concat(all, scriptedBugs, probeBugs, userBugs, execBugs, workerBugs, resultBugs, copyBugs, poolBugs, linkBugs, eventBugs, retentionBugs, fileBugs, leaseBugs, serviceBugs, libraryBugs, daemonBugs, inputBugs, scheduleBugs, voterRules, detectorRules, failoverBugs, aftermathBugs, logRules)
 }
 
 // runTest runs one test in the module at dir. It returns "" if the test passes.
@@ -28,6 +31,9 @@ func runTest(dir, name string) (string, error) {
 	pkg := "core/sim"
 	if before, after, ok := strings.Cut(name, "."); ok {
 		pkg, name = before, after
+	}
+	if slices.Contains(simrun.Packages(), pkg) {
+		return runSimulation(dir, pkg, name)
 	}
 	test := exec.Command("go", "test", "-vet=off", "./"+pkg, "-run", "^"+name+"$")
 	test.Dir = dir
@@ -39,4 +45,29 @@ func runTest(dir, name string) (string, error) {
 		return "caught by " + name, nil
 	}
 	return "", fmt.Errorf("the test failed in an unknown way: %w\n%.2000s", err, out)
+}
+
+// runSimulation is runTest for a test that makes worlds. It stops at the first seed that fails.
+func runSimulation(dir, pkg, name string) (string, error) {
+	tests := simrun.Tests{Root: dir, Packages: []string{pkg}, Pattern: "^" + name + "$", Args: []string{"-test.failfast"}}
+	if name == hunt {
+		tests.Args = append(tests.Args, fmt.Sprint("-seeds=", huntSeeds))
+		tests.Parts = huntSeeds / 10
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	var failed simrun.Result
+	err := tests.Run(ctx, simrun.Pool{}, func(r simrun.Result) {
+		if r.Err != nil {
+			failed = r
+			stop()
+		}
+	})
+	switch {
+	case err != nil || failed.Err == nil:
+		return "", err
+	case strings.Contains(failed.Output, "--- FAIL: "+name):
+		return "caught by " + name, nil
+	}
+	return "", fmt.Errorf("the test failed in an unknown way: %w\n%.2000s", failed.Err, failed.Output)
 }

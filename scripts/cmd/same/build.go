@@ -1,16 +1,17 @@
 package main
 
 import (
-	"crypto/sha256"
+	"context"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
 	"hb/core/sim"
+	"hb/scripts/simrun"
 )
 
 // A build is one side of the comparison.
@@ -30,95 +31,88 @@ func checkOut(rev, dir string) ([2]build, error) {
 	return builds, err
 }
 
-// compileSimulator builds the programs that run seeds and scenarios.
-func (b build) compileSimulator() error {
-	if _, err := output("go", "build", "-C", b.source, "-trimpath", "-buildvcs=false", "-o", filepath.Join(b.bin, "seeds"), "./scripts/cmd/seeds"); err != nil {
-		return err
-	}
-	_, err := output("go", "test", "-C", b.source, "-trimpath", "-buildvcs=false", "-vet=off", "-c", "-o", filepath.Join(b.bin, "scenarios"), "./core/sim")
+// compileSeeds builds the program that runs seeds.
+func (b build) compileSeeds() error {
+	_, err := output("go", "build", "-C", b.source, "-trimpath", "-buildvcs=false", "-o", filepath.Join(b.bin, "seeds"), "./scripts/cmd/seeds")
 	return err
 }
 
-func (b build) seeds(args ...string) *exec.Cmd {
-	return exec.Command(filepath.Join(b.bin, "seeds"), append(args, "--once")...)
+// A recording says what the worlds of a build print, and takes the result of each unit.
+type recording struct {
+	what string // a value of sim.RecordVariable
+	pool simrun.Pool
+	done func(simrun.Result)
 }
 
-func (b build) scenarios(pattern string) *exec.Cmd {
-	cmd := exec.Command(filepath.Join(b.bin, "scenarios"), "-test.v", "-test.run", pattern)
-	cmd.Dir = filepath.Join(b.source, "core", "sim")
-	return cmd
+func (r recording) env() []string { return []string{sim.RecordVariable + "=" + r.what} }
+
+// runSeeds runs count seeds from the first.
+func (b build) runSeeds(first, count uint64, r recording) error {
+	program := filepath.Join(b.bin, "seeds")
+	inputs, err := simrun.Checksum(program)
+	if err != nil {
+		return err
+	}
+	var units []simrun.Unit
+	for i := range count {
+		seed := fmt.Sprint(first + i)
+		units = append(units, simrun.Unit{Name: seed, Program: program, Args: []string{"--once", "--seed", seed}, Env: r.env(), Inputs: inputs})
+	}
+	r.pool.Run(context.Background(), units, func(result simrun.Result) []simrun.Unit {
+		r.done(result)
+		return nil
+	})
+	return nil
+}
+
+// runScenarios runs the tests that match a pattern. hb 0.9 had some of them in packages of their own.
+func (b build) runScenarios(pattern string, r recording) error {
+	packages := slices.DeleteFunc(append(simrun.Packages(), "core/sim/chaostest", "core/sim/pooldrill"), func(dir string) bool {
+		_, err := os.Stat(filepath.Join(b.source, dir))
+		return err != nil
+	})
+	tests := simrun.Tests{Root: b.source, Packages: packages, Pattern: pattern, Env: r.env()}
+	if r.what == "lines" { // they are compared in their order
+		tests.Parts = 1
+	}
+	return tests.Run(context.Background(), r.pool, r.done)
 }
 
 // runAll runs the scenarios that match pattern, and the first seeds.
 func (b build) runAll(seeds int, pattern string) (result, error) {
-	r := result{hashes: map[string][]string{}}
-	count := strconv.Itoa(seeds)
-	for _, cmd := range []*exec.Cmd{b.scenarios(pattern), b.seeds("--seeds", count, "--failures", count)} {
-		out, err := cachedHashes(cmd)
-		if err != nil {
-			return r, err
+	all := result{hashes: map[string][]string{}}
+	hashes := recording{"hashes", simrun.Pool{Cache: simrun.OpenCache()}, func(r simrun.Result) {
+		failed := len(all.failed)
+		all.parse(r.Output)
+		if r.Err != nil && len(all.failed) == failed {
+			all.failed = append(all.failed, r.Name)
 		}
-		r.parse(out)
+	}}
+	if err := errors.Join(b.runScenarios(pattern, hashes), b.runSeeds(1, uint64(seeds), hashes)); err != nil {
+		return all, err
 	}
-	if len(r.hashes) == 0 {
-		return r, errors.New("a build has recorded no hash: the commit is older than this tool, or nothing was selected")
+	if len(all.hashes) == 0 {
+		return all, errors.New("a build has recorded no hash: the commit is older than this tool, or nothing was selected")
 	}
-	return r, nil
+	return all, nil
 }
 
-// cachedHashes returns what cmd prints when it records hashes.
-func cachedHashes(cmd *exec.Cmd) (string, error) {
-	program, err := os.ReadFile(cmd.Path)
-	if err != nil {
-		return "", err
-	}
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		return "", err
-	}
-	name := filepath.Join(cache, "hb-same", fmt.Sprintf("%x", sha256.Sum256(fmt.Append(program, cmd.Args[1:]))))
-	if out, err := os.ReadFile(name); err == nil {
-		return string(out), nil
-	}
-	out, passed, err := record(cmd, "hashes")
-	if err != nil || !passed {
-		return out, err
-	}
-	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
-		return "", err
-	}
-	partial := fmt.Sprintf("%s.%d.%p", name, os.Getpid(), cmd)
-	if err := os.WriteFile(partial, []byte(out), 0o644); err != nil {
-		return "", err
-	}
-	return out, os.Rename(partial, name)
-}
-
-// record runs cmd and returns all that it prints. Failing tests and seeds, which exit
-// with 1, are not an error: the output names them.
-func record(cmd *exec.Cmd, what string) (out string, passed bool, err error) {
-	cmd.Env = append(os.Environ(), sim.RecordVariable+"="+what, "GOGC=400")
-	text, err := cmd.CombinedOutput()
-	if err != nil && cmd.ProcessState.ExitCode() != 1 {
-		return "", false, fmt.Errorf("%s: %w\n%s", cmd, err, text[max(0, len(text)-4000):])
-	}
-	return string(text), err == nil, nil
-}
-
-// traceOf returns the lines of the traces of cmd, each after its hash.
-func traceOf(cmd *exec.Cmd) ([]string, error) {
-	out, _, err := record(cmd, "lines")
-	if err != nil {
-		return nil, err
-	}
-	var lines []string
-	for line := range strings.Lines(out) {
-		if line, ok := strings.CutPrefix(line, sim.RecordPrefix); ok {
-			lines = append(lines, strings.TrimSpace(line))
+// trace returns the lines of the traces of a seed or test, each after its hash.
+func (b build) trace(name string) (lines []string, err error) {
+	r := recording{what: "lines", done: func(r simrun.Result) {
+		for line := range strings.Lines(r.Output) {
+			if line, ok := strings.CutPrefix(line, sim.RecordPrefix); ok {
+				lines = append(lines, strings.TrimSpace(line))
+			}
 		}
+	}}
+	if seed, notANumber := strconv.ParseUint(name, 10, 64); notANumber == nil {
+		err = b.runSeeds(seed, 1, r)
+	} else {
+		err = b.runScenarios("^"+strings.ReplaceAll(name, "/", "$/^")+"$", r)
 	}
-	if len(lines) == 0 {
-		return nil, fmt.Errorf("%s has simulated nothing", strings.Join(cmd.Args[1:], " "))
+	if err == nil && len(lines) == 0 {
+		err = fmt.Errorf("%s has simulated nothing", name)
 	}
-	return lines, nil
+	return lines, err
 }

@@ -26,7 +26,7 @@ func TestReport(t *testing.T) {
 		{"equal", tests, seeds, true, "4 seeds and scenarios of REV: 0 differ, 0 fail; 0 are new"},
 		{"cases in another order", strings.NewReplacer("01 seed 7", "02 seed 8", "02 seed 8", "01 seed 7").Replace(tests), seeds, true, "0 differ"},
 		{"a new test", tests + "=== RUN   TestC\nsim-hash 09 seed 1\n", seeds, true, "1 are new"},
-		{"another hash in a test", strings.Replace(tests, "03", "09", 1), seeds, false, "differs  TestB/x\n"},
+		{"another hash in a test", strings.Replace(tests, "03", "09", 1), seeds, false, "differs  TestB\n"},
 		{"another hash of a seed", tests, strings.Replace(seeds, "05", "09", 1), false, "differs  2\n"},
 		{"a seed that did not run", tests, "sim-hash 04 seed 1\n", false, "missing  2\n"},
 		{"a failed test", tests + "    --- FAIL: TestB/x (0.1s)\n", seeds, false, "fails    TestB/x\n"},

@@ -1,5 +1,5 @@
 // Command same checks that the work tree behaves like an earlier commit. It runs
-// random seeds and the scenario tests of core/sim on both, and names those whose
+// random seeds and the tests that make worlds on both, and names those whose
 // traces differ.
 //
 // Usage:
@@ -23,9 +23,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"strconv"
 	"strings"
-	"sync"
 )
 
 func main() {
@@ -64,7 +62,7 @@ func run(rev string, seeds int, pattern, trace string, ledger bool) (same bool, 
 		return compareLedgers(builds, seeds)
 	}
 	for _, b := range builds {
-		if err := b.compileSimulator(); err != nil {
+		if err := b.compileSeeds(); err != nil {
 			return false, err
 		}
 	}
@@ -72,14 +70,8 @@ func run(rev string, seeds int, pattern, trace string, ledger bool) (same bool, 
 		return traceBoth(builds, trace)
 	}
 	var results [2]result
-	var errs [2]error
-	var running sync.WaitGroup
 	for i, b := range builds {
-		running.Go(func() { results[i], errs[i] = b.runAll(seeds, pattern) })
-	}
-	running.Wait()
-	for _, err := range errs {
-		if err != nil {
+		if results[i], err = b.runAll(seeds, pattern); err != nil {
 			return false, err
 		}
 	}
@@ -90,11 +82,7 @@ func run(rev string, seeds int, pattern, trace string, ledger bool) (same bool, 
 func traceBoth(builds [2]build, name string) (same bool, err error) {
 	var traces [2][]string
 	for i, b := range builds {
-		cmd := b.scenarios("^" + strings.ReplaceAll(name, "/", "$/^") + "$")
-		if _, err := strconv.ParseUint(name, 10, 64); err == nil {
-			cmd = b.seeds("--seed", name)
-		}
-		if traces[i], err = traceOf(cmd); err != nil {
+		if traces[i], err = b.trace(name); err != nil {
 			return false, err
 		}
 	}

@@ -1,7 +1,6 @@
 // Command seeds runs many seeds of the simulator, in parallel by processes,
 // because a process can run only one at a time (core/sim says why). The parent
-// starts itself again with --worker, writes seeds to the workers' stdin and
-// reads a verdict a line from their stdout.
+// starts itself again with --worker for each seed, and reads the verdict from its stdout.
 package main
 
 import (
@@ -42,7 +41,7 @@ func main() {
 	flag.IntVar(&s.jobs, "jobs", runtime.NumCPU(), "processes")
 	flag.IntVar(&s.most, "failures", 5, "stop after so many failed seeds")
 	flag.StringVar(&s.profile, "profile", "", "with --seed: write a CPU profile here")
-	flag.BoolVar(&s.worker, "worker", false, "internal: read seeds from stdin")
+	flag.BoolVar(&s.worker, "worker", false, "internal: print the verdict on --seed")
 	flag.Parse()
 	os.Exit(s.run())
 }
@@ -50,7 +49,7 @@ func main() {
 func (s settings) run() int {
 	switch {
 	case s.worker:
-		return work(s, os.Stdin, os.Stdout)
+		return work(s, os.Stdout)
 	case s.seed != 0:
 		return single(s)
 	}

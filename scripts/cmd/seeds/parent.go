@@ -1,113 +1,69 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"hb/core/machinekit/mark"
-	"io"
 	"os"
-	"os/exec"
+	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/term"
+
+	"hb/core/machinekit/mark"
+	"hb/scripts/simrun"
 )
 
-// parallel spreads the seeds over worker processes and adds up their verdicts.
+// parallel runs each seed in a process of its own, and adds up the verdicts.
 func parallel(s settings) int {
-	t := collect(s, employ)
+	self, err := os.Executable()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	t := collect(s, self)
 	return t.close()
 }
 
-// collect calls worker in s.jobs goroutines, until all seeds have run or s.most have failed. It then
-// cancels the seeds that still run, since a bug can make a seed very slow.
-func collect(s settings, worker func(context.Context, settings, <-chan uint64, chan<- verdict) (died bool)) total {
-	seeds, verdicts := make(chan uint64), make(chan verdict)
+// collect runs a worker program on the seeds, until all have run or s.most have failed. It then ends
+// those that still run, since a bug can make a seed very slow.
+func collect(s settings, program string) total {
+	var units []simrun.Unit
+	for i := range s.seeds {
+		seed := fmt.Sprint(s.from + i)
+		units = append(units, simrun.Unit{Name: seed, Program: program, Args: []string{
+			"--worker", "--seed", seed, "--nodes", fmt.Sprint(s.nodes), "--time", s.time.String(),
+			fmt.Sprintf("--calm=%t", s.calm), "--detector=" + s.detector, "--spread=" + s.spread, fmt.Sprintf("--once=%t", s.once),
+		}})
+	}
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
-	go func() {
-		defer close(seeds)
-		for i := range s.seeds {
-			select {
-			case seeds <- s.from + i:
-			case <-ctx.Done():
-				return
-			}
-		}
-	}()
-	for range s.jobs {
-		go func() {
-			for ctx.Err() == nil && worker(ctx, s, seeds, verdicts) {
-			}
-			verdicts <- verdict{} // this job has ended
-		}()
-	}
 	t := total{settings: s, begin: time.Now(), terminal: term.IsTerminal(int(os.Stderr.Fd()))}
-	for ended := 0; ended < s.jobs; {
-		v := <-verdicts
-		if v.Seed == 0 {
-			ended++
-			continue
-		}
-		if ctx.Err() != nil {
-			continue
-		}
+	simrun.Pool{Jobs: s.jobs}.Run(ctx, units, func(r simrun.Result) []simrun.Unit {
+		v := verdictOf(r)
 		t.add(v)
 		if v.Failure != "" && t.failed == s.most {
 			stop()
 		}
-	}
+		return nil
+	})
 	return t
 }
 
-// employ starts one worker and gives it seeds while it lives; true says that it
-// died of one, and another is needed.
-func employ(ctx context.Context, s settings, seeds <-chan uint64, verdicts chan<- verdict) bool {
-	self, err := os.Executable()
+// verdictOf returns the verdict in the last line of a worker's output, and passes the other lines on.
+func verdictOf(r simrun.Result) (v verdict) {
+	last := strings.LastIndex(strings.TrimSpace(r.Output), "\n") + 1
+	fmt.Fprint(os.Stderr, r.Output[:last])
+	err := r.Err
+	if err == nil {
+		err = json.Unmarshal([]byte(r.Output[last:]), &v)
+	}
 	if err != nil {
-		panic(err)
+		v.Seed, _ = strconv.ParseUint(r.Name, 10, 64)
+		v.Failure = fmt.Sprintf("seed %d: its process died: %v", v.Seed, err)
 	}
-	cmd := exec.CommandContext(ctx, self, "--worker", "--nodes", fmt.Sprint(s.nodes), "--time", s.time.String(),
-		fmt.Sprintf("--calm=%t", s.calm), "--detector="+s.detector, "--spread="+s.spread, fmt.Sprintf("--once=%t", s.once))
-	cmd.Env = append(os.Environ(), "GOMAXPROCS=1")
-	cmd.Stderr = os.Stderr
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		panic(err)
-	}
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		panic(err)
-	}
-	if err := cmd.Start(); errors.Is(err, context.Canceled) {
-		return false
-	} else if err != nil {
-		panic(err)
-	}
-	defer cmd.Wait()
-	defer in.Close()
-	return feed(in, out, seeds, verdicts)
-}
-
-func feed(in io.Writer, out io.Reader, seeds <-chan uint64, verdicts chan<- verdict) (died bool) {
-	answers := json.NewDecoder(bufio.NewReader(out))
-	for seed := range seeds {
-		v := verdict{Seed: seed}
-		_, err := fmt.Fprintln(in, seed)
-		if err == nil {
-			err = answers.Decode(&v)
-		}
-		if err != nil {
-			v.Failure = fmt.Sprintf("seed %d: its process died: %v", seed, err)
-		}
-		verdicts <- v
-		if err != nil {
-			return true
-		}
-	}
-	return false
+	return v
 }
 
 // total adds up verdicts and shows how far it is.

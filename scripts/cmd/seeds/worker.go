@@ -1,14 +1,10 @@
 package main
 
 import (
-	"bufio"
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
-	"runtime/debug"
 	"runtime/pprof"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -26,19 +22,10 @@ type verdict struct {
 	Spent time.Duration
 }
 
-// work runs the seeds that come in, one a line, until there are no more.
-func work(s settings, in io.Reader, out io.Writer) int {
-	debug.SetGCPercent(400) // worlds are small and short-lived
-	lines, answers := bufio.NewScanner(in), json.NewEncoder(out)
-	for lines.Scan() {
-		seed, err := strconv.ParseUint(lines.Text(), 10, 64)
-		if err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			return 1
-		}
-		if err := answers.Encode(judge(s, seed)); err != nil {
-			return 1
-		}
+// work runs one seed, and prints its verdict.
+func work(s settings, out io.Writer) int {
+	if err := json.NewEncoder(out).Encode(judge(s, s.seed)); err != nil {
+		return 1
 	}
 	return 0
 }

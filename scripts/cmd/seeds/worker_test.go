@@ -1,47 +1,36 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
-	"hb/core/machinekit/mark"
+	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"hb/core/machinekit/mark"
+	"hb/scripts/simrun"
 )
 
 func TestAWorkerJudgesTheSeedsItIsGiven(t *testing.T) {
-	s := settings{nodes: 3, time: 10 * time.Second}
-	var out strings.Builder
-	if code := work(s, strings.NewReader("5\n6\n"), &out); code != 0 {
-		t.Fatalf("exit %d", code)
-	}
-	answers := json.NewDecoder(strings.NewReader(out.String()))
 	for _, seed := range []uint64{5, 6} {
-		var v verdict
-		if err := answers.Decode(&v); err != nil {
-			t.Fatal(err)
+		var out strings.Builder
+		if code := work(settings{seed: seed, nodes: 3, time: 10 * time.Second}, &out); code != 0 {
+			t.Fatalf("exit %d", code)
 		}
+		v := verdictOf(simrun.Result{Output: out.String()})
 		if v.Seed != seed || v.Failure != "" || v.Report.Tasks == 0 || v.Spent <= 0 {
 			t.Fatalf("%+v", v)
 		}
 	}
 }
 
-func TestSeedsAreFedUntilThereAreNoMoreOrTheWorkerDies(t *testing.T) {
-	seeds, verdicts := make(chan uint64, 3), make(chan verdict, 3)
-	for i := range uint64(3) {
-		seeds <- i + 1
-	}
-	var in strings.Builder
-	died := feed(&in, strings.NewReader(`{"Seed":1,"Report":{"Steps":7}}`+"\n"), seeds, verdicts)
-	if first, second := <-verdicts, <-verdicts; !died || in.String() != "1\n2\n" || first.Report.Steps != 7 ||
-		!strings.Contains(second.Failure, "seed 2: its process died") {
-		t.Fatalf("died %t after %q: %+v, %+v", died, in.String(), first, second)
-	}
-	close(seeds)
-	if died := feed(&in, strings.NewReader(`{"Seed":3}`+"\n"), seeds, verdicts); died || (<-verdicts).Seed != 3 {
-		t.Fatal("a worker that answered everything died")
+func TestASeedWithoutAVerdictFails(t *testing.T) {
+	for _, r := range []simrun.Result{{}, {Output: `{"Seed":2}`, Err: errors.New("killed")}} {
+		r.Name = "2"
+		if got := verdictOf(r).Failure; !strings.Contains(got, "seed 2: its process died") {
+			t.Errorf("got %q for %+v, want that its process died", got, r)
+		}
 	}
 }
 
@@ -76,21 +65,13 @@ func TestAMarkThatAllSeedsMissFailsTheWhole(t *testing.T) {
 
 func TestSeedsStopAfterEnoughFailures(t *testing.T) {
 	// Seed 1 fails, and the others never end unless they are cancelled.
-	worker := func(ctx context.Context, _ settings, seeds <-chan uint64, verdicts chan<- verdict) bool {
-		for seed := range seeds {
-			if seed != 1 {
-				<-ctx.Done()
-				verdicts <- verdict{Seed: seed, Failure: "its process died"}
-				return true
-			}
-			verdicts <- verdict{Seed: seed, Failure: "seed 1: no"}
-		}
-		return false
+	t.Chdir(t.TempDir())
+	worker := filepath.Join(t.TempDir(), "worker")
+	if err := os.WriteFile(worker, []byte("#!/bin/sh\n[ $3 = 1 ] || exec sleep 1000\n"), 0o755); err != nil {
+		t.Fatal(err)
 	}
-	synctest.Test(t, func(t *testing.T) {
-		got := collect(settings{from: 1, seeds: 1000, jobs: 4, most: 1}, worker)
-		if got.done != 1 || got.failed != 1 {
-			t.Errorf("%d seeds count and %d failed, want 1 and 1", got.done, got.failed)
-		}
-	})
+	got := collect(settings{from: 1, seeds: 1000, jobs: 4, most: 1}, worker)
+	if got.done != 1 || got.failed != 1 {
+		t.Errorf("%d seeds count and %d failed, want 1 and 1", got.done, got.failed)
+	}
 }

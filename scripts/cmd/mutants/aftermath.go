@@ -1,0 +1,55 @@
+package main
+
+// hunt is the test that must find a bug without a scenario for it, within huntSeeds. They take about
+// five minutes on two cores.
+const (
+	hunt      = "TestHunt"
+	huntSeeds = 800
+)
+
+// aftermathBugs let a node act on what it knew before a fault.
+var aftermathBugs = []bug{
+	{mutant{"after: a verdict outlives its term", []change{{
+		"core/node/commit/decide.go",
+		"		pr.verdict = true\n",
+		"",
+	}}}, hunt},
+	{mutant{"after: a restarted reader takes an old answer", []change{{
+		"core/node/tasks/output.go",
+		"p.clients.Ticket()",
+		"p.nextPull()",
+	}, {
+		"core/node/tasks/output.go",
+		"	return c.Fence == r.task.Attempts[r.attempt].Fence && c.From == r.offset\n",
+		"	return true\n",
+	}, {
+		"core/node/tasks/tasks.go",
+		"type Part struct {\n",
+		"func (p *Part) nextPull() uint64 {\n	p.pulls++\n	return p.pulls\n}\n\ntype Part struct {\n	pulls uint64\n",
+	}}}, hunt},
+	{mutant{"after: a leader counts the silence of its own outage", []change{{
+		"core/node/view.go",
+		"		n.agreement.repair.HasLeader(n.now)\n",
+		"",
+	}}}, hunt},
+	{mutant{"after: a voter without a leader drops its renewals", []change{{
+		"core/node/lease.go",
+		"cmp.Or(n.leader().ID, n.lastLeader.ID)",
+		"cmp.Or(n.leader().ID)",
+	}}}, hunt},
+	{mutant{"after: a leader without TCP stays", []change{{
+		"core/node/engine.go",
+		" && n.paths.StreamsBlocked()",
+		" && false",
+	}}}, "TestALeaderThatCannotRenewGivesWayInTime"},
+	{mutant{"after: a late copy takes a lock again", []change{{
+		"core/node/commit/late.go",
+		"	overtaken = serial <= s[from]\n",
+		"",
+	}}}, "TestAReleasedLockIsNotTakenAgain"},
+	{mutant{"after: an abandoned exec starts", []change{{
+		"core/node/commit/late.go",
+		"return c.GetSubmit().GetSpec().GetExec()",
+		"return false",
+	}}}, "TestAnAbandonedExecDoesNotStartWhenTheLeaderThaws"},
+}
