@@ -407,3 +407,17 @@ func TestAWaitersLeaseIsNoLeaseOfAHolder(t *testing.T) {
 		}
 	}
 }
+
+// The votes of a restored cluster say nothing about the leaders of the cluster before it.
+func TestALeaderInheritsNoLeaseAcrossARestore(t *testing.T) {
+	l := newLab(1, t.Fatalf)
+	l.state.Begin(^core.Epoch(0), 10, 1, 1)
+	l.do(0, Led{Since: l.now.Add(-time.Minute), Inherited: 10})
+	for _, want := range []bool{true, false} {
+		l.now = l.now.Add(core.Lease)
+		l.do(0, Tick{})
+		if got := l.state.Locks().OldLeasesMayLast(); got != want {
+			t.Errorf("old leases may last is %t, want %t", got, want)
+		}
+	}
+}
