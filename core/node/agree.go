@@ -55,6 +55,13 @@ func (n *Node) beginAgreement() {
 // After outageOfAll without a leader, members that return within straggleTime were merely late.
 const outageOfAll, straggleTime = 5 * time.Second, 30 * time.Second
 
+// trackOutages records that this node has a leader now, if it has.
+func (n *Node) trackOutages() {
+	if n.leader().ID != 0 {
+		n.agreement.repair.HasLeader(n.now)
+	}
+}
+
 // excuseStragglers gives the uptime of a leader that has just started if all the members were put
 // down only as an outage of all ended. The ledger then holds it against none of them.
 func (a *agreement) excuseStragglers(v cluster.View, up *wire.MemberUp) {
@@ -167,7 +174,9 @@ func (n *Node) withoutSpared(silent []member.Row) []member.Row {
 	tracker := &n.agreement.repair
 	ping := tracker.StartPings(n.now)
 	return slices.DeleteFunc(silent, func(row member.Row) bool {
-		if !tracker.Spares(n.now, n.presence.LastHeard(row), row.Why == wire.ReasonRefused) {
+		heard, instance := n.presence.LastHeard(row.ID)
+		refused := row.Why == wire.ReasonRefused && instance <= row.Instance
+		if !tracker.Spares(n.now, heard, refused) {
 			return false
 		}
 		if ping {

@@ -243,7 +243,6 @@ func (h fitnessHost) ExpectDatagram(id core.NodeID)           { h.n.paths.Expect
 func (h fitnessHost) Unanswered(id core.NodeID) time.Duration { return h.n.paths.Unanswered(id) }
 func (h fitnessHost) WatchLinks()                             { h.n.paths.WatchLinks(h.n.silentNewcomers()) }
 func (h fitnessHost) Matches() map[core.RaftID]uint64         { return h.n.replog.Matches() }
-func (h fitnessHost) Repaired() core.Instant                  { return h.n.agreement.repair.Repaired() }
 func (h fitnessHost) LeadingSince() core.Instant              { return h.n.agreement.begun }
 
 func (h fitnessHost) MeasureRoundTrip() {

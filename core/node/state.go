@@ -28,6 +28,10 @@ func (s state) NodeOf(raft core.RaftID) (core.NodeID, bool) { return s.n.nodeOf(
 func (s state) PathDown(id core.NodeID) time.Duration       { return s.n.paths.Down(id) }
 func (s state) RoundTrip() time.Duration                    { return s.n.paths.RoundTrip() }
 
+func (s state) CountFrom(began core.Instant) core.Instant {
+	return s.n.agreement.repair.CountFrom(began)
+}
+
 func (s state) Status(id core.NodeID) core.Status {
 	status, _ := s.n.presence.Status(id)
 	return status

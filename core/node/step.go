@@ -50,6 +50,7 @@ func (n *Node) Step(now core.Instant, ev Event) []Effect {
 	if n.now = max(n.now, now); late {
 		n.opts.Overload.Observe(now, due)
 	}
+	n.trackOutages() // before a thawed leader judges anybody
 	// No leader calls a member down sooner than that.
 	if late && now.Sub(due) > max(2*n.self.Period, time.Second) {
 		n.work.Resumed()

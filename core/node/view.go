@@ -280,8 +280,8 @@ func (n *Node) leaderChanged() {
 		n.fitness.LinksChanged()
 		n.repeatToLeader()
 	}
+	n.trackOutages()
 	if leader.ID != 0 {
-		n.agreement.repair.HasLeader(n.now)
 		n.lastLeader = leader
 	}
 }

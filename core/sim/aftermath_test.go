@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/consensus/ledger/directory"
 	"hb/core/locks/hold"
 	"hb/core/locks/lock"
 	"hb/core/node/locks"
@@ -70,15 +69,9 @@ func TestARestartedReaderTakesNoOldAnswer(t *testing.T) {
 	})
 }
 
-// isUp reports whether the log has a host's member up.
-func isUp(w *World, host int) bool {
-	m, _ := w.referee.ledger.Directory().Member(w.referee.who[host])
-	return m.GetState() == directory.Up
-}
-
 // stayUp lets time pass, and fails the run as soon as one of the hosts is down.
 func stayUp(w *World, hosts []int, length time.Duration) {
-	down := func(host int) bool { return !isUp(w, host) }
+	down := func(host int) bool { return !w.isUp(host) }
 	began := w.now
 	w.advance(func() bool { return slices.ContainsFunc(hosts, down) }, length)
 	if i := slices.IndexFunc(hosts, down); i >= 0 {
@@ -119,7 +112,7 @@ func TestARepairPutsOnlyTheMissingMemberDown(t *testing.T) {
 				stayUp(w, hosts[:4], 3*time.Second-d.upTo(3*time.Second>>d.luck.IntN(8)))
 				bringBack(4)
 				stayUp(w, hosts[:4], majority+10*time.Second-w.now)
-				if isUp(w, hosts[4]) {
+				if w.isUp(hosts[4]) {
 					w.fail("a member that is gone is put down", "%s is up ten seconds after the repair", w.hosts[hosts[4]].name)
 				}
 			})
@@ -199,5 +192,21 @@ func TestALeaderThatCannotRenewGivesWayInTime(t *testing.T) {
 				keepsLock(d.w, k, 12*time.Second)
 			})
 		})
+	}
+}
+
+// Both machines freeze before the member has reported that the task runs.
+func TestAThawedLeaderTakesNoTaskFromAMember(t *testing.T) {
+	w := New(Options{Seed: 1, Nodes: 2, Voters: 1})
+	defer w.Close()
+	d := startFailovers(w, w.chance("script"))
+	id := w.mintTask()
+	answer[tasks.Submitted](t, w, w.Ask(0, tasks.Submit{Task: id, Spec: &wire.Spec{Argv: []string{Work, "1h"}, On: w.hosts[1].name}}))
+	d.wait(10 * time.Millisecond)
+	w.Pause(0, 15*time.Second)
+	w.Pause(1, 16*time.Second)
+	pass(t, w, 30*time.Second)
+	if got := w.Task(id).Attempts; len(got) != 1 || got[0].Outcome != "" {
+		t.Errorf("the attempts are %v, want one that is open", got)
 	}
 }

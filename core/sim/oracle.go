@@ -44,7 +44,7 @@ type oracle struct {
 // machineHealth is what the oracle knows of one machine.
 type machineHealth struct {
 	healthy, unhealthy moment        // when it last was so
-	down               moment        // when the log last put it down
+	down               moment        // when the log last had it down
 	excuse             time.Duration // for how much more time with a majority it may be put down
 }
 
@@ -120,6 +120,9 @@ func (o *oracle) look() {
 	stalled := slices.ContainsFunc(o.faults.active, blow.slowsTheLog)
 	for host := range o.machines {
 		m := &o.machines[host]
+		if !w.isUp(host) {
+			m.down = w.now
+		}
 		if slices.ContainsFunc(leaders, func(leader int) bool { return o.reaches(host, leader) }) {
 			m.healthy = w.now
 			if !stalled {
@@ -140,12 +143,17 @@ func (b blow) slowsTheLog() bool { return b.kind == blowDisk || b.kind == blowLi
 func (o *oracle) mayGoDown(host int) bool {
 	now := o.w.now
 	healthy := o.machines[host].healthy
-	justKilled := func(b blow) bool { return b.host == host && b.kind == blowKill && now-b.begin < oracleInterval }
+	// A leader may hear a node in the last second of an outage, or read its old packets as it thaws.
+	thawed := slices.ContainsFunc(o.faults.since(now-recoveryTime), func(b blow) bool { return b.kind == blowFreeze })
+	heardSinceOutage := func(b blow) bool {
+		return b.host == host && b.kind == blowKill && (thawed || now-b.begin < noticeable)
+	}
 	switch {
 	case o.faults.has(host, blowRestart): // it says so itself
 		return true
-	case slices.ContainsFunc(o.faults.active, justKilled): // there may be a majority since the last look
-		return slices.ContainsFunc(o.voters, o.canLead)
+	case slices.ContainsFunc(o.faults.active, heardSinceOutage):
+		// The majority may be newer than the last look. If the kill has ended it, the leader does not know yet.
+		return now-o.majority < noticeable || slices.ContainsFunc(o.voters, o.canLead)
 	case now-o.majority > oracleInterval:
 		return false
 	case healthy < o.repaired && now-o.repaired < returnAllowance:
@@ -223,4 +231,10 @@ func (o *oracle) mayExpire(host int, lease time.Duration, since moment) bool {
 		return faults[0].kind == blowLinkDelay || o.w.hosts[host].isWorker()
 	}
 	return slices.ContainsFunc(faults, blow.slowsTheLog) || time.Duration(len(faults))*leasePerFault > lease
+}
+
+// isUp reports whether the log has a host's machine up.
+func (w *World) isUp(host int) bool {
+	m, _ := w.referee.ledger.Directory().Member(w.referee.who[host])
+	return m.GetState() == directory.Up
 }

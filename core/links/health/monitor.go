@@ -84,8 +84,8 @@ type (
 		Period time.Duration
 		// Slack lengthens all limits while the leader is overloaded.
 		Slack time.Duration
-		// Repaired is when the leader's own last outage ended, or 0. Earlier silence puts nobody down.
-		Repaired core.Instant
+		// CountFrom, if set, moves the start of a wait past the leader's own outages.
+		CountFrom func(core.Instant) core.Instant
 	}
 
 	// Links brings all broken links of one member, as it sees them.
@@ -225,9 +225,9 @@ func (m *Monitor) look(now core.Instant, ev Look) {
 
 // isGone reports whether a member has been silent, or without a path, for long enough to be put down.
 func (l Look) isGone(now core.Instant, o Observation) bool {
-	if l.Repaired != 0 {
-		o.Silent = min(o.Silent, now.Sub(l.Repaired))
-		o.NoPath = min(o.NoPath, now.Sub(l.Repaired))
+	if l.CountFrom != nil {
+		o.Silent = now.Sub(l.CountFrom(now.Add(-o.Silent)))
+		o.NoPath = now.Sub(l.CountFrom(now.Add(-o.NoPath)))
 	}
 	silent := o.Silent >= silentPeriods*(max(l.Period, time.Second)+l.Slack)
 	return silent || o.NoPath >= max(downAfter, downPeriods*l.Period)+downPeriods*l.Slack

@@ -17,17 +17,15 @@ import (
 const (
 	// allowance is how long silent members are spared after a repair. They may take three seconds
 	// to return, and a little longer to be heard.
-	allowance = 4500 * time.Millisecond
+	allowance = 4400 * time.Millisecond
 	// minOutage is the shortest time without a leader that is an outage. Voters give up a silent
 	// leader only when they campaign, so an ordinary election is much shorter.
 	minOutage = time.Second
-	// An outage shorter than sureOutage may be a slow election. It starts no allowance within
-	// renewPause of the last one, so that a series of elections cannot spare a dead member for ever.
-	sureOutage = 3 * time.Second
-	renewPause = 10 * time.Second
-	// freshKill is how recently a member must have been heard for a refused connection to mean that
-	// its node has just died, and not that it has yet to start.
-	freshKill = 4 * time.Second
+	// An outage shorter than sureOutage may be a slow election. Such outages restart a wait only
+	// once, so that a series of them cannot spare a dead member for ever.
+	sureOutage = 2 * time.Second
+	// keepShort is how many of them are remembered.
+	keepShort = 16
 	// refuteTime is how long a member that is heard again may need to refute its death.
 	refuteTime = 2 * time.Second
 	// pingInterval is how often the leader pings the members that it spares, to hear of their return.
@@ -36,9 +34,11 @@ const (
 
 // A Tracker notices when a node has a leader again. The zero value is ready for use.
 type Tracker struct {
-	led      core.Instant  // when the node last had a leader, or 0
-	repaired core.Instant  // when the last outage ended, or 0
-	outage   time.Duration // how long that had lasted; 0 if it began before the node's start
+	led      core.Instant   // when the node last had a leader, or 0
+	repaired core.Instant   // when the last sure outage ended, or 0
+	outage   time.Duration  // how long that had lasted; 0 if it began before the node's start
+	short    []core.Instant // when the later, short outages ended
+	dropped  core.Instant   // the last of those that was forgotten
 	pinged   core.Instant
 }
 
@@ -48,38 +48,56 @@ func (t *Tracker) HasLeader(now core.Instant) {
 	switch gap := now.Sub(t.led); {
 	case t.led == 0:
 		t.repaired = now
-	case gap >= sureOutage, gap >= minOutage && (t.outage == 0 || now.Sub(t.repaired) >= renewPause):
+	case gap >= sureOutage:
 		t.repaired = now
 		t.outage = gap
+		t.short = nil
+	case gap >= minOutage:
+		if len(t.short) == keepShort {
+			t.dropped = t.short[0]
+			t.short = t.short[1:]
+		}
+		t.short = append(t.short, now)
 	}
 	t.led = now
 }
 
-// Repaired returns when the last outage ended.
+// Repaired returns when the last sure outage ended.
 func (t *Tracker) Repaired() core.Instant { return t.repaired }
 
-// Outage returns how long the last outage lasted, or 0 if it began before the node's start.
+// Outage returns how long that outage lasted, or 0 if it began before the node's start.
 func (t *Tracker) Outage() time.Duration { return t.outage }
 
-// Spares reports whether a silent member must stay up for now. Heard is when the node last heard
-// it, or 0. Refused means that the member's machine refuses connections. A member that has failed
-// since the repair is not spared.
-func (t *Tracker) Spares(now, heard core.Instant, refused bool) bool {
-	switch {
-	case now >= t.repaired.Add(allowance):
-		return false
-	case heard == 0:
-		return true
-	case refused:
-		return now.Sub(heard) >= freshKill
+// CountFrom returns from when a leader counts a wait for another machine that began at an instant.
+// That is later if the leader has had an outage since.
+func (t *Tracker) CountFrom(began core.Instant) core.Instant {
+	if began < max(t.repaired, t.dropped) {
+		return max(began, t.repaired)
 	}
-	away := heard < t.repaired.Add(-minOutage)
-	return away || now.Sub(heard) < refuteTime
+	for _, ended := range t.short {
+		if ended > began {
+			return ended
+		}
+	}
+	return began
+}
+
+// Spares reports whether a silent member must stay up for now. Heard is when the node last heard
+// it, or 0. Refused means that the member's machine refuses connections.
+func (t *Tracker) Spares(now, heard core.Instant, refused bool) bool {
+	// A member that was heard as an outage ended has failed since, and gets no allowance.
+	silent := heard.Add(minOutage)
+	if from := t.CountFrom(silent); from > silent {
+		killed := refused && from != t.repaired // that may be what has caused a short outage
+		return !killed && now < from.Add(allowance)
+	}
+	recently := now.Add(-allowance)
+	return !refused && now.Sub(heard) < refuteTime && t.CountFrom(recently) > recently
 }
 
 // StartPings reports whether the spared members are to be pinged now, and records that they are.
 func (t *Tracker) StartPings(now core.Instant) bool {
-	if now < t.pinged.Add(pingInterval) {
+	if now < t.Next() {
 		return false
 	}
 	t.pinged = now
@@ -87,6 +105,4 @@ func (t *Tracker) StartPings(now core.Instant) bool {
 }
 
 // Next returns when a leader that spares members must look at them again.
-func (t *Tracker) Next() core.Instant {
-	return min(t.pinged.Add(pingInterval), t.repaired.Add(allowance))
-}
+func (t *Tracker) Next() core.Instant { return t.pinged.Add(pingInterval) }

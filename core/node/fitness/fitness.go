@@ -51,8 +51,6 @@ type Host interface {
 	Matches() map[core.RaftID]uint64
 	// LeadingSince returns when this node began to lead.
 	LeadingSince() core.Instant
-	// Repaired returns when this node had a leader again after its last outage.
-	Repaired() core.Instant
 
 	// Judged tells the node why a member should get no tasks, or "" if it may again.
 	Judged(id core.NodeID, why string)

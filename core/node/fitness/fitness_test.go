@@ -44,7 +44,6 @@ func (f *fixture) WatchLinks()                       {}
 func (f *fixture) BrokenLinks() []*wire.BrokenLink   { return f.links }
 func (f *fixture) LinkMatters(*wire.BrokenLink) bool { return true }
 func (f *fixture) ExpectDatagram(id core.NodeID)     { f.expected[id] = true }
-func (f *fixture) Repaired() core.Instant            { return 0 }
 func (f *fixture) LeadingSince() core.Instant        { return f.Self.Started }
 func (f *fixture) Judged(id core.NodeID, why string) { f.judged[id] = why }
 func (f *fixture) ProposeDown(down *wire.MemberDown) { f.down = down }

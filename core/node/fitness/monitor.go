@@ -43,7 +43,7 @@ func (p *Part) observe() {
 		p.ReportLinks(p.view.ID(), p.host.BrokenLinks())
 		p.step(health.Look{
 			Members: p.observations(), Commit: p.view.Log().Commit(), Period: p.view.Self().Period, Slack: p.view.Overload.Slack(),
-			Repaired: p.host.Repaired(),
+			CountFrom: p.view.CountFrom,
 		})
 		p.proposeReport()
 	}

@@ -130,12 +130,9 @@ func (p *Part) firstPingDelay(id core.NodeID, instance core.Instance) time.Durat
 // HasAnswered reports whether a start of a member has shown that messages pass in both directions.
 func (p *Part) HasAnswered(row member.Row) bool { return p.heard[row.ID].answered >= row.Instance }
 
-// LastHeard returns when a start of a member was last heard, or 0 if another start was heard since.
-func (p *Part) LastHeard(row member.Row) core.Instant {
-	if c := p.heard[row.ID]; c.instance == row.Instance {
-		return c.last
-	}
-	return 0
+// LastHeard returns when a member was last heard, or 0, and which of its starts that was.
+func (p *Part) LastHeard(id core.NodeID) (core.Instant, core.Instance) {
+	return p.heard[id].last, p.heard[id].instance
 }
 
 // Left forgets a member that has left.

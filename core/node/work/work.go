@@ -78,7 +78,7 @@ func New(env part.Env, host Host, o Options) *Part {
 	}
 	p.dispatcher = dispatch.New(dispatch.Options{
 		Self: self.ID, Ledger: env.View.Ledger, Rand: o.Rand, Wall: env.View.ClusterWall, Overload: env.View.Overload,
-		Restarted: p.restarted, Finishing: func(f core.Fence) bool { return p.finishing[f] },
+		CountFrom: env.View.CountFrom, Restarted: p.restarted, Finishing: func(f core.Fence) bool { return p.finishing[f] },
 	})
 	p.Agent = NewAgent(agentHost{p}, host.Perform, runner.New(runner.Options{
 		Boot: o.Boot, Node: self.ID, Instance: self.Instance, Slots: o.Slots, Has: self.Offer.GetHas(), Doubtful: o.JournalSince,

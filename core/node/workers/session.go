@@ -245,7 +245,7 @@ func (p *Part) Silence(id core.NodeID) time.Duration {
 	if s := p.sessions[id]; s != nil {
 		since = max(since, s.heard)
 	}
-	return p.view.Now().Sub(since)
+	return p.view.Now().Sub(p.view.CountFrom(since))
 }
 
 // suspectSilent keeps new work from the workers that may soon be called down.

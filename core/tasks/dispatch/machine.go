@@ -51,6 +51,8 @@ type Options struct {
 	Wall func() int64
 	// Overload lengthens the time that members have to answer; nil if there is no gauge.
 	Overload *overload.Gauge
+	// CountFrom, if set, moves the start of a wait past the leader's own outages, such as a freeze.
+	CountFrom func(core.Instant) core.Instant
 }
 
 // Event is what the node tells the machine.

@@ -65,7 +65,7 @@ func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
 		return
 	}
 	t, open := m.opt.Ledger().OpenGrant(g.fence)
-	waited := now.Sub(max(g.excused, g.since, h.arrived)) - startSlacks*m.opt.Overload.Slack()
+	waited := now.Sub(m.countFrom(max(g.excused, g.since, h.arrived))) - startSlacks*m.opt.Overload.Slack()
 	if !open || waited < startLimit {
 		return
 	}
@@ -86,6 +86,14 @@ func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
 	if waited >= limit && g.spec.GetTurns() == nil && m.opt.Ledger().Features() >= core.FeaturesAbandon {
 		m.abandon(now, g, why+", and did not give it back")
 	}
+}
+
+// countFrom returns from when a wait for a member counts; see Options.CountFrom.
+func (m *Machine) countFrom(began core.Instant) core.Instant {
+	if m.opt.CountFrom == nil {
+		return began
+	}
+	return m.opt.CountFrom(began)
 }
 
 // awaitsWorker reports whether an earlier leader made a grant, to a worker that has yet to report

@@ -28,7 +28,7 @@ var aftermathBugs = []bug{
 		"func (p *Part) nextPull() uint64 {\n	p.pulls++\n	return p.pulls\n}\n\ntype Part struct {\n	pulls uint64\n",
 	}}}, hunt},
 	{mutant{"after: a leader counts the silence of its own outage", []change{{
-		"core/node/view.go",
+		"core/node/agree.go",
 		"		n.agreement.repair.HasLeader(n.now)\n",
 		"",
 	}}}, hunt},

@@ -118,3 +118,5 @@ func (l log) BatchUntil() core.Instant {
 	}
 	return 0
 }
+
+func (state) CountFrom(began core.Instant) core.Instant { return began }
