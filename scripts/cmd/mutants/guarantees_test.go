@@ -12,6 +12,9 @@ import (
 // the planted bugs that break it.
 var guarantees = map[string][]string{
 	"What hb has acknowledged":        {"the log replies before the sync", "a sync of the log", "a voter forgets its vote"},
+	"A late copy":                     {"after: a late copy"},
+	"A repair puts":                   {"after: a leader counts"},
+	"One broken link":                 {"after: a voter without", "after: a leader without TCP"},
 	"A node never acknowledges":       {"a sync overlooks a deleted log"},
 	"A confirmed read":                {"a read is answered without a quorum"},
 	"Slow disks do not":               {"without applying ahead", "without waiting for slow votes"},
@@ -49,7 +52,7 @@ var guarantees = map[string][]string{
 	"Read settles":                    {"Read leaves an outcome open"},
 	"No replica applies a command":    {"an old program's checkpoint"},
 	"hb discards a stored command":    {"an older checkpoint replaces a newer"},
-	"The next holder of a lock":       {"holder: it releases before", "holder: the watchdog", "holder: the lease counts", "inherit: "},
+	"The next holder of a lock":       {"holder: it releases before", "holder: the watchdog", "holder: the lease counts", "inherit: ", "after: a verdict"},
 	"The context of a Go function":    {"a function outlives its lease"},
 	"An --exclusive attempt":          {"an attempt with a lease has no watchdog"},
 	"A shared address":                {"holder: it takes an address", "holder: it keeps the lock without"},

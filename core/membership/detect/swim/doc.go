@@ -62,7 +62,8 @@
 //     (Verification). The next three follow, since a rack may take the observers along. A probe
 //     of an older incarnation gives way, because its failure would not count (verify.go).
 //   - If only two members live, a suspicion lasts only Min, and local health is not used. Otherwise
-//     the verdict waits 15 periods for a confirmation that nobody can give (pair.go).
+//     the verdict waits 15 periods for a confirmation that nobody can give (pair.go). But the suspect
+//     must have been silent for 5.3 periods, or a short cut would be a death.
 //   - A node that calls all others dead pings one of them in every period. Otherwise a pair needs
 //     seconds to find each other after a cut (heal.go in package membership).
 //   - A lone accuser repeats itself, or two whose news was lost wait for each other (verify.go).
