@@ -50,6 +50,10 @@
 // In some runs broken, lossy or long links (link.go) stay when the other faults end.
 // Work must finish while they last, and one leader must stay (liveness.go).
 //
+// [Hunt] is another kind of run. It aims series of overlapping faults at the machines that have a
+// role, on cues such as an election or a thaw. Its network keeps frames beyond their connections
+// (stragglers.go), and an oracle fails it if a healthy machine is harmed (oracle.go).
+//
 // A scenario of one's own is a few lines of script.go:
 //
 //	w := sim.New(sim.Options{Seed: 1, Nodes: 3})
@@ -93,7 +97,7 @@
 //
 // The consensus engine draws its election jitter from crypto/rand. So a run
 // puts a seeded reader in crypto/rand.Reader (entropy.go), and therefore a
-// process runs one seed at a time; scripts/soak seeds runs seeds in parallel by
+// process runs one seed at a time; scripts/simrun runs seeds and tests in parallel by
 // processes.
 //
 // # Limits
