@@ -34,7 +34,7 @@ func TestARelayThatWonTheRaceAfterAnOutageIsLeftAtOnce(t *testing.T) {
 	r.breakLink()
 	r.pass(5*time.Second, true)
 	r.hear()
-	direct := r.m.nonce
+	direct := r.lastNonce()
 	r.open = []core.NodeID{2}
 	r.step(Asked{Peer: peer, Via: 2})
 	r.want(Link{Peer: peer, Via: 2})
@@ -57,9 +57,10 @@ func TestTheLateAnswersOfAStoppedPeerAreNoRoundTrips(t *testing.T) {
 	r.step(Watch{Peers: []core.NodeID{peer}})
 	r.pass(time.Minute, true)
 	r.open = nil
-	answered := r.m.nonce
+	answered := r.lastNonce()
 	r.pass(time.Minute, true)
-	for nonce := answered + 1; nonce <= r.m.nonce; nonce++ {
+	last := r.lastNonce()
+	for nonce := answered + 1; nonce <= last; nonce++ {
 		r.step(Answered{Peer: peer, Nonce: nonce})
 	}
 	if got := r.m.RTT(peer); got != 0 {
@@ -91,3 +92,6 @@ func TestAPingThatWaitedForAStoppedPeerIsNoLongLink(t *testing.T) {
 		t.Errorf("RTT = %v, want the %v of the stream", got, time.Millisecond)
 	}
 }
+
+// lastNonce returns the nonce of the latest probe. It uses the next one up.
+func (r *rig) lastNonce() uint64 { return r.m.opt.Tickets.Next() - 1 }
