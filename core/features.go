@@ -168,3 +168,11 @@ const (
 	FeaturesOwedAlerts   Features = 12 // an alert is repeated until it is sent, and only a success is a recovery
 	FeaturesStaleRetries Features = 12 // a run is not retried once its schedule is removed, or has another command
 )
+
+// What came with level 13 for alerts and schedules.
+const (
+	FeaturesPinnedRuns   Features = 13 // scheduled runs outlast an outage or a restart of their machine, and are reported meanwhile
+	FeaturesOutdatedRuns Features = 13 // a changed schedule hides no failure, repeats no old command, and waits for no former machine
+	FeaturesTrueAlerts   Features = 13 // alerts outlast a pause and keep their order, and an older success is no recovery
+	FeaturesSkipReasons  Features = 13 // a schedule says why it last skipped a run, and a task why it was lost
+)
