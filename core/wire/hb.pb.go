@@ -1177,8 +1177,9 @@ func (x *Impaired) GetVotes() bool {
 // Health is the leader's report of what is broken; since feature level 6.
 type Health struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Links         []*BrokenLink          `protobuf:"bytes,1,rep,name=links,proto3" json:"links,omitempty"`     // sorted by their ends
-	Members       []*Impaired            `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"` // sorted by node
+	Links         []*BrokenLink          `protobuf:"bytes,1,rep,name=links,proto3" json:"links,omitempty"`                                // sorted by their ends
+	Members       []*Impaired            `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`                            // sorted by node
+	NoSlots       []uint64               `protobuf:"fixed64,2200,rep,packed,name=no_slots,json=noSlots,proto3" json:"no_slots,omitempty"` // members that take no tasks, as with a full disk; sorted; since feature level 13
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1223,6 +1224,13 @@ func (x *Health) GetLinks() []*BrokenLink {
 func (x *Health) GetMembers() []*Impaired {
 	if x != nil {
 		return x.Members
+	}
+	return nil
+}
+
+func (x *Health) GetNoSlots() []uint64 {
+	if x != nil {
+		return x.NoSlots
 	}
 	return nil
 }
@@ -3189,6 +3197,7 @@ type Grant struct {
 	Has           []*Share               `protobuf:"bytes,6,rep,name=has,proto3" json:"has,omitempty"`                              // as in Attempt
 	AgeNanos      int64                  `protobuf:"varint,810,opt,name=age_nanos,json=ageNanos,proto3" json:"age_nanos,omitempty"` // for how long the sender has known of it
 	Reserve       bool                   `protobuf:"varint,1100,opt,name=reserve,proto3" json:"reserve,omitempty"`                  // as in Attempt
+	LocalKey      *LocalKey              `protobuf:"bytes,2200,opt,name=local_key,json=localKey,proto3" json:"local_key,omitempty"` // since feature level 13
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3279,6 +3288,67 @@ func (x *Grant) GetReserve() bool {
 	return false
 }
 
+func (x *Grant) GetLocalKey() *LocalKey {
+	if x != nil {
+		return x.LocalKey
+	}
+	return nil
+}
+
+// A LocalKey keeps the attempts of one machine apart without a lease. Two attempts with the same name
+// run at once only if they have the same group.
+type LocalKey struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Group         uint64                 `protobuf:"varint,2,opt,name=group,proto3" json:"group,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LocalKey) Reset() {
+	*x = LocalKey{}
+	mi := &file_hb_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LocalKey) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LocalKey) ProtoMessage() {}
+
+func (x *LocalKey) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LocalKey.ProtoReflect.Descriptor instead.
+func (*LocalKey) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *LocalKey) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *LocalKey) GetGroup() uint64 {
+	if x != nil {
+		return x.Group
+	}
+	return 0
+}
+
 // Kill tells a runner to end an attempt.
 type Kill struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3295,7 +3365,7 @@ type Kill struct {
 
 func (x *Kill) Reset() {
 	*x = Kill{}
-	mi := &file_hb_proto_msgTypes[32]
+	mi := &file_hb_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3307,7 +3377,7 @@ func (x *Kill) String() string {
 func (*Kill) ProtoMessage() {}
 
 func (x *Kill) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[32]
+	mi := &file_hb_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3320,7 +3390,7 @@ func (x *Kill) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Kill.ProtoReflect.Descriptor instead.
 func (*Kill) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{32}
+	return file_hb_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Kill) GetTask() []byte {
@@ -3389,7 +3459,7 @@ type Running struct {
 
 func (x *Running) Reset() {
 	*x = Running{}
-	mi := &file_hb_proto_msgTypes[33]
+	mi := &file_hb_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3401,7 +3471,7 @@ func (x *Running) String() string {
 func (*Running) ProtoMessage() {}
 
 func (x *Running) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[33]
+	mi := &file_hb_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3414,7 +3484,7 @@ func (x *Running) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Running.ProtoReflect.Descriptor instead.
 func (*Running) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{33}
+	return file_hb_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Running) GetFences() []uint64 {
@@ -3484,7 +3554,7 @@ type RunsAsk struct {
 
 func (x *RunsAsk) Reset() {
 	*x = RunsAsk{}
-	mi := &file_hb_proto_msgTypes[34]
+	mi := &file_hb_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3496,7 +3566,7 @@ func (x *RunsAsk) String() string {
 func (*RunsAsk) ProtoMessage() {}
 
 func (x *RunsAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[34]
+	mi := &file_hb_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3509,7 +3579,7 @@ func (x *RunsAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunsAsk.ProtoReflect.Descriptor instead.
 func (*RunsAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{34}
+	return file_hb_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RunsAsk) GetId() uint64 {
@@ -3539,7 +3609,7 @@ type Runs struct {
 
 func (x *Runs) Reset() {
 	*x = Runs{}
-	mi := &file_hb_proto_msgTypes[35]
+	mi := &file_hb_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3551,7 +3621,7 @@ func (x *Runs) String() string {
 func (*Runs) ProtoMessage() {}
 
 func (x *Runs) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[35]
+	mi := &file_hb_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3564,7 +3634,7 @@ func (x *Runs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Runs.ProtoReflect.Descriptor instead.
 func (*Runs) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{35}
+	return file_hb_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Runs) GetId() uint64 {
@@ -3607,7 +3677,7 @@ type Explain struct {
 
 func (x *Explain) Reset() {
 	*x = Explain{}
-	mi := &file_hb_proto_msgTypes[36]
+	mi := &file_hb_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3619,7 +3689,7 @@ func (x *Explain) String() string {
 func (*Explain) ProtoMessage() {}
 
 func (x *Explain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[36]
+	mi := &file_hb_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3632,7 +3702,7 @@ func (x *Explain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Explain.ProtoReflect.Descriptor instead.
 func (*Explain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{36}
+	return file_hb_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Explain) GetId() uint64 {
@@ -3677,7 +3747,7 @@ type Explained struct {
 
 func (x *Explained) Reset() {
 	*x = Explained{}
-	mi := &file_hb_proto_msgTypes[37]
+	mi := &file_hb_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3689,7 +3759,7 @@ func (x *Explained) String() string {
 func (*Explained) ProtoMessage() {}
 
 func (x *Explained) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[37]
+	mi := &file_hb_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3702,7 +3772,7 @@ func (x *Explained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Explained.ProtoReflect.Descriptor instead.
 func (*Explained) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{37}
+	return file_hb_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Explained) GetId() uint64 {
@@ -3804,7 +3874,7 @@ type TaskProblem struct {
 
 func (x *TaskProblem) Reset() {
 	*x = TaskProblem{}
-	mi := &file_hb_proto_msgTypes[38]
+	mi := &file_hb_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3816,7 +3886,7 @@ func (x *TaskProblem) String() string {
 func (*TaskProblem) ProtoMessage() {}
 
 func (x *TaskProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[38]
+	mi := &file_hb_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3829,7 +3899,7 @@ func (x *TaskProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskProblem.ProtoReflect.Descriptor instead.
 func (*TaskProblem) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{38}
+	return file_hb_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *TaskProblem) GetKind() string {
@@ -3897,7 +3967,7 @@ type Candidate struct {
 
 func (x *Candidate) Reset() {
 	*x = Candidate{}
-	mi := &file_hb_proto_msgTypes[39]
+	mi := &file_hb_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3909,7 +3979,7 @@ func (x *Candidate) String() string {
 func (*Candidate) ProtoMessage() {}
 
 func (x *Candidate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[39]
+	mi := &file_hb_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3922,7 +3992,7 @@ func (x *Candidate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Candidate.ProtoReflect.Descriptor instead.
 func (*Candidate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{39}
+	return file_hb_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Candidate) GetNode() uint64 {
@@ -4036,7 +4106,7 @@ type LeaseAsk struct {
 
 func (x *LeaseAsk) Reset() {
 	*x = LeaseAsk{}
-	mi := &file_hb_proto_msgTypes[40]
+	mi := &file_hb_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4048,7 +4118,7 @@ func (x *LeaseAsk) String() string {
 func (*LeaseAsk) ProtoMessage() {}
 
 func (x *LeaseAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[40]
+	mi := &file_hb_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4061,7 +4131,7 @@ func (x *LeaseAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseAsk.ProtoReflect.Descriptor instead.
 func (*LeaseAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{40}
+	return file_hb_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *LeaseAsk) GetId() uint64 {
@@ -4106,7 +4176,7 @@ type LeaseGiven struct {
 
 func (x *LeaseGiven) Reset() {
 	*x = LeaseGiven{}
-	mi := &file_hb_proto_msgTypes[41]
+	mi := &file_hb_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4118,7 +4188,7 @@ func (x *LeaseGiven) String() string {
 func (*LeaseGiven) ProtoMessage() {}
 
 func (x *LeaseGiven) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[41]
+	mi := &file_hb_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4131,7 +4201,7 @@ func (x *LeaseGiven) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseGiven.ProtoReflect.Descriptor instead.
 func (*LeaseGiven) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{41}
+	return file_hb_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *LeaseGiven) GetId() uint64 {
@@ -4174,7 +4244,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_hb_proto_msgTypes[42]
+	mi := &file_hb_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4186,7 +4256,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[42]
+	mi := &file_hb_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4199,7 +4269,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{42}
+	return file_hb_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Refused) GetTask() []byte {
@@ -4235,7 +4305,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_hb_proto_msgTypes[43]
+	mi := &file_hb_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4247,7 +4317,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[43]
+	mi := &file_hb_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4260,7 +4330,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{43}
+	return file_hb_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Done) GetTask() []byte {
@@ -4294,7 +4364,7 @@ type DoneAck struct {
 
 func (x *DoneAck) Reset() {
 	*x = DoneAck{}
-	mi := &file_hb_proto_msgTypes[44]
+	mi := &file_hb_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4306,7 +4376,7 @@ func (x *DoneAck) String() string {
 func (*DoneAck) ProtoMessage() {}
 
 func (x *DoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[44]
+	mi := &file_hb_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4319,7 +4389,7 @@ func (x *DoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoneAck.ProtoReflect.Descriptor instead.
 func (*DoneAck) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{44}
+	return file_hb_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *DoneAck) GetFence() uint64 {
@@ -4345,7 +4415,7 @@ type OutputPull struct {
 
 func (x *OutputPull) Reset() {
 	*x = OutputPull{}
-	mi := &file_hb_proto_msgTypes[45]
+	mi := &file_hb_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4357,7 +4427,7 @@ func (x *OutputPull) String() string {
 func (*OutputPull) ProtoMessage() {}
 
 func (x *OutputPull) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[45]
+	mi := &file_hb_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4370,7 +4440,7 @@ func (x *OutputPull) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputPull.ProtoReflect.Descriptor instead.
 func (*OutputPull) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{45}
+	return file_hb_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *OutputPull) GetId() uint64 {
@@ -4440,7 +4510,7 @@ type OutputChunk struct {
 
 func (x *OutputChunk) Reset() {
 	*x = OutputChunk{}
-	mi := &file_hb_proto_msgTypes[46]
+	mi := &file_hb_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4452,7 +4522,7 @@ func (x *OutputChunk) String() string {
 func (*OutputChunk) ProtoMessage() {}
 
 func (x *OutputChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[46]
+	mi := &file_hb_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4465,7 +4535,7 @@ func (x *OutputChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputChunk.ProtoReflect.Descriptor instead.
 func (*OutputChunk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{46}
+	return file_hb_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *OutputChunk) GetId() uint64 {
@@ -4538,7 +4608,7 @@ type WorkerRights struct {
 
 func (x *WorkerRights) Reset() {
 	*x = WorkerRights{}
-	mi := &file_hb_proto_msgTypes[47]
+	mi := &file_hb_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4550,7 +4620,7 @@ func (x *WorkerRights) String() string {
 func (*WorkerRights) ProtoMessage() {}
 
 func (x *WorkerRights) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[47]
+	mi := &file_hb_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4563,7 +4633,7 @@ func (x *WorkerRights) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRights.ProtoReflect.Descriptor instead.
 func (*WorkerRights) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{47}
+	return file_hb_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *WorkerRights) GetPool() string {
@@ -4615,7 +4685,7 @@ type WorkerHello struct {
 
 func (x *WorkerHello) Reset() {
 	*x = WorkerHello{}
-	mi := &file_hb_proto_msgTypes[48]
+	mi := &file_hb_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4627,7 +4697,7 @@ func (x *WorkerHello) String() string {
 func (*WorkerHello) ProtoMessage() {}
 
 func (x *WorkerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[48]
+	mi := &file_hb_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4640,7 +4710,7 @@ func (x *WorkerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerHello.ProtoReflect.Descriptor instead.
 func (*WorkerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{48}
+	return file_hb_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *WorkerHello) GetLoad() *WorkerLoad {
@@ -4691,7 +4761,7 @@ type WorkerProfile struct {
 
 func (x *WorkerProfile) Reset() {
 	*x = WorkerProfile{}
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4703,7 +4773,7 @@ func (x *WorkerProfile) String() string {
 func (*WorkerProfile) ProtoMessage() {}
 
 func (x *WorkerProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4716,7 +4786,7 @@ func (x *WorkerProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerProfile.ProtoReflect.Descriptor instead.
 func (*WorkerProfile) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{49}
+	return file_hb_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *WorkerProfile) GetVersion() string {
@@ -4758,7 +4828,7 @@ type WorkerCopy struct {
 
 func (x *WorkerCopy) Reset() {
 	*x = WorkerCopy{}
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4770,7 +4840,7 @@ func (x *WorkerCopy) String() string {
 func (*WorkerCopy) ProtoMessage() {}
 
 func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4783,7 +4853,7 @@ func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerCopy.ProtoReflect.Descriptor instead.
 func (*WorkerCopy) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{50}
+	return file_hb_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *WorkerCopy) GetAddr() string {
@@ -4818,7 +4888,7 @@ type WorkerLoad struct {
 
 func (x *WorkerLoad) Reset() {
 	*x = WorkerLoad{}
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4830,7 +4900,7 @@ func (x *WorkerLoad) String() string {
 func (*WorkerLoad) ProtoMessage() {}
 
 func (x *WorkerLoad) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4843,7 +4913,7 @@ func (x *WorkerLoad) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerLoad.ProtoReflect.Descriptor instead.
 func (*WorkerLoad) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{51}
+	return file_hb_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *WorkerLoad) GetNode() uint64 {
@@ -4932,7 +5002,7 @@ type WorkerStatus struct {
 
 func (x *WorkerStatus) Reset() {
 	*x = WorkerStatus{}
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4944,7 +5014,7 @@ func (x *WorkerStatus) String() string {
 func (*WorkerStatus) ProtoMessage() {}
 
 func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4957,7 +5027,7 @@ func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerStatus.ProtoReflect.Descriptor instead.
 func (*WorkerStatus) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{52}
+	return file_hb_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *WorkerStatus) GetLeader() *Contact {
@@ -5073,7 +5143,7 @@ type Contact struct {
 
 func (x *Contact) Reset() {
 	*x = Contact{}
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5085,7 +5155,7 @@ func (x *Contact) String() string {
 func (*Contact) ProtoMessage() {}
 
 func (x *Contact) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5098,7 +5168,7 @@ func (x *Contact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contact.ProtoReflect.Descriptor instead.
 func (*Contact) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{53}
+	return file_hb_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Contact) GetNode() uint64 {
@@ -5155,7 +5225,7 @@ type WorkerAsk struct {
 
 func (x *WorkerAsk) Reset() {
 	*x = WorkerAsk{}
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5167,7 +5237,7 @@ func (x *WorkerAsk) String() string {
 func (*WorkerAsk) ProtoMessage() {}
 
 func (x *WorkerAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5180,7 +5250,7 @@ func (x *WorkerAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerAsk.ProtoReflect.Descriptor instead.
 func (*WorkerAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{54}
+	return file_hb_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *WorkerAsk) GetId() uint64 {
@@ -5217,7 +5287,7 @@ type WorkerAnswer struct {
 
 func (x *WorkerAnswer) Reset() {
 	*x = WorkerAnswer{}
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5229,7 +5299,7 @@ func (x *WorkerAnswer) String() string {
 func (*WorkerAnswer) ProtoMessage() {}
 
 func (x *WorkerAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5242,7 +5312,7 @@ func (x *WorkerAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerAnswer.ProtoReflect.Descriptor instead.
 func (*WorkerAnswer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{55}
+	return file_hb_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *WorkerAnswer) GetId() uint64 {
@@ -5287,7 +5357,7 @@ type WorkerCall struct {
 
 func (x *WorkerCall) Reset() {
 	*x = WorkerCall{}
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5299,7 +5369,7 @@ func (x *WorkerCall) String() string {
 func (*WorkerCall) ProtoMessage() {}
 
 func (x *WorkerCall) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5312,7 +5382,7 @@ func (x *WorkerCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerCall.ProtoReflect.Descriptor instead.
 func (*WorkerCall) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{56}
+	return file_hb_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *WorkerCall) GetWorker() uint64 {
@@ -5355,7 +5425,7 @@ type WorkerLoads struct {
 
 func (x *WorkerLoads) Reset() {
 	*x = WorkerLoads{}
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5367,7 +5437,7 @@ func (x *WorkerLoads) String() string {
 func (*WorkerLoads) ProtoMessage() {}
 
 func (x *WorkerLoads) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5380,7 +5450,7 @@ func (x *WorkerLoads) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerLoads.ProtoReflect.Descriptor instead.
 func (*WorkerLoads) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{57}
+	return file_hb_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *WorkerLoads) GetId() uint64 {
@@ -5416,7 +5486,7 @@ type TaskSecret struct {
 
 func (x *TaskSecret) Reset() {
 	*x = TaskSecret{}
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5428,7 +5498,7 @@ func (x *TaskSecret) String() string {
 func (*TaskSecret) ProtoMessage() {}
 
 func (x *TaskSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5441,7 +5511,7 @@ func (x *TaskSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskSecret.ProtoReflect.Descriptor instead.
 func (*TaskSecret) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{58}
+	return file_hb_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *TaskSecret) GetKey() string {
@@ -5478,7 +5548,7 @@ type WorkerState struct {
 
 func (x *WorkerState) Reset() {
 	*x = WorkerState{}
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5490,7 +5560,7 @@ func (x *WorkerState) String() string {
 func (*WorkerState) ProtoMessage() {}
 
 func (x *WorkerState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5503,7 +5573,7 @@ func (x *WorkerState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerState.ProtoReflect.Descriptor instead.
 func (*WorkerState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{59}
+	return file_hb_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *WorkerState) GetVoters() []*Contact {
@@ -5559,7 +5629,7 @@ type Enroll struct {
 
 func (x *Enroll) Reset() {
 	*x = Enroll{}
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5571,7 +5641,7 @@ func (x *Enroll) String() string {
 func (*Enroll) ProtoMessage() {}
 
 func (x *Enroll) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5584,7 +5654,7 @@ func (x *Enroll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enroll.ProtoReflect.Descriptor instead.
 func (*Enroll) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{60}
+	return file_hb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *Enroll) GetVersion() uint32 {
@@ -5714,7 +5784,7 @@ type Enrolled struct {
 
 func (x *Enrolled) Reset() {
 	*x = Enrolled{}
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5726,7 +5796,7 @@ func (x *Enrolled) String() string {
 func (*Enrolled) ProtoMessage() {}
 
 func (x *Enrolled) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5739,7 +5809,7 @@ func (x *Enrolled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrolled.ProtoReflect.Descriptor instead.
 func (*Enrolled) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{61}
+	return file_hb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Enrolled) GetVersion() uint32 {
@@ -5844,7 +5914,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5856,7 +5926,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5869,7 +5939,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{62}
+	return file_hb_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *Entry) GetWallNanos() int64 {
@@ -5947,7 +6017,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5959,7 +6029,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5972,7 +6042,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{63}
+	return file_hb_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Command) GetProposer() uint64 {
@@ -6678,7 +6748,7 @@ type Deed struct {
 
 func (x *Deed) Reset() {
 	*x = Deed{}
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6690,7 +6760,7 @@ func (x *Deed) String() string {
 func (*Deed) ProtoMessage() {}
 
 func (x *Deed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6703,7 +6773,7 @@ func (x *Deed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deed.ProtoReflect.Descriptor instead.
 func (*Deed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{64}
+	return file_hb_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Deed) GetSubject() string {
@@ -6736,7 +6806,7 @@ type Act struct {
 
 func (x *Act) Reset() {
 	*x = Act{}
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6748,7 +6818,7 @@ func (x *Act) String() string {
 func (*Act) ProtoMessage() {}
 
 func (x *Act) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6761,7 +6831,7 @@ func (x *Act) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Act.ProtoReflect.Descriptor instead.
 func (*Act) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{65}
+	return file_hb_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Act) GetIndex() uint64 {
@@ -6829,7 +6899,7 @@ type Value struct {
 
 func (x *Value) Reset() {
 	*x = Value{}
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6841,7 +6911,7 @@ func (x *Value) String() string {
 func (*Value) ProtoMessage() {}
 
 func (x *Value) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6854,7 +6924,7 @@ func (x *Value) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Value.ProtoReflect.Descriptor instead.
 func (*Value) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{66}
+	return file_hb_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Value) GetKey() string {
@@ -6922,7 +6992,7 @@ type SetValue struct {
 
 func (x *SetValue) Reset() {
 	*x = SetValue{}
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6934,7 +7004,7 @@ func (x *SetValue) String() string {
 func (*SetValue) ProtoMessage() {}
 
 func (x *SetValue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6947,7 +7017,7 @@ func (x *SetValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetValue.ProtoReflect.Descriptor instead.
 func (*SetValue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{67}
+	return file_hb_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *SetValue) GetKey() string {
@@ -7012,7 +7082,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7024,7 +7094,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7037,7 +7107,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{68}
+	return file_hb_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Verdict) GetCode() uint32 {
@@ -7079,7 +7149,7 @@ type MemberUp struct {
 
 func (x *MemberUp) Reset() {
 	*x = MemberUp{}
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7091,7 +7161,7 @@ func (x *MemberUp) String() string {
 func (*MemberUp) ProtoMessage() {}
 
 func (x *MemberUp) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7104,7 +7174,7 @@ func (x *MemberUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberUp.ProtoReflect.Descriptor instead.
 func (*MemberUp) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{69}
+	return file_hb_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *MemberUp) GetRows() []*Row {
@@ -7132,7 +7202,7 @@ type Absence struct {
 
 func (x *Absence) Reset() {
 	*x = Absence{}
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7144,7 +7214,7 @@ func (x *Absence) String() string {
 func (*Absence) ProtoMessage() {}
 
 func (x *Absence) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7157,7 +7227,7 @@ func (x *Absence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Absence.ProtoReflect.Descriptor instead.
 func (*Absence) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{70}
+	return file_hb_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Absence) GetOutages() uint32 {
@@ -7189,7 +7259,7 @@ type AddressMove struct {
 
 func (x *AddressMove) Reset() {
 	*x = AddressMove{}
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7201,7 +7271,7 @@ func (x *AddressMove) String() string {
 func (*AddressMove) ProtoMessage() {}
 
 func (x *AddressMove) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7214,7 +7284,7 @@ func (x *AddressMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddressMove.ProtoReflect.Descriptor instead.
 func (*AddressMove) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{71}
+	return file_hb_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *AddressMove) GetId() int64 {
@@ -7270,7 +7340,7 @@ type VoteMoves struct {
 
 func (x *VoteMoves) Reset() {
 	*x = VoteMoves{}
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7282,7 +7352,7 @@ func (x *VoteMoves) String() string {
 func (*VoteMoves) ProtoMessage() {}
 
 func (x *VoteMoves) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7295,7 +7365,7 @@ func (x *VoteMoves) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VoteMoves.ProtoReflect.Descriptor instead.
 func (*VoteMoves) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{72}
+	return file_hb_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *VoteMoves) GetWallNanos() int64 {
@@ -7324,7 +7394,7 @@ type MemberSettings struct {
 
 func (x *MemberSettings) Reset() {
 	*x = MemberSettings{}
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7336,7 +7406,7 @@ func (x *MemberSettings) String() string {
 func (*MemberSettings) ProtoMessage() {}
 
 func (x *MemberSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7349,7 +7419,7 @@ func (x *MemberSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberSettings.ProtoReflect.Descriptor instead.
 func (*MemberSettings) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{73}
+	return file_hb_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *MemberSettings) GetDrained() bool {
@@ -7385,7 +7455,7 @@ type MemberDown struct {
 
 func (x *MemberDown) Reset() {
 	*x = MemberDown{}
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7397,7 +7467,7 @@ func (x *MemberDown) String() string {
 func (*MemberDown) ProtoMessage() {}
 
 func (x *MemberDown) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7410,7 +7480,7 @@ func (x *MemberDown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberDown.ProtoReflect.Descriptor instead.
 func (*MemberDown) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{74}
+	return file_hb_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *MemberDown) GetIds() []uint64 {
@@ -7444,7 +7514,7 @@ type SetVoters struct {
 
 func (x *SetVoters) Reset() {
 	*x = SetVoters{}
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7456,7 +7526,7 @@ func (x *SetVoters) String() string {
 func (*SetVoters) ProtoMessage() {}
 
 func (x *SetVoters) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7469,7 +7539,7 @@ func (x *SetVoters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVoters.ProtoReflect.Descriptor instead.
 func (*SetVoters) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{75}
+	return file_hb_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *SetVoters) GetTarget() uint32 {
@@ -7490,7 +7560,7 @@ type SetVote struct {
 
 func (x *SetVote) Reset() {
 	*x = SetVote{}
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7502,7 +7572,7 @@ func (x *SetVote) String() string {
 func (*SetVote) ProtoMessage() {}
 
 func (x *SetVote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7515,7 +7585,7 @@ func (x *SetVote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVote.ProtoReflect.Descriptor instead.
 func (*SetVote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{76}
+	return file_hb_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *SetVote) GetNode() uint64 {
@@ -7543,7 +7613,7 @@ type RaiseFeatures struct {
 
 func (x *RaiseFeatures) Reset() {
 	*x = RaiseFeatures{}
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7555,7 +7625,7 @@ func (x *RaiseFeatures) String() string {
 func (*RaiseFeatures) ProtoMessage() {}
 
 func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7568,7 +7638,7 @@ func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseFeatures.ProtoReflect.Descriptor instead.
 func (*RaiseFeatures) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{77}
+	return file_hb_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *RaiseFeatures) GetTo() uint32 {
@@ -7591,7 +7661,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7603,7 +7673,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7616,7 +7686,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{78}
+	return file_hb_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Forget) GetNode() uint64 {
@@ -7663,7 +7733,7 @@ type AcquireLock struct {
 
 func (x *AcquireLock) Reset() {
 	*x = AcquireLock{}
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7675,7 +7745,7 @@ func (x *AcquireLock) String() string {
 func (*AcquireLock) ProtoMessage() {}
 
 func (x *AcquireLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7688,7 +7758,7 @@ func (x *AcquireLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLock.ProtoReflect.Descriptor instead.
 func (*AcquireLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{79}
+	return file_hb_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *AcquireLock) GetName() string {
@@ -7751,7 +7821,7 @@ type LockService struct {
 
 func (x *LockService) Reset() {
 	*x = LockService{}
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7763,7 +7833,7 @@ func (x *LockService) String() string {
 func (*LockService) ProtoMessage() {}
 
 func (x *LockService) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7776,7 +7846,7 @@ func (x *LockService) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockService.ProtoReflect.Descriptor instead.
 func (*LockService) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{80}
+	return file_hb_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *LockService) GetAddresses() []string {
@@ -7807,7 +7877,7 @@ type SetLockReady struct {
 
 func (x *SetLockReady) Reset() {
 	*x = SetLockReady{}
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7819,7 +7889,7 @@ func (x *SetLockReady) String() string {
 func (*SetLockReady) ProtoMessage() {}
 
 func (x *SetLockReady) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7832,7 +7902,7 @@ func (x *SetLockReady) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLockReady.ProtoReflect.Descriptor instead.
 func (*SetLockReady) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{81}
+	return file_hb_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *SetLockReady) GetName() string {
@@ -7876,7 +7946,7 @@ type MoveLock struct {
 
 func (x *MoveLock) Reset() {
 	*x = MoveLock{}
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7888,7 +7958,7 @@ func (x *MoveLock) String() string {
 func (*MoveLock) ProtoMessage() {}
 
 func (x *MoveLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7901,7 +7971,7 @@ func (x *MoveLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLock.ProtoReflect.Descriptor instead.
 func (*MoveLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{82}
+	return file_hb_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *MoveLock) GetName() string {
@@ -7945,7 +8015,7 @@ type ReleaseLock struct {
 
 func (x *ReleaseLock) Reset() {
 	*x = ReleaseLock{}
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7957,7 +8027,7 @@ func (x *ReleaseLock) String() string {
 func (*ReleaseLock) ProtoMessage() {}
 
 func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7970,7 +8040,7 @@ func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLock.ProtoReflect.Descriptor instead.
 func (*ReleaseLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{83}
+	return file_hb_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ReleaseLock) GetSession() []byte {
@@ -8013,7 +8083,7 @@ type SetSchedule struct {
 
 func (x *SetSchedule) Reset() {
 	*x = SetSchedule{}
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8025,7 +8095,7 @@ func (x *SetSchedule) String() string {
 func (*SetSchedule) ProtoMessage() {}
 
 func (x *SetSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8038,7 +8108,7 @@ func (x *SetSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSchedule.ProtoReflect.Descriptor instead.
 func (*SetSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{84}
+	return file_hb_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *SetSchedule) GetSchedule() *Schedule {
@@ -8072,7 +8142,7 @@ type DropSchedule struct {
 
 func (x *DropSchedule) Reset() {
 	*x = DropSchedule{}
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8084,7 +8154,7 @@ func (x *DropSchedule) String() string {
 func (*DropSchedule) ProtoMessage() {}
 
 func (x *DropSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8097,7 +8167,7 @@ func (x *DropSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropSchedule.ProtoReflect.Descriptor instead.
 func (*DropSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{85}
+	return file_hb_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *DropSchedule) GetName() string {
@@ -8118,7 +8188,7 @@ type ChangeSchedules struct {
 
 func (x *ChangeSchedules) Reset() {
 	*x = ChangeSchedules{}
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8130,7 +8200,7 @@ func (x *ChangeSchedules) String() string {
 func (*ChangeSchedules) ProtoMessage() {}
 
 func (x *ChangeSchedules) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8143,7 +8213,7 @@ func (x *ChangeSchedules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeSchedules.ProtoReflect.Descriptor instead.
 func (*ChangeSchedules) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{86}
+	return file_hb_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ChangeSchedules) GetDrop() []string {
@@ -8171,7 +8241,7 @@ type PauseSchedule struct {
 
 func (x *PauseSchedule) Reset() {
 	*x = PauseSchedule{}
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8183,7 +8253,7 @@ func (x *PauseSchedule) String() string {
 func (*PauseSchedule) ProtoMessage() {}
 
 func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8196,7 +8266,7 @@ func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSchedule.ProtoReflect.Descriptor instead.
 func (*PauseSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{87}
+	return file_hb_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *PauseSchedule) GetName() string {
@@ -8230,7 +8300,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8242,7 +8312,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8255,7 +8325,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{88}
+	return file_hb_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Fire) GetName() string {
@@ -8323,7 +8393,7 @@ type Unpause struct {
 
 func (x *Unpause) Reset() {
 	*x = Unpause{}
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8335,7 +8405,7 @@ func (x *Unpause) String() string {
 func (*Unpause) ProtoMessage() {}
 
 func (x *Unpause) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8348,19 +8418,22 @@ func (x *Unpause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unpause.ProtoReflect.Descriptor instead.
 func (*Unpause) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{89}
+	return file_hb_proto_rawDescGZIP(), []int{90}
 }
 
 // Release lets the tasks begin whose time has come.
 type Release struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Since feature level 13:
+	Outages       bool     `protobuf:"varint,1,opt,name=outages,proto3" json:"outages,omitempty"`     // instead, it reports or ends the scheduled runs whose machines stay away
+	Unfit         []uint64 `protobuf:"fixed64,2,rep,packed,name=unfit,proto3" json:"unfit,omitempty"` // with outages: the members that have been unfit for a minute
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8372,7 +8445,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8385,7 +8458,21 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{90}
+	return file_hb_proto_rawDescGZIP(), []int{91}
+}
+
+func (x *Release) GetOutages() bool {
+	if x != nil {
+		return x.Outages
+	}
+	return false
+}
+
+func (x *Release) GetUnfit() []uint64 {
+	if x != nil {
+		return x.Unfit
+	}
+	return nil
 }
 
 // Schedule is a task that is made again and again. What is in the record from paused to
@@ -8435,13 +8522,17 @@ type Schedule struct {
 	EditedBy          string            `protobuf:"bytes,2080,opt,name=edited_by,json=editedBy,proto3" json:"edited_by,omitempty"`                                 // who set this version, if that was an edit: USER@MEMBER; since feature level 12
 	Owed              []*OwedAlert      `protobuf:"bytes,2090,rep,name=owed,proto3" json:"owed,omitempty"`                                                         // its alerts that have not been sent (core/consensus/incident); since feature level 12
 	FailingOn         []uint64          `protobuf:"fixed64,2091,rep,packed,name=failing_on,json=failingOn,proto3" json:"failing_on,omitempty"`                     // with --all, the machines on which it has not succeeded since it failed; likewise
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// Since feature level 13:
+	FailedOrder   uint64 `protobuf:"varint,2200,opt,name=failed_order,json=failedOrder,proto3" json:"failed_order,omitempty"`    // the order of the newest run that has failed since its last recovery
+	SkippedNanos  int64  `protobuf:"varint,2201,opt,name=skipped_nanos,json=skippedNanos,proto3" json:"skipped_nanos,omitempty"` // when it last skipped or missed a run
+	SkippedWhy    string `protobuf:"bytes,2202,opt,name=skipped_why,json=skippedWhy,proto3" json:"skipped_why,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8453,7 +8544,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8466,7 +8557,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{91}
+	return file_hb_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Schedule) GetName() string {
@@ -8756,6 +8847,27 @@ func (x *Schedule) GetFailingOn() []uint64 {
 	return nil
 }
 
+func (x *Schedule) GetFailedOrder() uint64 {
+	if x != nil {
+		return x.FailedOrder
+	}
+	return 0
+}
+
+func (x *Schedule) GetSkippedNanos() int64 {
+	if x != nil {
+		return x.SkippedNanos
+	}
+	return 0
+}
+
+func (x *Schedule) GetSkippedWhy() string {
+	if x != nil {
+		return x.SkippedWhy
+	}
+	return ""
+}
+
 // An alert about a job whose task has not succeeded yet.
 type OwedAlert struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8766,13 +8878,14 @@ type OwedAlert struct {
 	DueNanos      int64                  `protobuf:"varint,5,opt,name=due_nanos,json=dueNanos,proto3" json:"due_nanos,omitempty"`    // when the pause before the next try ends
 	AwaitsJob     bool                   `protobuf:"varint,6,opt,name=awaits_job,json=awaitsJob,proto3" json:"awaits_job,omitempty"` // the next try also waits until the job is due
 	Cause         *AlertCause            `protobuf:"bytes,7,opt,name=cause,proto3" json:"cause,omitempty"`
+	AwaitsTask    []byte                 `protobuf:"bytes,8,opt,name=awaits_task,json=awaitsTask,proto3" json:"awaits_task,omitempty"` // it was sent, but this task may still send older news; since feature level 13
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OwedAlert) Reset() {
 	*x = OwedAlert{}
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8784,7 +8897,7 @@ func (x *OwedAlert) String() string {
 func (*OwedAlert) ProtoMessage() {}
 
 func (x *OwedAlert) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8797,7 +8910,7 @@ func (x *OwedAlert) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwedAlert.ProtoReflect.Descriptor instead.
 func (*OwedAlert) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{92}
+	return file_hb_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *OwedAlert) GetJob() uint64 {
@@ -8849,6 +8962,13 @@ func (x *OwedAlert) GetCause() *AlertCause {
 	return nil
 }
 
+func (x *OwedAlert) GetAwaitsTask() []byte {
+	if x != nil {
+		return x.AwaitsTask
+	}
+	return nil
+}
+
 // The event that an alert reports.
 type AlertCause struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8866,7 +8986,7 @@ type AlertCause struct {
 
 func (x *AlertCause) Reset() {
 	*x = AlertCause{}
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8878,7 +8998,7 @@ func (x *AlertCause) String() string {
 func (*AlertCause) ProtoMessage() {}
 
 func (x *AlertCause) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8891,7 +9011,7 @@ func (x *AlertCause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertCause.ProtoReflect.Descriptor instead.
 func (*AlertCause) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{93}
+	return file_hb_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *AlertCause) GetSubject() string {
@@ -8965,7 +9085,7 @@ type WantLock struct {
 
 func (x *WantLock) Reset() {
 	*x = WantLock{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8977,7 +9097,7 @@ func (x *WantLock) String() string {
 func (*WantLock) ProtoMessage() {}
 
 func (x *WantLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8990,7 +9110,7 @@ func (x *WantLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantLock.ProtoReflect.Descriptor instead.
 func (*WantLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *WantLock) GetName() string {
@@ -9040,7 +9160,7 @@ type IncidentReport struct {
 
 func (x *IncidentReport) Reset() {
 	*x = IncidentReport{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9052,7 +9172,7 @@ func (x *IncidentReport) String() string {
 func (*IncidentReport) ProtoMessage() {}
 
 func (x *IncidentReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9065,7 +9185,7 @@ func (x *IncidentReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncidentReport.ProtoReflect.Descriptor instead.
 func (*IncidentReport) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *IncidentReport) GetJob() uint64 {
@@ -9105,7 +9225,7 @@ type LastEnd struct {
 
 func (x *LastEnd) Reset() {
 	*x = LastEnd{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9117,7 +9237,7 @@ func (x *LastEnd) String() string {
 func (*LastEnd) ProtoMessage() {}
 
 func (x *LastEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9130,7 +9250,7 @@ func (x *LastEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastEnd.ProtoReflect.Descriptor instead.
 func (*LastEnd) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *LastEnd) GetTask() []byte {
@@ -9197,7 +9317,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9209,7 +9329,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9222,7 +9342,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *CreateToken) GetId() []byte {
@@ -9277,7 +9397,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9289,7 +9409,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9302,7 +9422,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RevokeToken) GetId() []byte {
@@ -9331,7 +9451,7 @@ type Admit struct {
 
 func (x *Admit) Reset() {
 	*x = Admit{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9343,7 +9463,7 @@ func (x *Admit) String() string {
 func (*Admit) ProtoMessage() {}
 
 func (x *Admit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9356,7 +9476,7 @@ func (x *Admit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admit.ProtoReflect.Descriptor instead.
 func (*Admit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Admit) GetToken() []byte {
@@ -9435,7 +9555,7 @@ type Certify struct {
 
 func (x *Certify) Reset() {
 	*x = Certify{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9447,7 +9567,7 @@ func (x *Certify) String() string {
 func (*Certify) ProtoMessage() {}
 
 func (x *Certify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9460,7 +9580,7 @@ func (x *Certify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certify.ProtoReflect.Descriptor instead.
 func (*Certify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Certify) GetNode() uint64 {
@@ -9503,7 +9623,7 @@ type Recertify struct {
 
 func (x *Recertify) Reset() {
 	*x = Recertify{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9515,7 +9635,7 @@ func (x *Recertify) String() string {
 func (*Recertify) ProtoMessage() {}
 
 func (x *Recertify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9528,7 +9648,7 @@ func (x *Recertify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recertify.ProtoReflect.Descriptor instead.
 func (*Recertify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Recertify) GetNode() uint64 {
@@ -9558,7 +9678,7 @@ type Entrust struct {
 
 func (x *Entrust) Reset() {
 	*x = Entrust{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9570,7 +9690,7 @@ func (x *Entrust) String() string {
 func (*Entrust) ProtoMessage() {}
 
 func (x *Entrust) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9583,7 +9703,7 @@ func (x *Entrust) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entrust.ProtoReflect.Descriptor instead.
 func (*Entrust) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Entrust) GetNode() uint64 {
@@ -9628,7 +9748,7 @@ type RotateKey struct {
 
 func (x *RotateKey) Reset() {
 	*x = RotateKey{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9640,7 +9760,7 @@ func (x *RotateKey) String() string {
 func (*RotateKey) ProtoMessage() {}
 
 func (x *RotateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9653,7 +9773,7 @@ func (x *RotateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKey.ProtoReflect.Descriptor instead.
 func (*RotateKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *RotateKey) GetGeneration() uint32 {
@@ -9695,7 +9815,7 @@ type WrapKey struct {
 
 func (x *WrapKey) Reset() {
 	*x = WrapKey{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9707,7 +9827,7 @@ func (x *WrapKey) String() string {
 func (*WrapKey) ProtoMessage() {}
 
 func (x *WrapKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9720,7 +9840,7 @@ func (x *WrapKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrapKey.ProtoReflect.Descriptor instead.
 func (*WrapKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *WrapKey) GetGeneration() uint32 {
@@ -9749,7 +9869,7 @@ type WrappedKey struct {
 
 func (x *WrappedKey) Reset() {
 	*x = WrappedKey{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9761,7 +9881,7 @@ func (x *WrappedKey) String() string {
 func (*WrappedKey) ProtoMessage() {}
 
 func (x *WrappedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9774,7 +9894,7 @@ func (x *WrappedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrappedKey.ProtoReflect.Descriptor instead.
 func (*WrappedKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *WrappedKey) GetNode() uint64 {
@@ -9813,7 +9933,7 @@ type DatagramKey struct {
 
 func (x *DatagramKey) Reset() {
 	*x = DatagramKey{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9825,7 +9945,7 @@ func (x *DatagramKey) String() string {
 func (*DatagramKey) ProtoMessage() {}
 
 func (x *DatagramKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9838,7 +9958,7 @@ func (x *DatagramKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatagramKey.ProtoReflect.Descriptor instead.
 func (*DatagramKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *DatagramKey) GetGeneration() uint32 {
@@ -9901,7 +10021,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9913,7 +10033,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9926,7 +10046,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *JoinToken) GetId() []byte {
@@ -10015,7 +10135,7 @@ type Credential struct {
 
 func (x *Credential) Reset() {
 	*x = Credential{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10027,7 +10147,7 @@ func (x *Credential) String() string {
 func (*Credential) ProtoMessage() {}
 
 func (x *Credential) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10040,7 +10160,7 @@ func (x *Credential) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credential.ProtoReflect.Descriptor instead.
 func (*Credential) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Credential) GetNode() uint64 {
@@ -10156,7 +10276,7 @@ type Endorsement struct {
 
 func (x *Endorsement) Reset() {
 	*x = Endorsement{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10168,7 +10288,7 @@ func (x *Endorsement) String() string {
 func (*Endorsement) ProtoMessage() {}
 
 func (x *Endorsement) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10181,7 +10301,7 @@ func (x *Endorsement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Endorsement.ProtoReflect.Descriptor instead.
 func (*Endorsement) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Endorsement) GetBy() uint64 {
@@ -10229,7 +10349,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10241,7 +10361,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10254,7 +10374,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *Note) GetText() []byte {
@@ -10287,7 +10407,7 @@ type StateMachine struct {
 
 func (x *StateMachine) Reset() {
 	*x = StateMachine{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10299,7 +10419,7 @@ func (x *StateMachine) String() string {
 func (*StateMachine) ProtoMessage() {}
 
 func (x *StateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10312,7 +10432,7 @@ func (x *StateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMachine.ProtoReflect.Descriptor instead.
 func (*StateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *StateMachine) GetName() string {
@@ -10419,7 +10539,7 @@ type ReplicaFailure struct {
 
 func (x *ReplicaFailure) Reset() {
 	*x = ReplicaFailure{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10431,7 +10551,7 @@ func (x *ReplicaFailure) String() string {
 func (*ReplicaFailure) ProtoMessage() {}
 
 func (x *ReplicaFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10444,7 +10564,7 @@ func (x *ReplicaFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaFailure.ProtoReflect.Descriptor instead.
 func (*ReplicaFailure) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ReplicaFailure) GetText() string {
@@ -10489,7 +10609,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10501,7 +10621,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10514,7 +10634,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Batch) GetWriter() uint64 {
@@ -10569,7 +10689,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10581,7 +10701,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10594,7 +10714,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Checkpoint) GetWriter() uint64 {
@@ -10670,7 +10790,7 @@ type ChangeStateMachine struct {
 
 func (x *ChangeStateMachine) Reset() {
 	*x = ChangeStateMachine{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10682,7 +10802,7 @@ func (x *ChangeStateMachine) String() string {
 func (*ChangeStateMachine) ProtoMessage() {}
 
 func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10695,7 +10815,7 @@ func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeStateMachine.ProtoReflect.Descriptor instead.
 func (*ChangeStateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ChangeStateMachine) GetName() string {
@@ -10799,7 +10919,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10811,7 +10931,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10824,7 +10944,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -10930,7 +11050,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10942,7 +11062,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10955,7 +11075,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Unable) GetWhy() string {
@@ -11004,7 +11124,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11016,7 +11136,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11029,7 +11149,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *Definition) GetName() string {
@@ -11145,7 +11265,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11157,7 +11277,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11170,7 +11290,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -11282,7 +11402,7 @@ type Spec struct {
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11294,7 +11414,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11307,7 +11427,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Spec) GetName() string {
@@ -11721,7 +11841,7 @@ type ResultIndex struct {
 
 func (x *ResultIndex) Reset() {
 	*x = ResultIndex{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11733,7 +11853,7 @@ func (x *ResultIndex) String() string {
 func (*ResultIndex) ProtoMessage() {}
 
 func (x *ResultIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11746,7 +11866,7 @@ func (x *ResultIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultIndex.ProtoReflect.Descriptor instead.
 func (*ResultIndex) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *ResultIndex) GetOutput() []*OutputSection {
@@ -11782,7 +11902,7 @@ type OutputSection struct {
 
 func (x *OutputSection) Reset() {
 	*x = OutputSection{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11794,7 +11914,7 @@ func (x *OutputSection) String() string {
 func (*OutputSection) ProtoMessage() {}
 
 func (x *OutputSection) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11807,7 +11927,7 @@ func (x *OutputSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputSection.ProtoReflect.Descriptor instead.
 func (*OutputSection) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *OutputSection) GetSize() uint64 {
@@ -11843,7 +11963,7 @@ type FileSection struct {
 
 func (x *FileSection) Reset() {
 	*x = FileSection{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11855,7 +11975,7 @@ func (x *FileSection) String() string {
 func (*FileSection) ProtoMessage() {}
 
 func (x *FileSection) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11868,7 +11988,7 @@ func (x *FileSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSection.ProtoReflect.Descriptor instead.
 func (*FileSection) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *FileSection) GetSize() uint64 {
@@ -11905,7 +12025,7 @@ type FetchPlan struct {
 
 func (x *FetchPlan) Reset() {
 	*x = FetchPlan{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11917,7 +12037,7 @@ func (x *FetchPlan) String() string {
 func (*FetchPlan) ProtoMessage() {}
 
 func (x *FetchPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11930,7 +12050,7 @@ func (x *FetchPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchPlan.ProtoReflect.Descriptor instead.
 func (*FetchPlan) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *FetchPlan) GetPaths() []string {
@@ -11975,7 +12095,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11987,7 +12107,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12000,7 +12120,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Turns) GetBare() bool {
@@ -12043,7 +12163,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12055,7 +12175,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12068,7 +12188,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Amount) GetName() string {
@@ -12098,7 +12218,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12110,7 +12230,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12123,7 +12243,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Share) GetName() string {
@@ -12161,7 +12281,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12173,7 +12293,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12186,7 +12306,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Place) GetTo() string {
@@ -12236,7 +12356,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12248,7 +12368,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12261,7 +12381,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Blob) GetId() []byte {
@@ -12293,7 +12413,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12305,7 +12425,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12318,7 +12438,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -12375,7 +12495,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12387,7 +12507,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12400,7 +12520,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{131}
+	return file_hb_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -12440,7 +12560,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12452,7 +12572,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12465,7 +12585,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{132}
+	return file_hb_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -12521,7 +12641,7 @@ type ResumeAttempt struct {
 
 func (x *ResumeAttempt) Reset() {
 	*x = ResumeAttempt{}
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12533,7 +12653,7 @@ func (x *ResumeAttempt) String() string {
 func (*ResumeAttempt) ProtoMessage() {}
 
 func (x *ResumeAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12546,7 +12666,7 @@ func (x *ResumeAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeAttempt.ProtoReflect.Descriptor instead.
 func (*ResumeAttempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{133}
+	return file_hb_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *ResumeAttempt) GetTask() []byte {
@@ -12577,7 +12697,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12589,7 +12709,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12602,7 +12722,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{134}
+	return file_hb_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -12651,7 +12771,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12663,7 +12783,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12676,7 +12796,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{135}
+	return file_hb_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -12705,7 +12825,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12717,7 +12837,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12730,7 +12850,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{136}
+	return file_hb_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -12757,7 +12877,7 @@ type DeleteTask struct {
 
 func (x *DeleteTask) Reset() {
 	*x = DeleteTask{}
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12769,7 +12889,7 @@ func (x *DeleteTask) String() string {
 func (*DeleteTask) ProtoMessage() {}
 
 func (x *DeleteTask) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12782,7 +12902,7 @@ func (x *DeleteTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTask.ProtoReflect.Descriptor instead.
 func (*DeleteTask) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{137}
+	return file_hb_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *DeleteTask) GetTask() []byte {
@@ -12825,7 +12945,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12837,7 +12957,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12850,7 +12970,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{138}
+	return file_hb_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Result) GetExit() int32 {
@@ -13041,7 +13161,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13053,7 +13173,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13066,7 +13186,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{139}
+	return file_hb_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -13196,7 +13316,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13208,7 +13328,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13221,7 +13341,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{140}
+	return file_hb_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -13249,7 +13369,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13261,7 +13381,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13274,7 +13394,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{141}
+	return file_hb_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -13306,7 +13426,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13318,7 +13438,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13331,7 +13451,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{142}
+	return file_hb_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -13396,7 +13516,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13408,7 +13528,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13421,7 +13541,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{143}
+	return file_hb_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -13543,7 +13663,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13555,7 +13675,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13568,7 +13688,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{144}
+	return file_hb_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -13804,7 +13924,7 @@ type HeldKey struct {
 
 func (x *HeldKey) Reset() {
 	*x = HeldKey{}
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13816,7 +13936,7 @@ func (x *HeldKey) String() string {
 func (*HeldKey) ProtoMessage() {}
 
 func (x *HeldKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13829,7 +13949,7 @@ func (x *HeldKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
 func (*HeldKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{145}
+	return file_hb_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *HeldKey) GetName() []byte {
@@ -13896,7 +14016,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13908,7 +14028,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13921,7 +14041,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{146}
+	return file_hb_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Lock) GetName() string {
@@ -13977,7 +14097,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13989,7 +14109,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14002,7 +14122,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{147}
+	return file_hb_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -14037,7 +14157,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14049,7 +14169,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14062,7 +14182,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{148}
+	return file_hb_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -14144,7 +14264,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14156,7 +14276,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14169,7 +14289,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{149}
+	return file_hb_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -14250,7 +14370,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14262,7 +14382,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14275,7 +14395,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{150}
+	return file_hb_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -14432,7 +14552,7 @@ type ResultSet struct {
 
 func (x *ResultSet) Reset() {
 	*x = ResultSet{}
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14444,7 +14564,7 @@ func (x *ResultSet) String() string {
 func (*ResultSet) ProtoMessage() {}
 
 func (x *ResultSet) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14457,7 +14577,7 @@ func (x *ResultSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultSet.ProtoReflect.Descriptor instead.
 func (*ResultSet) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{151}
+	return file_hb_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *ResultSet) GetCount() uint32 {
@@ -14508,7 +14628,7 @@ type CopyReport struct {
 
 func (x *CopyReport) Reset() {
 	*x = CopyReport{}
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14520,7 +14640,7 @@ func (x *CopyReport) String() string {
 func (*CopyReport) ProtoMessage() {}
 
 func (x *CopyReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14533,7 +14653,7 @@ func (x *CopyReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyReport.ProtoReflect.Descriptor instead.
 func (*CopyReport) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{152}
+	return file_hb_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *CopyReport) GetNode() uint64 {
@@ -14576,7 +14696,7 @@ type UncopiedChange struct {
 
 func (x *UncopiedChange) Reset() {
 	*x = UncopiedChange{}
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14588,7 +14708,7 @@ func (x *UncopiedChange) String() string {
 func (*UncopiedChange) ProtoMessage() {}
 
 func (x *UncopiedChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14601,7 +14721,7 @@ func (x *UncopiedChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UncopiedChange.ProtoReflect.Descriptor instead.
 func (*UncopiedChange) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{153}
+	return file_hb_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *UncopiedChange) GetNode() uint64 {
@@ -14638,7 +14758,7 @@ type Uncopied struct {
 
 func (x *Uncopied) Reset() {
 	*x = Uncopied{}
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14650,7 +14770,7 @@ func (x *Uncopied) String() string {
 func (*Uncopied) ProtoMessage() {}
 
 func (x *Uncopied) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14663,7 +14783,7 @@ func (x *Uncopied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Uncopied.ProtoReflect.Descriptor instead.
 func (*Uncopied) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{154}
+	return file_hb_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *Uncopied) GetTasks() uint32 {
@@ -14705,7 +14825,7 @@ type Losses struct {
 
 func (x *Losses) Reset() {
 	*x = Losses{}
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14717,7 +14837,7 @@ func (x *Losses) String() string {
 func (*Losses) ProtoMessage() {}
 
 func (x *Losses) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14730,7 +14850,7 @@ func (x *Losses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Losses.ProtoReflect.Descriptor instead.
 func (*Losses) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{155}
+	return file_hb_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *Losses) GetCount() uint32 {
@@ -14760,7 +14880,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14772,7 +14892,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14785,7 +14905,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{156}
+	return file_hb_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -14855,13 +14975,18 @@ type Task struct {
 	ByNonAdmin     bool           `protobuf:"varint,1801,opt,name=by_non_admin,json=byNonAdmin,proto3" json:"by_non_admin,omitempty"`             // it has an administrator's spec, but another user has caused it
 	Circumstances  *Circumstances `protobuf:"bytes,1802,opt,name=circumstances,proto3" json:"circumstances,omitempty"`                            // of a run of a schedule, or of a named task
 	CutShort       string         `protobuf:"bytes,1910,opt,name=cut_short,json=cutShort,proto3" json:"cut_short,omitempty"`                      // why a run ends as cancelled once its other elements have ended; since feature level 11
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Since feature level 13:
+	Pinned        bool     `protobuf:"varint,2200,opt,name=pinned,proto3" json:"pinned,omitempty"`                                   // a scheduled run, or its element, that no other machine may take over
+	GivenUpNanos  int64    `protobuf:"varint,2201,opt,name=given_up_nanos,json=givenUpNanos,proto3" json:"given_up_nanos,omitempty"` // when a drain or a move last ended the wait for its silent machine
+	ReportedOn    []uint64 `protobuf:"fixed64,2202,rep,packed,name=reported_on,json=reportedOn,proto3" json:"reported_on,omitempty"` // of a run: where it was reported as failing before its end, as in IncidentReport
+	WaitReported  bool     `protobuf:"varint,2203,opt,name=wait_reported,json=waitReported,proto3" json:"wait_reported,omitempty"`   // of a run: its wait for a machine was reported
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14873,7 +14998,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14886,7 +15011,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{157}
+	return file_hb_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *Task) GetId() []byte {
@@ -15134,6 +15259,34 @@ func (x *Task) GetCutShort() string {
 	return ""
 }
 
+func (x *Task) GetPinned() bool {
+	if x != nil {
+		return x.Pinned
+	}
+	return false
+}
+
+func (x *Task) GetGivenUpNanos() int64 {
+	if x != nil {
+		return x.GivenUpNanos
+	}
+	return 0
+}
+
+func (x *Task) GetReportedOn() []uint64 {
+	if x != nil {
+		return x.ReportedOn
+	}
+	return nil
+}
+
+func (x *Task) GetWaitReported() bool {
+	if x != nil {
+		return x.WaitReported
+	}
+	return false
+}
+
 // Circumstances are what may differ between two runs of a job. All but the schedule's are of the
 // machine of the last attempt.
 type Circumstances struct {
@@ -15150,7 +15303,7 @@ type Circumstances struct {
 
 func (x *Circumstances) Reset() {
 	*x = Circumstances{}
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15162,7 +15315,7 @@ func (x *Circumstances) String() string {
 func (*Circumstances) ProtoMessage() {}
 
 func (x *Circumstances) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15175,7 +15328,7 @@ func (x *Circumstances) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Circumstances.ProtoReflect.Descriptor instead.
 func (*Circumstances) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{158}
+	return file_hb_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *Circumstances) GetVersion() string {
@@ -15234,7 +15387,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15246,7 +15399,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15259,7 +15412,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{159}
+	return file_hb_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -15323,7 +15476,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15335,7 +15488,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15348,7 +15501,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{160}
+	return file_hb_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -15489,7 +15642,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15501,7 +15654,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15514,7 +15667,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{161}
+	return file_hb_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -15715,7 +15868,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15727,7 +15880,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15740,7 +15893,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{162}
+	return file_hb_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -15887,7 +16040,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15899,7 +16052,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15912,7 +16065,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{163}
+	return file_hb_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -15962,7 +16115,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15974,7 +16127,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15987,7 +16140,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{164}
+	return file_hb_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -16037,7 +16190,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[165]
+	mi := &file_hb_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16049,7 +16202,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[165]
+	mi := &file_hb_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16062,7 +16215,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{165}
+	return file_hb_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -16252,7 +16405,7 @@ type RunnerRlimit struct {
 
 func (x *RunnerRlimit) Reset() {
 	*x = RunnerRlimit{}
-	mi := &file_hb_proto_msgTypes[166]
+	mi := &file_hb_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16264,7 +16417,7 @@ func (x *RunnerRlimit) String() string {
 func (*RunnerRlimit) ProtoMessage() {}
 
 func (x *RunnerRlimit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[166]
+	mi := &file_hb_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16277,7 +16430,7 @@ func (x *RunnerRlimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRlimit.ProtoReflect.Descriptor instead.
 func (*RunnerRlimit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{166}
+	return file_hb_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *RunnerRlimit) GetResource() int32 {
@@ -16313,7 +16466,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[167]
+	mi := &file_hb_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16325,7 +16478,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[167]
+	mi := &file_hb_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16338,7 +16491,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{167}
+	return file_hb_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -16375,7 +16528,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[168]
+	mi := &file_hb_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16387,7 +16540,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[168]
+	mi := &file_hb_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16400,7 +16553,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{168}
+	return file_hb_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -16441,7 +16594,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[169]
+	mi := &file_hb_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16453,7 +16606,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[169]
+	mi := &file_hb_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16466,7 +16619,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{169}
+	return file_hb_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -16495,7 +16648,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[170]
+	mi := &file_hb_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16507,7 +16660,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[170]
+	mi := &file_hb_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16520,7 +16673,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{170}
+	return file_hb_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -16557,7 +16710,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[171]
+	mi := &file_hb_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16569,7 +16722,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[171]
+	mi := &file_hb_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16582,7 +16735,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{171}
+	return file_hb_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -16634,7 +16787,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[172]
+	mi := &file_hb_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16646,7 +16799,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[172]
+	mi := &file_hb_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16659,7 +16812,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{172}
+	return file_hb_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -16714,7 +16867,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[173]
+	mi := &file_hb_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16726,7 +16879,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[173]
+	mi := &file_hb_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16739,7 +16892,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{173}
+	return file_hb_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -16855,10 +17008,11 @@ const file_hb_proto_rawDesc = "" +
 	"\bImpaired\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x14\n" +
-	"\x05votes\x18\x03 \x01(\bR\x05votes\"V\n" +
+	"\x05votes\x18\x03 \x01(\bR\x05votes\"r\n" +
 	"\x06Health\x12$\n" +
 	"\x05links\x18\x01 \x03(\v2\x0e.hb.BrokenLinkR\x05links\x12&\n" +
-	"\amembers\x18\x02 \x03(\v2\f.hb.ImpairedR\amembers\"\xb8\x01\n" +
+	"\amembers\x18\x02 \x03(\v2\f.hb.ImpairedR\amembers\x12\x1a\n" +
+	"\bno_slots\x18\x98\x11 \x03(\x06R\anoSlots\"\xb8\x01\n" +
 	"\x04Join\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12\x1a\n" +
@@ -17034,7 +17188,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x06passed\x18\x03 \x01(\rR\x06passed\x12\x18\n" +
 	"\adropped\x18\x04 \x01(\rR\adropped\"\x1a\n" +
 	"\bTransfer\x12\x0e\n" +
-	"\x02to\x18\x01 \x01(\x06R\x02to\"\xdb\x01\n" +
+	"\x02to\x18\x01 \x01(\x06R\x02to\"\x87\x02\n" +
 	"\x05Grant\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\rR\aattempt\x12\x14\n" +
@@ -17043,7 +17197,11 @@ const file_hb_proto_rawDesc = "" +
 	"\binstance\x18\x05 \x01(\rR\binstance\x12\x1b\n" +
 	"\x03has\x18\x06 \x03(\v2\t.hb.ShareR\x03has\x12\x1c\n" +
 	"\tage_nanos\x18\xaa\x06 \x01(\x03R\bageNanos\x12\x19\n" +
-	"\areserve\x18\xcc\b \x01(\bR\areserve\"\xba\x01\n" +
+	"\areserve\x18\xcc\b \x01(\bR\areserve\x12*\n" +
+	"\tlocal_key\x18\x98\x11 \x01(\v2\f.hb.LocalKeyR\blocalKey\"4\n" +
+	"\bLocalKey\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05group\x18\x02 \x01(\x04R\x05group\"\xba\x01\n" +
 	"\x04Kill\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x16\n" +
@@ -17475,8 +17633,11 @@ const file_hb_proto_rawDesc = "" +
 	"\x06rewind\x18\xa0\x06 \x01(\bR\x06rewind\x12\x19\n" +
 	"\aoverdue\x18\x84\a \x01(\bR\aoverdue\x12\x17\n" +
 	"\x06missed\x18\xcc\b \x01(\bR\x06missed\"\t\n" +
-	"\aUnpause\"\t\n" +
-	"\aRelease\"\xfd\t\n" +
+	"\aUnpause\"9\n" +
+	"\aRelease\x12\x18\n" +
+	"\aoutages\x18\x01 \x01(\bR\aoutages\x12\x14\n" +
+	"\x05unfit\x18\x02 \x03(\x06R\x05unfit\"\xe9\n" +
+	"\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x12\n" +
@@ -17523,7 +17684,11 @@ const file_hb_proto_rawDesc = "" +
 	"\tedited_by\x18\xa0\x10 \x01(\tR\beditedBy\x12\"\n" +
 	"\x04owed\x18\xaa\x10 \x03(\v2\r.hb.OwedAlertR\x04owed\x12\x1e\n" +
 	"\n" +
-	"failing_on\x18\xab\x10 \x03(\x06R\tfailingOnJ\x04\b(\x10/\"\xcb\x01\n" +
+	"failing_on\x18\xab\x10 \x03(\x06R\tfailingOn\x12\"\n" +
+	"\ffailed_order\x18\x98\x11 \x01(\x04R\vfailedOrder\x12$\n" +
+	"\rskipped_nanos\x18\x99\x11 \x01(\x03R\fskippedNanos\x12 \n" +
+	"\vskipped_why\x18\x9a\x11 \x01(\tR\n" +
+	"skippedWhyJ\x04\b(\x10/\"\xec\x01\n" +
 	"\tOwedAlert\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\x06R\x03job\x12\x1a\n" +
 	"\bmachines\x18\x02 \x03(\x06R\bmachines\x12\x12\n" +
@@ -17532,7 +17697,9 @@ const file_hb_proto_rawDesc = "" +
 	"\tdue_nanos\x18\x05 \x01(\x03R\bdueNanos\x12\x1d\n" +
 	"\n" +
 	"awaits_job\x18\x06 \x01(\bR\tawaitsJob\x12$\n" +
-	"\x05cause\x18\a \x01(\v2\x0e.hb.AlertCauseR\x05cause\"\xde\x01\n" +
+	"\x05cause\x18\a \x01(\v2\x0e.hb.AlertCauseR\x05cause\x12\x1f\n" +
+	"\vawaits_task\x18\b \x01(\fR\n" +
+	"awaitsTask\"\xde\x01\n" +
 	"\n" +
 	"AlertCause\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x16\n" +
@@ -18121,7 +18288,7 @@ const file_hb_proto_rawDesc = "" +
 	"\fkeep_drained\x18\x01 \x01(\bR\vkeepDrained\x12\x1c\n" +
 	"\trebooting\x18\x02 \x01(\bR\trebooting\x12!\n" +
 	"\fcheck_paused\x18\x03 \x01(\bR\vcheckPaused\x12*\n" +
-	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\xf9\a\n" +
+	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\x81\t\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x16\n" +
@@ -18163,7 +18330,12 @@ const file_hb_proto_rawDesc = "" +
 	"\fby_non_admin\x18\x89\x0e \x01(\bR\n" +
 	"byNonAdmin\x128\n" +
 	"\rcircumstances\x18\x8a\x0e \x01(\v2\x11.hb.CircumstancesR\rcircumstances\x12\x1c\n" +
-	"\tcut_short\x18\xf6\x0e \x01(\tR\bcutShortJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"\xcb\x01\n" +
+	"\tcut_short\x18\xf6\x0e \x01(\tR\bcutShort\x12\x17\n" +
+	"\x06pinned\x18\x98\x11 \x01(\bR\x06pinned\x12%\n" +
+	"\x0egiven_up_nanos\x18\x99\x11 \x01(\x03R\fgivenUpNanos\x12 \n" +
+	"\vreported_on\x18\x9a\x11 \x03(\x06R\n" +
+	"reportedOn\x12$\n" +
+	"\rwait_reported\x18\x9b\x11 \x01(\bR\fwaitReportedJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"\xcb\x01\n" +
 	"\rCircumstances\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x12\x1e\n" +
 	"\n" +
@@ -18324,7 +18496,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 178)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 179)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -18358,156 +18530,157 @@ var file_hb_proto_goTypes = []any{
 	(*LinkDirection)(nil),      // 29: hb.LinkDirection
 	(*Transfer)(nil),           // 30: hb.Transfer
 	(*Grant)(nil),              // 31: hb.Grant
-	(*Kill)(nil),               // 32: hb.Kill
-	(*Running)(nil),            // 33: hb.Running
-	(*RunsAsk)(nil),            // 34: hb.RunsAsk
-	(*Runs)(nil),               // 35: hb.Runs
-	(*Explain)(nil),            // 36: hb.Explain
-	(*Explained)(nil),          // 37: hb.Explained
-	(*TaskProblem)(nil),        // 38: hb.TaskProblem
-	(*Candidate)(nil),          // 39: hb.Candidate
-	(*LeaseAsk)(nil),           // 40: hb.LeaseAsk
-	(*LeaseGiven)(nil),         // 41: hb.LeaseGiven
-	(*Refused)(nil),            // 42: hb.Refused
-	(*Done)(nil),               // 43: hb.Done
-	(*DoneAck)(nil),            // 44: hb.DoneAck
-	(*OutputPull)(nil),         // 45: hb.OutputPull
-	(*OutputChunk)(nil),        // 46: hb.OutputChunk
-	(*WorkerRights)(nil),       // 47: hb.WorkerRights
-	(*WorkerHello)(nil),        // 48: hb.WorkerHello
-	(*WorkerProfile)(nil),      // 49: hb.WorkerProfile
-	(*WorkerCopy)(nil),         // 50: hb.WorkerCopy
-	(*WorkerLoad)(nil),         // 51: hb.WorkerLoad
-	(*WorkerStatus)(nil),       // 52: hb.WorkerStatus
-	(*Contact)(nil),            // 53: hb.Contact
-	(*WorkerAsk)(nil),          // 54: hb.WorkerAsk
-	(*WorkerAnswer)(nil),       // 55: hb.WorkerAnswer
-	(*WorkerCall)(nil),         // 56: hb.WorkerCall
-	(*WorkerLoads)(nil),        // 57: hb.WorkerLoads
-	(*TaskSecret)(nil),         // 58: hb.TaskSecret
-	(*WorkerState)(nil),        // 59: hb.WorkerState
-	(*Enroll)(nil),             // 60: hb.Enroll
-	(*Enrolled)(nil),           // 61: hb.Enrolled
-	(*Entry)(nil),              // 62: hb.Entry
-	(*Command)(nil),            // 63: hb.Command
-	(*Deed)(nil),               // 64: hb.Deed
-	(*Act)(nil),                // 65: hb.Act
-	(*Value)(nil),              // 66: hb.Value
-	(*SetValue)(nil),           // 67: hb.SetValue
-	(*Verdict)(nil),            // 68: hb.Verdict
-	(*MemberUp)(nil),           // 69: hb.MemberUp
-	(*Absence)(nil),            // 70: hb.Absence
-	(*AddressMove)(nil),        // 71: hb.AddressMove
-	(*VoteMoves)(nil),          // 72: hb.VoteMoves
-	(*MemberSettings)(nil),     // 73: hb.MemberSettings
-	(*MemberDown)(nil),         // 74: hb.MemberDown
-	(*SetVoters)(nil),          // 75: hb.SetVoters
-	(*SetVote)(nil),            // 76: hb.SetVote
-	(*RaiseFeatures)(nil),      // 77: hb.RaiseFeatures
-	(*Forget)(nil),             // 78: hb.Forget
-	(*AcquireLock)(nil),        // 79: hb.AcquireLock
-	(*LockService)(nil),        // 80: hb.LockService
-	(*SetLockReady)(nil),       // 81: hb.SetLockReady
-	(*MoveLock)(nil),           // 82: hb.MoveLock
-	(*ReleaseLock)(nil),        // 83: hb.ReleaseLock
-	(*SetSchedule)(nil),        // 84: hb.SetSchedule
-	(*DropSchedule)(nil),       // 85: hb.DropSchedule
-	(*ChangeSchedules)(nil),    // 86: hb.ChangeSchedules
-	(*PauseSchedule)(nil),      // 87: hb.PauseSchedule
-	(*Fire)(nil),               // 88: hb.Fire
-	(*Unpause)(nil),            // 89: hb.Unpause
-	(*Release)(nil),            // 90: hb.Release
-	(*Schedule)(nil),           // 91: hb.Schedule
-	(*OwedAlert)(nil),          // 92: hb.OwedAlert
-	(*AlertCause)(nil),         // 93: hb.AlertCause
-	(*WantLock)(nil),           // 94: hb.WantLock
-	(*IncidentReport)(nil),     // 95: hb.IncidentReport
-	(*LastEnd)(nil),            // 96: hb.LastEnd
-	(*CreateToken)(nil),        // 97: hb.CreateToken
-	(*RevokeToken)(nil),        // 98: hb.RevokeToken
-	(*Admit)(nil),              // 99: hb.Admit
-	(*Certify)(nil),            // 100: hb.Certify
-	(*Recertify)(nil),          // 101: hb.Recertify
-	(*Entrust)(nil),            // 102: hb.Entrust
-	(*RotateKey)(nil),          // 103: hb.RotateKey
-	(*WrapKey)(nil),            // 104: hb.WrapKey
-	(*WrappedKey)(nil),         // 105: hb.WrappedKey
-	(*DatagramKey)(nil),        // 106: hb.DatagramKey
-	(*JoinToken)(nil),          // 107: hb.JoinToken
-	(*Credential)(nil),         // 108: hb.Credential
-	(*Endorsement)(nil),        // 109: hb.Endorsement
-	(*Note)(nil),               // 110: hb.Note
-	(*StateMachine)(nil),       // 111: hb.StateMachine
-	(*ReplicaFailure)(nil),     // 112: hb.ReplicaFailure
-	(*Batch)(nil),              // 113: hb.Batch
-	(*Checkpoint)(nil),         // 114: hb.Checkpoint
-	(*ChangeStateMachine)(nil), // 115: hb.ChangeStateMachine
-	(*Offer)(nil),              // 116: hb.Offer
-	(*Unable)(nil),             // 117: hb.Unable
-	(*Definition)(nil),         // 118: hb.Definition
-	(*Submit)(nil),             // 119: hb.Submit
-	(*Spec)(nil),               // 120: hb.Spec
-	(*ResultIndex)(nil),        // 121: hb.ResultIndex
-	(*OutputSection)(nil),      // 122: hb.OutputSection
-	(*FileSection)(nil),        // 123: hb.FileSection
-	(*FetchPlan)(nil),          // 124: hb.FetchPlan
-	(*Turns)(nil),              // 125: hb.Turns
-	(*Amount)(nil),             // 126: hb.Amount
-	(*Share)(nil),              // 127: hb.Share
-	(*Place)(nil),              // 128: hb.Place
-	(*Blob)(nil),               // 129: hb.Blob
-	(*Assign)(nil),             // 130: hb.Assign
-	(*Finish)(nil),             // 131: hb.Finish
-	(*Requeue)(nil),            // 132: hb.Requeue
-	(*ResumeAttempt)(nil),      // 133: hb.ResumeAttempt
-	(*Drain)(nil),              // 134: hb.Drain
-	(*Cancel)(nil),             // 135: hb.Cancel
-	(*Expire)(nil),             // 136: hb.Expire
-	(*DeleteTask)(nil),         // 137: hb.DeleteTask
-	(*Result)(nil),             // 138: hb.Result
-	(*Record)(nil),             // 139: hb.Record
-	(*Mark)(nil),               // 140: hb.Mark
-	(*Intent)(nil),             // 141: hb.Intent
-	(*Started)(nil),            // 142: hb.Started
-	(*Identity)(nil),           // 143: hb.Identity
-	(*Ledger)(nil),             // 144: hb.Ledger
-	(*HeldKey)(nil),            // 145: hb.HeldKey
-	(*Lock)(nil),               // 146: hb.Lock
-	(*Succession)(nil),         // 147: hb.Succession
-	(*LockSession)(nil),        // 148: hb.LockSession
-	(*Tombstone)(nil),          // 149: hb.Tombstone
-	(*Agreed)(nil),             // 150: hb.Agreed
-	(*ResultSet)(nil),          // 151: hb.ResultSet
-	(*CopyReport)(nil),         // 152: hb.CopyReport
-	(*UncopiedChange)(nil),     // 153: hb.UncopiedChange
-	(*Uncopied)(nil),           // 154: hb.Uncopied
-	(*Losses)(nil),             // 155: hb.Losses
-	(*TurnState)(nil),          // 156: hb.TurnState
-	(*Task)(nil),               // 157: hb.Task
-	(*Circumstances)(nil),      // 158: hb.Circumstances
-	(*Missing)(nil),            // 159: hb.Missing
-	(*Attempt)(nil),            // 160: hb.Attempt
-	(*ToRunner)(nil),           // 161: hb.ToRunner
-	(*FromRunner)(nil),         // 162: hb.FromRunner
-	(*RunnerHello)(nil),        // 163: hb.RunnerHello
-	(*RunnerAdopt)(nil),        // 164: hb.RunnerAdopt
-	(*RunnerExec)(nil),         // 165: hb.RunnerExec
-	(*RunnerRlimit)(nil),       // 166: hb.RunnerRlimit
-	(*RunnerUser)(nil),         // 167: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 168: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 169: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 170: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 171: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 172: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 173: hb.RunnerNote
-	nil,                        // 174: hb.Row.TagsEntry
-	nil,                        // 175: hb.WorkerProfile.TagsEntry
-	nil,                        // 176: hb.MemberSettings.TagsEntry
-	nil,                        // 177: hb.Identity.TagsEntry
+	(*LocalKey)(nil),           // 32: hb.LocalKey
+	(*Kill)(nil),               // 33: hb.Kill
+	(*Running)(nil),            // 34: hb.Running
+	(*RunsAsk)(nil),            // 35: hb.RunsAsk
+	(*Runs)(nil),               // 36: hb.Runs
+	(*Explain)(nil),            // 37: hb.Explain
+	(*Explained)(nil),          // 38: hb.Explained
+	(*TaskProblem)(nil),        // 39: hb.TaskProblem
+	(*Candidate)(nil),          // 40: hb.Candidate
+	(*LeaseAsk)(nil),           // 41: hb.LeaseAsk
+	(*LeaseGiven)(nil),         // 42: hb.LeaseGiven
+	(*Refused)(nil),            // 43: hb.Refused
+	(*Done)(nil),               // 44: hb.Done
+	(*DoneAck)(nil),            // 45: hb.DoneAck
+	(*OutputPull)(nil),         // 46: hb.OutputPull
+	(*OutputChunk)(nil),        // 47: hb.OutputChunk
+	(*WorkerRights)(nil),       // 48: hb.WorkerRights
+	(*WorkerHello)(nil),        // 49: hb.WorkerHello
+	(*WorkerProfile)(nil),      // 50: hb.WorkerProfile
+	(*WorkerCopy)(nil),         // 51: hb.WorkerCopy
+	(*WorkerLoad)(nil),         // 52: hb.WorkerLoad
+	(*WorkerStatus)(nil),       // 53: hb.WorkerStatus
+	(*Contact)(nil),            // 54: hb.Contact
+	(*WorkerAsk)(nil),          // 55: hb.WorkerAsk
+	(*WorkerAnswer)(nil),       // 56: hb.WorkerAnswer
+	(*WorkerCall)(nil),         // 57: hb.WorkerCall
+	(*WorkerLoads)(nil),        // 58: hb.WorkerLoads
+	(*TaskSecret)(nil),         // 59: hb.TaskSecret
+	(*WorkerState)(nil),        // 60: hb.WorkerState
+	(*Enroll)(nil),             // 61: hb.Enroll
+	(*Enrolled)(nil),           // 62: hb.Enrolled
+	(*Entry)(nil),              // 63: hb.Entry
+	(*Command)(nil),            // 64: hb.Command
+	(*Deed)(nil),               // 65: hb.Deed
+	(*Act)(nil),                // 66: hb.Act
+	(*Value)(nil),              // 67: hb.Value
+	(*SetValue)(nil),           // 68: hb.SetValue
+	(*Verdict)(nil),            // 69: hb.Verdict
+	(*MemberUp)(nil),           // 70: hb.MemberUp
+	(*Absence)(nil),            // 71: hb.Absence
+	(*AddressMove)(nil),        // 72: hb.AddressMove
+	(*VoteMoves)(nil),          // 73: hb.VoteMoves
+	(*MemberSettings)(nil),     // 74: hb.MemberSettings
+	(*MemberDown)(nil),         // 75: hb.MemberDown
+	(*SetVoters)(nil),          // 76: hb.SetVoters
+	(*SetVote)(nil),            // 77: hb.SetVote
+	(*RaiseFeatures)(nil),      // 78: hb.RaiseFeatures
+	(*Forget)(nil),             // 79: hb.Forget
+	(*AcquireLock)(nil),        // 80: hb.AcquireLock
+	(*LockService)(nil),        // 81: hb.LockService
+	(*SetLockReady)(nil),       // 82: hb.SetLockReady
+	(*MoveLock)(nil),           // 83: hb.MoveLock
+	(*ReleaseLock)(nil),        // 84: hb.ReleaseLock
+	(*SetSchedule)(nil),        // 85: hb.SetSchedule
+	(*DropSchedule)(nil),       // 86: hb.DropSchedule
+	(*ChangeSchedules)(nil),    // 87: hb.ChangeSchedules
+	(*PauseSchedule)(nil),      // 88: hb.PauseSchedule
+	(*Fire)(nil),               // 89: hb.Fire
+	(*Unpause)(nil),            // 90: hb.Unpause
+	(*Release)(nil),            // 91: hb.Release
+	(*Schedule)(nil),           // 92: hb.Schedule
+	(*OwedAlert)(nil),          // 93: hb.OwedAlert
+	(*AlertCause)(nil),         // 94: hb.AlertCause
+	(*WantLock)(nil),           // 95: hb.WantLock
+	(*IncidentReport)(nil),     // 96: hb.IncidentReport
+	(*LastEnd)(nil),            // 97: hb.LastEnd
+	(*CreateToken)(nil),        // 98: hb.CreateToken
+	(*RevokeToken)(nil),        // 99: hb.RevokeToken
+	(*Admit)(nil),              // 100: hb.Admit
+	(*Certify)(nil),            // 101: hb.Certify
+	(*Recertify)(nil),          // 102: hb.Recertify
+	(*Entrust)(nil),            // 103: hb.Entrust
+	(*RotateKey)(nil),          // 104: hb.RotateKey
+	(*WrapKey)(nil),            // 105: hb.WrapKey
+	(*WrappedKey)(nil),         // 106: hb.WrappedKey
+	(*DatagramKey)(nil),        // 107: hb.DatagramKey
+	(*JoinToken)(nil),          // 108: hb.JoinToken
+	(*Credential)(nil),         // 109: hb.Credential
+	(*Endorsement)(nil),        // 110: hb.Endorsement
+	(*Note)(nil),               // 111: hb.Note
+	(*StateMachine)(nil),       // 112: hb.StateMachine
+	(*ReplicaFailure)(nil),     // 113: hb.ReplicaFailure
+	(*Batch)(nil),              // 114: hb.Batch
+	(*Checkpoint)(nil),         // 115: hb.Checkpoint
+	(*ChangeStateMachine)(nil), // 116: hb.ChangeStateMachine
+	(*Offer)(nil),              // 117: hb.Offer
+	(*Unable)(nil),             // 118: hb.Unable
+	(*Definition)(nil),         // 119: hb.Definition
+	(*Submit)(nil),             // 120: hb.Submit
+	(*Spec)(nil),               // 121: hb.Spec
+	(*ResultIndex)(nil),        // 122: hb.ResultIndex
+	(*OutputSection)(nil),      // 123: hb.OutputSection
+	(*FileSection)(nil),        // 124: hb.FileSection
+	(*FetchPlan)(nil),          // 125: hb.FetchPlan
+	(*Turns)(nil),              // 126: hb.Turns
+	(*Amount)(nil),             // 127: hb.Amount
+	(*Share)(nil),              // 128: hb.Share
+	(*Place)(nil),              // 129: hb.Place
+	(*Blob)(nil),               // 130: hb.Blob
+	(*Assign)(nil),             // 131: hb.Assign
+	(*Finish)(nil),             // 132: hb.Finish
+	(*Requeue)(nil),            // 133: hb.Requeue
+	(*ResumeAttempt)(nil),      // 134: hb.ResumeAttempt
+	(*Drain)(nil),              // 135: hb.Drain
+	(*Cancel)(nil),             // 136: hb.Cancel
+	(*Expire)(nil),             // 137: hb.Expire
+	(*DeleteTask)(nil),         // 138: hb.DeleteTask
+	(*Result)(nil),             // 139: hb.Result
+	(*Record)(nil),             // 140: hb.Record
+	(*Mark)(nil),               // 141: hb.Mark
+	(*Intent)(nil),             // 142: hb.Intent
+	(*Started)(nil),            // 143: hb.Started
+	(*Identity)(nil),           // 144: hb.Identity
+	(*Ledger)(nil),             // 145: hb.Ledger
+	(*HeldKey)(nil),            // 146: hb.HeldKey
+	(*Lock)(nil),               // 147: hb.Lock
+	(*Succession)(nil),         // 148: hb.Succession
+	(*LockSession)(nil),        // 149: hb.LockSession
+	(*Tombstone)(nil),          // 150: hb.Tombstone
+	(*Agreed)(nil),             // 151: hb.Agreed
+	(*ResultSet)(nil),          // 152: hb.ResultSet
+	(*CopyReport)(nil),         // 153: hb.CopyReport
+	(*UncopiedChange)(nil),     // 154: hb.UncopiedChange
+	(*Uncopied)(nil),           // 155: hb.Uncopied
+	(*Losses)(nil),             // 156: hb.Losses
+	(*TurnState)(nil),          // 157: hb.TurnState
+	(*Task)(nil),               // 158: hb.Task
+	(*Circumstances)(nil),      // 159: hb.Circumstances
+	(*Missing)(nil),            // 160: hb.Missing
+	(*Attempt)(nil),            // 161: hb.Attempt
+	(*ToRunner)(nil),           // 162: hb.ToRunner
+	(*FromRunner)(nil),         // 163: hb.FromRunner
+	(*RunnerHello)(nil),        // 164: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 165: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 166: hb.RunnerExec
+	(*RunnerRlimit)(nil),       // 167: hb.RunnerRlimit
+	(*RunnerUser)(nil),         // 168: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 169: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 170: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 171: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 172: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 173: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 174: hb.RunnerNote
+	nil,                        // 175: hb.Row.TagsEntry
+	nil,                        // 176: hb.WorkerProfile.TagsEntry
+	nil,                        // 177: hb.MemberSettings.TagsEntry
+	nil,                        // 178: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
-	109, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
-	58,  // 1: hb.Envelope.secrets:type_name -> hb.TaskSecret
+	110, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
+	59,  // 1: hb.Envelope.secrets:type_name -> hb.TaskSecret
 	8,   // 2: hb.Envelope.join:type_name -> hb.Join
 	9,   // 3: hb.Envelope.welcome:type_name -> hb.Welcome
 	10,  // 4: hb.Envelope.refusal:type_name -> hb.Refusal
@@ -18518,22 +18691,22 @@ var file_hb_proto_depIdxs = []int32{
 	19,  // 9: hb.Envelope.read_index:type_name -> hb.ReadIndex
 	20,  // 10: hb.Envelope.read_indexed:type_name -> hb.ReadIndexed
 	31,  // 11: hb.Envelope.grant:type_name -> hb.Grant
-	32,  // 12: hb.Envelope.kill:type_name -> hb.Kill
-	43,  // 13: hb.Envelope.done:type_name -> hb.Done
-	44,  // 14: hb.Envelope.done_ack:type_name -> hb.DoneAck
-	45,  // 15: hb.Envelope.output_pull:type_name -> hb.OutputPull
-	46,  // 16: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
+	33,  // 12: hb.Envelope.kill:type_name -> hb.Kill
+	44,  // 13: hb.Envelope.done:type_name -> hb.Done
+	45,  // 14: hb.Envelope.done_ack:type_name -> hb.DoneAck
+	46,  // 15: hb.Envelope.output_pull:type_name -> hb.OutputPull
+	47,  // 16: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
 	13,  // 17: hb.Envelope.echo:type_name -> hb.Echo
 	11,  // 18: hb.Envelope.rows:type_name -> hb.Rows
 	30,  // 19: hb.Envelope.transfer:type_name -> hb.Transfer
-	42,  // 20: hb.Envelope.refused:type_name -> hb.Refused
-	33,  // 21: hb.Envelope.running:type_name -> hb.Running
-	36,  // 22: hb.Envelope.explain:type_name -> hb.Explain
-	37,  // 23: hb.Envelope.explained:type_name -> hb.Explained
-	34,  // 24: hb.Envelope.runs_ask:type_name -> hb.RunsAsk
-	35,  // 25: hb.Envelope.runs:type_name -> hb.Runs
-	40,  // 26: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
-	41,  // 27: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
+	43,  // 20: hb.Envelope.refused:type_name -> hb.Refused
+	34,  // 21: hb.Envelope.running:type_name -> hb.Running
+	37,  // 22: hb.Envelope.explain:type_name -> hb.Explain
+	38,  // 23: hb.Envelope.explained:type_name -> hb.Explained
+	35,  // 24: hb.Envelope.runs_ask:type_name -> hb.RunsAsk
+	36,  // 25: hb.Envelope.runs:type_name -> hb.Runs
+	41,  // 26: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
+	42,  // 27: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
 	21,  // 28: hb.Envelope.position_ask:type_name -> hb.PositionAsk
 	23,  // 29: hb.Envelope.position:type_name -> hb.Position
 	25,  // 30: hb.Envelope.mesh_ask:type_name -> hb.MeshAsk
@@ -18542,12 +18715,12 @@ var file_hb_proto_depIdxs = []int32{
 	1,   // 33: hb.Envelope.key_ask:type_name -> hb.KeyAsk
 	2,   // 34: hb.Envelope.key_given:type_name -> hb.KeyGiven
 	4,   // 35: hb.Envelope.path_probe:type_name -> hb.PathProbe
-	48,  // 36: hb.Envelope.worker_hello:type_name -> hb.WorkerHello
-	52,  // 37: hb.Envelope.worker_status:type_name -> hb.WorkerStatus
-	54,  // 38: hb.Envelope.worker_ask:type_name -> hb.WorkerAsk
-	55,  // 39: hb.Envelope.worker_answer:type_name -> hb.WorkerAnswer
-	56,  // 40: hb.Envelope.worker_call:type_name -> hb.WorkerCall
-	57,  // 41: hb.Envelope.worker_loads:type_name -> hb.WorkerLoads
+	49,  // 36: hb.Envelope.worker_hello:type_name -> hb.WorkerHello
+	53,  // 37: hb.Envelope.worker_status:type_name -> hb.WorkerStatus
+	55,  // 38: hb.Envelope.worker_ask:type_name -> hb.WorkerAsk
+	56,  // 39: hb.Envelope.worker_answer:type_name -> hb.WorkerAnswer
+	57,  // 40: hb.Envelope.worker_call:type_name -> hb.WorkerCall
+	58,  // 41: hb.Envelope.worker_loads:type_name -> hb.WorkerLoads
 	5,   // 42: hb.PathProbe.links:type_name -> hb.BrokenLink
 	5,   // 43: hb.Health.links:type_name -> hb.BrokenLink
 	6,   // 44: hb.Health.members:type_name -> hb.Impaired
@@ -18556,11 +18729,11 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 47: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 48: hb.Welcome.log:type_name -> hb.Page
 	12,  // 49: hb.Rows.rows:type_name -> hb.Row
-	174, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
-	50,  // 51: hb.Row.copy:type_name -> hb.WorkerCopy
+	175, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	51,  // 51: hb.Row.copy:type_name -> hb.WorkerCopy
 	22,  // 52: hb.Page.digest:type_name -> hb.Digest
-	63,  // 53: hb.Propose.command:type_name -> hb.Command
-	68,  // 54: hb.Proposed.verdict:type_name -> hb.Verdict
+	64,  // 53: hb.Propose.command:type_name -> hb.Command
+	69,  // 54: hb.Proposed.verdict:type_name -> hb.Verdict
 	17,  // 55: hb.Proposed.challenge:type_name -> hb.Challenge
 	22,  // 56: hb.ReadIndexed.digest:type_name -> hb.Digest
 	24,  // 57: hb.Position.standings:type_name -> hb.Standing
@@ -18569,187 +18742,188 @@ var file_hb_proto_depIdxs = []int32{
 	28,  // 60: hb.MeshView.counts:type_name -> hb.LinkCounts
 	29,  // 61: hb.LinkCounts.out:type_name -> hb.LinkDirection
 	29,  // 62: hb.LinkCounts.back:type_name -> hb.LinkDirection
-	120, // 63: hb.Grant.spec:type_name -> hb.Spec
-	127, // 64: hb.Grant.has:type_name -> hb.Share
-	120, // 65: hb.Explain.spec:type_name -> hb.Spec
-	39,  // 66: hb.Explained.candidates:type_name -> hb.Candidate
-	38,  // 67: hb.Explained.problems:type_name -> hb.TaskProblem
-	138, // 68: hb.Done.result:type_name -> hb.Result
-	51,  // 69: hb.WorkerHello.load:type_name -> hb.WorkerLoad
-	49,  // 70: hb.WorkerHello.profile:type_name -> hb.WorkerProfile
-	175, // 71: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
-	116, // 72: hb.WorkerProfile.offer:type_name -> hb.Offer
-	53,  // 73: hb.WorkerStatus.leader:type_name -> hb.Contact
-	53,  // 74: hb.WorkerStatus.members:type_name -> hb.Contact
-	134, // 75: hb.WorkerAsk.drain:type_name -> hb.Drain
-	68,  // 76: hb.WorkerAnswer.refused:type_name -> hb.Verdict
-	66,  // 77: hb.WorkerAnswer.values:type_name -> hb.Value
-	53,  // 78: hb.WorkerCall.member:type_name -> hb.Contact
-	45,  // 79: hb.WorkerCall.pull:type_name -> hb.OutputPull
-	51,  // 80: hb.WorkerLoads.loads:type_name -> hb.WorkerLoad
-	68,  // 81: hb.TaskSecret.refused:type_name -> hb.Verdict
-	53,  // 82: hb.WorkerState.voters:type_name -> hb.Contact
-	53,  // 83: hb.WorkerState.witnesses:type_name -> hb.Contact
-	68,  // 84: hb.Enrolled.refused:type_name -> hb.Verdict
-	73,  // 85: hb.Enrolled.replaced:type_name -> hb.MemberSettings
-	63,  // 86: hb.Entry.commands:type_name -> hb.Command
-	69,  // 87: hb.Command.member_up:type_name -> hb.MemberUp
-	74,  // 88: hb.Command.member_down:type_name -> hb.MemberDown
-	119, // 89: hb.Command.submit:type_name -> hb.Submit
-	130, // 90: hb.Command.assign:type_name -> hb.Assign
-	131, // 91: hb.Command.finish:type_name -> hb.Finish
-	135, // 92: hb.Command.cancel:type_name -> hb.Cancel
-	110, // 93: hb.Command.note:type_name -> hb.Note
-	132, // 94: hb.Command.requeue:type_name -> hb.Requeue
-	136, // 95: hb.Command.expire:type_name -> hb.Expire
-	134, // 96: hb.Command.drain:type_name -> hb.Drain
-	75,  // 97: hb.Command.set_voters:type_name -> hb.SetVoters
-	76,  // 98: hb.Command.set_vote:type_name -> hb.SetVote
-	78,  // 99: hb.Command.forget:type_name -> hb.Forget
-	77,  // 100: hb.Command.raise_features:type_name -> hb.RaiseFeatures
-	84,  // 101: hb.Command.set_schedule:type_name -> hb.SetSchedule
-	85,  // 102: hb.Command.drop_schedule:type_name -> hb.DropSchedule
-	87,  // 103: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
-	88,  // 104: hb.Command.fire:type_name -> hb.Fire
-	90,  // 105: hb.Command.release:type_name -> hb.Release
-	116, // 106: hb.Command.offer:type_name -> hb.Offer
-	97,  // 107: hb.Command.create_token:type_name -> hb.CreateToken
-	98,  // 108: hb.Command.revoke_token:type_name -> hb.RevokeToken
-	99,  // 109: hb.Command.admit:type_name -> hb.Admit
-	100, // 110: hb.Command.certify:type_name -> hb.Certify
-	101, // 111: hb.Command.recertify:type_name -> hb.Recertify
-	102, // 112: hb.Command.entrust:type_name -> hb.Entrust
-	103, // 113: hb.Command.rotate_key:type_name -> hb.RotateKey
-	104, // 114: hb.Command.wrap_key:type_name -> hb.WrapKey
-	79,  // 115: hb.Command.acquire_lock:type_name -> hb.AcquireLock
-	83,  // 116: hb.Command.release_lock:type_name -> hb.ReleaseLock
-	81,  // 117: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
-	82,  // 118: hb.Command.move_lock:type_name -> hb.MoveLock
-	94,  // 119: hb.Command.want_lock:type_name -> hb.WantLock
-	67,  // 120: hb.Command.set_value:type_name -> hb.SetValue
-	64,  // 121: hb.Command.deed:type_name -> hb.Deed
-	71,  // 122: hb.Command.move_address:type_name -> hb.AddressMove
-	152, // 123: hb.Command.report_copies:type_name -> hb.CopyReport
-	89,  // 124: hb.Command.unpause:type_name -> hb.Unpause
-	7,   // 125: hb.Command.set_health:type_name -> hb.Health
-	137, // 126: hb.Command.delete_task:type_name -> hb.DeleteTask
-	86,  // 127: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
-	115, // 128: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
-	133, // 129: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
-	12,  // 130: hb.MemberUp.rows:type_name -> hb.Row
-	64,  // 131: hb.VoteMoves.moves:type_name -> hb.Deed
-	176, // 132: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
-	80,  // 133: hb.AcquireLock.service:type_name -> hb.LockService
-	91,  // 134: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	84,  // 135: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
-	120, // 136: hb.Schedule.spec:type_name -> hb.Spec
-	96,  // 137: hb.Schedule.ended:type_name -> hb.LastEnd
-	96,  // 138: hb.Schedule.runs:type_name -> hb.LastEnd
-	95,  // 139: hb.Schedule.reports:type_name -> hb.IncidentReport
-	92,  // 140: hb.Schedule.owed:type_name -> hb.OwedAlert
-	93,  // 141: hb.OwedAlert.cause:type_name -> hb.AlertCause
-	47,  // 142: hb.CreateToken.worker:type_name -> hb.WorkerRights
-	109, // 143: hb.Entrust.endorsements:type_name -> hb.Endorsement
-	105, // 144: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	105, // 145: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	105, // 146: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	47,  // 147: hb.JoinToken.worker:type_name -> hb.WorkerRights
-	73,  // 148: hb.Credential.inherited:type_name -> hb.MemberSettings
-	109, // 149: hb.Credential.endorsements:type_name -> hb.Endorsement
-	47,  // 150: hb.Credential.worker:type_name -> hb.WorkerRights
-	114, // 151: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
-	113, // 152: hb.StateMachine.batches:type_name -> hb.Batch
-	113, // 153: hb.StateMachine.writers:type_name -> hb.Batch
-	114, // 154: hb.StateMachine.upload:type_name -> hb.Checkpoint
-	112, // 155: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
-	112, // 156: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
-	113, // 157: hb.ChangeStateMachine.batch:type_name -> hb.Batch
-	114, // 158: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
-	112, // 159: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
-	118, // 160: hb.Offer.tasks:type_name -> hb.Definition
-	117, // 161: hb.Offer.unable:type_name -> hb.Unable
-	126, // 162: hb.Offer.has:type_name -> hb.Amount
-	126, // 163: hb.Definition.need:type_name -> hb.Amount
-	120, // 164: hb.Submit.spec:type_name -> hb.Spec
-	129, // 165: hb.Spec.files:type_name -> hb.Blob
-	129, // 166: hb.Spec.input:type_name -> hb.Blob
-	128, // 167: hb.Spec.place:type_name -> hb.Place
-	126, // 168: hb.Spec.need:type_name -> hb.Amount
-	126, // 169: hb.Spec.at_most:type_name -> hb.Amount
-	129, // 170: hb.Spec.items:type_name -> hb.Blob
-	125, // 171: hb.Spec.turns:type_name -> hb.Turns
-	124, // 172: hb.Spec.fetch:type_name -> hb.FetchPlan
-	129, // 173: hb.Spec.environment:type_name -> hb.Blob
-	122, // 174: hb.ResultIndex.output:type_name -> hb.OutputSection
-	123, // 175: hb.ResultIndex.files:type_name -> hb.FileSection
-	138, // 176: hb.Finish.result:type_name -> hb.Result
-	141, // 177: hb.Record.intent:type_name -> hb.Intent
-	142, // 178: hb.Record.started:type_name -> hb.Started
-	43,  // 179: hb.Record.ended:type_name -> hb.Done
-	140, // 180: hb.Record.mark:type_name -> hb.Mark
-	31,  // 181: hb.Intent.grant:type_name -> hb.Grant
-	177, // 182: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	59,  // 183: hb.Identity.worker:type_name -> hb.WorkerState
-	150, // 184: hb.Ledger.members:type_name -> hb.Agreed
-	157, // 185: hb.Ledger.tasks:type_name -> hb.Task
-	149, // 186: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	91,  // 187: hb.Ledger.schedules:type_name -> hb.Schedule
-	107, // 188: hb.Ledger.tokens:type_name -> hb.JoinToken
-	108, // 189: hb.Ledger.credentials:type_name -> hb.Credential
-	106, // 190: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	146, // 191: hb.Ledger.locks:type_name -> hb.Lock
-	66,  // 192: hb.Ledger.values:type_name -> hb.Value
-	65,  // 193: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 194: hb.Ledger.health:type_name -> hb.Health
-	145, // 195: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	111, // 196: hb.Ledger.state_machines:type_name -> hb.StateMachine
-	148, // 197: hb.Lock.sessions:type_name -> hb.LockSession
-	147, // 198: hb.Lock.succession:type_name -> hb.Succession
-	82,  // 199: hb.Lock.move:type_name -> hb.MoveLock
-	80,  // 200: hb.LockSession.service:type_name -> hb.LockService
-	73,  // 201: hb.Tombstone.settings:type_name -> hb.MemberSettings
-	12,  // 202: hb.Agreed.row:type_name -> hb.Row
-	116, // 203: hb.Agreed.offer:type_name -> hb.Offer
-	156, // 204: hb.Agreed.turn_state:type_name -> hb.TurnState
-	70,  // 205: hb.Agreed.absence:type_name -> hb.Absence
-	71,  // 206: hb.Agreed.move:type_name -> hb.AddressMove
-	155, // 207: hb.Agreed.losses:type_name -> hb.Losses
-	154, // 208: hb.Agreed.uncopied:type_name -> hb.Uncopied
-	151, // 209: hb.Agreed.few_copies:type_name -> hb.ResultSet
-	151, // 210: hb.Agreed.lost_results:type_name -> hb.ResultSet
-	151, // 211: hb.CopyReport.few_copies:type_name -> hb.ResultSet
-	151, // 212: hb.CopyReport.lost_results:type_name -> hb.ResultSet
-	153, // 213: hb.CopyReport.uncopied:type_name -> hb.UncopiedChange
-	154, // 214: hb.UncopiedChange.from:type_name -> hb.Uncopied
-	154, // 215: hb.UncopiedChange.to:type_name -> hb.Uncopied
-	120, // 216: hb.Task.spec:type_name -> hb.Spec
-	160, // 217: hb.Task.attempts:type_name -> hb.Attempt
-	138, // 218: hb.Task.result:type_name -> hb.Result
-	159, // 219: hb.Task.missing:type_name -> hb.Missing
-	158, // 220: hb.Task.circumstances:type_name -> hb.Circumstances
-	138, // 221: hb.Attempt.result:type_name -> hb.Result
-	127, // 222: hb.Attempt.has:type_name -> hb.Share
-	126, // 223: hb.Attempt.limits:type_name -> hb.Amount
-	163, // 224: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	164, // 225: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	165, // 226: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	169, // 227: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	170, // 228: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	171, // 229: hb.ToRunner.read:type_name -> hb.RunnerRead
-	163, // 230: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	142, // 231: hb.FromRunner.started:type_name -> hb.Started
-	43,  // 232: hb.FromRunner.ended:type_name -> hb.Done
-	172, // 233: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	173, // 234: hb.FromRunner.note:type_name -> hb.RunnerNote
-	142, // 235: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	167, // 236: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	168, // 237: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	166, // 238: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
-	239, // [239:239] is the sub-list for method output_type
-	239, // [239:239] is the sub-list for method input_type
-	239, // [239:239] is the sub-list for extension type_name
-	239, // [239:239] is the sub-list for extension extendee
-	0,   // [0:239] is the sub-list for field type_name
+	121, // 63: hb.Grant.spec:type_name -> hb.Spec
+	128, // 64: hb.Grant.has:type_name -> hb.Share
+	32,  // 65: hb.Grant.local_key:type_name -> hb.LocalKey
+	121, // 66: hb.Explain.spec:type_name -> hb.Spec
+	40,  // 67: hb.Explained.candidates:type_name -> hb.Candidate
+	39,  // 68: hb.Explained.problems:type_name -> hb.TaskProblem
+	139, // 69: hb.Done.result:type_name -> hb.Result
+	52,  // 70: hb.WorkerHello.load:type_name -> hb.WorkerLoad
+	50,  // 71: hb.WorkerHello.profile:type_name -> hb.WorkerProfile
+	176, // 72: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
+	117, // 73: hb.WorkerProfile.offer:type_name -> hb.Offer
+	54,  // 74: hb.WorkerStatus.leader:type_name -> hb.Contact
+	54,  // 75: hb.WorkerStatus.members:type_name -> hb.Contact
+	135, // 76: hb.WorkerAsk.drain:type_name -> hb.Drain
+	69,  // 77: hb.WorkerAnswer.refused:type_name -> hb.Verdict
+	67,  // 78: hb.WorkerAnswer.values:type_name -> hb.Value
+	54,  // 79: hb.WorkerCall.member:type_name -> hb.Contact
+	46,  // 80: hb.WorkerCall.pull:type_name -> hb.OutputPull
+	52,  // 81: hb.WorkerLoads.loads:type_name -> hb.WorkerLoad
+	69,  // 82: hb.TaskSecret.refused:type_name -> hb.Verdict
+	54,  // 83: hb.WorkerState.voters:type_name -> hb.Contact
+	54,  // 84: hb.WorkerState.witnesses:type_name -> hb.Contact
+	69,  // 85: hb.Enrolled.refused:type_name -> hb.Verdict
+	74,  // 86: hb.Enrolled.replaced:type_name -> hb.MemberSettings
+	64,  // 87: hb.Entry.commands:type_name -> hb.Command
+	70,  // 88: hb.Command.member_up:type_name -> hb.MemberUp
+	75,  // 89: hb.Command.member_down:type_name -> hb.MemberDown
+	120, // 90: hb.Command.submit:type_name -> hb.Submit
+	131, // 91: hb.Command.assign:type_name -> hb.Assign
+	132, // 92: hb.Command.finish:type_name -> hb.Finish
+	136, // 93: hb.Command.cancel:type_name -> hb.Cancel
+	111, // 94: hb.Command.note:type_name -> hb.Note
+	133, // 95: hb.Command.requeue:type_name -> hb.Requeue
+	137, // 96: hb.Command.expire:type_name -> hb.Expire
+	135, // 97: hb.Command.drain:type_name -> hb.Drain
+	76,  // 98: hb.Command.set_voters:type_name -> hb.SetVoters
+	77,  // 99: hb.Command.set_vote:type_name -> hb.SetVote
+	79,  // 100: hb.Command.forget:type_name -> hb.Forget
+	78,  // 101: hb.Command.raise_features:type_name -> hb.RaiseFeatures
+	85,  // 102: hb.Command.set_schedule:type_name -> hb.SetSchedule
+	86,  // 103: hb.Command.drop_schedule:type_name -> hb.DropSchedule
+	88,  // 104: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
+	89,  // 105: hb.Command.fire:type_name -> hb.Fire
+	91,  // 106: hb.Command.release:type_name -> hb.Release
+	117, // 107: hb.Command.offer:type_name -> hb.Offer
+	98,  // 108: hb.Command.create_token:type_name -> hb.CreateToken
+	99,  // 109: hb.Command.revoke_token:type_name -> hb.RevokeToken
+	100, // 110: hb.Command.admit:type_name -> hb.Admit
+	101, // 111: hb.Command.certify:type_name -> hb.Certify
+	102, // 112: hb.Command.recertify:type_name -> hb.Recertify
+	103, // 113: hb.Command.entrust:type_name -> hb.Entrust
+	104, // 114: hb.Command.rotate_key:type_name -> hb.RotateKey
+	105, // 115: hb.Command.wrap_key:type_name -> hb.WrapKey
+	80,  // 116: hb.Command.acquire_lock:type_name -> hb.AcquireLock
+	84,  // 117: hb.Command.release_lock:type_name -> hb.ReleaseLock
+	82,  // 118: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
+	83,  // 119: hb.Command.move_lock:type_name -> hb.MoveLock
+	95,  // 120: hb.Command.want_lock:type_name -> hb.WantLock
+	68,  // 121: hb.Command.set_value:type_name -> hb.SetValue
+	65,  // 122: hb.Command.deed:type_name -> hb.Deed
+	72,  // 123: hb.Command.move_address:type_name -> hb.AddressMove
+	153, // 124: hb.Command.report_copies:type_name -> hb.CopyReport
+	90,  // 125: hb.Command.unpause:type_name -> hb.Unpause
+	7,   // 126: hb.Command.set_health:type_name -> hb.Health
+	138, // 127: hb.Command.delete_task:type_name -> hb.DeleteTask
+	87,  // 128: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
+	116, // 129: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
+	134, // 130: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
+	12,  // 131: hb.MemberUp.rows:type_name -> hb.Row
+	65,  // 132: hb.VoteMoves.moves:type_name -> hb.Deed
+	177, // 133: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
+	81,  // 134: hb.AcquireLock.service:type_name -> hb.LockService
+	92,  // 135: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	85,  // 136: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
+	121, // 137: hb.Schedule.spec:type_name -> hb.Spec
+	97,  // 138: hb.Schedule.ended:type_name -> hb.LastEnd
+	97,  // 139: hb.Schedule.runs:type_name -> hb.LastEnd
+	96,  // 140: hb.Schedule.reports:type_name -> hb.IncidentReport
+	93,  // 141: hb.Schedule.owed:type_name -> hb.OwedAlert
+	94,  // 142: hb.OwedAlert.cause:type_name -> hb.AlertCause
+	48,  // 143: hb.CreateToken.worker:type_name -> hb.WorkerRights
+	110, // 144: hb.Entrust.endorsements:type_name -> hb.Endorsement
+	106, // 145: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	106, // 146: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	106, // 147: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	48,  // 148: hb.JoinToken.worker:type_name -> hb.WorkerRights
+	74,  // 149: hb.Credential.inherited:type_name -> hb.MemberSettings
+	110, // 150: hb.Credential.endorsements:type_name -> hb.Endorsement
+	48,  // 151: hb.Credential.worker:type_name -> hb.WorkerRights
+	115, // 152: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
+	114, // 153: hb.StateMachine.batches:type_name -> hb.Batch
+	114, // 154: hb.StateMachine.writers:type_name -> hb.Batch
+	115, // 155: hb.StateMachine.upload:type_name -> hb.Checkpoint
+	113, // 156: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
+	113, // 157: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
+	114, // 158: hb.ChangeStateMachine.batch:type_name -> hb.Batch
+	115, // 159: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
+	113, // 160: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
+	119, // 161: hb.Offer.tasks:type_name -> hb.Definition
+	118, // 162: hb.Offer.unable:type_name -> hb.Unable
+	127, // 163: hb.Offer.has:type_name -> hb.Amount
+	127, // 164: hb.Definition.need:type_name -> hb.Amount
+	121, // 165: hb.Submit.spec:type_name -> hb.Spec
+	130, // 166: hb.Spec.files:type_name -> hb.Blob
+	130, // 167: hb.Spec.input:type_name -> hb.Blob
+	129, // 168: hb.Spec.place:type_name -> hb.Place
+	127, // 169: hb.Spec.need:type_name -> hb.Amount
+	127, // 170: hb.Spec.at_most:type_name -> hb.Amount
+	130, // 171: hb.Spec.items:type_name -> hb.Blob
+	126, // 172: hb.Spec.turns:type_name -> hb.Turns
+	125, // 173: hb.Spec.fetch:type_name -> hb.FetchPlan
+	130, // 174: hb.Spec.environment:type_name -> hb.Blob
+	123, // 175: hb.ResultIndex.output:type_name -> hb.OutputSection
+	124, // 176: hb.ResultIndex.files:type_name -> hb.FileSection
+	139, // 177: hb.Finish.result:type_name -> hb.Result
+	142, // 178: hb.Record.intent:type_name -> hb.Intent
+	143, // 179: hb.Record.started:type_name -> hb.Started
+	44,  // 180: hb.Record.ended:type_name -> hb.Done
+	141, // 181: hb.Record.mark:type_name -> hb.Mark
+	31,  // 182: hb.Intent.grant:type_name -> hb.Grant
+	178, // 183: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	60,  // 184: hb.Identity.worker:type_name -> hb.WorkerState
+	151, // 185: hb.Ledger.members:type_name -> hb.Agreed
+	158, // 186: hb.Ledger.tasks:type_name -> hb.Task
+	150, // 187: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	92,  // 188: hb.Ledger.schedules:type_name -> hb.Schedule
+	108, // 189: hb.Ledger.tokens:type_name -> hb.JoinToken
+	109, // 190: hb.Ledger.credentials:type_name -> hb.Credential
+	107, // 191: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	147, // 192: hb.Ledger.locks:type_name -> hb.Lock
+	67,  // 193: hb.Ledger.values:type_name -> hb.Value
+	66,  // 194: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 195: hb.Ledger.health:type_name -> hb.Health
+	146, // 196: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	112, // 197: hb.Ledger.state_machines:type_name -> hb.StateMachine
+	149, // 198: hb.Lock.sessions:type_name -> hb.LockSession
+	148, // 199: hb.Lock.succession:type_name -> hb.Succession
+	83,  // 200: hb.Lock.move:type_name -> hb.MoveLock
+	81,  // 201: hb.LockSession.service:type_name -> hb.LockService
+	74,  // 202: hb.Tombstone.settings:type_name -> hb.MemberSettings
+	12,  // 203: hb.Agreed.row:type_name -> hb.Row
+	117, // 204: hb.Agreed.offer:type_name -> hb.Offer
+	157, // 205: hb.Agreed.turn_state:type_name -> hb.TurnState
+	71,  // 206: hb.Agreed.absence:type_name -> hb.Absence
+	72,  // 207: hb.Agreed.move:type_name -> hb.AddressMove
+	156, // 208: hb.Agreed.losses:type_name -> hb.Losses
+	155, // 209: hb.Agreed.uncopied:type_name -> hb.Uncopied
+	152, // 210: hb.Agreed.few_copies:type_name -> hb.ResultSet
+	152, // 211: hb.Agreed.lost_results:type_name -> hb.ResultSet
+	152, // 212: hb.CopyReport.few_copies:type_name -> hb.ResultSet
+	152, // 213: hb.CopyReport.lost_results:type_name -> hb.ResultSet
+	154, // 214: hb.CopyReport.uncopied:type_name -> hb.UncopiedChange
+	155, // 215: hb.UncopiedChange.from:type_name -> hb.Uncopied
+	155, // 216: hb.UncopiedChange.to:type_name -> hb.Uncopied
+	121, // 217: hb.Task.spec:type_name -> hb.Spec
+	161, // 218: hb.Task.attempts:type_name -> hb.Attempt
+	139, // 219: hb.Task.result:type_name -> hb.Result
+	160, // 220: hb.Task.missing:type_name -> hb.Missing
+	159, // 221: hb.Task.circumstances:type_name -> hb.Circumstances
+	139, // 222: hb.Attempt.result:type_name -> hb.Result
+	128, // 223: hb.Attempt.has:type_name -> hb.Share
+	127, // 224: hb.Attempt.limits:type_name -> hb.Amount
+	164, // 225: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	165, // 226: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	166, // 227: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	170, // 228: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	171, // 229: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	172, // 230: hb.ToRunner.read:type_name -> hb.RunnerRead
+	164, // 231: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	143, // 232: hb.FromRunner.started:type_name -> hb.Started
+	44,  // 233: hb.FromRunner.ended:type_name -> hb.Done
+	173, // 234: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	174, // 235: hb.FromRunner.note:type_name -> hb.RunnerNote
+	143, // 236: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	168, // 237: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	169, // 238: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	167, // 239: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
+	240, // [240:240] is the sub-list for method output_type
+	240, // [240:240] is the sub-list for method input_type
+	240, // [240:240] is the sub-list for extension type_name
+	240, // [240:240] is the sub-list for extension extendee
+	0,   // [0:240] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -18800,7 +18974,7 @@ func file_hb_proto_init() {
 		(*Envelope_WorkerCall)(nil),
 		(*Envelope_WorkerLoads)(nil),
 	}
-	file_hb_proto_msgTypes[63].OneofWrappers = []any{
+	file_hb_proto_msgTypes[64].OneofWrappers = []any{
 		(*Command_MemberUp)(nil),
 		(*Command_MemberDown)(nil),
 		(*Command_Submit)(nil),
@@ -18845,13 +19019,13 @@ func file_hb_proto_init() {
 		(*Command_ChangeStateMachine)(nil),
 		(*Command_ResumeAttempt)(nil),
 	}
-	file_hb_proto_msgTypes[115].OneofWrappers = []any{
+	file_hb_proto_msgTypes[116].OneofWrappers = []any{
 		(*ChangeStateMachine_Batch)(nil),
 		(*ChangeStateMachine_Checkpoint)(nil),
 		(*ChangeStateMachine_Delete)(nil),
 		(*ChangeStateMachine_Failure)(nil),
 	}
-	file_hb_proto_msgTypes[139].OneofWrappers = []any{
+	file_hb_proto_msgTypes[140].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -18860,7 +19034,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[161].OneofWrappers = []any{
+	file_hb_proto_msgTypes[162].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -18873,7 +19047,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
 	}
-	file_hb_proto_msgTypes[162].OneofWrappers = []any{
+	file_hb_proto_msgTypes[163].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -18889,7 +19063,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   178,
+			NumMessages:   179,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
