@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -26,6 +27,9 @@ const strandedAfter = time.Minute
 func isFailure(t *wire.Task, level core.Features) bool {
 	if t.Status != Cancelled {
 		return t.Status != Succeeded
+	}
+	if strings.HasPrefix(t.Reason, reasonNotRepeated) {
+		return true
 	}
 	return level >= core.FeaturesAlarms && (t.Reason == reasonInterrupted || t.Reason == reasonCancelledByRestore)
 }

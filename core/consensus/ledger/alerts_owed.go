@@ -166,6 +166,8 @@ func resultOf(sc *wire.Schedule, run *wire.Task) incident.Result {
 	switch {
 	case run.Status == Cancelled && awaitedRetry && isSuperseded(run, sc):
 		return incident.Failed // the new command sends it
+	case run.Status == Cancelled && strings.HasPrefix(run.Reason, reasonNotRepeated):
+		return incident.Failed
 	case run.Status == Succeeded || run.Status == Cancelled:
 		return incident.Settled
 	case !run.Spec.Once:

@@ -48,6 +48,7 @@ func (s *State) amend(o *Outcome) {
 	alerts{s}.closeDeparted(o)
 	// Only now is it certain that a failed task is queued again.
 	s.delayRetry(o)
+	Runs{s}.reviewRequeued(o)
 	// Trimming measures the record, so it follows the last change to that.
 	Pools{s}.trimAfter(o)
 }

@@ -221,10 +221,11 @@ func (s *State) endParent(o *Outcome, e *entry, p *wire.Task) {
 		status, reason := Succeeded, ""
 		missing := slices.DeleteFunc(slices.Clone(p.Missing), isBusy)
 		unreached := len(missing) > 0 && !p.Spec.SkipDown
+		fails := Runs{s}.failsAlthoughCutShort(e, p, unreached)
 		switch {
-		case p.Status == Cancelling:
+		case p.Status == Cancelling && !fails:
 			status, reason = Cancelled, p.Reason
-		case p.CutShort != "":
+		case p.CutShort != "" && !fails:
 			status, reason = Cancelled, p.CutShort
 		case p.Failed > 0:
 			status, reason = Failed, failureSummary(p, s.features)

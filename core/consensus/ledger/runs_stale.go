@@ -3,6 +3,7 @@ package ledger
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"hb/core"
 	"hb/core/consensus/incident"
@@ -21,9 +22,11 @@ func (r Runs) cancelsStale() bool { return r.Of.features >= core.FeaturesStaleRe
 // isSuperseded reports whether a schedule has got another command since a run was submitted. The
 // variables, the directory, the input and the files are part of the command.
 func isSuperseded(run *wire.Task, sc *wire.Schedule) bool {
-	if run.Order > sc.Order {
-		return false
-	}
+	return run.Order <= sc.Order && hasOtherCommand(run, sc)
+}
+
+// hasOtherCommand reports whether the command of a run differs from the present one of its schedule.
+func hasOtherCommand(run *wire.Task, sc *wire.Schedule) bool {
 	old := run.Spec
 	env := old.Env
 	if added := slices.Index(env, EnvSchedule+"="+sc.Name); added >= 0 { // see scheduledSpec
@@ -37,15 +40,16 @@ func isSuperseded(run *wire.Task, sc *wire.Schedule) bool {
 	return !sameProgram || !sameContext || !sameData
 }
 
-// queuedRetries returns the entries of a run that have failed and are queued again: the run itself,
-// or some of its elements.
+// queuedRetries returns the entries of a run that are queued again after a failure or an interruption:
+// the run itself, or some of its elements.
 func (r Runs) queuedRetries(run *entry) []*entry {
-	if run.task.Spec.Retries == 0 {
+	if !r.mayRepeat(run.task) {
 		return nil
 	}
 	var retries []*entry
 	for _, e := range r.queued(run) {
-		if e.task.Failures > 0 && StepName(e.task) != "check" {
+		failed := e.task.Failures > 0 && StepName(e.task) != "check"
+		if failed || r.wasInterrupted(e.task) {
 			retries = append(retries, e)
 		}
 	}
@@ -63,24 +67,29 @@ func (r Runs) Retrying(sc *wire.Schedule) []core.TaskID {
 	return ids
 }
 
-// changedBy returns the open runs with --retries of the schedules that a command would set or remove.
-func (r Runs) changedBy(c *wire.Command) []*entry {
-	if !r.cancelsStale() {
-		return nil
-	}
+// changedSchedules returns the names of the schedules that a command would set or remove.
+func changedSchedules(c *wire.Command) []string {
 	names := []string{c.GetSetSchedule().GetSchedule().GetName(), c.GetDropSchedule().GetName()}
 	names = append(names, c.GetChangeSchedules().GetDrop()...)
 	for _, set := range c.GetChangeSchedules().GetSet() {
 		names = append(names, set.GetSchedule().GetName())
 	}
+	return names
+}
+
+// changedBy returns the open runs of the schedules that a command would set or remove.
+func (r Runs) changedBy(c *wire.Command) []*entry {
+	if !r.cancelsStale() {
+		return nil
+	}
 	var runs []*entry
-	for _, name := range names {
+	for _, name := range changedSchedules(c) {
 		sc, known := r.Of.Schedule(name)
 		if !known {
 			continue
 		}
 		for _, run := range r.open(name) {
-			if belongsTo(run.task, sc.Spec) && run.task.Spec.Retries > 0 {
+			if belongsTo(run.task, sc.Spec) {
 				runs = append(runs, run)
 			}
 		}
@@ -91,7 +100,7 @@ func (r Runs) changedBy(c *wire.Command) []*entry {
 // endRetries cancels the queued retries of a run after its schedule was changed. If an ordinary user
 // has removed the schedule or replaced its command, endRetries also taints the run.
 func (r Runs) endRetries(o *Outcome, run *entry) {
-	if run.task == nil { // it has ended with the schedule
+	if run.task == nil || !r.mayRepeat(run.task) { // it may have ended with the schedule
 		return
 	}
 	p := provenance{r.Of}
@@ -139,34 +148,49 @@ func (r Runs) whyStale(run *wire.Task) string {
 	return ""
 }
 
-// cancelIfStale cancels a task or an element that waits for its retry, if its run is stale. The other
-// elements of the run go on.
+// cancelIfStale ends a task or an element that waits for a further attempt, if its run is stale. The
+// other elements of the run go on.
 func (r Runs) cancelIfStale(o *Outcome, e *entry) {
 	if !r.cancelsStale() || e.status() != Queued {
 		return
 	}
 	run := r.Of.tasks.taskOf(e.task)
-	why := r.whyStale(run.task)
-	p := provenance{r.Of}
-	// Only an administrator may cancel a run for which a task with --user waits.
-	if why == "" || !o.Command.GetAdmin() && p.closedWaiter(run) != nil {
-		return
+	if why := r.whyStale(run.task); why != "" && r.admitEnd(o.Command, run) {
+		r.endQueued(o, e, why)
 	}
-	if p.byOrdinaryUser(o.Command) {
+}
+
+// admitEnd reports whether a command may end a part of a run, and taints the run if an ordinary user
+// does so. Only an administrator may end a run for which a task with --user waits.
+func (r Runs) admitEnd(c *wire.Command, run *entry) bool {
+	p := provenance{r.Of}
+	// Without a user, hb carries out an earlier change. That was an administrator's unless the run is tainted.
+	forAdmin := r.endsOutdated() && c.GetUser() == "" && !isTainted(run.task)
+	if !c.GetAdmin() && !forAdmin && p.closedWaiter(run) != nil {
+		return false
+	}
+	if p.byOrdinaryUser(c) {
 		p.taint(run)
 	}
+	return true
+}
+
+// endQueued ends a queued run or element that its schedule no longer wants.
+func (r Runs) endQueued(o *Outcome, e *entry, why string) {
+	run := r.Of.tasks.taskOf(e.task)
 	subject := o.Task
 	isSubject := subject == e.task
-	why = cancelledBy(o.By) + ": " + why
-	if run == e {
-		r.Of.end(o, e, revise(e.task), Cancelled, why, nil)
+	status, reason, result := r.outdatedEnd(o, e.task, why)
+	if run == e || status != Cancelled || strings.HasPrefix(reason, reasonNotRepeated) {
+		r.Of.end(o, e, revise(e.task), status, reason, result)
+		if !isSubject {
+			o.Also = append(o.Also, o.Task)
+		}
 	} else {
-		r.cutShort(o, run, e, why)
+		r.cutShort(o, run, e, reason)
 	}
 	o.Task = subject
 	if isSubject {
 		o.Task = e.record()
-	} else if run == e {
-		o.Also = append(o.Also, e.record())
 	}
 }

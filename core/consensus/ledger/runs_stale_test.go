@@ -48,9 +48,9 @@ func TestOnlyANewCommandCancelsAndOnlyRetries(t *testing.T) {
 	define("v1", "@daily")
 	want(Queued, Queued)
 	define("v2", "@daily")
-	want(Cancelled, Queued)
+	want(Failed, Queued)
 	b.run(1, 2, 1, exit(1))
-	want(Cancelled, Failed)
+	want(Failed, Failed)
 }
 
 func TestARetryThatWaitsForAMachineIsCancelledToo(t *testing.T) {

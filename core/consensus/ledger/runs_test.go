@@ -56,7 +56,7 @@ func TestElementsOneAtATimeWaitForARetry(t *testing.T) {
 	b.runs(b.kid(1, 2), exit(0))
 }
 
-func TestARunThatARemovalCutsShortEndsAsCancelled(t *testing.T) {
+func TestARunThatLosesARetryToARemovalEndsAsFailed(t *testing.T) {
 	b := chained(t)
 	job := spec("x")
 	job.Array, job.Retries = 2, 9 // with the default delay
@@ -71,8 +71,8 @@ func TestARunThatARemovalCutsShortEndsAsCancelled(t *testing.T) {
 	finish := &wire.Finish{Task: b.kid(1, 2).Id, Fence: uint64(running.Fence), Result: exit(0)}
 	b.yes(&wire.Command{Body: &wire.Command_Finish{Finish: finish}})
 	run, _ = b.Task(core.TaskID(run.Id))
-	if run.Status != Cancelled || b.kid(1, 2).Status != Succeeded {
+	if run.Status != Failed || b.kid(1, 2).Status != Succeeded {
 		t.Errorf("the run is %s, and the element that was running is %s", run.Status, b.kid(1, 2).Status)
 	}
-	b.wantCounts("alert", 0, 0)
+	b.wantCounts("alert", 1, 0)
 }

@@ -40,7 +40,7 @@ func (s *State) withOrphansCancelled(o *Outcome, apply func(*State, *Outcome)) {
 	if o.Verdict != nil {
 		return
 	}
-	Runs{s}.cancel(o, orphans, reasonRemoved)
+	Runs{s}.cancelOrphans(o, orphans)
 	for _, run := range runs {
 		Runs{s}.endRetries(o, run)
 	}
