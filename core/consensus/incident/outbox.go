@@ -92,6 +92,52 @@ func (b Outbox) Tried(alert *wire.OwedAlert, task []byte, now int64) Outbox {
 	return append(slices.Clone(b), alert)
 }
 
+// Hold adds an alert that is due at the Unix time now, but whose schedule is paused.
+func (b Outbox) Hold(alert *wire.OwedAlert, now int64) Outbox {
+	alert = proto.CloneOf(alert)
+	alert.DueNanos = now
+	return append(slices.Clone(b), alert)
+}
+
+// Hasten makes all waiting alerts due at the Unix time now.
+func (b Outbox) Hasten(now int64) Outbox {
+	b = slices.Clone(b)
+	for i, alert := range b {
+		if waits(alert) {
+			b[i] = proto.CloneOf(alert)
+			b[i].DueNanos = now
+			b[i].AwaitsJob = false
+		}
+	}
+	return b
+}
+
+// HasTrue reports whether any alert is still true.
+func (b Outbox) HasTrue() bool {
+	return slices.ContainsFunc(b, func(alert *wire.OwedAlert) bool { return !IsStale(alert) })
+}
+
+// RepeatAfter adds an alert that was sent, and is to be sent again if an open task delivers older news.
+func (b Outbox) RepeatAfter(alert *wire.OwedAlert, task []byte) Outbox {
+	if b.Waiting(Job(alert.Job)) != nil {
+		return b
+	}
+	return append(slices.Clone(b), &wire.OwedAlert{Job: alert.Job, Machines: alert.Machines, Cause: alert.Cause, AwaitsTask: task})
+}
+
+// Release ends the wait of RepeatAfter for a task. If that may have delivered its news, the alert is due
+// at the Unix time now. Otherwise it is dropped.
+func (b Outbox) Release(task []byte, delivered bool, now int64) Outbox {
+	old := b.find(func(alert *wire.OwedAlert) bool { return bytes.Equal(alert.AwaitsTask, task) })
+	switch {
+	case old == nil:
+		return b
+	case !delivered:
+		return b.Remove(old)
+	}
+	return append(b.Remove(old), &wire.OwedAlert{Job: old.Job, Machines: old.Machines, Cause: old.Cause, DueNanos: now})
+}
+
 // Ended records the result of a task, which need not be an alert.
 func (b Outbox) Ended(task []byte, result Result, now int64) Outbox {
 	alert := b.SentBy(task)
@@ -133,7 +179,7 @@ func (b Outbox) JobDue(job Job) Outbox {
 // Next returns the alert that the clock repeats first, and when, or nil.
 func (b Outbox) Next(now int64) (next *wire.OwedAlert, at int64) {
 	for _, alert := range b {
-		if !waits(alert) || alert.AwaitsJob {
+		if !waits(alert) || alert.AwaitsJob || len(alert.AwaitsTask) > 0 {
 			continue
 		}
 		due := alert.DueNanos

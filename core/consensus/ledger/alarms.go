@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -28,7 +27,7 @@ func isFailure(t *wire.Task, level core.Features) bool {
 	if t.Status != Cancelled {
 		return t.Status != Succeeded
 	}
-	if strings.HasPrefix(t.Reason, reasonNotRepeated) {
+	if saysNotRepeated(t.Reason) {
 		return true
 	}
 	return level >= core.FeaturesAlarms && (t.Reason == reasonInterrupted || t.Reason == reasonCancelledByRestore)
@@ -44,7 +43,11 @@ func (s *State) markMissed(o *Outcome, c *wire.Fire) {
 		o.Verdict = refuse(core.CodeNo, "schedule %q has not missed %d", sc.Name, c.AtNanos)
 		return
 	}
-	s.miss(o, sc.Name, c.AtNanos, nil, "it is too late for the run of "+core.Stamp(c.AtNanos))
+	why := "it is too late for the run of " + core.Stamp(c.AtNanos)
+	sc = proto.CloneOf(sc)
+	noteSkip(s, sc, why)
+	s.keepSchedule(sc)
+	s.miss(o, sc.Name, c.AtNanos, nil, why)
 }
 
 // stillWaits reports whether the last task of a schedule still waits to start, other than for its delay,

@@ -62,12 +62,14 @@ func (a alerts) ended(o *Outcome, t *wire.Task, recovered bool) {
 	s := a.state
 	if i, known := s.findSchedule(t.Schedule); known {
 		sc := s.schedules[i]
-		a.setOutbox(i, outboxOf(sc).Ended(t.Id, resultOf(sc, t), s.wall))
+		a.setOutbox(i, outboxOf(sc).Ended(t.Id, a.resultOf(sc, t), s.wall))
+		a.keepLastWord(i, outboxOf(sc).SentBy(t.Id), t)
 		if t.Status != Succeeded {
 			a.withdrawOldReports(i, t)
 			a.setAccount(i, accountOf(s.schedules[i]).Withdraw(t.Id))
 		}
 	}
+	a.releaseCorrections(t)
 	job := incident.JobOf(t.Schedule, t.Spec.Name)
 	for i, sc := range s.schedules {
 		if len(sc.Reports)+len(sc.Owed) == 0 || !heeds(sc, t) {
@@ -86,7 +88,7 @@ func (a alerts) ended(o *Outcome, t *wire.Task, recovered bool) {
 			a.setAccount(i, accountOf(sc).CloseOn(job, succeeded))
 			outbox = outbox.Drop(func(of incident.Job, machine uint64) bool { return of == job && succeeded[machine] })
 		}
-		a.setOutbox(i, outbox)
+		a.setRemaining(i, outbox)
 		a.cancelStale(o, i)
 	}
 }
@@ -110,7 +112,8 @@ func (a alerts) isOpen(sc *wire.Schedule, job incident.Job) bool {
 	})
 }
 
-// machines returns where a task that has ended has failed, and where it has succeeded.
+// machines returns where a task that has ended has failed, and where it has succeeded. It omits the
+// failures that were reported before the end, and the successes that are older than a failure.
 func (a alerts) machines(t *wire.Task) (failed []uint64, succeeded map[uint64]bool) {
 	succeeded = map[uint64]bool{incident.WholeJob: t.Status == Succeeded}
 	if n := len(t.Attempts); n > 0 && t.Status == Succeeded {
@@ -119,7 +122,7 @@ func (a alerts) machines(t *wire.Task) (failed []uint64, succeeded map[uint64]bo
 	if t.Spec.All {
 		for _, e := range a.state.Elements(core.TaskID(t.Id)) {
 			succeeded[e.Target] = e.Status == Succeeded // of several steps, the last decides
-			if isFailure(e, a.state.features) || e.Status == Cancelled && e.Failures > 0 {
+			if IsFinal(e.Status) && isFailure(e, a.state.features) || e.Status == Cancelled && e.Failures > 0 {
 				failed = append(failed, e.Target)
 			}
 			if e.Status == Succeeded {
@@ -128,13 +131,17 @@ func (a alerts) machines(t *wire.Task) (failed []uint64, succeeded map[uint64]bo
 		}
 	}
 	for _, m := range t.Missing {
-		if !t.Spec.SkipDown && !isBusy(m) {
+		if m.Why == whySilent || !t.Spec.SkipDown && !isBusy(m) {
 			failed = append(failed, m.Node)
 		}
 	}
 	if len(failed) == 0 && t.Status != Succeeded {
 		failed, succeeded[incident.WholeJob] = []uint64{incident.WholeJob}, false
 	}
+	if a.precedesFailure(t) {
+		clear(succeeded)
+	}
+	failed = slices.DeleteFunc(failed, func(id uint64) bool { return slices.Contains(t.ReportedOn, id) })
 	slices.Sort(failed)
 	return slices.Compact(failed), succeeded
 }
@@ -146,7 +153,7 @@ func (a alerts) failed(o *Outcome, t *wire.Task) {
 	removed := t.Schedule != "" && !scheduled
 	a.dropRecovered(o, t)
 	for i, sc := range s.schedules { // a record may be replaced meanwhile, and none is added
-		if sc.Paused || !s.waitsForJob(sc, ev) {
+		if a.ignoresNews(sc) || !s.waitsForJob(sc, ev) {
 			continue
 		}
 		failed, _ := a.machines(t)
@@ -239,7 +246,7 @@ func (a alerts) succeeded(o *Outcome, t *wire.Task, before *wire.Schedule) {
 	tainted := o.byNonAdmin
 	defer func() { o.byNonAdmin = tainted }()
 	for i, sc := range s.schedules { // a record may be replaced meanwhile, and none is added
-		if sc.Paused || eventKind(sc) != JobRecovered {
+		if a.ignoresNews(sc) || eventKind(sc) != JobRecovered {
 			continue
 		}
 		ev := endEvent(JobRecovered, t)
@@ -279,7 +286,7 @@ func (a alerts) overdue(o *Outcome, job *wire.Schedule, detail string) {
 	a.dropRecovered(o, &wire.Task{Schedule: job.Name, Spec: job.Spec})
 	ev := jobEvent{Event: Event{JobOverdue, job.Name, detail}, schedule: job.Name, spec: job.Spec}
 	for i, sc := range a.state.schedules { // a record may be replaced meanwhile, and none is added
-		if !sc.Paused && a.state.waitsForJob(sc, ev) {
+		if !a.ignoresNews(sc) && a.state.waitsForJob(sc, ev) {
 			a.send(o, i, newAlert(o, ev), ev)
 		}
 	}
@@ -306,14 +313,19 @@ func (a alerts) closeDeparted(o *Outcome) {
 		}
 		for i, sc := range a.state.schedules {
 			a.setAccount(i, accountOf(sc).CloseMachine(m.Row.Id))
-			a.setOutbox(i, outboxOf(sc).Drop(func(_ incident.Job, machine uint64) bool { return machine == m.Row.Id }))
+			a.setRemaining(i, outboxOf(sc).Drop(func(_ incident.Job, machine uint64) bool { return machine == m.Row.Id }))
 		}
 	}
 }
 
 // answerFailure makes the tasks of the schedules that wait for a failed run.
 func (s *State) answerFailure(o *Outcome, t *wire.Task) {
-	s.answerJob(o, endEvent(EndFailed, t))
+	if (alerts{s}).wasReported(t) {
+		return
+	}
+	if len(t.ReportedOn) == 0 {
+		s.answerJob(o, endEvent(EndFailed, t))
+	}
 	if a := (alerts{s}); a.enabled() {
 		a.failed(o, t)
 	} else {

@@ -25,6 +25,11 @@ const (
 
 func (a alerts) owes() bool { return a.state.features >= core.FeaturesOwedAlerts }
 
+func (a alerts) followsState() bool { return a.state.features >= core.FeaturesTrueAlerts }
+
+// ignoresNews reports whether a pause makes a schedule lose its alerts, instead of owing them.
+func (a alerts) ignoresNews(sc *wire.Schedule) bool { return sc.Paused && !a.followsState() }
+
 func outboxOf(sc *wire.Schedule) incident.Outbox { return sc.GetOwed() }
 
 // isAlertSchedule reports whether a schedule, which may be nil, waits for a change in the state of jobs.
@@ -41,6 +46,19 @@ func (a alerts) setOutbox(i int, outbox incident.Outbox) {
 	sc := proto.CloneOf(a.state.schedules[i])
 	sc.Owed = outbox
 	a.state.schedules[i] = sc
+}
+
+// setRemaining is setOutbox after false alerts were dropped. A schedule that is left with nothing to send
+// ceases to be failing, because no further run would end that state.
+func (a alerts) setRemaining(i int, outbox incident.Outbox) {
+	old := a.state.schedules[i]
+	a.setOutbox(i, outbox)
+	settled := outboxOf(old).HasTrue() && !outbox.HasTrue()
+	if settled && old.Failing && a.followsState() {
+		sc := proto.CloneOf(a.state.schedules[i])
+		clearFailing(sc)
+		a.state.schedules[i] = sc
+	}
 }
 
 // newAlert returns the alert about an event of a job as a whole.
@@ -64,13 +82,21 @@ func newAlert(o *Outcome, ev jobEvent) *wire.OwedAlert {
 // It returns the ID of the task, or nil if none was made.
 func (a alerts) send(o *Outcome, i int, alert *wire.OwedAlert, ev jobEvent, env ...string) []byte {
 	s := a.state
-	task := s.answerJobWith(o, s.schedules[i], ev, env...)
+	var task []byte
+	if !s.schedules[i].Paused {
+		task = s.answerJobWith(o, s.schedules[i], ev, env...)
+	}
 	sc := s.schedules[i]
 	if !a.owes() || !maySend(sc, alert.Cause) {
 		return task
 	}
 	old := outboxOf(sc)
-	outbox := old.Remove(old.Waiting(ev.job())).Tried(alert, task, s.wall)
+	outbox := old.Remove(old.Waiting(ev.job()))
+	if sc.Paused {
+		outbox = outbox.Hold(alert, s.wall)
+	} else {
+		outbox = outbox.Tried(alert, task, s.wall)
+	}
 	if a.hasRoom(old, outbox) {
 		a.setOutbox(i, outbox)
 	} else {
@@ -143,7 +169,9 @@ func (a alerts) repeat(o *Outcome, i int, alert *wire.OwedAlert) {
 	ev := jobEvent{Event{eventKind(sc), cause.Subject, cause.Detail}, cause.Schedule, cause.TaskName, sc.Spec, cause.Chain}
 	o.origin = cause.Origin
 	o.byNonAdmin = cause.ByNonAdmin
-	o.repeating = sc.Name
+	if alert.Failures > 0 { // otherwise a pause has held up its first try
+		o.repeating = sc.Name
+	}
 	if !WaitsForFailing(sc) {
 		a.send(o, i, alert, ev)
 	} else if task := a.sendFailing(o, i, alert, ev, nil); task != nil {
@@ -161,34 +189,45 @@ func isRepetition(sc *wire.Schedule, run *wire.Task) bool {
 }
 
 // resultOf returns what the end of a run means for the alert that it was to send.
-func resultOf(sc *wire.Schedule, run *wire.Task) incident.Result {
+func (a alerts) resultOf(sc *wire.Schedule, run *wire.Task) incident.Result {
 	awaitedRetry := run.Failures > 0 && run.NotBeforeNanos != 0 || run.CutShort != ""
 	switch {
 	case run.Status == Cancelled && awaitedRetry && isSuperseded(run, sc):
 		return incident.Failed // the new command sends it
-	case run.Status == Cancelled && strings.HasPrefix(run.Reason, reasonNotRepeated):
-		return incident.Failed
+	case run.Status == Cancelled && (saysNotRepeated(run.Reason) || saysMoved(run.Reason)):
+		return incident.Failed // the new definition sends it
 	case run.Status == Succeeded || run.Status == Cancelled:
 		return incident.Settled
 	case !run.Spec.Once:
 		return incident.Failed
 	case run.Status == Unknown:
 		return incident.Settled
+	case a.followsState() && !a.hasStarted(run):
+		return incident.Failed
 	}
 	return incident.FailedOnce
+}
+
+// hasStarted reports whether the command of an ended run may have started anywhere.
+func (a alerts) hasStarted(run *wire.Task) bool {
+	return slices.ContainsFunc(append(a.state.Elements(core.TaskID(run.Id)), run), func(t *wire.Task) bool {
+		return t.Status == Unknown || a.state.countsAsRun(t)
+	})
 }
 
 // jobDue lets the alerts with --once about a job be repeated.
 func (a alerts) jobDue(job incident.Job) {
 	for i, sc := range a.state.schedules {
-		a.setOutbox(i, outboxOf(sc).JobDue(job))
+		if len(sc.Owed) > 0 {
+			a.setOutbox(i, outboxOf(sc).JobDue(job))
+		}
 	}
 }
 
 // dropJob drops all alerts about a job.
 func (a alerts) dropJob(job incident.Job) {
 	for i, sc := range a.state.schedules {
-		a.setOutbox(i, outboxOf(sc).DropJob(job))
+		a.setRemaining(i, outboxOf(sc).DropJob(job))
 	}
 }
 
@@ -196,7 +235,7 @@ func (a alerts) dropJob(job incident.Job) {
 func (a alerts) dropRecovered(o *Outcome, t *wire.Task) {
 	for i, sc := range a.state.schedules {
 		if len(sc.Owed) > 0 && eventKind(sc) == JobRecovered && heeds(sc, t) {
-			a.setOutbox(i, outboxOf(sc).DropJob(incident.JobOf(t.Schedule, t.Spec.Name)))
+			a.setRemaining(i, outboxOf(sc).DropJob(incident.JobOf(t.Schedule, t.Spec.Name)))
 			a.cancelStale(o, i)
 		}
 	}
@@ -238,7 +277,7 @@ func (a alerts) replaced(sc, old *wire.Schedule) {
 	if old.Overdue && !sc.Overdue {
 		for i, other := range a.state.schedules {
 			if eventKind(other) == JobOverdue {
-				a.setOutbox(i, outboxOf(other).DropJob(incident.JobOf(sc.Name, "")))
+				a.setRemaining(i, outboxOf(other).DropJob(incident.JobOf(sc.Name, "")))
 			}
 		}
 	}
@@ -251,6 +290,9 @@ func (a alerts) replaced(sc, old *wire.Schedule) {
 		if awaited && maySend(sc, alert.Cause) {
 			sc.Owed = append(sc.Owed, alert)
 		}
+	}
+	if a.followsState() { // the new definition may be the repair
+		sc.Owed = outboxOf(sc).Hasten(a.state.wall)
 	}
 }
 

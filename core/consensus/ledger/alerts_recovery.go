@@ -9,15 +9,39 @@ import (
 	"hb/core/wire"
 )
 
-// A run with --all --skip-down succeeds without the machines that are down or drained. That is no
-// recovery of a job that has failed on one of them.
+// A success is no recovery while a newer run has failed. With --all it counts only for the machines on
+// which it ran: --skip-down and hb task retry --failed leave out others, where the job may still fail.
+
+// orderOf returns the place of a run among those of its schedule. The retry of an earlier definition
+// comes before all runs of the present one.
+func orderOf(run *wire.Task, sc *wire.Schedule) uint64 {
+	moved := !run.Spec.All && run.Spec.On != sc.Spec.On
+	if isByHand(run) && (moved || hasOtherCommand(run, sc)) {
+		return min(run.Order, sc.Order)
+	}
+	return run.Order
+}
+
+// noteFailedOrder records in sc, the next record of a schedule, the place of a run that has failed.
+func (a alerts) noteFailedOrder(sc *wire.Schedule, order uint64) {
+	if a.followsState() {
+		sc.FailedOrder = max(sc.FailedOrder, order)
+	}
+}
+
+// precedesFailure reports whether a newer run of a task's schedule has failed since the last recovery.
+func (a alerts) precedesFailure(t *wire.Task) bool {
+	sc, known := a.state.Schedule(t.Schedule)
+	return known && sc.FailedOrder > orderOf(t, sc)
+}
 
 // showsRecovery reports whether a task that has just ended shows that its job fails nowhere.
 func (a alerts) showsRecovery(t *wire.Task) bool {
-	if !succeededEverywhere(t) {
+	if !succeededEverywhere(t) || a.precedesFailure(t) {
 		return false
 	}
-	if !a.owes() || len(t.Missing) == 0 {
+	perMachine := a.followsState() && t.Spec.All
+	if !perMachine && (!a.owes() || len(t.Missing) == 0) {
 		return true
 	}
 	own, _ := a.state.Schedule(t.Schedule)
@@ -30,6 +54,9 @@ func (a alerts) showsRecovery(t *wire.Task) bool {
 			failing = append(failing, outboxOf(sc).Waiting(job).GetMachines()...)
 		}
 	}
+	if perMachine {
+		return !a.failsElsewhere(t, own, failing)
+	}
 	slices.Sort(failing)
 	return !slices.ContainsFunc(t.Missing, func(m *wire.Missing) bool {
 		_, fails := slices.BinarySearch(failing, m.Node)
@@ -37,8 +64,27 @@ func (a alerts) showsRecovery(t *wire.Task) bool {
 	})
 }
 
+// failsElsewhere reports whether a job still selects one of the failing machines on which the task t has
+// not succeeded. Its schedule may be nil.
+func (a alerts) failsElsewhere(t *wire.Task, sc *wire.Schedule, failing []uint64) bool {
+	if len(failing) == 0 {
+		return false
+	}
+	job := sc.GetSpec()
+	if job == nil { // the names of machines select only for this task
+		job = &wire.Spec{Where: t.Spec.Where, Pool: t.Spec.Pool, Need: t.Spec.Need}
+	}
+	_, succeeded := a.machines(t)
+	return slices.ContainsFunc(failing, func(id uint64) bool {
+		return !succeeded[id] && !a.isGone(id) && selects(job, a.state.directory.Find(core.NodeID(id)))
+	})
+}
+
 // failingOn returns the FailingOn of a schedule after a run that shows no recovery.
 func (a alerts) failingOn(sc *wire.Schedule, t *wire.Task) []uint64 {
+	if !t.Spec.All && a.precedesFailure(t) {
+		return sc.FailingOn
+	}
 	if !a.owes() || !t.Spec.All {
 		return nil
 	}

@@ -30,11 +30,12 @@ func TestFailingFiresOnceForAnIncident(t *testing.T) {
 	run("b", 1, 2)
 	run("a", 1, 3)
 
-	// A failure during a pause was not reported, so the next one is. A success during it counts.
+	// A failure during a pause is reported after it. A success during it counts.
 	b.yes(pauseSchedule("alert", true))
 	run("a", 0, 3)
 	run("a", 1, 3)
 	b.yes(pauseSchedule("alert", false))
+	b.yes(&wire.Command{Body: &wire.Command_Release{Release: &wire.Release{}}})
 	run("a", 1, 4)
 
 	// A new schedule with an old name is another job.

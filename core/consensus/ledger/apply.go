@@ -85,6 +85,7 @@ func (s *State) apply(o *Outcome) {
 		s.forgetWithToken(o, b.Forget)
 	case *wire.Command_Drain:
 		s.applyDrain(o, b.Drain)
+		Outages{s}.giveUpDrained(o, b.Drain)
 	case *wire.Command_Offer:
 		earlier := s.directory.Find(core.NodeID(b.Offer.GetNode()))
 		s.offer(o, b.Offer)
@@ -125,6 +126,7 @@ func (s *State) apply(o *Outcome) {
 		s.submit(o, b.Submit)
 	case *wire.Command_Assign:
 		s.assign(o, b.Assign)
+		alerts{s}.cancelOvertaken(o)
 	case *wire.Command_Finish:
 		s.finish(o, b.Finish)
 	case *wire.Command_Requeue:
@@ -134,8 +136,7 @@ func (s *State) apply(o *Outcome) {
 	case *wire.Command_Cancel:
 		s.cancel(o, b.Cancel)
 	case *wire.Command_Release:
-		s.release(o)
-		alerts{s}.repeatDue(o)
+		applyRelease(s, o, b.Release)
 	case *wire.Command_Expire:
 		s.expire(b.Expire)
 	case *wire.Command_DeleteTask:

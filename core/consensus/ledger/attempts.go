@@ -47,7 +47,7 @@ func (s *State) settle(o *Outcome, e *entry, r *wire.Result) {
 	case r.Unstarted && s.features >= core.FeaturesStarts:
 		settleUnstarted(s, o, e, r)
 	case r.Lost && once:
-		s.end(o, e, closeAttempt(e.task, Ended, r), Unknown, "its member restarted and does not know how it ended", r)
+		s.end(o, e, closeAttempt(e.task, Ended, r), Unknown, whyLost(r, s.features), r)
 	case r.Cancelled && once:
 		s.end(o, e, closeAttempt(e.task, Ended, r), Cancelled, reasonInterrupted, r)
 	case r.Lost || r.Cancelled:
@@ -57,6 +57,14 @@ func (s *State) settle(o *Outcome, e *entry, r *wire.Result) {
 	default:
 		s.settleFailure(o, e, r)
 	}
+}
+
+// whyLost returns the reason of a task whose only attempt was lost.
+func whyLost(r *wire.Result, level core.Features) string {
+	if r.Error != "" && level >= core.FeaturesSkipReasons {
+		return "lost: " + shortened(r.Error)
+	}
+	return "its member restarted and does not know how it ended"
 }
 
 // settleFailure retries, or ends the task.
@@ -142,7 +150,8 @@ func (s *State) queueAgain(o *Outcome, e *entry, t *wire.Task, why string) {
 		o.Task = t
 		return
 	}
-	if m, ok := s.directory.Member(core.NodeID(t.Target)); t.Target != 0 && (!ok || m.State != directory.Up && !inTurns(t)) {
+	waits := inTurns(t) || s.wall < Outages{s}.restartEnd(t)
+	if m, ok := s.directory.Member(core.NodeID(t.Target)); t.Target != 0 && (!ok || m.State != directory.Up && !waits) {
 		s.unreached(o, e, t, directory.Down)
 		o.Task = t
 		return

@@ -33,10 +33,13 @@ type overlap struct {
 }
 
 // overlapOf returns the overlap for the next run of a schedule. A run that a user asks for is made for
-// all machines or for none.
+// all machines or for none, but silent machines do not hold it up.
 func overlapOf(s *State, sc *wire.Schedule, byHand bool) (v overlap) {
-	if sc.Overlap != OverlapSkip {
+	if sc.Overlap != OverlapSkip && byHand {
 		return v
+	}
+	if sc.Overlap != OverlapSkip {
+		return Outages{s}.backlog(sc)
 	}
 	perMachine := s.features >= core.FeaturesEachMachine
 	last := s.lookup(sc.Task)
@@ -56,13 +59,14 @@ func overlapOf(s *State, sc *wire.Schedule, byHand bool) (v overlap) {
 			v.run = e.task.Id
 		}
 		v.byNonAdmin = v.byNonAdmin || e.task.ByNonAdmin
-		v.whole = v.whole || byHand || !independent(sc.Spec) || !independent(e.task.Spec)
+		refusesUser := byHand && !Outages{s}.isOnlySilent(e)
+		v.whole = v.whole || refusesUser || !independent(sc.Spec) || !independent(e.task.Spec)
 		for _, element := range slices.Concat(s.tasks.queuedOf(e), s.tasks.assignedOf(e)) {
 			v.busy[core.NodeID(element.task.Target)] = true
 		}
 	}
 	if v.run != nil && !v.whole {
-		targets, _ := s.split(sc.Spec)
+		targets, _ := Outages{s}.split(sc)
 		v.whole = !slices.ContainsFunc(targets, func(id core.NodeID) bool { return !v.busy[id] })
 	}
 	return v

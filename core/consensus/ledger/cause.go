@@ -33,3 +33,9 @@ func SplitUnable(u *wire.Unable) (problem, remedy string) {
 	problem, remedy, _ = strings.Cut(u.Why, ": ")
 	return problem, remedy
 }
+
+// saysNotRepeated reports whether a reason is that of an interrupted run whose schedule has changed.
+func saysNotRepeated(reason string) bool { return strings.HasPrefix(reason, reasonNotRepeated) }
+
+// saysMoved reports whether a reason is that of a run whose schedule was moved.
+func saysMoved(reason string) bool { return strings.HasSuffix(reason, reasonMoved) }

@@ -90,7 +90,11 @@ func DefaultRetryDelay(failures uint32) time.Duration {
 func hasDelay(t *wire.Task) bool { return t.NotBeforeNanos != 0 && t.Target != 0 && !inTurns(t) }
 
 // inDelay reports whether t is such an element, and its delay is not over, or a pause holds it.
+// The wait for a restart counts as a delay, too.
 func (s *State) inDelay(t *wire.Task) bool {
+	if s.wall < (Outages{s}).restartEnd(t) {
+		return true
+	}
 	return hasDelay(t) && (s.delayEnd(t) > s.wall || Runs{s}.IsHeld(t))
 }
 
@@ -131,7 +135,7 @@ func (s *State) nextAbsence() (nanos int64) {
 		if (Runs{s}).IsHeld(e.task) {
 			continue
 		}
-		end := s.delayEnd(e.task)
+		end := max(s.delayEnd(e.task), Outages{s}.restartEnd(e.task))
 		if (nanos == 0 || end < nanos) && s.absence(e.task) != "" {
 			nanos = end
 		}

@@ -135,5 +135,6 @@
 // does (a change makes a new record). In return a reader may keep what it got.
 // Where to look: the commands are in apply.go, members.go, admission.go and
 // tasks.go; who waits for whom in order.go; the order and the delays of a schedule's runs in runs.go;
-// alerts in alerts.go; the indexes in index.go; Check says what always holds.
+// what an outage does to them in outages.go; alerts in alerts.go;
+// the indexes in index.go; Check says what always holds.
 package ledger

@@ -63,6 +63,11 @@ func isParent(t *wire.Task) bool { return t.N == 0 && (t.Spec.Array > 0 || t.Spe
 // to run and which members have none. The list of members is that of this
 // moment, and stays so.
 func (s *State) split(spec *wire.Spec) (targets []core.NodeID, missing []*wire.Missing) {
+	return s.splitAmong(spec, false)
+}
+
+// splitAmong is like split. With restarting, members that have announced a restart count as up.
+func (s *State) splitAmong(spec *wire.Spec, restarting bool) (targets []core.NodeID, missing []*wire.Missing) {
 	if !spec.All {
 		return make([]core.NodeID, s.opens(spec)), nil
 	}
@@ -77,7 +82,7 @@ func (s *State) split(spec *wire.Spec) (targets []core.NodeID, missing []*wire.M
 		why := m.State
 		if s.inOtherRun(spec, m) {
 			why = Unfit(spec, m.Offer)
-		} else if m.State == directory.Up {
+		} else if m.State == directory.Up || restarting && isRestarting(m) {
 			why = Objection(spec, m)
 		}
 		if why == "" {

@@ -228,14 +228,15 @@ func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []str
 		return
 	}
 	o.made++
-	targets, missing := s.split(sc.Spec)
+	targets, missing := Outages{s}.split(sc)
 	overlap := overlapOf(s, sc, false)
 	why, missed := s.objection(sc, overlap)
 	if v := s.room(sc.Spec, o.origin, true, len(targets)); v != nil {
 		why, missed = v.Message, true
 	}
-	stranded := Runs{s}.stillWaits(sc) && !reachable(s.Directory(), sc.Spec)
+	stranded := Outages{s}.lacksMachine(sc)
 	if missed {
+		alerts{s}.noteFailedOrder(sc, uint64(o.Fence))
 		defer s.miss(o, sc.Name, s.wall, chain, why)
 	} else if stranded {
 		defer s.miss(o, sc.Name, s.wall, chain, "no member that may run it is up")

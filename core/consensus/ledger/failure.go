@@ -40,6 +40,9 @@ func (s *State) afterFailure(o *Outcome, t *wire.Task) {
 	if command == "" || t.N > 0 || !isFailure(t, s.features) {
 		return
 	}
+	if len(t.ReportedOn) > 0 { // the hook was made when its machine fell silent
+		return
+	}
 	id := FollowUpID(core.TaskID(t.Id))
 	if s.tasks.find(id) != nil {
 		o.Events = append(o.Events, Event{Administered, Name(t), "its --on-failure was not started: another task has the ID " + id.String()})

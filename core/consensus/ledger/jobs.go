@@ -63,6 +63,9 @@ func inheritState(sc, old *wire.Schedule, wall int64) {
 	sc.Runs, sc.SucceededNanos, sc.Failing = old.GetRuns(), old.GetSucceededNanos(), old.GetFailing()
 	sc.FailingByNonAdmin = old.GetFailingByNonAdmin()
 	sc.FailingOn = old.GetFailingOn()
+	sc.FailedOrder = old.GetFailedOrder()
+	sc.SkippedNanos = old.GetSkippedNanos()
+	sc.SkippedWhy = old.GetSkippedWhy()
 	if eventKind(sc) == eventKind(old) {
 		sc.Reports = old.GetReports()
 	}
@@ -151,24 +154,37 @@ func (s *State) noteRun(o *Outcome, t *wire.Task, recovered bool) {
 		o.InTime = o.InTime || old.Overdue
 	}
 	if recovered {
-		sc.Failing = false
-		sc.FailingByNonAdmin = false
-		sc.FailingOn = nil
+		clearFailing(sc)
 	} else {
 		sc.FailingOn = alerts{s}.failingOn(sc, t)
 	}
-	if isFailure(t, s.features) {
-		provenance{s}.noteFailure(sc, isTainted(t))
-		sc.Failing = true
+	a := alerts{s}
+	moot := a.followsState() && Runs{s}.isStaleAlert(t)
+	if isFailure(t, s.features) && !moot && !a.wasReported(t) {
+		a.markFailing(o, sc, t)
 	}
 	s.keepSchedule(sc)
-	id := core.TaskID(t.Id).String()
-	switch {
-	case sc.Failing && !old.Failing:
-		o.Events = append(o.Events, Event{ScheduleFailed, sc.Name, endDetail(t) + ", task " + id})
-	case recovered && (old.Failing || old.Overdue):
-		o.Events = append(o.Events, Event{ScheduleRecovered, sc.Name, "task " + id})
+	if recovered && (old.Failing || old.Overdue) {
+		o.Events = append(o.Events, Event{ScheduleRecovered, sc.Name, "task " + core.TaskID(t.Id).String()})
 	}
+}
+
+// clearFailing records in sc, the next record of a schedule, that it fails nowhere.
+func clearFailing(sc *wire.Schedule) {
+	sc.Failing = false
+	sc.FailingByNonAdmin = false
+	sc.FailingOn = nil
+	sc.FailedOrder = 0
+}
+
+// markFailing records a failed run in sc, the next record of its schedule.
+func (a alerts) markFailing(o *Outcome, sc *wire.Schedule, t *wire.Task) {
+	if !sc.Failing {
+		o.Events = append(o.Events, Event{ScheduleFailed, sc.Name, endDetail(t) + ", task " + core.TaskID(t.Id).String()})
+	}
+	provenance(a).noteFailure(sc, isTainted(t))
+	sc.Failing = true
+	a.noteFailedOrder(sc, orderOf(t, sc))
 }
 
 // runOf returns what a schedule remembers of an ended task.

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/text/cron"
 	"hb/core/wire"
 )
 
@@ -76,9 +77,24 @@ func (s *State) EndMayHaveRun(now int64) {
 	for _, sc := range s.Schedules() {
 		if sc.Cron != "" && s.FiresOnce(sc) && sc.LastNanos < s.wall {
 			sc = proto.CloneOf(sc)
+			countLostRuns(s, sc)
 			sc.LastNanos = s.wall
 			s.keepSchedule(sc)
 		}
+	}
+}
+
+// countLostRuns counts in sc, the next record of a schedule, the times that a restore skips. One machine
+// restores the state for all, so its rules for time zones may decide.
+func countLostRuns(s *State, sc *wire.Schedule) {
+	const maxCounted = 10_000
+	line, err := cron.Parse(sc.Cron, sc.Zone, cron.Reading(sc.Reading))
+	if err != nil || sc.Paused || s.features < core.FeaturesSkipReasons {
+		return
+	}
+	if _, earlier, due := line.Last(sc.LastNanos, s.wall, maxCounted); due {
+		sc.Skipped += uint64(earlier) + 1
+		noteSkip(s, sc, reasonMayHaveRun)
 	}
 }
 

@@ -72,9 +72,11 @@ func (r Runs) reviewRequeued(o *Outcome) {
 		return
 	}
 	e := r.Of.lookup(o.Task.Id)
-	if r.wasInterrupted(o.Task) || takesStartedGrant(o.Command) {
+	run := r.Of.tasks.taskOf(o.Task)
+	if r.wasInterrupted(o.Task) || takesStartedGrant(o.Command) || r.isStaleAlert(run.task) {
 		r.cancelIfStale(o, e)
 	}
+	Outages(r).endMoved(o, run)
 }
 
 // cancelOrphans cancels the delayed tasks and elements of removed schedules, like cancel. But a run

@@ -3,7 +3,6 @@ package ledger
 import (
 	"bytes"
 	"slices"
-	"strings"
 
 	"hb/core"
 	"hb/core/consensus/incident"
@@ -181,7 +180,7 @@ func (r Runs) endQueued(o *Outcome, e *entry, why string) {
 	subject := o.Task
 	isSubject := subject == e.task
 	status, reason, result := r.outdatedEnd(o, e.task, why)
-	if run == e || status != Cancelled || strings.HasPrefix(reason, reasonNotRepeated) {
+	if run == e || status != Cancelled || saysNotRepeated(reason) {
 		r.Of.end(o, e, revise(e.task), status, reason, result)
 		if !isSubject {
 			o.Also = append(o.Also, o.Task)

@@ -353,11 +353,11 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 			return
 		}
 	}
-	targets, missing := s.split(sc.Spec)
+	targets, missing := Outages{s}.split(sc)
 	if o.Verdict = s.room(sc.Spec, "", true, len(targets)); o.Verdict != nil {
 		return // the leader tries again
 	}
-	if !byHand && (missed || Runs{s}.stillWaits(sc) && !reachable(s.Directory(), sc.Spec)) {
+	if !byHand && (missed || Outages{s}.lacksMachine(sc)) {
 		reason := "no member that may run it is up"
 		if why == noMemberMatches || missed && s.hasDeparted(sc.Spec.On) {
 			reason = why
@@ -371,6 +371,12 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 		made := derivedIDs{s}.forRun(FiringID(sc.Name, sc.Order, c.AtNanos), sc.Spec)
 		id, sc.LastNanos = made[:], c.AtNanos
 		sc.Skipped += c.Passed
+		if c.Passed > 0 {
+			noteSkip(s, sc, "the cluster could not start the runs that were due before "+core.Stamp(c.AtNanos))
+		}
+	}
+	if missed {
+		alerts{s}.noteFailedOrder(sc, uint64(o.Fence))
 	}
 	if !byHand && mayHaveRun(sc, c.AtNanos) && (derivedIDs{s}).hasRun(sc, c.AtNanos) {
 		why = "it has run for this time already, when a clock was ahead"
@@ -391,17 +397,6 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 	s.fired(o, sc, t)
 	s.create(o, t, targets, missing)
 	Runs{s}.cancel(o, replaced, "the run "+Name(t)+" was started in its place")
-}
-
-// skip notes that a schedule was due and made no task.
-func (s *State) skip(o *Outcome, sc *wire.Schedule, why string) {
-	sc.Skipped++
-	if s.features >= core.FeaturesJobState {
-		sc.SkippedSince++
-	}
-	s.keepSchedule(sc)
-	alerts{s}.jobDue(incident.JobOf(sc.Name, ""))
-	o.Events = append(o.Events, Event{"schedule-skipped", sc.Name, why})
 }
 
 // fired notes the last task of a schedule.
@@ -442,7 +437,7 @@ func (s *State) objection(sc *wire.Schedule, v overlap) (why string, missed bool
 	if s.hasDeparted(sc.Spec.On) {
 		return sc.Spec.On + " has left the cluster", true
 	}
-	if sc.Spec.NoQueue && !reachable(s.Directory(), sc.Spec) {
+	if sc.Spec.NoQueue && !reachable(s.Directory(), sc.Spec) && !(Outages{s}).expectsMachine(sc) {
 		return "no member that may run it is up, and it is not to wait for one", true
 	}
 	if sc.Spec.SkipDown && s.features >= core.FeaturesAlarms { // it would succeed without having run

@@ -31,8 +31,8 @@ func (s *State) applyFire(o *Outcome, c *wire.Fire) {
 	}
 }
 
-// withOrphansCancelled calls apply for a command that may remove or replace schedules. It cancels the
-// delayed runs of removed schedules, and the queued retries of removed or replaced commands.
+// withOrphansCancelled calls apply for a command that may remove or replace schedules. It ends the delayed
+// runs of removed schedules, the queued retries of removed or replaced commands, and the waits for former machines.
 func (s *State) withOrphansCancelled(o *Outcome, apply func(*State, *Outcome)) {
 	orphans := Runs{s}.orphanedBy(o.Command) // first, because it needs the schedules
 	runs := Runs{s}.changedBy(o.Command)
@@ -43,6 +43,10 @@ func (s *State) withOrphansCancelled(o *Outcome, apply func(*State, *Outcome)) {
 	Runs{s}.cancelOrphans(o, orphans)
 	for _, run := range runs {
 		Runs{s}.endRetries(o, run)
+	}
+	// A schedule that is added anew also takes over the runs that its owner has left under its name.
+	for _, run := range append(runs, Runs{s}.changedBy(o.Command)...) {
+		Outages{s}.freeSchedule(o, run)
 	}
 }
 
@@ -59,4 +63,14 @@ func removeSchedule(s *State, o *Outcome) {
 	s.closeIncident(jobEvent{schedule: name, spec: s.schedules[i].Spec}, false)
 	alerts{s}.closeJob(incident.JobOf(name, ""))
 	s.schedules = slices.Delete(s.schedules, i, i+1)
+}
+
+// applyRelease carries out a Release, with which the leader says that time has passed.
+func applyRelease(s *State, o *Outcome, c *wire.Release) {
+	if c.GetOutages() {
+		Outages{s}.review(o, c.Unfit)
+		return
+	}
+	s.release(o)
+	alerts{s}.repeatDue(o)
 }

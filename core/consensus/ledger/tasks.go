@@ -98,6 +98,7 @@ func (s *State) create(o *Outcome, t *wire.Task, targets []core.NodeID, missing 
 	t.Status, t.Index, t.Order, t.SubmittedNanos = Queued, o.Fence.Index(), uint64(o.Fence), s.wall
 	t.Spec = s.specs.of(t.Spec)
 	t.Held = s.mustWait(t)
+	t.Pinned = Outages{s}.pins(t)
 	if isParent(t) {
 		t.Elements = uint32(len(targets))
 		if !t.Held {
@@ -362,5 +363,6 @@ func revise(t *wire.Task) *wire.Task {
 		Schedule: t.Schedule, DueNanos: t.DueNanos, Held: t.Held, Chain: t.Chain, ReleasedNanos: t.ReleasedNanos, By: t.By,
 		KeepNanos: t.KeepNanos, Origin: t.Origin,
 		NotBeforeNanos: t.NotBeforeNanos, CutShort: t.CutShort, ByNonAdmin: t.ByNonAdmin, Circumstances: t.Circumstances,
+		Pinned: t.Pinned, GivenUpNanos: t.GivenUpNanos, ReportedOn: t.ReportedOn, WaitReported: t.WaitReported,
 	}
 }

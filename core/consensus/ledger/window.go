@@ -75,6 +75,7 @@ func (s *State) addElement(o *Outcome, p *wire.Task, n uint32, target core.NodeI
 	t := &wire.Task{
 		Id: id[:], Spec: p.Spec, Status: Queued, Index: p.Index, Order: p.Order, SubmittedNanos: p.SubmittedNanos,
 		Parent: p.Id, N: n, Target: uint64(target), Cause: p.Cause, ReleasedNanos: released, By: p.By, Origin: p.Origin,
+		Pinned: p.Pinned,
 	}
 	t.NotBeforeNanos = s.elementJitter(p, t)
 	s.tasks.add(t)

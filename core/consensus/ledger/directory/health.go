@@ -26,6 +26,15 @@ const (
 // Health returns the leader's last health report, or nil if nothing is wrong.
 func (v *View) Health() *wire.Health { return v.health }
 
+// Unfit returns the members that are impaired or offer no slots, according to Health.
+func (v *View) Unfit() []uint64 {
+	ids := slices.Clone(v.health.GetNoSlots())
+	for _, m := range v.health.GetMembers() {
+		ids = append(ids, m.Node)
+	}
+	return ids
+}
+
 // SetHealth replaces the health report, and returns an event for each difference.
 func (t *Table) SetHealth(x subject.Context, h *wire.Health) ([]subject.Event, *wire.Verdict) {
 	links := h.GetLinks()
@@ -33,12 +42,12 @@ func (t *Table) SetHealth(x subject.Context, h *wire.Health) ([]subject.Event, *
 	switch {
 	case x.Features < core.FeaturesHealth:
 		return nil, subject.Refuse(core.CodeBadInput, "a health report needs feature level %d", core.FeaturesHealth)
-	case len(links) > MaxBrokenLinks || len(members) > MaxImpaired:
+	case len(links) > MaxBrokenLinks || max(len(members), len(h.GetNoSlots())) > MaxImpaired:
 		return nil, subject.Refuse(core.CodeBadInput, "a health report of %d links and %d members is too long", len(links), len(members))
 	}
 	events := append(t.linkEvents(t.health.GetLinks(), links), t.memberEvents(t.health.GetMembers(), members)...)
 	t.health = h
-	if len(links)+len(members) == 0 {
+	if len(links)+len(members)+len(h.GetNoSlots()) == 0 {
 		t.health = nil
 	}
 	return events, nil

@@ -1,0 +1,161 @@
+package ledger
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"hb/core/consensus/incident"
+	"hb/core/consensus/ledger/directory"
+	"hb/core/text/hostlist"
+	"hb/core/wire"
+)
+
+// This file reports the runs that an outage keeps open, as failures.
+
+const (
+	// silentAfter is how long the machine of a pinned run is down before the run is reported. With the
+	// time to agree that it is down, the alert is out within a minute.
+	silentAfter = 30 * time.Second
+	// UnfitAfter is how long a member must be unfit before the runs that wait for it are reported.
+	UnfitAfter = strandedAfter
+)
+
+// silenceNotice returns the record by which alarms learn of a run on silent machines, or nil if there is
+// nothing new to report. It is the run as if it had ended as unknown, and it is never stored.
+func (g Outages) silenceNotice(run *entry, now int64) *wire.Task {
+	var silent []*wire.Missing
+	var names []string
+	for _, e := range g.silentParts(run) {
+		m := g.machineOf(e.task)
+		if now >= g.after(m.SinceNanos, silentAfter) && !slices.Contains(names, m.Row.Name) {
+			silent = append(silent, &wire.Missing{Node: m.Row.Id, Name: m.Row.Name, Why: whySilent})
+			names = append(names, m.Row.Name)
+		}
+	}
+	if len(silent) == 0 {
+		return nil
+	}
+	slices.Sort(names)
+	notice := revise(run.task)
+	notice.Status = Unknown
+	notice.Reason = "no answer from " + hostlist.Some(names) + "; the command may still run there"
+	if notice.Spec.All {
+		notice.Missing = slices.Concat(notice.Missing, silent)
+	}
+	if (alerts{g.Of}).wasReported(notice) {
+		return nil
+	}
+	return notice
+}
+
+// whySilent marks the silent machines among the missing ones of a silenceNotice.
+const whySilent = "silent"
+
+// wasReported reports whether all failures of a run were reported before its end.
+func (a alerts) wasReported(t *wire.Task) bool {
+	if len(t.ReportedOn) == 0 {
+		return false
+	}
+	failed, _ := a.machines(t)
+	return len(failed) == 0
+}
+
+// reportSilence fires the alarms of a run whose machines have been silent for long. If the run later fails
+// on further machines, only failing:NAME fires again.
+func (g Outages) reportSilence(o *Outcome, run *entry) {
+	s := g.Of
+	notice := g.silenceNotice(run, s.wall)
+	if notice == nil {
+		return
+	}
+	failed, _ := alerts{s}.machines(notice)
+	t := revise(run.task)
+	t.ReportedOn = incident.Union(t.ReportedOn, failed)
+	s.tasks.set(run, t)
+	if old, known := s.Schedule(t.Schedule); known {
+		sc := proto.CloneOf(old)
+		if t.Spec.All {
+			sc.FailingOn = incident.Union(sc.FailingOn, failed)
+		}
+		alerts{s}.markFailing(o, sc, notice)
+		s.keepSchedule(sc)
+	}
+	o.origin = t.Origin
+	o.byNonAdmin = t.ByNonAdmin
+	s.afterFailure(o, notice)
+	s.answerFailure(o, notice)
+	o.origin = ""
+	o.byNonAdmin = false
+}
+
+// unreportedWait returns why a run is to be reported that waits for nothing but machines which have been
+// away for a minute, or "". The dispatcher ends such elements of --all sooner.
+func (g Outages) unreportedWait(run *entry, now int64, unfit []uint64) string {
+	t := run.task
+	if t.WaitReported || t.Spec.All || isActive(run) {
+		return ""
+	}
+	sc, known := g.Of.Schedule(t.Schedule)
+	if !known || !g.covers(sc, t.Spec) || !belongsTo(t, sc.Spec) {
+		return ""
+	}
+	if sc.Paused || sc.OverdueAfterNanos != 0 { // the latter states how long a run may wait
+		return ""
+	}
+	machines := g.awaited(t.Spec, 0)
+	mayReturnSoon := func(m *wire.Agreed) bool {
+		if m.State == directory.Up {
+			return !slices.Contains(unfit, m.Row.Id)
+		}
+		return now < g.after(m.SinceNanos, strandedAfter)
+	}
+	if len(machines) == 0 || slices.ContainsFunc(machines, mayReturnSoon) || !g.isReady(run, now) {
+		return ""
+	}
+	return fmt.Sprintf("the run %s waits for %s, which %s", Name(t), machines[0].Row.Name, g.whyAway(machines[0]))
+}
+
+// isReady reports whether a queued run waits for no earlier run, restart or delay.
+func (g Outages) isReady(run *entry, now int64) bool {
+	if _, waits := g.Of.EarlierRun(run.id()); waits || g.beganInRestart(run.task) {
+		return false
+	}
+	return slices.ContainsFunc(Runs(g).queued(run), func(e *entry) bool { return g.delayEnd(e.task) <= now })
+}
+
+// reportWait reports a run that cannot start. The run goes on waiting, unless its schedule has moved.
+func (g Outages) reportWait(o *Outcome, run *entry, unfit []uint64) {
+	why := g.unreportedWait(run, g.Of.wall, unfit)
+	if why == "" {
+		return
+	}
+	t := revise(run.task)
+	t.WaitReported = true
+	g.Of.tasks.set(run, t)
+	o.origin = t.Origin
+	o.byNonAdmin = t.ByNonAdmin
+	g.Of.miss(o, t.Schedule, g.Of.wall, t.Chain[:max(0, len(t.Chain)-1)], why) // miss adds this schedule to the chain
+	o.origin = ""
+	o.byNonAdmin = false
+	g.endMoved(o, run)
+}
+
+// lacksMachine reports whether a schedule that is due counts as missed, because its last run still has
+// no machine.
+func (g Outages) lacksMachine(sc *wire.Schedule) bool {
+	if !Runs(g).stillWaits(sc) {
+		return false
+	}
+	last := g.Of.lookup(sc.Task).task
+	if !g.covers(sc, last.Spec) {
+		return !reachable(g.Of.Directory(), sc.Spec)
+	}
+	if machines := g.awaited(last.Spec, 0); len(machines) > 0 {
+		// reportWait makes the first report. Later ones reach the alerts that have missed it.
+		return last.WaitReported || slices.ContainsFunc(machines, directory.IsWorker)
+	}
+	return !reachable(g.Of.Directory(), last.Spec)
+}

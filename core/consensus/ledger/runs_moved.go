@@ -1,0 +1,98 @@
+package ledger
+
+import (
+	"slices"
+
+	"hb/core/wire"
+)
+
+// This file frees a schedule that is moved or removed from the runs on its former machines, if those are away.
+
+// reasonMoved is why such a run is cancelled.
+const reasonMoved = "its schedule was moved to other machines"
+
+// selects reports whether a task is meant for a machine, be that up or not.
+func selects(spec *wire.Spec, m *wire.Agreed) bool {
+	if len(spec.Among) > 0 && !slices.Contains(spec.Among, m.Row.Id) {
+		return false
+	}
+	return MeantFor(spec, m.Row) && (len(spec.Need) == 0 || Lacks(spec, m.Offer) == "")
+}
+
+// hasMoved reports whether a schedule no longer depends on the machines that a run or an element waits for.
+func (g Outages) hasMoved(sc *wire.Schedule, t *wire.Task, machines []*wire.Agreed) bool {
+	if !slices.ContainsFunc(machines, func(m *wire.Agreed) bool { return selects(sc.Spec, m) }) {
+		return true
+	}
+	// The schedule may have been opened to further machines.
+	sameKind := t.Spec.All && sc.Spec.All
+	return !sameKind && slices.ContainsFunc(g.candidates(sc.Spec), func(m *wire.Agreed) bool { return g.whyAway(m) == "" })
+}
+
+// freeSchedule ends what a run has on machines that are away, if a command has moved or removed its schedule.
+// A run that may still be running there outlasts a removal.
+func (g Outages) freeSchedule(o *Outcome, run *entry) {
+	if run.task == nil || !Runs(g).endsOutdated() {
+		return
+	}
+	if sc, known := g.Of.Schedule(run.task.Schedule); known {
+		// An ordinary user who moves the schedule also decides what a later outage does to the run.
+		if p := (provenance{g.Of}); p.byOrdinaryUser(o.Command) && !samePlace(run.task.Spec, sc.Spec) {
+			p.taint(run)
+		}
+		for _, e := range g.silentParts(run) {
+			if g.hasMoved(sc, e.task, []*wire.Agreed{g.machineOf(e.task)}) && Runs(g).admitEnd(o.Command, run) {
+				g.giveUp(o, e)
+			}
+		}
+	}
+	g.endMoved(o, run)
+}
+
+// samePlace reports whether two specs choose their machines alike.
+func samePlace(a, b *wire.Spec) bool {
+	sameNames := a.On == b.On && a.Pool == b.Pool && slices.Equal(a.Among, b.Among)
+	return sameNames && a.All == b.All && slices.Equal(a.Where, b.Where)
+}
+
+// endMoved ends the parts of a run that are queued for machines which are away, if the schedule has left those.
+func (g Outages) endMoved(o *Outcome, run *entry) {
+	if run.task.GetSchedule() == "" {
+		return
+	}
+	sc, known := g.Of.Schedule(run.task.Schedule)
+	why := reasonMoved
+	if !known {
+		why = reasonRemoved
+	} else if samePlace(run.task.Spec, sc.Spec) {
+		return
+	}
+	for _, e := range g.waitingParts(run) {
+		t := e.task
+		if t == nil { // it has ended with an earlier one
+			continue
+		}
+		if known && !g.hasMoved(sc, t, g.awaited(t.Spec, t.Target)) {
+			continue
+		}
+		if !g.mayEnd(o.Command, run, sc) || !Runs(g).admitEnd(o.Command, run) {
+			return
+		}
+		Runs(g).endQueued(o, e, why)
+		if run.task != nil && !t.Spec.All && !isActive(run) {
+			Runs(g).endIdle(o, run, why)
+		}
+	}
+}
+
+// mayEnd reports whether a command may end a run because of sc, which is nil if it was removed. hb itself
+// does not do so for another user's schedule, or for a removal that an ordinary user may have made.
+func (g Outages) mayEnd(c *wire.Command, run *entry, sc *wire.Schedule) bool {
+	switch {
+	case c.GetFinish() == nil && c.GetRequeue() == nil:
+		return true
+	case sc == nil:
+		return provenance{g.Of}.closedWaiter(run) == nil
+	}
+	return belongsTo(run.task, sc.Spec) || run.task.GivenUpNanos != 0
+}
