@@ -3,7 +3,7 @@ package dispatch
 import (
 	"cmp"
 	"slices"
-	"strings"
+	"time"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -18,6 +18,10 @@ const (
 	reservePerUser = 2
 	// urgentSlots is how many urgent tasks a member runs in addition to its slots and its alarms.
 	urgentSlots = 4
+
+	// alertPatience is how long an alert waits for an older one, and alertPoll how often it checks.
+	alertPatience = 15 * time.Second
+	alertPoll     = 500 * time.Millisecond
 )
 
 // isAlarm reports whether a task is a failure hook, or belongs to a schedule that waits for a
@@ -30,8 +34,30 @@ func isAlarm(l *ledger.State, t *wire.Task) bool {
 		return t.GetCause() != 0
 	}
 	sc, _ := l.Schedule(t.Schedule)
-	kind, _, _ := strings.Cut(sc.GetEvent(), ":")
-	return slices.Contains([]string{ledger.EndFailed, ledger.JobFailing, ledger.JobOverdue, ledger.JobRecovered, "agreed-down"}, kind)
+	return ledger.IsAlarmSchedule(sc)
+}
+
+// awaitsOlderAlert reports whether a queued alert still waits for one that it contradicts. That one has
+// alertPatience to start, and as long again to end.
+func (m *Machine) awaitsOlderAlert(t *wire.Task) bool {
+	return slices.ContainsFunc(ledger.Runs{Of: m.opt.Ledger()}.Contradicted(t), func(older *wire.Task) bool {
+		since := max(t.SubmittedNanos, ledger.OpenAttempt(older).GetGrantedNanos())
+		waited := time.Duration(m.opt.Wall() - since).Abs() // a clock that is set back must not extend the wait
+		return waited < alertPatience || m.plans[core.TaskID(older.Id)] != nil
+	})
+}
+
+// postponeAlert sets the first task of a lane aside if it awaits an older alert, and reports whether it does.
+func (m *Machine) postponeAlert(now core.Instant, l *lane) bool {
+	if !l.tasks.first().alarm {
+		return false
+	}
+	t, _ := m.opt.Ledger().Task(l.tasks.first().id)
+	if !m.awaitsOlderAlert(t) {
+		return false
+	}
+	m.postpone(l, now.Add(alertPoll))
+	return true
 }
 
 // fillReserve assigns the alarms and urgent tasks for which no slot was free. Users take turns, however

@@ -73,7 +73,8 @@
 // # Alarms
 //
 // A failure hook or an alarm that finds no free slot takes one of a small reserve that each
-// member has in addition (alarms.go), since the jobs that it reports may hold all others.
+// member has in addition (alarms.go), since the jobs that it reports may hold all others. An alert
+// waits briefly for an older one that says the opposite.
 //
 // # Tasks for all machines
 //
@@ -114,6 +115,7 @@
 // how they ended. An attempt that is in its grace period, because its node stops or for
 // any other reason, keeps its grant until it has ended or the grace is over (grace.go).
 // A worker whose token has --down-after keeps its grants for that long.
+// A scheduled run that no other machine may take over keeps its grant for pinnedOpenFor (ledger.Outages).
 // Any other grant of a member that is agreed down is taken back at once.
 //
 // If the machine returns before such a task is granted again, the attempt continues. Until

@@ -188,6 +188,9 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 		}
 		return fmt.Sprintf("the earlier run %s of its schedule has not ended", ledger.Name(earlier)), core.CauseOther
 	}
+	if m.awaitsOlderAlert(t) {
+		return "an older alert about the same job goes first", core.CauseOther
+	}
 	if key, n := m.opt.Ledger().Crowded(t.Spec, nil); key != "" {
 		return fmt.Sprintf("--at-most %s: %d run already", key, n), core.CauseAtMost
 	}

@@ -34,6 +34,7 @@ type grant struct {
 	since     core.Instant // since when it should
 	reserve   bool         // it has a slot of the reserve for alarms
 	once      bool         // it may not run again
+	pinned    bool         // no other machine may take it over; see ledger.Outages
 	renewed   core.Instant // when its lease was last renewed
 	started   bool         // its runner has said that it runs, or how it ended
 	excused   core.Instant // when it last had a reason not to have started
@@ -140,6 +141,7 @@ func (m *Machine) follow(now core.Instant, t *wire.Task, open *wire.Attempt) {
 	g := m.grants[id]
 	if g == nil {
 		g = &grant{task: id, fence: core.Fence(open.Fence), node: core.NodeID(open.Node), due: core.Never, given: now, since: now, spec: t.Spec, once: t.Spec.Once, reserve: open.Reserve}
+		g.pinned = t.Pinned
 		m.grants[id] = g
 		if t.Spec.Exec {
 			g.parent, g.startBy, g.permitted = core.TaskID(t.Parent), m.startDeadline(now, t), now == m.led
@@ -178,6 +180,9 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 		if h != nil {
 			why = h.name + " is " + h.state
 		}
+		if final := g.once && !g.spec.Exec; final && h != nil && h.state == directory.Down {
+			why = h.name + " went down" // the record keeps this reason when the machine is back
+		}
 		unstarted := g.spec.Exec && !g.permitted
 		if !unstarted {
 			why += fate(g, h)
@@ -204,7 +209,7 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 		}
 		kill := &wire.Kill{Task: g.task[:], Fence: uint64(g.fence), Reason: why, Exec: g.spec.Exec}
 		if t, ok := m.opt.Ledger().OpenGrant(g.fence); ok {
-			kill.Instance, kill.Repeatable = ledger.OpenAttempt(t).Instance, t.Spec.Repeatable()
+			kill.Instance, kill.Repeatable = ledger.OpenAttempt(t).Instance, g.repeatable()
 		}
 		m.put(Kill{g.node, kill})
 		return
@@ -218,9 +223,10 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 		m.takeBack(now, g, "its node restarted", true)
 		return
 	}
+	spec, key := ledger.WithoutLease(t, specOf(t))
 	m.put(Grant{g.node, &wire.Grant{
-		Task: g.task[:], Attempt: open.N, Fence: uint64(g.fence), Spec: ledger.SpecFor(specOf(t), h.row.Row), Instance: open.Instance, Has: open.Has,
-		AgeNanos: int64(now.Sub(g.given)), Reserve: g.reserve,
+		Task: g.task[:], Attempt: open.N, Fence: uint64(g.fence), Spec: ledger.SpecFor(spec, h.row.Row), Instance: open.Instance, Has: open.Has,
+		AgeNanos: int64(now.Sub(g.given)), Reserve: g.reserve, LocalKey: key,
 	}})
 }
 
@@ -232,7 +238,7 @@ func fate(g *grant, h *host) string {
 		return "; the command may still run there, and hb will not end it"
 	case h == nil || h.state != directory.Down || h.row.Reason == ledger.Shutdown:
 	case g.spec.GetTurns().GetReboot():
-	case g.once && g.spec.Leased():
+	case g.once && g.leased():
 		return "; the end of its lease has ended the command"
 	case g.once:
 		return "; if the command still runs when " + h.name + " is back, hb ends it"

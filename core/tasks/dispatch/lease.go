@@ -10,11 +10,17 @@ import (
 	"hb/core/wire"
 )
 
+// leased reports whether the attempt of a grant ends when its lease does.
+func (g *grant) leased() bool { return g.spec.Leased() && !g.pinned }
+
+// repeatable reports whether the runner treats the attempt of a grant as one that may run again at any time.
+func (g *grant) repeatable() bool { return !g.leased() && !g.once }
+
 // leaseEnd is when the attempt of a grant with a key is over even if its member
 // cannot be asked. What was renewed before this node led cannot be known, but
 // that was before it led. Other grants end at once.
 func (m *Machine) leaseEnd(g *grant) core.Instant {
-	if !g.spec.Leased() {
+	if !g.leased() {
 		return 0
 	}
 	return max(m.led, g.since, g.renewed).Add(core.Lease + core.LeaseGrace)
@@ -29,6 +35,11 @@ const (
 	restartGrace = 30 * time.Second
 	returnGrace  = 10 * time.Second
 	stopGrace    = 40 * time.Second
+
+	// pinnedOpenFor is how long a silent member keeps the grants of its pinned runs.
+	pinnedOpenFor = core.ExecOpenFor
+	// pinnedPoll is how often such a grant is checked, because many commands can end the wait.
+	pinnedPoll = time.Second
 )
 
 // returnEnd is until when the member of a grant may come back to it. What is
@@ -42,10 +53,13 @@ func (m *Machine) returnEnd(now core.Instant, g *grant) core.Instant {
 		return 0
 	}
 	gone := max(m.led, h.gone)
-	if t, open := m.opt.Ledger().OpenGrant(g.fence); open && ledger.Reboots(t) {
+	t, open := m.opt.Ledger().OpenGrant(g.fence)
+	if open && ledger.Reboots(t) {
 		return gone.Add(ledger.ReturnWithin(t.Spec))
 	}
 	switch {
+	case ledger.Outages{Of: m.opt.Ledger()}.KeepsGrant(t):
+		return min(m.downUntil(now, h, pinnedOpenFor), now.Add(pinnedPoll))
 	case h.row.Reason == ledger.Restart:
 		return gone.Add(restartGrace)
 	case g.once && slices.Contains([]string{ledger.Crash, ledger.Unreachable, ledger.Unsteady}, h.row.Reason):

@@ -375,7 +375,13 @@ func (m *Machine) serve(now core.Instant, l *lane, rest *[]deferred) bool {
 
 // open says whether a lane has a task that may start now, and looks at it.
 func (m *Machine) open(now core.Instant, l *lane) bool {
-	for m.live(l) && l.key.keys == "" && m.keyTaken(l.tasks.first().spec) {
+	for m.live(l) {
+		if m.postponeAlert(now, l) {
+			continue
+		}
+		if l.key.keys != "" || !m.keyTaken(l.tasks.first().spec) {
+			break
+		}
 		w := l.take()
 		w.keys = keysOf(w.spec)
 		m.move(w)

@@ -76,7 +76,7 @@ func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
 	why := h.name + " did not start it"
 	m.put(Kill{h.id, &wire.Kill{
 		Task: t.Id, Fence: uint64(g.fence), Reason: why, Unstarted: true,
-		Instance: ledger.OpenAttempt(t).Instance, Repeatable: t.Spec.Repeatable(),
+		Instance: ledger.OpenAttempt(t).Instance, Repeatable: g.repeatable(),
 	}})
 	limit := abandonAfter
 	if g.once {

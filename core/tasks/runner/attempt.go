@@ -53,7 +53,8 @@ type attempt struct {
 	task  core.TaskID
 	n     uint32
 	spec  *wire.Spec
-	has   []*wire.Share // of what this node has
+	has   []*wire.Share  // of what this node has
+	key   *wire.LocalKey // nil for most
 	phase phase
 	// reserve is set for an alarm that needs no slot.
 	reserve bool
@@ -120,6 +121,8 @@ func (m *Machine) granted(now core.Instant, g *wire.Grant, uptime time.Duration)
 	}
 	m.killOlder(now, task, g.Attempt)
 	a := &attempt{fence: f, task: task, n: g.Attempt, spec: g.Spec, has: g.Has, reserve: g.Reserve, phase: waiting, process: &wire.Started{Fence: g.Fence}}
+	a.key = g.LocalKey
+	m.killRivals(now, a)
 	if a.reboots() {
 		a.boot = m.opt.Boot
 	}
@@ -239,7 +242,7 @@ func (m *Machine) start(a *attempt, to phase) {
 }
 
 func (a *attempt) grant(spec *wire.Spec) *wire.Grant {
-	return &wire.Grant{Task: a.task[:], Attempt: a.n, Fence: uint64(a.fence), Spec: spec, Has: a.has, Reserve: a.reserve}
+	return &wire.Grant{Task: a.task[:], Attempt: a.n, Fence: uint64(a.fence), Spec: spec, Has: a.has, Reserve: a.reserve, LocalKey: a.key}
 }
 
 // intent is the record of an attempt that is about to start. Of the spec it

@@ -309,7 +309,7 @@ func (m *Machine) recall(r *wire.Record) {
 		if _, known := m.find(core.Fence(g.GetFence())); !known && wellFormed(g) {
 			m.insert(&attempt{
 				fence: core.Fence(g.Fence), task: core.TaskID(g.Task), n: g.Attempt, spec: g.Spec, has: g.Has, reserve: g.Reserve, phase: adopting,
-				process: &wire.Started{Fence: g.Fence}, boot: b.Intent.Boot, noted: true, handsOver: g.Spec.GetReplicate(),
+				process: &wire.Started{Fence: g.Fence}, boot: b.Intent.Boot, noted: true, handsOver: g.Spec.GetReplicate(), key: g.LocalKey,
 			})
 		}
 	case *wire.Record_Started:

@@ -10,6 +10,9 @@ import (
 // log has taken back and given to another attempt may run on for a moment: until its end
 // that one waits.
 func (m *Machine) crowded(a *attempt) bool {
+	if m.rivalRuns(a) {
+		return true
+	}
 	if len(a.has) == 0 {
 		return false
 	}
