@@ -22,11 +22,17 @@ func (p *Part) EntryApplied(outcomes []ledger.Outcome) {
 	changed := due != p.nextDue
 	p.nextDue = due
 	for i := range outcomes {
-		changed = changed || isScheduleCommand(outcomes[i].Command) || outcomes[i].InTime
+		changed = changed || startsClock(&outcomes[i]) || isScheduleCommand(outcomes[i].Command)
 	}
 	if changed {
 		p.stepTimetable(timetable.Changed{})
 	}
+}
+
+// startsClock reports whether a schedule may become overdue, or an outage may have to be watched, after a command.
+func startsClock(o *ledger.Outcome) bool {
+	machinesChanged := len(o.Members) > 0 || o.Command.GetSetHealth() != nil
+	return o.InTime || machinesChanged || o.Command.GetRaiseFeatures() != nil
 }
 
 // isScheduleCommand reports whether c sets, drops, pauses or fires a schedule.

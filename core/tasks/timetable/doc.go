@@ -1,6 +1,7 @@
 // Package timetable is the leader's look at the clock: which schedules are due or overdue
 // (overdue.go), and which tasks may begin that were to wait for a time, which includes the
-// next tries of alerts (held.go).
+// next tries of alerts (held.go). It also has the ledger report the runs whose machines stay
+// away (outages.go).
 //
 // It runs on the leader only, reads the schedules in the ledger, and proposes a
 // Fire for each time that is due. The ledger makes the task, under an ID that

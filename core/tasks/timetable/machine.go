@@ -46,7 +46,7 @@ type (
 	Deposed struct{}
 
 	// Changed says that the ledger has other schedules now, or other histories of
-	// them, or that another held task is the next to begin.
+	// them, that another held task is the next to begin, or that members or their health have changed.
 	Changed struct{}
 
 	// Clock tells the wall clock: Unix time minus the Instant of Step.
@@ -87,6 +87,7 @@ type Machine struct {
 	overdue   map[string]flight       // by name: the proposal that it is overdue
 	// releasing is the Release on its way through the log, for the time of NextDue.
 	releasing flight
+	outages   outageWatch
 	effects   []Effect
 }
 
@@ -102,6 +103,7 @@ type line struct {
 	cron  cron.Line
 	bad   bool
 	told  flight // the last time that was reported as missed
+	idle  idlePeriod
 }
 
 // New makes a machine that does not lead.
@@ -116,6 +118,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	switch ev := ev.(type) {
 	case Led:
 		m.leading, m.releasing = true, flight{}
+		m.outages = newOutageWatch(now)
 		m.overdue = map[string]flight{}
 		m.lines, m.flying, m.late = map[string]line{}, map[string]flight{}, map[string]core.Instant{}
 	case Deposed:
@@ -142,11 +145,11 @@ func (m *Machine) Next() core.Instant { return m.next }
 
 // look fires what is due, and finds when the next is.
 func (m *Machine) look(now core.Instant) {
-	m.next = m.release(now)
-	there := map[string]bool{}
+	m.next = min(m.release(now), m.watchOutages(now))
+	wall := int64(now.Add(m.clock))
+	schedules := m.opt.Ledger().Schedules()
 	var late []dueTime
-	for _, sc := range m.opt.Ledger().Schedules() {
-		there[sc.Name] = true
+	for _, sc := range schedules {
 		m.next = core.Earlier(m.next, m.watch(now, sc))
 		l := m.line(sc)
 		if l.bad || sc.Paused {
@@ -157,12 +160,16 @@ func (m *Machine) look(now core.Instant) {
 			m.next = core.Earlier(m.next, m.propose(now, sc, &wire.Fire{Rewind: true}))
 			continue
 		}
+		if l.idle.covers(sc, wall) {
+			m.next = core.Earlier(m.next, core.Instant(l.idle.until-int64(m.clock)))
+			continue
+		}
 		begins, waits := m.late[sc.Name]
 		if waits && now < begins {
 			m.next = core.Earlier(m.next, begins)
 			continue
 		}
-		d := m.due(sc, l.cron, int64(now)+int64(m.clock))
+		d := m.due(sc, l.cron, wall)
 		m.next = core.Earlier(m.next, m.reportMissed(now, sc, d.missed))
 		switch {
 		case d.late && !waits:
@@ -174,8 +181,15 @@ func (m *Machine) look(now core.Instant) {
 		m.next = core.Earlier(m.next, m.consider(now, d))
 	}
 	m.spread(now, late)
+	if len(m.lines) > len(schedules) {
+		m.forgetRemoved()
+	}
+}
+
+// forgetRemoved drops the state of the schedules that no longer exist.
+func (m *Machine) forgetRemoved() {
 	for name := range m.lines { // in any order: each is judged by itself
-		if !there[name] {
+		if _, there := m.opt.Ledger().Schedule(name); !there {
 			delete(m.lines, name)
 			delete(m.overdue, name)
 			delete(m.flying, name)
@@ -244,6 +258,7 @@ func (m *Machine) consider(now core.Instant, d dueTime) core.Instant {
 		if !ever {
 			return core.Never
 		}
+		m.noteIdle(d, int64(now.Add(m.clock)), next)
 		return core.Instant(next - int64(m.clock))
 	}
 	return m.propose(now, sc, &wire.Fire{AtNanos: d.at, Passed: uint64(d.passed)})

@@ -22,17 +22,22 @@ func (m *Machine) ZonesAreStale(now core.Instant) bool {
 // minute returns the Unix time in minutes.
 func (m *Machine) minute(now core.Instant) int64 { return int64(now.Add(m.clock)) / int64(time.Minute) }
 
-// reloadZones parses the lines with a zone again. A zone that has vanished keeps its rules.
+// reloadZones parses the lines again whose zones have new rules. A zone that has vanished keeps its rules.
 func (m *Machine) reloadZones(now core.Instant) {
 	m.zonesRead = m.minute(now)
+	zones := cron.Zones{}
 	for _, sc := range m.opt.Ledger().Schedules() {
 		l, known := m.lines[sc.Name]
 		if !known || sc.Event != "" || sc.Zone == "" || sc.Zone == "UTC" {
 			continue
 		}
+		if !l.bad && zones.Agree(sc.Zone, l.cron, int64(now.Add(m.clock))) {
+			continue
+		}
 		if parsed, err := cron.Parse(sc.Cron, sc.Zone, cron.Reading(sc.Reading)); err == nil {
 			l.cron = parsed
 			l.bad = false
+			l.idle = idlePeriod{}
 			m.lines[sc.Name] = l
 		}
 	}

@@ -1,0 +1,38 @@
+package cron
+
+import "time"
+
+// Zones holds time zones by name, so that the rules of each are read once for many lines.
+type Zones map[string]*time.Location
+
+// Agree reports whether a line has the present rules of a zone, from a day before the Unix time now, in
+// nanoseconds, until the second change of the clocks after that.
+func (z Zones) Agree(name string, l Line, now int64) bool {
+	if z[name] == nil {
+		zone, err := loadZone(name)
+		if err != nil {
+			return false
+		}
+		z[name] = zone
+	}
+	at := time.Unix(0, now).Add(-24 * time.Hour)
+	for range 2 {
+		offset, end := offsetAt(at, z[name])
+		oldOffset, oldEnd := offsetAt(at, l.zone)
+		if offset != oldOffset || !end.Equal(oldEnd) {
+			return false
+		}
+		if end.IsZero() {
+			break
+		}
+		at = end
+	}
+	return true
+}
+
+// offsetAt returns the offset of a zone from UTC at a time, and when it ends, or the zero time.
+func offsetAt(t time.Time, zone *time.Location) (seconds int, end time.Time) {
+	_, seconds = t.In(zone).Zone()
+	_, end = t.In(zone).ZoneBounds()
+	return seconds, end
+}
