@@ -13,6 +13,9 @@
 //
 // At the end of each seed all machines come back, and every task must end.
 //
+// Two models hold schedules to the promises of the manual: one for runs and alerts, and one for
+// pinned jobs in outages.
+//
 // An option that is added to wire.Spec, or a command that is added to the log, makes these tests
 // fail until it is drawn. "scripts/soak combine" runs ten million commands.
 //

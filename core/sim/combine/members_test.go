@@ -178,6 +178,9 @@ func (w *world) drawAdministration() *wire.Command {
 		c.Proposer, c.Body = id, &wire.Command_MoveAddress{MoveAddress: &wire.AddressMove{Id: int64(w.Rand.IntN(3)), From: "192.0.2.1", To: "192.0.2.2"}}
 	case 10:
 		health := &wire.Health{Links: []*wire.BrokenLink{{A: founder, B: id}}, Members: []*wire.Impaired{{Node: id, Reason: "slow"}}}
+		if w.state.Features() >= core.FeaturesPinnedRuns {
+			health.NoSlots = []uint64{id + 1}
+		}
 		c.Body = &wire.Command_SetHealth{SetHealth: OneOf(w.Generator, health, &wire.Health{})}
 	case 11:
 		if !w.Chance(15) || w.keepsLevel {

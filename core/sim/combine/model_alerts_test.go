@@ -46,6 +46,7 @@ func (m *model) refute(job modelJob, alerts ...string) {
 // closeJob forgets all about a job.
 func (m *model) closeJob(job modelJob) {
 	delete(m.failing, job)
+	delete(m.lastFailed, job)
 	m.refute(job, firstAlert, secondAlert, lateAlert, allClear)
 }
 
@@ -130,7 +131,12 @@ func (m *model) end(now int64, t *wire.Task) {
 	if t.Schedule == "" {
 		job.task = t.Spec.Name
 	}
+	if t.Status == "failed" && t.Schedule != "" {
+		m.lastFailed[job] = max(m.lastFailed[job], t.Order)
+	}
 	switch {
+	case t.Status == "succeeded" && t.Order < m.lastFailed[job]:
+		m.refute(job, lateAlert) // it is in time, but a newer run has failed
 	case t.Status == "succeeded" && m.failing[job]:
 		m.closeJob(job)
 		m.announce(allClear, job)
@@ -154,7 +160,9 @@ func (m *model) report(t *wire.Task, alert string, job modelJob) {
 		switch {
 		case !counts:
 		case part.Status == "succeeded":
-			delete(m.facts, f)
+			if t.Order >= m.lastFailed[job] {
+				delete(m.facts, f)
+			}
 		case t.Status == "failed" && part.Failures > 0 && m.facts[f] == nil:
 			m.facts[f] = &message{node: fmt.Sprint("m", part.Attempts[len(part.Attempts)-1].Node)}
 			begun = true

@@ -16,17 +16,19 @@ type model struct {
 	open     map[string][]string   // the IDs of each schedule's open runs, oldest first
 	byHand   map[string]bool       // by ID
 
-	facts   map[fact]*message
-	failing map[modelJob]bool   // or overdue
-	jobOf   map[string]modelJob // by the subject of an event
-	made    []*wire.Task        // the present command's alerts that are not explained yet
-	seen    map[string]int      // how often each rule had something to check
+	facts      map[fact]*message
+	failing    map[modelJob]bool   // or overdue
+	lastFailed map[modelJob]uint64 // the order of the newest run that has failed
+	jobOf      map[string]modelJob // by the subject of an event
+	made       []*wire.Task        // the present command's alerts that are not explained yet
+	seen       map[string]int      // how often each rule had something to check
 }
 
 func newModel(seen map[string]int) *model {
 	return &model{
 		overlap: map[string]string{}, pausedAt: map[string]int64{}, records: map[string]*wire.Task{}, open: map[string][]string{},
 		byHand: map[string]bool{}, facts: map[fact]*message{}, jobOf: map[string]modelJob{}, failing: map[modelJob]bool{}, seen: seen,
+		lastFailed: map[modelJob]uint64{},
 	}
 }
 

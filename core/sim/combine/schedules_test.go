@@ -31,13 +31,24 @@ func TestSchedulesFollowTheModel(t *testing.T) {
 	}
 }
 
-func (w *world) playSchedules(m *model) {
+// foundPlain creates a cluster of members that run everything, at the newest level.
+func (w *world) foundPlain(members ...uint64) {
 	w.level, w.bounds.Open, w.counted = core.FeaturesNow, 1000, 0
 	w.state = ledger.New(core.ClusterID{1}, "test")
 	w.state.Shrink(w.bounds)
 	w.twin = w.decode(w.state.Encode())
-	w.apply(upCommand(newRow(1, "m1"), newRow(2, "m2"), newRow(3, "m3")), raiseCommand(w.level), w.offer(1, true), w.offer(2, true), w.offer(3, true))
+	var rows []*wire.Row
+	var offers []*wire.Command
+	for _, id := range members {
+		rows = append(rows, newRow(id, fmt.Sprint("m", id)))
+		offers = append(offers, w.offer(id, true))
+	}
+	w.apply(append([]*wire.Command{upCommand(rows...), raiseCommand(w.level)}, offers...)...)
 	w.leader = newLeader(w)
+}
+
+func (w *world) playSchedules(m *model) {
+	w.foundPlain(1, 2, 3)
 	apply := func(commands ...*wire.Command) {
 		for _, o := range w.apply(commands...) {
 			if o.Verdict != nil {
