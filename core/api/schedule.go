@@ -48,7 +48,7 @@ type Schedule struct {
 	// holds these runs, and removing the schedule cancels them.
 	Delayed []string `json:"delayed,omitempty"`
 	// Retrying lists the IDs of its runs whose retry waits for its delay or for a machine, oldest first.
-	// Removing the schedule or replacing its command cancels them.
+	// Removing the schedule or replacing its command ends them.
 	Retrying []string `json:"retrying,omitempty"`
 	// Next are the next times at which it is due; empty if it is paused or waits for an event.
 	Next    []time.Time `json:"next"`
@@ -88,6 +88,14 @@ type Schedule struct {
 	BusyRun string `json:"busy_run,omitempty"`
 	// Jitter is as in NewSchedule.
 	Jitter float64 `json:"jitter,omitempty"`
+	// Stranded lists the IDs of its runs that are queued for machines which are down or unfit, oldest first.
+	// Removing the schedule or moving it to other machines ends them.
+	Stranded []string `json:"stranded,omitempty"`
+	// Silent lists the IDs of its runs that may still be running on machines which are down, oldest first.
+	Silent []string `json:"silent,omitempty"`
+	// LastSkipped is when it last skipped or missed a run, and SkipReason why.
+	LastSkipped *time.Time `json:"last_skipped,omitempty"`
+	SkipReason  string     `json:"skip_reason,omitempty"`
 }
 
 // ScheduleRun is an ended task of a schedule.

@@ -206,6 +206,7 @@ func (c *Client) exchange(ctx context.Context, method, path string, body []byte)
 	if err != nil {
 		return nil, err
 	}
+	markStale(req)
 	return c.transport.RoundTrip(req)
 }
 

@@ -94,7 +94,7 @@ func (s server) withTails(ctx context.Context, t *wire.Task) *wire.Task {
 	defer cancel()
 	var tails [2][]byte
 	whole, gaps := false, false
-	for reply := range s.backend.Ask(ctx, tasks.FollowOutput{Task: core.TaskID(t.Id)}) {
+	for reply := range s.backend.Ask(ctx, staleIfAsked(ctx, tasks.FollowOutput{Task: core.TaskID(t.Id)})) {
 		if o, is := reply.Body.(tasks.Output); is && o.Attempt == t.Attempts[len(t.Attempts)-1].N && (o.Stream == 1 || o.Stream == 2) {
 			tail := append(tails[o.Stream-1], o.Data...)
 			tails[o.Stream-1], gaps = tail[max(0, len(tail)-ledger.KeepTail):], gaps || o.At > 0

@@ -119,7 +119,7 @@ func (l local) Schedules(ctx context.Context) (*Schedules, error) {
 		if max(sc.FiredNanos, sc.SetNanos) > now.UnixNano() { // only schedule-future needs the due times
 			show = shownSchedule
 		}
-		out.Schedules = append(out.Schedules, show(sc, now))
+		out.Schedules = append(out.Schedules, withDelayed(show(sc, now), v))
 	}
 	return out, err
 }

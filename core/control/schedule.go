@@ -237,13 +237,19 @@ func (s server) oneSchedule(ctx context.Context, name string) (any, error) {
 	return withDelayed(scheduleFor(ctx, v.Schedules[0]), v), nil
 }
 
-// withDelayed adds to a schedule its runs that wait for a delay or a retry.
+// withDelayed adds to a schedule its runs that wait for a delay, a retry or a machine.
 func withDelayed(sc Schedule, v tasks.SchedulesView) Schedule {
 	for _, id := range v.Delayed[sc.Name] {
 		sc.Delayed = append(sc.Delayed, id.String())
 	}
 	for _, id := range v.Retrying[sc.Name] {
 		sc.Retrying = append(sc.Retrying, id.String())
+	}
+	for _, id := range v.Stranded[sc.Name] {
+		sc.Stranded = append(sc.Stranded, id.String())
+	}
+	for _, id := range v.Silent[sc.Name] {
+		sc.Silent = append(sc.Silent, id.String())
 	}
 	return sc
 }
@@ -326,6 +332,8 @@ func showState(out *api.Schedule, sc *wire.Schedule, now time.Time) {
 	}
 	at, watched := ledger.OverdueAt(sc)
 	out.Succeeded, out.Failing, out.SkippedSince = wallTime(lastSuccess(sc)), isFailing(sc), sc.SkippedSince
+	out.LastSkipped = wallTime(sc.SkippedNanos)
+	out.SkipReason = sc.SkippedWhy
 	if sc.BusyOn != "" {
 		out.BusyOn, out.BusyRun = sc.BusyOn, taskID(sc.BusyRun)
 	}

@@ -59,6 +59,9 @@ func scheduleMetrics(schedules []*wire.Schedule, now time.Time) []metric.Family 
 // isFailing reports whether a schedule's last result is a failure. The last end stands in where
 // no task has ended since the cluster reached core.FeaturesJobState.
 func isFailing(sc *wire.Schedule) bool {
+	if len(sc.Runs) > 0 {
+		return sc.Failing
+	}
 	status := sc.Ended.GetStatus()
 	return sc.Failing || status != "" && status != ledger.Succeeded && status != ledger.Cancelled
 }

@@ -41,6 +41,9 @@ func NewServer(b Backend) http.Handler {
 		if h, whole := r.handle.(handler); whole {
 			r.handle = h.bounded(unread)
 		}
+		if takesStale(pattern) {
+			r.handle = withStale(r.handle)
+		}
 		mux.Handle(pattern, revocable(pattern, r.right, r.right.needs(r.handle)))
 	}
 	mux.Handle("/", Read.needs(nothing(mux)))
@@ -135,7 +138,7 @@ func faultOf(err error) *core.Fault {
 func one[T any](ctx context.Context, s server, q node.Request) (T, error) {
 	var none T
 	select {
-	case reply, ok := <-s.backend.Ask(ctx, q):
+	case reply, ok := <-s.backend.Ask(ctx, staleIfAsked(ctx, q)):
 		if !ok {
 			return none, errStopping
 		}

@@ -202,7 +202,7 @@ func (s server) output(r *http.Request) (node.Request, func(any) any, error) {
 		}
 		return nil
 	}
-	return tasks.FollowOutput{Task: id, Follow: follow, Paced: Frugal(r.Context())}, line, nil
+	return staleIfAsked(r.Context(), tasks.FollowOutput{Task: id, Follow: follow, Paced: Frugal(r.Context())}), line, nil
 }
 
 func (s server) events(r *http.Request) (node.Request, func(any) any, error) {

@@ -74,6 +74,7 @@ type ListEnded struct {
 	request
 	Task  core.TaskID
 	After int
+	Stale bool // as in Get
 }
 
 // An EndedView holds elements that have ended.
@@ -90,7 +91,9 @@ func (p *Part) handleListEnded(id uint64, q ListEnded) {
 		p.clients.Wait(w)
 		return
 	}
-	p.readTask(id, q.Task, func(*wire.Task) { p.clients.Wait(w) })
+	p.readUnlessStale(id, q.Stale, func() {
+		p.findTask(id, q.Task, func(*wire.Task) { p.clients.Wait(w) })
+	})
 }
 
 // An endedWaiter waits for elements to end.

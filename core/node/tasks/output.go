@@ -48,6 +48,7 @@ const (
 type FollowOutput struct {
 	request
 	Task   core.TaskID
+	Stale  bool // as in Get
 	Follow bool // continue, through further attempts, until the task ends
 	Paced  bool // pull small chunks, each after the client has taken the one before
 }
@@ -88,7 +89,7 @@ func (p *Part) handleFollowOutput(id uint64, q FollowOutput) {
 			return
 		}
 	}
-	p.readTask(id, q.Task, start)
+	p.readForOutput(id, q, start)
 }
 
 // HandleOutputChunk passes a chunk to the client whose pull it answers, if from ran the attempt.

@@ -17,6 +17,8 @@ type Get struct {
 	Task core.TaskID
 	// SpecOnly accepts an older record that this node has at hand. The spec never changes.
 	SpecOnly bool
+	// Stale asks for this node's own record, without a quorum.
+	Stale bool
 }
 
 func (p *Part) handleGet(id uint64, q Get) {
@@ -25,7 +27,15 @@ func (p *Part) handleGet(id uint64, q Get) {
 		p.clients.Reply(id, t)
 		return
 	}
-	p.readTask(id, q.Task, func(t *wire.Task) { p.clients.Reply(id, t) })
+	reply := func(t *wire.Task) { p.clients.Reply(id, t) }
+	switch {
+	case q.Stale:
+		p.findTask(id, q.Task, reply)
+	case q.SpecOnly:
+		p.readOrFindEnded(id, q.Task, reply)
+	default:
+		p.readTask(id, q.Task, reply)
+	}
 }
 
 // readTask is like findTask after a linearizable read, so that it finds every task that was

@@ -19,7 +19,8 @@ import (
 // that schedule, read linearizably. Its answer is a [SchedulesView].
 type ListSchedules struct {
 	request
-	Name string
+	Name  string
+	Stale bool // read that schedule without a quorum, too
 }
 
 // A SchedulesView holds schedules, sorted by name.
@@ -27,6 +28,8 @@ type SchedulesView struct {
 	Schedules []*wire.Schedule
 	Delayed   map[string][]core.TaskID // by schedule, the runs that wait for a delay
 	Retrying  map[string][]core.TaskID // by schedule, the runs that wait for a retry
+	Stranded  map[string][]core.TaskID // by schedule, the runs that wait for machines which are down or unfit
+	Silent    map[string][]core.TaskID // by schedule, the runs that may go on at machines which are down
 }
 
 func (p *Part) viewOf(schedules ...*wire.Schedule) SchedulesView {
@@ -35,6 +38,9 @@ func (p *Part) viewOf(schedules ...*wire.Schedule) SchedulesView {
 	for _, sc := range schedules {
 		v.Delayed = withRuns(v.Delayed, sc.GetName(), runs.Delayed(sc))
 		v.Retrying = withRuns(v.Retrying, sc.GetName(), runs.Retrying(sc))
+		stranded, silent := ledger.Outages(runs).Stranded(sc)
+		v.Stranded = withRuns(v.Stranded, sc.GetName(), stranded)
+		v.Silent = withRuns(v.Silent, sc.GetName(), silent)
 	}
 	return v
 }
@@ -56,7 +62,7 @@ func (p *Part) handleListSchedules(id uint64, q ListSchedules) {
 		p.clients.Reply(id, p.viewOf(p.view.Ledger().Schedules()...))
 		return
 	}
-	p.commit.ReadFor(id, func() {
+	p.readUnlessStale(id, q.Stale, func() {
 		if sc, known := p.view.Ledger().Schedule(q.Name); known {
 			p.clients.Reply(id, p.viewOf(sc))
 			return
