@@ -23,6 +23,10 @@ func (c *Call) qualify(err error) error {
 	if err == nil && isList && !c.Quiet && c.lacksLeader() {
 		c.Warn("this node has no leader, so the list may be out of date", unsureHint)
 	}
+	isVoters := c.Name() == "hb voters" || c.Name() == "hb voters list"
+	if err == nil && isVoters && !c.Quiet && c.lacksLeader() {
+		c.Warn("this node has no leader, so members that are listed as up may be down", "see which of them answer: hb members")
+	}
 	fault, _ := err.(*core.Fault)
 	notFound := fault != nil && (fault.Code == core.CodeUnheard || fault.Cause == console.CauseNotFound)
 	isLocalFile := strings.HasPrefix(c.Name(), "hb snapshot ")

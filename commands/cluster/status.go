@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -91,7 +92,7 @@ func statusPage(s *api.Status) [][2]string {
 	page := [][2]string{
 		{"node", fmt.Sprintf("%s (%s), hb %s", s.Name, s.ID, s.Version)},
 		{"cluster", cluster},
-		{"health", s.Health},
+		{"health", shownHealth(s)},
 	}
 	for _, p := range problems.Fold(s.Problems) {
 		page = append(page, [2]string{string(p.Severity), p.What + problemLabel(p)})
@@ -203,4 +204,13 @@ func votersLine(s *api.Status) string {
 		loss = "cannot survive the loss of a voter"
 	}
 	return fmt.Sprintf("%s: %s", strings.Join(who, ", "), loss)
+}
+
+// shownHealth returns the health for the table, in which it must not contradict the problems below it.
+func shownHealth(s *api.Status) string {
+	critical := slices.ContainsFunc(s.Problems, func(p api.Problem) bool { return p.Severity == api.Critical })
+	if critical && s.Health == "healthy" {
+		return "degraded"
+	}
+	return s.Health
 }

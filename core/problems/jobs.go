@@ -117,7 +117,13 @@ func (j *judge) schedules() {
 		switch e := s.Ended; {
 		case s.Paused:
 			run = "it is paused: hb schedule resume " + s.Name + " && hb schedule run " + s.Name
-		case e != nil && e.Status != api.Succeeded && e.Status != api.Cancelled:
+		case s.Failing && len(s.Silent) > 0:
+			add("schedule-failed", "has failed").because("task %s is on a machine that is down, and may still run there", s.Silent[0]).
+				fix("see where: hb task show %s", s.Silent[0]).fix("if that machine stays away: hb task cancel %s", s.Silent[0])
+		case lastEndCounts(&s):
+			if s.Spec.All {
+				run = "repeat it where it has failed: hb task retry --failed " + e.Task
+			}
 			add("schedule-failed", "has failed").because("%s", endText(e)).fix("see its output: hb logs %s", s.Name).fix("%s", run).Since = e.At
 		case s.Failing:
 			add("schedule-failed", "has failed").because("no success since a run failed or did not start").fix("%s", run)
@@ -132,6 +138,13 @@ func (j *judge) schedules() {
 			j.add("schedule-days", s.Name, "schedule %s (%s) is due on other days than cron would run it", s.Name, *s.Cron).because("it was added with hb 0.1")
 		}
 	}
+}
+
+// lastEndCounts reports whether the last run of a schedule has failed, and that still matters. It does
+// not if the run was an alert that has become false. Clusters that keep no runs cannot tell.
+func lastEndCounts(s *api.Schedule) bool {
+	failed := s.Ended != nil && s.Ended.Status != api.Succeeded && s.Ended.Status != api.Cancelled
+	return failed && (s.Failing || len(s.Runs) == 0)
 }
 
 // endText says how the last run of a schedule has failed.

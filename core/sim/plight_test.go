@@ -50,7 +50,7 @@ func TestATornLogBesideAVoterLostForGoodSaysWhatIsMissingAndIsRecovered(t *testi
 		want := "a crash cut short the last write of " + w.hosts[ill].name + ", and only " + lost + " could say what it contained, and " + lost + " does not answer"
 		for _, i := range []int{late, ill} {
 			v := answer[status.View](t, w, w.Ask(i, status.Get{}))
-			if v.NoLeaderReason != want || !strings.HasPrefix(v.NoLeaderHint, "start "+lost+", and nothing is lost; if it is gone for good, ") {
+			if v.NoLeaderReason != want || !strings.HasPrefix(v.NoLeaderHint, "start "+lost+", and no data is lost, but no job starts until then; if it is gone for good, ") {
 				t.Fatalf("seed %d: host %d says %q, %q", seed, i, v.NoLeaderReason, v.NoLeaderHint)
 			}
 			c := w.Ask(i, status.GetLeader{})

@@ -26,6 +26,9 @@ func Submit(ctx context.Context, c *console.Console, cl *client.Client, spec api
 		if !errors.As(err, &f) {
 			return got, err
 		}
+		if f.Code == core.CodeTimeout {
+			return nil, explainUncommitted(ctx, cl, f)
+		}
 		if !block || f.Code != core.CodeBusy {
 			return got, err
 		}
@@ -37,6 +40,24 @@ func Submit(ctx context.Context, c *console.Console, cl *client.Client, spec api
 			return nil, err
 		}
 	}
+}
+
+// explainUncommitted adds to the timeout of a change why the cluster cannot write, if that is known.
+func explainUncommitted(ctx context.Context, cl *client.Client, timeout *core.Fault) *core.Fault {
+	const patience = 3 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	found, err := cl.Problems(ctx, false)
+	if err != nil {
+		return timeout
+	}
+	for _, p := range found.Problems {
+		if p.Code == "no-commit" || p.Code == "disk-full" && p.Severity == api.Critical {
+			return core.Faultf(timeout.Code, "%s; this task may still enter the log later", p.Text()).
+				WithHint("see what to do: hb status")
+		}
+	}
+	return timeout
 }
 
 // NoteWarnings prints what the cluster has to say about the options of a task.

@@ -124,13 +124,13 @@ func (p *Part) noLeaderReason() (why, hint string) {
 	case able < need:
 		return fmt.Sprintf("an election needs %d of the %d voters%s%s", need, len(voters),
 				p.clause(unresponsive, "does not answer", "do not answer"), p.clause(void, "has lost its log", "have lost their logs")),
-			"start the missing voters, and nothing is lost; only if a majority can never come back, " + recoverHint +
+			"start the missing voters, and no data is lost, but no job starts until then; only if a majority can never come back, " + recoverHint +
 				"; if the cluster has gone on with other voters, join it again with hb join TOKEN HOST"
 	case len(doubtful) > 0 && len(p.unresponsive(p.host.Log().Witnesses(), void)) > 0:
 		unresponsive = p.unresponsive(p.host.Log().Witnesses(), void)
 		return fmt.Sprintf("a crash cut short the last write of %s, and only %s could say what it contained%s",
 				p.namesOf(doubtful), p.namesOf(unresponsive), p.clause(unresponsive, "does not answer", "do not answer")),
-			fmt.Sprintf("start %s, and nothing is lost; if it is gone for good, %s", p.namesOf(unresponsive), recoverHint)
+			fmt.Sprintf("start %s, and no data is lost, but no job starts until then; if it is gone for good, %s", p.namesOf(unresponsive), recoverHint)
 	}
 	return "", ""
 }
