@@ -58,7 +58,7 @@ const (
 	fateUnknown   fate = "in an unknown state, so check them with hb task show"
 )
 
-// waitingRuns returns the runs of a schedule that wait for a delay or a retry.
+// waitingRuns returns the runs of a schedule that wait for a delay or a retry, and not for a machine.
 func waitingRuns(sc *api.Schedule) []string {
 	runs := slices.Clone(sc.Delayed)
 	for _, id := range sc.Retrying {
@@ -66,25 +66,29 @@ func waitingRuns(sc *api.Schedule) []string {
 			runs = append(runs, id)
 		}
 	}
-	return runs
+	return without(runs, sc.Stranded)
 }
 
 // tellCancelled says what has become of the delayed runs of a removed schedule.
 func (c *Command) tellCancelled(sc *api.Schedule) {
 	runs := groupByFate(waitingRuns(sc), c.lookUpRun)
-	for _, f := range []fate{fateCancelled, fateRest, fatePartly, fateSpared, fateUnknown} {
+	for _, f := range []fate{fateCancelled, fateFailed, fateRest, fatePartly, fateSpared, fateUnknown} {
 		c.tellDelayed(&api.Schedule{Name: sc.Name, Delayed: runs[f]}, f)
 	}
+	c.tellFreed(sc)
+	c.tellSilent(sc.Name, sc.Silent)
 }
 
 // tellSuperseded says what has become of the delayed runs of a replaced schedule.
 func (c *Command) tellSuperseded(old *api.Schedule) {
 	runs := groupByFate(waitingRuns(old), c.lookUpRun)
-	if cancelled := slices.Concat(runs[fateCancelled], runs[fateRest], runs[fatePartly]); len(cancelled) > 0 {
+	if cancelled := slices.Concat(runs[fateCancelled], runs[fateFailed], runs[fateRest], runs[fatePartly]); len(cancelled) > 0 {
 		fmt.Fprintf(c.Stderr, "hb: the retries of the old command of %s are cancelled: %s\n", old.Name, listRuns(cancelled))
 	}
 	c.tellDelayed(&api.Schedule{Name: old.Name, Delayed: runs[fateSpared]}, fateUnchanged)
 	c.tellDelayed(&api.Schedule{Name: old.Name, Delayed: runs[fateUnknown]}, fateUnknown)
+	c.tellFreed(old)
+	c.tellGivenUp(old)
 }
 
 func (c *Command) lookUpRun(id string) (*api.Task, error) {
@@ -109,13 +113,16 @@ func groupByFate(ids []string, lookUp func(id string) (*api.Task, error)) map[fa
 
 // fateOf reports whether a run is cancelled wholly, in part, or not at all.
 func fateOf(run *api.Task) fate {
+	if run.Status == api.Failed || run.Status == api.TimedOut {
+		return fateFailed
+	}
 	if run.Status == api.Cancelled {
 		if slices.ContainsFunc(run.Elements, func(e api.Element) bool { return e.Status != api.Cancelled }) {
 			return fateRest
 		}
 		return fateCancelled
 	}
-	if slices.ContainsFunc(run.Elements, func(e api.Element) bool { return e.Status == api.Cancelled }) {
+	if slices.ContainsFunc(run.Elements, func(e api.Element) bool { return e.Status == api.Cancelled || e.Status == api.Failed }) {
 		return fatePartly
 	}
 	return fateSpared
@@ -135,7 +142,10 @@ func (c *Command) Remove(name string) error {
 func (c *Command) pauseOne(name, verb string) error {
 	err := c.Change(name, verb)
 	if err == nil && verb == "pause" {
-		c.tellDelayed(c.peek(name), fateHeld)
+		sc := c.peek(name)
+		c.tellDelayed(sc, fateHeld)
+		c.tellStranded(name, without(sc.Stranded, sc.Delayed), fateStillWaiting)
+		c.tellSilent(name, sc.Silent)
 	}
 	return err
 }

@@ -69,6 +69,7 @@ func Import(c *console.Console, path string, o ImportOptions) error {
 	if conv.prefix+conv.group == "" {
 		conv.note("a later import replaces only jobs with the same line, of whichever crontab; --group NAME keeps this crontab apart, and removes its old schedules")
 	}
+	conv.note("unlike cron, hb starts no job on a machine that is cut off, or while the cluster has no majority; leave in cron the jobs that repair their own machine or watch hb")
 	conv.comment(comments...)
 	if err := conv.placeTasks(o.Tasks); err != nil {
 		return err

@@ -62,6 +62,8 @@ func (c *Command) scheduleFacts(sc *api.Schedule) [][2]string {
 	}
 	if c.Form != "plain" {
 		add("delayed runs", listRuns(sc.Delayed))
+		add("no machine", listRuns(sc.Stranded))
+		add("machine silent", listRuns(sc.Silent))
 	}
 	for i := range sc.Next {
 		add("next", c.Time(&sc.Next[i]))
@@ -81,6 +83,9 @@ func (c *Command) scheduleFacts(sc *api.Schedule) [][2]string {
 	add("by", render.Text(sc.By))
 	add("fired", strconv.FormatUint(sc.Fired, 10))
 	add("skipped", strconv.FormatUint(sc.Skipped, 10))
+	if sc.LastSkipped != nil && c.Form != "plain" {
+		add("last skip", c.Time(sc.LastSkipped)+": "+sc.SkipReason)
+	}
 	add("last", c.Time(sc.Last))
 	add("last task", render.Text(sc.Task))
 	if end := sc.Ended; end != nil {
