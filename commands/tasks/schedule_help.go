@@ -39,8 +39,11 @@ exits 0. If it exists with a different definition, hb exits 65, unless you give
 stderr. To change only a part of a schedule, use hb schedule edit.
 
 If you replace the command, or its variables, directory, input or files, the old
-command is not retried. hb cancels and names the runs that wait for a retry. A
-run that has not started yet still runs once, with the old command.
+command is not retried or repeated. A run that waits for a retry ends as failed,
+and hb names it. A run that has not started yet still runs once, with the old
+command. But if it waits for a machine that is down or unfit, and you move the
+schedule to another, hb cancels and names that run. See "When the machine of a
+job is away" in hb-jobs(7).
 
 A schedule's last run and its output stay until the next run has ended, even
 beyond the default of 14 days. That does not apply if you set --keep or [output]
@@ -67,7 +70,7 @@ By default, a run is skipped while the one before it has not ended. With --all
 and without --parallel, only the machines that are still busy are skipped, and
 hb status names them. Such a run can succeed, but it neither resets
 --overdue-after nor counts as a recovery. hb schedule run refuses to start a run
-while any machine is busy.
+while any machine that is up is busy.
 
 With --overlap queue, a run waits until the one before it has ended, even while
 that one waits for its jitter or a retry. The elements within a run (from
@@ -109,7 +112,7 @@ overdue:NAME fires once when the schedule NAME has not succeeded within its
 fires when a schedule that was overdue or failing succeeds again. With --all,
 the whole run must succeed. It also fires when any other job succeeds for which
 failing:NAME has fired. A run that skips a machine on which the job has failed
-is no recovery.
+is no recovery. Nor is a run that is older than a failed one.
 
 If the task for one of these three events fails, hb submits it again later. See
 "When an alert cannot be sent" in hb-jobs(7).

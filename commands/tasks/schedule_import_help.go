@@ -17,7 +17,8 @@ reads these files once, during the import.
 
 As under cron, a run may start while the previous one is still running. A run
 that fails or is interrupted is not retried. If a job is due while all members
-that may run it are down, hb skips that run.
+that may run it are down, hb skips that run. It waits up to a minute for a node
+that only restarts, as in an upgrade.
 
 If MAILTO names somebody, the job passes its output to /usr/sbin/sendmail. A
 failure of sendmail does not make the job fail. hb logs shows the output in any
@@ -29,6 +30,11 @@ hb prints on stderr which lines will behave differently than under cron.
 
 A job may run on any suitable member. To choose the machines, give --on or
 --all. If no slot is free when a job is due, the job waits.
+
+No job starts on a machine that is cut off or has a full disk, or while the
+cluster has no majority. So leave in cron the jobs that repair their own machine
+or watch hb. With --on or --all, a job that has started outlasts an outage of up
+to an hour.
 
 JOBS WITH A USER
 
