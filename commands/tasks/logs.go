@@ -51,18 +51,25 @@ beginning and the end. If any output is missing, hb logs exits 125.
 If a task ran on a worker or has --replicate, its output is also copied to other
 members. You can then read the output while the task's machine is down or gone.
 
+Without a majority of the voters, hb still prints the output of a task that has
+ended, if you give its ID and a machine that has the output can be reached. For
+a name, or a task that has not ended, add --stale. hb then takes the last run
+that this node knows of.
+
 hb logs and hb task logs are the same.
 
 Examples:
 
     id=$(hb submit -- uname -a)
-    hb logs -f $id`,
+    hb logs -f $id
+    hb task logs --stale $id`,
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep printing until the task has ended"},
 			&cli.UintFlag{Name: "tail", Aliases: []string{"n"}, Usage: "print only the last `N` lines of stdout, and of stderr, for each element; with --follow, also all later ones"},
 			&cli.BoolFlag{Name: "no-reconnect", Usage: "end when the node stops, instead of waiting for its restart"},
+			staleFlag(),
 		},
-		Action: call.PlainAction(1, runLogs),
+		Action: call.PlainAction(1, withStale(runLogs)),
 	}
 }
 

@@ -94,6 +94,8 @@ func lastRun(ctx context.Context, cl *client.Client, name string, unheard error)
 	}
 	schedule, err := cl.Schedule(ctx, name)
 	switch {
+	case isUnanswered(err):
+		return nil, err
 	case err != nil && fault.Cause == core.CauseNoSuchTask:
 		return nil, core.Faultf(core.CodeUnheard, "there is no task ID or schedule %q", name).
 			WithHint("%s lists the tasks with that name", shellwords.Join("hb", "tasks", "--name", name))
@@ -109,12 +111,23 @@ func lastRun(ctx context.Context, cl *client.Client, name string, unheard error)
 // made no task yet is not passed over.
 func lastNamed(ctx context.Context, cl *client.Client, name string, notFound error) (*api.Task, error) {
 	_, err := cl.Schedule(ctx, name)
+	if isUnanswered(err) {
+		return nil, err
+	}
 	if err == nil || name == "" {
 		return nil, notFound
 	}
 	page, err := cl.TaskPage(ctx, client.TaskQuery{Name: name, Newest: 1})
+	if isUnanswered(err) {
+		return nil, err
+	}
 	if err != nil || len(page.Tasks) == 0 {
 		return nil, notFound
 	}
 	return cl.Task(ctx, page.Tasks[0].ID)
+}
+
+// isUnanswered reports whether an error leaves open if a name exists.
+func isUnanswered(err error) bool {
+	return client.IsTemporary(err) || errors.Is(err, core.CodeError(core.CodeIO)) || errors.Is(err, context.Canceled)
 }

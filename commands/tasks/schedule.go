@@ -23,8 +23,9 @@ func ScheduleCommand() *cli.Command {
 		return &cli.Command{Name: word, Usage: usage, ArgsUsage: "SCHEDULE", Description: description, Action: call.PlainAction(1, withNamedSchedule(run))}
 	}
 	show := name("show", "show a schedule, its last runs, and when it is due next",
-		"Shows a schedule and its last 20 runs. hb asks a majority of the voters, so the\nanswer is always up to date. hb exits 66 if there is no such schedule.\n\nTo list older runs, use hb tasks --schedule.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
-	show.Flags = tomlFlag()
+		"Shows a schedule and its last 20 runs. hb asks a majority of the voters, so the\nanswer is up to date, unless you give --stale. hb exits 66 if there is no such\nschedule.\n\nTo list older runs, use hb tasks --schedule.\n\nExamples:\n\n    hb schedule show disks", runScheduleShow)
+	show.Flags = append(tomlFlag(), staleFlag())
+	show.Action = call.PlainAction(1, withStale(withNamedSchedule(runScheduleShow)))
 	return &cli.Command{
 		Name:  "schedule",
 		Usage: "run tasks at certain times or on events, like cron",
@@ -52,7 +53,8 @@ Examples:
 			{Name: "pause", Usage: "stop submitting tasks until resumed", ArgsUsage: "SCHEDULE...", Action: pauseSchedules("pause"),
 				Description: `Makes schedules submit no more tasks. A run that is waiting for its --jitter or
 --retry-delay is held until you resume the schedule, and hb names it. Other
-tasks continue, but if one of them fails, its delayed retry is held too.
+tasks continue, but if one of them fails, its delayed retry is held too. A run
+that waits for a machine starts when that is back, and hb names it, too.
 
 ` + patternHelp + `
 
@@ -62,7 +64,8 @@ Examples:
     hb schedule pause 'dis*'`},
 			{Name: "resume", Usage: "end a pause", ArgsUsage: "SCHEDULE...", Action: pauseSchedules("resume"),
 				Description: `Makes paused schedules submit tasks again. They do not make up for the times
-that they missed during the pause.
+that they missed during the pause. But a schedule for the event failing, overdue
+or recovered sends the alerts that are still true.
 
 ` + patternHelp + `
 
@@ -70,7 +73,7 @@ Examples:
 
     hb schedule resume disks`},
 			name("remove", "remove a schedule",
-				"Removes a schedule. hb cancels and names the runs that are waiting for their\n--jitter or for a retry. The schedule's other runs continue, but are not\nretried.\n\nThere is one exception. If an ordinary user removes an administrator's schedule,\na run is still retried as long as another task, submitted with --user, waits for\nthat run to end.\n\nExamples:\n\n    hb schedule remove disks", runScheduleRemove),
+				"Removes a schedule. hb cancels and names the runs that are waiting for their\n--jitter, or for a machine that is down or unfit. A run that is waiting for a\nretry ends as failed. The schedule's other runs continue, but are not retried\nor repeated.\n\nThere is one exception. If an ordinary user removes an administrator's schedule,\na run is still retried as long as another task, submitted with --user, waits for\nthat run to end.\n\nExamples:\n\n    hb schedule remove disks", runScheduleRemove),
 		},
 	}
 }

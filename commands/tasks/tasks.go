@@ -42,10 +42,12 @@ Examples:
 Examples:
 
     hb task list --status failed --since 1d`, Flags: listFlags(), Action: call.PlainAction(0, runTaskList)},
-			{Name: "show", Usage: "show a task: its command, members, attempts and result", ArgsUsage: "ID|SCHEDULE|NAME", Action: call.PlainAction(1, runTaskShow),
+			{Name: "show", Usage: "show a task: its command, members, attempts and result", ArgsUsage: "ID|SCHEDULE|NAME", Action: call.PlainAction(1, withStale(runTaskShow)),
+				Flags: []cli.Flag{staleFlag()},
 				Description: `Shows everything that the cluster knows about a task: its command, why it waits,
 which members ran it, and its result. hb checks with a majority of the voters
-that this information is current. If no member knows the ID, hb exits 66.
+that this information is current, unless you give --stale. If no member knows
+the ID, hb exits 66.
 
 ` + nameHelp + `
 

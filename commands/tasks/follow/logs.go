@@ -39,12 +39,8 @@ func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string,
 			}
 		}()
 	}
-	get, stopNote := cl.Task, func() {}
-	if o.Follow { // the task continues without a leader, too
-		get, stopNote = cl.TakenTask, noteNoLeader(ctx, c, cl)
-	}
-	record, err := get(ctx, id)
-	if stopNote(); err != nil {
+	ctx, record, err := findRecord(ctx, c, cl, id, o.Follow)
+	if err != nil {
 		if record, err = o.Resolve(ctx, cl, id, err); err != nil {
 			return err
 		}
@@ -71,6 +67,23 @@ func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string,
 		return core.Faultf(core.CodeTaskLost, "some of the output of task %s is missing here", task.ID)
 	}
 	return err
+}
+
+// findRecord returns the record of a task, and the context in which to read its output. That of a task
+// which has ended needs no quorum. With follow, findRecord waits for one otherwise.
+func findRecord(ctx context.Context, c *console.Console, cl *client.Client, id string, follow bool) (context.Context, *api.Task, error) {
+	record, err := cl.Task(ctx, id)
+	if errors.Is(err, client.ErrNoQuorum) {
+		stale := client.WithStale(ctx)
+		if own, err := cl.Task(stale, id); err == nil && own.Ended != nil {
+			return stale, own, nil
+		}
+	}
+	if follow && client.IsTemporary(err) { // the task continues without a leader, too
+		defer noteNoLeader(ctx, c, cl)()
+		record, err = cl.TakenTask(ctx, id)
+	}
+	return ctx, record, err
 }
 
 // idleTimer fires when the node has been silent for limit. A nil idleTimer never does.
