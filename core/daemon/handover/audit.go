@@ -3,6 +3,7 @@ package handover
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -215,6 +216,7 @@ func (s *Service) LostWith(ctx context.Context, machine status.MemberView) (lost
 	if machine.Pool != "" && machine.Record.GetUncopied().GetTasks() == 0 {
 		return lost, nil // a fleet of workers must not cost an audit each
 	}
+	unverified := s.discardDamaged(ctx, machine)
 	var all uint32
 	_, err = s.audit(ctx, quickLimit, func(t *wire.Task, c copies.Census) {
 		fate, name := c.Fate(), ledger.Name(t)
@@ -230,5 +232,22 @@ func (s *Service) LostWith(ctx context.Context, machine status.MemberView) (lost
 	if all == earlier.GetCount() {
 		lost = api.ResultSet{} // the log names only some of the earlier losses
 	}
-	return lost, err
+	return lost, cmp.Or(err, unverified)
+}
+
+// discardDamaged has the members verify their copies of the results that a machine may have held. They
+// discard the damaged ones. It leaves half of the time of ctx to the search for the lost results.
+func (s *Service) discardDamaged(ctx context.Context, machine status.MemberView) error {
+	if deadline, limited := ctx.Deadline(); limited {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+	}
+	survey := s.newSurvey(quickLimit)
+	survey.question = isWhole
+	_, err := survey.each(ctx, func(t *wire.Task) bool { return mayHold(machine, t) }, func(*wire.Task, copies.Census) {})
+	if ctx.Err() != nil {
+		return errors.New("there was no time to check the other copies for damage")
+	}
+	return err
 }

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"os"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"hb/core"
@@ -58,4 +60,22 @@ func BenchmarkForget(b *testing.B) {
 			}
 		})
 	}
+}
+
+func TestForgetNamesAResultWhoseOtherCopyIsDamaged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newIdleFixture(t)
+		departed := status.MemberView{ID: 7}
+		f.keepResults(1, departed.ID)
+		path := f.members[1].store.path(membersPool, 1)
+		data, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		data[len(data)/2] ^= 1
+		f.writeFile(path, data)
+		if lost, err := f.members[0].LostWith(t.Context(), departed); err != nil || lost.Count != 1 {
+			t.Errorf("got %d lost results, %v; want 1", lost.Count, err)
+		}
+	})
 }
