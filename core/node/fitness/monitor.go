@@ -121,7 +121,7 @@ func (p *Part) perform(f health.Effect) {
 
 // proposeReport proposes the monitor's report if it differs from the one in the log.
 func (p *Part) proposeReport() {
-	report := p.monitor.Report()
+	report := p.withNoSlots(p.monitor.Report())
 	if p.reporting || p.view.Ledger().Features() < core.FeaturesHealth || proto.Equal(report, p.view.Ledger().Directory().Health()) {
 		return
 	}
