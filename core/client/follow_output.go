@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"hb/core"
 	"hb/core/api"
 )
 
@@ -27,7 +28,12 @@ func (r *outputReader) run(ctx context.Context) (task *api.Task, whole bool, err
 		follow = false
 	}
 	take := func(piece *api.Output) error { return r.take(ctx, piece) }
-	if task, err = r.output(ctx, follow, take); err != nil {
+	task, err = r.output(ctx, follow, take)
+	if r.element > 0 && !follow && isCode(err, core.CodeTaskLost) {
+		task, err = r.skipSilent(ctx)
+		return task, false, err
+	}
+	if err != nil {
 		return nil, false, err
 	}
 	if !r.NoRepair {
@@ -59,6 +65,17 @@ func (r *outputReader) reportLoss(ctx context.Context, task *api.Task) (err erro
 		return err
 	}
 	return r.emit(ctx, lost)
+}
+
+// skipSilent emits OutputLost for an element that runs on a silent machine, so that the output of the other
+// elements is still read. It returns the element's record.
+func (r *outputReader) skipSilent(ctx context.Context) (*api.Task, error) {
+	task, err := r.client.Task(ctx, fmt.Sprintf("%s.%d", r.ID, r.element))
+	if err != nil {
+		return nil, err
+	}
+	r.incomplete.Store(true)
+	return task, r.emit(ctx, TaskEvent{Kind: OutputLost, Element: r.element, Task: task, Reason: "its machine is down"})
 }
 
 func (r *outputReader) output(ctx context.Context, follow bool, each func(*api.Output) error) (*api.Task, error) {

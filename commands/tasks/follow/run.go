@@ -174,6 +174,8 @@ func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (la
 			r.hintAtExec(e.Cause)
 		case e.Kind == client.OutputLost && e.Salvaged:
 			c.Notef("hb: this is only the end of the output of task %s, from its record; the rest is missing: %s", e.Task.ID, render.Safe(e.Reason))
+		case e.Kind == client.OutputLost && e.Task.Ended == nil:
+			c.Notef("hb: the output of task %s is missing: %s", e.Task.ID, render.Safe(e.Reason))
 		case e.Kind == client.OutputLost:
 			c.Notef("hb: the end of the output of task %s is missing: %s\nhint: hb task show %[1]s has the last lines", e.Task.ID, render.Safe(e.Reason))
 		case c.IsJSON():
