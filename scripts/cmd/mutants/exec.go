@@ -29,8 +29,8 @@ var execBugs = []bug{
 	}}}, "TestExecOutlastsAnOutage"},
 	{mutant{"all: a busy machine holds up its schedule", []change{{
 		"core/consensus/ledger/busy.go",
-		"v.whole || byHand ||",
-		"true || byHand ||",
+		"v.whole || refusesUser ||",
+		"true || refusesUser ||",
 	}}}, "core/consensus/ledger.TestAScheduleSkipsOnlyTheBusyMachineAndStillBecomesOverdue"},
 	{mutant{"all: a full disk holds up the task", []change{{
 		"core/tasks/dispatch/machine.go",

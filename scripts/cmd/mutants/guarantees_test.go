@@ -30,6 +30,8 @@ var guarantees = map[string][]string{
 	"A task succeeds only":            {"input: a task succeeds on no", "input: an element waits", "input: a task with --on"},
 	"A node that cannot apply":        {"input: a node goes on"},
 	"However many fetches":            {"worker: its files land", "worker: its link leads out", "worker: its link leads on"},
+	"A scheduled run that no other":   {"schedule: a pinned run is given up"},
+	"Each due time of such a job":     {"schedule: a restart drops", "schedule: a full disk goes"},
 	"An acknowledged task ends":       {"a result with a stale fence", "a task waits for a member"},
 	"A task with --once":              {"a task that must not run twice", "a task moves as unstarted"},
 	"A command of hb exec":            {"exec: it starts", "exec: an outage", "exec: a stop"},

@@ -32,9 +32,24 @@ var scheduleBugs = []bug{
 	}}}, "core/consensus/ledger.TestTheLevelsOfAlerts"},
 	{mutant{"schedule: a replaced command is retried", []change{{
 		"core/consensus/ledger/runs_stale.go",
-		"if run.Order > sc.Order {",
-		"if run.Order < sc.Order {",
+		"return run.Order <= sc.Order &&",
+		"return run.Order >= sc.Order &&",
 	}}}, "core/consensus/ledger.TestTheLevelsOfStaleRetries"},
+	{mutant{"schedule: a pinned run is given up", []change{{
+		"core/tasks/dispatch/lease.go",
+		"pinnedOpenFor = core.ExecOpenFor",
+		"pinnedOpenFor = returnGrace",
+	}}}, "core/sim/combine.TestPinnedJobsFollowTheModel"},
+	{mutant{"schedule: a restart drops a run", []change{{
+		"core/consensus/ledger/restarts.go",
+		"&& !spec.SkipDown",
+		"&& spec.SkipDown",
+	}}}, "core/sim/combine.TestPinnedJobsFollowTheModel"},
+	{mutant{"schedule: a full disk goes unreported", []change{{
+		"core/tasks/timetable/outages.go",
+		">= ledger.UnfitAfter",
+		">= 60*ledger.UnfitAfter",
+	}}}, "core/sim/combine.TestPinnedJobsFollowTheModel"},
 	{mutant{"schedule: a second machine fails unreported", []change{{
 		"core/consensus/incident/incident.go",
 		"{ return reported[machine] }",
