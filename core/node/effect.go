@@ -57,6 +57,8 @@ type (
 		Urgent bool
 		// RenewsLock marks an urgent frame whose successors cannot wait for a new connection.
 		RenewsLock bool
+		// Bypass lets a copy take a stream that the receiver has dialled, while the usual one is stuck.
+		Bypass bool
 	}
 
 	// SetRoute says through which member the driver's own calls to an address go

@@ -30,12 +30,14 @@ func (n *Node) sendRaft(f replog.Send) {
 		return
 	}
 	kind, beat, ok := beatOf(f.Msg)
+	if kind == wire.KindEngineBeat && n.paths.StreamsBlocked() {
+		return // so that the voters elect a leader that can renew leases
+	}
 	// A heartbeat takes both ways while datagrams go unanswered, and is answered the way it came.
 	overdue := ok && kind == wire.KindEngineBeat && n.paths.ExpectDatagram(id)
 	streamed := kind == wire.KindEngineAnswer && n.questions.now.IsValid()
 	// Datagrams alone must not keep a leader in office that can send no entries.
 	streamed = streamed || kind == wire.KindEngineBeat && n.view.PathDown(id) >= beatsWithoutPath
-	streamed = streamed || kind == wire.KindEngineBeat && n.paths.StreamsBlocked()
 	if ok && !streamed && n.sendBeat(id, wire.Packet{Kind: kind, Engine: beat}) && !overdue {
 		return
 	}
@@ -68,6 +70,9 @@ func (n *Node) raftCame(from core.NodeID, b []byte) {
 	m := &raftpb.Message{}
 	if err := wire.Unmarshal(b, m); err != nil {
 		return
+	}
+	if m.GetType() == raftpb.MsgAppResp || m.GetType() == raftpb.MsgHeartbeatResp {
+		n.paths.StreamAnswered()
 	}
 	n.engineSaid(from, m)
 }

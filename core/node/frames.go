@@ -111,7 +111,6 @@ func (n *Node) frame(ev Frame) {
 		return
 	}
 	n.presence.HeardFrame(from, core.Instance(e.Instance))
-	n.paths.HeardFrame()
 	n.memberFrame(from, e)
 }
 

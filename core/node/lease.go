@@ -19,6 +19,7 @@ func (n *Node) askLease(ask *wire.LeaseAsk) {
 	case n.replog.Leading():
 		n.leaseAsked(n.self.ID, ask)
 	case leader != 0 && leader != n.self.ID:
+		ask.Retry = len(ask.Locks) > 0 && n.paths.AskLease()
 		n.sendTo(leader, &wire.Envelope{Body: &wire.Envelope_LeaseAsk{LeaseAsk: ask}})
 	}
 }
@@ -44,8 +45,8 @@ func (n *Node) leaseAsked(from core.NodeID, ask *wire.LeaseAsk) {
 		answer()
 		return
 	}
-	if len(ask.Fences) > 0 && from != n.self.ID {
-		n.paths.TaskLeased()
+	if from != n.self.ID {
+		n.paths.LeaseAsked(ask)
 	}
 	n.commit.Read(func(res commit.ReadIndex) {
 		if res.OK && n.leading && res.Leader == n.self.ID {
@@ -57,6 +58,7 @@ func (n *Node) leaseAsked(from core.NodeID, ask *wire.LeaseAsk) {
 // leaseGiven hands the answer to the locks, or to the runner: no question is of
 // both.
 func (n *Node) leaseGiven(given *wire.LeaseGiven) {
+	n.paths.LeaseGiven()
 	if len(given.Locks) > 0 {
 		n.locks.HandleLeaseGiven(given)
 		return

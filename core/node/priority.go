@@ -34,6 +34,9 @@ func classify(f *SendFrame, e *wire.Envelope) {
 	case *wire.Envelope_LeaseGiven:
 		f.Urgent = len(body.LeaseGiven.Locks) > 0 // that of a task must not overtake a Kill
 		f.RenewsLock = f.Urgent
+		f.Bypass = f.Urgent
+	case *wire.Envelope_PathProbe:
+		f.Urgent = len(body.PathProbe.Padding) == 0 // a backlog must not pass for a loss of TCP
 	case *wire.Envelope_Raft:
 		f.Urgent = isVoteOrHeartbeat(body.Raft)
 	}

@@ -14,7 +14,7 @@ import (
 // connection and a handshake for each of hundreds that ask it.
 //
 // An answer uses the stream of its question. Other frames use a reverse stream only if the peer
-// cannot be dialled.
+// cannot be dialled, or through Bypass.
 type reverse struct {
 	tcp, conn net.Conn     // the connection, and the TLS on it
 	key       PeerKey      // of who has dialled it
@@ -99,6 +99,27 @@ func (p *Pool) Answer(on, to netip.AddrPort, key PeerKey, frame []byte) {
 			p.Queue(to, key, frame)
 			p.Flush()
 		}
+	})
+}
+
+// Bypass sends a copy of a frame on a stream that the peer has dialled, if the stream to the peer
+// is stuck. A firewall that closes a port stops only one of the two.
+func (p *Pool) Bypass(to netip.AddrPort, key PeerKey, frame []byte) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	o := p.peers[to]
+	if p.closing || o == nil || !stuck(o.socket.Load()) {
+		return
+	}
+	b := p.guard.latestReverse(key, time.Now().Add(-idleLimit))
+	if b == nil || b.waiting.Load() > maxBacklog {
+		return
+	}
+	size := int64(len(frame))
+	b.waiting.Add(size)
+	p.wg.Go(func() {
+		defer b.waiting.Add(-size)
+		b.write(p.ctx, [][]byte{frame})
 	})
 }
 

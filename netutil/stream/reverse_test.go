@@ -228,3 +228,24 @@ func TestWriteTimeoutIsPerBatch(t *testing.T) {
 		t.Errorf("%d bytes of %d were written in %d batches, not 4", conn.took, size, conn.extended)
 	}
 }
+
+func TestBypassTakesThePeersStreamOnlyWhileItsOwnIsStuck(t *testing.T) {
+	a := newAuthority(t)
+	leader := a.talker(t, 1, testAnswers)
+	holder := a.talker(t, 2, testAnswers)
+	holder.pool.Send(leader.at, []byte("question"))
+	nettest.Await(t, leader.got, "the question")
+	stalls := make(chan netip.AddrPort, 100)
+	leader.pool.OnStall(func(at netip.AddrPort) { stalls <- at })
+	leader.pool.Send(holder.at, []byte("answer"))
+	nettest.Await(t, holder.got, "the answer")
+	leader.pool.Bypass(holder.at, holder.key(t), []byte("needless"))
+
+	deafen(t, socketOf(holder.guard.latestReverse(leader.key(t), time.Now().Add(-idleLimit)).tcp))
+	leader.pool.Send(holder.at, []byte("lost"))
+	nettest.Await(t, stalls, "a stall")
+	leader.pool.Bypass(holder.at, holder.key(t), []byte("copy"))
+	if got := nettest.Await(t, holder.answers, "the copy"); string(got.Frame) != "copy" {
+		t.Errorf("got %q, want the copy", got.Frame)
+	}
+}

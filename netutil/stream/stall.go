@@ -65,3 +65,16 @@ func (p *Pool) watchReverse(b *reverse, to netip.AddrPort) {
 	}
 	b.watch.Load().arm()
 }
+
+// stuck reports whether a connection retransmits, or has bytes that this machine cannot send.
+func stuck(tcp *net.TCPConn) bool {
+	if tcp == nil {
+		return false
+	}
+	raw, err := tcp.SyscallConn()
+	if err != nil {
+		return false
+	}
+	info, err := tcpInfo(raw)
+	return err == nil && (info.Retransmits > 0 || info.Unacked == 0 && info.Notsent_bytes > 0)
+}

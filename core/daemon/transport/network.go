@@ -220,6 +220,9 @@ func (n *Network) SendFrame(f node.SendFrame) {
 	if f.RenewsLock {
 		pool.KeepOpen(f.To, f.Key, f.Data)
 	}
+	if f.Bypass {
+		n.pool.Bypass(f.To, f.Key, f.Data)
+	}
 	if f.Urgent {
 		pool.Overtake(f.To, f.Key, f.Data)
 	}

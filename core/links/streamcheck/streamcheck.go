@@ -1,13 +1,14 @@
 // Package streamcheck tells a leader that its streams have stopped while its datagrams still pass.
 //
 // Heartbeats are datagrams, so a leader without TCP stays in office. But it can renew no lease, and
-// must give way before the shortest one ends. The renewals themselves show that streams work. If
-// one is overdue and no other frame has come either, the leader probes its voters. If that brings
-// no frame, the leader is blocked: its heartbeats take the streams, too, so that the voters elect
-// another unless the streams recover.
+// must give way before the shortest one ends. The renewals themselves show that streams work. The
+// leader probes its voters if no renewal comes in time, or if one says that the last went
+// unanswered. If nobody answers, the leader is blocked: it sends no heartbeats, so that the voters
+// elect another unless the streams recover.
 //
-// Any frame of any member ends the doubt. So neither the death of a holder nor the loss of a few
-// packets costs the leader its office. Without leases, nothing is sent.
+// A round trip to any member ends the doubt. So neither the death of a holder nor one broken link
+// costs the leader its office. Other frames prove nothing, because streams can fail in one
+// direction. Without leases, nothing is sent.
 package streamcheck
 
 import (
@@ -16,12 +17,21 @@ import (
 	"hb/core"
 )
 
-// A Machine watches the frames that reach a leader. The zero value is ready for use.
+// answerPatience is how long a holder waits for an answer before its next renewal is a retry.
+// It is below the shortest time between two renewals.
+const answerPatience = 250 * time.Millisecond
+
+// A Machine watches the renewals of a node, as a leader and as a holder. The zero value is ready
+// for use.
 type Machine struct {
-	heard     core.Instant // when the last frame came
+	answered  core.Instant // when the last round trip ended
+	retried   bool         // a retry has come since then
+	probed    core.Instant // when the last probe left
 	taskLease core.Instant // when the last lease of a task ends
 	probeAt   core.Instant // 0 if no probe is planned
 	blockedAt core.Instant // 0 unless a probe is unanswered
+
+	asked core.Instant // when this node sent its oldest unanswered renewal, or 0
 }
 
 // A Look is what the node knows at the end of a step.
@@ -33,9 +43,30 @@ type Look struct {
 	Slack time.Duration
 }
 
-// Heard records a frame of a member.
-func (m *Machine) Heard(now core.Instant) {
-	m.heard = now
+// Ask records that this node sends a renewal, and reports whether it is a retry.
+func (m *Machine) Ask(now core.Instant, slack time.Duration) (retry bool) {
+	if m.asked == 0 {
+		m.asked = now
+	}
+	return now.Sub(m.asked) >= answerPatience+2*slack
+}
+
+// Renewed records that the leader has answered a renewal of this node.
+func (m *Machine) Renewed() { m.asked = 0 }
+
+// Asked records a renewal of another machine. Unless it is a retry, it confirms the last answer.
+func (m *Machine) Asked(now core.Instant, retry bool) {
+	if retry {
+		m.retried = true
+		return
+	}
+	m.Answered(now)
+}
+
+// Answered records that a member has answered a frame with a frame.
+func (m *Machine) Answered(now core.Instant) {
+	m.answered = now
+	m.retried = false
 	m.blockedAt = 0
 }
 
@@ -48,20 +79,27 @@ func (m *Machine) Step(now core.Instant, look Look) (probe bool) {
 	if interval == 0 && now < m.taskLease {
 		interval = core.LeaseEvery
 	}
-	m.probeAt = 0
-	// A lease lasts more than six intervals. The two waits take two, and leave the rest for the election.
-	overdue := m.heard.Add(interval*5/4 + look.Slack)
-	switch {
-	case !look.Leading:
-		m.blockedAt = 0
-	case interval == 0 || m.blockedAt != 0:
-	case now < overdue:
-		m.probeAt = overdue
-	default:
-		m.blockedAt = now.Add(interval*2/3 + look.Slack)
-		return true
+	if !look.Leading || interval == 0 {
+		m.Answered(now)
+		m.probeAt = 0
+		return false
 	}
-	return false
+	// A lease lasts more than six intervals. The two waits take two, and leave the rest for the election.
+	silence := interval*5/4 + look.Slack
+	m.probeAt = max(m.answered, m.probed).Add(silence)
+	if m.retried {
+		m.probeAt = m.probed.Add(interval / 2) // the retries of many holders share one probe
+	}
+	if now < m.probeAt {
+		return false
+	}
+	if m.blockedAt == 0 {
+		m.blockedAt = now.Add(interval*2/3 + look.Slack)
+	}
+	m.probed = now
+	m.retried = false
+	m.probeAt = now.Add(silence)
+	return true
 }
 
 // Next returns when Step must be called.
@@ -72,5 +110,5 @@ func (m *Machine) Next() core.Instant {
 	return m.probeAt
 }
 
-// Blocked reports whether no stream seems to reach the leader.
+// Blocked reports whether all streams of the leader seem to have stopped.
 func (m *Machine) Blocked(now core.Instant) bool { return m.blockedAt != 0 && now >= m.blockedAt }

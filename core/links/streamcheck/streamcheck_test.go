@@ -28,7 +28,7 @@ func TestALeaderIsBlockedOnlyAfterAnUnansweredProbe(t *testing.T) {
 	} {
 		var m Machine
 		now := core.Instant(time.Hour)
-		m.Heard(now)
+		m.Answered(now)
 		if test.task {
 			m.TaskLeased(now)
 		}
@@ -39,11 +39,30 @@ func TestALeaderIsBlockedOnlyAfterAnUnansweredProbe(t *testing.T) {
 			}
 			probes++
 			if test.answered {
-				m.Heard(now)
+				m.Answered(now)
 			}
 		}
 		if probes != test.probes || m.Blocked(now) != test.blocked {
 			t.Errorf("%s: %d probes, blocked %t; want %d and %t", test.name, probes, m.Blocked(now), test.probes, test.blocked)
+		}
+	}
+}
+
+func TestRenewalsThatGetNoAnswerBlockTheLeader(t *testing.T) {
+	const interval = 375 * time.Millisecond
+	for _, answered := range []bool{true, false} {
+		var leader, holder Machine
+		now := core.Instant(time.Hour)
+		for range 2 {
+			leader.Asked(now, holder.Ask(now, 0))
+			leader.Step(now, Look{Leading: true, LockRenewals: interval})
+			if answered {
+				holder.Renewed()
+			}
+			now = now.Add(interval)
+		}
+		if leader.Blocked(now) == answered {
+			t.Errorf("answered %t, and blocked %t", answered, leader.Blocked(now))
 		}
 	}
 }

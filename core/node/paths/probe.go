@@ -55,6 +55,7 @@ func (p *Part) HandleProbe(from core.NodeID, probe *wire.PathProbe) {
 		if row, known := p.view.Table().Get(from); known {
 			p.host.Heard(from, row.Instance)
 		}
+		p.StreamAnswered()
 		p.step(route.Answered{Peer: from, Nonce: probe.Nonce})
 		return
 	}
@@ -70,6 +71,7 @@ func (p *Part) HandlePosition(from core.NodeID, m *wire.Position) bool {
 	if m.Nonce&pathNonce == 0 {
 		return false
 	}
+	p.StreamAnswered()
 	p.step(route.Answered{Peer: from, Nonce: m.Nonce &^ pathNonce})
 	return true
 }

@@ -5,27 +5,45 @@ import (
 
 	"hb/core/links/route"
 	"hb/core/links/streamcheck"
+	"hb/core/wire"
 )
 
-// HeardFrame records that a stream has brought a frame of a member.
-func (p *Part) HeardFrame() { p.streams.Heard(p.view.Now()) }
+// AskLease records that this node sends the renewal of a lock, and reports whether it is a retry.
+func (p *Part) AskLease() (retry bool) { return p.streams.Ask(p.view.Now(), p.streamSlack()) }
 
-// TaskLeased records that this leader has renewed the lease of a task on another machine.
-func (p *Part) TaskLeased() { p.streams.TaskLeased(p.view.Now()) }
+// LeaseGiven records the leader's answer to a renewal.
+func (p *Part) LeaseGiven() { p.streams.Renewed() }
+
+func (p *Part) streamSlack() time.Duration { return p.roundTrip + p.view.Overload.Slack() }
+
+// LeaseAsked records the renewal of another machine at this leader.
+func (p *Part) LeaseAsked(ask *wire.LeaseAsk) {
+	p.streams.Asked(p.view.Now(), ask.Retry)
+	if len(ask.Fences) > 0 {
+		p.streams.TaskLeased(p.view.Now())
+	}
+}
+
+// StreamAnswered records that a member has answered a frame with a frame.
+func (p *Part) StreamAnswered() { p.streams.Answered(p.view.Now()) }
 
 // CheckStreams has a leader probe its voters if a renewal is overdue. LockRenewals is as in
 // [streamcheck.Look].
 func (p *Part) CheckStreams(lockRenewals time.Duration) {
-	look := streamcheck.Look{Leading: p.view.Leading(), LockRenewals: lockRenewals, Slack: p.roundTrip + p.view.Overload.Slack()}
+	look := streamcheck.Look{Leading: p.view.Leading(), LockRenewals: lockRenewals, Slack: p.streamSlack()}
 	if !p.streams.Step(p.view.Now(), look) {
 		return
 	}
-	for _, id := range p.view.Voters() {
+	voters := p.view.Voters()
+	if len(voters) == 1 {
+		p.StreamAnswered() // nobody could take over
+	}
+	for _, id := range voters {
 		if id != p.view.ID() {
 			p.step(route.Recheck{Peer: id})
 		}
 	}
 }
 
-// StreamsBlocked reports whether no stream seems to reach this leader.
+// StreamsBlocked reports whether all streams of this leader seem to have stopped.
 func (p *Part) StreamsBlocked() bool { return p.streams.Blocked(p.view.Now()) }
