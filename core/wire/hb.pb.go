@@ -4098,8 +4098,9 @@ type LeaseAsk struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Fences        []uint64               `protobuf:"varint,2,rep,packed,name=fences,proto3" json:"fences,omitempty"`
-	Locks         [][]byte               `protobuf:"bytes,320,rep,name=locks,proto3" json:"locks,omitempty"` // sessions of clients that have or want a lock
-	Ready         [][]byte               `protobuf:"bytes,321,rep,name=ready,proto3" json:"ready,omitempty"` // those of them that wait, and are ready to take over
+	Locks         [][]byte               `protobuf:"bytes,320,rep,name=locks,proto3" json:"locks,omitempty"`  // sessions of clients that have or want a lock
+	Ready         [][]byte               `protobuf:"bytes,321,rep,name=ready,proto3" json:"ready,omitempty"`  // those of them that wait, and are ready to take over
+	Retry         bool                   `protobuf:"varint,322,opt,name=retry,proto3" json:"retry,omitempty"` // an earlier question about locks has gone unanswered; since hb 0.10
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4160,6 +4161,13 @@ func (x *LeaseAsk) GetReady() [][]byte {
 		return x.Ready
 	}
 	return nil
+}
+
+func (x *LeaseAsk) GetRetry() bool {
+	if x != nil {
+		return x.Retry
+	}
+	return false
 }
 
 // LeaseGiven says that the leader led, and that these grants were open, at a
@@ -17273,12 +17281,13 @@ const file_hb_proto_rawDesc = "" +
 	"\x06stress\x18\x96\x01 \x01(\rR\x06stress\x12'\n" +
 	"\x0ffree_memory_mib\x18\xec\t \x01(\rR\rfreeMemoryMib\x12\x1b\n" +
 	"\bevidence\x18\xed\t \x01(\tR\bevidence\x12\x1b\n" +
-	"\bobstacle\x18\x9a\r \x01(\tR\bobstacle\"`\n" +
+	"\bobstacle\x18\x9a\r \x01(\tR\bobstacle\"w\n" +
 	"\bLeaseAsk\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
 	"\x06fences\x18\x02 \x03(\x04R\x06fences\x12\x15\n" +
 	"\x05locks\x18\xc0\x02 \x03(\fR\x05locks\x12\x15\n" +
-	"\x05ready\x18\xc1\x02 \x03(\fR\x05ready\"m\n" +
+	"\x05ready\x18\xc1\x02 \x03(\fR\x05ready\x12\x15\n" +
+	"\x05retry\x18\xc2\x02 \x01(\bR\x05retry\"m\n" +
 	"\n" +
 	"LeaseGiven\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x16\n" +
