@@ -37,6 +37,9 @@ type Features uint16
 //	13	hb 0.10: likewise
 const FeaturesNow Features = 13
 
+// FeaturesOutputBytes is the level from which a result says how many bytes its attempt has printed.
+const FeaturesOutputBytes Features = 13
+
 // FeaturesWorkers is the level from which tokens admit workers, and tasks name their pools.
 const FeaturesWorkers Features = 9
 
