@@ -4415,8 +4415,10 @@ type OutputPull struct {
 	Fence         uint64                 `protobuf:"varint,3,opt,name=fence,proto3" json:"fence,omitempty"`
 	From          uint64                 `protobuf:"varint,4,opt,name=from,proto3" json:"from,omitempty"` // byte of the spool
 	MaxBytes      uint32                 `protobuf:"varint,5,opt,name=max_bytes,json=maxBytes,proto3" json:"max_bytes,omitempty"`
-	Reader        uint64                 `protobuf:"varint,483,opt,name=reader,proto3" json:"reader,omitempty"` // the asker's number for whoever reads
-	Later         bool                   `protobuf:"varint,484,opt,name=later,proto3" json:"later,omitempty"`   // nothing is wanted yet, and no answer: the reader has not taken what came before
+	Ahead         uint32                 `protobuf:"varint,6,opt,name=ahead,proto3" json:"ahead,omitempty"`         // how many further chunks may follow the first without a pull; ignored before hb 0.10
+	Continued     bool                   `protobuf:"varint,7,opt,name=continued,proto3" json:"continued,omitempty"` // never sent: the machine with the spool has made it for such a further chunk
+	Reader        uint64                 `protobuf:"varint,483,opt,name=reader,proto3" json:"reader,omitempty"`     // the asker's number for whoever reads
+	Later         bool                   `protobuf:"varint,484,opt,name=later,proto3" json:"later,omitempty"`       // nothing is wanted yet, and no answer: the reader has not taken what came before
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4486,6 +4488,20 @@ func (x *OutputPull) GetMaxBytes() uint32 {
 	return 0
 }
 
+func (x *OutputPull) GetAhead() uint32 {
+	if x != nil {
+		return x.Ahead
+	}
+	return 0
+}
+
+func (x *OutputPull) GetContinued() bool {
+	if x != nil {
+		return x.Continued
+	}
+	return false
+}
+
 func (x *OutputPull) GetReader() uint64 {
 	if x != nil {
 		return x.Reader
@@ -4507,11 +4523,13 @@ type OutputChunk struct {
 	Id            uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`
 	Fence         uint64                 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
 	From          uint64                 `protobuf:"varint,3,opt,name=from,proto3" json:"from,omitempty"`
-	Data          []byte                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`          // whole spool records (core/tasks/runner says how laid out)
-	Eof           bool                   `protobuf:"varint,5,opt,name=eof,proto3" json:"eof,omitempty"`           // the attempt has ended and this was its last byte
-	Error         string                 `protobuf:"bytes,6,opt,name=error,proto3" json:"error,omitempty"`        // the spool is not here
-	Skipped       uint64                 `protobuf:"varint,145,opt,name=skipped,proto3" json:"skipped,omitempty"` // bytes of the spool before the data that are not kept
-	At            uint64                 `protobuf:"varint,146,opt,name=at,proto3" json:"at,omitempty"`           // with skipped: how many bytes of output are before the data
+	Data          []byte                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`            // whole spool records (core/tasks/runner says how laid out)
+	Eof           bool                   `protobuf:"varint,5,opt,name=eof,proto3" json:"eof,omitempty"`             // the attempt has ended and this was its last byte
+	Error         string                 `protobuf:"bytes,6,opt,name=error,proto3" json:"error,omitempty"`          // the spool is not here
+	More          bool                   `protobuf:"varint,7,opt,name=more,proto3" json:"more,omitempty"`           // another chunk follows for the same pull
+	Continued     bool                   `protobuf:"varint,8,opt,name=continued,proto3" json:"continued,omitempty"` // another chunk came before for the same pull
+	Skipped       uint64                 `protobuf:"varint,145,opt,name=skipped,proto3" json:"skipped,omitempty"`   // bytes of the spool before the data that are not kept
+	At            uint64                 `protobuf:"varint,146,opt,name=at,proto3" json:"at,omitempty"`             // with skipped: how many bytes of output are before the data
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4586,6 +4604,20 @@ func (x *OutputChunk) GetError() string {
 		return x.Error
 	}
 	return ""
+}
+
+func (x *OutputChunk) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *OutputChunk) GetContinued() bool {
+	if x != nil {
+		return x.Continued
+	}
+	return false
 }
 
 func (x *OutputChunk) GetSkipped() uint64 {
@@ -12938,6 +12970,7 @@ type Result struct {
 	MaxRssBytes     int64                  `protobuf:"varint,13,opt,name=max_rss_bytes,json=maxRssBytes,proto3" json:"max_rss_bytes,omitempty"`
 	CpuComplete     bool                   `protobuf:"varint,14,opt,name=cpu_complete,json=cpuComplete,proto3" json:"cpu_complete,omitempty"`               // cpu_nanos includes processes that nobody waited for; since feature level 9
 	MemoryComplete  bool                   `protobuf:"varint,15,opt,name=memory_complete,json=memoryComplete,proto3" json:"memory_complete,omitempty"`      // max_rss_bytes is of all processes together; since feature level 9
+	OutputBytes     uint64                 `protobuf:"varint,16,opt,name=output_bytes,json=outputBytes,proto3" json:"output_bytes,omitempty"`               // printed on both streams, kept or not; 0: none, or not counted; since feature level 13
 	OutputLost      string                 `protobuf:"bytes,145,opt,name=output_lost,json=outputLost,proto3" json:"output_lost,omitempty"`                  // why the end of its output was not kept
 	Unlimited       []string               `protobuf:"bytes,450,rep,name=unlimited,proto3" json:"unlimited,omitempty"`                                      // limits, by their keys in hb.toml, that did not bind it; since feature level 5
 	EndedChildren   uint32                 `protobuf:"varint,451,opt,name=ended_children,json=endedChildren,proto3" json:"ended_children,omitempty"`        // processes that it had left behind and that were ended with it; since feature level 5
@@ -13084,6 +13117,13 @@ func (x *Result) GetMemoryComplete() bool {
 		return x.MemoryComplete
 	}
 	return false
+}
+
+func (x *Result) GetOutputBytes() uint64 {
+	if x != nil {
+		return x.OutputBytes
+	}
+	return 0
 }
 
 func (x *Result) GetOutputLost() string {
@@ -15643,6 +15683,7 @@ type ToRunner struct {
 	//	*ToRunner_Quit
 	//	*ToRunner_Disown
 	//	*ToRunner_Recall
+	//	*ToRunner_Measure
 	Body          isToRunner_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -15784,6 +15825,15 @@ func (x *ToRunner) GetRecall() uint64 {
 	return 0
 }
 
+func (x *ToRunner) GetMeasure() *MemoryQuery {
+	if x != nil {
+		if x, ok := x.Body.(*ToRunner_Measure); ok {
+			return x.Measure
+		}
+	}
+	return nil
+}
+
 type isToRunner_Body interface {
 	isToRunner_Body()
 }
@@ -15834,6 +15884,10 @@ type ToRunner_Recall struct {
 	Recall uint64 `protobuf:"varint,345,opt,name=recall,proto3,oneof"` // fence that is not to begin any more: unbegun follows, unless it has
 }
 
+type ToRunner_Measure struct {
+	Measure *MemoryQuery `protobuf:"bytes,1980,opt,name=measure,proto3,oneof"` // the daemon's executor answers it, also for the attempts of an older runner process
+}
+
 func (*ToRunner_Hello) isToRunner_Body() {}
 
 func (*ToRunner_Adopt) isToRunner_Body() {}
@@ -15856,6 +15910,8 @@ func (*ToRunner_Disown) isToRunner_Body() {}
 
 func (*ToRunner_Recall) isToRunner_Body() {}
 
+func (*ToRunner_Measure) isToRunner_Body() {}
+
 // FromRunner is what that process answers.
 type FromRunner struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -15869,6 +15925,7 @@ type FromRunner struct {
 	//	*FromRunner_Output
 	//	*FromRunner_Stays
 	//	*FromRunner_Note
+	//	*FromRunner_Memory
 	Body          isFromRunner_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -15983,6 +16040,15 @@ func (x *FromRunner) GetNote() *RunnerNote {
 	return nil
 }
 
+func (x *FromRunner) GetMemory() *MemoryReport {
+	if x != nil {
+		if x, ok := x.Body.(*FromRunner_Memory); ok {
+			return x.Memory
+		}
+	}
+	return nil
+}
+
 type isFromRunner_Body interface {
 	isFromRunner_Body()
 }
@@ -16019,6 +16085,10 @@ type FromRunner_Note struct {
 	Note *RunnerNote `protobuf:"bytes,144,opt,name=note,proto3,oneof"` // for the operator
 }
 
+type FromRunner_Memory struct {
+	Memory *MemoryReport `protobuf:"bytes,1980,opt,name=memory,proto3,oneof"` // from the daemon's executor: answers measure, and also adopt
+}
+
 func (*FromRunner_Hello) isFromRunner_Body() {}
 
 func (*FromRunner_Started) isFromRunner_Body() {}
@@ -16035,6 +16105,114 @@ func (*FromRunner_Stays) isFromRunner_Body() {}
 
 func (*FromRunner_Note) isFromRunner_Body() {}
 
+func (*FromRunner_Memory) isFromRunner_Body() {}
+
+// MemoryQuery asks how much memory the machine has left.
+type MemoryQuery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Fences        []uint64               `protobuf:"varint,1,rep,packed,name=fences,proto3" json:"fences,omitempty"`                       // the attempts whose use of memory is wanted
+	EnoughBytes   uint64                 `protobuf:"varint,2,opt,name=enough_bytes,json=enoughBytes,proto3" json:"enough_bytes,omitempty"` // if so much is available, they need not be measured
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemoryQuery) Reset() {
+	*x = MemoryQuery{}
+	mi := &file_hb_proto_msgTypes[164]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemoryQuery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemoryQuery) ProtoMessage() {}
+
+func (x *MemoryQuery) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[164]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemoryQuery.ProtoReflect.Descriptor instead.
+func (*MemoryQuery) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{164}
+}
+
+func (x *MemoryQuery) GetFences() []uint64 {
+	if x != nil {
+		return x.Fences
+	}
+	return nil
+}
+
+func (x *MemoryQuery) GetEnoughBytes() uint64 {
+	if x != nil {
+		return x.EnoughBytes
+	}
+	return 0
+}
+
+// MemoryReport answers a MemoryQuery.
+type MemoryReport struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	AvailableBytes uint64                 `protobuf:"varint,1,opt,name=available_bytes,json=availableBytes,proto3" json:"available_bytes,omitempty"`                                                             // with the cache that the kernel can reclaim
+	UsedBytes      map[uint64]uint64      `protobuf:"bytes,2,rep,name=used_bytes,json=usedBytes,proto3" json:"used_bytes,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // by fence
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *MemoryReport) Reset() {
+	*x = MemoryReport{}
+	mi := &file_hb_proto_msgTypes[165]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemoryReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemoryReport) ProtoMessage() {}
+
+func (x *MemoryReport) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[165]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemoryReport.ProtoReflect.Descriptor instead.
+func (*MemoryReport) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{165}
+}
+
+func (x *MemoryReport) GetAvailableBytes() uint64 {
+	if x != nil {
+		return x.AvailableBytes
+	}
+	return 0
+}
+
+func (x *MemoryReport) GetUsedBytes() map[uint64]uint64 {
+	if x != nil {
+		return x.UsedBytes
+	}
+	return nil
+}
+
 type RunnerHello struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Version       uint32                 `protobuf:"varint,1,opt,name=version,proto3" json:"version,omitempty"` // of this protocol
@@ -16048,7 +16226,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16060,7 +16238,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16073,7 +16251,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{164}
+	return file_hb_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -16123,7 +16301,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[165]
+	mi := &file_hb_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16135,7 +16313,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[165]
+	mi := &file_hb_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16148,7 +16326,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{165}
+	return file_hb_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -16198,7 +16376,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[166]
+	mi := &file_hb_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16210,7 +16388,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[166]
+	mi := &file_hb_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16223,7 +16401,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{166}
+	return file_hb_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -16413,7 +16591,7 @@ type RunnerRlimit struct {
 
 func (x *RunnerRlimit) Reset() {
 	*x = RunnerRlimit{}
-	mi := &file_hb_proto_msgTypes[167]
+	mi := &file_hb_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16425,7 +16603,7 @@ func (x *RunnerRlimit) String() string {
 func (*RunnerRlimit) ProtoMessage() {}
 
 func (x *RunnerRlimit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[167]
+	mi := &file_hb_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16438,7 +16616,7 @@ func (x *RunnerRlimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRlimit.ProtoReflect.Descriptor instead.
 func (*RunnerRlimit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{167}
+	return file_hb_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *RunnerRlimit) GetResource() int32 {
@@ -16474,7 +16652,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[168]
+	mi := &file_hb_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16486,7 +16664,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[168]
+	mi := &file_hb_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16499,7 +16677,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{168}
+	return file_hb_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -16536,7 +16714,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[169]
+	mi := &file_hb_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16548,7 +16726,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[169]
+	mi := &file_hb_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16561,7 +16739,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{169}
+	return file_hb_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -16602,7 +16780,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[170]
+	mi := &file_hb_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16614,7 +16792,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[170]
+	mi := &file_hb_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16627,7 +16805,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{170}
+	return file_hb_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -16656,7 +16834,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[171]
+	mi := &file_hb_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16668,7 +16846,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[171]
+	mi := &file_hb_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16681,7 +16859,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{171}
+	return file_hb_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -16718,7 +16896,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[172]
+	mi := &file_hb_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16730,7 +16908,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[172]
+	mi := &file_hb_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16743,7 +16921,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{172}
+	return file_hb_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -16795,7 +16973,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[173]
+	mi := &file_hb_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16807,7 +16985,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[173]
+	mi := &file_hb_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16820,7 +16998,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{173}
+	return file_hb_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -16875,7 +17053,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[174]
+	mi := &file_hb_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16887,7 +17065,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[174]
+	mi := &file_hb_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16900,7 +17078,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{174}
+	return file_hb_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -17305,23 +17483,27 @@ const file_hb_proto_rawDesc = "" +
 	"\x06result\x18\x03 \x01(\v2\n" +
 	".hb.ResultR\x06result\"\x1f\n" +
 	"\aDoneAck\x12\x14\n" +
-	"\x05fence\x18\x01 \x01(\x04R\x05fence\"\xa7\x01\n" +
+	"\x05fence\x18\x01 \x01(\x04R\x05fence\"\xdb\x01\n" +
 	"\n" +
 	"OutputPull\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x12\n" +
 	"\x04task\x18\x02 \x01(\fR\x04task\x12\x14\n" +
 	"\x05fence\x18\x03 \x01(\x04R\x05fence\x12\x12\n" +
 	"\x04from\x18\x04 \x01(\x04R\x04from\x12\x1b\n" +
-	"\tmax_bytes\x18\x05 \x01(\rR\bmaxBytes\x12\x17\n" +
+	"\tmax_bytes\x18\x05 \x01(\rR\bmaxBytes\x12\x14\n" +
+	"\x05ahead\x18\x06 \x01(\rR\x05ahead\x12\x1c\n" +
+	"\tcontinued\x18\a \x01(\bR\tcontinued\x12\x17\n" +
 	"\x06reader\x18\xe3\x03 \x01(\x04R\x06reader\x12\x15\n" +
-	"\x05later\x18\xe4\x03 \x01(\bR\x05later\"\xaf\x01\n" +
+	"\x05later\x18\xe4\x03 \x01(\bR\x05later\"\xe1\x01\n" +
 	"\vOutputChunk\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x12\n" +
 	"\x04from\x18\x03 \x01(\x04R\x04from\x12\x12\n" +
 	"\x04data\x18\x04 \x01(\fR\x04data\x12\x10\n" +
 	"\x03eof\x18\x05 \x01(\bR\x03eof\x12\x14\n" +
-	"\x05error\x18\x06 \x01(\tR\x05error\x12\x19\n" +
+	"\x05error\x18\x06 \x01(\tR\x05error\x12\x12\n" +
+	"\x04more\x18\a \x01(\bR\x04more\x12\x1c\n" +
+	"\tcontinued\x18\b \x01(\bR\tcontinued\x12\x19\n" +
 	"\askipped\x18\x91\x01 \x01(\x04R\askipped\x12\x0f\n" +
 	"\x02at\x18\x92\x01 \x01(\x04R\x02at\"\x9a\x01\n" +
 	"\fWorkerRights\x12\x12\n" +
@@ -18085,7 +18267,7 @@ const file_hb_proto_rawDesc = "" +
 	"doubtNanos\" \n" +
 	"\n" +
 	"DeleteTask\x12\x12\n" +
-	"\x04task\x18\x01 \x01(\fR\x04task\"\x80\x06\n" +
+	"\x04task\x18\x01 \x01(\fR\x04task\"\xa3\x06\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04exit\x18\x01 \x01(\x05R\x04exit\x12\x16\n" +
 	"\x06signal\x18\x02 \x01(\x05R\x06signal\x12\x1b\n" +
@@ -18105,7 +18287,8 @@ const file_hb_proto_rawDesc = "" +
 	"\tcpu_nanos\x18\f \x01(\x03R\bcpuNanos\x12\"\n" +
 	"\rmax_rss_bytes\x18\r \x01(\x03R\vmaxRssBytes\x12!\n" +
 	"\fcpu_complete\x18\x0e \x01(\bR\vcpuComplete\x12'\n" +
-	"\x0fmemory_complete\x18\x0f \x01(\bR\x0ememoryComplete\x12 \n" +
+	"\x0fmemory_complete\x18\x0f \x01(\bR\x0ememoryComplete\x12!\n" +
+	"\foutput_bytes\x18\x10 \x01(\x04R\voutputBytes\x12 \n" +
 	"\voutput_lost\x18\x91\x01 \x01(\tR\n" +
 	"outputLost\x12\x1d\n" +
 	"\tunlimited\x18\xc2\x03 \x03(\tR\tunlimited\x12&\n" +
@@ -18380,7 +18563,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x10time_limit_nanos\x18\xd7\r \x01(\x03R\x0etimeLimitNanos\x12#\n" +
 	"\x06limits\x18\xac\x02 \x03(\v2\n" +
 	".hb.AmountR\x06limits\x12\x1d\n" +
-	"\tresumable\x18\xc0\f \x01(\bR\tresumable\"\x95\x03\n" +
+	"\tresumable\x18\xc0\f \x01(\bR\tresumable\"\xc3\x03\n" +
 	"\bToRunner\x12(\n" +
 	"\x05hello\x18\x82\x01 \x01(\v2\x0f.hb.RunnerHelloH\x00R\x05hello\x12(\n" +
 	"\x05adopt\x18\x83\x01 \x01(\v2\x0f.hb.RunnerAdoptH\x00R\x05adopt\x12%\n" +
@@ -18392,8 +18575,9 @@ const file_hb_proto_rawDesc = "" +
 	"\x04drop\x18\x89\x01 \x01(\x04H\x00R\x04drop\x12\x15\n" +
 	"\x04quit\x18\x8a\x01 \x01(\bH\x00R\x04quit\x12\x19\n" +
 	"\x06disown\x18\x91\x01 \x01(\x04H\x00R\x06disown\x12\x19\n" +
-	"\x06recall\x18\xd9\x02 \x01(\x04H\x00R\x06recallB\x06\n" +
-	"\x04body\"\xac\x02\n" +
+	"\x06recall\x18\xd9\x02 \x01(\x04H\x00R\x06recall\x12,\n" +
+	"\ameasure\x18\xbc\x0f \x01(\v2\x0f.hb.MemoryQueryH\x00R\ameasureB\x06\n" +
+	"\x04body\"\xd9\x02\n" +
 	"\n" +
 	"FromRunner\x12(\n" +
 	"\x05hello\x18\x8b\x01 \x01(\v2\x0f.hb.RunnerHelloH\x00R\x05hello\x12(\n" +
@@ -18403,8 +18587,19 @@ const file_hb_proto_rawDesc = "" +
 	"\aunbegun\x18\xda\x02 \x01(\x04H\x00R\aunbegun\x12+\n" +
 	"\x06output\x18\x8f\x01 \x01(\v2\x10.hb.RunnerOutputH\x00R\x06output\x12\x17\n" +
 	"\x05stays\x18\xb2\x0f \x01(\bH\x00R\x05stays\x12%\n" +
-	"\x04note\x18\x90\x01 \x01(\v2\x0e.hb.RunnerNoteH\x00R\x04noteB\x06\n" +
-	"\x04body\"\x87\x01\n" +
+	"\x04note\x18\x90\x01 \x01(\v2\x0e.hb.RunnerNoteH\x00R\x04note\x12+\n" +
+	"\x06memory\x18\xbc\x0f \x01(\v2\x10.hb.MemoryReportH\x00R\x06memoryB\x06\n" +
+	"\x04body\"H\n" +
+	"\vMemoryQuery\x12\x16\n" +
+	"\x06fences\x18\x01 \x03(\x04R\x06fences\x12!\n" +
+	"\fenough_bytes\x18\x02 \x01(\x04R\venoughBytes\"\xb5\x01\n" +
+	"\fMemoryReport\x12'\n" +
+	"\x0favailable_bytes\x18\x01 \x01(\x04R\x0eavailableBytes\x12>\n" +
+	"\n" +
+	"used_bytes\x18\x02 \x03(\v2\x1f.hb.MemoryReport.UsedBytesEntryR\tusedBytes\x1a<\n" +
+	"\x0eUsedBytesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\x04R\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\x87\x01\n" +
 	"\vRunnerHello\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x14\n" +
 	"\x05build\x18\x02 \x01(\tR\x05build\x12\x10\n" +
@@ -18505,7 +18700,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 179)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 182)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -18671,21 +18866,24 @@ var file_hb_proto_goTypes = []any{
 	(*Attempt)(nil),            // 161: hb.Attempt
 	(*ToRunner)(nil),           // 162: hb.ToRunner
 	(*FromRunner)(nil),         // 163: hb.FromRunner
-	(*RunnerHello)(nil),        // 164: hb.RunnerHello
-	(*RunnerAdopt)(nil),        // 165: hb.RunnerAdopt
-	(*RunnerExec)(nil),         // 166: hb.RunnerExec
-	(*RunnerRlimit)(nil),       // 167: hb.RunnerRlimit
-	(*RunnerUser)(nil),         // 168: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 169: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 170: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 171: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 172: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 173: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 174: hb.RunnerNote
-	nil,                        // 175: hb.Row.TagsEntry
-	nil,                        // 176: hb.WorkerProfile.TagsEntry
-	nil,                        // 177: hb.MemberSettings.TagsEntry
-	nil,                        // 178: hb.Identity.TagsEntry
+	(*MemoryQuery)(nil),        // 164: hb.MemoryQuery
+	(*MemoryReport)(nil),       // 165: hb.MemoryReport
+	(*RunnerHello)(nil),        // 166: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 167: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 168: hb.RunnerExec
+	(*RunnerRlimit)(nil),       // 169: hb.RunnerRlimit
+	(*RunnerUser)(nil),         // 170: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 171: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 172: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 173: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 174: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 175: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 176: hb.RunnerNote
+	nil,                        // 177: hb.Row.TagsEntry
+	nil,                        // 178: hb.WorkerProfile.TagsEntry
+	nil,                        // 179: hb.MemberSettings.TagsEntry
+	nil,                        // 180: hb.Identity.TagsEntry
+	nil,                        // 181: hb.MemoryReport.UsedBytesEntry
 }
 var file_hb_proto_depIdxs = []int32{
 	110, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
@@ -18738,7 +18936,7 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 47: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 48: hb.Welcome.log:type_name -> hb.Page
 	12,  // 49: hb.Rows.rows:type_name -> hb.Row
-	175, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	177, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	51,  // 51: hb.Row.copy:type_name -> hb.WorkerCopy
 	22,  // 52: hb.Page.digest:type_name -> hb.Digest
 	64,  // 53: hb.Propose.command:type_name -> hb.Command
@@ -18760,7 +18958,7 @@ var file_hb_proto_depIdxs = []int32{
 	139, // 69: hb.Done.result:type_name -> hb.Result
 	52,  // 70: hb.WorkerHello.load:type_name -> hb.WorkerLoad
 	50,  // 71: hb.WorkerHello.profile:type_name -> hb.WorkerProfile
-	176, // 72: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
+	178, // 72: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
 	117, // 73: hb.WorkerProfile.offer:type_name -> hb.Offer
 	54,  // 74: hb.WorkerStatus.leader:type_name -> hb.Contact
 	54,  // 75: hb.WorkerStatus.members:type_name -> hb.Contact
@@ -18821,7 +19019,7 @@ var file_hb_proto_depIdxs = []int32{
 	134, // 130: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
 	12,  // 131: hb.MemberUp.rows:type_name -> hb.Row
 	65,  // 132: hb.VoteMoves.moves:type_name -> hb.Deed
-	177, // 133: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
+	179, // 133: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
 	81,  // 134: hb.AcquireLock.service:type_name -> hb.LockService
 	92,  // 135: hb.SetSchedule.schedule:type_name -> hb.Schedule
 	85,  // 136: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
@@ -18871,7 +19069,7 @@ var file_hb_proto_depIdxs = []int32{
 	44,  // 180: hb.Record.ended:type_name -> hb.Done
 	141, // 181: hb.Record.mark:type_name -> hb.Mark
 	31,  // 182: hb.Intent.grant:type_name -> hb.Grant
-	178, // 183: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	180, // 183: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
 	60,  // 184: hb.Identity.worker:type_name -> hb.WorkerState
 	151, // 185: hb.Ledger.members:type_name -> hb.Agreed
 	158, // 186: hb.Ledger.tasks:type_name -> hb.Task
@@ -18913,26 +19111,29 @@ var file_hb_proto_depIdxs = []int32{
 	139, // 222: hb.Attempt.result:type_name -> hb.Result
 	128, // 223: hb.Attempt.has:type_name -> hb.Share
 	127, // 224: hb.Attempt.limits:type_name -> hb.Amount
-	164, // 225: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	165, // 226: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	166, // 227: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	170, // 228: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	171, // 229: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	172, // 230: hb.ToRunner.read:type_name -> hb.RunnerRead
-	164, // 231: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	143, // 232: hb.FromRunner.started:type_name -> hb.Started
-	44,  // 233: hb.FromRunner.ended:type_name -> hb.Done
-	173, // 234: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	174, // 235: hb.FromRunner.note:type_name -> hb.RunnerNote
-	143, // 236: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	168, // 237: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	169, // 238: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	167, // 239: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
-	240, // [240:240] is the sub-list for method output_type
-	240, // [240:240] is the sub-list for method input_type
-	240, // [240:240] is the sub-list for extension type_name
-	240, // [240:240] is the sub-list for extension extendee
-	0,   // [0:240] is the sub-list for field type_name
+	166, // 225: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	167, // 226: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	168, // 227: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	172, // 228: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	173, // 229: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	174, // 230: hb.ToRunner.read:type_name -> hb.RunnerRead
+	164, // 231: hb.ToRunner.measure:type_name -> hb.MemoryQuery
+	166, // 232: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	143, // 233: hb.FromRunner.started:type_name -> hb.Started
+	44,  // 234: hb.FromRunner.ended:type_name -> hb.Done
+	175, // 235: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	176, // 236: hb.FromRunner.note:type_name -> hb.RunnerNote
+	165, // 237: hb.FromRunner.memory:type_name -> hb.MemoryReport
+	181, // 238: hb.MemoryReport.used_bytes:type_name -> hb.MemoryReport.UsedBytesEntry
+	143, // 239: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	170, // 240: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	171, // 241: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	169, // 242: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
+	243, // [243:243] is the sub-list for method output_type
+	243, // [243:243] is the sub-list for method input_type
+	243, // [243:243] is the sub-list for extension type_name
+	243, // [243:243] is the sub-list for extension extendee
+	0,   // [0:243] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -19055,6 +19256,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Quit)(nil),
 		(*ToRunner_Disown)(nil),
 		(*ToRunner_Recall)(nil),
+		(*ToRunner_Measure)(nil),
 	}
 	file_hb_proto_msgTypes[163].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
@@ -19065,6 +19267,7 @@ func file_hb_proto_init() {
 		(*FromRunner_Output)(nil),
 		(*FromRunner_Stays)(nil),
 		(*FromRunner_Note)(nil),
+		(*FromRunner_Memory)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -19072,7 +19275,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   179,
+			NumMessages:   182,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
