@@ -158,6 +158,7 @@ func (a *attempt) run() {
 	})
 	truncated, why := a.spool.end()
 	result.Truncated = truncated
+	result.OutputBytes = a.spool.printed.Load()
 	if why != nil {
 		result.OutputLost = linux.Errno(why).Error()
 	}

@@ -30,8 +30,21 @@ func (s *spool) closeFile() {
 
 var errDamaged = errors.New("is damaged, so this node withholds the output in it")
 
+// errShortened is what a reader gets in place of the end of a spool that has lost its last bytes.
+var errShortened = errors.New("the rest of the output is no longer on this machine's disk")
+
+// isShortened reports whether a finished file of this size was longer once. Without a stored length,
+// that is known only of an empty file, since a file is created for its first record.
+func isShortened(path string, size int64) bool {
+	stored := encodeSum(0, 0)
+	if n, err := unix.Getxattr(path, sumAttribute, stored); err != nil || n != len(stored) {
+		return size == 0
+	}
+	return uint64(size) < binary.BigEndian.Uint64(stored)
+}
+
 // verify returns errDamaged if a file contradicts its checksum. One that is only shorter passes:
-// a power cut does that, and readers see by the task's record that output is missing.
+// a power cut does that, and what is left can still be read.
 func verify(path string, size int64) error {
 	want := encodeSum(0, 0)
 	if n, err := unix.Getxattr(path, sumAttribute, want); err != nil || n != len(want) || uint64(size) < binary.BigEndian.Uint64(want) {

@@ -18,6 +18,8 @@ type SpoolFile struct {
 	Path  string
 	Start int64 // the offset in the spool of its first record
 	At    int64 // how many bytes the attempt had printed before that
+	// Shortened says that the file has lost its end, as in a power cut.
+	Shortened bool
 }
 
 // SpoolFiles returns the files with the output of an attempt that has ended, in order. There are
@@ -40,7 +42,7 @@ func SpoolFiles(dataDir string, f core.Fence) ([]SpoolFile, error) {
 		if err := verify(s.path(path), end-s.start); err != nil {
 			return nil, err
 		}
-		files = append(files, SpoolFile{s.path(path), s.start, s.at})
+		files = append(files, SpoolFile{s.path(path), s.start, s.at, isShortened(s.path(path), end-s.start)})
 	}
 	return files, nil
 }

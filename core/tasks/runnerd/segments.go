@@ -99,6 +99,12 @@ func readOnce(path string, from, size int64, max int) (p pieceOf, err error) {
 		return p, err
 	}
 	p.eof = last && (torn || from+int64(len(p.data)) == end)
+	if p.eof && size < 0 && isShortened(files[at].path(path), end-files[at].start) {
+		p.eof = false
+		if len(p.data) == 0 {
+			return p, errShortened
+		}
+	}
 	return p, nil
 }
 

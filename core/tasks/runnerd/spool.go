@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -48,6 +49,8 @@ type spool struct {
 	first, segment int64 // how long the first part, and a segment, may be at least
 	// room is how many bytes behind the first part may be kept, if there are so many now.
 	room func(now int64) int64
+
+	printed atomic.Uint64 // bytes of output, including those that were not kept
 
 	mu       sync.Mutex
 	file     *os.File
@@ -95,6 +98,7 @@ func createFile(path string) (*os.File, error) {
 // write appends output. When the disk is full, the rest is dropped: a task is not ended for
 // its output.
 func (s *spool) write(stream byte, data []byte) {
+	s.printed.Add(uint64(len(data)))
 	for len(data) > maxRecord {
 		s.writeRecord(stream, data[:maxRecord])
 		data = data[maxRecord:]

@@ -279,3 +279,27 @@ func TestOutputIsStoredAfterItsDirectoryWasDeleted(t *testing.T) {
 		t.Errorf("read %q, %v", p.data, err)
 	}
 }
+
+func TestAShortenedSpoolHasNoEnd(t *testing.T) {
+	s := newSpool(filepath.Join(t.TempDir(), "1"))
+	s.write(1, []byte("same"))
+	s.write(1, []byte("same"))
+	if _, err := s.end(); err != nil || s.printed.Load() != 8 {
+		t.Fatalf("counted %d bytes, %v; want 8", s.printed.Load(), err)
+	}
+	sizes := []int64{spoolHeader + 4, 0}
+	if _, err := syscall.Getxattr(s.path, sumAttribute, nil); err != nil {
+		sizes = sizes[1:] // this file system keeps no length
+	}
+	for _, size := range sizes {
+		if err := os.Truncate(s.path, size); err != nil {
+			t.Fatal(err)
+		}
+		if p, _ := readSpool(s.path, 0, -1, 1000); int64(len(p.data)) != size || p.eof {
+			t.Errorf("got %q, and an end: %t; want %d bytes and no end", p.data, p.eof, size)
+		}
+		if _, err := readSpool(s.path, size, -1, 1000); err != errShortened {
+			t.Errorf("after %d bytes: %v, want %v", size, err, errShortened)
+		}
+	}
+}

@@ -241,6 +241,6 @@ func (a *attempt) judge() {
 	case byWish, byStop:
 		a.result.Cancelled = true
 	case byLease:
-		a.result = &wire.Result{Lost: true, Error: "its member lost contact with the cluster, so the task's lease expired"}
+		a.result = &wire.Result{Lost: true, OutputBytes: a.result.OutputBytes, Error: "its member lost contact with the cluster, so the task's lease expired"}
 	}
 }
