@@ -124,3 +124,33 @@ func TestADrainRemindsAWorkerThatHasLostAMark(t *testing.T) {
 		f.wantReadable(task)
 	})
 }
+
+func TestADrainDoesNotRelyOnAnOriginalWithoutAChecksum(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		origin := f.members[0]
+		holder := f.members[1]
+		f.setDown(true, f.members[2])
+		g, path := f.replicated(origin)
+		origin.Send(g)
+		servicetest.AwaitEvent[node.ResultsSent](t, origin.events)
+		origin.mark(1, &plan{Fence: 1, Task: g.Task, Paths: []string{"a"}}) // as hb 0.8 wrote it
+		f.writeFile(path, nil)
+		if sole := f.drain(holder, holder); sole.Count != 0 || !origin.store.has(1) {
+			t.Errorf("got %+v, and a copy on the origin: %t; want nothing, and true", sole, origin.store.has(1))
+		}
+	})
+}
+
+func TestAnEmptiedOutputIsNotPassedOnAsACopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		origin := f.members[0]
+		f.replicated(origin)
+		f.writeFile(filepath.Join(origin.dataDir, "spool", "1"), nil)
+		sole := f.drain(f.members[1], origin)
+		if with, _ := f.holders(1); len(with) != 0 || sole.Count != 1 {
+			t.Errorf("got %d copies and %+v, want none and the task", len(with), sole)
+		}
+	})
+}

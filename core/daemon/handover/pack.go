@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 
 	"hb/core"
 	"hb/core/bundle"
@@ -51,10 +52,19 @@ func (s *Service) listResults(p *plan) (list *packList, err error) {
 		list.exclude = append(list.exclude, glob.Normalize(pattern))
 	}
 	list.spool, err = runnerd.SpoolFiles(s.dataDir, list.fence)
-	if err == nil && p.Size > 0 && s.measure(list) < p.Size {
+	if err == nil && s.hasShrunk(list, p) {
 		err = errors.New("a part of them is no longer on this machine's disk")
 	}
 	return list, err
+}
+
+// hasShrunk reports whether an original has lost a part, so that it must not pass for a copy. A worker
+// hands over whatever it still has, because no better copy exists.
+func (s *Service) hasShrunk(list *packList, p *plan) bool {
+	if p.Size > 0 {
+		return s.measure(list) < p.Size
+	}
+	return !s.worker && slices.ContainsFunc(list.spool, func(f runnerd.SpoolFile) bool { return f.Shortened })
 }
 
 // targetsOf returns the target of one --fetch for an element. There is none if the element's line

@@ -109,5 +109,10 @@ func (s *Service) verify(f core.Fence, progress *progressReport) bool {
 	if err != nil || !runnerd.HasLeft(s.dataDir, f) {
 		return false
 	}
-	return p.Sum == 0 || s.pack(progress, list) == nil && list.sum == p.Sum
+	if p.Sum == 0 {
+		// Nothing proves that such an original, as from hb 0.8, is whole. A member therefore gets
+		// a copy as well. A worker is asked only for results of which no copy is left.
+		return s.worker
+	}
+	return s.pack(progress, list) == nil && list.sum == p.Sum
 }
