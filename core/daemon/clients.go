@@ -24,7 +24,7 @@ const (
 	maxReplyBytes = 72 << 20
 	// maxHeldBytes is what may wait for all clients together before those of
 	// them that hold more than their share are dropped.
-	maxHeldBytes = 2 * maxReplyBytes
+	maxHeldBytes = 2*maxReplyBytes + tasks.AheadBudget
 	// maxFrugalBytes replaces that for a user's many connections (control.Frugal), except for
 	// those that read output, for which the node waits.
 	maxFrugalBytes = 24 << 20

@@ -19,7 +19,8 @@ const smallTails = 512
 func classify(f *SendFrame, e *wire.Envelope) {
 	switch body := e.Body.(type) {
 	case *wire.Envelope_OutputChunk:
-		f.Bulk = len(body.OutputChunk.Data) > smallChunk
+		c := body.OutputChunk
+		f.Bulk = len(c.Data) > smallChunk || c.More || c.Continued // the chunks of a pull stay in order
 		if f.Bulk {
 			f.ID = ChunkID(body.OutputChunk)
 		}

@@ -37,6 +37,6 @@ func (r *outputReader) skipWorkers(t *wire.Task) {
 		if r.hasCopy(a) || worker.GetState() == directory.Up {
 			return
 		}
-		r.attempt, r.offset = r.attempt+1, 0
+		r.abandon(a)
 	}
 }

@@ -3,8 +3,8 @@
 //
 // The record of a task is in the ledger until some time after the task has ended. It then
 // moves to the [History], which is on this node's disk. The output of an attempt stays in a
-// spool on the member that ran it, from which the client's node pulls it chunk by chunk. If the
-// attempt has handed its results over, the node reads a copy instead (copies.go).
+// spool on the member that ran it, from which the client's node pulls it in chunks (readahead.go). If
+// the attempt has handed its results over, the node reads a copy instead (copies.go).
 //
 // The part's state is its open lookups in the history, its open reads of spools, and a
 // timetable.Machine, which works only while this node leads. Its inputs are the requests of
@@ -22,6 +22,7 @@
 //     Before either, it is given the records that have left the ledger.
 //   - A client gets each record of a spool at most once, and in order. No more is pulled
 //     while maxUnread waits for the client.
-//   - The output of an attempt is given up only after the ledger has closed the attempt.
+//   - The output of an attempt is given up only after the ledger has closed the attempt. The
+//     client then gets a [CutOutput].
 //   - Only the leader fires schedules that are due.
 package tasks

@@ -43,8 +43,8 @@ const (
 	unreachableAfter = 4 * time.Second
 )
 
-// FollowOutput asks for the output of a task's attempts. Its answer is a stream of [Output]
-// and [SilentWorker] that ends with the *wire.Task.
+// FollowOutput asks for the output of a task's attempts. Its answer is a stream of [Output],
+// [CutOutput] and [SilentWorker] that ends with the *wire.Task.
 type FollowOutput struct {
 	request
 	Task   core.TaskID
@@ -95,12 +95,19 @@ func (p *Part) handleFollowOutput(id uint64, q FollowOutput) {
 // HandleOutputChunk passes a chunk to the client whose pull it answers, if from ran the attempt.
 func (p *Part) HandleOutputChunk(from core.NodeID, c *wire.OutputChunk) {
 	for r := range requests.Waiting[*outputReader](p.clients) {
-		if r.source == from && r.awaits(c) {
-			r.pull = 0
+		switch {
+		case r.source != from:
+		case r.awaits(c):
+			r.countChunk(c)
 			if len(c.Data) > 0 {
 				p.postponeRetries(r)
 			}
 			r.deliver(c)
+			return
+		case r.missedChunkBefore(c):
+			r.pull = 0
+			r.ahead = readAhead{}
+			r.advance()
 			return
 		}
 	}
@@ -164,6 +171,8 @@ type outputReader struct {
 	offset  uint64 // into that attempt's spool
 	unread  int    // the weight of the output that the client has not taken yet
 
+	ahead readAhead
+
 	pull    uint64       // the ID of the open pull, 0 or pausedPull
 	source  core.NodeID  // to which it was sent
 	asked   core.Instant // when that was first done
@@ -222,12 +231,14 @@ func (r *outputReader) Serve() core.Instant {
 		case r.suspended:
 			if late {
 				r.retries, r.unsent = 0, 0
-				r.sendPull(t.Attempts[r.attempt])
+				r.sendPull(t.Attempts[r.attempt], 0)
 			}
 		case p.runnerUnreachable(t.Attempts[r.attempt]), mayBeStuck && p.runnerStuck(t.Attempts[r.attempt]),
 			cutOff && t.Attempts[r.attempt].Outcome != "" && t.Attempts[r.attempt].Result == nil,
 			r.retries >= workerRetries && p.onWorker(t.Attempts[r.attempt]) && t.Attempts[r.attempt].Outcome != "":
-			r.pull, r.retries, r.attempt, r.offset = 0, 0, r.attempt+1, 0
+			r.pull = 0
+			r.retries = 0
+			r.abandon(t.Attempts[r.attempt])
 		case late && r.offset == 0 && p.onWorker(t.Attempts[r.attempt]) && r.sendRecorded(t):
 			r.pull = 0
 		case late:
@@ -240,7 +251,7 @@ func (r *outputReader) Serve() core.Instant {
 					p.clients.Stream(r.ID, SilentWorker{p.view.Name(core.NodeID(a.Node))})
 				}
 			}
-			r.sendPull(a)
+			r.sendPull(a, 0)
 		}
 	}
 	r.advance()
@@ -302,9 +313,10 @@ func (r *outputReader) advance() {
 	if out, whole := recordedOutput(t, r.attempt); r.attempt < len(t.Attempts) && (!whole || len(out.Data) > 0) {
 		a := t.Attempts[r.attempt]
 		r.asked = p.view.Now()
+		r.ahead = readAhead{chunks: r.chunksAhead(a)}
 		r.suspended, r.fromCopy = r.mayContinue(t), r.hasCopy(a)
 		r.pull, r.wasClosed, r.retries, r.unsent = p.clients.Ticket(), a.Outcome != "" && !r.suspended, 0, 0
-		r.sendPull(a)
+		r.sendPull(a, r.ahead.chunks)
 		return
 	}
 	if ended(t) || !r.follow {
@@ -325,12 +337,12 @@ func (r *outputReader) keepAlive(t *wire.Task) {
 }
 
 // sendPull sends the open pull. A retry keeps the ID, so that a late answer counts. Retries
-// back off, because hb 0.8 and earlier answer each of them in full.
-func (r *outputReader) sendPull(a *wire.Attempt) {
+// back off, because hb 0.8 and earlier answer each of them in full. They ask for no chunks ahead.
+func (r *outputReader) sendPull(a *wire.Attempt, ahead int) {
 	p := r.part
 	r.due = p.view.Now().Add(pullRetry<<min(r.retries/3, 2) + cluster.TimeoutTrips*p.host.PathRTT(core.NodeID(a.Node)))
 	r.source = core.NodeID(a.Node)
-	pull := &wire.OutputPull{Id: r.pull, Task: r.task.Id, From: r.offset, MaxBytes: maxChunk, Reader: r.ID}
+	pull := &wire.OutputPull{Id: r.pull, Task: r.task.Id, From: r.offset, MaxBytes: maxChunk, Reader: r.ID, Ahead: uint32(ahead)}
 	if r.paced {
 		pull.MaxBytes = maxPacedChunk
 	}
@@ -365,12 +377,18 @@ func (r *outputReader) deliver(c *wire.OutputChunk) {
 	switch {
 	case c.Error != "" && r.fromCopy:
 		r.noCopy = a.Fence // its machine may still have the original
+	case c.Error != "" && r.wasClosed && r.expectsMore(t):
+		r.abandon(a)
 	case c.Eof, c.Error != "" && r.wasClosed:
 		r.attempt, r.offset = r.attempt+1, 0
 	case c.Error != "": // the attempt is granted, but has not started
 		r.pull, r.due = pausedPull, p.view.Now().Add(pullPause)
 		return
-	case !r.follow && len(c.Data) == 0:
+	case r.follow, len(c.Data) > 0:
+	case r.wasClosed && r.expectsMore(t): // its runner process does not answer
+		r.abandon(a)
+	case a.Result != nil && !r.wasClosed: // it has just ended, and may have printed before
+	default:
 		r.attempt = len(t.Attempts)
 	}
 	r.advance()

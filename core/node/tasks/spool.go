@@ -39,6 +39,9 @@ func (p *Part) readSpool(r spoolRead) {
 		p.spoolReads[read.Ticket] = r
 	}
 	if r.copy {
+		// The driver may ask another member, but sends no frame. So one read gets all chunks.
+		read.MaxBytes *= 1 + r.pull.Ahead
+		r.pull.Ahead = 0
 		p.host.ReadCopy(read)
 		return
 	}
@@ -58,6 +61,9 @@ func (p *Part) OutputRead(o *wire.RunnerOutput) {
 		return
 	}
 	p.out.Answer(r.from, &wire.Envelope{Body: &wire.Envelope_OutputChunk{OutputChunk: c}})
+	if next := NextPull(r.pull, c); next != nil {
+		p.HandleOutputPull(r.from, next)
+	}
 }
 
 // SpoolRead returns the order for the runner process that serves a member's pull, without a ticket.
@@ -67,10 +73,16 @@ func SpoolRead(from core.NodeID, pull *wire.OutputPull) *wire.RunnerRead {
 	if pull.MaxBytes == maxPacedChunk {
 		read.MaxBytes = maxPacedChunk
 	}
+	if pull.Continued {
+		read.Reader = 0 // the reader may not get the earlier chunks, so the spool must keep them
+	}
 	return read
 }
 
 // SpoolChunk returns the answer to a pull, given what the runner process has read.
 func SpoolChunk(pull *wire.OutputPull, o *wire.RunnerOutput) *wire.OutputChunk {
-	return &wire.OutputChunk{Id: pull.Id, Fence: pull.Fence, From: pull.From, Data: o.Data, Eof: o.Eof, Error: o.Error, Skipped: o.Skipped, At: o.At}
+	c := &wire.OutputChunk{Id: pull.Id, Fence: pull.Fence, From: pull.From, Data: o.Data, Eof: o.Eof, Error: o.Error, Skipped: o.Skipped, At: o.At}
+	c.More = pull.Ahead > 0 && mayHaveMore(c)
+	c.Continued = pull.Continued
+	return c
 }

@@ -133,9 +133,15 @@ func (w *Worker) handleCall(c *wire.WorkerCall) {
 }
 
 func (w *Worker) outputRead(o *wire.RunnerOutput) {
-	if c, ok := w.work.reads[o.Ticket]; ok {
-		delete(w.work.reads, o.Ticket)
-		w.send(w.link.peerOf(c.Member), &wire.Envelope{Body: &wire.Envelope_OutputChunk{OutputChunk: tasks.SpoolChunk(c.Pull, o)}})
+	c, ok := w.work.reads[o.Ticket]
+	if !ok {
+		return
+	}
+	delete(w.work.reads, o.Ticket)
+	chunk := tasks.SpoolChunk(c.Pull, o)
+	w.send(w.link.peerOf(c.Member), &wire.Envelope{Body: &wire.Envelope_OutputChunk{OutputChunk: chunk}})
+	if next := tasks.NextPull(c.Pull, chunk); next != nil {
+		w.handleCall(&wire.WorkerCall{Member: c.Member, Pull: next})
 	}
 }
 

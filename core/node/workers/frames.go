@@ -156,7 +156,9 @@ func (p *Part) Send(id core.NodeID, e *wire.Envelope) bool {
 	case *wire.Envelope_DoneAck, *wire.Envelope_LeaseGiven:
 		p.send(id, e)
 	case *wire.Envelope_OutputPull:
-		p.expect(id)
+		for range 1 + body.OutputPull.Ahead {
+			p.expect(id)
+		}
 		p.call(&wire.WorkerCall{Worker: uint64(id), Pull: body.OutputPull})
 	}
 	return true
