@@ -442,6 +442,11 @@ type Output struct {
 	Raw int `json:"raw_bytes,omitempty"`
 	// Waiting is why the output of a worker does not come. Such a line has nothing else.
 	Waiting string `json:"waiting,omitempty"`
+	// Total is how many bytes the last attempt has printed, or 0 if they were not counted. Only the
+	// line with a Task that has ended has it.
+	Total uint64 `json:"total_bytes,omitempty"`
+	// Cut says in that line that the stream has not reached the end of the last attempt's output.
+	Cut bool `json:"cut,omitempty"`
 }
 
 // Event is the shape hb.event/1.

@@ -83,12 +83,15 @@ func (r *outputReader) output(ctx context.Context, follow bool, each func(*api.O
 	if r.element > 0 {
 		id = fmt.Sprintf("%s.%d", r.ID, r.element)
 	}
-	return r.client.output(ctx, id, follow, r.element > 0 || !r.NoWait, each, func(reason string) error {
+	last, err := r.client.output(ctx, id, follow, r.element > 0 || !r.NoWait, each, func(reason string) error {
 		if _, seen := r.stalls.LoadOrStore(reason, true); seen || r.NoReasons {
 			return nil
 		}
 		return r.emit(ctx, TaskEvent{Kind: Waiting, Reason: reason})
 	})
+	r.ends.total = last.Total
+	r.ends.cut = last.Cut
+	return last.Task, err
 }
 
 // readStderr is the first pass for LastAttempt: it reports the standard error as it comes,

@@ -24,22 +24,26 @@ const (
 )
 
 // Output hands every piece of a task's output to each, in order and once, and
-// gives the task at the end. With follow that is when it has ended.
+// gives the task at the end. With follow that is when it has ended. Output does not
+// report that the end of the output is missing; [TaskHandle.Follow] does.
 func (c *Client) Output(ctx context.Context, id string, follow bool, each func(*api.Output) error) (*api.Task, error) {
-	return c.output(ctx, id, follow, false, each, nil)
+	last, err := c.output(ctx, id, follow, false, each, nil)
+	return last.Task, err
 }
 
 // OutputOfTaken is Output of a task that the cluster has taken, and so knows for sure: it
 // waits while there is no leader.
 func (c *Client) OutputOfTaken(ctx context.Context, id string, follow bool, each func(*api.Output) error) (*api.Task, error) {
-	return c.output(ctx, id, follow, true, each, nil)
+	last, err := c.output(ctx, id, follow, true, each, nil)
+	return last.Task, err
 }
 
-// output calls waiting, unless it is nil, when the node says why no output comes.
-func (c *Client) output(ctx context.Context, id string, follow, taken bool, each func(*api.Output) error, waiting func(string) error) (*api.Task, error) {
+// output returns the last line of the stream, which has the task. It calls waiting, unless that is
+// nil, when the node says why no output comes.
+func (c *Client) output(ctx context.Context, id string, follow, taken bool, each func(*api.Output) error, waiting func(string) error) (api.Output, error) {
 	path := taskPath(id, "/output?follow="+strconv.FormatBool(follow)+"&raw=true") // older nodes ignore raw
 	seen := map[uint32]uint64{}
-	var task *api.Task
+	var last api.Output
 	f := follower{client: c, path: func() string { return path }, leaderless: taken, in: bufio.NewReaderSize(nil, lineBuffer)}
 	err := f.run(ctx, func(line []byte) error {
 		var piece api.Output
@@ -47,7 +51,7 @@ func (c *Client) output(ctx context.Context, id string, follow, taken bool, each
 			return err
 		}
 		if piece.Task != nil {
-			task = piece.Task
+			last = piece
 			return nil
 		}
 		if piece.Waiting != "" && waiting != nil {
@@ -73,10 +77,10 @@ func (c *Client) output(ctx context.Context, id string, follow, taken bool, each
 		seen[piece.Attempt] = piece.Offset + uint64(len(piece.Data))
 		return each(&piece)
 	})
-	if err == nil && task == nil {
+	if err == nil && last.Task == nil {
 		err = core.Faultf(core.CodeInternal, "the node stopped sending the output of task %s before the end", id)
 	}
-	return task, err
+	return last, err
 }
 
 // EventQuery says which events are wanted: those after a cursor (empty: from now

@@ -13,19 +13,26 @@ import (
 // tailLength is how much of the end of each stream a task's record keeps.
 const tailLength = 4 << 10
 
-// tails remembers the end of each stream, to compare it with the task's record: a member
-// stores only a limited amount of output.
+// tails counts the output that has arrived, to tell whether it is whole. It also remembers the end
+// of each stream, for a task whose output was not counted where it ran.
 type tails struct {
 	attempt uint32
+	reached uint64            // the offset at which its last piece ends
 	gaps    uint64            // bytes of it that were missing on the way
 	ends    map[string][]byte // by stream
+
+	// total and cut are those of the stream's last line; see api.Output.
+	total uint64
+	cut   bool
 }
 
 // add records a piece of output.
 func (t *tails) add(piece *api.Output) {
 	if piece.Attempt != t.attempt || t.ends == nil {
 		t.attempt, t.gaps, t.ends = piece.Attempt, 0, map[string][]byte{}
+		t.reached = 0
 	}
+	t.reached = max(t.reached, piece.Offset) + uint64(len(piece.Data))
 	t.gaps += piece.Gap
 	end := append(t.ends[piece.Stream], piece.Data[max(0, len(piece.Data)-tailLength):]...)
 	t.ends[piece.Stream] = append(end[:0], end[max(0, len(end)-tailLength):]...)
@@ -33,6 +40,21 @@ func (t *tails) add(piece *api.Output) {
 
 // missing reports whether the task has printed more than was added.
 func (t *tails) missing(task *api.Task) bool {
+	if t.total > 0 {
+		return !t.isOfLastAttempt(task) || t.reached < t.total
+	}
+	return t.cut || t.endsDiffer(task)
+}
+
+// isOfLastAttempt reports whether the last piece that was added is of the task's last attempt.
+func (t *tails) isOfLastAttempt(task *api.Task) bool {
+	n := len(task.Attempts)
+	return n == 0 || task.Attempts[n-1].N == t.attempt
+}
+
+// endsDiffer reports whether a stream ends otherwise than the task's record says. That proves a
+// loss, whereas equal ends prove nothing.
+func (t *tails) endsDiffer(task *api.Task) bool {
 	if task.Result == nil {
 		return false
 	}
@@ -51,7 +73,7 @@ func (t *tails) whole(task *api.Task) bool {
 // complete passes missing output to print if the record has all of it, as it does for short
 // output.
 func (t *tails) complete(task *api.Task, print func(*api.Output) error) error {
-	if task == nil || !t.missing(task) {
+	if task == nil || task.Result == nil || !t.missing(task) {
 		return nil
 	}
 	last := t.attempt
@@ -63,11 +85,13 @@ func (t *tails) complete(task *api.Task, print func(*api.Output) error) error {
 	}
 	// A full disk sets Truncated, too, but leaves the record whole. Only an element's may be cut short.
 	cut := task.Result.Truncated && (task.Result.OutputLost == nil || strings.Contains(task.ID, "."))
+	repaired := task.Result.StdoutTail+task.Result.StderrTail != ""
 	for _, kept := range []struct{ stream, text string }{
 		{"stdout", task.Result.StdoutTail}, {"stderr", task.Result.StderrTail},
 	} {
 		rest, is := strings.CutPrefix(kept.text, string(t.ends[kept.stream]))
 		whole := !cut && len(kept.text) < tailLength && !strings.Contains(kept.text, "\uFFFD") // which stands for other bytes
+		repaired = repaired && is && whole
 		if !is || rest == "" || !whole {
 			continue
 		}
@@ -75,13 +99,14 @@ func (t *tails) complete(task *api.Task, print func(*api.Output) error) error {
 			return err
 		}
 	}
+	t.cut = t.cut && !repaired
 	return nil
 }
 
 // salvage passes to print the tails in the record of those streams of which nothing has arrived.
 // The output still counts as incomplete. It reports whether there were any.
 func (t *tails) salvage(task *api.Task, print func(*api.Output) error) (bool, error) {
-	if len(task.Attempts) == 0 {
+	if len(task.Attempts) == 0 || task.Result == nil {
 		return false, nil
 	}
 	last, some := task.Attempts[len(task.Attempts)-1].N, false
@@ -149,14 +174,14 @@ func brokenLinkTo(ctx context.Context, c *Client, task *api.Task) string {
 // has sent nothing at all: a member that limits output keeps at least its beginning.
 func whyMissing(task *api.Task, none bool, now time.Time) string {
 	switch {
-	case task.Result.OutputLost != nil:
+	case task.Result != nil && task.Result.OutputLost != nil:
 		return "the member could not store it: " + *task.Result.OutputLost
 	case task.Ended != nil && now.Sub(*task.Ended) >= time.Hour:
 		return "the member has deleted it: output.keep in hb.toml says how long it is stored, if the disk has room"
 	case none:
 		return "the member no longer has it: members delete output early if they are short of room (hb help logs), and a replaced member lacks that of its predecessor"
 	}
-	return "the member has stored no more"
+	return "the member has stored no more, or was away while the output was read"
 }
 
 // whyLost explains why the end of a task's output cannot be read.

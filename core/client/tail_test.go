@@ -112,3 +112,21 @@ func TestAShortOutputSurvivesAFullDisk(t *testing.T) {
 		}
 	}
 }
+
+func TestEqualEndsDoNotHideACut(t *testing.T) {
+	zeros := make([]byte, 2*tailLength)
+	task := &api.Task{Attempts: []api.Attempt{{N: 1}}, Result: &api.Result{StdoutTail: string(zeros[:tailLength])}}
+	for name, c := range map[string]struct {
+		tail  tails
+		whole bool
+	}{
+		"a byte is missing":                      {tails{total: 2*tailLength + 1}, false},
+		"the end was not reported":               {tails{cut: true}, false},
+		"all came before the node was restarted": {tails{total: 2 * tailLength, cut: true}, true},
+	} {
+		c.tail.add(&api.Output{Attempt: 1, Stream: "stdout", Data: zeros})
+		if err := c.tail.complete(task, nil); err != nil || c.tail.whole(task) != c.whole {
+			t.Errorf("%s: whole is %t, %v; want %t", name, c.tail.whole(task), err, c.whole)
+		}
+	}
+}

@@ -51,5 +51,8 @@ func endedOf(t *wire.Task, who names) EndedElement {
 		e.EndedChildren, e.Unlimited = r.EndedChildren, r.Unlimited
 		e.Truncated, e.OutOfMemory = tailTruncated(r), outOfMemory(r)
 	}
+	if !recordHasOutput(t) && mayHavePrinted(t) {
+		e.Truncated = true
+	}
 	return e
 }

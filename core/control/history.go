@@ -94,8 +94,13 @@ func (s server) withTails(ctx context.Context, t *wire.Task) *wire.Task {
 	defer cancel()
 	var tails [2][]byte
 	whole, gaps := false, false
+	var count outputCount
 	for reply := range s.backend.Ask(ctx, staleIfAsked(ctx, tasks.FollowOutput{Task: core.TaskID(t.Id)})) {
+		if cut, is := reply.Body.(tasks.CutOutput); is {
+			count.abandoned = cut.Attempt
+		}
 		if o, is := reply.Body.(tasks.Output); is && o.Attempt == t.Attempts[len(t.Attempts)-1].N && (o.Stream == 1 || o.Stream == 2) {
+			count.add(o)
 			tail := append(tails[o.Stream-1], o.Data...)
 			tails[o.Stream-1], gaps = tail[max(0, len(tail)-ledger.KeepTail):], gaps || o.At > 0
 		}
@@ -106,7 +111,7 @@ func (s server) withTails(ctx context.Context, t *wire.Task) *wire.Task {
 	for i, short := range [][]byte{r.StdoutTail, r.StderrTail} {
 		whole = whole && slices.Equal(tails[i][max(0, len(tails[i])-len(short)):], short)
 	}
-	if !whole {
+	if !whole || count.isCut(t) {
 		return t
 	}
 	t = proto.CloneOf(t)

@@ -175,16 +175,13 @@ func (s server) output(r *http.Request) (node.Request, func(any) any, error) {
 	if err := s.mayRead(r.Context(), id); err != nil {
 		return nil, nil, err
 	}
-	attempt, offset := uint32(0), uint64(0)
+	var count outputCount
 	line := func(body any) any {
 		switch v := body.(type) {
+		case tasks.CutOutput:
+			count.abandoned = v.Attempt
 		case tasks.Output:
-			if v.Attempt != attempt {
-				attempt, offset = v.Attempt, 0
-			}
-			gap := max(v.At, offset) - offset
-			at := offset + gap
-			offset = at + uint64(len(v.Data))
+			at, gap := count.add(v)
 			skip -= min(skip, gap)
 			cut := min(skip, uint64(len(v.Data)))
 			skip -= cut
@@ -198,7 +195,8 @@ func (s server) output(r *http.Request) (node.Request, func(any) any, error) {
 		case tasks.SilentWorker:
 			return Output{Schema: "hb.output/1", Waiting: "the output is on the worker " + v.Name + ", which does not answer; if it cannot connect to this member, try hb logs on the leader"}
 		case *wire.Task:
-			return Output{Schema: "hb.output/1", Task: taskOf(forCaller(r.Context(), v), s.namesIn(r.Context(), v), nil)}
+			task := taskOf(forCaller(r.Context(), v), s.namesIn(r.Context(), v), nil)
+			return Output{Schema: "hb.output/1", Task: task, Total: totalOutput(v), Cut: count.isCut(v)}
 		}
 		return nil
 	}

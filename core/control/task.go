@@ -101,7 +101,7 @@ func progressOf(t *wire.Task) *api.Progress {
 // tailTruncated reports whether the tails of a result may lack some output. The result does not
 // say whether a full tail was cut.
 func tailTruncated(r *wire.Result) bool {
-	return r.Truncated || r.OutputLost != "" || max(len(r.StdoutTail), len(r.StderrTail)) >= ledger.KeepTail
+	return r.Truncated || r.Lost || r.OutputLost != "" || max(len(r.StdoutTail), len(r.StderrTail)) >= ledger.KeepTail
 }
 
 func outOfMemory(r *wire.Result) bool { return r.GetOutOfMemory() || r.GetMemoryExhausted() }

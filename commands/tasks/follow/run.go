@@ -176,6 +176,8 @@ func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (la
 			c.Notef("hb: this is only the end of the output of task %s, from its record; the rest is missing: %s", e.Task.ID, render.Safe(e.Reason))
 		case e.Kind == client.OutputLost && e.Task.Ended == nil:
 			c.Notef("hb: the output of task %s is missing: %s", e.Task.ID, render.Safe(e.Reason))
+		case e.Kind == client.OutputLost && !hasLastLines(e.Task):
+			c.Notef("hb: the end of the output of task %s may be missing: %s", e.Task.ID, render.Safe(e.Reason))
 		case e.Kind == client.OutputLost:
 			c.Notef("hb: the end of the output of task %s is missing: %s\nhint: hb task show %[1]s has the last lines", e.Task.ID, render.Safe(e.Reason))
 		case c.IsJSON():
@@ -200,6 +202,11 @@ func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (la
 		last = e
 	}
 	return last, nil
+}
+
+// hasLastLines reports whether the record of a task has the end of its output.
+func hasLastLines(t *api.Task) bool {
+	return t.Result != nil && t.Result.StdoutTail+t.Result.StderrTail != ""
 }
 
 // plainPrinter copies the output of a single task.
