@@ -2,6 +2,7 @@
 // nor the packages below it know hb's protocols.
 //
 //	stream     frames and calls over TCP and TLS, also through firewalls and relays
+//	window     how much data may be on its way to a machine
 //	proxy      connections through an HTTP proxy
 //	datagram   UDP, and beacons on chosen interfaces
 //	address    the address to advertise, and floating addresses
