@@ -20,6 +20,12 @@
 // urgent frames pass the large ones that do (Pool.Overtake). The peer takes them for ordinary
 // streams. All bulk frames share one, because many connections would crowd the main one off the link.
 //
+// # Pacing
+//
+// All connections of a Guard to one host share a window (netutil/window), which keeps the
+// queues of routers short. It lies below TLS, so it covers frames, calls, guests and each leg of a
+// tunnel, and needs nothing of the peer. Writes of up to two segments do not wait for it.
+//
 // # Firewalls
 //
 // A firewall may allow only a machine's outgoing connections. If a dial fails or gets no answer

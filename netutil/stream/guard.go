@@ -70,6 +70,7 @@ type Guard struct {
 	now                 func() time.Time // the clock that certificates are about
 
 	rejections atomic.Uint64
+	pacer      pacer
 
 	mu       sync.Mutex
 	barred   map[PeerID]bool

@@ -16,6 +16,8 @@ type Guest struct {
 	// Peer and Key identify the other side.
 	Peer PeerID
 	Key  PeerKey
+
+	guard *Guard
 }
 
 // Close closes the socket without waiting for the other side. What was written is still delivered.
@@ -23,6 +25,9 @@ func (g Guest) Close() error { return underlying(g.Conn).Close() }
 
 // From returns the address of the other side.
 func (g Guest) From() netip.AddrPort { return remote(g.Conn) }
+
+// Pace is Guard.Pace for a connection to which the guest's bytes are relayed.
+func (g Guest) Pace(onward net.Conn) net.Conn { return g.guard.Pace(onward) }
 
 // DialAsGuest connects to the member at an address.
 func (g *Guard) DialAsGuest(ctx context.Context, to netip.AddrPort) (Guest, error) {
@@ -41,7 +46,7 @@ func (g *Guard) HandshakeAsGuest(ctx context.Context, under net.Conn) (Guest, er
 		_ = underlying(under).Close()
 		return Guest{}, err
 	}
-	return Guest{conn, who.id, who.key}, nil
+	return Guest{conn, who.id, who.key, g}, nil
 }
 
 func (g *Guard) isGuest(conn *tls.Conn) bool {
@@ -54,7 +59,7 @@ func (in Incoming) serveGuest(ctx context.Context, conn *tls.Conn, who peer, pla
 		return errProtocol
 	}
 	place.released = !place.leave()
-	guest := Guest{conn, who.id, who.key}
+	guest := Guest{conn, who.id, who.key, in.Guard}
 	defer time.AfterFunc(who.until.Sub(in.Guard.now()), func() { _ = guest.Close() }).Stop()
 	return in.Guest(ctx, guest)
 }

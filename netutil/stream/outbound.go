@@ -9,14 +9,15 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-// writeStep is how much is put together for one write.
-const writeStep = 64 << 10
+// writeStep is how much is put together for one write: a record of TLS.
+const writeStep = 16 << 10
 
 // outbound is a dialled connection, or the lack of one.
 type outbound struct {
@@ -152,14 +153,35 @@ func framesOf(batch []queuedFrame) (frames [][]byte) {
 	return frames
 }
 
-// write writes a batch of frames within a time limit.
+// write writes a batch of frames. It fails if that stalls for the time limit.
 func (s *outbound) write(batch [][]byte, limit time.Duration) error {
-	if err := s.tcp.SetWriteDeadline(time.Now().Add(limit)); err != nil {
-		return err
-	}
 	s.sent += sizeOf(batch)
-	s.watch.arm()
-	return writeFrames(s.conn, batch)
+	return writeFrames(stepWriter{s.conn, func() error {
+		s.watch.arm()
+		return s.tcp.SetWriteDeadline(time.Now().Add(limit))
+	}}, batch)
+}
+
+// A stepWriter calls renew before each writeStep bytes. A deadline that is set there ends a write
+// that has stalled, but not a long one on a slow link.
+type stepWriter struct {
+	to    io.Writer
+	renew func() error
+}
+
+// Write implements io.Writer.
+func (w stepWriter) Write(b []byte) (written int, err error) {
+	for step := range slices.Chunk(b, writeStep) {
+		if err := w.renew(); err != nil {
+			return written, err
+		}
+		n, err := w.to.Write(step)
+		written += n
+		if err != nil {
+			return written, err
+		}
+	}
+	return written, nil
 }
 
 // sizeOf is how many bytes frames take on a stream.

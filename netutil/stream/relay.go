@@ -161,10 +161,18 @@ func (t *tunnelConn) Close() error {
 
 // socketOf returns the TCP connection under a connection of this package, or nil.
 func socketOf(conn net.Conn) *net.TCPConn {
+	tcp, _ := unwrap(conn)
+	return tcp
+}
+
+// unwrap is socketOf, and also reports whether one of the layers paces its writes.
+func unwrap(conn net.Conn) (tcp *net.TCPConn, paced bool) {
 	for {
 		switch c := conn.(type) {
 		case *net.TCPConn:
-			return c
+			return c, false
+		case *pacedConn:
+			return c.tcp, true
 		case *tls.Conn:
 			conn = c.NetConn()
 		case Guest:
@@ -180,7 +188,7 @@ func socketOf(conn net.Conn) *net.TCPConn {
 		case *peekedConn:
 			conn = c.Conn
 		default:
-			return nil
+			return nil, false
 		}
 	}
 }

@@ -3,6 +3,7 @@ package stream
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"net"
 	"net/netip"
 	"sync"
@@ -124,7 +125,7 @@ func (p *Pool) Bypass(to netip.AddrPort, key PeerKey, frame []byte) {
 }
 
 // write writes frames and reports success. It fails after an earlier failure and after rekeyBytes.
-// Each batch may take stallLimit.
+// It may stall for stallLimit.
 func (b *reverse) write(ctx context.Context, frames [][]byte) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -134,15 +135,11 @@ func (b *reverse) write(ctx context.Context, frames [][]byte) bool {
 	}
 	defer context.AfterFunc(ctx, func() { disableWrites(b.tcp) })()
 	b.sent += sizeOf(frames)
-	for len(frames) > 0 && !b.broken {
-		n, now := 1, len(frames[0])
-		for n < len(frames) && now+len(frames[n]) <= batchLimit {
-			now += len(frames[n])
-			n++
-		}
-		b.broken = b.tcp.SetWriteDeadline(time.Now().Add(stallLimit)) != nil || ctx.Err() != nil || writeFrames(b.conn, frames[:n]) != nil
-		frames = frames[n:]
+	renew := func() error {
+		// ctx is checked last, or the new deadline could undo its disableWrites.
+		return errors.Join(b.tcp.SetWriteDeadline(time.Now().Add(stallLimit)), ctx.Err())
 	}
+	b.broken = writeFrames(stepWriter{b.conn, renew}, frames) != nil
 	disableWrites(b.tcp)
 	if b.broken {
 		b.unusable.Store(true)

@@ -220,12 +220,12 @@ func (p *patient) SetWriteDeadline(at time.Time) error {
 	return nil
 }
 
-func TestWriteTimeoutIsPerBatch(t *testing.T) {
+func TestWriteTimeoutIsPerStep(t *testing.T) {
 	conn := &patient{}
 	b := &reverse{tcp: conn, conn: conn}
 	frames := [][]byte{make([]byte, batchLimit/2), make([]byte, batchLimit/2), make([]byte, batchLimit), make([]byte, 2*batchLimit), {1}}
-	if size := sizeOf(frames); !b.write(t.Context(), frames) || conn.took != int(size) || conn.extended != 4 {
-		t.Errorf("%d bytes of %d were written in %d batches, not 4", conn.took, size, conn.extended)
+	if size := sizeOf(frames); !b.write(t.Context(), frames) || conn.took != int(size) || conn.extended < int(size/writeStep) {
+		t.Errorf("%d bytes of %d were written with %d deadlines, want one for each 16 KiB", conn.took, size, conn.extended)
 	}
 }
 

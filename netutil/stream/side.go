@@ -14,7 +14,7 @@ import (
 const (
 	// maxBacklog is how many bytes an urgent frame waits for: 65 ms of a link of 1 Mbit/s.
 	maxBacklog = 8 << 10
-	// BulkTimeout is how long the write of one bulk frame may take.
+	// BulkTimeout is how long the write of a bulk frame may stall.
 	BulkTimeout = frameLimit
 )
 
@@ -104,10 +104,12 @@ func (p *Pool) backlog(to netip.AddrPort, key PeerKey) (bytes int) {
 	}
 	p.mu.Unlock()
 	if o != nil && o.open.Load() {
-		return bytes + unacknowledged(o.socket.Load())
+		tcp := o.socket.Load()
+		return bytes + p.guard.heldBack(tcp) + unacknowledged(tcp)
 	}
 	if b := p.guard.latestReverse(key, time.Now().Add(-idleLimit)); b != nil {
-		bytes += int(b.waiting.Load()) + unacknowledged(socketOf(b.tcp))
+		tcp := socketOf(b.tcp)
+		bytes += int(b.waiting.Load()) + p.guard.heldBack(tcp) + unacknowledged(tcp)
 	}
 	return bytes
 }

@@ -129,7 +129,7 @@ func (g *Guard) identify(own Credentials, s tls.ConnectionState, protocols []str
 // are allowed.
 func (g *Guard) accept(ctx context.Context, conn net.Conn, anonymous bool) (*tls.Conn, peer, error) {
 	var who peer
-	leash := &limitedConn{Conn: conn, left: handshakeBytes}
+	leash := &limitedConn{Conn: g.Pace(conn), left: handshakeBytes}
 	t := tls.Server(leash, g.serverConfig(anonymous, &who))
 	if err := runHandshake(ctx, conn, t, g.stretch(handshakeLimit)); err != nil {
 		return nil, peer{}, err
@@ -158,7 +158,7 @@ func (g *Guard) dial(ctx context.Context, conn net.Conn, protocols ...string) (*
 	if err != nil {
 		return nil, peer{}, err
 	}
-	t := tls.Client(conn, c)
+	t := tls.Client(g.Pace(conn), c)
 	if err := runHandshake(ctx, conn, t, g.stretch(dialledLimit)); err != nil {
 		return nil, peer{}, err
 	}

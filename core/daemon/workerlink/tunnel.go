@@ -149,7 +149,7 @@ func splice(ctx context.Context, worker stream.Guest, member *net.TCPConn) {
 	})
 	ended := make(chan struct{}, 2)
 	go func() {
-		forward(member, worker)
+		forward(worker.Pace(member), worker)
 		ended <- struct{}{}
 		_ = member.CloseWrite()
 	}()
