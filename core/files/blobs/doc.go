@@ -8,6 +8,7 @@
 //	archive.go  blobs in a backup
 //	arrival.go  one that is on its way here
 //	fetch.go    where its pieces come from
+//	runs.go     how many of them are asked for at once
 //	index.go    the files in a blob, by their contents
 //	reuse.go    pieces that are put together from blobs that are here
 //	upload.go   a blob that a client sends as a delta

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/netip"
@@ -214,11 +213,14 @@ func (f *Fetcher) arrive(ctx context.Context, id ID, all sums, sources []netip.A
 type wish struct {
 	piece int
 	from  netip.AddrPort
+	// failed says that from was already asked in vain.
+	failed bool
 }
 
-// pieces fetches what is missing, several pieces at a time.
+// pieces fetches what is missing, several runs at a time.
 func (f *Fetcher) pieces(ctx context.Context, id ID, a *arrival, sources []netip.AddrPort) error {
-	from, wishes := &givers{all: sources}, make(chan wish)
+	d := &download{Fetcher: f, id: id, arrival: a, givers: &givers{all: sources}}
+	runs := make(chan run)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var group sync.WaitGroup
@@ -227,29 +229,17 @@ func (f *Fetcher) pieces(ctx context.Context, id ID, a *arrival, sources []netip
 		group.Go(func() {
 			buf := buffers.Get().(*[PieceSize]byte)
 			defer buffers.Put(buf)
-			for w := range wishes {
-				b, err := f.piece(ctx, id, a.sums, w, from, buf[:])
-				if err == nil {
-					err = a.add(w.piece, b)
-				}
-				if err != nil {
+			for r := range runs {
+				if err := d.fetchRun(ctx, r, buf[:]); err != nil {
 					cancel(err)
 				}
 			}
 		})
 	}
-	for some := range slices.Chunk(missing, abreast) {
-		rand.Shuffle(len(some), func(i, j int) { some[i], some[j] = some[j], some[i] })
-		for few := range slices.Chunk(some, asked) {
-			for _, w := range f.plan(ctx, id, few, from) {
-				select {
-				case wishes <- w:
-				case <-ctx.Done():
-				}
-			}
-		}
+	for len(missing) > 0 && ctx.Err() == nil {
+		missing = d.planRuns(ctx, missing, runs)
 	}
-	close(wishes)
+	close(runs)
 	group.Wait()
 	return context.Cause(ctx)
 }
@@ -274,7 +264,7 @@ func (f *Fetcher) plan(ctx context.Context, id ID, some []int, from *givers) []w
 		return wishes
 	}
 	defer answer.Body.Close()
-	lines := bufio.NewScanner(io.LimitReader(answer.Body, abreast*64))
+	lines := bufio.NewScanner(io.LimitReader(answer.Body, int64(len(some))*64))
 	for i := 0; i < len(some) && lines.Scan(); i++ {
 		wishes[i].from, _ = netip.ParseAddrPort(lines.Text())
 	}
@@ -305,11 +295,13 @@ func (g *givers) failed(one netip.AddrPort) {
 func (f *Fetcher) piece(ctx context.Context, id ID, all sums, w wish, from *givers, buf []byte) ([]byte, error) {
 	var last error
 	path, vain := "/blobs/"+id.String()+"/"+strconv.Itoa(w.piece), http.Header{}
-	if w.from.IsValid() {
+	if w.from.IsValid() && !w.failed {
 		b, err := f.pieceFrom(ctx, w.from, path, nil, all, w.piece, buf)
 		if err == nil {
 			return b, nil
 		}
+	}
+	if w.from.IsValid() {
 		vain.Set(vainHeader, w.from.String())
 	}
 	for _, source := range from.now() {
@@ -335,14 +327,25 @@ func (f *Fetcher) pieceFrom(ctx context.Context, from netip.AddrPort, path strin
 		return nil, err
 	}
 	defer r.Body.Close()
+	b, err := f.readPiece(r.Body, from, all, piece, buf)
+	if err == nil {
+		readEnd(r.Body)
+	}
+	return b, err
+}
+
+// readEnd reads the end of an answer, so that its stream is used again.
+func readEnd(body io.Reader) { _, _ = io.Copy(io.Discard, io.LimitReader(body, 1)) }
+
+// readPiece reads a piece from a member's answer, and checks it.
+func (f *Fetcher) readPiece(body io.Reader, from netip.AddrPort, all sums, piece int, buf []byte) ([]byte, error) {
 	b := buf[:all.length(piece)]
-	if _, err := io.ReadFull(r.Body, b); err != nil {
+	if _, err := io.ReadFull(body, b); err != nil {
 		return nil, err
 	}
 	if !all.fits(piece, b) {
 		return nil, fmt.Errorf("%v gave a wrong piece", from)
 	}
-	_, _ = io.Copy(io.Discard, io.LimitReader(r.Body, 1)) // its end, so that the stream is used again
 	f.came.Add(int64(len(b)))
 	return b, nil
 }

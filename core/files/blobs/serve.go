@@ -27,6 +27,7 @@ const (
 //	GET  /blobs/ID/from?of=N,N  who gives the asker each of these pieces: a line for each,
 //	                            with an address, or empty: this member itself
 //	GET  /blobs/ID/N            a piece
+//	GET  /blobs/ID/N?count=K    up to K pieces from there on; before hb 0.10, only the first
 //	GET  /blobs/ID/index        the hash and length of each of its chunks
 //	GET  /blobs/ID/N/parts?of=FROM-TO,FROM-TO  these bytes of a piece
 //	POST /blobs/ID/fetch        fetch it from the asker; the answer comes when it is there
@@ -107,9 +108,23 @@ func (s *server) piece(w http.ResponseWriter, r *http.Request) {
 		refuse(w, err)
 		return
 	}
-	s.given.Add(int64(len(b)))
-	w.Header()["Content-Length"] = []string{strconv.Itoa(len(b))}
-	s.slots.run(r.Context(), func() { w.Write(b) })
+	count, _ := strconv.Atoi(r.URL.Query().Get("count")) // without one, a single piece is wanted
+	if count <= 1 {
+		w.Header()["Content-Length"] = []string{strconv.Itoa(len(b))}
+	}
+	for sent := 1; s.send(w, r, b) == nil && sent < min(count, maxRun); sent++ {
+		b, err = s.store.piece(id, piece+sent, buf[:], r.Context().Done())
+		if err != nil {
+			return // the peer asks for this piece alone, and then gets the error
+		}
+	}
+}
+
+// send writes a piece when it is its turn.
+func (s *server) send(w http.ResponseWriter, r *http.Request, piece []byte) (err error) {
+	s.given.Add(int64(len(piece)))
+	s.slots.run(r.Context(), func() { _, err = w.Write(piece) })
+	return err
 }
 
 // from says who is to give some pieces.
