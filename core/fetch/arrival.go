@@ -24,7 +24,8 @@ type arrival struct {
 	name   string // below the transfer's top
 	source string // in the task's directory
 	dir    *openDir
-	file   *replace.File // nil for a symbolic link
+	file   *replace.File  // nil for a symbolic link
+	group  *replace.Group // nil if the file is synced alone
 
 	resolved time.Time // of dir
 }
@@ -75,9 +76,14 @@ func (x *transfer) release() {
 		return
 	}
 	x.held = nil
-	x.slots <- struct{}{}
+	slots := x.slots
+	a.group = x.small.groupFor(a)
+	if a.group != nil {
+		slots = x.small.slots
+	}
+	slots <- struct{}{}
 	x.commits.Go(func() {
-		defer func() { <-x.slots }()
+		defer func() { <-slots }()
 		defer a.discard()
 		if err := a.commit(); err != nil {
 			x.fail(err)
@@ -89,6 +95,7 @@ func (x *transfer) release() {
 // taken, it starts a copy instead, which is judged like any other file.
 func (a *arrival) hardLink() (done bool, err error) {
 	a.commits.Wait()
+	a.small = smallFiles{} // among many links, each would wait for a batch to close
 	first, err := a.relative(a.entry.SameAs)
 	if err != nil || !a.here[first] {
 		return false, core.Faultf(core.CodeBadInput, "%s is a hard link to %s, which was not fetched", a.source, a.entry.SameAs).WithHint("fetch it by its name")
@@ -185,7 +192,7 @@ const fileClockLag = 10 * time.Millisecond
 
 func (a *arrival) replace(old fs.FileInfo, todo action, why string) error {
 	_ = platform.SetFileTime(a.file.File, a.entry.Modified) // some file systems keep no such time
-	var options replace.Options
+	options := replace.Options{Group: a.group}
 	if todo == backUp {
 		options.Backup = replace.NumberedBackup
 	}

@@ -6,6 +6,7 @@
 //	session.go   one run of a command that fetches: asks for results, and tells the user
 //	transfer.go  one bundle, on its way into the file system
 //	arrival.go   one file of it
+//	group.go     which files are synced together
 //	opendir.go   the directory of that file
 //	sender.go    what a task or a worker must not decide
 //	scope.go     whether a symbolic link stays within the targets

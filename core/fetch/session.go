@@ -48,7 +48,7 @@ type Session struct {
 	written map[place]author
 	named   map[dirEntry]time.Time // see namedAt
 	seed    maphash.Seed
-	locks   [64]sync.Mutex // by place: held while a file is compared and replaced
+	locks   [16 * maxBatch]sync.Mutex // by place: held while a file is compared and replaced
 	stdout  sync.Mutex
 	warned  sync.Once // the elements of a task would all repeat a warning
 

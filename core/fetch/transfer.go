@@ -19,10 +19,6 @@ import (
 	"hb/core/text/shellwords"
 )
 
-// maxCommits is how many files of one transfer are synced at a time. A file system serves
-// concurrent syncs with one write to its journal.
-const maxCommits = 32
-
 // transfer writes one bundle to its target. Names in it are relative to top.
 type transfer struct {
 	*Session
@@ -44,6 +40,7 @@ type transfer struct {
 	held    *arrival // written, but not yet known to be whole
 	slots   chan struct{}
 	commits sync.WaitGroup
+	small   smallFiles
 
 	mu     sync.Mutex
 	faults []error
@@ -63,7 +60,7 @@ type directory struct {
 }
 
 func (x *transfer) run(body io.Reader) error {
-	x.dirs, x.here, x.slots = map[string]*directory{}, map[string]bool{}, make(chan struct{}, maxCommits)
+	x.dirs, x.here, x.slots = map[string]*directory{}, map[string]bool{}, make(chan struct{}, replace.MaxSyncs)
 	err := bundle.Walk(body, x.entry)
 	if err == nil && x.top == nil && x.target.Pattern == "" && !x.target.Printed() && x.target.Path == "." {
 		err = x.openTop(x.target.To, true) // the task's directory is empty

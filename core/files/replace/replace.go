@@ -3,7 +3,7 @@
 //
 // Create opens a temporary file beside the target, and so on its file system. Commit gives that
 // file the owner, mode, ACL and extended attributes of the target, syncs it and renames it.
-// SyncDir makes the renames in a directory durable.
+// SyncDir makes the renames in a directory durable. A Group lets many commits share one sync.
 //
 // Create follows no symbolic link: the caller opens the directory that it means.
 //
@@ -191,6 +191,7 @@ type Options struct {
 	Mode   *fs.FileMode // nil: the permissions of the old file
 	Owner  *Owner       // nil: that of the old file, if this process may give files away
 	Backup Backup
+	Group  *Group // nil: the file is synced alone
 }
 
 // Result is what Commit has to tell the user.
@@ -210,7 +211,7 @@ func (f *File) Commit(o Options) (Result, error) {
 	if result.Lost, err = f.inherit(old, o); err != nil {
 		return Result{}, f.fault(err)
 	}
-	if err := f.Sync(); err != nil {
+	if err := o.Group.sync(f.File); err != nil {
 		return Result{}, f.fault(err)
 	}
 	if old != nil && f.isMountPoint() {

@@ -48,6 +48,21 @@ func SetFileTime(*os.File, time.Time) error { return Check() }
 // StartWriteback does nothing.
 func StartWriteback(*os.File) {}
 
+// CanSyncAll returns false.
+func CanSyncAll(*os.File) bool { return false }
+
+// SyncAll fails.
+func SyncAll(*os.File) error { return Check() }
+
+// WriteError fails.
+func WriteError(*os.File) error { return Check() }
+
+// Unsynced returns 0.
+func Unsynced() int64 { return 0 }
+
+// MaxOpenFiles returns 0.
+func MaxOpenFiles() int { return 0 }
+
 // TryLock fails.
 func TryLock(*os.File) error { return Check() }
 
