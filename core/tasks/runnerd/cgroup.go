@@ -95,6 +95,7 @@ func openCgroups(dataDir string, shared bool) *cgroups {
 	var able []string
 	if err == nil {
 		enable(filepath.Dir(c.root))
+		protectLeaf(filepath.Dir(c.root))
 		able = enable(c.root)
 	}
 	c.limits = without(able)

@@ -36,6 +36,20 @@ func enable(dir string) []string {
 	return words(dir, "cgroup.subtree_control")
 }
 
+// protectedMemory is how many bytes the kernel does not reclaim from this process.
+const protectedMemory = 32 << 20
+
+// protectLeaf sets memory.min for the leaf below dir, if there is one, and for dir, which bounds it.
+// It keeps what an administrator has set.
+func protectLeaf(dir string) {
+	for _, group := range []string{filepath.Join(dir, leaf), dir} {
+		if cgroupfs.Read(group, "memory.min") != "0" {
+			return
+		}
+		_ = set(group, "memory.min", strconv.Itoa(protectedMemory)) // only root may
+	}
+}
+
 // top reports whether a cgroup is the first of all, which may hold processes, too.
 func top(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, "cgroup.type"))
