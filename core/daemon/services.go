@@ -174,6 +174,7 @@ func (d *daemon) openTasks(id core.NodeID, journalDamaged bool) *core.Fault {
 		Runner: runnerd.Options{DataDir: dir, Linger: lingering(o), Build: o.Version, Untuned: !tuned()},
 		Policy: d.policy, Name: name, ID: id, JournalDamaged: journalDamaged, Noop: o.Nothing, Files: d.Manager, MakeRoom: d.results.MakeRoom,
 		Worker:     d.credentials.IsWorker(),
+		MemoryLeft: resources.MemoryLeft,
 		OpenSecret: func(key string) ([]byte, *core.Fault) { return d.machine.Secret(key) },
 	})
 	return nil

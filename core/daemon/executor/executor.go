@@ -24,6 +24,7 @@ type Options struct {
 	Files          *taskfiles.Manager
 	MakeRoom       func(bytes, inodes int64) error        // evicts old results
 	OpenSecret     func(key string) ([]byte, *core.Fault) // called on the loop's goroutine
+	MemoryLeft     func() uint64                          // in bytes; if it is nil, no task waits for memory
 }
 
 // Executor passes the node's orders to the runner process, and its answers back.
@@ -39,6 +40,8 @@ type Executor struct {
 	fitness fitness
 	live    attempts
 	printed chan struct{} // signaled when an attempt with output has ended
+
+	memoryLeft func() uint64
 
 	// journalDamaged says that the journal may have forgotten attempts.
 	journalDamaged bool
@@ -58,6 +61,7 @@ func New(env service.Env, o Options) *Executor {
 		secrets: secrets{open: o.OpenSecret, data: dir, dirs: map[core.Fence]string{}},
 		fitness: fitness{dir: dir, log: env.Log, worker: o.Worker, urgent: make(chan struct{}, 1)}, live: attempts{pids: map[core.Fence]int{}},
 		sessions: service.NewMailbox[*session](), stop: make(chan bool, 1), done: make(chan struct{}), printed: make(chan struct{}, 1),
+		memoryLeft: o.MemoryLeft,
 	}
 	if o.Noop {
 		e.noop = &noopRunner{service.NewMailbox[node.Event]()}
@@ -92,6 +96,9 @@ func (e *Executor) Order(order node.RunnerOrder) {
 	switch o := order.Body.(type) {
 	case *wire.ToRunner_Adopt:
 		e.adopt(o)
+		e.measureMemory(new(wire.MemoryQuery)) // tells the node that it can ask
+	case *wire.ToRunner_Measure:
+		e.measureMemory(o.Measure)
 	case *wire.ToRunner_Read:
 		if !e.session.read(o) {
 			e.env.Go(func() { e.env.Tell(noOutput(o.Read.Ticket)) })

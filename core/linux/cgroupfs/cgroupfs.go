@@ -154,15 +154,32 @@ func (g Limits) Memory() uint64 {
 // MemoryLeft returns the free bytes and the limit of the group with the least free memory, if any
 // has a limit. Inactive file cache counts as free.
 func (g Limits) MemoryLeft() (left, limit uint64, limited bool) {
+	return g.memoryLeft("inactive_file")
+}
+
+// MemoryAvailable returns the bytes that the groups allow beyond what is in use, or math.MaxUint64.
+// All file cache counts as free.
+func (g Limits) MemoryAvailable() uint64 {
+	left, _, limited := g.memoryLeft("inactive_file", "active_file")
+	if !limited {
+		return math.MaxUint64
+	}
+	return left
+}
+
+// memoryLeft is MemoryLeft with the figures of memory.stat that count as free.
+func (g Limits) memoryLeft(caches ...string) (left, limit uint64, limited bool) {
 	for _, dir := range g.memory {
-		most, used, cached := number(Read(dir, "memory.max")), number(Read(dir, "memory.current")), "inactive_file "
+		most, used, prefix := number(Read(dir, "memory.max")), number(Read(dir, "memory.current")), ""
 		if most <= 0 {
-			most, used, cached = number(Read(dir, "memory.limit_in_bytes")), number(Read(dir, "memory.usage_in_bytes")), "total_inactive_file "
+			most, used, prefix = number(Read(dir, "memory.limit_in_bytes")), number(Read(dir, "memory.usage_in_bytes")), "total_"
 		}
 		if most <= 0 || most > 1<<60 { // version 1 says "none" by a huge number
 			continue
 		}
-		if _, rest, found := strings.Cut("\n"+Read(dir, "memory.stat"), "\n"+cached); found {
+		stat := "\n" + Read(dir, "memory.stat")
+		for _, cache := range caches {
+			_, rest, _ := strings.Cut(stat, "\n"+prefix+cache+" ")
 			word, _, _ := strings.Cut(rest, "\n")
 			used -= max(0, number(word))
 		}

@@ -185,7 +185,7 @@ func (m *Machine) intendWaiting(now core.Instant) {
 		switch {
 		case a.phase == intending:
 			free -= a.slots()
-		case a.phase != waiting || m.olderRuns(a) || !a.mayBegin(now) || m.crowded(a):
+		case a.phase != waiting || m.olderRuns(a) || !a.mayBegin(now) || m.crowded(now, a):
 		case free > 0 || a.revocable() || a.reserve:
 			free -= a.slots()
 			m.move(a, intending)
@@ -206,7 +206,7 @@ func (m *Machine) startReady(now core.Instant) {
 	}
 	free, blocked := m.freeSlots(), false
 	for _, a := range m.live {
-		ready := a.phase == intending && a.seq == 0 && a.mayBegin(now) && !m.olderRuns(a) && !m.crowded(a)
+		ready := a.phase == intending && a.seq == 0 && a.mayBegin(now) && !m.olderRuns(a) && !m.crowded(now, a)
 		switch {
 		case ready && a.reserve:
 			m.start(a, starting)
@@ -216,7 +216,7 @@ func (m *Machine) startReady(now core.Instant) {
 			m.start(a, starting)
 		case ready && a.revocable() && a.cause == byItself:
 			m.start(a, handed)
-		case a.phase < handed && !a.revocable() && a.mayBegin(now) && !m.crowded(a):
+		case a.phase < handed && !a.revocable() && a.mayBegin(now) && !m.crowded(now, a):
 			blocked = true
 		}
 	}

@@ -100,6 +100,9 @@
 // run here for a moment, as after a partition. So an attempt waits until nothing is left of
 // any that has its pieces, and until there is room for the rest (room.go).
 //
+// The log does not know what other programs use. So an attempt that has reserved memory starts beside
+// other such attempts only if the driver has just measured that enough is left (memory.go).
+//
 // # Attempts with a lease
 //
 // Of a task with an exclusive key no two attempts run at once in the whole

@@ -282,6 +282,8 @@ type Machine struct {
 	leaveExecsAt core.Instant // see leaveExecs
 	leftExecs    bool
 
+	memory memory
+
 	leases      core.LeaseQuestions
 	heldSent    core.Instant
 	heldDue     core.Instant
@@ -379,6 +381,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	m.leaveExecs(now)
 	m.intendWaiting(now)
 	m.startReady(now)
+	m.watchMemory(now)
 	m.writeEnds(now)
 	m.askLease(now)
 	m.sayHeld(now)
@@ -395,6 +398,8 @@ func (m *Machine) answered(now core.Instant, a wire.RunnerAnswer) {
 		m.ended(now, a.Ended)
 	case *wire.FromRunner_Unbegun:
 		m.unbegun(core.Fence(a.Unbegun))
+	case *wire.FromRunner_Memory:
+		m.memory.take(now, a.Memory)
 	case *wire.FromRunner_Gone:
 		m.gone(now, core.Fence(a.Gone))
 	}
@@ -465,7 +470,7 @@ func (m *Machine) Next() core.Instant {
 	}
 	next := core.Earlier(m.heldAt(), m.leases.Due)
 	next = core.Earlier(next, core.Earlier(m.laterDue, m.endsDue))
-	return min(next, m.reportsDue, m.leaveExecsAt)
+	return min(next, m.reportsDue, m.leaveExecsAt, m.memory.due())
 }
 
 func (m *Machine) put(e Effect) { m.effects = append(m.effects, e) }

@@ -3,18 +3,22 @@ package runner
 import (
 	"slices"
 
+	"hb/core"
 	"hb/core/wire"
 )
 
 // crowded says whether something that an attempt was granted is still in use here. What the
 // log has taken back and given to another attempt may run on for a moment: until its end
-// that one waits.
-func (m *Machine) crowded(a *attempt) bool {
+// that one waits. Memory may also be in use by other programs.
+func (m *Machine) crowded(now core.Instant, a *attempt) bool {
 	if m.rivalRuns(a) {
 		return true
 	}
 	if len(a.has) == 0 {
 		return false
+	}
+	if m.lacksMemory(now, a) {
+		return true
 	}
 	others := map[string]uint64{}
 	for _, b := range m.live {

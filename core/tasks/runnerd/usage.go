@@ -111,7 +111,22 @@ func (a *attempt) memoryInUse(floor int64) int64 {
 	if g := a.cgroup; g != nil && g.memoryStat != nil {
 		return sumFields(g.memoryStat, "anon ", "shmem ", "kernel_stack ", "pagetables ", "sock ", "slab_unreclaimable ")
 	}
-	pids := append(a.family.of(a), a.pid)
+	return memoryOf(append(a.family.of(a), a.pid), floor)
+}
+
+// MemoryOfTree returns the bytes that a process and its descendants use, without cached files. It
+// looks at no more than 1,000 processes.
+func MemoryOfTree(pid int) uint64 {
+	const most = 1000
+	pids := []int{pid}
+	for i := 0; i < len(pids) && len(pids) < most; i++ {
+		pids = append(pids, Offspring(pids[i])...)
+	}
+	return uint64(memoryOf(pids[:min(len(pids), most)], 0))
+}
+
+// memoryOf is memoryInUse for a list of processes.
+func memoryOf(pids []int, floor int64) int64 {
 	var resident, proportional int64
 	each := make([]int64, len(pids))
 	for i, pid := range pids {

@@ -1,0 +1,104 @@
+package runner
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"hb/core"
+	"hb/core/wire"
+)
+
+// A memoryBench is a runner on a machine of which other programs leave a part.
+type memoryBench struct {
+	*bench
+	left    uint64            // for all tasks together
+	used    map[uint64]uint64 // by fence
+	started []uint64
+}
+
+func newMemoryBench(t *testing.T, left uint64) *memoryBench {
+	b := &memoryBench{bench: newBench(t, 8), left: left, used: map[uint64]uint64{}}
+	b.do(Answer{&wire.FromRunner_Memory{Memory: &wire.MemoryReport{AvailableBytes: 1 << 40}}})
+	return b
+}
+
+// carry carries out effects as a driver does.
+func (b *memoryBench) carry(effects []Effect) {
+	for _, e := range slices.Clone(effects) {
+		switch e := e.(type) {
+		case Journal:
+			b.carry(b.do(Journaled{e.Seq}))
+		case Start:
+			b.started = append(b.started, e.Grant.Fence)
+		case Order:
+			if q, ok := e.Body.(*wire.ToRunner_Measure); ok {
+				report := &wire.MemoryReport{AvailableBytes: b.left, UsedBytes: map[uint64]uint64{}}
+				for _, f := range q.Measure.Fences {
+					report.AvailableBytes -= b.used[f]
+					report.UsedBytes[f] = b.used[f]
+				}
+				b.carry(b.do(Answer{&wire.FromRunner_Memory{Memory: report}}))
+			}
+		}
+	}
+}
+
+func (b *memoryBench) end(f core.Fence) { b.carry(b.do(ended(f, &wire.Result{}))) }
+
+func (b *memoryBench) wantStarted(want ...uint64) {
+	b.Helper()
+	if !slices.Equal(b.started, want) {
+		b.Fatalf("started %v, want %v", b.started, want)
+	}
+}
+
+func TestReservedMemoryCountsOnceWhetherItIsUsedOrNot(t *testing.T) {
+	for _, used := range []uint64{0, 60, 100} {
+		b := newMemoryBench(t, 250)
+		b.used[1] = used
+		for n := range 4 {
+			b.carry(b.needy(n+1, 100))
+		}
+		b.carry(b.grant(5))
+		b.wantStarted(1, 2, 5)
+		b.end(1)
+		b.wantStarted(1, 2, 5, 3)
+	}
+}
+
+func TestAnAttemptThatNeverFitsRunsAlone(t *testing.T) {
+	b := newMemoryBench(t, 10)
+	b.carry(b.needy(1, 100))
+	b.carry(b.needy(2, 100))
+	b.wantStarted(1)
+	b.end(1)
+	b.wantStarted(1, 2)
+}
+
+func TestMemoryIsMeasuredAgain(t *testing.T) {
+	b := newMemoryBench(t, 150)
+	b.carry(b.needy(1, 100))
+	b.carry(b.needy(2, 100))
+	b.wantStarted(1)
+	b.left = 1000
+	b.carry(b.after(2 * time.Second))
+	b.wantStarted(1, 2)
+	b.left = 200
+	b.carry(b.after(2 * time.Second))
+	b.carry(b.needy(3, 100))
+	b.wantStarted(1, 2)
+}
+
+func TestSmallAttemptsDoNotKeepALargeOneWaiting(t *testing.T) {
+	b := newMemoryBench(t, 100)
+	b.carry(b.needy(1, 20))
+	b.carry(b.needy(2, 100))
+	b.carry(b.needy(3, 20))
+	b.wantStarted(1, 3)
+	b.end(1)
+	b.carry(b.needy(4, 20))
+	b.wantStarted(1, 3)
+	b.end(3)
+	b.wantStarted(1, 3, 2)
+}
