@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -35,13 +36,17 @@ func openTap(ctx context.Context, name string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	request.SetUint16(unix.IFF_TAP | unix.IFF_NO_PI)
+	request.SetUint16(unix.IFF_TAP | unix.IFF_NO_PI | unix.IFF_VNET_HDR)
 	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return nil, fmt.Errorf("/dev/net/tun: %w", err)
 	}
 	if err := unix.IoctlIfreq(fd, unix.TUNSETIFF, request); err != nil {
 		return nil, errors.Join(fmt.Errorf("creating %s: %w", name, err), unix.Close(fd))
+	}
+	// Packets of up to 64 KiB pass whole, or this process would be the bottleneck of a fast link.
+	if err := unix.IoctlSetInt(fd, unix.TUNSETOFFLOAD, unix.TUN_F_CSUM|unix.TUN_F_TSO4); err != nil {
+		return nil, errors.Join(fmt.Errorf("setting up %s: %w", name, err), unix.Close(fd))
 	}
 	tap := os.NewFile(uintptr(fd), name)
 	context.AfterFunc(ctx, func() { _ = tap.Close() })
@@ -62,12 +67,12 @@ func forwardLate(from, to *os.File, delay time.Duration) {
 			_, _ = to.Write(p.data) // an error is packet loss
 		}
 	}()
+	data := make([]byte, 128<<10)
 	for {
-		data := make([]byte, 2048)
 		n, err := from.Read(data)
 		if err != nil {
 			return
 		}
-		cable <- packet{data[:n], time.Now().Add(delay)}
+		cable <- packet{bytes.Clone(data[:n]), time.Now().Add(delay)}
 	}
 }

@@ -51,17 +51,25 @@ func (b *bench) sshMachines(n int, needs ...string) (*machines, error) {
 		}
 	}
 	for i := range n {
-		server := exec.Command("/usr/sbin/sshd", "-D", "-f", "/dev/null", "-h", m.path("host"), "-o", fmt.Sprint("Port=", sshPort),
-			"-o", "ListenAddress="+sshAddress(i), "-o", "AuthorizedKeysFile="+m.path("id.pub"), "-o", "StrictModes=no",
-			"-o", "PermitRootLogin=yes", "-o", "PidFile=none", "-o", "MaxStartups=100", "-o", "UsePAM=no", "-o", "Subsystem=sftp internal-sftp")
-		server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-		if err := server.Start(); err != nil {
+		if err := m.serve(sshAddress(i)); err != nil {
 			m.end()
 			return nil, err
 		}
-		m.servers = append(m.servers, server)
 	}
 	return m, nil
+}
+
+// serve starts one more server, in the network of the calling thread.
+func (m *machines) serve(address string) error {
+	server := exec.Command("/usr/sbin/sshd", "-D", "-f", "/dev/null", "-h", m.path("host"), "-o", fmt.Sprint("Port=", sshPort),
+		"-o", "ListenAddress="+address, "-o", "AuthorizedKeysFile="+m.path("id.pub"), "-o", "StrictModes=no",
+		"-o", "PermitRootLogin=yes", "-o", "PidFile=none", "-o", "MaxStartups=100", "-o", "UsePAM=no", "-o", "Subsystem=sftp internal-sftp")
+	server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	if err := server.Start(); err != nil {
+		return err
+	}
+	m.servers = append(m.servers, server)
+	return nil
 }
 
 func sshAddress(i int) string { return fmt.Sprintf("127.0.3.%d", i+1) }
