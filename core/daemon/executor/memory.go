@@ -17,13 +17,14 @@ func (e *Executor) measureMemory(q *wire.MemoryQuery) {
 }
 
 func (e *Executor) memoryReport(q *wire.MemoryQuery) *wire.MemoryReport {
-	report := &wire.MemoryReport{AvailableBytes: e.memoryLeft(), UsedBytes: map[uint64]uint64{}}
+	report := &wire.MemoryReport{AvailableBytes: e.memoryLeft()}
 	if report.AvailableBytes >= q.EnoughBytes {
 		return report
 	}
 	for _, fence := range q.Fences {
 		if pid, _ := e.AttemptPID(core.Fence(fence)); pid != 0 {
-			report.UsedBytes[fence] = runnerd.MemoryOfTree(pid)
+			report.Fences = append(report.Fences, fence)
+			report.UsedBytes = append(report.UsedBytes, runnerd.MemoryOfTree(pid))
 		}
 	}
 	// What a task has taken or freed meanwhile must not count both as used and as available.

@@ -75,6 +75,7 @@ func (a *Agent) sendRunning(held runner.Held) {
 	r := &wire.Running{Fences: fencesToWire(held.Fences), Waiting: fencesToWire(held.Waiting)}
 	r.Stopping, r.Ended = held.Stopping, fencesToWire(held.Ended)
 	r.Sending, r.Failed = fencesToWire(held.Sending), fencesToWire(held.Failed)
+	r.ShortOfMemory = fencesToWire(held.ShortOfMemory)
 	for _, b := range held.Begun {
 		since := b.Nanos
 		if since == 0 && b.At != core.Never {

@@ -83,7 +83,7 @@ func (p *Part) HandleRefused(from core.NodeID, r *wire.Refused) {
 func (p *Part) HandleRunning(from core.NodeID, instance core.Instance, r *wire.Running) {
 	p.StepDispatcher(dispatch.Held{
 		Node: from, Instance: instance,
-		Fences: fencesFromWire(r.Fences), Waiting: fencesFromWire(r.Waiting), Begun: startTimes(r.Begun, r.BegunNanos),
+		Fences: fencesFromWire(r.Fences), Waiting: fencesFromWire(r.Waiting), ShortOfMemory: fencesFromWire(r.ShortOfMemory), Begun: startTimes(r.Begun, r.BegunNanos),
 		Stopping: r.Stopping, Ended: fencesFromWire(r.Ended), Sending: fencesFromWire(r.Sending), Failed: fencesFromWire(r.Failed),
 	})
 }

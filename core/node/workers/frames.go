@@ -73,7 +73,7 @@ func (p *Part) handleInSession(s *session, e *wire.Envelope) error {
 		p.handleAsk(s, body.WorkerAsk)
 		return nil
 	case *wire.Envelope_Running:
-		if r := body.Running; max(len(r.Fences), len(r.Waiting), len(r.Begun), len(r.Sending), len(r.Failed), len(r.Ended)) > maxFences {
+		if r := body.Running; max(len(r.Fences), len(r.Waiting), len(r.Begun), len(r.Sending), len(r.Failed), len(r.Ended), len(r.ShortOfMemory)) > maxFences {
 			return errNotAllowed
 		} else if !s.reports.take(p.view.Now(), reportRate) {
 			return nil

@@ -333,6 +333,7 @@ func (m *Machine) held(now core.Instant, ev Held) {
 		m.noteFarewell(now, h, ev)
 	}
 	m.askBack(now, h, ev.Waiting)
+	m.excuse(now, h, ev.ShortOfMemory)
 	m.killStrays(h, m.resumeHeld(now, h, ev))
 }
 

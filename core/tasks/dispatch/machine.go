@@ -89,6 +89,8 @@ type (
 		Instance        core.Instance
 		Fences, Waiting []core.Fence
 		Begun           map[core.Fence]int64
+		// ShortOfMemory are those of Fences that wait until other attempts there have ended.
+		ShortOfMemory []core.Fence
 		// Sending are those of Fences whose processes have ended, and whose results are being
 		// handed over. Ended are other attempts, whose ends the runner is reporting.
 		Sending, Ended []core.Fence

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"slices"
 	"time"
 
 	"hb/core"
@@ -94,6 +95,22 @@ func (m *Machine) countFrom(began core.Instant) core.Instant {
 		return began
 	}
 	return m.opt.CountFrom(began)
+}
+
+// excuse restarts the time in which a member must start the attempts that wait there for memory. That
+// takes another grant whose end can free some. A drained member is asked to give them back.
+func (m *Machine) excuse(now core.Instant, h *host, short []core.Fence) {
+	if h.row.Drained {
+		m.askBack(now, h, short)
+	}
+	if len(short) == 0 || len(short) >= len(h.runs) {
+		return
+	}
+	for _, g := range h.runs {
+		if slices.Contains(short, g.fence) {
+			g.excused = now
+		}
+	}
 }
 
 // awaitsWorker reports whether an earlier leader made a grant, to a worker that has yet to report

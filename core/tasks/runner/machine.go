@@ -224,6 +224,8 @@ type (
 		// Sending are those of Fences whose results are being handed over. Ended are the other
 		// attempts, whose ends are being reported.
 		Sending, Ended []core.Fence
+		// ShortOfMemory are those of Fences that wait for other attempts to free memory.
+		ShortOfMemory []core.Fence
 		// Failed are those of Sending that have not succeeded.
 		Failed []core.Fence
 		// Stopping says that the runner takes no more grants.

@@ -21,6 +21,7 @@ const (
 type memory struct {
 	// report is the latest. It is nil if the driver measures nothing, and then no attempt waits.
 	report  *wire.MemoryReport
+	used    map[core.Fence]uint64 // by that report
 	expires core.Instant
 	asking  bool         // a query is unanswered
 	waiting bool         // an attempt waits for memory
@@ -30,6 +31,10 @@ type memory struct {
 // take records a report. One that was not asked for says only that the driver answers queries.
 func (mem *memory) take(now core.Instant, r *wire.MemoryReport) {
 	mem.report = r
+	mem.used = map[core.Fence]uint64{}
+	for i, f := range r.Fences {
+		mem.used[core.Fence(f)] = r.UsedBytes[i]
+	}
 	mem.expires = now
 	if mem.asking {
 		mem.expires = now.Add(reportLife)
@@ -93,7 +98,7 @@ func (m *Machine) fitsBeside(a *attempt, others []*attempt) bool {
 	room := m.memory.report.AvailableBytes
 	for _, b := range m.live {
 		if b.holdsMemory() {
-			room += min(m.memory.report.UsedBytes[uint64(b.fence)], b.reserved())
+			room += min(m.memory.used[b.fence], b.reserved())
 		}
 	}
 	var taken uint64
@@ -121,11 +126,11 @@ func (m *Machine) watchMemory(now core.Instant) {
 			continue
 		}
 		query.Fences = append(query.Fences, uint64(a.fence))
-		if _, ok := mem.report.UsedBytes[uint64(a.fence)]; ok {
+		if _, ok := mem.used[a.fence]; ok {
 			measured++
 		}
 	}
-	someEnded := measured < len(mem.report.UsedBytes)
+	someEnded := measured < len(mem.used)
 	switch {
 	case now >= mem.expires || someEnded:
 		mem.asking = true

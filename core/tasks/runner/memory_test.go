@@ -15,6 +15,7 @@ type memoryBench struct {
 	left    uint64            // for all tasks together
 	used    map[uint64]uint64 // by fence
 	started []uint64
+	told    Held
 }
 
 func newMemoryBench(t *testing.T, left uint64) *memoryBench {
@@ -29,14 +30,17 @@ func (b *memoryBench) carry(effects []Effect) {
 		switch e := e.(type) {
 		case Journal:
 			b.carry(b.do(Journaled{e.Seq}))
+		case Held:
+			b.told = e
 		case Start:
 			b.started = append(b.started, e.Grant.Fence)
 		case Order:
 			if q, ok := e.Body.(*wire.ToRunner_Measure); ok {
-				report := &wire.MemoryReport{AvailableBytes: b.left, UsedBytes: map[uint64]uint64{}}
+				report := &wire.MemoryReport{AvailableBytes: b.left}
 				for _, f := range q.Measure.Fences {
 					report.AvailableBytes -= b.used[f]
-					report.UsedBytes[f] = b.used[f]
+					report.Fences = append(report.Fences, f)
+					report.UsedBytes = append(report.UsedBytes, b.used[f])
 				}
 				b.carry(b.do(Answer{&wire.FromRunner_Memory{Memory: report}}))
 			}
@@ -74,6 +78,16 @@ func TestAnAttemptThatNeverFitsRunsAlone(t *testing.T) {
 	b.wantStarted(1)
 	b.end(1)
 	b.wantStarted(1, 2)
+}
+
+func TestTheLeaderIsToldWhatWaitsForMemory(t *testing.T) {
+	b := newMemoryBench(t, 150)
+	b.carry(b.needy(1, 100))
+	b.carry(b.needy(2, 100))
+	b.carry(b.after(time.Second))
+	if !slices.Equal(b.told.ShortOfMemory, []core.Fence{2}) || len(b.told.Waiting) > 0 {
+		t.Errorf("got %+v, want 2 to be short of memory, and not offered back", b.told)
+	}
 }
 
 func TestMemoryIsMeasuredAgain(t *testing.T) {

@@ -132,6 +132,9 @@ func (m *Machine) sayHeld(now core.Instant) {
 	held := Held{Fences: m.Fences()}
 	for _, a := range m.live {
 		switch {
+		case m.lacksMemory(now, a), a.phase == intending && a.waitedForMemory && !m.diskStuck(now):
+			a.waitedForMemory = true
+			held.ShortOfMemory = append(held.ShortOfMemory, a.fence)
 		case a.revocable() && !m.prepares(a):
 			held.Waiting = append(held.Waiting, a.fence)
 		case a.phase == running:
