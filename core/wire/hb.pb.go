@@ -3445,14 +3445,15 @@ func (x *Kill) GetExec() bool {
 // Running tells the leader which grants a runner holds (soft state).
 type Running struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Fences        []uint64               `protobuf:"varint,1,rep,packed,name=fences,proto3" json:"fences,omitempty"`                             // held and not ended
-	Waiting       []uint64               `protobuf:"varint,291,rep,packed,name=waiting,proto3" json:"waiting,omitempty"`                         // of them: not started, and may be taken back
-	Begun         []uint64               `protobuf:"varint,415,rep,packed,name=begun,proto3" json:"begun,omitempty"`                             // of them: their processes run
-	BegunNanos    []int64                `protobuf:"varint,416,rep,packed,name=begun_nanos,json=begunNanos,proto3" json:"begun_nanos,omitempty"` // and since when (Unix time); 0: not known
-	Stopping      bool                   `protobuf:"varint,1750,opt,name=stopping,proto3" json:"stopping,omitempty"`                             // the node takes no more grants
-	Ended         []uint64               `protobuf:"varint,1751,rep,packed,name=ended,proto3" json:"ended,omitempty"`                            // not among the fences: ended, and not acknowledged
-	Sending       []uint64               `protobuf:"varint,1600,rep,packed,name=sending,proto3" json:"sending,omitempty"`                        // of the fences: their processes have ended, and their results are being handed over
-	Failed        []uint64               `protobuf:"varint,1601,rep,packed,name=failed,proto3" json:"failed,omitempty"`                          // of sending: their results are failures
+	Fences        []uint64               `protobuf:"varint,1,rep,packed,name=fences,proto3" json:"fences,omitempty"`                                         // held and not ended
+	Waiting       []uint64               `protobuf:"varint,291,rep,packed,name=waiting,proto3" json:"waiting,omitempty"`                                     // of them: not started, and may be taken back
+	ShortOfMemory []uint64               `protobuf:"varint,1980,rep,packed,name=short_of_memory,json=shortOfMemory,proto3" json:"short_of_memory,omitempty"` // of them: not started until other attempts have freed memory
+	Begun         []uint64               `protobuf:"varint,415,rep,packed,name=begun,proto3" json:"begun,omitempty"`                                         // of them: their processes run
+	BegunNanos    []int64                `protobuf:"varint,416,rep,packed,name=begun_nanos,json=begunNanos,proto3" json:"begun_nanos,omitempty"`             // and since when (Unix time); 0: not known
+	Stopping      bool                   `protobuf:"varint,1750,opt,name=stopping,proto3" json:"stopping,omitempty"`                                         // the node takes no more grants
+	Ended         []uint64               `protobuf:"varint,1751,rep,packed,name=ended,proto3" json:"ended,omitempty"`                                        // not among the fences: ended, and not acknowledged
+	Sending       []uint64               `protobuf:"varint,1600,rep,packed,name=sending,proto3" json:"sending,omitempty"`                                    // of the fences: their processes have ended, and their results are being handed over
+	Failed        []uint64               `protobuf:"varint,1601,rep,packed,name=failed,proto3" json:"failed,omitempty"`                                      // of sending: their results are failures
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3497,6 +3498,13 @@ func (x *Running) GetFences() []uint64 {
 func (x *Running) GetWaiting() []uint64 {
 	if x != nil {
 		return x.Waiting
+	}
+	return nil
+}
+
+func (x *Running) GetShortOfMemory() []uint64 {
+	if x != nil {
+		return x.ShortOfMemory
 	}
 	return nil
 }
@@ -16163,8 +16171,9 @@ func (x *MemoryQuery) GetEnoughBytes() uint64 {
 // MemoryReport answers a MemoryQuery.
 type MemoryReport struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
-	AvailableBytes uint64                 `protobuf:"varint,1,opt,name=available_bytes,json=availableBytes,proto3" json:"available_bytes,omitempty"`                                                             // with the cache that the kernel can reclaim
-	UsedBytes      map[uint64]uint64      `protobuf:"bytes,2,rep,name=used_bytes,json=usedBytes,proto3" json:"used_bytes,omitempty" protobuf_key:"varint,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // by fence
+	AvailableBytes uint64                 `protobuf:"varint,1,opt,name=available_bytes,json=availableBytes,proto3" json:"available_bytes,omitempty"` // with the cache that the kernel can reclaim
+	Fences         []uint64               `protobuf:"varint,2,rep,packed,name=fences,proto3" json:"fences,omitempty"`                                // of the attempts that were measured
+	UsedBytes      []uint64               `protobuf:"varint,3,rep,packed,name=used_bytes,json=usedBytes,proto3" json:"used_bytes,omitempty"`         // by each of them
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -16206,7 +16215,14 @@ func (x *MemoryReport) GetAvailableBytes() uint64 {
 	return 0
 }
 
-func (x *MemoryReport) GetUsedBytes() map[uint64]uint64 {
+func (x *MemoryReport) GetFences() []uint64 {
+	if x != nil {
+		return x.Fences
+	}
+	return nil
+}
+
+func (x *MemoryReport) GetUsedBytes() []uint64 {
 	if x != nil {
 		return x.UsedBytes
 	}
@@ -17397,10 +17413,11 @@ const file_hb_proto_rawDesc = "" +
 	"\n" +
 	"repeatable\x18\xf5\x03 \x01(\bR\n" +
 	"repeatable\x12\x13\n" +
-	"\x04exec\x18\xb2\x0f \x01(\bR\x04exec\"\xdd\x01\n" +
+	"\x04exec\x18\xb2\x0f \x01(\bR\x04exec\"\x86\x02\n" +
 	"\aRunning\x12\x16\n" +
 	"\x06fences\x18\x01 \x03(\x04R\x06fences\x12\x19\n" +
-	"\awaiting\x18\xa3\x02 \x03(\x04R\awaiting\x12\x15\n" +
+	"\awaiting\x18\xa3\x02 \x03(\x04R\awaiting\x12'\n" +
+	"\x0fshort_of_memory\x18\xbc\x0f \x03(\x04R\rshortOfMemory\x12\x15\n" +
 	"\x05begun\x18\x9f\x03 \x03(\x04R\x05begun\x12 \n" +
 	"\vbegun_nanos\x18\xa0\x03 \x03(\x03R\n" +
 	"begunNanos\x12\x1b\n" +
@@ -18592,14 +18609,12 @@ const file_hb_proto_rawDesc = "" +
 	"\x04body\"H\n" +
 	"\vMemoryQuery\x12\x16\n" +
 	"\x06fences\x18\x01 \x03(\x04R\x06fences\x12!\n" +
-	"\fenough_bytes\x18\x02 \x01(\x04R\venoughBytes\"\xb5\x01\n" +
+	"\fenough_bytes\x18\x02 \x01(\x04R\venoughBytes\"n\n" +
 	"\fMemoryReport\x12'\n" +
-	"\x0favailable_bytes\x18\x01 \x01(\x04R\x0eavailableBytes\x12>\n" +
+	"\x0favailable_bytes\x18\x01 \x01(\x04R\x0eavailableBytes\x12\x16\n" +
+	"\x06fences\x18\x02 \x03(\x04R\x06fences\x12\x1d\n" +
 	"\n" +
-	"used_bytes\x18\x02 \x03(\v2\x1f.hb.MemoryReport.UsedBytesEntryR\tusedBytes\x1a<\n" +
-	"\x0eUsedBytesEntry\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\x04R\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\x87\x01\n" +
+	"used_bytes\x18\x03 \x03(\x04R\tusedBytes\"\x87\x01\n" +
 	"\vRunnerHello\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\rR\aversion\x12\x14\n" +
 	"\x05build\x18\x02 \x01(\tR\x05build\x12\x10\n" +
@@ -18700,7 +18715,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 182)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 181)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -18883,7 +18898,6 @@ var file_hb_proto_goTypes = []any{
 	nil,                        // 178: hb.WorkerProfile.TagsEntry
 	nil,                        // 179: hb.MemberSettings.TagsEntry
 	nil,                        // 180: hb.Identity.TagsEntry
-	nil,                        // 181: hb.MemoryReport.UsedBytesEntry
 }
 var file_hb_proto_depIdxs = []int32{
 	110, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
@@ -19124,16 +19138,15 @@ var file_hb_proto_depIdxs = []int32{
 	175, // 235: hb.FromRunner.output:type_name -> hb.RunnerOutput
 	176, // 236: hb.FromRunner.note:type_name -> hb.RunnerNote
 	165, // 237: hb.FromRunner.memory:type_name -> hb.MemoryReport
-	181, // 238: hb.MemoryReport.used_bytes:type_name -> hb.MemoryReport.UsedBytesEntry
-	143, // 239: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	170, // 240: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	171, // 241: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	169, // 242: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
-	243, // [243:243] is the sub-list for method output_type
-	243, // [243:243] is the sub-list for method input_type
-	243, // [243:243] is the sub-list for extension type_name
-	243, // [243:243] is the sub-list for extension extendee
-	0,   // [0:243] is the sub-list for field type_name
+	143, // 238: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	170, // 239: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	171, // 240: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	169, // 241: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
+	242, // [242:242] is the sub-list for method output_type
+	242, // [242:242] is the sub-list for method input_type
+	242, // [242:242] is the sub-list for extension type_name
+	242, // [242:242] is the sub-list for extension extendee
+	0,   // [0:242] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -19275,7 +19288,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   182,
+			NumMessages:   181,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
