@@ -73,6 +73,7 @@ func TestNothingIsTakenFromTheDaemonThatItsTasksNeed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	text = regexp.MustCompile(`(?m)^MemoryMin=.*`).ReplaceAll(text, nil) // it protects, and limits nothing
 	for setting, why := range map[string]string{
 		`(Protect|Private)\w+|(ReadOnly|Inaccessible)Paths|TemporaryFileSystem`: "a namespace of mounts hides what tasks mount from the machine",
 		`SystemCall\w+|Restrict\w+|LockPersonality|MemoryDenyWriteExecute`:      "a filter of system calls breaks programs in tasks",
