@@ -40,6 +40,9 @@ const FeaturesNow Features = 13
 // FeaturesOutputBytes is the level from which a result says how many bytes its attempt has printed.
 const FeaturesOutputBytes Features = 13
 
+// FeaturesMemoryWait is the level from which every leader lets an attempt wait for memory.
+const FeaturesMemoryWait Features = 13
+
 // FeaturesWorkers is the level from which tokens admit workers, and tasks name their pools.
 const FeaturesWorkers Features = 9
 

@@ -81,6 +81,9 @@ func (m *Machine) lacksMemory(now core.Instant, a *attempt) bool {
 	if m.memory.report == nil || !a.wantsMemory(now) {
 		return false
 	}
+	if m.opt.Features != nil && m.opt.Features() < core.FeaturesMemoryWait {
+		return false // an older leader would call this machine unfit
+	}
 	if !slices.ContainsFunc(m.live, (*attempt).holdsMemory) {
 		return false
 	}

@@ -116,3 +116,11 @@ func TestSmallAttemptsDoNotKeepALargeOneWaiting(t *testing.T) {
 	b.end(3)
 	b.wantStarted(1, 3, 2)
 }
+
+func TestNoAttemptWaitsForMemoryWhileAnOlderMemberCanLead(t *testing.T) {
+	b := newMemoryBench(t, 150)
+	b.Machine.opt.Features = func() core.Features { return 12 }
+	b.carry(b.needy(1, 100))
+	b.carry(b.needy(2, 100))
+	b.wantStarted(1, 2)
+}
