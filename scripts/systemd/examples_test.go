@@ -179,7 +179,8 @@ func TestFiguresOfTheReadmeAreThoseOfTheBenchmarks(t *testing.T) {
 		t.Error("the README has no figures")
 	}
 	for _, figure := range figures {
-		if !strings.Contains(string(benchmarks), figure) {
+		slowest := "s (" + strings.TrimSuffix(figure, " s") + ")" // as in a table
+		if !strings.Contains(string(benchmarks), figure) && !strings.Contains(string(benchmarks), slowest) {
 			t.Errorf("the README says %s, which hb-benchmarks(7) does not", figure)
 		}
 	}
