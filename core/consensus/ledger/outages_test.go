@@ -301,3 +301,18 @@ func TestTheLevelsOfSkipReasons(t *testing.T) {
 		return b.task(1).Reason == "lost: the lease expired"
 	})
 }
+
+func TestAMoveBeforeTheMachineIsDownEndsTheWait(t *testing.T) {
+	for machine, keeps := range map[string]bool{"web1": false, "web2": true} {
+		b := chained(t)
+		b.watchJob(onMachine("web2"))
+		b.yes(fireByHand("job", 1))
+		b.again(1, 2)
+		b.yes(setSchedule(onMachine(machine, imported), true))
+		b.later(4 * time.Second)
+		b.yes(down(Crash, 2, 1))
+		if got := (Outages{b.State}).KeepsGrant(b.task(1)); got != keeps {
+			t.Errorf("with the schedule on %s, the run keeps its grant: %t, want %t", machine, got, keeps)
+		}
+	}
+}

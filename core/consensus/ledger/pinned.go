@@ -79,7 +79,7 @@ func (g Outages) KeepsGrant(t *wire.Task) bool {
 	}
 	_, reinstalled := g.Of.directory.UpByName(m.Row.Name)
 	givenUp := t.GivenUpNanos >= m.SinceNanos // a drain or a move during an earlier outage does not count
-	return !reinstalled && !givenUp
+	return !reinstalled && !givenUp && !g.hasLeft(t, m)
 }
 
 // silentParts returns the run, or those of its elements, for which KeepsGrant holds.

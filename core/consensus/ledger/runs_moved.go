@@ -29,6 +29,20 @@ func (g Outages) hasMoved(sc *wire.Schedule, t *wire.Task, machines []*wire.Agre
 	return !sameKind && slices.ContainsFunc(g.candidates(sc.Spec), func(m *wire.Agreed) bool { return g.whyAway(m) == "" })
 }
 
+// hasLeft reports whether the owner of a run, or of an element's run, has moved its schedule away from a
+// machine. The move may have come before the machine was known to be down.
+func (g Outages) hasLeft(t *wire.Task, m *wire.Agreed) bool {
+	run := g.Of.tasks.taskOf(t)
+	sc, known := g.Of.Schedule(run.task.GetSchedule())
+	if !known || !belongsTo(run.task, sc.Spec) || samePlace(run.task.Spec, sc.Spec) {
+		return false
+	}
+	if !ByAdmin(sc.Spec) && (provenance{g.Of}).closedWaiter(run) != nil {
+		return false // an ordinary user must not release that task
+	}
+	return g.hasMoved(sc, t, []*wire.Agreed{m})
+}
+
 // freeSchedule ends what a run has on machines that are away, if a command has moved or removed its schedule.
 // A run that may still be running there outlasts a removal.
 func (g Outages) freeSchedule(o *Outcome, run *entry) {
