@@ -200,6 +200,9 @@ func (a alerts) fire(o *Outcome, i int, t *wire.Task, machines []uint64) []byte 
 	return a.sendFailing(o, i, alert, ev, t.Missing)
 }
 
+// detailNodes comes before the names of machines in the detail of an alert.
+const detailNodes = "; it has begun to fail on "
+
 // sendFailing is send for failing:NAME, whose task is told the names of the machines.
 func (a alerts) sendFailing(o *Outcome, i int, alert *wire.OwedAlert, ev jobEvent, missing []*wire.Missing) []byte {
 	machines := alert.Machines
@@ -216,7 +219,7 @@ func (a alerts) sendFailing(o *Outcome, i int, alert *wire.OwedAlert, ev jobEven
 	}
 	slices.Sort(names)
 	if alert.Cause.RanOn == 0 && len(names) > 0 {
-		ev.Detail += "; it has begun to fail on " + strings.Join(names[:min(len(names), maxDetailNodes)], ", ")
+		ev.Detail += detailNodes + strings.Join(names[:min(len(names), maxDetailNodes)], ", ")
 	}
 	if len(names) > maxDetailNodes {
 		ev.Detail += fmt.Sprintf(" and %d more", len(names)-maxDetailNodes)

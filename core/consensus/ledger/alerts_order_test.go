@@ -122,3 +122,39 @@ func TestTheLastAlertIsTheTrueOne(t *testing.T) {
 		return !sc.Failing
 	})
 }
+
+func TestAnAlertThatWasGivenUpDoesNotHaveTheLastWord(t *testing.T) {
+	kinds := []string{JobFailing, JobRecovered}
+	results := []*wire.Result{exit(1), exit(0)}
+	// The job fails and recovers in turn, and one of the alerts reports its end after all others.
+	for _, test := range []struct {
+		changes, late int
+		want          [2]uint64
+	}{
+		{1, 0, [2]uint64{1, 0}},
+		{2, 0, [2]uint64{1, 2}},
+		{3, 0, [2]uint64{2, 1}},
+		{3, 1, [2]uint64{3, 1}},
+	} {
+		b := chained(t)
+		b.watchJob(onMachine("web1"))
+		var late *wire.Command
+		for n := range test.changes {
+			b.runByHand("job", byte(n+1), results[n%2])
+			id := core.TaskID(b.lastOf(kinds[n%2]).Id)
+			fence := b.yes(assignTo(id, 1, 2, 1)).Fence
+			if n == test.late {
+				late = finishOf(id, fence, exit(0))
+				b.yes(down(Crash, 2, 1))
+				b.yes(&wire.Command{Body: &wire.Command_Requeue{Requeue: &wire.Requeue{Task: id[:], Fence: uint64(fence)}}})
+				fence = b.yes(assignTo(id, 2, 1, 1)).Fence
+				b.yes(upAt(2, "web2", uint32(core.FeaturesNow)))
+			}
+			b.yes(finishOf(id, fence, exit(0)))
+		}
+		b.yes(late)
+		if got := [2]uint64{b.timesFired(JobFailing), b.timesFired(JobRecovered)}; got != test.want {
+			t.Errorf("%+v: the alerts have fired %v times", test, got)
+		}
+	}
+}

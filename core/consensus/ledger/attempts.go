@@ -93,6 +93,7 @@ func (s *State) finishLate(o *Outcome, e *entry, fence uint64, r *wire.Result) {
 			t := revise(o.Task)
 			t.Attempts[i] = closed(a, Superseded, r)
 			s.replace(o, e, t)
+			alerts{s}.correctLate(t, r)
 		}
 		return // a repeated report is as good as the first
 	}
