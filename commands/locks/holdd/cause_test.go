@@ -1,7 +1,6 @@
 package holdd
 
 import (
-	"context"
 	"io"
 	"net"
 	"net/http"
@@ -30,7 +29,7 @@ func TestAnExpiryNamesItsCause(t *testing.T) {
 			_, _ = io.WriteString(w, answer)
 		}))
 		c := client.New("unused")
-		c.Dial = func(context.Context) (net.Conn, error) { return net.Dial("tcp", node.Listener.Addr().String()) }
+		c.Dial = func() (net.Conn, error) { return net.Dial("tcp", node.Listener.Addr().String()) }
 		if got := ExplainExpiry(t.Context(), c, 2*time.Second); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
