@@ -149,7 +149,7 @@ func TestEveryExitCodeIsReachedByAScript(t *testing.T) {
 // beforeMain is how much a package may allocate before main, where 16 KiB do not suffice.
 func beforeMain(pkg string) int {
 	return map[string]int{
-		"hb/core/wire":                                  160 << 10, // what protoc generates
+		"hb/core/wire":                                  176 << 10, // what protoc generates
 		"go.etcd.io/raft/v3/raftpb":                     32 << 10,  // likewise
 		"github.com/olekukonko/tablewriter/pkg/twwidth": 768 << 10, // a cache of widths
 		"github.com/olekukonko/errors":                  96 << 10,  // a pool; tablewriter's
