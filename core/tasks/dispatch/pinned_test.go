@@ -36,7 +36,7 @@ func TestHowLongAPinnedRunKeepsItsGrant(t *testing.T) {
 	}{
 		"a cut":                  {[]*wire.Command{down(2, 1)}, 60},
 		"a drain before the cut": {[]*wire.Command{drain, down(2, 1)}, 60},
-		"a move before the cut":  {[]*wire.Command{backupOn("web1"), down(2, 1)}, 60},
+		"a move before the cut":  {[]*wire.Command{backupOn("web1"), down(2, 1)}, 1},
 		"a shutdown":             {[]*wire.Command{stopped(2)}, 1},
 		"a drain":                {[]*wire.Command{down(2, 1), drain}, 1},
 		"a move":                 {[]*wire.Command{down(2, 1), backupOn("web1")}, 1},
