@@ -28,7 +28,7 @@ type Unit struct {
 	Inputs string
 }
 
-// A Result is how a unit has ended.
+// A Result is the outcome of running one unit.
 type Result struct {
 	Unit
 	Output string // standard output and standard error

@@ -54,7 +54,8 @@ func (m *Machine) Ask(now core.Instant, slack time.Duration) (retry bool) {
 // Renewed records that the leader has answered a renewal of this node.
 func (m *Machine) Renewed() { m.asked = 0 }
 
-// Asked records a renewal of another machine. Unless it is a retry, it confirms the last answer.
+// Asked records another machine's request to renew a lease. A request that is not a retry
+// shows that the leader's previous answer arrived.
 func (m *Machine) Asked(now core.Instant, retry bool) {
 	if retry {
 		m.retried = true

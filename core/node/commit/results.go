@@ -2,7 +2,8 @@ package commit
 
 import "hb/core/wire"
 
-// keepResults is how many results a member remembers. The repeat of an older request is challenged.
+// keepResults is how many request results a member caches. If an older request is repeated,
+// its sender must first confirm that it still waits for the answer.
 const keepResults = 2048
 
 // results holds the results of the latest proposals of all members, so that a leader answers a

@@ -5,7 +5,7 @@ import (
 	"hb/core/wire"
 )
 
-// An idlePeriod is a time in which a schedule has nothing due. It spares evaluating all cron lines
+// An idlePeriod is a time in which a schedule has nothing due. Caching it avoids evaluating all cron lines
 // whenever one schedule changes.
 type idlePeriod struct {
 	record      *wire.Schedule // the ledger replaces a record when it changes

@@ -26,7 +26,7 @@ func thinScenes() []thinScene {
 	}
 }
 
-// A crossing is what a command has done to the cable.
+// A crossing holds the measurements of the slow link during one command.
 type crossing struct {
 	queue time.Duration // the longest
 	used  float64       // the part of the busier direction's capacity
