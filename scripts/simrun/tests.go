@@ -22,6 +22,7 @@ func Packages() []string {
 // Tests says which tests to run, and how.
 type Tests struct {
 	Root     string   // of the module; "" is the current directory
+	Bin      string   // an absolute directory that keeps the test programs for the next run; "" is a temporary one
 	Packages []string // by their directories
 	Pattern  string   // as for go test -run; "" is all
 	Short    bool     // run with -short and the short counts of seeds, instead of the full ones
@@ -47,7 +48,7 @@ func (t Tests) Run(ctx context.Context, pool Pool, done func(Result)) error {
 	defer func() { _ = os.RemoveAll(bin) }()
 	var units []Unit
 	for _, pkg := range t.Packages {
-		p, err := t.build(ctx, pkg, bin)
+		p, err := t.build(ctx, pkg, cmp.Or(t.Bin, bin))
 		if err != nil {
 			return err
 		}

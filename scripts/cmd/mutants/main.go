@@ -9,6 +9,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -16,11 +17,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
+	"time"
 )
 
 func main() {
-	only := flag.String("only", "", "plant only bugs whose name holds this")
+	only := flag.String("only", "", "plant only bugs whose name matches this `pattern`")
+	from := flag.Int("from", 1, "the first seed, also of the hunt")
 	seeds := flag.Int("seeds", 200, "how many seeds a bug may survive")
 	logs := flag.String("select-logs", "", "instead, reduce this `file` of recorded logs to those that catch level bugs")
 	flag.Parse()
@@ -29,7 +31,7 @@ func main() {
 	if *logs != "" {
 		err = selectLogs(*logs)
 	} else {
-		missed, err = run(*only, *seeds)
+		missed, err = run(*only, seedRange{*from, *seeds})
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -41,38 +43,52 @@ func main() {
 	}
 }
 
-// run plants each bug whose name contains only, and counts those that survive or cannot be tried.
-func run(only string, seeds int) (missed int, err error) {
+// run plants each bug whose name matches a pattern, and counts those that survive or cannot be tried.
+func run(pattern string, seeds seedRange) (missed int, err error) {
+	only, err := regexp.Compile(pattern)
+	if err != nil {
+		return 0, err
+	}
 	levelBugs, err := findLevelBugs(".")
 	if err != nil {
 		return 0, err
 	}
-	levelBugs = slices.DeleteFunc(levelBugs, func(b levelBug) bool { return !strings.Contains(b.name, only) })
-	if len(levelBugs) == 0 && !slices.ContainsFunc(planted(), func(b bug) bool { return strings.Contains(b.name, only) }) {
-		return 0, fmt.Errorf("the name of no bug contains %q", only)
+	levelBugs = slices.DeleteFunc(levelBugs, func(b levelBug) bool { return !only.MatchString(b.name) })
+	bugs := slices.DeleteFunc(planted(), func(b bug) bool { return !only.MatchString(b.name) })
+	if len(levelBugs)+len(bugs) == 0 {
+		return 0, fmt.Errorf("the name of no bug matches %q", pattern)
 	}
 	dir, err := os.MkdirTemp("", "hb-mutants-")
 	if err != nil {
 		return 0, err
 	}
 	defer os.RemoveAll(dir)
-	if err := copyModule(dir); err != nil {
+	shared := filepath.Join(dir, "shared")
+	single := filepath.Join(dir, "single")
+	var variants []variant
+	for _, m := range bugs {
+		variants = append(variants, m.variants(".")...)
+	}
+	if err := cmp.Or(copyModule(single), copyModule(shared), plantVariants(shared, variants)); err != nil {
 		return 0, err
 	}
-	for _, m := range planted() {
-		if !strings.Contains(m.name, only) {
-			continue
+	for _, m := range bugs {
+		began := time.Now()
+		var found string
+		if m.variants(".") != nil {
+			found, err = m.hunt(shared, seeds)
+		} else {
+			found, err = m.huntAlone(single, seeds)
 		}
-		found, err := m.hunt(dir, seeds)
 		switch {
 		case err != nil:
 			missed++
 			found = "ERROR " + err.Error()
 		case found == "":
 			missed++
-			found = "SURVIVED " + cmp.Or(m.test, fmt.Sprintf("%d seeds", seeds))
+			found = "SURVIVED " + cmp.Or(m.test, fmt.Sprintf("%d seeds", seeds.count))
 		}
-		fmt.Printf("%-45s %s\n", m.name, found)
+		fmt.Printf("%-45s %s (%.0f s)\n", m.name, found, time.Since(began).Seconds())
 	}
 	missedLevels, err := huntLevelBugs(dir, levelBugs)
 	return missed + missedLevels, err
@@ -100,33 +116,38 @@ func copyModule(dir string) error {
 // change is one place in the source that becomes another.
 type change struct{ file, is, becomes string }
 
-// hunt plants the bug, runs seeds until one fails, and takes the bug out again.
-// It says what failed; nothing when all seeds were well.
-func (m bug) hunt(dir string, seeds int) (string, error) {
-	for _, c := range m.changes {
-		path := filepath.Join(dir, c.file)
-		before, err := os.ReadFile(path)
-		if err != nil {
-			return "", err
-		}
-		if n := strings.Count(string(before), c.is); n != 1 {
-			return "", fmt.Errorf("%s has %d places that read %q; bring the bug up to date", c.file, n, c.is)
-		}
-		if err := os.WriteFile(path, []byte(strings.Replace(string(before), c.is, c.becomes, 1)), 0o644); err != nil {
-			return "", err
-		}
-		defer os.WriteFile(path, before, 0o644)
+// A seedRange says which seeds may catch a bug.
+type seedRange struct{ first, count int }
+
+// huntAlone plants the bug in the module at dir, hunts it, and takes it out again.
+func (m bug) huntAlone(dir string, seeds seedRange) (string, error) {
+	sound, faulty, err := m.sources(dir)
+	if err != nil {
+		return "", err
+	}
+	if err := writeFiles(dir, faulty); err != nil {
+		return "", err
+	}
+	found, err := m.hunt(dir, seeds)
+	return found, errors.Join(err, writeFiles(dir, sound))
+}
+
+// hunt activates a planted bug, and runs its test, or seeds until one fails. It returns what has
+// failed, or "" if nothing has.
+func (m bug) hunt(dir string, seeds seedRange) (string, error) {
+	if err := os.Setenv("HB_PLANTED", m.name); err != nil {
+		return "", err
 	}
 	if m.test != "" {
-		return runTest(dir, m.test)
+		return runTest(dir, m.test, seeds.first)
 	}
 	bin := filepath.Join(dir, "seeds.bin")
-	build := exec.Command("go", "build", "-ldflags=-s", "-o", bin, "./scripts/cmd/seeds")
+	build := exec.Command("go", "build", "-trimpath", "-ldflags=-s", "-o", bin, "./scripts/cmd/seeds")
 	build.Dir = dir
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("does not build: %w\n%s", err, out)
 	}
-	out, err := exec.Command(bin, "--seeds", fmt.Sprint(seeds), "--failures", "1", "--once").CombinedOutput()
+	out, err := exec.Command(bin, "--seeds", fmt.Sprint(seeds.count), "--from", fmt.Sprint(seeds.first), "--failures", "1", "--once").CombinedOutput()
 	if err == nil {
 		return "", nil
 	}
@@ -134,7 +155,7 @@ func (m bug) hunt(dir string, seeds int) (string, error) {
 }
 
 // violation is the first line of a failed seed: "seed 7 at 12s: invariant: …".
-var violation = regexp.MustCompile(`(?m)^seed (\d+)( at [^:]*)?: ([^:\n]*).*$`)
+var violation = regexp.MustCompile(`(?m)^(?: +hunt_test.go:\d+: )?seed (\d+)( at [^:]*)?: ([^:\n]*).*$`)
 
 func firstFailure(out string) (string, error) {
 	found := violation.FindStringSubmatch(out)

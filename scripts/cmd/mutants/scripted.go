@@ -27,15 +27,15 @@ func planted() (all []bug) {
 }
 
 // runTest runs one test in the module at dir. It returns "" if the test passes.
-func runTest(dir, name string) (string, error) {
+func runTest(dir, name string, firstSeed int) (string, error) {
 	pkg := "core/sim"
 	if before, after, ok := strings.Cut(name, "."); ok {
 		pkg, name = before, after
 	}
 	if slices.Contains(simrun.Packages(), pkg) {
-		return runSimulation(dir, pkg, name)
+		return runSimulation(dir, pkg, name, firstSeed)
 	}
-	test := exec.Command("go", "test", "-vet=off", "./"+pkg, "-run", "^"+name+"$")
+	test := exec.Command("go", "test", "-trimpath", "-vet=off", "-count=1", "-failfast", "./"+pkg, "-run", "^"+name+"$")
 	test.Dir = dir
 	out, err := test.CombinedOutput()
 	switch {
@@ -48,10 +48,10 @@ func runTest(dir, name string) (string, error) {
 }
 
 // runSimulation is runTest for a test that makes worlds. It stops at the first seed that fails.
-func runSimulation(dir, pkg, name string) (string, error) {
-	tests := simrun.Tests{Root: dir, Packages: []string{pkg}, Pattern: "^" + name + "$", Args: []string{"-test.failfast"}}
+func runSimulation(dir, pkg, name string, firstSeed int) (string, error) {
+	tests := simrun.Tests{Root: dir, Bin: dir, Packages: []string{pkg}, Pattern: "^" + name + "$", Args: []string{"-test.failfast"}}
 	if name == hunt {
-		tests.Args = append(tests.Args, fmt.Sprint("-seeds=", huntSeeds))
+		tests.Args = append(tests.Args, fmt.Sprint("-seeds=", huntSeeds), fmt.Sprint("-from=", firstSeed))
 		tests.Parts = huntSeeds / 10
 	}
 	ctx, stop := context.WithCancel(context.Background())
@@ -66,6 +66,8 @@ func runSimulation(dir, pkg, name string) (string, error) {
 	switch {
 	case err != nil || failed.Err == nil:
 		return "", err
+	case name == hunt:
+		return firstFailure(failed.Output)
 	case strings.Contains(failed.Output, "--- FAIL: "+name):
 		return "caught by " + name, nil
 	}
