@@ -95,3 +95,18 @@ func TestAPingThatWaitedForAStoppedPeerIsNoLongLink(t *testing.T) {
 
 // lastNonce returns the nonce of the latest probe. It uses the next one up.
 func (r *rig) lastNonce() uint64 { return r.m.opt.Tickets.Next() - 1 }
+
+func TestAPeerThatWasDeafIsDialledAnewWhenItsProbeArrives(t *testing.T) {
+	r := newRig(t)
+	r.m.Use(r.now, peer)
+	for range 40 {
+		r.hear()
+		r.breakLink()
+		r.pass(100*time.Millisecond, true)
+	}
+	r.step(Asked{Peer: peer})
+	r.step(Asked{Peer: peer})
+	if r.redials != 1 {
+		t.Errorf("%d redials, want 1", r.redials)
+	}
+}

@@ -150,6 +150,9 @@ func (m *Machine) asked(now core.Instant, ev Asked) {
 	switch {
 	case ev.Via == 0:
 		if p.searching != 0 && p.rounds > 0 {
+			if p.stalled { // the link is back, though no silence has ended if the peer was only deaf
+				m.redial(now, p)
+			}
 			m.probe(now, p, 0)
 		}
 		return
