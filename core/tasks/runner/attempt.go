@@ -79,17 +79,21 @@ type attempt struct {
 	process *wire.Started // as far as it is known
 	begun   core.Instant  // when it began to run; core.Never: in an earlier run of the node
 	result  *wire.Result  // of ending and reporting
+	sent    bool          // the result was sent
 	again   core.Instant  // of reporting: when to report next; of running: when the reboot is overdue; of sending: when to give up
 	wait    time.Duration // and how long to wait after that
 }
 
 // due is when an attempt needs attention.
 func (a *attempt) due() core.Instant {
-	if a.phase == reporting || (a.phase == running || a.phase == sending) && a.again != 0 {
+	if a.isReported() || (a.phase == running || a.phase == sending) && a.again != 0 {
 		return a.again
 	}
 	return core.Never
 }
+
+// isReported reports whether the attempt's result was sent. That of a success leaves before it is on disk.
+func (a *attempt) isReported() bool { return a.phase == reporting || a.phase == ending && a.sent }
 
 // wellFormed says whether a grant makes sense.
 func wellFormed(g *wire.Grant) bool {

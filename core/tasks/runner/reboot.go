@@ -32,7 +32,7 @@ func (m *Machine) awaitsReboot(now core.Instant, a *attempt, r *wire.Result) boo
 
 // reportOrGiveUp does what is due of an attempt.
 func (m *Machine) reportOrGiveUp(now core.Instant, a *attempt) {
-	if a.phase == reporting {
+	if a.isReported() {
 		m.report(now, a)
 		return
 	}

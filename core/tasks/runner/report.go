@@ -64,11 +64,9 @@ func (m *Machine) kept(now core.Instant, a *attempt) {
 	}
 	m.move(a, reporting)
 	m.changed()
-	if a.result.Good() {
-		m.reportsDue = core.Earlier(m.reportsDue, a.again) // the first report is out
-		return
+	if !a.sent {
+		m.report(now, a)
 	}
-	m.report(now, a)
 }
 
 // report tells how an attempt ended, and when to tell it again.
@@ -76,6 +74,7 @@ func (m *Machine) report(now core.Instant, a *attempt) {
 	if a.phase == reporting && !a.kept && a.seq == 0 {
 		m.keepEnd(a) // nobody has heard the first report
 	}
+	a.sent = true
 	a.wait = min(max(2*a.wait, reportFirst), reportMost)
 	a.again = now.Add(a.wait + m.opt.Overload.Slack())
 	m.reportsDue = core.Earlier(m.reportsDue, a.again)
@@ -85,7 +84,7 @@ func (m *Machine) report(now core.Instant, a *attempt) {
 // acked forgets an attempt whose end everybody knows.
 func (m *Machine) acked(now core.Instant, f core.Fence) {
 	a, ok := m.find(f)
-	if !ok || a.phase != reporting && (a.phase != ending || a.wait == 0) {
+	if !ok || !a.isReported() {
 		return
 	}
 	if !a.kept { // the log has the end before the journal
@@ -99,7 +98,7 @@ func (m *Machine) acked(now core.Instant, f core.Fence) {
 // newLeader repeats everything that a leader should know.
 func (m *Machine) newLeader(now core.Instant) {
 	for _, a := range m.live {
-		if a.phase == reporting || a.phase == ending && a.wait > 0 {
+		if a.isReported() {
 			a.wait, a.again, m.reportsDue = 0, now, now
 		}
 	}
