@@ -174,9 +174,9 @@ func (n *Node) withoutSpared(silent []member.Row) []member.Row {
 	tracker := &n.agreement.repair
 	ping := tracker.StartPings(n.now)
 	return slices.DeleteFunc(silent, func(row member.Row) bool {
-		heard, instance := n.presence.LastHeard(row.ID)
+		answered, instance := n.presence.LastAnswer(row.ID)
 		refused := row.Why == wire.ReasonRefused && instance <= row.Instance
-		if !tracker.Spares(n.now, heard, refused) {
+		if !tracker.Spares(n.now, answered, refused) {
 			return false
 		}
 		if ping {

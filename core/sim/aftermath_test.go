@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
 	"hb/core/locks/hold"
 	"hb/core/locks/lock"
 	"hb/core/node/locks"
@@ -209,4 +210,36 @@ func TestAThawedLeaderTakesNoTaskFromAMember(t *testing.T) {
 	if got := w.Task(id).Attempts; len(got) != 1 || got[0].Outcome != "" {
 		t.Errorf("the attempts are %v, want one that is open", got)
 	}
+}
+
+// A task succeeds between two leaders, on a member whose disk hangs for longer than a task may take to start.
+func TestANewLeaderGetsAResultThatWaitsForADisk(t *testing.T) {
+	onManySeeds(t, 4, func(d *failovers, hosts []int) {
+		w := d.w
+		id := w.mintTask()
+		spec := &wire.Spec{Argv: []string{Work, "2s"}, On: w.hosts[hosts[3]].name}
+		answer[tasks.Submitted](t, w, w.Ask(hosts[0], tasks.Submit{Task: id, Spec: spec}))
+		d.wait(1800 * time.Millisecond)
+		w.StallDisk(hosts[3], 20*time.Second)
+		w.PowerCut(hosts[0])
+		d.within("the task succeeds", w.now, 8*time.Second, func() bool { return w.Task(id).GetStatus() == ledger.Succeeded })
+	})
+}
+
+// The majority is gone because one voter is off and another is deaf. That one is heard all along.
+func TestADeafMemberHasTimeToReturnAfterARepair(t *testing.T) {
+	onManySeeds(t, 3, func(d *failovers, hosts []int) {
+		w := d.w
+		w.PowerCut(hosts[1])
+		for _, from := range hosts[1:] {
+			w.network.links[from][hosts[0]] = Link{NoUDP: true, NoTCP: true}
+		}
+		d.wait(6*time.Second + d.upTo(4*time.Second))
+		w.Restart(hosts[1])
+		stayUp(w, hosts[:1], 3*time.Second)
+		for _, from := range hosts[1:] {
+			w.network.links[from][hosts[0]] = Link{}
+		}
+		stayUp(w, hosts[:1], 7*time.Second)
+	})
 }

@@ -207,6 +207,7 @@ func (o *oracle) judgeLoss(fence core.Fence, why string) {
 	ended := func(b blow) bool { return b.host == k.host && b.kind.endsNode() }
 	switch {
 	case o.machines[k.host].down >= began, slices.ContainsFunc(o.faults.since(began), ended):
+	case o.machines[k.host].excuse > 0: // it could have been put down
 	case k.Spec.Leased() && o.mayExpire(k.host, core.Lease, began):
 	default:
 		o.w.fail("a healthy machine keeps its tasks", "n%d loses task %s, which began at %v: %s", k.host+1, k.Task, k.begin, why)

@@ -82,8 +82,8 @@ func (t *Tracker) CountFrom(began core.Instant) core.Instant {
 	return began
 }
 
-// Spares reports whether a silent member must stay up for now. Heard is when the node last heard
-// it, or 0. Refused means that the member's machine refuses connections.
+// Spares reports whether a silent member must stay up for now. Heard is when it last answered
+// this node, or 0. Refused means that the member's machine refuses connections.
 func (t *Tracker) Spares(now, heard core.Instant, refused bool) bool {
 	// A member that was heard as an outage ended has failed since, and gets no allowance.
 	silent := heard.Add(minOutage)

@@ -67,9 +67,9 @@ type Part struct {
 type contact struct {
 	ever     bool
 	answered core.Instance // the latest that has shown that it hears this node
+	answer   core.Instant  // when it last showed that
 	frame    core.Instant  // the last one; 0: none
-	last     core.Instant  // when a frame or datagram last came
-	instance core.Instance // that has sent it
+	instance core.Instance // the one that was heard last
 }
 
 // New returns a Part that has heard nobody.
@@ -83,13 +83,18 @@ func (p *Part) HeardDatagram(packet *wire.Packet) {
 	c.instance = packet.Instance
 	if packet.Kind == wire.KindAck {
 		c.answered = packet.Instance
+		c.answer = p.view.Now()
 	}
 	p.record(packet.From, c)
 }
 
 // HeardFrame records a frame of a member, which may have come through a relay.
 func (p *Part) HeardFrame(id core.NodeID, instance core.Instance) {
-	p.record(id, contact{frame: p.view.Now(), answered: instance, instance: instance})
+	c := contact{frame: p.view.Now(), answer: p.view.Now(), answered: instance, instance: instance}
+	if row, _ := p.view.Table().Get(id); row.Status != core.Alive && row.Why == wire.ReasonRefused && instance <= row.Instance {
+		c.answer = p.heard[id].answer // its kernel may be sending what an ended process has written
+	}
+	p.record(id, c)
 }
 
 // record stores a contact if it is with another member.
@@ -107,7 +112,6 @@ func (p *Part) record(id core.NodeID, c contact) {
 	}
 	first := c.answered > p.heard[id].answered
 	c.ever = true
-	c.last = p.view.Now()
 	p.heard[id] = c
 	if first {
 		p.host.Answered(id)
@@ -130,9 +134,10 @@ func (p *Part) firstPingDelay(id core.NodeID, instance core.Instance) time.Durat
 // HasAnswered reports whether a start of a member has shown that messages pass in both directions.
 func (p *Part) HasAnswered(row member.Row) bool { return p.heard[row.ID].answered >= row.Instance }
 
-// LastHeard returns when a member was last heard, or 0, and which of its starts that was.
-func (p *Part) LastHeard(id core.NodeID) (core.Instant, core.Instance) {
-	return p.heard[id].last, p.heard[id].instance
+// LastAnswer returns when a member last showed that messages pass in both directions, or 0. It also
+// returns the start of the member that was heard last.
+func (p *Part) LastAnswer(id core.NodeID) (core.Instant, core.Instance) {
+	return p.heard[id].answer, p.heard[id].instance
 }
 
 // Left forgets a member that has left.

@@ -52,4 +52,14 @@ var aftermathBugs = []bug{
 		"return c.GetSubmit().GetSpec().GetExec()",
 		"return false",
 	}}}, "TestAnAbandonedExecDoesNotStartWhenTheLeaderThaws"},
+	{mutant{"after: a result waits for a hung disk", []change{{
+		"core/tasks/runner/attempt.go",
+		"	if a.isReported() || ",
+		"	if a.phase == reporting || ",
+	}}}, "TestANewLeaderGetsAResultThatWaitsForADisk"},
+	{mutant{"after: a deaf member counts as returned", []change{{
+		"core/node/presence/presence.go",
+		"	c.instance = packet.Instance\n",
+		"	c.instance = packet.Instance\n	c.answer = p.view.Now()\n",
+	}}}, "TestADeafMemberHasTimeToReturnAfterARepair"},
 }
