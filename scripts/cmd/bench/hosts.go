@@ -98,10 +98,13 @@ func removeHosts(hosts []*host) error {
 	if hosts[0].onLoopback() {
 		return nft("delete table ip bench")
 	}
+	// The kernel would delete the ports with their namespaces, but too late for the next figure.
+	ports := ""
 	for _, h := range hosts {
-		h.netns.Close()
+		defer h.netns.Close()
+		ports += "link set " + h.port + " group 1\n"
 	}
-	return ip("link del cable0\nlink del br0\nlink del br1\n")
+	return ip(ports + "link del group 1\nlink del cable0\nlink del br0\nlink del br1\n")
 }
 
 // newNamespace makes a network namespace with nothing in it.
