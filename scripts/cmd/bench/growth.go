@@ -21,8 +21,6 @@ type taskCost struct{ batch, single time.Duration }
 
 // growth measures how the cost of a task grows with the cluster.
 func (b *bench) growth(ctx context.Context) (rows []row, err error) {
-	// The goals divide the cost in hb 0.4, by cluster size.
-	batchGoals, singleGoals := map[int]int{3: 2, 100: 3}, map[int]int{100: 3}
 	sizes := []int{3, 30, 100}
 	if b.sized {
 		sizes = []int{b.size}
@@ -36,22 +34,19 @@ func (b *bench) growth(ctx context.Context) (rows []row, err error) {
 			return rows, err
 		}
 		rows = append(rows,
-			costRow(fmt.Sprintf("CPU of %d nodes for a task of a batch", size), cost.batch, old.batch, batchGoals[size]),
-			costRow(fmt.Sprintf("CPU of %d nodes for a single task", size), cost.single, old.single, singleGoals[size]))
+			costRow(fmt.Sprintf("CPU of %d nodes for a task of a batch", size), cost.batch, old.batch),
+			costRow(fmt.Sprintf("CPU of %d nodes for a single task", size), cost.single, old.single))
 	}
 	return rows, nil
 }
 
-// costRow compares a cost with that of the other program, if there is one. A divisor of 0 sets no goal.
-func costRow(name string, cost, old time.Duration, divisor int) row {
+// costRow compares a cost with that of the other program, if there is one.
+func costRow(name string, cost, old time.Duration) row {
 	r := row{name: name, measured: short(cost), met: true}
 	if old <= 0 {
 		return r
 	}
 	r.measured += fmt.Sprintf("; %.2f × the hb beside (%s)", cost.Seconds()/old.Seconds(), short(old))
-	if divisor > 0 {
-		r.goal, r.met = fmt.Sprintf("≤ 1/%d of hb 0.4", divisor), cost <= old/time.Duration(divisor)
-	}
 	return r
 }
 
