@@ -103,6 +103,9 @@ func removeHosts(hosts []*host) error {
 	for _, h := range hosts {
 		defer h.netns.Close()
 		ports += "link set " + h.port + " group 1\n"
+		if strings.HasPrefix(h.bridge, h.port) { // see host.delay
+			ports += "link del " + h.bridge + "\n"
+		}
 	}
 	return ip(ports + "link del group 1\nlink del cable0\nlink del br0\nlink del br1\n")
 }

@@ -35,7 +35,7 @@ func (b *bench) withSites(ctx context.Context, measure func(context.Context, *si
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, s.removeNetwork()) }()
+	defer func() { err = errors.Join(err, removeHosts(s.hosts)) }()
 	if err := s.onEachHost("route change 10.77.0.0/16 dev eth0 congctl cubic\n"); err != nil {
 		return nil, err
 	}
@@ -59,17 +59,6 @@ func (b *bench) withSites(ctx context.Context, measure func(context.Context, *si
 		return nil, err
 	}
 	return measure(ctx, s)
-}
-
-// removeNetwork deletes the ports at once, so that the next figure can use their names.
-func (s *sites) removeNetwork() (err error) {
-	for _, h := range s.hosts {
-		err = errors.Join(err, ip("link del "+h.port+"\n"))
-		if strings.HasPrefix(h.bridge, h.port) { // see host.delay
-			err = errors.Join(err, ip("link del "+h.bridge+"\n"))
-		}
-	}
-	return errors.Join(err, removeHosts(s.hosts))
 }
 
 // onEachHost carries out commands of ip(8) on all hosts.
