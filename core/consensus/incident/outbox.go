@@ -117,7 +117,7 @@ func (b Outbox) HasTrue() bool {
 	return slices.ContainsFunc(b, func(alert *wire.OwedAlert) bool { return !IsStale(alert) })
 }
 
-// RepeatAfter adds an alert that was sent, and is to be sent again if an open task delivers older news.
+// RepeatAfter keeps a sent alert, to send it again if the given open task delivers an older alert after it.
 func (b Outbox) RepeatAfter(alert *wire.OwedAlert, task []byte) Outbox {
 	if b.Waiting(Job(alert.Job)) != nil {
 		return b
@@ -125,8 +125,8 @@ func (b Outbox) RepeatAfter(alert *wire.OwedAlert, task []byte) Outbox {
 	return append(slices.Clone(b), &wire.OwedAlert{Job: alert.Job, Machines: alert.Machines, Cause: alert.Cause, AwaitsTask: task})
 }
 
-// Release ends the wait of RepeatAfter for a task. If that may have delivered its news, the alert is due
-// at the Unix time now. Otherwise it is dropped.
+// Release ends the wait that RepeatAfter began for a task. If the task may have delivered its older alert, the
+// kept alert is due at the Unix time now. Otherwise the kept alert is dropped.
 func (b Outbox) Release(task []byte, delivered bool, now int64) Outbox {
 	old := b.find(func(alert *wire.OwedAlert) bool { return bytes.Equal(alert.AwaitsTask, task) })
 	switch {

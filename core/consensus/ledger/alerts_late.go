@@ -8,8 +8,8 @@ import (
 	"hb/core/wire"
 )
 
-// An alert that was given up on a silent machine may still deliver its news. Its late result is the only
-// sign of that. The outboxes have forgotten the job by then, so this file reads the alerts' tasks.
+// An alert task that was given up on a silent machine may still deliver its alert, which only its late result
+// reveals. The outboxes have forgotten the job by then, so this file reads the alerts' tasks.
 
 // correctLate repeats the newer alerts that contradict a task or an element whose result has come late.
 func (a alerts) correctLate(t *wire.Task, r *wire.Result) {
@@ -46,8 +46,8 @@ func (a alerts) correctLate(t *wire.Task, r *wire.Result) {
 	}
 }
 
-// sentSince returns, by schedule, the latest runs that contradict a run of own. It omits those that a
-// still newer alert contradicts in turn.
+// sentSince returns, by schedule, the latest runs that contradict the run late of the schedule own. It omits
+// runs that a still newer alert contradicts in turn.
 func (a alerts) sentSince(late *wire.Task, own *wire.Schedule) map[string]*wire.Task {
 	job := eventVariable(late.Spec, EnvEventName)
 	sent := map[string]*wire.Task{}

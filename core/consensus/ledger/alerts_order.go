@@ -8,9 +8,9 @@ import (
 // This file makes sure that the last message about a job is the true one. An alert contradicts an earlier
 // one of the same owner if only one of the two says that the job has recovered.
 //
-// The dispatcher lets an alert wait a while for those that it contradicts. When it starts nevertheless, the
-// queued ones are cancelled. A running one may be a repair, and is left alone. If it outlasts the true
-// alert, that is sent again.
+// The dispatcher briefly delays a new alert while older alerts that it contradicts are open. When the new
+// alert starts, older queued alerts are cancelled. An older running alert is left alone, because its command
+// may be a repair. If it ends after the new alert, the new alert is sent again.
 
 // Contradicted returns the open tasks of the false alerts that a queued alert, or an element of one, contradicts.
 func (r Runs) Contradicted(t *wire.Task) []*wire.Task {
@@ -18,7 +18,7 @@ func (r Runs) Contradicted(t *wire.Task) []*wire.Task {
 }
 
 func (a alerts) contradictedBy(t *wire.Task) []*entry {
-	if t.Cause == 0 || !a.followsState() { // no event has made it
+	if t.Cause == 0 || !a.followsState() { // without a cause, the task is not an alert
 		return nil
 	}
 	run := a.state.tasks.taskOf(t).task
@@ -51,7 +51,7 @@ func (a alerts) contradicted(sc *wire.Schedule, alert *wire.OwedAlert, run *wire
 	return runs
 }
 
-// cancelOvertaken cancels the queued alerts that the task which a command has just assigned contradicts.
+// cancelOvertaken cancels the queued alerts that are contradicted by o.Task, which was just assigned.
 func (a alerts) cancelOvertaken(o *Outcome) {
 	if o.Verdict != nil {
 		return
@@ -64,8 +64,8 @@ func (a alerts) cancelOvertaken(o *Outcome) {
 	}
 }
 
-// keepLastWord keeps an alert of the schedule at an index, which the task t has sent, while an alert that
-// it contradicts is still running.
+// keepLastWord keeps an alert that task t has sent in the outbox of schedule i, if an older alert that it
+// contradicts is still running. The kept alert can then be sent again.
 func (a alerts) keepLastWord(i int, alert *wire.OwedAlert, t *wire.Task) {
 	if !a.followsState() || t.Status != Succeeded || incident.IsStale(alert) {
 		return

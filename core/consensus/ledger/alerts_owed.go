@@ -27,7 +27,7 @@ func (a alerts) owes() bool { return a.state.features >= core.FeaturesOwedAlerts
 
 func (a alerts) followsState() bool { return a.state.features >= core.FeaturesTrueAlerts }
 
-// ignoresNews reports whether a pause makes a schedule lose its alerts, instead of owing them.
+// ignoresNews reports whether a schedule is paused and drops its alerts, instead of sending them after the pause.
 func (a alerts) ignoresNews(sc *wire.Schedule) bool { return sc.Paused && !a.followsState() }
 
 func outboxOf(sc *wire.Schedule) incident.Outbox { return sc.GetOwed() }
@@ -291,7 +291,7 @@ func (a alerts) replaced(sc, old *wire.Schedule) {
 			sc.Owed = append(sc.Owed, alert)
 		}
 	}
-	if a.followsState() { // the new definition may be the repair
+	if a.followsState() { // the new definition may fix what made the alert fail
 		sc.Owed = outboxOf(sc).Hasten(a.state.wall)
 	}
 }

@@ -66,7 +66,7 @@ func (s *State) split(spec *wire.Spec) (targets []core.NodeID, missing []*wire.M
 	return s.splitAmong(spec, false)
 }
 
-// splitAmong is like split. With restarting, members that have announced a restart count as up.
+// splitAmong is like split. If restarting is set, members that have announced a restart count as up.
 func (s *State) splitAmong(spec *wire.Spec, restarting bool) (targets []core.NodeID, missing []*wire.Missing) {
 	if !spec.All {
 		return make([]core.NodeID, s.opens(spec)), nil

@@ -65,7 +65,7 @@ func (g Outages) awaited(spec *wire.Spec, target uint64) []*wire.Agreed {
 		return []*wire.Agreed{m}
 	}
 	if id, up := g.Of.directory.UpByName(spec.On); up && g.whyAway(g.Of.directory.Find(id)) == "" {
-		return nil // this spares the search below in the usual case
+		return nil // fast path for the usual case
 	}
 	for _, m := range serving(g.Of.Directory(), spec) {
 		if g.whyAway(m) == "" && Objection(spec, m) == "" {
@@ -103,8 +103,8 @@ func (g Outages) Stranded(sc *wire.Schedule) (waiting, silent []core.TaskID) {
 	return waiting, silent
 }
 
-// after returns the Unix time d after since. If the log's clock has been set back to before since, that
-// time has long passed.
+// after returns the Unix time since+d. If the log's clock has been set back to before since, it returns 0, so
+// that the deadline counts as passed.
 func (g Outages) after(since int64, d time.Duration) int64 {
 	if g.Of.wall < since-int64(leaderSkew) {
 		return 0
@@ -140,7 +140,7 @@ func (g Outages) Due(now int64, unfit []uint64) bool {
 // review carries out a Release with Outages.
 func (g Outages) review(o *Outcome, unfit []uint64) {
 	for _, run := range g.openRuns() {
-		if o.made >= maxMade/2 { // the next Release goes on, so that no alarm exceeds the budget of this one
+		if o.made >= maxMade/2 { // leave this command's budget for alarms; the next Release continues
 			return
 		}
 		// Each step can end runs.

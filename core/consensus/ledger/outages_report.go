@@ -23,8 +23,8 @@ const (
 	UnfitAfter = strandedAfter
 )
 
-// silenceNotice returns the record by which alarms learn of a run on silent machines, or nil if there is
-// nothing new to report. It is the run as if it had ended as unknown, and it is never stored.
+// silenceNotice returns the record that alarms receive for a run on silent machines, or nil if there is
+// nothing new to report. The record shows the run as ended with the status unknown, and is never stored.
 func (g Outages) silenceNotice(run *entry, now int64) *wire.Task {
 	var silent []*wire.Missing
 	var names []string
@@ -91,8 +91,8 @@ func (g Outages) reportSilence(o *Outcome, run *entry) {
 	o.byNonAdmin = false
 }
 
-// unreportedWait returns why a run is to be reported that waits for nothing but machines which have been
-// away for a minute, or "". The dispatcher ends such elements of --all sooner.
+// unreportedWait returns the reason to report a run that waits only for machines which have been away for a
+// minute, or "". It skips runs with --all, because the dispatcher ends their waiting elements sooner.
 func (g Outages) unreportedWait(run *entry, now int64, unfit []uint64) string {
 	t := run.task
 	if t.WaitReported || t.Spec.All || isActive(run) {
@@ -102,7 +102,7 @@ func (g Outages) unreportedWait(run *entry, now int64, unfit []uint64) string {
 	if !known || !g.covers(sc, t.Spec) || !belongsTo(t, sc.Spec) {
 		return ""
 	}
-	if sc.Paused || sc.OverdueAfterNanos != 0 { // the latter states how long a run may wait
+	if sc.Paused || sc.OverdueAfterNanos != 0 { // OverdueAfterNanos sets its own limit on the wait
 		return ""
 	}
 	machines := g.awaited(t.Spec, 0)
@@ -154,7 +154,7 @@ func (g Outages) lacksMachine(sc *wire.Schedule) bool {
 		return !reachable(g.Of.Directory(), sc.Spec)
 	}
 	if machines := g.awaited(last.Spec, 0); len(machines) > 0 {
-		// reportWait makes the first report. Later ones reach the alerts that have missed it.
+		// reportWait makes the first report. Later reports reach the alerts that missed the first.
 		return last.WaitReported || slices.ContainsFunc(machines, directory.IsWorker)
 	}
 	return !reachable(g.Of.Directory(), last.Spec)

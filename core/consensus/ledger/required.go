@@ -10,11 +10,11 @@ import (
 	"hb/core/wire"
 )
 
-// A run that stops at a failure also stops at a dead machine that --on names singly (Spec.Required). Such a
-// machine is listed as missing, and counts as one failure for the machines after it in the list. Failures
-// are never taken back, so their elements are cancelled as soon as the limit is certain.
+// A run that stops at a failure also stops at a dead machine that --on names individually (Spec.Required). The
+// dead machine is listed as missing, and counts as one failure for the machines after it in the list. The
+// count never falls, so the elements of those machines are cancelled once they are sure to hit the limit.
 
-// Requires reports whether it counts as a failure of a task if the machine is dead at its turn.
+// Requires reports whether a task counts a failure if node is dead at its turn.
 func Requires(spec *wire.Spec, node core.NodeID) bool {
 	stopsAtFailure := spec.Parallel > 0 && FailureLimit(spec) > 0
 	return stopsAtFailure && !spec.SkipDown && slices.Contains(spec.Required, uint64(node))

@@ -19,7 +19,8 @@ func inOrder(t *testing.T) (*book, *wire.Spec) {
 	return b, s
 }
 
-// runQueued runs the queued elements of task 1 in order, and returns their number. It fails on one member.
+// runQueued runs the queued elements of task 1 in order, and returns their number. The element on the member
+// failing fails.
 func (b *book) runQueued(failing uint64) (ran int) {
 	for n := uint32(1); n <= b.task(1).Elements; n++ {
 		e := b.kid(1, n)

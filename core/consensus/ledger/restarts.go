@@ -12,7 +12,7 @@ import (
 // A run with --no-queue or --all does not wait for a machine that is down. This file makes one exception:
 // a run of a schedule waits for a member that has announced a restart, so that an upgrade drops no run.
 
-// restartWait is how long such a run waits.
+// restartWait is how long a scheduled run waits for a restarting member.
 const restartWait = time.Minute
 
 // isRestarting reports whether a member, which may be nil, is down and has said that it will be back.
@@ -86,7 +86,7 @@ func (g Outages) endExpired(o *Outcome, run *entry) {
 	s := g.Of
 	for _, e := range g.expiredParts(run, s.wall) {
 		switch {
-		case e.status() != Queued: // it has ended with an earlier one
+		case e.status() != Queued: // ending an earlier element has ended this element, too
 		case e.task.Target != 0:
 			s.unreached(o, e, revise(e.task), directory.Down)
 		default:

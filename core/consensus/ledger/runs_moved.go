@@ -6,12 +6,12 @@ import (
 	"hb/core/wire"
 )
 
-// This file frees a schedule that is moved or removed from the runs on its former machines, if those are away.
+// This file ends the runs of a moved or removed schedule that wait for former machines which are down or unfit.
 
-// reasonMoved is why such a run is cancelled.
+// reasonMoved is the reason of a run that is cancelled because its schedule was moved.
 const reasonMoved = "its schedule was moved to other machines"
 
-// selects reports whether a task is meant for a machine, be that up or not.
+// selects reports whether a task is meant for a machine, whether or not the machine is up.
 func selects(spec *wire.Spec, m *wire.Agreed) bool {
 	if len(spec.Among) > 0 && !slices.Contains(spec.Among, m.Row.Id) {
 		return false
@@ -38,13 +38,13 @@ func (g Outages) hasLeft(t *wire.Task, m *wire.Agreed) bool {
 		return false
 	}
 	if !ByAdmin(sc.Spec) && (provenance{g.Of}).closedWaiter(run) != nil {
-		return false // an ordinary user must not release that task
+		return false // an ordinary user must not release the task that waits for the run
 	}
 	return g.hasMoved(sc, t, []*wire.Agreed{m})
 }
 
-// freeSchedule ends what a run has on machines that are away, if a command has moved or removed its schedule.
-// A run that may still be running there outlasts a removal.
+// freeSchedule ends the parts of a run on machines that are away, if a command has moved or removed the run's
+// schedule. A removal does not end parts that may still be running.
 func (g Outages) freeSchedule(o *Outcome, run *entry) {
 	if run.task == nil || !Runs(g).endsOutdated() {
 		return
@@ -69,7 +69,8 @@ func samePlace(a, b *wire.Spec) bool {
 	return sameNames && a.All == b.All && slices.Equal(a.Where, b.Where)
 }
 
-// endMoved ends the parts of a run that are queued for machines which are away, if the schedule has left those.
+// endMoved ends the parts of a run that are queued for machines which are away, if the run's schedule was
+// removed or moved to other machines.
 func (g Outages) endMoved(o *Outcome, run *entry) {
 	if run.task.GetSchedule() == "" {
 		return
@@ -83,7 +84,7 @@ func (g Outages) endMoved(o *Outcome, run *entry) {
 	}
 	for _, e := range g.waitingParts(run) {
 		t := e.task
-		if t == nil { // it has ended with an earlier one
+		if t == nil { // ending an earlier element has ended this element, too
 			continue
 		}
 		if known && !g.hasMoved(sc, t, g.awaited(t.Spec, t.Target)) {

@@ -8,8 +8,8 @@ import (
 	"hb/core/wire"
 )
 
-// This file decides how a run ends that a change of its schedule has outdated. Such a run gets no further
-// attempt, but what has gone wrong in it still counts as a failure.
+// This file decides how a run ends after a change of its schedule has made it outdated. An outdated run gets
+// no further attempt, but its earlier failures still count.
 
 // reasonNotRepeated begins the reason of an outdated run whose attempt was interrupted.
 const reasonNotRepeated = "interrupted, and not repeated because "
@@ -37,7 +37,7 @@ func (r Runs) isStaleAlert(run *wire.Task) bool {
 	return incident.IsStale(outboxOf(sc).SentBy(run.Id))
 }
 
-// outdatedEnd returns how a queued run or element ends that gets no further attempt.
+// outdatedEnd returns the final status, reason and result of a queued run or element that gets no further attempt.
 func (r Runs) outdatedEnd(o *Outcome, t *wire.Task, why string) (status, reason string, result *wire.Result) {
 	switch {
 	case !r.endsOutdated() || r.isStaleAlert(r.Of.tasks.taskOf(t).task):
@@ -54,7 +54,7 @@ func (r Runs) outdatedEnd(o *Outcome, t *wire.Task, why string) (status, reason 
 	return Cancelled, cancelledBy(o.By) + ": " + why, nil
 }
 
-// lastFailure returns the result of a task's last failed attempt. It has no output.
+// lastFailure returns the result of a task's last failed attempt. The result has no output.
 func lastFailure(t *wire.Task) *wire.Result {
 	for _, a := range slices.Backward(t.Attempts) {
 		if a.Outcome == Ended && a.Result != nil {
@@ -89,7 +89,7 @@ func (r Runs) cancelOrphans(o *Outcome, delayed []*entry) {
 	s := r.Of
 	subject := o.Task
 	for _, e := range delayed {
-		if e.status() != Queued { // it has ended with an earlier one
+		if e.status() != Queued { // ending an earlier entry has ended this entry, too
 			continue
 		}
 		run := s.tasks.taskOf(e.task)

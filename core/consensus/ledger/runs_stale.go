@@ -163,7 +163,7 @@ func (r Runs) cancelIfStale(o *Outcome, e *entry) {
 // does so. Only an administrator may end a run for which a task with --user waits.
 func (r Runs) admitEnd(c *wire.Command, run *entry) bool {
 	p := provenance{r.Of}
-	// Without a user, hb carries out an earlier change. That was an administrator's unless the run is tainted.
+	// A command without a user carries out an earlier change, which an administrator made unless the run is tainted.
 	forAdmin := r.endsOutdated() && c.GetUser() == "" && !isTainted(run.task)
 	if !c.GetAdmin() && !forAdmin && p.closedWaiter(run) != nil {
 		return false
