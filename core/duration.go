@@ -43,7 +43,7 @@ func ParseDuration(text string) (time.Duration, error) {
 	return sum, nil
 }
 
-// ErrLongDuration is wrapped by the error of ParseDuration for more than a time.Duration can hold.
+// ErrLongDuration is the error that ParseDuration wraps if a value overflows time.Duration.
 var ErrLongDuration = errors.New("longer than the limit of 292 years")
 
 // isWellFormed reports whether a number and a unit make a duration, of whatever size.

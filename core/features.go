@@ -175,7 +175,7 @@ const (
 	FeaturesStaleRetries Features = 12 // a run is not retried once its schedule is removed, or has another command
 )
 
-// What came with level 13 for alerts and schedules.
+// These features of alerts and schedules need level 13.
 const (
 	FeaturesPinnedRuns   Features = 13 // scheduled runs outlast an outage or a restart of their machine, and are reported meanwhile
 	FeaturesOutdatedRuns Features = 13 // a changed schedule hides no failure, repeats no old command, and waits for no former machine

@@ -39,7 +39,8 @@ type LeaseQuestions struct {
 	sent map[uint64]Instant
 }
 
-// NewLeaseQuestions has none under way and none due. Next numbers the questions.
+// NewLeaseQuestions returns a LeaseQuestions with no question pending or due. The function next numbers the
+// questions.
 func NewLeaseQuestions(next func() uint64) LeaseQuestions {
 	return LeaseQuestions{Due: Never, next: next, sent: map[uint64]Instant{}}
 }

@@ -17,7 +17,7 @@ func (c *Call) WarnOfExclusions(cl *client.Client, list string) {
 	}
 	members, err := Ask(c, cl.Members)
 	if err != nil {
-		return // the request that follows reports it
+		return // the command's next request reports the error
 	}
 	if doubt := doubtExclusions(list, MachinesOfPool(members, c.String("pool"))); doubt != "" {
 		c.Warn(doubt, "a ! covers one name, range or pattern, and is clearest at the end of the list; hb exec --dry-run shows what a list selects")
@@ -35,7 +35,7 @@ func doubtExclusions(list string, machines []api.Member) string {
 		word, excludes := strings.CutPrefix(part, "!")
 		matches[i], _ = SelectListed(word, machines)
 		if len(matches[i]) == 0 {
-			return "" // the request that follows refuses it
+			return "" // the command's next request rejects the list
 		}
 		for _, id := range matches[i] {
 			if excludes {

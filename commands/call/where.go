@@ -30,7 +30,7 @@ func (c *Call) WarnOfConditions(cl *client.Client, where []string) {
 				return
 			}
 			why, hint := doubtCondition(w, list)
-			// Elsewhere, a list in --on could turn one task into one for each machine.
+			// Only hb exec gets this hint. In other commands, a list in --on could turn one task into one for each machine.
 			runsOnAll := c.Name() == "hb exec" && !c.IsSet("on")
 			if runsOnAll && HasMember(list, w.Value) {
 				hint = fmt.Sprintf("to leave a machine out by name, add --on '!%s'", w.Value)
@@ -74,7 +74,7 @@ func doubtCondition(w hostlist.Condition, list *api.Members) (why, hint string) 
 	return "", ""
 }
 
-// isNearMiss reports whether two values differ only by a typing mistake, by case, or by their ends.
+// isNearMiss reports whether two values differ only by a typo or by case, or one is a prefix of the other.
 func isNearMiss(a, b string) bool {
 	a = strings.ToLower(a)
 	b = strings.ToLower(b)

@@ -90,7 +90,7 @@ func printExecTargets(c *call.Call, e *api.Explanation) error {
 	return err
 }
 
-// wouldRun reports whether a task with --all would run on a candidate, now or once that has room.
+// wouldRun reports whether a task with --all would run on a candidate, now or once the candidate has room.
 func wouldRun(m api.Candidate) bool { return m.Why == nil || m.Completion != nil }
 
 // describeTargets describes the members on which a task with --all would run.

@@ -127,7 +127,7 @@ func lastNamed(ctx context.Context, cl *client.Client, name string, notFound err
 	return cl.Task(ctx, page.Tasks[0].ID)
 }
 
-// isUnanswered reports whether an error leaves open if a name exists.
+// isUnanswered reports whether err means that a lookup got no answer, so the name may still exist.
 func isUnanswered(err error) bool {
 	return client.IsTemporary(err) || errors.Is(err, core.CodeError(core.CodeIO)) || errors.Is(err, context.Canceled)
 }

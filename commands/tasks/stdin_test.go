@@ -26,8 +26,8 @@ func typeLine(t *testing.T, shell, line string, want int) string {
 	return got
 }
 
-// enterScripts starts a node, and changes to a directory with scripts that call hb exec. It returns their
-// line for that, which needs no variables.
+// enterScripts starts a node, and changes to a directory with scripts that call hb exec. It returns the hb
+// exec command line of the scripts, which needs no variables.
 func enterScripts(t *testing.T) string {
 	hb, err := exec.LookPath("hb")
 	if err != nil {

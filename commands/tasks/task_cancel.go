@@ -95,7 +95,7 @@ func cancelBatch(c *call.Call, cl *client.Client, ids []string) error {
 	return failed
 }
 
-// maxUnanswered is after how many cancellations in a row without an answer hb gives up.
+// maxUnanswered is the number of consecutive unanswered cancellations after which hb gives up.
 const maxUnanswered = 3
 
 // runTaskCancel cancels each task, and continues after an error.
@@ -131,7 +131,7 @@ func runTaskCancel(c *call.Call) error {
 		if !console.EndsCommand(err) {
 			continue
 		}
-		// One such error may be an election. After several, each further ID would only wait as long.
+		// An election can cause one unanswered request. After several, the remaining IDs would probably time out, too.
 		unanswered++
 		if unanswered == maxUnanswered {
 			c.Console().Notef("hb: did not try to cancel %s, from %s on", render.Plural(len(rest), "more task"), render.Safe(rest[0]))

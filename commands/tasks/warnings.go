@@ -81,7 +81,7 @@ func warnOfIgnoredOrder(c *call.Call, cl *client.Client, spec *api.Spec) {
 	}
 	status, err := call.Ask(c, cl.Status)
 	switch {
-	case err != nil: // the request that follows reports it
+	case err != nil: // the command's next request reports the error
 	case status.Features.Cluster < int(core.FeaturesTurnOrder):
 		c.Warn("the machines do not take their turns in the order of --on until all members run hb 0.9",
 			"if the order matters, run one command for each machine")
@@ -91,7 +91,7 @@ func warnOfIgnoredOrder(c *call.Call, cl *client.Client, spec *api.Spec) {
 	}
 }
 
-// requiresDead reports whether a run that stops at a failure names a machine singly that is down.
+// requiresDead reports whether a run stops at a failure, and its --on lists a down machine by name or ID.
 func requiresDead(c *call.Call, cl *client.Client, spec *api.Spec) bool {
 	if spec.SkipDown || spec.MaxFailures < 0 {
 		return false

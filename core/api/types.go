@@ -445,7 +445,7 @@ type Output struct {
 	// Total is how many bytes the last attempt has printed, or 0 if they were not counted. Only the
 	// line with a Task that has ended has it.
 	Total uint64 `json:"total_bytes,omitempty"`
-	// Cut says in that line that the stream has not reached the end of the last attempt's output.
+	// Cut is set in the last line if the stream lacks the end of the last attempt's output.
 	Cut bool `json:"cut,omitempty"`
 }
 

@@ -9,8 +9,8 @@ import (
 	"hb/core/api"
 )
 
-// orderPatience is how long the events of an element wait for those of the element before it. The machine
-// of that one may have gone before its output was read.
+// orderPatience is how long an element's events wait for the previous element's events. The wait is limited
+// because the previous element's machine may go down before its output is read.
 const orderPatience = 5 * time.Second
 
 // An elementOrder keeps the events of elements that ran one after another from overtaking each other.

@@ -52,8 +52,8 @@ func (t *tails) isOfLastAttempt(task *api.Task) bool {
 	return n == 0 || task.Attempts[n-1].N == t.attempt
 }
 
-// endsDiffer reports whether a stream ends otherwise than the task's record says. That proves a
-// loss, whereas equal ends prove nothing.
+// endsDiffer reports whether the end of a stream differs from the tail in the task's record. A difference
+// proves that output was lost, but a match does not prove that it is complete.
 func (t *tails) endsDiffer(task *api.Task) bool {
 	if task.Result == nil {
 		return false

@@ -6,7 +6,7 @@ import (
 	"hb/core/wire"
 )
 
-// An outputCount follows a stream of a task's output, to tell whether that has reached its end.
+// An outputCount tracks the position in a stream of a task's output, to detect a missing end.
 type outputCount struct {
 	attempt   uint32 // of the last piece
 	offset    uint64 // where that piece ends in the attempt's output
@@ -25,8 +25,8 @@ func (c *outputCount) add(piece tasks.Output) (offset, gap uint64) {
 	return offset, gap
 }
 
-// isCut reports whether a task has ended, and the stream lacks the end of its last attempt's output.
-// The count in the record decides. Without one, the attempt's machine must have reported the end.
+// isCut reports whether a task has ended, and the stream lacks the end of its last attempt's output. It uses
+// the byte count in the record. Without a count, the attempt's machine must have reported the end.
 func (c *outputCount) isCut(t *wire.Task) bool {
 	if !ledger.IsFinal(t.Status) || len(t.Attempts) == 0 {
 		return false

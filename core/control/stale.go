@@ -35,8 +35,8 @@ func withStale(next http.Handler) http.Handler {
 	})
 }
 
-// staleIfAsked returns q as a stale read if the client has asked for those. One answer takes several reads,
-// and any of them that needs a quorum would fail it.
+// staleIfAsked returns q as a stale read if the request has ?stale=true. One response takes several reads, and
+// would fail without a quorum unless all of them are stale.
 func staleIfAsked(ctx context.Context, q node.Request) node.Request {
 	if ctx.Value(staleKey{}) == nil {
 		return q

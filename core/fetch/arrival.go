@@ -95,7 +95,7 @@ func (x *transfer) release() {
 // taken, it starts a copy instead, which is judged like any other file.
 func (a *arrival) hardLink() (done bool, err error) {
 	a.commits.Wait()
-	a.small = smallFiles{} // among many links, each would wait for a batch to close
+	a.small = smallFiles{} // stop batching, or each of many links would wait for a batch to close
 	first, err := a.relative(a.entry.SameAs)
 	if err != nil || !a.here[first] {
 		return false, core.Faultf(core.CodeBadInput, "%s is a hard link to %s, which was not fetched", a.source, a.entry.SameAs).WithHint("fetch it by its name")

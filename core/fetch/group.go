@@ -8,12 +8,13 @@ import (
 const (
 	// smallFile is the size up to which a sync costs more than writing the file.
 	smallFile = 64 << 10
-	// groupAfter is how many small files of a transfer are synced singly, so that a few wait for no others.
+	// groupAfter is the count of small files at which a transfer starts to batch syncs. Short transfers never wait
+	// for a batch.
 	groupAfter = 64
 	// maxBatch is the most files that are synced together.
 	maxBatch = 512
-	// descriptorShare is the limit on open files for each file of a batch. Two batches are open at a
-	// time, each file may keep a directory open, and several transfers may run.
+	// descriptorShare divides the limit on open files to give the batch size. Two batches are open at a time, each
+	// file may keep a directory open, and several transfers may run.
 	descriptorShare = 64
 )
 

@@ -8,9 +8,9 @@ import (
 	"hb/core/wire"
 )
 
-// leaseGiver returns the member that is asked for leases, or 0. A voter that has lost its link to
-// the leader knows none for a moment, although a relay may still reach it. To ask a former leader
-// is safe, because no majority confirms it.
+// leaseGiver returns the member to ask for leases, or 0. It falls back to the last known leader, which a relay
+// may still reach after the direct link has failed. Asking a deposed leader is safe, because no majority
+// confirms it.
 func (n *Node) leaseGiver() core.NodeID { return cmp.Or(n.leader().ID, n.lastLeader.ID) }
 
 // askLease sends a question about leases to the leader.

@@ -37,7 +37,7 @@ func classify(f *SendFrame, e *wire.Envelope) {
 		f.RenewsLock = f.Urgent
 		f.Bypass = f.Urgent
 	case *wire.Envelope_PathProbe:
-		f.Urgent = len(body.PathProbe.Padding) == 0 // a backlog must not pass for a loss of TCP
+		f.Urgent = len(body.PathProbe.Padding) == 0 // a backlog must not be mistaken for a TCP failure
 	case *wire.Envelope_Raft:
 		f.Urgent = isVoteOrHeartbeat(body.Raft)
 	}

@@ -8,7 +8,7 @@ import (
 	"hb/core/wire"
 )
 
-// A part that sends a verdict the way of a request gets nothing into the log, so its own tests fail.
+// A part that passes a verdict to Propose gets nothing into the log, so the part's own tests fail.
 func TestALeaderCannotProposeAVerdictAsARequest(t *testing.T) {
 	s := crowded(t)
 	for _, c := range []*wire.Command{

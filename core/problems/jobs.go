@@ -140,8 +140,8 @@ func (j *judge) schedules() {
 	}
 }
 
-// lastEndCounts reports whether the last run of a schedule has failed, and that still matters. It does
-// not if the run was an alert that has become false. Clusters that keep no runs cannot tell.
+// lastEndCounts reports whether the last run of a schedule has a failure to report. A failed alert that is no
+// longer true does not count, except in clusters that keep no history of runs.
 func lastEndCounts(s *api.Schedule) bool {
 	failed := s.Ended != nil && s.Ended.Status != api.Succeeded && s.Ended.Status != api.Cancelled
 	return failed && (s.Failing || len(s.Runs) == 0)

@@ -226,7 +226,7 @@ func TestANewLeaderGetsAResultThatWaitsForADisk(t *testing.T) {
 	})
 }
 
-// The majority is gone because one voter is off and another is deaf. That one is heard all along.
+// The majority is gone because one voter is off and another is deaf: it still sends packets, but receives none.
 func TestADeafMemberHasTimeToReturnAfterARepair(t *testing.T) {
 	onManySeeds(t, 3, func(d *failovers, hosts []int) {
 		w := d.w

@@ -16,7 +16,7 @@ import (
 // orphanLimit is how long the kernel tries to deliver the rest of a closed connection.
 const orphanLimit = 30 * time.Second
 
-// sendAside sends a frame on a side stream if it takes one, and reports whether that is its only way.
+// sendAside may send a frame on a side stream. It reports whether the frame must skip the main stream.
 func (n *network) sendAside(from, to *host, e node.SendFrame) (sent bool) {
 	if !n.is.Stragglers || to == nil || from.isWorker() || e.Via.IsValid() || !n.connects(from, to) {
 		return false

@@ -10,8 +10,8 @@ import (
 	"hb/netutil/window"
 )
 
-// The kernel does not signal acknowledgements, so a writer that waits for room asks for them. Its
-// pause is a quarter of the time that it has waited, within these bounds.
+// The kernel does not signal acknowledgements, so a writer that waits for room polls for them. The polling
+// interval is a quarter of the time that the writer has waited, within these bounds.
 const (
 	minPoll = 50 * time.Microsecond
 	maxPoll = window.Precision / 5
@@ -37,7 +37,7 @@ type hostWindow struct {
 // A flow is one connection's part of a window.
 type flow struct {
 	unacked int
-	// stuck is how many of them wait for a reader that has stalled, or on a broken path. They are in
+	// stuck is how many unacknowledged bytes wait for a reader that has stalled, or on a broken path. They are in
 	// no router's queue, so they take no room from other connections.
 	stuck int
 }
@@ -50,7 +50,7 @@ func newHostWindow() *hostWindow {
 
 func (h *hostWindow) now() time.Duration { return time.Since(h.created) }
 
-// await waits until c may write, and returns how many of the wanted bytes.
+// await waits until c may write, and returns how many of the wanted bytes it may write.
 func (h *hostWindow) await(c *pacedConn, want int) (int, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -115,8 +115,8 @@ func (h *hostWindow) leave(turn chan struct{}) {
 
 func (h *hostWindow) hasRoom(want int) bool { return h.window.Room() >= min(want, window.MinSize) }
 
-// isStuck reports whether a whole window waits for the reader of c. More would reach the link all at
-// once when that reader continues.
+// isStuck reports whether a whole window of data waits for the reader of c. Any further data would reach the
+// link in one burst when the reader continues.
 func (h *hostWindow) isStuck(c *pacedConn) bool {
 	f := h.flows[c]
 	return f != nil && f.stuck >= h.window.Size()
@@ -141,7 +141,7 @@ func (h *hostWindow) observe() {
 	o := window.Observation{Wall: time.Duration(time.Now().UnixNano())}
 	mostAcked := 0
 	for c, f := range h.flows {
-		granted := int(c.granted.Load()) // before the socket's queue, into which these bytes move
+		granted := int(c.granted.Load()) // read before the socket's queue, into which these bytes move
 		queued := unacknowledged(c.tcp)
 		info, err := tcpInfo(c.raw)
 		if err != nil || info.State == unix.BPF_TCP_CLOSE {

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// writeStep is how much is put together for one write: a record of TLS.
+// writeStep is the size of one write, which fills one TLS record.
 const writeStep = 16 << 10
 
 // outbound is a dialled connection, or the lack of one.
@@ -162,8 +162,8 @@ func (s *outbound) write(batch [][]byte, limit time.Duration) error {
 	}}, batch)
 }
 
-// A stepWriter calls renew before each writeStep bytes. A deadline that is set there ends a write
-// that has stalled, but not a long one on a slow link.
+// A stepWriter calls renew before each writeStep bytes. If renew extends the deadline, a stalled write times
+// out, but a long write on a slow link does not.
 type stepWriter struct {
 	to    io.Writer
 	renew func() error

@@ -80,8 +80,9 @@ type pacedConn struct {
 	granted atomic.Int64
 }
 
-// Pace returns conn with its writes limited by the window of its host. The Guard does that itself for
-// the connections that it secures. Loopback needs no limit, and a tunnel has that of its carrier.
+// Pace returns conn with its writes limited by the window of its host. The Guard does that itself for the
+// connections that it secures. Loopback needs no limit, and a tunnel is limited by the connection that carries
+// it.
 func (g *Guard) Pace(conn net.Conn) net.Conn {
 	if g == nil || remote(conn).Addr().IsLoopback() {
 		return conn

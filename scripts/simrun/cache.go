@@ -50,9 +50,9 @@ func Checksum(patterns ...string) (string, error) {
 	return fmt.Sprintf("%x", sum.Sum(nil)), nil
 }
 
-// cacheEntry returns the file for the output of a unit, or "" if that must not be cached.
+// cacheEntry returns the file for the output of a unit, or "" if the output must not be cached.
 func cacheEntry(dir string, u Unit, env []string) string {
-	if dir == "" || u.Inputs == "" || slices.Contains(env, "RAPID_SEED=0") { // that draws new cases
+	if dir == "" || u.Inputs == "" || slices.Contains(env, "RAPID_SEED=0") { // seed 0 draws new cases on each run
 		return ""
 	}
 	luck := slices.DeleteFunc(slices.Clone(env), func(v string) bool {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// The words of a Verdict.
+// These are the values of Verdict.Word.
 const (
 	Passed  = "PASSED"
 	Failed  = "FAILED"
@@ -49,7 +49,7 @@ func verdicts(r Result) (all []Verdict) {
 	return all
 }
 
-// Failure returns what a unit that has failed has printed, without the lines of tests that passed.
+// Failure returns the output of a failed unit, without the lines of tests that passed.
 func (r Result) Failure() string {
 	return fmt.Sprintf("%sFAIL: %s %s: %v\n", quietLine.ReplaceAllString(r.Output, ""), r.Name, strings.Join(slices.Concat(r.Env, r.Args), " "), r.Err)
 }

@@ -112,7 +112,7 @@ func (t Tests) list(p program) (units []Unit, err error) {
 func (t Tests) parts() int            { return cmp.Or(t.Parts, 8) }
 func (t Tests) partFlag(i int) string { return fmt.Sprintf("-part=%d/%d", i, t.parts()) }
 
-// otherParts returns the remaining units of a test whose first one has run only a share of its seeds.
+// otherParts returns the remaining units of a test whose first unit has run only a share of its seeds.
 func (t Tests) otherParts(first Result) (units []Unit) {
 	last := len(first.Args) - 1
 	if first.Args[last] != t.partFlag(0) || !strings.Contains(first.Output, simtest.Divisible+"\n") {

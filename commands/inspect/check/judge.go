@@ -114,8 +114,8 @@ func (v *Facts) Apply(limits Limits) *Result {
 	return s
 }
 
-// absent names the members that the figure dead, suspect or unreachable counts. The list of problems
-// may not have them, because it was made a moment earlier, or by an older node.
+// absent names the members whose status is figure: dead, suspect or unreachable. The list of problems may omit
+// them, because it was made a moment earlier, or by an older node.
 func (v *Facts) absent(figure string) string {
 	var names []string
 	for _, m := range v.Members {

@@ -39,8 +39,8 @@ func ExplainExpiry(ctx context.Context, c *client.Client, lease time.Duration) s
 	return "on busy machines or slow links, use a --lease longer than " + core.FormatDuration(lease)
 }
 
-// hasMajority reports whether a majority confirms the node's leader before ctx ends. On a link
-// that is too long for that, it takes the node's word.
+// hasMajority reports whether a majority confirms the node's leader before ctx ends. If the round-trip time is
+// too long for diagnosisLimit, it only checks that the node knows a leader.
 func hasMajority(ctx context.Context, c *client.Client, status *api.Status) bool {
 	if 4*status.RoundTrip > diagnosisLimit.Seconds() {
 		return status.Leader.ID != nil

@@ -40,8 +40,8 @@ type Config struct {
 	Notify func(chan<- os.Signal, ...syscall.Signal)
 	// Note prints a line for the user.
 	Note func(hold.Note)
-	// Impatient gets the members that hold the lock when the wait has become long, or else why
-	// nobody here can get it.
+	// Impatient is called after a long wait, with the members that hold the lock, or with the reason why this node
+	// cannot get the lock.
 	Impatient func(holders []string, obstacle string)
 }
 

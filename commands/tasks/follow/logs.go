@@ -69,8 +69,8 @@ func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string,
 	return err
 }
 
-// findRecord returns the record of a task, and the context in which to read its output. That of a task
-// which has ended needs no quorum. With follow, findRecord waits for one otherwise.
+// findRecord returns the record of a task, and the context in which to read its output. A task that has ended
+// is read even without a quorum. For other tasks, findRecord waits for a quorum if follow is set.
 func findRecord(ctx context.Context, c *console.Console, cl *client.Client, id string, follow bool) (context.Context, *api.Task, error) {
 	record, err := cl.Task(ctx, id)
 	if errors.Is(err, client.ErrNoQuorum) {

@@ -31,7 +31,7 @@ func editableText(sc *api.Schedule) string {
 		formatTable(sc.Name, s.lines)
 }
 
-// addsComment reports whether the TOML text after has a comment that before lacks.
+// addsComment reports whether an edit of a TOML text has added a comment.
 func addsComment(before, after string) bool {
 	old := slices.Collect(strings.Lines(before))
 	tree, _, _ := config.Tree("", []byte(after), maxScheduleFile)
@@ -42,7 +42,7 @@ func addsComment(before, after string) bool {
 		if !strings.Contains(line, "#") || slices.Contains(old, line+"\n") {
 			continue
 		}
-		// A # may also be part of a string. Only in a comment does a second one change nothing.
+		// A # may also be part of a string. It is in a comment if doubling it leaves the parsed values unchanged.
 		at := strings.LastIndexByte(after[:end], '#')
 		doubled, _, _ := config.Tree("", []byte(after[:at]+"#"+after[at:]), maxScheduleFile)
 		if reflect.DeepEqual(tree, doubled) {

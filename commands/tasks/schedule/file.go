@@ -264,7 +264,7 @@ func (l *scheduleEntry) command(named bool) error {
 
 const pauseHint = "hb schedule pause and hb schedule resume turn a schedule off and on"
 
-// keyHints has a hint for each key that users try, and that no other key replaces.
+// keyHints has hints for unsupported keys that users try, and that have no equivalent key.
 var keyHints = map[string]string{
 	"paused": pauseHint, "pause": pauseHint, "enabled": pauseHint, "disabled": pauseHint, "suspend": pauseHint,
 	"mailto": "an imported job has MAILTO among the variables of env",

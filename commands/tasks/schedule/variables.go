@@ -47,7 +47,7 @@ func keepsImportedScript(old, now *api.Schedule) bool {
 	return first == enterHome || first == tryHome
 }
 
-// withoutSharedVariables returns a copy of sc without the variables that other has, too. They may be secret.
+// withoutSharedVariables returns a copy of sc without the variables that other has, too. Their values may be secret.
 func withoutSharedVariables(sc, other *api.Schedule) *api.Schedule {
 	own := *sc
 	own.Spec.Env = slices.DeleteFunc(slices.Clone(sc.Spec.Env), func(kv string) bool { return slices.Contains(other.Spec.Env, kv) })

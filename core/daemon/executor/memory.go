@@ -12,7 +12,7 @@ func (e *Executor) measureMemory(q *wire.MemoryQuery) {
 	if e.memoryLeft == nil {
 		return
 	}
-	// The node's end must not wait for this: /proc blocks while a process hangs in a page fault.
+	// Shutdown must not wait for this goroutine: /proc blocks while a process hangs in a page fault.
 	go func() { e.env.Tell(node.RunnerAnswer{Body: &wire.FromRunner_Memory{Memory: e.memoryReport(q)}}) }()
 }
 

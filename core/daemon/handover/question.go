@@ -110,8 +110,8 @@ func (s *Service) verify(f core.Fence, progress *progressReport) bool {
 		return false
 	}
 	if p.Sum == 0 {
-		// Nothing proves that such an original, as from hb 0.8, is whole. A member therefore gets
-		// a copy as well. A worker is asked only for results of which no copy is left.
+		// Without a checksum, which hb 0.8 does not store, the original may be incomplete. A member therefore gets a
+		// copy as well. A worker is asked only for results of which no copy is left.
 		return s.worker
 	}
 	return s.pack(progress, list) == nil && list.sum == p.Sum

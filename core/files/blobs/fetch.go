@@ -213,7 +213,7 @@ func (f *Fetcher) arrive(ctx context.Context, id ID, all sums, sources []netip.A
 type wish struct {
 	piece int
 	from  netip.AddrPort
-	// failed says that from was already asked in vain.
+	// failed is set if a request to the address in from has already failed.
 	failed bool
 }
 
@@ -334,7 +334,7 @@ func (f *Fetcher) pieceFrom(ctx context.Context, from netip.AddrPort, path strin
 	return b, err
 }
 
-// readEnd reads the end of an answer, so that its stream is used again.
+// readEnd reads a response body to EOF, so that its connection can be reused.
 func readEnd(body io.Reader) { _, _ = io.Copy(io.Discard, io.LimitReader(body, 1)) }
 
 // readPiece reads a piece from a member's answer, and checks it.

@@ -21,12 +21,12 @@ const (
 	maxRun = 32
 	// tripsPerRun is how many round trips an answer should take, one of which is spent on asking.
 	tripsPerRun = 10
-	// nearTrip is the round trip below which single pieces fill a link. Members that fetch a blob
-	// together pass those on soonest.
+	// nearTrip is the round-trip time below which requests for single pieces saturate a link. Single pieces also
+	// spread fastest among members that fetch a blob together.
 	nearTrip = 5 * time.Millisecond
 )
 
-// A run is a number of consecutive pieces that come from one member, beginning with a wish.
+// A run is a range of consecutive pieces to fetch from one member. Its wish names the first piece.
 type run struct {
 	wish
 	count int
@@ -43,8 +43,8 @@ type download struct {
 	length atomic.Int64 // of the next runs; 0 means 1
 }
 
-// planRuns finds out who gives the first of the missing pieces, and sends their runs to out. It
-// returns the other pieces.
+// planRuns finds sources for a prefix of the missing pieces, and sends their runs to out. It returns the
+// remaining pieces.
 func (d *download) planRuns(ctx context.Context, missing []int, out chan<- run) []int {
 	// Runs shrink toward the end, so that all connections are busy until then.
 	length := max(min(int(d.length.Load()), len(missing)/fromOne), 1)
@@ -147,7 +147,8 @@ func (d *download) fetchTogether(ctx context.Context, r run, buf []byte) (rest r
 	return r, nil
 }
 
-// giveUp returns the rest of a run whose giver has failed, so that it is not waited for piece by piece.
+// giveUp marks the source of a run as failed and returns the run, so that the remaining pieces do not each
+// wait for the same source.
 func (d *download) giveUp(r run, giver netip.AddrPort) run {
 	if r.from.IsValid() {
 		r.failed = true

@@ -120,7 +120,7 @@ func (s *server) piece(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// send writes a piece when it is its turn.
+// send writes a piece as soon as one of the server's slots is free.
 func (s *server) send(w http.ResponseWriter, r *http.Request, piece []byte) (err error) {
 	s.given.Add(int64(len(piece)))
 	s.slots.run(r.Context(), func() { _, err = w.Write(piece) })

@@ -12,17 +12,17 @@ const (
 	// MaxSyncs is how many files should be synced singly at a time. A file system serves concurrent
 	// syncs with one write to its journal.
 	MaxSyncs = 32
-	// A batch is closed when it is full, or no file has joined it for batchPause. One of fewer than
-	// minBatch files is synced singly.
+	// A batch is closed when it is full, or no file has joined it for batchPause. If it has fewer than minBatch
+	// files, each is synced separately.
 	batchPause = 5 * time.Millisecond
 	minBatch   = 16
 	// syncCost is how many bytes a disk writes, at least, in the time that one more sync takes.
 	syncCost = 64 << 10
 )
 
-// A Group syncs the files that are committed at about the same time, with one sync of their file
-// system. That also writes what other programs have left unsynced. If it would take longer than it
-// saves, the files are synced singly.
+// A Group syncs the files that are committed at about the same time, with one sync of their file system. This
+// sync also writes the unsynced data of other programs. If it would cost more time than it saves, each file is
+// synced separately.
 type Group struct {
 	size   int
 	disk   disk
@@ -96,13 +96,13 @@ func (g *Group) join() (b *batch, isFirst bool) {
 	return b, b.files == 1
 }
 
-// syncBatch waits until a batch is closed, and syncs it through its first file if that pays.
+// syncBatch waits until a batch is closed, and syncs the file system if that is cheaper than syncing each file.
 func (g *Group) syncBatch(b *batch, first *os.File) error {
 	defer close(b.done)
 	files := g.gather(b)
 	pays := files >= minBatch && g.disk.unsynced() <= int64(files)*syncCost
 	if !pays || g.disk.syncAll(first) != nil {
-		return nil // an error may be another program's; the single syncs tell
+		return nil // the error may concern another program's file, so each file is synced separately
 	}
 	// This reports a failed journal, and flushes the disk's cache after the last write of syncAll.
 	err := g.disk.sync(first)

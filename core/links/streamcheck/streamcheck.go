@@ -1,14 +1,13 @@
 // Package streamcheck tells a leader that its streams have stopped while its datagrams still pass.
 //
-// Heartbeats are datagrams, so a leader without TCP stays in office. But it can renew no lease, and
-// must give way before the shortest one ends. The renewals themselves show that streams work. The
-// leader probes its voters if no renewal comes in time, or if one says that the last went
-// unanswered. If nobody answers, the leader is blocked: it sends no heartbeats, so that the voters
-// elect another unless the streams recover.
+// Heartbeats are datagrams, so a leader without TCP stays the leader. But it cannot renew leases, and must be
+// replaced before the shortest lease expires. Renewals show that streams work. The leader probes its voters if
+// no renewal comes in time, or if a renewal is marked as a retry. If no voter answers, the leader is blocked:
+// it sends no heartbeats, so that the voters elect another leader unless the streams recover.
 //
-// A round trip to any member ends the doubt. So neither the death of a holder nor one broken link
-// costs the leader its office. Other frames prove nothing, because streams can fail in one
-// direction. Without leases, nothing is sent.
+// A round trip to any member proves that streams work, so neither a dead holder nor one broken link deposes
+// the leader. Other frames prove nothing, because streams can fail in one direction. Without leases, no probes
+// are sent.
 package streamcheck
 
 import (

@@ -181,7 +181,7 @@ type (
 	Note struct {
 		Text    string
 		Warn    bool
-		Expired bool // it says that the work ends because the lease does
+		Expired bool // the note says that the work ends because the lease expires
 	}
 
 	// Exit is the last effect. Fault is set if Cause is Failed.

@@ -26,7 +26,7 @@ func (m *Machine) renew(now core.Instant, c *client) {
 	m.wake(c.pulse.renewAt)
 }
 
-// renewalInterval returns the time between two renewals of a lease; 0 is core.Lease.
+// renewalInterval returns the time between two renewals of a lease; a lease of 0 means core.Lease.
 func renewalInterval(lease time.Duration) time.Duration {
 	lease = max(core.Scaled(core.Lease, lease), core.LeaseShortest)
 	return core.LeaseEvery / ((core.Lease-1)/lease + 1)

@@ -146,7 +146,7 @@ type (
 	// End is to be put in the log; nobody waits for an answer.
 	End struct{ Command *wire.Command }
 
-	// Verdict is what this leader has found, and may put in the log only during its term.
+	// Verdict is a decision of this leader, which it may put in the log only during its current term.
 	Verdict struct{ Command *wire.Command }
 
 	// AskLease asks the leader to renew. Ready are those of the sessions that could take over.

@@ -27,8 +27,8 @@ func NewSource(instance core.Instance) *Source {
 	return &Source{last: uint64(instance&instanceMask) << counterBits}
 }
 
-// Offset skips a count of numbers that it derives from an arbitrary value. A node calls it once, at
-// its start, because a copy of its data directory starts with the same instance.
+// Offset advances the counter by an amount derived from an arbitrary value. A node calls it once, at its
+// start, because a node started from a copy of its data directory has the same instance.
 func (s *Source) Offset(arbitrary uint64) { s.last += arbitrary % maxOffset }
 
 // Next returns a number above all earlier ones. It is never 0.

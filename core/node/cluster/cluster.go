@@ -36,8 +36,8 @@ type State interface {
 	Leader() Leader
 	// LastLeader returns the most recent leader that this node has known.
 	LastLeader() Leader
-	// CountFrom returns from when a wait for another machine counts, given when it began. The
-	// time up to the end of this node's own outage does not count; see package repair.
+	// CountFrom returns the effective start of a wait for another machine. The time up to the end of this node's
+	// own outage does not count; see package repair.
 	CountFrom(began core.Instant) core.Instant
 	// Leading reports whether this node leads and has applied the entries of all
 	// earlier leaders. Log().Leading becomes true a little earlier.

@@ -7,16 +7,16 @@ import (
 	"hb/core/wire"
 )
 
-// A copy of a request can sit in a stalled stream, or in the socket of a frozen leader, until its
-// sender has long moved on. The leader therefore takes a copy at once only if
+// A copy of a request can sit in a stalled stream, or in the socket of a frozen leader, until its sender no
+// longer waits for it. The leader therefore takes a copy at once only if
 //
 //   - it was sent to this leader's present term,
 //   - no later copy of any request of its sender has overtaken it, and
 //   - the request has not been answered before (results.go).
 //
-// In any doubt the leader drops the copy, and challenges the sender. A sender that still waits
-// sends the request again, with the stamp of the challenge. So a doubt costs a round trip and never
-// a write, and only the leader's own clock is read.
+// If a copy may be late, the leader drops it and challenges the sender. A sender that still waits sends the
+// request again, with the challenge's timestamp. A needless challenge thus costs a round trip but loses no
+// write, and only the leader's own clock is read.
 
 // serials holds the highest serial that each member has sent to this leader.
 type serials map[core.NodeID]uint64
@@ -63,10 +63,10 @@ func (p *Pipeline) handleChallenge(id uint64, challenge *wire.Challenge) {
 	if pr == nil || pr.client != 0 && !p.clients.IsOpen(pr.client) {
 		return
 	}
-	if pr.challenge == nil && pr.extension == 0 { // the first round trip takes nothing from its time
+	if pr.challenge == nil && pr.extension == 0 { // the first challenge does not count against the deadline
 		pr.deadline = max(pr.deadline, p.view.Deadline(ProposeLimit))
 	}
-	// A node that has started from a copy of its disk may number below its earlier self.
+	// A node that has started from a copy of its disk may have lower serials than the leader has already seen.
 	p.proposals.serial = max(p.proposals.serial, challenge.Serial)
 	pr.challenge = challenge
 	pr.sent = 0
@@ -89,9 +89,9 @@ func (p *Pipeline) nextCopy(pr *proposal) *wire.Propose {
 	return m
 }
 
-// takeBatch empties the batch, and returns the commands that still belong in the log. It leaves out
-// those that an earlier leader's entries have turned out to hold. It challenges those that must be
-// fresh, and have waited too long for the disk or for a frozen process.
+// takeBatch empties the batch, and returns the commands that still belong in the log. It omits commands that
+// an earlier leader has already logged. It challenges commands that must be fresh, but have waited too long
+// for the disk or for a frozen process.
 func (p *Pipeline) takeBatch() []*wire.Command {
 	commands := slices.DeleteFunc(p.batch.take(), func(c *wire.Command) bool {
 		if c.Id == 0 {

@@ -7,8 +7,8 @@ import (
 	"hb/core/wire"
 )
 
-// withNoSlots returns a report, which may be nil, with the members that offer no slots. The ledger needs
-// them to report the scheduled runs that wait there.
+// withNoSlots adds the members that offer no slots to a report, which may be nil. The ledger needs this list
+// to report the scheduled runs that wait for those members.
 func (p *Part) withNoSlots(report *wire.Health) *wire.Health {
 	if p.view.Ledger().Features() < core.FeaturesPinnedRuns {
 		return report

@@ -166,7 +166,7 @@ func (t *Table) Resume(id uint64, handle func()) { t.resumed = append(t.resumed,
 // had it, not even before a restart.
 func (t *Table) Ticket() uint64 { return t.tickets.Next() }
 
-// Tickets returns the source of those numbers, for the machines that number their own requests.
+// Tickets returns the source of Ticket's numbers, for the state machines that number their own requests.
 func (t *Table) Tickets() *ticket.Source { return t.tickets }
 
 // waits reports whether the request of a waiter is still open.

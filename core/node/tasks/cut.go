@@ -13,8 +13,8 @@ func (r *outputReader) abandon(a *wire.Attempt) {
 	r.offset = 0
 }
 
-// expectsMore reports whether the current attempt, which is closed, must have a spool with an end. One
-// that has printed nothing has none.
+// expectsMore reports whether the current attempt, which is closed, is known to have output, so that its spool
+// must report an end. An attempt that has printed nothing has no spool.
 func (r *outputReader) expectsMore(t *wire.Task) bool {
 	return r.offset > 0 || t.Attempts[r.attempt].Result.GetTruncated()
 }

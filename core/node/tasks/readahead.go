@@ -46,12 +46,12 @@ func (r *outputReader) chunksAhead(a *wire.Attempt) int {
 			free -= other.ahead.chunks * maxChunk
 		}
 	}
-	// A client that stalls keeps what was pulled for it, so each reader leaves a part to the others.
+	// Data pulled for a stalled client stays in memory, so each reader leaves part of the budget to other readers.
 	room := max(free*2/3, 0)
 	return min((want-1)/maxChunk, room/maxChunk, maxAhead)
 }
 
-// countChunk counts a chunk of the open pull, and closes that unless another one follows.
+// countChunk counts a chunk of the open pull, and closes the pull unless another chunk follows.
 func (r *outputReader) countChunk(c *wire.OutputChunk) {
 	r.ahead.got += len(c.Data)
 	r.ahead.took = r.part.view.Now().Sub(r.asked)
@@ -63,14 +63,14 @@ func (r *outputReader) countChunk(c *wire.OutputChunk) {
 	r.pull = 0
 }
 
-// missedChunkBefore reports whether c shows that an earlier chunk of the open pull was lost or
-// overtaken. A retry would not do then: its sender may take the answer for a copy, and drop it.
+// missedChunkBefore reports whether c shows that an earlier chunk of the open pull was lost or overtaken.
+// Retrying the same pull is not enough, because the sender may drop its answer as a duplicate.
 func (r *outputReader) missedChunkBefore(c *wire.OutputChunk) bool {
 	isOfPull := r.pull != 0 && r.pull == c.Id
 	return isOfPull && c.Continued && c.From > r.offset
 }
 
-// mayHaveMore reports whether a spool may go on after a chunk.
+// mayHaveMore reports whether a spool may have more data after a chunk.
 func mayHaveMore(c *wire.OutputChunk) bool { return len(c.Data) > 0 && !c.Eof && c.Error == "" }
 
 // NextPull returns the pull that the sender of a chunk serves next without being asked, or nil.

@@ -19,7 +19,7 @@ func (p *Part) readUnlessStale(client uint64, stale bool, then func()) {
 }
 
 // readOrFindEnded is like readTask. But if there is no quorum, it accepts this node's record of a task that
-// has ended, because a task ends only once. It asks first, because the task may have been deleted.
+// has ended, because a task ends only once. It tries the quorum first, because the task may have been deleted.
 func (p *Part) readOrFindEnded(client uint64, task core.TaskID, then func(*wire.Task)) {
 	ifEnded := func(t *wire.Task) {
 		if t == nil || !ended(t) {

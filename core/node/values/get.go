@@ -40,7 +40,7 @@ func (p *Part) handleGet(id uint64, q Get) {
 func (p *Part) lookup(keys []string) View {
 	state := p.view.Ledger()
 	v := View{Age: p.view.LastLeaderView().Age, Applied: state.Applied(), Cluster: p.view.Self().Cluster}
-	if p.view.LastLeader().ID == 0 && state.Wall() != 0 { // since its start; the values were current at their last entry
+	if p.view.LastLeader().ID == 0 && state.Wall() != 0 { // no leader since this node started; the values date from the last entry
 		v.Age = max(p.view.Now().Sub(p.view.Self().Started), time.Duration(p.view.ClusterWall()-state.Wall()))
 	}
 	if len(keys) == 0 {

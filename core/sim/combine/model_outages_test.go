@@ -55,7 +55,7 @@ type duty struct {
 	started   bool
 	skippable bool // the job's options ask for a skip
 	mustSkip  bool // it would pile up
-	moved     bool // the job has left the machine, and that was away
+	moved     bool // the job was moved off the machine while the machine was away
 	excused   bool // the machine has had a lasting fault meanwhile
 	reported  bool
 }

@@ -37,8 +37,8 @@ func isAlarm(l *ledger.State, t *wire.Task) bool {
 	return ledger.IsAlarmSchedule(sc)
 }
 
-// awaitsOlderAlert reports whether a queued alert still waits for one that it contradicts. That one has
-// alertPatience to start, and as long again to end.
+// awaitsOlderAlert reports whether a queued alert still waits for an older alert that it contradicts. The
+// older alert has alertPatience to start, and as long again to end.
 func (m *Machine) awaitsOlderAlert(t *wire.Task) bool {
 	return slices.ContainsFunc(ledger.Runs{Of: m.opt.Ledger()}.Contradicted(t), func(older *wire.Task) bool {
 		since := max(t.SubmittedNanos, ledger.OpenAttempt(older).GetGrantedNanos())

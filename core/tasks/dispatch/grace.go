@@ -32,7 +32,7 @@ type farewell struct {
 func (m *Machine) graceEnd(g *grant) core.Instant {
 	h := m.byID[g.node]
 	t, open := m.opt.Ledger().OpenGrant(g.fence)
-	if h == nil || h.state != directory.Down || !open || g.leased() { // the end of a lease kills
+	if h == nil || h.state != directory.Down || !open || g.leased() { // an attempt is killed when its lease expires
 		return 0
 	}
 	attempt := ledger.OpenAttempt(t)

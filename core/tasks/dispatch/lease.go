@@ -38,7 +38,7 @@ const (
 
 	// pinnedOpenFor is how long a silent member keeps the grants of its pinned runs.
 	pinnedOpenFor = core.ExecOpenFor
-	// pinnedPoll is how often such a grant is checked, because many commands can end the wait.
+	// pinnedPoll is how often a pinned grant on a silent member is checked, because many commands can end the wait.
 	pinnedPoll = time.Second
 )
 

@@ -89,7 +89,7 @@ func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
 	}
 }
 
-// countFrom returns from when a wait for a member counts; see Options.CountFrom.
+// countFrom returns the effective start of a wait for a member; see Options.CountFrom.
 func (m *Machine) countFrom(began core.Instant) core.Instant {
 	if m.opt.CountFrom == nil {
 		return began
@@ -97,8 +97,8 @@ func (m *Machine) countFrom(began core.Instant) core.Instant {
 	return m.opt.CountFrom(began)
 }
 
-// excuse restarts the time in which a member must start the attempts that wait there for memory. That
-// takes another grant whose end can free some. A drained member is asked to give them back.
+// excuse resets the start timeout of the attempts that wait for memory on a member, if the member has another
+// grant whose end can free memory. A drained member is asked to give the waiting attempts back.
 func (m *Machine) excuse(now core.Instant, h *host, short []core.Fence) {
 	if h.row.Drained {
 		m.askBack(now, h, short)

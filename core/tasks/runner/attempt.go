@@ -54,7 +54,7 @@ type attempt struct {
 	n     uint32
 	spec  *wire.Spec
 	has   []*wire.Share  // of what this node has
-	key   *wire.LocalKey // nil for most
+	key   *wire.LocalKey // nil unless the attempt is a pinned run with --overlap queue
 	phase phase
 	// reserve is set for an alarm that needs no slot.
 	reserve bool
@@ -70,7 +70,7 @@ type attempt struct {
 	lease    core.Instant // of an exclusive attempt: until when it may run
 	cause    cause
 
-	// waitedForMemory keeps the leader from asking for it back while its intent is being written.
+	// waitedForMemory keeps the leader from asking for the attempt back while its intent is being written.
 	waitedForMemory bool
 
 	handsOver bool         // its results go to the members before it counts as ended
@@ -92,7 +92,7 @@ func (a *attempt) due() core.Instant {
 	return core.Never
 }
 
-// isReported reports whether the attempt's result was sent. That of a success leaves before it is on disk.
+// isReported reports whether the attempt's result was sent. A successful result is sent before it is on disk.
 func (a *attempt) isReported() bool { return a.phase == reporting || a.phase == ending && a.sent }
 
 // wellFormed says whether a grant makes sense.

@@ -14,7 +14,7 @@ func (a *attempt) isRival(b *attempt) bool {
 	return a.key.GetName() == b.key.GetName() && a.key.GetGroup() != b.key.GetGroup()
 }
 
-// killRivals ends the earlier rivals of a new attempt. Its grant shows that theirs are closed.
+// killRivals ends the earlier rivals of a new attempt. The new grant proves that their grants are closed.
 func (m *Machine) killRivals(now core.Instant, a *attempt) {
 	if a.key == nil {
 		return

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// reportLife is for how long a report of the machine's memory lets attempts start.
+	// reportLife is how long a memory report stays valid for starting attempts.
 	reportLife = time.Second
 	// memoryNoteGap is the least time between two notes that attempts wait for memory.
 	memoryNoteGap = time.Minute
@@ -25,10 +25,10 @@ type memory struct {
 	expires core.Instant
 	asking  bool         // a query is unanswered
 	waiting bool         // an attempt waits for memory
-	quietTo core.Instant // no note is written before
+	quietTo core.Instant // the earliest time for the next note
 }
 
-// take records a report. One that was not asked for says only that the driver answers queries.
+// take records a report. An unsolicited report says only that the driver answers queries.
 func (mem *memory) take(now core.Instant, r *wire.MemoryReport) {
 	mem.report = r
 	mem.used = map[core.Fence]uint64{}
@@ -75,8 +75,8 @@ func (a *attempt) wantsMemory(now core.Instant) bool {
 
 // lacksMemory reports whether an attempt must wait for memory, or for a report of it.
 //
-// A small attempt may pass a larger one that waits, but only while attempts from before the larger
-// one are in its way. So no series of small attempts can keep it waiting.
+// A small attempt may overtake a larger waiting attempt, but only while older attempts block the larger
+// attempt. So a series of small attempts cannot starve it.
 func (m *Machine) lacksMemory(now core.Instant, a *attempt) bool {
 	if m.memory.report == nil || !a.wantsMemory(now) {
 		return false
@@ -95,8 +95,8 @@ func (m *Machine) lacksMemory(now core.Instant, a *attempt) bool {
 	return !m.fitsBeside(first, m.live) && m.fitsBeside(first, m.live[:i])
 }
 
-// fitsBeside reports whether an attempt would have its memory if only some of the others were left,
-// and those used all that they have reserved.
+// fitsBeside reports whether there would be enough memory for a if only the attempts in others remained, and
+// each used its full reservation.
 func (m *Machine) fitsBeside(a *attempt, others []*attempt) bool {
 	room := m.memory.report.AvailableBytes
 	for _, b := range m.live {

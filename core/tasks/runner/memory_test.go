@@ -9,7 +9,7 @@ import (
 	"hb/core/wire"
 )
 
-// A memoryBench is a runner on a machine of which other programs leave a part.
+// A memoryBench is a runner on a machine where other programs use part of the memory.
 type memoryBench struct {
 	*bench
 	left    uint64            // for all tasks together

@@ -33,8 +33,8 @@ var errDamaged = errors.New("is damaged, so this node withholds the output in it
 // errShortened is what a reader gets in place of the end of a spool that has lost its last bytes.
 var errShortened = errors.New("the rest of the output is no longer on this machine's disk")
 
-// isShortened reports whether a finished file of this size was longer once. Without a stored length,
-// that is known only of an empty file, since a file is created for its first record.
+// isShortened reports whether a finished file of this size was truncated. Without a stored length, only an
+// empty file is known to be truncated, since a file is created for its first record.
 func isShortened(path string, size int64) bool {
 	stored := encodeSum(0, 0)
 	if n, err := unix.Getxattr(path, sumAttribute, stored); err != nil || n != len(stored) {

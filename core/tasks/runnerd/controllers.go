@@ -39,8 +39,8 @@ func enable(dir string) []string {
 // protectedMemory is how many bytes the kernel does not reclaim from this process.
 const protectedMemory = 32 << 20
 
-// protectLeaf sets memory.min for the leaf below dir, if there is one, and for dir, which bounds it.
-// It keeps what an administrator has set.
+// protectLeaf sets memory.min for the leaf below dir, if there is one, and for dir, whose value caps the
+// leaf's. It keeps what an administrator has set.
 func protectLeaf(dir string) {
 	for _, group := range []string{filepath.Join(dir, leaf), dir} {
 		if cgroupfs.Read(group, "memory.min") != "0" {

@@ -14,8 +14,8 @@ const (
 	outagePoll = 2 * time.Second
 	// returnGrace is how long a new leader lets members return before it reports their runs.
 	returnGrace = 5 * time.Second
-	// fitAfter is how long a member must be fit for its unfitness to be over. One that starts no tasks
-	// counts as fit while the leader tries it again.
+	// fitAfter is how long a member must stay fit to count as recovered. A member that starts no tasks appears fit
+	// for a while each time the leader tries it again.
 	fitAfter = 15 * time.Second
 )
 
@@ -33,7 +33,7 @@ func newOutageWatch(now core.Instant) outageWatch {
 	return outageWatch{next: now.Add(returnGrace), unfit: map[uint64]period{}}
 }
 
-// observe takes the members that are unfit now, and returns those that have been so for long.
+// observe takes the members that are unfit now, and returns those that have been unfit for ledger.UnfitAfter.
 func (w *outageWatch) observe(now core.Instant, unfit []uint64) (lasting []uint64) {
 	maps.DeleteFunc(w.unfit, func(_ uint64, p period) bool { return now.Sub(p.last) > fitAfter })
 	for _, id := range unfit {

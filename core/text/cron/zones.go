@@ -30,7 +30,7 @@ func (z Zones) Agree(name string, l Line, now int64) bool {
 	return true
 }
 
-// offsetAt returns the offset of a zone from UTC at a time, and when it ends, or the zero time.
+// offsetAt returns the offset of a zone from UTC at a time, and when the offset next changes (zero if never).
 func offsetAt(t time.Time, zone *time.Location) (seconds int, end time.Time) {
 	_, seconds = t.In(zone).Zone()
 	_, end = t.In(zone).ZoneBounds()

@@ -27,7 +27,7 @@ func (r *result) parse(out string) {
 		if m := failureLine.FindStringSubmatch(line); m != nil {
 			r.failed = append(r.failed, m[1]+m[2])
 		} else if len(fields) == 3 && fields[0] == "===" {
-			test, _, _ = strings.Cut(fields[2], "/") // the other build may divide it otherwise
+			test, _, _ = strings.Cut(fields[2], "/") // the other build may have different subtests
 		} else if len(fields) == 4 && strings.HasPrefix(line, sim.RecordPrefix) {
 			name := test
 			if name == "" {
