@@ -108,3 +108,32 @@ func TestAnUnansweredDialIsRestartedOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestAHandshakeEndsIfThePeerHasForgottenIt(t *testing.T) {
+	t.Parallel()
+	l, to := listenOnLoopback(t)
+	p, reports := guardedPool(t, newAuthority(t).guard(t, 1))
+	p.Send(to, []byte("frame"))
+	conn, err := l.AcceptTCP()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := conn.Read(make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
+	raw, err := conn.SyscallConn()
+	if err != nil {
+		t.Fatal(err)
+	}
+	// A socket in repair mode closes without a packet, as in a power cut.
+	err = netutil.Control(raw, func(fd int) error { return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_REPAIR, 1) })
+	_ = conn.Close()
+	if err != nil {
+		t.Skipf("SKIPPED: TCP_REPAIR needs root (%v), so a half-open handshake is NOT tested", err)
+	}
+	select {
+	case <-reports:
+	case <-time.After(dialledLimit / 2):
+		t.Error("the handshake still waits")
+	}
+}
