@@ -232,14 +232,35 @@ func TestADeafMemberHasTimeToReturnAfterARepair(t *testing.T) {
 		w := d.w
 		w.PowerCut(hosts[1])
 		for _, from := range hosts[1:] {
-			w.network.links[from][hosts[0]] = Link{NoUDP: true, NoTCP: true}
+			w.SetLink(from, hosts[0], Link{NoUDP: true, NoTCP: true})
 		}
 		d.wait(6*time.Second + d.upTo(4*time.Second))
 		w.Restart(hosts[1])
 		stayUp(w, hosts[:1], 3*time.Second)
 		for _, from := range hosts[1:] {
-			w.network.links[from][hosts[0]] = Link{}
+			w.SetLink(from, hosts[0], Link{})
 		}
 		stayUp(w, hosts[:1], 7*time.Second)
+	})
+}
+
+// The leader steps down, and the heartbeats in its stalled streams arrive just before an election would begin.
+func TestLateHeartbeatsOfAFormerLeaderCostNoLock(t *testing.T) {
+	onManySeeds(t, 3, func(d *failovers, hosts []int) {
+		k := holdService(d, addressLease, hosts[1])[0]
+		for range 5 {
+			leader := d.w.Leader()
+			if leader == hosts[1] {
+				break
+			}
+			for _, other := range d.hostsBut(leader) {
+				d.w.SetLink(other, leader, Link{NoUDP: true, NoTCP: true})
+			}
+			keepsLock(d.w, k, 700*time.Millisecond+d.upTo(800*time.Millisecond))
+			for _, other := range d.hostsBut(leader) {
+				d.w.SetLink(other, leader, Link{})
+			}
+			keepsLock(d.w, k, 6*time.Second)
+		}
 	})
 }

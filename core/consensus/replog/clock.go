@@ -60,6 +60,7 @@ func (l *Log) tickEngine() {
 		return
 	}
 	c.owed = min(c.owed-l.engineTick(), l.opt.Tick)
+	led := l.Leading()
 	switch {
 	case l.doubts():
 		l.tickDoubt()
@@ -79,6 +80,9 @@ func (l *Log) tickEngine() {
 		l.checkDisk()
 		l.reportSilentVoters()
 		return
+	}
+	if led && !l.doubts() { // no quorum has answered; see noteResignation
+		_ = l.engine.Campaign()
 	}
 	l.tickElection()
 	if l.lead.silent++; l.lead.silent >= 2*electionTicks {

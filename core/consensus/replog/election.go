@@ -111,6 +111,15 @@ func (l *Log) judgeLeader() {
 	}
 }
 
+// noteResignation forgets a leader that asks for a pre-vote, as one does when it has lost its quorum.
+// Its old heartbeats may only just have arrived, and would otherwise delay the election.
+func (l *Log) noteResignation(m *raftpb.Message) {
+	if m.GetType() == raftpb.MsgPreVote && m.GetFrom() == l.lead.soft.Lead && m.GetTerm() > l.Term() {
+		_ = l.engine.ForgetLeader()
+		l.drain()
+	}
+}
+
 // preVoteAsked keeps a pre-vote that came too early. A voter that waits for its turn campaigns
 // at once if the candidate's log is behind its own.
 func (l *Log) preVoteAsked(m *raftpb.Message) {

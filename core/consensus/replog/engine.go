@@ -287,6 +287,7 @@ func (l *Log) received(m *raftpb.Message) {
 	if l.yieldTakes(m) {
 		return
 	}
+	l.noteResignation(m)
 	_ = l.engine.Step(m)
 	switch m.GetType() {
 	case raftpb.MsgAppResp, raftpb.MsgHeartbeatResp:

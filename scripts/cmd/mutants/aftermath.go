@@ -62,4 +62,9 @@ var aftermathBugs = []bug{
 		"	c.instance = packet.Instance\n",
 		"	c.instance = packet.Instance\n	c.answer = p.view.Now()\n",
 	}}}, "TestADeafMemberHasTimeToReturnAfterARepair"},
+	{mutant{"after: late heartbeats delay an election", []change{{
+		"core/consensus/replog/engine.go",
+		"	l.noteResignation(m)\n",
+		"",
+	}}}, "TestLateHeartbeatsOfAFormerLeaderCostNoLock"},
 }
