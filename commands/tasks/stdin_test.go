@@ -54,10 +54,12 @@ func enterScripts(t *testing.T) string {
 
 func TestExecRefusesOnlyInputThatWasTypedForIt(t *testing.T) {
 	run := enterScripts(t)
-	for _, shell := range []string{"bash --norc", "zsh -f"} {
+	for _, shell := range []string{"bash --norc", "zsh -f", "dash"} {
 		t.Run(shell, func(t *testing.T) {
-			typeLine(t, shell, run+" <data", 64)
-			typeLine(t, shell, "(sleep 0.2; echo text) | "+run, 64)
+			if shell != "dash" {
+				typeLine(t, shell, run+" <data", 64)
+				typeLine(t, shell, "(sleep 0.2; echo text) | "+run, 64)
+			}
 			for _, line := range []string{
 				run,
 				run + " </dev/null",
@@ -85,6 +87,9 @@ func TestScriptsAndWrappersOnlyGetAWarning(t *testing.T) {
 			}
 			if shell != "bash --norc" { // see sourcesScript
 				lines = append(lines, ". ./piped")
+			}
+			if shell != "zsh -f" { // see startedProgram
+				lines = append(lines, "yes | bash -c 'read a; "+run+"'")
 			}
 			for _, line := range lines {
 				if got := typeLine(t, shell, line, 0); !strings.Contains(got, "does not get the data") {
