@@ -47,6 +47,9 @@ func Import(c *console.Console, path string, o ImportOptions) error {
 	if len(entries) == 0 {
 		return core.Faultf(core.CodeNo, "%s has no jobs", conv.source)
 	}
+	if len(entries) > ledger.MaxSchedules {
+		c.Warn(fmt.Sprintf("hb schedule apply will refuse these %d jobs, because a cluster holds %d schedules", len(entries), ledger.MaxSchedules), "")
+	}
 	if conv.prefix != "" && o.Tasks != "" {
 		if info, err := os.Stat(o.Tasks); err == nil && info.Mode().IsRegular() {
 			earlier, _ := textfile.Read(o.Tasks, maxScheduleFile) // without it, the jobs are numbered anew
@@ -61,9 +64,6 @@ func Import(c *console.Console, path string, o ImportOptions) error {
 	}
 	if hostlist.IsList(o.On) {
 		conv.note("hb schedule apply will refuse --on %s, because a schedule takes one machine and no list; import once for each machine, or use the key where", o.On)
-	}
-	if jobs := len(entries) - len(conv.failures); jobs > ledger.MaxSchedules {
-		conv.note("hb schedule apply will refuse these %d jobs, because a cluster holds %d schedules", jobs, ledger.MaxSchedules)
 	}
 	conv.remarkOnSlots(entries, time.Now())
 	if conv.prefix+conv.group == "" {

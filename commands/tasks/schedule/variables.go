@@ -29,6 +29,12 @@ func (c *Command) warnOfIdleVariables(old, now *api.Schedule) {
 				"only a job that is imported from a crontab with MAILTO mails its output")
 		}
 	}
+	for _, variable := range withoutSharedVariables(now, old).Spec.Env {
+		name, value, _ := strings.Cut(variable, "=")
+		if last, _ := (&cron.Entry{Env: now.Spec.Env}).Getenv(name); last != value {
+			c.Warn(prefix+"the new value of "+name+" has no effect, because env sets it again later", "keep only one of the two")
+		}
+	}
 	if changed("CRON_TZ") {
 		c.Warn(prefix+"CRON_TZ does not change its times", "the key tz does")
 	}
