@@ -220,7 +220,7 @@ func (a *arranger) flag(shown, name, value string, has bool, rest []string) ([]s
 	if err := CheckValue(f, shown, value); err != nil {
 		return nil, err
 	}
-	if err := a.checkExclusion(f, value); err != nil {
+	if err := a.checkExclusion(f, value, rest); err != nil {
 		return nil, err
 	}
 	a.noteValue(f, shown, value)
@@ -230,13 +230,22 @@ func (a *arranger) flag(shown, name, value string, has bool, rest []string) ([]s
 
 // checkExclusion refuses a second --on if either leaves machines out. The last one alone would select
 // machines that the user meant to spare.
-func (a *arranger) checkExclusion(f cli.Flag, value string) error {
+func (a *arranger) checkExclusion(f cli.Flag, value string, rest []string) error {
 	before, again := a.given[f]
 	differs := again && before != value
 	if f.Names()[0] != "on" || !differs || !strings.Contains(before+value, "!") {
 		return nil
 	}
-	return core.Faultf(core.CodeUsage, "--on is given twice").WithHint("write one list: --on %s", shellwords.Quote(before+","+value))
+	list := before + "," + value
+	for i, word := range rest {
+		if word == "--" {
+			break
+		}
+		if more, joined := strings.CutPrefix(word, "--on="); joined || i > 0 && rest[i-1] == "--on" {
+			list += "," + more
+		}
+	}
+	return core.Faultf(core.CodeUsage, "--on is given twice").WithHint("write one list: --on %s", shellwords.Quote(list))
 }
 
 // noteValue warns if a flag that takes one value had another before.

@@ -1,6 +1,7 @@
 package cmdline
 
 import (
+	"os/exec"
 	"slices"
 	"strings"
 
@@ -42,6 +43,9 @@ func (a *arranger) cutAtLimit(words []string) (before, rest []string) {
 // That is true of exclusions, and of all long flags, which may be mistyped. If no flag has selected
 // machines, it is also true of any word that could name a machine.
 func ambiguousExec(command []string, selected bool) bool {
+	if _, err := exec.LookPath(command[0]); err != nil && !selected {
+		return true
+	}
 	return mayExclude(command[0]) || slices.ContainsFunc(command[1:], func(word string) bool {
 		mayNameMachine := !strings.HasPrefix(word, "-") || strings.Contains(word, "=")
 		return strings.HasPrefix(word, "--") || mayExclude(word) || mayNameMachine && !selected
