@@ -19,7 +19,7 @@ func (n *Node) askLease(ask *wire.LeaseAsk) {
 	case n.replog.Leading():
 		n.leaseAsked(n.self.ID, ask)
 	case leader != 0 && leader != n.self.ID:
-		ask.Retry = len(ask.Locks) > 0 && n.paths.AskLease()
+		ask.Retry = len(ask.Locks) > 0 && n.paths.AskLease(leader)
 		n.sendTo(leader, &wire.Envelope{Body: &wire.Envelope_LeaseAsk{LeaseAsk: ask}})
 	}
 }
@@ -46,7 +46,7 @@ func (n *Node) leaseAsked(from core.NodeID, ask *wire.LeaseAsk) {
 		return
 	}
 	if from != n.self.ID {
-		n.paths.LeaseAsked(ask)
+		n.paths.LeaseAsked(from, ask)
 	}
 	n.commit.Read(func(res commit.ReadIndex) {
 		if res.OK && n.leading && res.Leader == n.self.ID {

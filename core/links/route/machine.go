@@ -78,10 +78,11 @@ type Options struct {
 
 // Machine holds one member's paths. It is not safe for concurrent use.
 type Machine struct {
-	opt     Options
-	paths   map[core.NodeID]*path
-	next    core.Instant
-	effects []Effect
+	opt      Options
+	paths    map[core.NodeID]*path
+	next     core.Instant
+	effects  []Effect
+	searched bool // a search was open at the last tick, or has begun since
 }
 
 // New returns a machine whose paths are all direct.
@@ -180,6 +181,9 @@ func (m *Machine) Unreachable(now core.Instant, peer core.NodeID) time.Duration 
 	}
 	return 0
 }
+
+// MaySearch is a cheap test that returns false only if all peers are reachable.
+func (m *Machine) MaySearch() bool { return m.searched }
 
 // Unanswered returns for how long a watched peer has answered no probe. Unlike Unreachable, it
 // also grows if the peer's kernel accepts the probes for a stopped process.
@@ -326,6 +330,7 @@ func (m *Machine) tick(now core.Instant) {
 		return
 	}
 	m.next = core.Never
+	m.searched = false
 	for _, peer := range slices.Sorted(maps.Keys(m.paths)) {
 		p := m.paths[peer]
 		m.checkRelay(now, p)
@@ -334,6 +339,7 @@ func (m *Machine) tick(now core.Instant) {
 			m.visit(now, p)
 		}
 		m.next = core.Earlier(m.next, p.due)
+		m.searched = m.searched || p.searching != 0
 	}
 }
 

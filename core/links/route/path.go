@@ -39,6 +39,7 @@ type path struct {
 type search struct {
 	searching core.Instant // when it began; 0: there is none
 	rounds    int
+	repeated  bool        // a probe was sent again after its tunnel had failed
 	cursor    int         // the next relay to try
 	hint      core.NodeID // a relay that has worked for the peer
 	// spareRelays is until when only the hint is tried, because the direct link
@@ -107,6 +108,11 @@ func (m *Machine) trouble(now core.Instant, ev Trouble) {
 	if ev.Via == 0 {
 		p.direct, p.spareRelays, p.stalled = 0, 0, true
 	}
+	// An idle tunnel through a relay that has rebooted breaks at its first use, and a new one works.
+	if ev.Via != 0 && ev.Failed && p.searching != 0 && !p.repeated && m.opt.Alive(p.peer) {
+		p.repeated = true
+		m.probe(now, p, ev.Via)
+	}
 	if ev.Via != p.via || p.searching != 0 || !m.wanted(now, p, inUse) && !m.opt.Needed(p.peer) {
 		return
 	}
@@ -132,6 +138,7 @@ func (m *Machine) connected(now core.Instant, p *path) {
 // when those probes are late.
 func (m *Machine) beginSearch(now core.Instant, p *path) {
 	p.search, p.due = search{searching: now, hint: p.hint}, core.Never
+	m.searched = true
 	m.probe(now, p, 0)
 	if p.via != 0 {
 		m.probe(now, p, p.via)

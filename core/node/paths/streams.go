@@ -3,13 +3,28 @@ package paths
 import (
 	"time"
 
+	"hb/core"
 	"hb/core/links/route"
 	"hb/core/links/streamcheck"
 	"hb/core/wire"
 )
 
 // AskLease records that this node sends the renewal of a lock, and reports whether it is a retry.
-func (p *Part) AskLease() (retry bool) { return p.streams.Ask(p.view.Now(), p.streamSlack()) }
+func (p *Part) AskLease(leader core.NodeID) (retry bool) {
+	retry = p.streams.Ask(p.view.Now(), p.streamSlack())
+	if retry {
+		p.doubtRelay(leader)
+	}
+	return retry
+}
+
+// doubtRelay searches for a new path to a peer if the present one has a relay. The kernel reports no
+// stall beyond the relay, and the periodic probes would take longer than a lease.
+func (p *Part) doubtRelay(peer core.NodeID) {
+	if relay := p.Via(peer); relay != 0 {
+		p.Silent(relay)
+	}
+}
 
 // LeaseGiven records the leader's answer to a renewal.
 func (p *Part) LeaseGiven() { p.streams.Renewed() }
@@ -17,7 +32,10 @@ func (p *Part) LeaseGiven() { p.streams.Renewed() }
 func (p *Part) streamSlack() time.Duration { return p.roundTrip + p.view.Overload.Slack() }
 
 // LeaseAsked records the renewal of another machine at this leader.
-func (p *Part) LeaseAsked(ask *wire.LeaseAsk) {
+func (p *Part) LeaseAsked(from core.NodeID, ask *wire.LeaseAsk) {
+	if ask.Retry {
+		p.doubtRelay(from)
+	}
 	p.streams.Asked(p.view.Now(), ask.Retry)
 	if len(ask.Fences) > 0 {
 		p.streams.TaskLeased(p.view.Now())
