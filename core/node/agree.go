@@ -55,9 +55,10 @@ func (n *Node) beginAgreement() {
 // After outageOfAll without a leader, members that return within straggleTime were merely late.
 const outageOfAll, straggleTime = 5 * time.Second, 30 * time.Second
 
-// trackOutages records that this node has a leader now, if it has.
+// trackOutages records that this node has a leader now, if it has. Datagrams can keep a leader in
+// office for seconds after its streams have lost the majority, and that time is an outage, too.
 func (n *Node) trackOutages() {
-	if n.leader().ID != 0 {
+	if n.leader().ID != 0 && !(n.leading && n.paths.LacksQuorum()) {
 		n.agreement.repair.HasLeader(n.now)
 	}
 }
@@ -174,7 +175,7 @@ func (n *Node) withoutSpared(silent []member.Row) []member.Row {
 	tracker := &n.agreement.repair
 	ping := tracker.StartPings(n.now)
 	return slices.DeleteFunc(silent, func(row member.Row) bool {
-		answered, instance := n.presence.LastAnswer(row.ID)
+		answered, instance := n.presence.LastAck(row.ID)
 		refused := row.Why == wire.ReasonRefused && instance <= row.Instance
 		if !tracker.Spares(n.now, answered, refused) {
 			return false

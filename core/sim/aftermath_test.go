@@ -9,6 +9,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/locks/hold"
 	"hb/core/locks/lock"
+	"hb/core/node"
 	"hb/core/node/locks"
 	"hb/core/node/tasks"
 	"hb/core/wire"
@@ -262,5 +263,47 @@ func TestLateHeartbeatsOfAFormerLeaderCostNoLock(t *testing.T) {
 			}
 			keepsLock(d.w, k, 6*time.Second)
 		}
+	})
+}
+
+// The idle tunnels of the first cut do not notice that their relay loses its power.
+func TestARelayThatHasRebootedSavesALock(t *testing.T) {
+	onManySeeds(t, 3, func(d *failovers, hosts []int) {
+		cut := Link{NoUDP: true, NoTCP: true}
+		k := shareAddress(d, hosts[1])[0]
+		setBoth(d.w, hosts[0], hosts[1], cut)
+		d.wait(3 * time.Second)
+		setBoth(d.w, hosts[0], hosts[1], Link{})
+		d.wait(8 * time.Second)
+		d.w.PowerCut(hosts[2])
+		d.w.Restart(hosts[2])
+		d.wait(5*time.Second + d.upTo(time.Second))
+		setBoth(d.w, hosts[0], hosts[1], cut)
+		keepsLock(d.w, k, 5*time.Second)
+	})
+}
+
+// Two relays could serve a holder. One of them loses its own link to the leader, or to the holder.
+func TestALinkThatBreaksBeyondARelayCostsNoLock(t *testing.T) {
+	onManySeeds(t, 4, func(d *failovers, hosts []int) {
+		k := holdService(d, 2*addressLease, hosts[3])[0]
+		setBoth(d.w, hosts[0], hosts[3], Link{NoTCP: true})
+		keepsLock(d.w, k, 5*time.Second+d.upTo(2*time.Second))
+		setBoth(d.w, hosts[1+d.luck.IntN(2)], hosts[3*d.luck.IntN(2)], Link{NoTCP: true})
+		keepsLock(d.w, k, 8*time.Second)
+	})
+}
+
+// The leader keeps its office for a while, because its heartbeats are datagrams.
+func TestAMajorityWithoutTCPIsAnOutage(t *testing.T) {
+	onManySeeds(t, 3, func(d *failovers, hosts []int) {
+		holdService(d, core.Lease, hosts[0])
+		for i := range hosts {
+			setBoth(d.w, hosts[i], hosts[(i+1)%3], Link{NoTCP: true})
+		}
+		d.w.Ask(hosts[0], node.AppendNote{Text: []byte("note")})
+		d.wait(3*time.Second + d.upTo(2*time.Second))
+		setBoth(d.w, hosts[0], hosts[1], Link{})
+		stayUp(d.w, hosts, 3*time.Second)
 	})
 }

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// allowance is how long silent members are spared after a repair. They may take three seconds
+	// Allowance is how long silent members are spared after a repair. They may take three seconds
 	// to return, and a little longer to be heard.
-	allowance = 4400 * time.Millisecond
+	Allowance = 4400 * time.Millisecond
 	// minOutage is the shortest time without a leader that is an outage. Voters give up a silent
 	// leader only when they campaign, so an ordinary election is much shorter.
 	minOutage = time.Second
@@ -89,9 +89,9 @@ func (t *Tracker) Spares(now, heard core.Instant, refused bool) bool {
 	silent := heard.Add(minOutage)
 	if from := t.CountFrom(silent); from > silent {
 		killed := refused && from != t.repaired // that may be what has caused a short outage
-		return !killed && now < from.Add(allowance)
+		return !killed && now < from.Add(Allowance)
 	}
-	recently := now.Add(-allowance)
+	recently := now.Add(-Allowance)
 	return !refused && now.Sub(heard) < refuteTime && t.CountFrom(recently) > recently
 }
 

@@ -116,6 +116,21 @@ func (p *Part) Via(id core.NodeID) core.NodeID { return p.routes.Via(id) }
 // Down returns for how long no path has reached a member, or 0 if one does.
 func (p *Part) Down(id core.NodeID) time.Duration { return p.routes.Unreachable(p.view.Now(), id) }
 
+// LacksQuorum reports whether this node is searching for paths to at least half of the voters.
+func (p *Part) LacksQuorum() bool {
+	if !p.routes.MaySearch() {
+		return false
+	}
+	voters := p.view.Voters()
+	missing := 0
+	for _, id := range voters {
+		if p.Down(id) > 0 {
+			missing++
+		}
+	}
+	return 2*missing >= len(voters)
+}
+
 // Unanswered returns for how long a member whose link is watched has answered no probe.
 func (p *Part) Unanswered(id core.NodeID) time.Duration { return p.routes.Unanswered(p.view.Now(), id) }
 

@@ -21,6 +21,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/ledger/directory"
 	"hb/core/membership/member"
+	"hb/core/membership/repair"
 	"hb/core/node/cluster"
 	"hb/core/node/part"
 	"hb/core/wire"
@@ -67,7 +68,8 @@ type Part struct {
 type contact struct {
 	ever     bool
 	answered core.Instance // the latest that has shown that it hears this node
-	answer   core.Instant  // when it last showed that
+	acked    core.Instant  // when it last answered a ping
+	pinged   core.Instant  // by confirmReturn
 	frame    core.Instant  // the last one; 0: none
 	instance core.Instance // the one that was heard last
 }
@@ -83,17 +85,17 @@ func (p *Part) HeardDatagram(packet *wire.Packet) {
 	c.instance = packet.Instance
 	if packet.Kind == wire.KindAck {
 		c.answered = packet.Instance
-		c.answer = p.view.Now()
+		c.acked = p.view.Now()
 	}
 	p.record(packet.From, c)
 }
 
 // HeardFrame records a frame of a member, which may have come through a relay.
 func (p *Part) HeardFrame(id core.NodeID, instance core.Instance) {
-	c := contact{frame: p.view.Now(), answer: p.view.Now(), answered: instance, instance: instance}
-	if row, _ := p.view.Table().Get(id); row.Status != core.Alive && row.Why == wire.ReasonRefused && instance <= row.Instance {
-		c.answer = p.heard[id].answer // its kernel may be sending what an ended process has written
-	}
+	c := p.heard[id]
+	c.frame = p.view.Now()
+	c.answered = instance
+	c.instance = instance
 	p.record(id, c)
 }
 
@@ -112,9 +114,24 @@ func (p *Part) record(id core.NodeID, c contact) {
 	}
 	first := c.answered > p.heard[id].answered
 	c.ever = true
+	p.confirmReturn(id, &c)
 	p.heard[id] = c
 	if first {
 		p.host.Answered(id)
+	}
+}
+
+// confirmReturn has a voter ping a member that it hears soon after its own outage. Only an ack shows
+// that the member is back: other packets may have waited in a socket, or come from a deaf machine.
+func (p *Part) confirmReturn(id core.NodeID, c *contact) {
+	now := p.view.Now()
+	since := max(c.acked, now.Add(-repair.Allowance))
+	if p.view.CountFrom(since) == since || now.Sub(c.pinged) < p.periods(1)/4 || !p.view.Votes() {
+		return
+	}
+	c.pinged = now
+	if row, known := p.view.Table().Get(id); known {
+		p.host.Ping(row)
 	}
 }
 
@@ -134,10 +151,9 @@ func (p *Part) firstPingDelay(id core.NodeID, instance core.Instance) time.Durat
 // HasAnswered reports whether a start of a member has shown that messages pass in both directions.
 func (p *Part) HasAnswered(row member.Row) bool { return p.heard[row.ID].answered >= row.Instance }
 
-// LastAnswer returns when a member last showed that messages pass in both directions, or 0. It also
-// returns the start of the member that was heard last.
-func (p *Part) LastAnswer(id core.NodeID) (core.Instant, core.Instance) {
-	return p.heard[id].answer, p.heard[id].instance
+// LastAck returns when a member last answered a ping, or 0, and which of its starts was heard last.
+func (p *Part) LastAck(id core.NodeID) (core.Instant, core.Instance) {
+	return p.heard[id].acked, p.heard[id].instance
 }
 
 // Left forgets a member that has left.

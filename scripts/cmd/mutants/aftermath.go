@@ -60,11 +60,26 @@ var aftermathBugs = []bug{
 	{mutant{"after: a deaf member counts as returned", []change{{
 		"core/node/presence/presence.go",
 		"	c.instance = packet.Instance\n",
-		"	c.instance = packet.Instance\n	c.answer = p.view.Now()\n",
+		"	c.instance = packet.Instance\n	c.acked = p.view.Now()\n",
 	}}}, "TestADeafMemberHasTimeToReturnAfterARepair"},
 	{mutant{"after: late heartbeats delay an election", []change{{
 		"core/consensus/replog/engine.go",
 		"	l.noteResignation(m)\n",
 		"",
 	}}}, "TestLateHeartbeatsOfAFormerLeaderCostNoLock"},
+	{mutant{"after: an old tunnel swallows the only probe", []change{{
+		"core/links/route/path.go",
+		"!p.repeated",
+		"false",
+	}}}, "TestARelayThatHasRebootedSavesALock"},
+	{mutant{"after: a late renewal trusts its relay", []change{{
+		"core/node/paths/streams.go",
+		"		p.Silent(relay)\n",
+		"",
+	}}}, "TestALinkThatBreaksBeyondARelayCostsNoLock"},
+	{mutant{"after: datagrams hide an outage", []change{{
+		"core/node/agree.go",
+		"n.paths.LacksQuorum()",
+		"false",
+	}}}, "TestAMajorityWithoutTCPIsAnOutage"},
 }
