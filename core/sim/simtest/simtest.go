@@ -22,13 +22,21 @@ import (
 )
 
 var (
-	full  = flag.Bool("full", false, "run the full count of seeds")
-	count = flag.Uint64("seeds", 0, "run so many seeds")
-	from  = flag.Uint64("from", 0, "the first seed")
-	only  = flag.Int64("seed", -1, "run this seed only")
-	trace = flag.Bool("trace", false, "print every event and effect")
-	part  = flag.String("part", "", "run only this share of the seeds, like 0/4")
+	full  = flags().Bool("full", false, "run the full count of seeds")
+	count = flags().Uint64("seeds", 0, "run so many seeds")
+	from  = flags().Uint64("from", 0, "the first seed")
+	only  = flags().Int64("seed", -1, "run this seed only")
+	trace = flags().Bool("trace", false, "print every event and effect")
+	part  = flags().String("part", "", "run only this share of the seeds, like 0/4")
 )
+
+// flags returns the flags of go test. A tool that imports this package keeps its own.
+func flags() *flag.FlagSet {
+	if testing.Testing() {
+		return flag.CommandLine
+	}
+	return new(flag.FlagSet)
+}
 
 // Divisible is the line by which a test tells the runner that -part divides it.
 const Divisible = "simtest: divisible"

@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -37,5 +38,12 @@ func TestTheFirstFailureIsNamed(t *testing.T) {
 	}
 	if _, err := firstFailure("panic: no"); err == nil {
 		t.Fatal("a crash of the simulator is no catch")
+	}
+}
+
+func TestTheProgramReadsItsFlags(t *testing.T) {
+	out, _ := exec.Command("go", "run", ".", "--only", "^$", "--seeds", "1", "--from", "2").CombinedOutput()
+	if !strings.Contains(string(out), "the name of no bug matches") {
+		t.Errorf("got %s, want an error about the pattern", out)
 	}
 }
