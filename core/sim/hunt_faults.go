@@ -57,6 +57,7 @@ type faultSet struct {
 	active []blow
 	all    []blow // in the order of their beginnings
 	story  []string
+	onEnd  func() // is called after each fault
 }
 
 func (s *faultSet) none() bool { return len(s.active) == 0 }
@@ -112,6 +113,7 @@ func (s *faultSet) begin(b blow, length time.Duration) {
 		}
 		s.active = slices.DeleteFunc(s.active, func(other blow) bool { return other == b })
 		s.enforce()
+		s.onEnd()
 	})
 }
 

@@ -50,6 +50,7 @@ type machineHealth struct {
 
 func startOracle(w *World, faults *faultSet) *oracle {
 	o := &oracle{w: w, faults: faults, majority: w.now, machines: make([]machineHealth, len(w.hosts)), requeued: map[uint64]bool{}}
+	faults.onEnd = func() { o.sample(0) } // a majority may last less than oracleInterval
 	o.look()
 	return o
 }
@@ -103,8 +104,13 @@ func (o *oracle) findVoters() {
 
 // look records which machines are healthy, now and from now on.
 func (o *oracle) look() {
+	o.w.after(oracleInterval, o.look)
+	o.sample(oracleInterval)
+}
+
+// sample records which machines are healthy, and takes the elapsed time off their excuses.
+func (o *oracle) sample(elapsed time.Duration) {
 	w := o.w
-	w.after(oracleInterval, o.look)
 	o.findVoters()
 	leaders := slices.DeleteFunc(slices.Clone(o.voters), func(host int) bool { return !o.canLead(host) })
 	if slices.Contains(leaders, w.Leader()) {
@@ -126,7 +132,7 @@ func (o *oracle) look() {
 		if slices.ContainsFunc(leaders, func(leader int) bool { return o.reaches(host, leader) }) {
 			m.healthy = w.now
 			if !stalled {
-				m.excuse -= oracleInterval
+				m.excuse -= elapsed
 			}
 			continue
 		}

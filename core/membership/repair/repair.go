@@ -24,6 +24,9 @@ const (
 	// An outage shorter than sureOutage may be a slow election. Such outages restart a wait only
 	// once, so that a series of them cannot spare a dead member for ever.
 	sureOutage = 2 * time.Second
+	// Two short outages count as one if the time between them is below briefLeader, which is about an
+	// election timeout.
+	briefLeader = 850 * time.Millisecond
 	// keepShort is how many of them are remembered.
 	keepShort = 16
 	// refuteTime is how long a member that is heard again may need to refute its death.
@@ -45,7 +48,12 @@ type Tracker struct {
 // HasLeader must be called in each step in which the node knows a leader. So the time in which the
 // node was frozen counts as an outage, and so does the time before its start.
 func (t *Tracker) HasLeader(now core.Instant) {
-	switch gap := now.Sub(t.led); {
+	gap := now.Sub(t.led)
+	// A node that thaws still trusts its old leader for a moment, although the outage goes on.
+	if last := len(t.short) - 1; gap >= minOutage && last >= 0 && t.led.Sub(t.short[last]) < briefLeader {
+		gap += minOutage
+	}
+	switch {
 	case t.led == 0:
 		t.repaired = now
 	case gap >= sureOutage:

@@ -60,3 +60,14 @@ func TestOnlyAnotherOutageRenewsTheAllowance(t *testing.T) {
 		t.Error("a member is not spared after a second outage, want a new allowance")
 	}
 }
+
+func TestAFreezeAndTheElectionAfterItAreOneOutage(t *testing.T) {
+	var n node
+	n.run(time.Hour, time.Minute)
+	heard := n.now
+	n.run(1800*time.Millisecond, 700*time.Millisecond)
+	n.run(1800*time.Millisecond, 3*time.Second)
+	if !n.Spares(n.now, heard, false) {
+		t.Error("a member is not spared three seconds after the election")
+	}
+}
