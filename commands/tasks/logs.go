@@ -46,7 +46,8 @@ the disk is nearly full. The member begins with the job that uses the most
 space; hb-design(7) has the rules.
 
 If the output of one attempt exceeds 2.5 % of the disk, hb keeps only the
-beginning and the end. If any output is missing, hb logs exits 125.
+beginning and the end. hb logs then exits 125, as it does if any output of the
+last attempt is missing. Earlier attempts can be lost with their machines.
 
 If a task ran on a worker or has --replicate, its output is also copied to other
 members. You can then read the output while the task's machine is down or gone.

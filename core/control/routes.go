@@ -267,6 +267,13 @@ func addWaiting(ctx context.Context, s server, t *wire.Task, out *Task) error {
 		}
 		out.Waiting, out.WaitingCause, out.Candidates = text(v.Waits), core.Cause(v.WaitsCause), explanationOf(v).Candidates
 		out.KeyHolder = v.Holder
+	} else if len(ledger.OpenAttempt(t).GetHas()) > 0 && out.Status == ledger.Assigned { // it may wait for memory
+		v, err := one[*wire.Explained](ctx, s, tasks.Explain{Spec: t.Spec, Task: core.TaskID(t.Id)})
+		if err != nil {
+			return err
+		}
+		out.Waiting = text(v.Waits)
+		out.WaitingCause = core.Cause(v.WaitsCause)
 	}
 	return nil
 }

@@ -68,6 +68,9 @@ type Candidate struct {
 // Explain weighs all members for a spec without planning anything; of a task that
 // has it and waits (zero: none) it says why.
 func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) Explanation {
+	if g := m.grants[task]; g != nil && g.lacksMemory {
+		return Explanation{Waits: "its machine does not have that much memory left, until other tasks there end", Cause: core.CauseOther}
+	}
 	t, waits := m.opt.Ledger().Task(task)
 	if waits = waits && t.Status == ledger.Queued; !waits {
 		t = &wire.Task{Spec: spec}

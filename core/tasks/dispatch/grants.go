@@ -18,36 +18,37 @@ import (
 
 // grant is an open grant of the ledger and what its runner knows of it.
 type grant struct {
-	task      core.TaskID
-	fence     core.Fence
-	node      core.NodeID
-	held      bool         // the runner says that it has it
-	runs      bool         // and that its process runs
-	runsSince int64        // and since when; 0: it does not know
-	cancelled bool         // the ledger wants it ended
-	killed    bool         // its runner may have been told to end it
-	sent      core.Instant // when the runner was last told
-	due       core.Instant // when it is to be told again
-	taken     core.Instant // until when a Requeue is on its way
-	given     core.Instant // when this leader first saw it
-	begun     bool         // it should run by now; else it waits there for a slot
-	since     core.Instant // since when it should
-	reserve   bool         // it has a slot of the reserve for alarms
-	once      bool         // it may not run again
-	pinned    bool         // no other machine may take it over; see ledger.Outages
-	renewed   core.Instant // when its lease was last renewed
-	started   bool         // its runner has said that it runs, or how it ended
-	excused   core.Instant // when it last had a reason not to have started
-	recalled  bool         // its runner was asked to give it back
-	exempt    bool         // from an eviction: hb exec, or a rolling run that needs its member drained
-	abandoned bool         // it is being taken back without its runner's word
-	sending   bool         // its results are being handed over, and its slots are free
-	spec      *wire.Spec
-	job       *jobShare      // nil if its member is unknown
-	need      []*wire.Amount // what it has of its host
-	width     int            // how many slots
-	key       estimate.Key
-	series    exclude.Job
+	task        core.TaskID
+	fence       core.Fence
+	node        core.NodeID
+	held        bool         // the runner says that it has it
+	runs        bool         // and that its process runs
+	runsSince   int64        // and since when; 0: it does not know
+	cancelled   bool         // the ledger wants it ended
+	killed      bool         // its runner may have been told to end it
+	sent        core.Instant // when the runner was last told
+	due         core.Instant // when it is to be told again
+	taken       core.Instant // until when a Requeue is on its way
+	given       core.Instant // when this leader first saw it
+	begun       bool         // it should run by now; else it waits there for a slot
+	since       core.Instant // since when it should
+	reserve     bool         // it has a slot of the reserve for alarms
+	once        bool         // it may not run again
+	pinned      bool         // no other machine may take it over; see ledger.Outages
+	renewed     core.Instant // when its lease was last renewed
+	started     bool         // its runner has said that it runs, or how it ended
+	lacksMemory bool         // its member has said that it waits for memory
+	excused     core.Instant // when it last had a reason not to have started
+	recalled    bool         // its runner was asked to give it back
+	exempt      bool         // from an eviction: hb exec, or a rolling run that needs its member drained
+	abandoned   bool         // it is being taken back without its runner's word
+	sending     bool         // its results are being handed over, and its slots are free
+	spec        *wire.Spec
+	job         *jobShare      // nil if its member is unknown
+	need        []*wire.Amount // what it has of its host
+	width       int            // how many slots
+	key         estimate.Key
+	series      exclude.Job
 
 	// For hb exec:
 	parent    core.TaskID

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -20,6 +21,12 @@ func TestATaskMayWaitForTheMemoryOfAnother(t *testing.T) {
 		d.do(held)
 		if got := d.wait(time.Second); len(got) > 0 {
 			t.Fatalf("while it waits for memory: %v, want nothing", got)
+		}
+	}
+	for i, fence := range fences {
+		task, _ := d.opt.Ledger().OpenGrant(fence)
+		if why := d.Explain(d.now, task.Spec, core.TaskID(task.Id)).Waits; strings.Contains(why, "memory") != (i == 1) {
+			t.Errorf("task %d waits because %q, want only task 2 to wait for memory", i+1, why)
 		}
 	}
 	if got := d.wait(startLimit); len(got) == 0 {

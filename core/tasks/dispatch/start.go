@@ -103,11 +103,9 @@ func (m *Machine) excuse(now core.Instant, h *host, short []core.Fence) {
 	if h.row.Drained {
 		m.askBack(now, h, short)
 	}
-	if len(short) == 0 || len(short) >= len(h.runs) {
-		return
-	}
 	for _, g := range h.runs {
-		if slices.Contains(short, g.fence) {
+		g.lacksMemory = slices.Contains(short, g.fence)
+		if g.lacksMemory && len(short) < len(h.runs) {
 			g.excused = now
 		}
 	}
