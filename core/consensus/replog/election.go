@@ -117,6 +117,10 @@ func (l *Log) noteResignation(m *raftpb.Message) {
 	if m.GetType() == raftpb.MsgPreVote && m.GetFrom() == l.lead.soft.Lead && m.GetTerm() > l.Term() {
 		_ = l.engine.ForgetLeader()
 		l.drain()
+		if isVoter(l.state.conf, l.opt.Self) { // the answer may not reach it
+			l.election.countdown = 2
+			l.election.campaigns = 1
+		}
 	}
 }
 
