@@ -307,3 +307,17 @@ func TestAMajorityWithoutTCPIsAnOutage(t *testing.T) {
 		stayUp(d.w, hosts, 3*time.Second)
 	})
 }
+
+// The leader thaws and reads what a member has sent long ago. That member is frozen by now.
+func TestOldPacketsAreNoSignOfAReturn(t *testing.T) {
+	onManySeeds(t, 3, func(d *failovers, hosts []int) {
+		w := d.w
+		outage := 5*time.Second + d.upTo(5*time.Second)
+		w.Pause(hosts[0], outage)
+		w.Pause(hosts[1], outage+d.upTo(1500*time.Millisecond))
+		d.wait(2 * time.Second)
+		w.Pause(hosts[2], time.Hour)
+		d.wait(outage - 2*time.Second)
+		stayUp(w, hosts, 4*time.Second)
+	})
+}

@@ -57,11 +57,11 @@ var aftermathBugs = []bug{
 		"	if a.isReported() || ",
 		"	if a.phase == reporting || ",
 	}}}, "TestANewLeaderGetsAResultThatWaitsForADisk"},
-	{mutant{"after: a deaf member counts as returned", []change{{
+	{mutant{"after: any datagram is a sign of a return", []change{{
 		"core/node/presence/presence.go",
 		"	c.instance = packet.Instance\n",
 		"	c.instance = packet.Instance\n	c.acked = p.view.Now()\n",
-	}}}, "TestADeafMemberHasTimeToReturnAfterARepair"},
+	}}}, "TestOldPacketsAreNoSignOfAReturn"},
 	{mutant{"after: late heartbeats delay an election", []change{{
 		"core/consensus/replog/engine.go",
 		"	l.noteResignation(m)\n",
