@@ -13,6 +13,7 @@ import (
 	"hb/core/consensus/ledger/locktable"
 	"hb/core/node"
 	"hb/core/node/status"
+	"hb/core/wire"
 )
 
 // huntTime is for how long a hunt begins new series of faults.
@@ -57,6 +58,7 @@ func Hunt(o Options) error {
 	h.oracle = startOracle(w, h.faults)
 	h.clients = startHuntClients(w, h.oracle)
 	w.referee.onOutcome = h.applied
+	w.referee.onProposal = h.forwarded
 	h.wait(3 * time.Second)
 	for w.broken == nil && w.now < huntTime {
 		h.playSeries()
@@ -85,6 +87,17 @@ func (h *hunt) applied(o *ledger.Outcome) {
 		h.downs++
 	}
 	h.oracle.applied(o)
+}
+
+// forwarded fails the run if a former leader sends one of its verdicts to the next. That does harm
+// only if it is elected again at once, which thousands of seeds may not bring about.
+func (h *hunt) forwarded(from *host, proposal []byte) {
+	var p wire.Propose
+	h.w.referee.check("frames can be decoded", wire.Unmarshal(proposal, &p))
+	c := p.Command
+	if c.GetReleaseLock().GetLost() || c.GetRequeue() != nil || c.GetMemberDown().GetReason() == ledger.Crash {
+		h.w.fail("a verdict ends with its term", "%s forwards %v", from.name, c)
+	}
 }
 
 // waitFor lets time pass until a condition holds, or for limit.

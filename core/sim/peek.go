@@ -21,6 +21,7 @@ type frameHead struct {
 	// is about a task: what is worth an ambush.
 	election, task bool
 	preVote        bool
+	proposal       string // an encoded wire.Propose, or ""
 }
 
 // peekDatagram sees the engine's heartbeats; other datagrams concern nobody.
@@ -37,6 +38,7 @@ const (
 	fieldEnvelopeFrom = 3
 	fieldEnvelopeTo   = 180
 	fieldEnvelopeRaft = 13
+	fieldPropose      = 16
 	fieldGrant        = 20
 	fieldDoneAck      = 23
 	fieldMessageType  = 1
@@ -55,6 +57,8 @@ func peekFrame(data []byte) (f frameHead) {
 			f.to = core.NodeID(v)
 		case n == fieldEnvelopeRaft && kind == protowire.BytesType:
 			f.peekRaft(b)
+		case n == fieldPropose:
+			f.proposal = string(b)
 		case n >= fieldGrant && n <= fieldDoneAck:
 			f.task = true
 		}

@@ -39,6 +39,8 @@ type referee struct {
 	resumes   resumeBook
 	// onOutcome, if set, sees what each command of the agreed log has done.
 	onOutcome func(*ledger.Outcome)
+	// onProposal, if set, sees each encoded proposal that a node sends to another.
+	onProposal func(from *host, proposal []byte)
 
 	// reconfigured is when the voters or learners changed last.
 	reconfigured moment
@@ -219,6 +221,9 @@ func (r *referee) frame(h *host, f frameHead) {
 	}
 	if before := r.who[h.i]; before != core.NodeID(f.from) {
 		r.who[h.i] = core.NodeID(f.from)
+	}
+	if f.proposal != "" && r.onProposal != nil {
+		r.onProposal(h, []byte(f.proposal))
 	}
 	if f.preVote {
 		r.preVotes++
