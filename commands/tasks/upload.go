@@ -3,6 +3,7 @@ package tasks
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"hb/commands/call"
 	"hb/commands/console"
@@ -48,6 +49,15 @@ func checkArguments(spec *api.Spec) error {
 	if n := len(spec.Argv) + len(spec.Args); n > api.MaxValues {
 		return core.Faultf(core.CodeBadInput, "the command has too many words (%d; limit %d)", n, api.MaxValues).
 			WithHint("to run it once for each argument, give them to --each as lines")
+	}
+	// The exact size needs protobuf's tables, whose set-up would add a tenth to a short hb run.
+	const maxFraming = 8 // bytes that encode one word's field and length
+	most := 0
+	for _, word := range slices.Concat(spec.Argv, spec.Args) {
+		most += len(word) + maxFraming
+	}
+	if most <= ledger.MaxSpecBytes {
+		return nil
 	}
 	if fault := ledger.CheckSize(&wire.Spec{Argv: spec.Argv, Args: spec.Args}, ledger.MaxSpecBytes); fault != nil {
 		return fault
