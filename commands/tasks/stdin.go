@@ -140,7 +140,7 @@ func redirectedAtPrompt() bool {
 	if !hasJobControl || !readsTerminal(job.Parent) {
 		return false
 	}
-	return runsProgram(pid, startedProgram(job.Parent, pid))
+	return runsProgram(pid, startedProgram(pid))
 }
 
 // readsTerminal reports whether a process is a bash or zsh that takes its commands from a terminal.
@@ -166,15 +166,10 @@ func sourcesScript(pid int) bool {
 }
 
 // startedProgram returns the path of the program that a shell has started as the process pid, or "".
-// The shell passes it in the variable _. Bash puts that variable last, so under bash any other
-// position means that a second shell has run in between.
-func startedProgram(shell, pid int) string {
+// The shell passes it in the variable _.
+func startedProgram(pid int) string {
 	environment, _ := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid))
-	variables := strings.Split(strings.TrimSuffix(string(environment), "\x00"), "\x00")
-	if name, _ := commandOf(shell); name == "bash" {
-		variables = variables[len(variables)-1:]
-	}
-	for _, variable := range variables {
+	for variable := range strings.SplitSeq(string(environment), "\x00") {
 		if path, ok := strings.CutPrefix(variable, "_="); ok {
 			return path
 		}

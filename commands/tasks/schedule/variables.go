@@ -29,9 +29,13 @@ func (c *Command) warnOfIdleVariables(old, now *api.Schedule) {
 				"only a job that is imported from a crontab with MAILTO mails its output")
 		}
 	}
-	for _, variable := range withoutSharedVariables(now, old).Spec.Env {
+	last := map[string]string{}
+	for _, variable := range now.Spec.Env {
 		name, value, _ := strings.Cut(variable, "=")
-		if last, _ := (&cron.Entry{Env: now.Spec.Env}).Getenv(name); last != value {
+		last[name] = value
+	}
+	for _, variable := range withoutSharedVariables(now, old).Spec.Env {
+		if name, value, _ := strings.Cut(variable, "="); last[name] != value {
 			c.Warn(prefix+"the new value of "+name+" has no effect, because env sets it again later", "keep only one of the two")
 		}
 	}
