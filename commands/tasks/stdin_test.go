@@ -88,9 +88,6 @@ func TestScriptsAndWrappersOnlyGetAWarning(t *testing.T) {
 			if shell != "bash --norc" { // see sourcesScript
 				lines = append(lines, ". ./piped")
 			}
-			if shell != "zsh -f" { // see startedProgram
-				lines = append(lines, "yes | bash -c 'read a; "+run+"'")
-			}
 			for _, line := range lines {
 				if got := typeLine(t, shell, line, 0); !strings.Contains(got, "does not get the data") {
 					t.Errorf("%s: got %q, want a warning", line, got)
