@@ -34,8 +34,8 @@ CMD gets hb's standard input only with --stdin. Without that flag, hb warns if
 the input holds data. If you have typed hb exec or sudo hb exec with a
 redirection or pipe at the prompt of bash or zsh, hb runs nothing and exits 64.
 </dev/null avoids both. A redirection in a function of that shell counts as
-typed, and so does one inside a file that an interactive bash sources. hb also
-cannot tell a typed line from a zsh script or a bash -c that ends in hb exec.
+typed, and so does a redirection in a file that an interactive bash sources.
+hb also refuses unused input if hb exec ends a zsh script or a line of bash -c.
 
 WHEN IT STARTS
 

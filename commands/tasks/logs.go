@@ -46,8 +46,9 @@ the disk is nearly full. The member begins with the job that uses the most
 space; hb-design(7) has the rules.
 
 If the output of one attempt exceeds 2.5 % of the disk, hb keeps only the
-beginning and the end. hb logs then exits 125, as it does if any output of the
-last attempt is missing. Earlier attempts can be lost with their machines.
+beginning and the end. hb logs exits 125 if output was cut in this way, or if
+any output of the last attempt is missing. If the machine of an earlier attempt
+is gone, hb logs may omit that attempt's output without a warning.
 
 If a task ran on a worker or has --replicate, its output is also copied to other
 members. You can then read the output while the task's machine is down or gone.

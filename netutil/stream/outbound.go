@@ -106,7 +106,8 @@ func (t *countingConn) Read(into []byte) (int, error) {
 // handshake puts TLS on a connection, and lets Guard.Bar find it.
 func (p *Pool) handshake(ctx context.Context, tcp net.Conn) (*tls.Conn, peer, error) {
 	if direct, ok := tcp.(*net.TCPConn); ok {
-		// A peer that loses power now sends no reset, and its next process would wait for dialledLimit.
+		// A peer that loses power during the handshake sends no reset. Without keep-alives, frames to the
+		// restarted peer would wait for dialledLimit.
 		_ = direct.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: time.Second, Interval: time.Second})
 		defer func() { _ = direct.SetKeepAlive(false) }() // both fail only on a broken connection
 	}

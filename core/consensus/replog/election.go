@@ -117,7 +117,7 @@ func (l *Log) noteResignation(m *raftpb.Message) {
 	if m.GetType() == raftpb.MsgPreVote && m.GetFrom() == l.lead.soft.Lead && m.GetTerm() > l.Term() {
 		_ = l.engine.ForgetLeader()
 		l.drain()
-		if isVoter(l.state.conf, l.opt.Self) { // the answer may not reach it
+		if isVoter(l.state.conf, l.opt.Self) { // campaign, too, in case the reply to the former leader is lost
 			l.election.countdown = 2
 			l.election.campaigns = 1
 		}

@@ -182,7 +182,8 @@ func (m *Machine) Unreachable(now core.Instant, peer core.NodeID) time.Duration 
 	return 0
 }
 
-// MaySearch is a cheap test that returns false only if all peers are reachable.
+// MaySearch reports whether a search for a path may be in progress. It takes constant time, and can
+// remain true until the first tick after the last search.
 func (m *Machine) MaySearch() bool { return m.searched }
 
 // Unanswered returns for how long a watched peer has answered no probe. Unlike Unreachable, it

@@ -157,7 +157,7 @@ func (m *Machine) asked(now core.Instant, ev Asked) {
 	switch {
 	case ev.Via == 0:
 		if p.searching != 0 && p.rounds > 0 {
-			if p.stalled { // the link is back, though no silence has ended if the peer was only deaf
+			if p.stalled { // the peer's probe shows that TCP works again
 				m.redial(now, p)
 			}
 			m.probe(now, p, 0)

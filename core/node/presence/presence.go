@@ -121,8 +121,8 @@ func (p *Part) record(id core.NodeID, c contact) {
 	}
 }
 
-// confirmReturn has a voter ping a member that it hears soon after its own outage. Only an ack shows
-// that the member is back: other packets may have waited in a socket, or come from a deaf machine.
+// confirmReturn pings a member if this node is a voter and has just recovered from an outage. Only an
+// ack shows that the member is back: other packets may be old, or come from a machine that receives nothing.
 func (p *Part) confirmReturn(id core.NodeID, c *contact) {
 	now := p.view.Now()
 	since := max(c.acked, now.Add(-repair.Allowance))
