@@ -27,7 +27,9 @@ const (
 	// Two short outages count as one if the time between them is below briefLeader, which is about an
 	// election timeout.
 	briefLeader = 850 * time.Millisecond
-	// keepShort is how many of them are remembered.
+	// mergeInterval is the least time between two such merges, so that the allowance can run out.
+	mergeInterval = 15 * time.Second
+	// keepShort is how many short outages are remembered.
 	keepShort = 16
 	// refuteTime is how long a member that is heard again may need to refute its death.
 	refuteTime = 2 * time.Second
@@ -37,12 +39,13 @@ const (
 
 // A Tracker notices when a node has a leader again. The zero value is ready for use.
 type Tracker struct {
-	led      core.Instant   // when the node last had a leader, or 0
-	repaired core.Instant   // when the last sure outage ended, or 0
-	outage   time.Duration  // how long that had lasted; 0 if it began before the node's start
-	short    []core.Instant // when the later, short outages ended
-	dropped  core.Instant   // the last of those that was forgotten
-	pinged   core.Instant
+	led        core.Instant   // when the node last had a leader, or 0
+	repaired   core.Instant   // when the last sure outage ended, or 0
+	outage     time.Duration  // how long that had lasted; 0 if it began before the node's start
+	short      []core.Instant // when the later, short outages ended
+	dropped    core.Instant   // the last of those that was forgotten
+	mergeAfter core.Instant   // when two of them may next count as one
+	pinged     core.Instant
 }
 
 // HasLeader must be called in each step in which the node knows a leader. So the time in which the
@@ -50,8 +53,10 @@ type Tracker struct {
 func (t *Tracker) HasLeader(now core.Instant) {
 	gap := now.Sub(t.led)
 	// A node that thaws still trusts its old leader for a moment, although the outage goes on.
-	if last := len(t.short) - 1; gap >= minOutage && last >= 0 && t.led.Sub(t.short[last]) < briefLeader {
+	continues := len(t.short) > 0 && t.led.Sub(t.short[len(t.short)-1]) < briefLeader
+	if continues && gap >= minOutage && now >= t.mergeAfter {
 		gap += minOutage
+		t.mergeAfter = now.Add(mergeInterval)
 	}
 	switch {
 	case t.led == 0:

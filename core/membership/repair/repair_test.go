@@ -71,3 +71,17 @@ func TestAFreezeAndTheElectionAfterItAreOneOutage(t *testing.T) {
 		t.Error("a member is not spared three seconds after the election")
 	}
 }
+
+func TestEndlessSlowElectionsSpareNobodyForEver(t *testing.T) {
+	var n node
+	n.run(time.Hour, time.Minute)
+	heard := n.now
+	// hb-guarantees(7): no doubt about a member lasts longer than 15 seconds.
+	for n.now.Sub(heard) < 15*time.Second {
+		n.run(1200*time.Millisecond, 700*time.Millisecond)
+		if !n.Spares(n.now, heard, false) {
+			return
+		}
+	}
+	t.Errorf("a dead member is still spared after %v", n.now.Sub(heard))
+}
