@@ -79,6 +79,8 @@ type Network struct {
 	Loss, Duplicate, Reorder float64
 	// Stragglers lets frames outlive their connections, and take side streams (stragglers.go).
 	Stragglers bool
+	// BulkQueue is the longest additional wait of a bulk frame, as on a thin link. It needs Stragglers.
+	BulkQueue time.Duration
 }
 
 // Storage is how long disks take.

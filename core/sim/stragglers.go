@@ -26,8 +26,12 @@ func (n *network) sendAside(from, to *host, e node.SendFrame) (sent bool) {
 		return false
 	}
 	delay := time.Duration(n.luck.Int64N(int64(time.Second >> n.luck.IntN(14))))
+	if e.Bulk {
+		delay += time.Duration(n.luck.Int64N(int64(n.is.BulkQueue) + 1))
+	}
 	frames := []node.Frame{{From: ephemeral(from), Peer: from.identity(), Data: e.Data}}
-	n.deliverLate(from, to, to.life, frames, delay+n.links[from.i][to.i].Delay)
+	// The frame waits in the sender's queue, and takes the connection that exists by then.
+	from.ifAlive(delay, func() { n.deliverLate(from, to, to.life, frames, n.links[from.i][to.i].Delay) })
 	return e.Bulk
 }
 
