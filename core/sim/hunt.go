@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/ledger/locktable"
@@ -20,18 +19,19 @@ import (
 const huntTime = 80 * time.Second
 
 // A hunt aims series of quick, overlapping faults at the machines that matter at the moment. Its
-// faults are in hunt_faults.go, its clients in hunt_clients.go, and its judge of harm in oracle.go.
+// faults are in hunt_faults.go and hunt_style.go, its clients in hunt_clients.go, and its judge of harm
+// in oracle.go.
 type hunt struct {
 	w       *World
 	luck    *rand.Rand
-	kinds   []blowKind // that this seed uses
+	style   huntStyle
 	faults  *faultSet
 	oracle  *oracle
 	clients *huntClients
 
 	leader, formerLeader int
-	victim               int // of the last fault
-	expiries, downs      int // so far, in the log
+	last                 blow // the latest fault
+	expiries, downs      int  // so far, in the log
 }
 
 // Hunt plays the aimed faults of a seed; of the other options it takes only Trace. The error is a
@@ -40,9 +40,10 @@ func Hunt(o Options) error {
 	luck := chance(o.Seed, "hunt")
 	size := oneOf(luck, [][2]int{{3, 3}, {3, 3}, {3, 3}, {4, 3}, {5, 3}, {5, 5}, {3, 1}, {2, 1}})
 	workers := oneOf(luck, []int{0, 0, 0, 1})
+	queue := oneOf(luck, []time.Duration{0, 2 * time.Second})
 	w := New(Options{
 		Seed: o.Seed, Nodes: size[0] + workers, Voters: size[1], Workers: workers, Sealed: workers > 0,
-		Slots: 8, Net: Network{Stragglers: true}, Trace: o.Trace,
+		Slots: 8, Net: Network{Stragglers: true, BulkQueue: queue}, Trace: o.Trace,
 	})
 	defer w.Close()
 	w.Start(len(w.hosts))
@@ -51,10 +52,7 @@ func Hunt(o Options) error {
 			{Kind: "ready"}, {Kind: "members", N: uint64(size[0])}, {Kind: "voters", N: uint64(size[1])}, {Kind: "workers", N: uint64(workers)},
 		}})
 	}
-	h := &hunt{w: w, luck: luck, faults: &faultSet{w: w}}
-	for _, kind := range luck.Perm(int(blowKinds))[:1+luck.IntN(5)] {
-		h.kinds = append(h.kinds, blowKind(kind))
-	}
+	h := &hunt{w: w, luck: luck, style: drawStyle(luck), faults: &faultSet{w: w}}
 	h.oracle = startOracle(w, h.faults)
 	h.clients = startHuntClients(w, h.oracle)
 	w.referee.onOutcome = h.applied
@@ -118,12 +116,12 @@ func (h *hunt) wait(d time.Duration) { h.waitFor(func() bool { return false }, d
 // for the recovery, because the oracle demands the most of a cluster that has had a rest.
 func (h *hunt) playSeries() {
 	length := h.strike()
-	for range h.luck.IntN(5) {
+	for range h.luck.IntN(h.style.maxSeries) {
 		h.awaitCue(length)
 		length = h.strike()
 	}
 	h.waitFor(h.faults.none, time.Minute)
-	h.wait(oneOf(h.luck, []time.Duration{time.Second, 7 * time.Second, 7 * time.Second, 15 * time.Second}))
+	h.wait(oneOf(h.luck, []time.Duration{time.Second, 5 * time.Second, 5 * time.Second, 7 * time.Second, 15 * time.Second}))
 }
 
 // awaitCue waits for a moment at which a second fault is likely to hurt, given the length of the
@@ -144,23 +142,6 @@ func (h *hunt) awaitCue(length time.Duration) {
 	h.wait(moment)
 }
 
-// drawLength returns a time near one of hb's own timeouts.
-func (h *hunt) drawLength() time.Duration {
-	const ms = time.Millisecond
-	timeout := oneOf(h.luck, []time.Duration{
-		100 * ms,                     // a restart
-		700 * ms,                     // an election
-		1300 * ms,                    // a leader's check of its quorum
-		2000 * ms,                    // a read, a dial
-		3000 * ms,                    // the lease of an address, with its grace
-		4000 * ms,                    // a suspicion
-		5000 * ms,                    // a proposal, a missing path
-		core.Lease,                   // also a stalled stream
-		core.Lease + core.LeaseGrace, // an expiry
-	})
-	return time.Duration(float64(timeout) * (0.8 + 0.45*h.luck.Float64()))
-}
-
 // aim returns a host by its role.
 func (h *hunt) aim() int {
 	w := h.w
@@ -171,7 +152,7 @@ func (h *hunt) aim() int {
 	case 4:
 		return h.formerLeader
 	case 5:
-		return h.victim
+		return h.last.host
 	case 6: // a holder of a lock for which another waits
 		for _, l := range w.referee.ledger.Locks().All() {
 			if x := locktable.Holder(l); x != nil && len(l.Sessions) > 1 {
@@ -203,12 +184,19 @@ func (w *World) hostOfNode(id uint64) int {
 
 // strike begins one fault, and returns its length.
 func (h *hunt) strike() time.Duration {
-	b := blow{kind: oneOf(h.luck, h.kinds), host: h.aim(), peer: h.aim()}
+	b := blow{kind: oneOf(h.luck, h.style.kinds), host: h.aim(), peer: h.aim()}
+	if h.luck.Float64() < h.style.relapse && len(h.faults.all) > 0 {
+		b = h.last
+	}
 	if b.peer == b.host {
 		b.peer = (b.host + 1 + h.luck.IntN(len(h.w.hosts)-1)) % len(h.w.hosts)
 	}
-	h.victim = b.host
-	length := h.drawLength()
+	h.last = b
+	if h.style.busyVictims && b.host < h.w.members() {
+		h.clients.burst(b.host)
+		h.wait(time.Duration(h.luck.Int64N(int64(20 * time.Millisecond))))
+	}
+	length := h.style.drawLength(h.luck)
 	if !b.kind.canStrikeAll() || h.luck.IntN(5) > 0 {
 		h.faults.begin(b, length)
 		return length

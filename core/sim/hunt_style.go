@@ -1,0 +1,59 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"hb/core"
+)
+
+// A huntStyle is the part of all possible faults that one seed uses (swarm testing, Groce et al. 2012).
+// A bug that needs the same choice several times in a row is rare if each fault is drawn from all.
+type huntStyle struct {
+	kinds    []blowKind
+	timeouts []time.Duration // around which the lengths of faults lie
+	// maxSeries limits the faults of one series. The oracle demands the most after a single one.
+	maxSeries int
+	// relapse is the probability that a fault repeats the last, as in a crash loop or on a flapping link.
+	relapse float64
+	// busyVictims lets each fault strike in the middle of a burst of requests.
+	busyVictims bool
+}
+
+func drawStyle(luck *rand.Rand) huntStyle {
+	const ms = time.Millisecond
+	kinds := []blowKind{blowKill, blowKill, blowLinkCut, blowLinkCut} // the commonest faults count three times
+	for kind := range blowKinds {
+		kinds = append(kinds, kind)
+	}
+	timeouts := []time.Duration{
+		20 * ms,                      // an upgrade in place
+		100 * ms,                     // a restart
+		700 * ms,                     // an election
+		1300 * ms,                    // a leader's check of its quorum
+		2000 * ms,                    // a read, a dial
+		3000 * ms,                    // the lease of an address, with its grace
+		4000 * ms,                    // a suspicion
+		5000 * ms,                    // a proposal, a missing path
+		core.Lease,                   // also a stalled stream
+		core.Lease + core.LeaseGrace, // an expiry
+	}
+	return huntStyle{
+		kinds:       someOf(luck, kinds, 1+luck.IntN(5)),
+		timeouts:    someOf(luck, timeouts, oneOf(luck, []int{1, 2, 3, len(timeouts)})),
+		maxSeries:   oneOf(luck, []int{1, 5, 5}),
+		relapse:     oneOf(luck, []float64{0, 0.5}),
+		busyVictims: luck.IntN(2) == 0,
+	}
+}
+
+// someOf shuffles a list, and returns its first n elements.
+func someOf[T any](luck *rand.Rand, list []T, n int) []T {
+	luck.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+	return list[:n]
+}
+
+// drawLength returns a time near one of hb's own timeouts.
+func (s huntStyle) drawLength(luck *rand.Rand) time.Duration {
+	return time.Duration(float64(oneOf(luck, s.timeouts)) * (0.8 + 0.45*luck.Float64()))
+}
