@@ -53,11 +53,11 @@ type blow struct {
 
 // A faultSet keeps a world in line with faults that overlap.
 type faultSet struct {
-	w      *World
-	active []blow
-	all    []blow // in the order of their beginnings
-	story  []string
-	onEnd  func() // is called after each fault
+	w        *World
+	active   []blow
+	all      []blow // in the order of their beginnings
+	story    []string
+	onChange func() // is called when a fault has begun or ended
 }
 
 func (s *faultSet) none() bool { return len(s.active) == 0 }
@@ -107,13 +107,14 @@ func (s *faultSet) begin(b blow, length time.Duration) {
 	s.all = append(s.all, b)
 	s.active = append(s.active, b)
 	s.enforce()
+	s.onChange()
 	w.after(length, func() {
 		if b.kind == blowRestart && h.asked {
 			w.Kill(b.host) // its time to stop is over
 		}
 		s.active = slices.DeleteFunc(s.active, func(other blow) bool { return other == b })
 		s.enforce()
-		s.onEnd()
+		s.onChange()
 	})
 }
 

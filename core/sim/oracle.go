@@ -50,7 +50,7 @@ type machineHealth struct {
 
 func startOracle(w *World, faults *faultSet) *oracle {
 	o := &oracle{w: w, faults: faults, majority: w.now, machines: make([]machineHealth, len(w.hosts)), requeued: map[uint64]bool{}}
-	faults.onEnd = func() { o.sample(0) } // a majority may last less than oracleInterval
+	faults.onChange = func() { o.sample(0) } // a fault or a majority may last less than oracleInterval
 	o.look()
 	return o
 }
