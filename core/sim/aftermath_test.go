@@ -294,6 +294,20 @@ func TestALinkThatBreaksBeyondARelayCostsNoLock(t *testing.T) {
 	})
 }
 
+// Both ends still take the link for a long one when it breaks.
+func TestALinkThatBreaksAfterCongestionCostsNoLock(t *testing.T) {
+	onManySeeds(t, 4, func(d *failovers, hosts []int) {
+		holder := hosts[1+d.luck.IntN(3)]
+		setBoth(d.w, hosts[0], holder, Link{Delay: 100*time.Millisecond + d.upTo(400*time.Millisecond)})
+		d.wait(5*time.Second + d.upTo(20*time.Second))
+		setBoth(d.w, hosts[0], holder, Link{})
+		d.wait(time.Second)
+		k := shareAddress(d, holder)[0]
+		setBoth(d.w, hosts[0], holder, Link{NoTCP: true, NoUDP: d.luck.IntN(2) == 0})
+		keepsLock(d.w, k, 5*time.Second)
+	})
+}
+
 // The leader keeps its office for a while, because its heartbeats are datagrams.
 func TestAMajorityWithoutTCPIsAnOutage(t *testing.T) {
 	onManySeeds(t, 3, func(d *failovers, hosts []int) {

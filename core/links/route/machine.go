@@ -145,6 +145,14 @@ func (m *Machine) Use(now core.Instant, peer core.NodeID) core.NodeID {
 	return p.via
 }
 
+// Hurry lets a search for a path to a peer try relays as soon as on a local network. It is for the
+// renewal of a lock, which cannot wait for round trips that were measured during a past congestion.
+func (m *Machine) Hurry(peer core.NodeID) {
+	if p := m.paths[peer]; p != nil && p.searching != 0 && p.rounds == 0 {
+		m.wake(p, p.searching.Add(directPatience+2*m.opt.Overload.Slack()))
+	}
+}
+
 // Via returns the relay to a peer, or 0 for the direct link.
 func (m *Machine) Via(peer core.NodeID) core.NodeID {
 	if p := m.paths[peer]; p != nil {

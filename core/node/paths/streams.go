@@ -11,6 +11,7 @@ import (
 
 // AskLease records that this node sends the renewal of a lock, and reports whether it is a retry.
 func (p *Part) AskLease(leader core.NodeID) (retry bool) {
+	p.routes.Hurry(leader)
 	retry = p.streams.Ask(p.view.Now(), p.streamSlack())
 	if retry {
 		p.doubtRelay(leader)
@@ -33,6 +34,9 @@ func (p *Part) streamSlack() time.Duration { return p.roundTrip + p.view.Overloa
 
 // LeaseAsked records the renewal of another machine at this leader.
 func (p *Part) LeaseAsked(from core.NodeID, ask *wire.LeaseAsk) {
+	if len(ask.Locks) > 0 {
+		p.routes.Hurry(from)
+	}
 	if ask.Retry {
 		p.doubtRelay(from)
 	}

@@ -77,6 +77,11 @@ var aftermathBugs = []bug{
 		"		p.Silent(relay)\n",
 		"",
 	}}}, "TestALinkThatBreaksBeyondARelayCostsNoLock"},
+	{mutant{"after: a renewal waits for old round trips", []change{{
+		"core/node/paths/streams.go",
+		"	p.routes.Hurry(leader)\n",
+		"",
+	}}}, "TestALinkThatBreaksAfterCongestionCostsNoLock"},
 	{mutant{"after: datagrams hide an outage", []change{{
 		"core/node/agree.go",
 		"n.paths.LacksQuorum()",
