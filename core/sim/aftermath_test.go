@@ -308,6 +308,26 @@ func TestALinkThatBreaksAfterCongestionCostsNoLock(t *testing.T) {
 	})
 }
 
+func TestALeaderThatLosesTCPAfterCongestionCostsNoLock(t *testing.T) {
+	onManySeeds(t, 4, func(d *failovers, hosts []int) {
+		setLinks := func(link Link, ends ...int) {
+			for _, a := range ends {
+				for _, b := range d.hostsBut(a) {
+					setBoth(d.w, a, b, link)
+				}
+			}
+		}
+		setLinks(Link{Delay: 100*time.Millisecond + d.upTo(200*time.Millisecond)}, hosts...)
+		d.wait(15*time.Second + d.upTo(10*time.Second))
+		setLinks(Link{}, hosts...)
+		d.wait(time.Second)
+		leader := d.w.Leader()
+		k := shareAddress(d, oneOf(d.luck, d.hostsBut(leader)))[0]
+		setLinks(Link{NoTCP: true}, leader)
+		keepsLock(d.w, k, 5*time.Second)
+	})
+}
+
 // The leader keeps its office for a while, because its heartbeats are datagrams.
 func TestAMajorityWithoutTCPIsAnOutage(t *testing.T) {
 	onManySeeds(t, 3, func(d *failovers, hosts []int) {

@@ -21,6 +21,9 @@ const (
 	watchFirst = 250 * time.Millisecond
 	// shortTrip is a round trip, handshake included, below which one sample of a link is enough.
 	shortTrip = 50 * time.Millisecond
+	// longTrip is a round trip that delays a failover. A needed link with one is probed every
+	// searchFirst, so that the timeouts shrink again as soon as a congestion ends.
+	longTrip = 100 * time.Millisecond
 	// directPatience is how long, beyond three round trips, the direct link may
 	// take to answer before relays are tried.
 	directPatience = 250 * time.Millisecond

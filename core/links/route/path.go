@@ -219,7 +219,7 @@ func (m *Machine) visit(now core.Instant, p *path) {
 		m.wake(p, now.Add(relayedEvery))
 	case p.watched:
 		m.probe(now, p, 0)
-		if p.samples.full() {
+		if p.samples.full() && (p.samples.least() < longTrip || !m.opt.Needed(p.peer)) {
 			m.wake(p, now.Add(watchEvery))
 		} else {
 			m.wake(p, now.Add(searchFirst))

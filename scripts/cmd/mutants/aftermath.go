@@ -82,6 +82,11 @@ var aftermathBugs = []bug{
 		"	p.routes.Hurry(leader)\n",
 		"",
 	}}}, "TestALinkThatBreaksAfterCongestionCostsNoLock"},
+	{mutant{"after: a leader keeps the round trips of a congestion", []change{{
+		"core/links/route/path.go",
+		"p.samples.least() < longTrip",
+		"true",
+	}}}, "TestALeaderThatLosesTCPAfterCongestionCostsNoLock"},
 	{mutant{"after: datagrams hide an outage", []change{{
 		"core/node/agree.go",
 		"n.paths.LacksQuorum()",
