@@ -277,7 +277,9 @@ func (c *Command) printChanges(changes []api.ScheduleChange, before []api.Schedu
 		if was < 0 || change.Change != ledger.ScheduleReplaced || c.Form == "plain" {
 			continue
 		}
-		c.printDifference(settings(&before[was]), settings(&change.Schedule))
+		old := withoutSharedVariables(&before[was], &change.Schedule)
+		now := withoutSharedVariables(&change.Schedule, &before[was])
+		c.printDifference(settings(old), settings(now))
 	}
 	return nil
 }
