@@ -15,6 +15,8 @@ const (
 	// stallTimeouts is how many retransmission timeouts in a row make a stall.
 	// The kernel derives them from the round trip, so long links need no other figure.
 	stallTimeouts = 2
+	// ackLimit is about how long those timeouts take on a local network.
+	ackLimit = 800 * time.Millisecond
 )
 
 // stallWatch reports when the other host stops acknowledging a connection's
@@ -52,6 +54,38 @@ func (w *stallWatch) check() {
 	if w.armed.CompareAndSwap(false, true) {
 		time.AfterFunc(next, w.check)
 	}
+}
+
+// ExpectAck reports a stall if a nearby peer acknowledges nothing within ackLimit. It is for a frame
+// that is about to be sent, and cannot wait for the kernel's timeouts: those stay long for many
+// seconds after a congestion. A peer is nearby if its shortest recent round trip is far below the limit.
+func (p *Pool) ExpectAck(to netip.AddrPort) {
+	p.mu.Lock()
+	o := p.peers[to]
+	p.mu.Unlock()
+	if p.stalled == nil || o == nil {
+		return
+	}
+	tcp := o.socket.Load()
+	if tcp == nil {
+		return
+	}
+	sent := time.Now()
+	time.AfterFunc(ackLimit, func() {
+		raw, err := tcp.SyscallConn()
+		if err != nil {
+			return
+		}
+		info, err := tcpInfo(raw)
+		if err != nil || info.Unacked == 0 && info.Notsent_bytes == 0 {
+			return
+		}
+		nearby := time.Duration(info.Min_rtt)*time.Microsecond < ackLimit/8
+		silence := time.Duration(info.Last_ack_recv) * time.Millisecond
+		if nearby && silence >= time.Since(sent) {
+			p.stalled(to)
+		}
+	})
 }
 
 // watchReverse watches what is about to be written on a stream that the peer at an
