@@ -69,6 +69,9 @@ func Each(t *testing.T, c Counts, play func(t *testing.T, seed uint64)) {
 	if *part != "" {
 		fmt.Println(Divisible)
 	}
+	if len(seeds) == 0 {
+		fmt.Printf("simtest: -part %s has no seed of %s\n", *part, t.Name())
+	}
 	test := t.Name()
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
