@@ -24,6 +24,9 @@ func (c *Call) WarnOfConditions(cl *client.Client, where []string) {
 		case w.Value == "" && !w.Differs && !w.Quoted:
 			c.Warn(fmt.Sprintf("--where %s has no value, so it selects all machines without the tag %s", w, w.Tag),
 				fmt.Sprintf(`if you mean that, type --where '%s""'`, w))
+		case w.Value == "" && !w.Quoted:
+			c.Warn(fmt.Sprintf("--where %s has no value, so it selects all machines with the tag %s", w, w.Tag),
+				fmt.Sprintf(`if you mean that, type --where '%s""'`, w))
 		case w.Value != "" && w.Differs:
 			list, err := members()
 			if err != nil {
