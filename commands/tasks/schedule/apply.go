@@ -280,6 +280,7 @@ func (c *Command) printChanges(changes []api.ScheduleChange, before []api.Schedu
 		old := withoutSharedVariables(&before[was], &change.Schedule)
 		now := withoutSharedVariables(&change.Schedule, &before[was])
 		c.printDifference(settings(old), settings(now))
+		c.printVariableOrder(&before[was], &change.Schedule)
 	}
 	return nil
 }

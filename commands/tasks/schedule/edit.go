@@ -150,6 +150,7 @@ func (c *Command) applyEdit(old *api.Schedule, path string, text []byte) error {
 	err = c.printChanges([]api.ScheduleChange{change}, nil)
 	if !c.IsJSON() && c.Form != "plain" {
 		c.printDifference(comparableSettings(withoutSharedVariables(old, sc)), comparableSettings(withoutSharedVariables(sc, old)))
+		c.printVariableOrder(old, sc)
 	}
 	c.warnOfIdleVariables(old, sc)
 	if !slices.Equal(old.Spec.Where, sc.Spec.Where) {

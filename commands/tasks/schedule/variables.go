@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -34,8 +35,9 @@ func (c *Command) warnOfIdleVariables(old, now *api.Schedule) {
 		name, value, _ := strings.Cut(variable, "=")
 		last[name] = value
 	}
-	for _, variable := range withoutSharedVariables(now, old).Spec.Env {
-		if name, value, _ := strings.Cut(variable, "="); last[name] != value {
+	for _, variable := range now.Spec.Env {
+		name, value, _ := strings.Cut(variable, "=")
+		if last[name] != value && !slices.Contains(old.Spec.Env, variable) {
 			c.Warn(prefix+"the new value of "+name+" has no effect, because env sets it again later", "keep only one of the two")
 		}
 	}
@@ -58,8 +60,30 @@ func keepsImportedScript(old, now *api.Schedule) bool {
 }
 
 // withoutSharedVariables returns a copy of sc without the variables that other has, too. Their values may be secret.
+// A variable that is set several times is shared only if its values have the same order, because the last counts.
 func withoutSharedVariables(sc, other *api.Schedule) *api.Schedule {
 	own := *sc
-	own.Spec.Env = slices.DeleteFunc(slices.Clone(sc.Spec.Env), func(kv string) bool { return slices.Contains(other.Spec.Env, kv) })
+	own.Spec.Env = slices.DeleteFunc(slices.Clone(sc.Spec.Env), func(variable string) bool {
+		name, _, _ := strings.Cut(variable, "=")
+		return slices.Equal(valuesOf(sc, name), valuesOf(other, name))
+	})
 	return &own
+}
+
+// valuesOf returns the values that a schedule gives a variable, in their order.
+func valuesOf(sc *api.Schedule, name string) (values []string) {
+	for _, variable := range sc.Spec.Env {
+		if value, ok := strings.CutPrefix(variable, name+"="); ok {
+			values = append(values, value)
+		}
+	}
+	return values
+}
+
+// printVariableOrder prints a line if two versions of a schedule have the same variables in different orders.
+func (c *Command) printVariableOrder(old, now *api.Schedule) {
+	same := len(old.Spec.Env) == len(now.Spec.Env) && len(withoutSharedVariables(now, old).Spec.Env) == 0
+	if same && !slices.Equal(old.Spec.Env, now.Spec.Env) {
+		_, _ = fmt.Fprintln(c.Stdout, "  env has the same variables in another order")
+	}
 }
