@@ -102,6 +102,7 @@ prepare_machine() {
 	chmod 755 /usr/sbin/policy-rc.d
 	rm -rf /etc/apt/sources.list /etc/apt/sources.list.d/* /var/lib/apt/lists/* /usr/local/bin/hb /run/nologin
 	rm -f /var/lib/man-db/auto-update # else each dpkg indexes all man pages
+	ln -sf true /usr/bin/py3compile   # else each machine compiles all of Ansible, for minutes
 	if compgen -G "$files/debian/*.deb"; then
 		DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends "$files"/debian/*.deb
 	fi
