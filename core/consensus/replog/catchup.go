@@ -93,6 +93,18 @@ func (l *Log) mustPull(m *raftpb.Message) bool {
 	return true
 }
 
+// checkHeartbeatCommit keeps a heartbeat from committing entries that may differ from the leader's, and
+// pulls them instead. A heartbeat relies on what this voter has acknowledged, but a disk that was rolled
+// back can have a former leader's entries there. A log that ends in the leader's term has none.
+func (l *Log) checkHeartbeatCommit(m *raftpb.Message) {
+	if m.GetType() != raftpb.MsgHeartbeat || m.GetCommit() <= l.Commit() || l.tail.lastPosition().term == m.GetTerm() {
+		return
+	}
+	l.follow.target = max(l.follow.target, m.GetCommit())
+	l.heard(l.peers.node(core.RaftID(m.GetFrom())), m.GetCommit())
+	m.Commit = new(l.Commit())
+}
+
 // answerSnapshot passes the leader's snapshot message to the engine once the log has reached it.
 func (l *Log) answerSnapshot() bool {
 	m := l.follow.snapshotMsg

@@ -287,6 +287,9 @@ func (l *Log) received(m *raftpb.Message) {
 	if l.yieldTakes(m) {
 		return
 	}
+	if current {
+		l.checkHeartbeatCommit(m)
+	}
 	l.noteResignation(m)
 	_ = l.engine.Step(m)
 	switch m.GetType() {
