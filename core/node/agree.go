@@ -177,6 +177,9 @@ func (n *Node) withoutSpared(silent []member.Row) []member.Row {
 	return slices.DeleteFunc(silent, func(row member.Row) bool {
 		answered, instance := n.presence.LastAck(row.ID)
 		refused := row.Why == wire.ReasonRefused && instance <= row.Instance
+		if refused { // it may have been killed before it could answer a node that has just thawed
+			answered = n.presence.LastDatagram(row.ID)
+		}
 		if !tracker.Spares(n.now, answered, refused) {
 			return false
 		}

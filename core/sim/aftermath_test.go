@@ -328,6 +328,16 @@ func TestALeaderThatLosesTCPAfterCongestionCostsNoLock(t *testing.T) {
 	})
 }
 
+// A voter's own freeze was no outage of the cluster, so the killed leader gets no time to return.
+func TestALeaderThatIsKilledAsAVoterThawsIsSoonDown(t *testing.T) {
+	onManySeeds(t, 3, func(d *failovers, hosts []int) {
+		d.fail(hosts[1], failFreeze)
+		d.repair(hosts[1], failFreeze)
+		d.wait(d.upTo(200 * time.Microsecond))
+		d.fail(hosts[0], failKill)
+	})
+}
+
 // The leader keeps its office for a while, because its heartbeats are datagrams.
 func TestAMajorityWithoutTCPIsAnOutage(t *testing.T) {
 	onManySeeds(t, 3, func(d *failovers, hosts []int) {

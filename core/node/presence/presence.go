@@ -69,6 +69,7 @@ type contact struct {
 	ever     bool
 	answered core.Instance // the latest that has shown that it hears this node
 	acked    core.Instant  // when it last answered a ping
+	datagram core.Instant  // the last one; 0: none
 	pinged   core.Instant  // by confirmReturn
 	frame    core.Instant  // the last one; 0: none
 	instance core.Instance // the one that was heard last
@@ -83,6 +84,7 @@ func New(env part.Env, host Host) *Part {
 func (p *Part) HeardDatagram(packet *wire.Packet) {
 	c := p.heard[packet.From]
 	c.instance = packet.Instance
+	c.datagram = p.view.Now()
 	if packet.Kind == wire.KindAck {
 		c.answered = packet.Instance
 		c.acked = p.view.Now()
@@ -155,6 +157,9 @@ func (p *Part) HasAnswered(row member.Row) bool { return p.heard[row.ID].answere
 func (p *Part) LastAck(id core.NodeID) (core.Instant, core.Instance) {
 	return p.heard[id].acked, p.heard[id].instance
 }
+
+// LastDatagram returns when this node last read a datagram of a member, or 0.
+func (p *Part) LastDatagram(id core.NodeID) core.Instant { return p.heard[id].datagram }
 
 // Left forgets a member that has left.
 func (p *Part) Left(id core.NodeID) { delete(p.heard, id) }
