@@ -87,6 +87,16 @@ var aftermathBugs = []bug{
 		"p.samples.least() < longTrip",
 		"true",
 	}}}, "TestALeaderThatLosesTCPAfterCongestionCostsNoLock"},
+	{mutant{"after: a thawed voter spares a killed leader", []change{{
+		"core/node/agree.go",
+		"			answered = n.presence.LastDatagram(row.ID)\n",
+		"",
+	}}}, "TestALeaderThatIsKilledAsAVoterThawsIsSoonDown"},
+	{mutant{"after: a heartbeat commits a former leader's entry", []change{{
+		"core/consensus/replog/engine.go",
+		"		l.checkHeartbeatCommit(m)\n",
+		"",
+	}}}, "core/consensus/replog.TestAHeartbeatCommitsNoEntryOfAFormerLeader"},
 	{mutant{"after: datagrams hide an outage", []change{{
 		"core/node/agree.go",
 		"n.paths.LacksQuorum()",
