@@ -93,14 +93,32 @@ func TestAKillIsNoticedByAMemberThatHasJustRestarted(t *testing.T) {
 	}
 }
 
+// exhaustICMP keeps all hosts from sending ICMP errors for an hour.
+func exhaustICMP(w *World) {
+	for from := range w.hosts {
+		for to := range w.hosts {
+			w.network.icmpRefilled[[2]int{from, to}] = time.Hour
+		}
+	}
+}
+
+// After the cut, some members have no stream to the victim whose reset would tell them of the kill.
+func TestAKillAfterACutIsNoticedWithoutICMP(t *testing.T) {
+	onManySeeds(t, 3, func(d *failovers, hosts []int) {
+		exhaustICMP(d.w)
+		victim := oneOf(d.luck, hosts)
+		d.fail(victim, failCable)
+		d.wait(d.upTo(2 * time.Second))
+		d.repair(victim, failCable)
+		d.awaitReturn(victim)
+		d.fail(victim, failKill)
+	})
+}
+
 func TestKillsAreNoticedWithoutICMP(t *testing.T) {
 	for seed := range uint64(40) {
 		w := New(Options{Seed: seed, Nodes: 3 + 2*int(seed%2), Voters: 3, Sealed: seed%4 < 2})
-		for from := range w.hosts {
-			for to := range w.hosts {
-				w.network.icmpRefilled[[2]int{from, to}] = time.Hour
-			}
-		}
+		exhaustICMP(w)
 		d := startFailovers(w, w.chance("script"))
 		for k := range 6 {
 			victim, kind := d.luck.IntN(len(w.hosts)), failKill

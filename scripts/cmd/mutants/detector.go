@@ -25,7 +25,7 @@ var detectorRules = []bug{
 	{mutant{"detector: a probe never dials", []change{{
 		"core/node/view.go",
 		"n.tryConnection(f.ID)", "",
-	}}}, "TestKillsAreNoticedWithoutICMP"},
+	}}}, "TestAKillAfterACutIsNoticedWithoutICMP"},
 	{mutant{"detector: a dial waits for no ack", []change{{
 		"core/membership/packet.go",
 		"m.cancelDial(p.From)", "",
