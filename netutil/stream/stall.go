@@ -5,6 +5,8 @@ import (
 	"net/netip"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -37,13 +39,9 @@ func (w *stallWatch) arm() {
 
 func (w *stallWatch) check() {
 	w.armed.Store(false)
-	raw, err := w.tcp.SyscallConn()
-	if err != nil {
+	info, waiting := outstanding(w.tcp)
+	if !waiting {
 		return
-	}
-	info, err := tcpInfo(raw)
-	if err != nil || info.Unacked == 0 && info.Notsent_bytes == 0 {
-		return // closed, or all is acknowledged
 	}
 	next := stallEvery
 	// Probes count instead of retransmissions when this machine itself drops the packets.
@@ -56,28 +54,19 @@ func (w *stallWatch) check() {
 	}
 }
 
-// ExpectAck reports a stall if a nearby peer acknowledges nothing within ackLimit. It is for a frame
-// that is about to be sent, and cannot wait for the kernel's timeouts: those stay long for many
-// seconds after a congestion. A peer is nearby if its shortest recent round trip is far below the limit.
-func (p *Pool) ExpectAck(to netip.AddrPort) {
-	p.mu.Lock()
-	o := p.peers[to]
-	p.mu.Unlock()
-	if p.stalled == nil || o == nil {
-		return
-	}
-	tcp := o.socket.Load()
-	if tcp == nil {
+// ExpectAck reports a stall if a nearby peer acknowledges nothing within ackLimit. Call it before
+// sending a frame that has a deadline. A stallWatch is too slow for such a frame after a congestion,
+// because the kernel's retransmission timeout then stays long for many seconds.
+// A peer is nearby if its shortest recent round trip is far below ackLimit.
+func (p *Pool) ExpectAck(to netip.AddrPort, key PeerKey) {
+	tcp := p.socketTo(to, key)
+	if p.stalled == nil || tcp == nil {
 		return
 	}
 	sent := time.Now()
 	time.AfterFunc(ackLimit, func() {
-		raw, err := tcp.SyscallConn()
-		if err != nil {
-			return
-		}
-		info, err := tcpInfo(raw)
-		if err != nil || info.Unacked == 0 && info.Notsent_bytes == 0 {
+		info, waiting := outstanding(tcp)
+		if !waiting {
 			return
 		}
 		nearby := time.Duration(info.Min_rtt)*time.Microsecond < ackLimit/8
@@ -86,6 +75,37 @@ func (p *Pool) ExpectAck(to netip.AddrPort) {
 			p.stalled(to)
 		}
 	})
+}
+
+// socketTo returns the socket of the open stream to a peer, or else of a stream that the peer has
+// dialled. It returns nil if there is neither.
+func (p *Pool) socketTo(to netip.AddrPort, key PeerKey) *net.TCPConn {
+	p.mu.Lock()
+	o := p.peers[to]
+	p.mu.Unlock()
+	if o != nil && o.open.Load() {
+		return o.socket.Load()
+	}
+	if p.via.IsValid() {
+		return nil // a stall of the peer's own stream says nothing about the relay
+	}
+	if b := p.guard.latestReverse(key, time.Now().Add(-idleLimit)); b != nil {
+		return socketOf(b.tcp)
+	}
+	return nil
+}
+
+// outstanding reports whether an open connection has unacknowledged or unsent bytes, and if so returns its state.
+func outstanding(tcp *net.TCPConn) (*unix.TCPInfo, bool) {
+	if tcp == nil {
+		return nil, false
+	}
+	raw, err := tcp.SyscallConn()
+	if err != nil {
+		return nil, false
+	}
+	info, err := tcpInfo(raw)
+	return info, err == nil && (info.Unacked > 0 || info.Notsent_bytes > 0)
 }
 
 // watchReverse watches what is about to be written on a stream that the peer at an
@@ -102,13 +122,6 @@ func (p *Pool) watchReverse(b *reverse, to netip.AddrPort) {
 
 // stuck reports whether a connection retransmits, or has bytes that this machine cannot send.
 func stuck(tcp *net.TCPConn) bool {
-	if tcp == nil {
-		return false
-	}
-	raw, err := tcp.SyscallConn()
-	if err != nil {
-		return false
-	}
-	info, err := tcpInfo(raw)
-	return err == nil && (info.Retransmits > 0 || info.Unacked == 0 && info.Notsent_bytes > 0)
+	info, waiting := outstanding(tcp)
+	return waiting && (info.Retransmits > 0 || info.Unacked == 0)
 }

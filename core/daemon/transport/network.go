@@ -219,7 +219,7 @@ func (n *Network) SendFrame(f node.SendFrame) {
 	}
 	if f.RenewsLock {
 		pool.KeepOpen(f.To, f.Key, f.Data)
-		pool.ExpectAck(f.To)
+		pool.ExpectAck(f.To, f.Key)
 	}
 	if f.Bypass {
 		n.pool.Bypass(f.To, f.Key, f.Data)
