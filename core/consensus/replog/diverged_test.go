@@ -8,13 +8,20 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-func TestAnAppendThatContradictsACommitIsReported(t *testing.T) {
+// leaderAndFollower returns two of three voters that have committed the same entries.
+func leaderAndFollower(t *testing.T) (leader, follower *site) {
+	t.Helper()
 	w := newWorld(t, 1)
 	w.cluster(3)
 	w.commit("x")
 	w.until("all have it", 10*time.Second, w.level)
-	leader := w.leader()
-	voter := w.sites[slices.IndexFunc(w.sites, func(s *site) bool { return s != leader })]
+	leader = w.leader()
+	follower = w.sites[slices.IndexFunc(w.sites, func(s *site) bool { return s != leader })]
+	return leader, follower
+}
+
+func TestAnAppendThatContradictsACommitIsReported(t *testing.T) {
+	leader, voter := leaderAndFollower(t)
 	l := voter.log
 	term, index := l.Term(), l.Commit()
 	for _, logTerm := range []uint64{term, term + 1} {
@@ -32,12 +39,7 @@ func TestAnAppendThatContradictsACommitIsReported(t *testing.T) {
 
 // This is what a voter sees if its disk is rolled back to before the next leader replaced its last entry.
 func TestAHeartbeatCommitsNoEntryOfAFormerLeader(t *testing.T) {
-	w := newWorld(t, 1)
-	w.cluster(3)
-	w.commit("x")
-	w.until("all have it", 10*time.Second, w.level)
-	leader := w.leader()
-	voter := w.sites[slices.IndexFunc(w.sites, func(s *site) bool { return s != leader })]
+	leader, voter := leaderAndFollower(t)
 	l := voter.log
 	from := uint64(leader.raft)
 	to := uint64(voter.raft)
