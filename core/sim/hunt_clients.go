@@ -64,7 +64,7 @@ func (c *huntClients) serve(host int, ask locks.Hold) {
 	c.lockers.newHolder(host, ask, o, func() { c.w.after(time.Second, func() { c.serve(host, ask) }) })
 }
 
-// act makes one request now, and more with a mean pause.
+// act sends requests to random members until the clients are closed. The mean time between two is pause.
 func (c *huntClients) act(pause time.Duration) {
 	if c.closed {
 		return

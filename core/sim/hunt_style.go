@@ -7,8 +7,8 @@ import (
 	"hb/core"
 )
 
-// A huntStyle is the part of all possible faults that one seed uses (swarm testing, Groce et al. 2012).
-// A bug that needs the same choice several times in a row is rare if each fault is drawn from all.
+// A huntStyle restricts one seed to a random subset of the possible faults (swarm testing, Groce et al. 2012).
+// Some bugs need the same kind of fault several times in a row, which is far more likely with a small subset.
 type huntStyle struct {
 	kinds    []blowKind
 	timeouts []time.Duration // around which the lengths of faults lie
