@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/ledger/locktable"
 	"hb/core/consensus/replog"
 	"hb/core/node"
@@ -178,6 +180,31 @@ func TestALeaderIsReplacedOnSlowDisks(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// The election of the successor takes longer than a stopping node waits in a cluster without a majority.
+func TestALeaderAnnouncesItsStopOnSlowDisks(t *testing.T) {
+	for _, sync := range []time.Duration{time.Second, 1600 * time.Millisecond, 2 * time.Second, 3 * time.Second} {
+		t.Run(sync.String(), func(t *testing.T) {
+			w := startVoters(t, 3, 3)
+			voters := voterHosts(w)
+			id := w.Node(voters[0]).ID()
+			for _, i := range voters {
+				w.DelaySyncs(i, sync)
+			}
+			w.Ask(voters[1], node.AppendNote{Text: []byte("measure the disks")})
+			pass(t, w, 11*time.Second)
+			w.ShutdownToRestart(voters[0])
+			var m *wire.Agreed
+			until(t, w, 30*time.Second, func() bool {
+				m, _ = w.referee.ledger.Directory().Member(id)
+				return m.State == directory.Down
+			})
+			if m.Reason != ledger.Restart {
+				t.Errorf("the member is down with the reason %q, want %q", m.Reason, ledger.Restart)
+			}
+		})
 	}
 }
 

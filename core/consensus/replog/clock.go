@@ -64,7 +64,7 @@ func (l *Log) tickEngine() {
 	switch {
 	case l.doubts():
 		l.tickDoubt()
-	case l.awaitsVotes():
+	case l.AwaitsVotes():
 		if l.election.voteTime > l.electionTimeout() {
 			l.opt.Marks.Hit(mark.SlowVote)
 		}

@@ -50,10 +50,10 @@ type loss struct {
 	refused bool
 }
 
-// awaitsVotes reports whether the election timer stands still: while this voter's vote is on its
+// AwaitsVotes reports whether the election timer stands still: while this voter's vote is on its
 // way to the disk, and then for two syncs, which the others may need for theirs. With syncs that
 // outlast the timeout, each election would otherwise be cut short by the next.
-func (l *Log) awaitsVotes() bool {
+func (l *Log) AwaitsVotes() bool {
 	e := &l.election
 	return l.lead.soft.Lead == 0 && (l.disk.writesVote() || l.now < e.voted.Add(2*min(e.voteTime, slowestSync)))
 }
@@ -161,7 +161,7 @@ func (l *Log) voteAnswered(m *raftpb.Message) {
 }
 
 // scheduleTieBreak makes the best candidate of a split vote campaign again at the next tick,
-// which awaitsVotes delays until the other votes are overdue.
+// which AwaitsVotes delays until the other votes are overdue.
 func (l *Log) scheduleTieBreak() {
 	if l.breaksTie() {
 		l.election.countdown, l.election.campaigns = 1, 1

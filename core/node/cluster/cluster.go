@@ -66,6 +66,7 @@ type State interface {
 type Log interface {
 	Leading() bool
 	HandsOver() bool
+	AwaitsVotes() bool
 	Unsynced() bool
 	Stored(index uint64) bool
 	BatchUntil() core.Instant

@@ -17,7 +17,7 @@ const (
 	// goodbyeRetry is the shortest time between two proposals of the goodbye.
 	goodbyeRetry = 100 * time.Millisecond
 	// leaderlessTimeout is for how long after it last heard a leader a stopping node waits
-	// for a new one.
+	// for a new one. It waits longer, up to its deadline, for an election in which it has voted.
 	leaderlessTimeout = 1500 * time.Millisecond
 )
 
@@ -73,7 +73,10 @@ func (p *Part) goodbyeDone() bool {
 		return true
 	}
 	leaderless := p.view.Leader().ID == 0 && p.view.Now() >= p.view.LastLeader().Heard.Add(leaderlessTimeout)
-	return leaderless || !p.view.Log().Leading() && !p.view.IsUp()
+	if leaderless && !p.view.Log().AwaitsVotes() {
+		return true
+	}
+	return !p.view.Log().Leading() && !p.view.IsUp()
 }
 
 // selfDown returns the command that says that this instance of the node is down or has left, so that the

@@ -53,6 +53,7 @@ type log struct{ c *Cluster }
 
 func (l log) Leading() bool         { return l.c.Leader == l.c.Self.ID }
 func (l log) HandsOver() bool       { return false }
+func (l log) AwaitsVotes() bool     { return false }
 func (l log) Stored(i uint64) bool  { return i <= l.Commit() }
 func (l log) Unsynced() bool        { return l.c.DiskBusy }
 func (l log) Term() uint64          { return l.c.Term }
