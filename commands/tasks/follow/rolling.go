@@ -11,6 +11,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/text/hostlist"
 )
 
 const stoppedHere = "%s: stopped here, and left it drained; hb resume %[1]s"
@@ -32,6 +33,24 @@ func noteDrained(ctx context.Context, c *console.Console, cl *client.Client, tas
 		if stopped && m.Drained {
 			c.Notef(stoppedHere, render.Safe(m.Name))
 		}
+	}
+}
+
+// noteLeftOut names the members that got no turn, because a rolling run had stopped before them.
+func (p *elementPrinter) noteLeftOut() {
+	hadTurn := map[string]bool{}
+	for _, step := range p.all {
+		hadTurn[step.label] = hadTurn[step.label] || !step.leftOut
+	}
+	var names []string
+	for name, had := range hadTurn {
+		if !had {
+			names = append(names, name)
+		}
+	}
+	if len(names) > 0 {
+		slices.Sort(names)
+		p.c.Notef("not started: %s", render.Safe(hostlist.Some(names)))
 	}
 }
 
