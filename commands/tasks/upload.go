@@ -19,11 +19,14 @@ import (
 // upload sends the files and input of a job, with a progress bar. If the caller will wait for
 // the task, a failure has the exit code 125.
 func upload(c *call.Call, cl *client.Client, job *client.Job, wait bool) error {
-	if err := checkArguments(&job.Spec); err != nil {
-		if wait {
-			return follow.OwnFailure(err)
+	if fault := checkArguments(&job.Spec); fault != nil {
+		if job.Spec.Exec { // it has no --each
+			fault = fault.WithHint("divide the arguments among several calls of hb exec")
 		}
-		return err
+		if wait {
+			return follow.OwnFailure(fault)
+		}
+		return fault
 	}
 	var bar *console.Transfer
 	var size int64
@@ -45,7 +48,7 @@ func upload(c *call.Call, cl *client.Client, job *client.Job, wait bool) error {
 }
 
 // checkArguments refuses a command line that no node would accept, so that its files are not sent in vain.
-func checkArguments(spec *api.Spec) error {
+func checkArguments(spec *api.Spec) *core.Fault {
 	if n := len(spec.Argv) + len(spec.Args); n > api.MaxValues {
 		return core.Faultf(core.CodeBadInput, "the command has too many words (%d; limit %d)", n, api.MaxValues).
 			WithHint("to run it once for each argument, give them to --each as lines")
@@ -59,10 +62,7 @@ func checkArguments(spec *api.Spec) error {
 	if most <= ledger.MaxSpecBytes {
 		return nil
 	}
-	if fault := ledger.CheckSize(&wire.Spec{Argv: spec.Argv, Args: spec.Args}, ledger.MaxSpecBytes); fault != nil {
-		return fault
-	}
-	return nil
+	return ledger.CheckSize(&wire.Spec{Argv: spec.Argv, Args: spec.Args}, ledger.MaxSpecBytes)
 }
 
 // runJob submits an uploaded job, and prints its output until it ends.

@@ -108,7 +108,7 @@ func (l *lists) Read(b []byte) (int, error) {
 	}
 	if l.values < 0 {
 		return 0, core.Faultf(core.CodeBadInput, "the request is too big: at most %d values fit", maxValues).
-			WithHint("if these are the arguments of a task, give them to --each as lines")
+			WithHint("if these are the arguments of a task, divide them among several tasks, as hb run --each does")
 	}
 	return n, err
 }
