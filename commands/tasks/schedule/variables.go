@@ -21,7 +21,7 @@ func (c *Command) warnOfIdleVariables(old, now *api.Schedule) {
 	for _, name := range []string{"MAILTO", "MAILFROM"} {
 		reads := strings.Contains(script, "$"+name) || strings.Contains(script, "${"+name)
 		switch {
-		case reads || !changed(name):
+		case reads || !changed(name) || hasMailHeader(script, now, name):
 		case strings.Contains(script, "'To: "): // hb 0.9 and earlier have imported it
 			c.Warn(prefix+name+" does not change its mail, because the addresses are written into its command",
 				"change them there, too, or import the crontab again")
@@ -47,6 +47,16 @@ func (c *Command) warnOfIdleVariables(old, now *api.Schedule) {
 	if changed("SHELL") && keepsImportedScript(old, now) {
 		c.Warn(prefix+"SHELL does not change the shell that runs the job", "name that shell in the command, or import the crontab again")
 	}
+}
+
+// hasMailHeader reports whether a script has the value of the variable MAILTO or MAILFROM as a literal header.
+func hasMailHeader(script string, sc *api.Schedule, name string) bool {
+	header := "To"
+	if name == "MAILFROM" {
+		header = "From"
+	}
+	address, _ := (&cron.Entry{Env: sc.Spec.Env}).Getenv(name)
+	return strings.Contains(script, "'"+header+": "+address+"'")
 }
 
 // keepsImportedScript reports whether two versions of a schedule run the same result of jobScript.
