@@ -62,7 +62,7 @@ schedule-failed. See hb help schedule add.
 
 The detail of an agreed-down event says why the member is down:
 
-    crash         it does not answer
+    crash         it does not answer, and no majority has recorded a shutdown
     unreachable   it is running, but the leader cannot reach it, even by a relay
     unsteady      it was suspected repeatedly
     shutdown      it was stopped

@@ -105,9 +105,10 @@ Those of a pattern go by name, but 'db*,db1' takes db1 last.
 postpones a machine that the majority or a service needs.
 
 In such a run, a dead machine that --on names singly counts as one failure
-towards --max-failures at its turn, unless you give --skip-down. One of a range
-or pattern that is down at the start is passed over. If a singly named machine
-goes down during --drain, the run waits for it before it counts the failure.
+towards --max-failures, unless you give --skip-down. If it is down at the start,
+it counts only for the machines after it in --on, whichever machine leads. If it
+goes down during --drain, the run waits for it before it counts the failure. A
+machine of a range or pattern that is down at the start is passed over.
 
 hb members and hb probe first try a whole argument as a pattern of the shell, in
 which web[12] means web1 and web2. They warn if --on would select others.

@@ -7,7 +7,8 @@ const execHelp = `Runs CMD on all members, at once, as your own user. It is for 
 Each machine needs allow_exec = true in its hb.toml. With --script, the words
 after -- are the arguments of the script. For the forms of --on, see hb help
 members. To check a selection first, add --dry-run. It lists the machines in
-their order, each with the reason if CMD would not start there.
+their order, each with the reason if hb would leave it out. It does not look for
+the program, the user or the directory on those machines.
 
 Each line of output begins with the name of its machine, also with --on. Output,
 JSON, exit codes and ^C are those of hb run --all. So hb exits with the highest
