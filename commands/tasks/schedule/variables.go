@@ -7,6 +7,7 @@ import (
 
 	"hb/core/api"
 	"hb/core/text/cron"
+	"hb/core/text/shellwords"
 )
 
 // warnOfIdleVariables warns of changed variables that cron would obey, but the schedule does not.
@@ -56,7 +57,7 @@ func hasMailHeader(script string, sc *api.Schedule, name string) bool {
 		header = "From"
 	}
 	address, _ := (&cron.Entry{Env: sc.Spec.Env}).Getenv(name)
-	return strings.Contains(script, "'"+header+": "+address+"'")
+	return strings.Contains(script, shellwords.SingleQuote(header+": "+address))
 }
 
 // keepsImportedScript reports whether two versions of a schedule run the same result of jobScript.
