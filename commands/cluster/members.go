@@ -105,10 +105,11 @@ Those of a pattern go by name, but 'db*,db1' takes db1 last.
 postpones a machine that the majority or a service needs.
 
 In such a run, a dead machine that --on names singly counts as one failure
-towards --max-failures, unless you give --skip-down. If it is down at the start,
-it counts only for the machines after it in --on, whichever machine leads. If it
-goes down during --drain, the run waits for it before it counts the failure. A
-machine of a range or pattern that is down at the start is passed over.
+towards --max-failures, unless you give --skip-down. If the machine is down at
+the start, its failure affects only the machines after it in --on, whichever
+machine leads. If the machine goes down during --drain, hb waits for its return
+before counting the failure. Ranges and patterns pass over the machines that are
+down at the start.
 
 hb members and hb probe first try a whole argument as a pattern of the shell, in
 which web[12] means web1 and web2. They warn if --on would select others.
