@@ -38,6 +38,7 @@ func runMixes(t *testing.T, step uint64, patterns []string, change func(*Mix), j
 
 // The limits of these tests are those of hb-benchmarks(7).
 func TestGeneratedWorkloadsOnSoundMembersAreSeldomLate(t *testing.T) {
+	t.Parallel()
 	runs, late, worst := 0, 0, 0.0
 	runMixes(t, 1, Patterns(), func(m *Mix) { m.Fault = Healthy }, func(m *Mix, o *Outcome) {
 		runs++
@@ -56,6 +57,7 @@ func TestGeneratedWorkloadsOnSoundMembersAreSeldomLate(t *testing.T) {
 }
 
 func TestGeneratedWorkloadsLoseFewLinesToABrokenMember(t *testing.T) {
+	t.Parallel()
 	patterns := []string{"none", "none", "none", "one", "a block", "a tenth", "a third", "half"}
 	for retries, limit := range []float64{0.22, 0.05} {
 		runs, sum := 0.0, 0.0
@@ -73,6 +75,7 @@ func TestGeneratedWorkloadsLoseFewLinesToABrokenMember(t *testing.T) {
 }
 
 func TestGeneratedWorkloadsWithAnyFaultEnd(t *testing.T) {
+	t.Parallel()
 	runMixes(t, 5, Patterns(), func(*Mix) {}, func(m *Mix, o *Outcome) {
 		if m.Fault != Missing {
 			return

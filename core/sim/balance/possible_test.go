@@ -100,6 +100,7 @@ func TestTheBestPolicyForTwoRunsDoesNotBeatThePossible(t *testing.T) {
 // and after each draw has as much longer what was shorter, so that few draws tell the mean. It also
 // has hb's choice know the speeds and what is typical of each name.
 func TestNoPolicyBeatsThePossible(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("SKIPPED by -short: the bound on all policies is NOT tested in this run")
 	}

@@ -4,6 +4,7 @@ import "testing"
 
 // With mixed lengths, chance decides which slot gets a long task last, so the mean counts.
 func TestNoScenarioTakesLongerThanOnTheFirstFreeSlot(t *testing.T) {
+	t.Parallel()
 	const seeds = 10
 	for i, first := range Scenarios(0) {
 		mean := 0.0
