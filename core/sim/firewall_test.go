@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hb/core/node"
+	"hb/core/sim/simtest"
 )
 
 func TestAnAnswerComesOnTheStreamOfItsQuestionAlsoBehindAFirewall(t *testing.T) {
@@ -27,14 +28,15 @@ func TestAnAnswerComesOnTheStreamOfItsQuestionAlsoBehindAFirewall(t *testing.T) 
 // Each member in turn is behind one from when all have joined: the leader, too.
 func TestAMemberBehindAFirewallIsOfUse(t *testing.T) {
 	skipIfShort(t)
-	for at := range 7 {
-		w := New(Options{Seed: 440 + uint64(at), Nodes: 7, Time: 40 * time.Second, Faults: Faults{}})
+	simtest.Each(t, simtest.Counts{Short: 2, Full: 7}, func(t *testing.T, seed uint64) {
+		at := int(seed % 7)
+		w := New(Options{Seed: 440 + seed, Nodes: 7, Time: 40 * time.Second, Faults: Faults{}})
 		w.after(5*time.Second, func() { w.Firewall(at, true) })
 		if _, err := w.run(); err != nil {
 			t.Errorf("host %d: %v", at, err)
 		}
 		w.Close()
-	}
+	})
 }
 
 func TestALeaderBehindAFirewallKeepsItsTerm(t *testing.T) {

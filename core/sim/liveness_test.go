@@ -14,6 +14,7 @@ import (
 	"hb/core/node/lifecycle"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
+	"hb/core/sim/simtest"
 	"hb/core/wire"
 )
 
@@ -149,16 +150,15 @@ func TestEveryShapeOfFiveVotersWithEachLeader(t *testing.T) {
 	if len(shapes(false)) != 34 || len(rooted) != 90 {
 		t.Fatalf("%d shapes and %d rooted ones, want 34 and 90", len(shapes(false)), len(rooted))
 	}
-	for i, missing := range rooted {
-		t.Run(fmt.Sprint(i), func(t *testing.T) {
-			t.Log("cut:", missing)
-			w := whole(t, uint64(i)+1, 5, 5)
-			for _, e := range missing {
-				setBoth(w, e[0], e[1], cutLink)
-			}
-			judgeShape(t, w)
-		})
-	}
+	simtest.Each(t, simtest.Counts{Short: 20, Full: uint64(len(rooted))}, func(t *testing.T, seed uint64) {
+		missing := rooted[seed%uint64(len(rooted))]
+		t.Log("cut:", missing)
+		w := whole(t, seed+1, 5, 5)
+		for _, e := range missing {
+			setBoth(w, e[0], e[1], cutLink)
+		}
+		judgeShape(t, w)
+	})
 }
 
 func TestABrokenLinkIsNamedOnEveryMemberUntilItWorksAgain(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/node/status"
+	"hb/core/sim/simtest"
 	"hb/core/wire"
 	"hb/core/wire/released"
 )
@@ -16,14 +17,11 @@ import (
 // A member of a release stops at an entry or a snapshot with a field that it does not know.
 func TestUnderFaultsAMixedClusterWritesOnlyWhatEachReleaseReads(t *testing.T) {
 	releases := released.All(t)
-	for i, r := range releases {
-		t.Run(r.Version, func(t *testing.T) {
-			if i < len(releases)-3 {
-				skipIfShort(t)
-			}
-			writesOnlyWhatIsRead(t, r.Commit, core.Features(r.Level))
-		})
-	}
+	simtest.Each(t, simtest.Counts{Short: 3, Full: uint64(len(releases))}, func(t *testing.T, age uint64) {
+		r := releases[len(releases)-1-int(age)%len(releases)]
+		t.Log("release", r.Version)
+		writesOnlyWhatIsRead(t, r.Commit, core.Features(r.Level))
+	})
 }
 
 func writesOnlyWhatIsRead(t *testing.T, release string, level core.Features) {

@@ -11,6 +11,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node"
 	"hb/core/node/replicas"
+	"hb/core/sim/simtest"
 	"hb/core/wire"
 )
 
@@ -75,13 +76,7 @@ func (r *replica) follow() {
 }
 
 func TestReplicasApplyEachCommandOnceThroughFaults(t *testing.T) {
-	seeds := uint64(30)
-	if testing.Short() {
-		seeds = 1
-	}
-	for seed := range seeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { runReplicas(t, seed) })
-	}
+	simtest.Each(t, simtest.Counts{Short: 1, Full: 30}, runReplicas)
 }
 
 func runReplicas(t *testing.T, seed uint64) {
