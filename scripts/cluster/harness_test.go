@@ -45,7 +45,7 @@ func TestMain(m *testing.M) {
 	}
 	if os.Getenv("HB_UNDER_TEST") == "" {
 		path := filepath.Join(dir, "hb")
-		if out, err := exec.Command("go", "build", "-o", path, "hb").CombinedOutput(); err != nil {
+		if out, err := exec.Command("go", "build", "-ldflags=-s", "-o", path, "hb").CombinedOutput(); err != nil {
 			fmt.Fprintf(os.Stderr, "building hb: %v\n%s", err, out)
 			os.Exit(1)
 		}

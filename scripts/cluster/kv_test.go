@@ -36,10 +36,10 @@ func buildKV(t *testing.T) string {
 		go mod init kv && go mod edit -require hb@v0.0.0 -replace "hb=$hb"
 		change() { grep -q "$1" main.go && sed -i "s/$1/$2/" main.go; }
 		change '10.time.Second' 'func() time.Duration { d, _ := time.ParseDuration(r.URL.RawQuery); return d }()'
-		go build -mod=mod -buildvcs=false
+		go build -mod=mod -buildvcs=false -ldflags=-s
 		change 'const reads = 2' 'const reads = 1'
 		change 'if c.Append {' 'if false {'
-		go build -buildvcs=false -o kv1`, "sh", dir)
+		go build -buildvcs=false -ldflags=-s -o kv1`, "sh", dir)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v:\n%s", err, out)
 	}

@@ -24,7 +24,7 @@ type attack struct{ Opened, Handshakes, Heard, Datagrams, Overheard int64 }
 func neighbour(t *testing.T) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "neighbour")
-	if out, err := exec.Command("go", "build", "-o", path, "hb/scripts/cmd/neighbour").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-ldflags=-s", "-o", path, "hb/scripts/cmd/neighbour").CombinedOutput(); err != nil {
 		t.Fatalf("building the neighbour: %v\n%s", err, out)
 	}
 	return path

@@ -56,7 +56,7 @@ func buildWithBug(t *testing.T) string {
 	if err := errors.Join(err, os.WriteFile(overlay, list, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if out, err := exec.Command("go", "build", "-overlay", overlay, "-o", program, "hb").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-ldflags=-s", "-overlay", overlay, "-o", program, "hb").CombinedOutput(); err != nil {
 		t.Fatalf("building hb with a planted bug: %v\n%s", err, out)
 	}
 	return program

@@ -54,7 +54,7 @@ func (a *acknowledged) ask(n *node) {
 // upgradeFrom is the older commit; scripts/soak upgrade takes any.
 var upgradeFrom = flag.String("upgrade-from", "", "the commit that TestARollingUpgradeUnderLoadLosesNothing begins with; default: the last release")
 
-// older builds hb as it was at a commit.
+// older builds hb as it was at a commit. With -trimpath, Go's cache serves the next run, which has another directory.
 func older(t *testing.T, commit string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -63,7 +63,7 @@ func older(t *testing.T, commit string) string {
 		git rev-parse --quiet --verify "$1^{commit}" >/dev/null || exit 66
 		git archive "$1" | tar -x -C "$2"
 		cd "$2"
-		go build -o "$2/hb" .`
+		GOGC=400 go build -trimpath -gcflags=all=-dwarf=false -ldflags=-s -o "$2/hb" .`
 	r := output(t, exec.Command("sh", "-c", build, "sh", commit, dir))
 	if r.code == 66 {
 		t.Skipf("SKIPPED: this clone has no commit %s, so an upgrade from it is NOT tested in this run", commit)
