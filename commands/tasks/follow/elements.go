@@ -42,7 +42,6 @@ type element struct {
 	kept    keptOutput // for --fold and JSON
 	failure string     // for --fold
 	ended   bool       // all its output has arrived
-	leftOut bool       // earlier failures have kept it from starting
 }
 
 // keptOutput holds the standard output and error of an element.
@@ -102,7 +101,7 @@ func (r *run) followElements(ctx context.Context, task *client.TaskHandle) error
 		p.failures.note(r.console, p.failures.withLimitsInForce(ctx, r.client, end.Task))
 	} else if !r.console.IsJSON() {
 		p.failures.noteUser(r.console, end.Task)
-		p.noteLeftOut()
+		noteLeftOut(r.console, end.Task)
 	}
 	r.hintAtShell(end.Task, p.failures)
 	if !end.Task.All {
@@ -204,7 +203,6 @@ func (p *elementPrinter) flush() error {
 // ended reports an element that has not succeeded.
 func (p *elementPrinter) ended(e *element, event client.TaskEvent) {
 	e.ended = true
-	e.leftOut = client.ReasonCause(event.Task) == core.CauseNotStarted
 	p.failures.addTask(event.Task)
 	e.kept.truncated = e.kept.truncated || event.Incomplete
 	p.remarks.addTask(event.Task)

@@ -37,10 +37,19 @@ func noteDrained(ctx context.Context, c *console.Console, cl *client.Client, tas
 }
 
 // noteLeftOut names the members that got no turn, because a rolling run had stopped before them.
-func (p *elementPrinter) noteLeftOut() {
+func noteLeftOut(c *console.Console, task *api.Task) {
+	if task.Status == api.Cancelled {
+		return // an older node does not say which of the cancelled steps had started
+	}
 	hadTurn := map[string]bool{}
-	for _, step := range p.all {
-		hadTurn[step.label] = hadTurn[step.label] || !step.leftOut
+	for _, e := range task.Elements {
+		if e.Step != nil {
+			name := Label(task, &e)
+			hadTurn[name] = hadTurn[name] || e.Started != nil || e.Status != api.Cancelled
+		}
+	}
+	for _, m := range task.Missing {
+		delete(hadTurn, m.Node) // noteMissing names it
 	}
 	var names []string
 	for name, had := range hadTurn {
@@ -50,7 +59,7 @@ func (p *elementPrinter) noteLeftOut() {
 	}
 	if len(names) > 0 {
 		slices.Sort(names)
-		p.c.Notef("not started: %s", render.Safe(hostlist.Some(names)))
+		c.Notef("not started: %s", render.Safe(hostlist.Some(names)))
 	}
 }
 

@@ -41,6 +41,10 @@ func Wait(ctx context.Context, c *console.Console, cl *client.Client, id string)
 	cancel()
 	stop()
 	r.console = c
+	if err == nil && end.Task.Status != api.Succeeded && !c.IsJSON() {
+		noteMissing(c, end.Task, false)
+		noteLeftOut(c, end.Task)
+	}
 	return r.finishSingle(ctx, task, end, err)
 }
 
