@@ -36,7 +36,8 @@ the input holds data. If you have typed hb exec or sudo hb exec with a
 redirection or pipe at the prompt of bash or zsh, hb runs nothing and exits 64.
 </dev/null avoids both. A redirection in a function of that shell counts as
 typed, and so does a redirection in a file that an interactive bash sources.
-hb also refuses unused input if hb exec ends a zsh script or a line of bash -c.
+hb cannot tell these from a typed line. The same holds if the prompt starts a
+zsh script that ends in "exec hb exec", or a bash -c that ends in hb exec.
 
 WHEN IT STARTS
 
