@@ -101,14 +101,14 @@ func (r *run) followElements(ctx context.Context, task *client.TaskHandle) error
 		p.failures.note(r.console, p.failures.withLimitsInForce(ctx, r.client, end.Task))
 	} else if !r.console.IsJSON() {
 		p.failures.noteUser(r.console, end.Task)
-		noteLeftOut(r.console, end.Task)
 	}
 	r.hintAtShell(end.Task, p.failures)
 	if !end.Task.All {
 		r.noteProblems(ctx, end.Task)
 	}
 	if p.rolling {
-		noteDrained(ctx, r.console, r.client, end.Task)
+		noteLeftOut(r.console, end.Task)
+		noteDrained(ctx, r.console, r.client, end.Task, stoppedHere)
 	}
 	return r.exitErrorWithOutput(end.Task, !end.Incomplete || r.console.IsJSON())
 }

@@ -16,8 +16,8 @@ import (
 
 const stoppedHere = "%s: stopped here, and left it drained; hb resume %[1]s"
 
-// noteDrained names the members at which a rolling run has stopped.
-func noteDrained(ctx context.Context, c *console.Console, cl *client.Client, task *api.Task) {
+// noteDrained prints format with the name of each drained member on which a rolling run has not succeeded.
+func noteDrained(ctx context.Context, c *console.Console, cl *client.Client, task *api.Task, format string) {
 	if task.Status == "succeeded" || c.Quiet {
 		return
 	}
@@ -31,14 +31,15 @@ func noteDrained(ctx context.Context, c *console.Console, cl *client.Client, tas
 			return render.Text(e.Node) == m.Name && e.Status != "succeeded"
 		})
 		if stopped && m.Drained {
-			c.Notef(stoppedHere, render.Safe(m.Name))
+			c.Notef(format, render.Safe(m.Name))
 		}
 	}
 }
 
 // noteLeftOut names the members that got no turn, because a rolling run had stopped before them.
 func noteLeftOut(c *console.Console, task *api.Task) {
-	if task.Status == api.Cancelled {
+	hasStartTimes := slices.ContainsFunc(task.Elements, func(e api.Element) bool { return e.Started != nil })
+	if task.Status == api.Cancelled && !hasStartTimes {
 		return // an older node does not say which of the cancelled steps had started
 	}
 	hadTurn := map[string]bool{}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hb/commands/console"
+	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
@@ -41,11 +42,32 @@ func Wait(ctx context.Context, c *console.Console, cl *client.Client, id string)
 	cancel()
 	stop()
 	r.console = c
-	if err == nil && end.Task.Status != api.Succeeded && !c.IsJSON() {
-		noteMissing(c, end.Task, false)
-		noteLeftOut(c, end.Task)
+	if err == nil && end.Task.All && end.Task.Status != api.Succeeded && !c.IsJSON() {
+		noteUnfinished(ctx, c, cl, end.Task)
 	}
 	return r.finishSingle(ctx, task, end, err)
+}
+
+// noteUnfinished names the machines that a task for all has left out, cancelled or left drained.
+func noteUnfinished(ctx context.Context, c *console.Console, cl *client.Client, task *api.Task) {
+	noteMissing(c, task, false)
+	if len(task.Elements) > 0 && task.Elements[0].Step != nil {
+		noteLeftOut(c, task)
+		noteDrained(ctx, c, cl, task, "%s is drained") // it may have been drained after the run
+		return
+	}
+	var cancelled []string // only a step's record says whether it had started
+	for _, e := range task.Elements {
+		name := Label(task, &e)
+		missing := slices.ContainsFunc(task.Missing, func(m api.Missing) bool { return m.Node == name })
+		if e.Status == api.Cancelled && !missing {
+			cancelled = append(cancelled, name)
+		}
+	}
+	if len(cancelled) > 0 {
+		slices.Sort(cancelled)
+		c.Notef("cancelled: %s", render.Safe(hostlist.Some(cancelled)))
+	}
 }
 
 // recordAfterTimeout returns the current record of a task if ctx has passed its deadline, and the
