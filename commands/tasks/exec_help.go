@@ -36,8 +36,9 @@ the input holds data. If you have typed hb exec or sudo hb exec with a
 redirection or pipe at the prompt of bash or zsh, hb runs nothing and exits 64.
 </dev/null avoids both. A redirection in a function of that shell counts as
 typed, and so does a redirection in a file that an interactive bash sources.
-hb cannot tell these from a typed line. The same holds if the prompt starts a
-zsh script that ends in "exec hb exec", or a bash -c that ends in hb exec.
+hb also exits 64 if, at such a prompt, you give input to a zsh script that ends
+in "exec hb exec", or to a "bash -c" command that ends in hb exec. It cannot
+tell any of these from a typed hb exec.
 
 WHEN IT STARTS
 

@@ -48,7 +48,8 @@ func Wait(ctx context.Context, c *console.Console, cl *client.Client, id string)
 	return r.finishSingle(ctx, task, end, err)
 }
 
-// noteUnfinished names the machines that a task for all has left out, cancelled or left drained.
+// noteUnfinished names the machines on which a task with --all did not start or was cancelled.
+// For a rolling run, it also names those that are still drained.
 func noteUnfinished(ctx context.Context, c *console.Console, cl *client.Client, task *api.Task) {
 	noteMissing(c, task, false)
 	if len(task.Elements) > 0 && task.Elements[0].Step != nil {
