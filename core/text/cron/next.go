@@ -1,20 +1,27 @@
 package cron
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // Next is the first time after a moment at which the line is due, both in Unix
-// nanoseconds. False: never.
+// nanoseconds. False: never, or only after the year 2262, where Unix nanoseconds end.
+// A time that it returns is always later than the given one, so loops over it advance.
 func (l Line) Next(after int64) (int64, bool) {
 	t := time.Unix(0, after).In(l.zone)
 	switch {
 	case l.every > 0:
-		return after + int64(l.every), true
+		t = t.Add(l.every)
 	case l.rhythm:
 		t = l.nextInRhythm(t)
 	default:
 		t = l.nextTimeOfDay(t)
 	}
-	return t.UnixNano(), !t.IsZero()
+	if !t.After(time.Unix(0, after)) || t.After(time.Unix(0, math.MaxInt64)) {
+		return 0, false
+	}
+	return t.UnixNano(), true
 }
 
 // Upcoming returns the first time after now at which the line is due, if it was last due
@@ -36,7 +43,7 @@ func (l Line) nextInRhythm(after time.Time) time.Time {
 			return next
 		}
 		at := next.Add(-time.Duration(offset) * time.Second).In(l.zone)
-		_, end := after.ZoneBounds()
+		end := zoneEnd(after)
 		if end.IsZero() || at.Before(end) {
 			return at
 		}
@@ -50,8 +57,8 @@ func (l Line) nextInRhythm(after time.Time) time.Time {
 }
 
 // changesMost bounds how many changes of the clock are looked beyond: no place sets
-// its clocks more than four times a year.
-const changesMost = 4 * daysMost / 366
+// its clocks more than four times a year, and zoneEnd may stop twice at the end of a year.
+const changesMost = 6 * daysMost / 366
 
 // nextTimeOfDay takes the times of day in their order until one of them is at a
 // moment after the given one.
@@ -78,12 +85,12 @@ func hands(t time.Time) time.Time {
 func Moment(shown time.Time, zone *time.Location) time.Time {
 	y, m, d := shown.Date()
 	t := time.Date(y, m, d, shown.Hour(), shown.Minute(), shown.Second(), shown.Nanosecond(), zone)
-	start, end := t.ZoneBounds()
+	start, _ := t.ZoneBounds()
 	switch was := hands(t); {
 	case was.After(shown): // skipped, and read as before the change
 		return start
 	case was.Before(shown): // skipped, and read as after it
-		return end
+		return zoneEnd(t)
 	}
 	if start.IsZero() {
 		return t
@@ -114,7 +121,7 @@ func (l Line) Last(after, until int64, most int) (at int64, passed int, any bool
 		at, passed = next, passed+1
 	}
 	// There are many: look for the last from the end.
-	for back := int64(time.Second); ; back *= 2 {
+	for back := int64(time.Second); ; back += min(back, math.MaxInt64-back) {
 		if next, ever = l.Next(max(at, until-back)); ever && next <= until {
 			break
 		}

@@ -33,6 +33,17 @@ func (z Zones) Agree(name string, l Line, now int64) bool {
 // offsetAt returns the offset of a zone from UTC at a time, and when the offset next changes (zero if never).
 func offsetAt(t time.Time, zone *time.Location) (seconds int, end time.Time) {
 	_, seconds = t.In(zone).Zone()
-	_, end = t.In(zone).ZoneBounds()
-	return seconds, end
+	return seconds, zoneEnd(t.In(zone))
+}
+
+// zoneEnd returns a time after t until which the offset of t's zone stays the same, or zero if it never changes.
+func zoneEnd(t time.Time) time.Time {
+	_, end := t.ZoneBounds()
+	if end.IsZero() || end.After(t) {
+		return end
+	}
+	// Where a rule gives the changes, ZoneBounds ends each year after 365 days. On the last day
+	// of a leap year, that end has passed, and the true one is the next midnight in UTC.
+	const day = 24 * time.Hour
+	return t.Truncate(day).Add(day)
 }
