@@ -55,7 +55,7 @@ func (r *rival) compete(wall time.Duration) {
 
 // isOver reports whether competing must end: its time is up, the clock was set back, or the queue
 // has shrunk so much that the other program has probably finished.
-func (r *rival) isOver(o Observation) bool {
+func (r *rival) isOver(o Observation, jitter time.Duration) bool {
 	left := r.until - o.Wall
-	return left <= 0 || left > 2*period || o.RTT < r.peak/2
+	return left <= 0 || left > 2*period || o.RTT+jitter < r.peak/2
 }

@@ -14,6 +14,8 @@ const (
 	largeSize = 128 << 10
 	// maxSize fills 5 Gbit/s over 100 ms.
 	maxSize = 64 << 20
+	// thinRate is the rate, in bytes a second, below which a few of the smallest windows make a long queue.
+	thinRate = 600e3
 
 	// Expiry is how long a Window remembers a link to which nothing is sent.
 	Expiry = 2 * time.Second
@@ -25,6 +27,10 @@ const (
 	minGoal = 120 * time.Millisecond
 	maxBase = 500 * time.Millisecond
 	maxGoal = maxBase + maxBase/4
+	// Up to easyGoal, the goal leaves room for jitter that has not been measured yet.
+	easyGoal = 200 * time.Millisecond
+	// jitterGoal is how far jitter may raise the goal, unless the link is long.
+	jitterGoal = 400 * time.Millisecond
 	// slight is a queue that cannot be told from jitter.
 	slight = 10 * time.Millisecond
 
@@ -46,6 +52,8 @@ type Window struct {
 	sent     int64   // all bytes so far
 	acked    int64   // of them
 	writes   []write // those in flight, oldest first
+	ackedAt  time.Duration
+	isWide   bool // the link carries more than thinRate
 	observed time.Duration
 	active   time.Duration // when something was last known to be in flight
 
@@ -54,7 +62,10 @@ type Window struct {
 	dipEnd  time.Duration
 	shallow time.Duration // until when the router counts as such
 	base    baseline
+	jitter  jitter
 	rival   rival
+	proven  recentMax[int] // the largest size that a recent arrival has called for
+	largest recentMax[int] // the largest size of the last few cycles
 }
 
 // A write records the state of a Window just after a call of Sent.
@@ -108,7 +119,7 @@ func (w *Window) Observe(now time.Duration, o Observation) {
 	if w.size == 0 || now-w.active > Expiry+2*w.rival.peak {
 		*w = Window{size: firstSize, active: now, cycle: o.Wall.Truncate(cycle)}
 	}
-	w.acked += int64(o.Acked)
+	w.noteAcked(now, o.Acked)
 	if o.RTT >= shallowTrip || now >= w.shallow {
 		w.shallow = 0
 	}
@@ -117,7 +128,7 @@ func (w *Window) Observe(now time.Duration, o Observation) {
 	}
 	w.dip(now, o)
 	w.flight = o.Flight
-	if w.rival.competing && w.rival.isOver(o) {
+	if w.rival.competing && w.rival.isOver(o, w.jitter.spread()) {
 		w.stopCompeting()
 	}
 	for len(w.writes) > 0 && w.writes[0].sent <= w.sent-int64(w.flight) {
@@ -125,12 +136,36 @@ func (w *Window) Observe(now time.Duration, o Observation) {
 		w.writes = w.writes[1:]
 	}
 	if len(w.writes) > 0 {
-		oldest := w.writes[0]
-		if age := now - oldest.at; age > w.allowance(o.RTT) {
-			w.size = min(w.size, w.sizeFor(oldest.flight, age, o.RTT))
-		}
+		w.shrink(now, w.writes[0], o)
 	}
 	w.observed = now
+}
+
+// noteAcked counts acknowledged bytes. How closely they follow the last ones shows the least rate of the link.
+func (w *Window) noteAcked(now time.Duration, n int) {
+	if n == 0 {
+		return
+	}
+	if w.acked > 0 && float64(n) > thinRate*(now-w.ackedAt).Seconds() {
+		w.isWide = true
+	}
+	w.acked += int64(n)
+	w.ackedAt = now
+}
+
+// shrink reduces the window if the oldest write in flight is late. A queue delays every write, so a tolerable
+// delay counts only when no write has been faster for a second or two.
+func (w *Window) shrink(now time.Duration, oldest write, o Observation) {
+	age := now - oldest.at
+	if age <= w.allowance(o.RTT) {
+		return
+	}
+	size := w.sizeFor(oldest.flight, age, o.RTT)
+	if oldest.flight > firstSize {
+		tolerated := float64(oldest.flight) * float64(w.tolerable()) / float64(age)
+		size = max(size, int(min(tolerated, float64(w.proven.value()))))
+	}
+	w.size = min(w.size, size)
 }
 
 // arrived learns from a write that is no longer in flight.
@@ -140,7 +175,10 @@ func (w *Window) arrived(now time.Duration, wr write, o Observation) {
 	if delivered == wr.flight {
 		w.measured(now, wr, o)
 	}
-	w.size = max(w.size, w.sizeFor(delivered, took, o.RTT))
+	size := w.sizeFor(delivered, w.jitter.discount(took), o.RTT)
+	w.size = max(w.size, size)
+	w.proven.add(o.Wall.Truncate(cycle/2), cycle/2, size)
+	w.largest.add(now, 2*cycle, w.size)
 }
 
 // measured learns from the round trip of a write that has just arrived.
@@ -156,11 +194,17 @@ func (w *Window) measured(now time.Duration, wr write, o Observation) {
 		w.rival.peak = max(w.rival.peak, trip)
 		return
 	}
+	before := max(w.base.trip, minGoal)
 	w.base.add(wr.cycle, took)
+	if w.base.trip > 2*before && w.largest.value() > largeSize/2 {
+		// The path has become longer, so shrinking was in vain. A small window grows back by itself.
+		w.size = max(w.size, w.largest.value())
+	}
+	w.jitter.add(now, took, wr.flight, isNearDip(o.Wall-took))
 	isLong := w.base.confirmed && min(w.base.trip, trip) > maxBase
 	if w.rival.note(now, wr, trip) || isLong {
 		w.rival.compete(o.Wall)
-		w.size = max(w.size, w.rival.formerSize, competingSize)
+		w.size = max(w.size, w.rival.formerSize, w.largest.value(), competingSize)
 		w.dipSize = 0
 	}
 }
@@ -182,7 +226,7 @@ func (w *Window) allowance(rtt time.Duration) time.Duration {
 	case w.base.trip == 0:
 		return maxGoal
 	}
-	goal := min(max(w.base.trip+w.base.trip/4, minGoal), maxGoal)
+	goal := w.goal()
 	if w.shallow != 0 {
 		return max(goal, shallowTrip) + min(rtt, shallowTrip-rtt)
 	}
@@ -193,14 +237,33 @@ func (w *Window) allowance(rtt time.Duration) time.Duration {
 	return goal + min(w.base.lowest, shallowTrip)
 }
 
+// goal returns the round trip that the window aims at.
+func (w *Window) goal() time.Duration {
+	steady := min(w.base.trip+w.base.trip/4, maxGoal)
+	jittery := min(steady+w.jitter.spread(), w.tolerable())
+	easy := min(w.base.lowest+minGoal, easyGoal)
+	if w.isWide { // the window of a long link must double in each round trip, as TCP's does
+		easy = max(easy, min(w.base.lowest*5/2, shallowTrip))
+	}
+	return max(steady, jittery, easy)
+}
+
+// tolerable returns the longest round trip that is accepted for the sake of jitter.
+func (w *Window) tolerable() time.Duration {
+	if w.isWide && w.base.lowest > shallowTrip {
+		return maxGoal
+	}
+	return jitterGoal
+}
+
 // seesQueue reports whether a round trip shows a queue. The smoothed round trip follows a queue
 // slowly if few packets are in flight, so a small window must heed the first sign.
 func (w *Window) seesQueue(rtt time.Duration) bool {
-	jitter := slight
+	noise := slight
 	if w.size > largeSize {
-		jitter = 4 * slight
+		noise = 4 * slight
 	}
-	return rtt > w.base.lowest+jitter
+	return rtt > w.base.lowest+noise
 }
 
 // dip about halves the bytes in flight at the start of each cycle, unless the queue is too short to raise
@@ -224,10 +287,16 @@ func (w *Window) dip(now time.Duration, o Observation) {
 	}
 }
 
+// isNearDip reports whether some Window may dip at a Unix time.
+func isNearDip(wall time.Duration) bool { return (wall+clockError)%cycle < 3*clockError }
+
 // stopCompeting lets the sender's own queue drain, to find out whether the other program is still there.
 func (w *Window) stopCompeting() {
 	w.rival = rival{formerSize: w.size}
 	w.base = baseline{}
+	w.jitter = jitter{}
+	w.proven = recentMax[int]{}
+	w.largest = recentMax[int]{}
 	w.size = MinSize
 	w.writes = nil // their arrival would restore the size
 }

@@ -19,6 +19,7 @@ type sender struct {
 	fixed int
 
 	lossy bool // it always sees losses, which the queue has not caused
+	path  path // nil if it adds no delay
 
 	packets []packet
 	flight  int
@@ -62,7 +63,7 @@ func (l link) run(from, to time.Duration, senders ...*sender) (queue time.Durati
 				for ; n > 0; n -= window.MinSize {
 					size := min(n, window.MinSize)
 					free = max(free, now) + time.Duration(size)*8*time.Microsecond/time.Duration(l.mbit)
-					s.packets = append(s.packets, packet{size, now, free + l.rtt})
+					s.packets = append(s.packets, packet{size, now, free + l.rtt + s.path.delay(free)})
 				}
 			}
 		}

@@ -6,7 +6,7 @@ var transferBugs = []bug{
 		" || t.reached < t.total", "",
 		"core/client.TestEqualEndsDoNotHideACut"),
 	plant("window: it never shrinks", "netutil/window/window.go",
-		"w.size = min(w.size, w.sizeFor(oldest.flight, age, o.RTT))", "_ = age",
+		"w.size = min(w.size, size)", "_ = size",
 		"netutil/window.TestSendersDoNotTakeEachOtherForRivals"),
 	plant("memory: unused reservations count as free", "core/tasks/runner/memory.go",
 		"taken += b.reserved()", "taken += m.memory.used[b.fence]",
