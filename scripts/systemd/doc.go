@@ -5,7 +5,7 @@
 //	hb-online.target         reached when the cluster can be used: what needs it starts
 //	                         after that
 //	hb-wait-online.service   what the target waits for
-//	system.slice.d/          lets the kernel protect the memory of hb.service
+//	hb-memory-generator      lets the kernel protect the memory of hb.service
 //	sysusers.d/hb.conf       the user and group hb
 //
 // There is no tmpfiles.d: the unit's own directories are all that is needed.

@@ -81,3 +81,37 @@ func TestDpkgStartsAFailedNodeButNoStoppedOne(t *testing.T) {
 	m.sh(fail + " && echo 'nonsense = 1' >>/etc/hb/hb.toml && " + upgrade)
 	m.want(state, "is failed")
 }
+
+func TestPackageKeepsTheAdministratorsMemoryProtection(t *testing.T) {
+	t.Parallel()
+	const (
+		prepare = `cd /etc/systemd/system
+			rm -rf ./*slice* /etc/systemd/system.control /run/systemd/system.control /usr/lib/systemd/system/system.slice.d
+			old=/usr/lib/systemd/system/system.slice.d/50-hb.conf
+			put() { mkdir -p "$(dirname "$1")"; printf '[Slice]\n%s\n' "$2" >"$1"; }
+			`
+		mebibytes = "systemctl daemon-reload; echo $(($(systemctl show -P MemoryMin system.slice) >> 20))"
+	)
+	m := boot(t)
+	m.want("systemctl show -P MemoryMin system.slice", "134217728")
+	for _, test := range []struct{ setting, want string }{
+		{"systemctl set-property system.slice MemoryMin=1G", "1024"},
+		{"systemctl set-property --runtime system.slice MemoryMin=2G", "2048"},
+		{"put system.slice.d/0.conf ' MemoryMin = 1G'", "1024"},
+		{"put system.slice.d/override.conf MemoryMin=16M", "16"},
+		{"put slice.d/0.conf MemoryMin=1G", "1024"},
+		{"put system.slice MemoryMin=1G", "1024"},
+		{"put ./-.slice.d/memory.conf DefaultMemoryMin=1G", "0"}, // unset, so that the default applies
+		{"put system.slice CPUWeight=200", "128"},
+		{"put system.slice '#MemoryMin=1G'", "128"},
+		{"put $old MemoryMin=128M", "128"},
+		{"put $old MemoryMin=128M; put system.slice MemoryMin=1G", "1024"},
+		{"mkdir system.slice.d; ln -s /dev/null system.slice.d/50-hb.conf", "0"},
+		{"true", "128"},
+	} {
+		m.sh(prepare + test.setting)
+		if got := m.sh(mebibytes); got != test.want {
+			t.Errorf("%s: system.slice has MemoryMin=%sM, want %sM", test.setting, got, test.want)
+		}
+	}
+}
