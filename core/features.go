@@ -35,13 +35,24 @@ type Features uint16
 //	11	hb 0.8: likewise
 //	12	hb 0.9: likewise
 //	13	hb 0.10: likewise
-const FeaturesNow Features = 13
+//	14	hb 0.11: likewise
+const FeaturesNow Features = 14
 
 // FeaturesOutputBytes is the level from which a result says how many bytes its attempt has printed.
 const FeaturesOutputBytes Features = 13
 
 // FeaturesMemoryWait is the level from which every leader lets an attempt wait for memory.
 const FeaturesMemoryWait Features = 13
+
+// FeaturesMemoryRoom is the level from which a machine reports how much memory it really has for tasks,
+// and a leader keeps the tasks that do not fit in its queue.
+const FeaturesMemoryRoom Features = 14
+
+// FeaturesAwaitedWorkers is the level from which a new leader continues the last one's wait for a silent worker.
+const FeaturesAwaitedWorkers Features = 14
+
+// FeaturesHeldCommands is the level of a leader that keeps the commands which it challenges.
+const FeaturesHeldCommands Features = 14
 
 // FeaturesWorkers is the level from which tokens admit workers, and tasks name their pools.
 const FeaturesWorkers Features = 9
@@ -182,3 +193,14 @@ const (
 	FeaturesTrueAlerts   Features = 13 // alerts outlast a pause and keep their order, and an older success is no recovery
 	FeaturesSkipReasons  Features = 13 // a schedule says why it last skipped a run, and a task why it was lost
 )
+
+// These features of alerts and schedules need level 14.
+const (
+	FeaturesClusterStart Features = 14 // after a start of the whole cluster, scheduled runs wait for members that boot later
+	FeaturesDrainedAway  Features = 14 // a member whose drain refuses a job counts as away for that job
+	FeaturesOnceOutlasts Features = 14 // a scheduled --once run that blocks no other run outlasts an outage
+	FeaturesRealFailures Features = 14 // a failure is reported after a silence, and before the other parts of its run end
+)
+
+// FeaturesLineWeights is the level from which the lines of a list have weights, by the sizes of their files.
+const FeaturesLineWeights Features = 14
