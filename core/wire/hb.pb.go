@@ -2043,8 +2043,8 @@ func (x *Page) GetDigest() *Digest {
 // Propose asks the leader to put a command in the log.
 type Propose struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
-	Id      uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"` // the proposer's own, unique within its instance
-	Command *Command               `protobuf:"bytes,2,opt,name=command,proto3" json:"command,omitempty"`
+	Id      uint64                 `protobuf:"varint,1,opt,name=id,proto3" json:"id,omitempty"`          // the proposer's own, unique within its instance
+	Command *Command               `protobuf:"bytes,2,opt,name=command,proto3" json:"command,omitempty"` // absent: the leader should have it from an earlier copy; since hb 0.11
 	// By these the leader recognizes a late copy; since hb 0.10:
 	Serial        uint64 `protobuf:"varint,3,opt,name=serial,proto3" json:"serial,omitempty"`   // rises with each Propose of the sender
 	Term          uint64 `protobuf:"varint,4,opt,name=term,proto3" json:"term,omitempty"`       // of the leader to which it was sent
@@ -2134,13 +2134,16 @@ func (x *Propose) GetStamp() int64 {
 	return 0
 }
 
-// Challenge says that the leader has dropped a copy of a proposal, because it may be late. A
-// sender that still waits for the result sends it again.
+// Challenge says that the leader has not accepted a copy of a proposal, because it may be late or
+// its command is missing. A sender that still waits for the result sends another copy.
 type Challenge struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Term          uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
-	Serial        uint64                 `protobuf:"varint,2,opt,name=serial,proto3" json:"serial,omitempty"` // the highest that the leader has got from the sender
-	Stamp         int64                  `protobuf:"varint,3,opt,name=stamp,proto3" json:"stamp,omitempty"`   // the leader's monotonic clock
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Term   uint64                 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	Serial uint64                 `protobuf:"varint,2,opt,name=serial,proto3" json:"serial,omitempty"` // the highest that the leader has got from the sender
+	Stamp  int64                  `protobuf:"varint,3,opt,name=stamp,proto3" json:"stamp,omitempty"`   // the leader's monotonic clock
+	// Since hb 0.11:
+	Held          bool   `protobuf:"varint,4,opt,name=held,proto3" json:"held,omitempty"` // the leader keeps the command, so the next copy needs none
+	Copy          uint64 `protobuf:"varint,5,opt,name=copy,proto3" json:"copy,omitempty"` // the serial of the challenged copy; 0: unknown
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2196,6 +2199,20 @@ func (x *Challenge) GetStamp() int64 {
 	return 0
 }
 
+func (x *Challenge) GetHeld() bool {
+	if x != nil {
+		return x.Held
+	}
+	return false
+}
+
+func (x *Challenge) GetCopy() uint64 {
+	if x != nil {
+		return x.Copy
+	}
+	return 0
+}
+
 // Proposed answers when the command was applied, or says why it was not.
 type Proposed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2206,6 +2223,7 @@ type Proposed struct {
 	Node          uint64                 `protobuf:"fixed64,5,opt,name=node,proto3" json:"node,omitempty"`         // where a submitted task went, when that is known
 	Task          []byte                 `protobuf:"bytes,6,opt,name=task,proto3" json:"task,omitempty"`           // the task of a submit: another than asked for when its key was known
 	Challenge     *Challenge             `protobuf:"bytes,7,opt,name=challenge,proto3" json:"challenge,omitempty"` // with the verdict that the receiver does not lead
+	Value         *Value                 `protobuf:"bytes,8,opt,name=value,proto3" json:"value,omitempty"`         // what a SetValue has left, without key and content
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2285,6 +2303,13 @@ func (x *Proposed) GetTask() []byte {
 func (x *Proposed) GetChallenge() *Challenge {
 	if x != nil {
 		return x.Challenge
+	}
+	return nil
+}
+
+func (x *Proposed) GetValue() *Value {
+	if x != nil {
+		return x.Value
 	}
 	return nil
 }
@@ -3454,6 +3479,7 @@ type Running struct {
 	Ended         []uint64               `protobuf:"varint,1751,rep,packed,name=ended,proto3" json:"ended,omitempty"`                                        // not among the fences: ended, and not acknowledged
 	Sending       []uint64               `protobuf:"varint,1600,rep,packed,name=sending,proto3" json:"sending,omitempty"`                                    // of the fences: their processes have ended, and their results are being handed over
 	Failed        []uint64               `protobuf:"varint,1601,rep,packed,name=failed,proto3" json:"failed,omitempty"`                                      // of sending: their results are failures
+	Memory        *MemoryRoom            `protobuf:"bytes,2400,opt,name=memory,proto3" json:"memory,omitempty"`                                              // unset unless the node has measured lately
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3551,6 +3577,66 @@ func (x *Running) GetFailed() []uint64 {
 	return nil
 }
 
+func (x *Running) GetMemory() *MemoryRoom {
+	if x != nil {
+		return x.Memory
+	}
+	return nil
+}
+
+// MemoryRoom says how much memory a machine really has for the attempts that reserve some.
+type MemoryRoom struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	TotalBytes    uint64                 `protobuf:"varint,1,opt,name=total_bytes,json=totalBytes,proto3" json:"total_bytes,omitempty"`          // for all of them together: what is available, and what they already use
+	ReservedBytes uint64                 `protobuf:"varint,2,opt,name=reserved_bytes,json=reservedBytes,proto3" json:"reserved_bytes,omitempty"` // by those of Running.fences that have not ended
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MemoryRoom) Reset() {
+	*x = MemoryRoom{}
+	mi := &file_hb_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MemoryRoom) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MemoryRoom) ProtoMessage() {}
+
+func (x *MemoryRoom) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MemoryRoom.ProtoReflect.Descriptor instead.
+func (*MemoryRoom) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{35}
+}
+
+func (x *MemoryRoom) GetTotalBytes() uint64 {
+	if x != nil {
+		return x.TotalBytes
+	}
+	return 0
+}
+
+func (x *MemoryRoom) GetReservedBytes() uint64 {
+	if x != nil {
+		return x.ReservedBytes
+	}
+	return 0
+}
+
 // RunsAsk asks the leader which of these tasks run.
 type RunsAsk struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3562,7 +3648,7 @@ type RunsAsk struct {
 
 func (x *RunsAsk) Reset() {
 	*x = RunsAsk{}
-	mi := &file_hb_proto_msgTypes[35]
+	mi := &file_hb_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3574,7 +3660,7 @@ func (x *RunsAsk) String() string {
 func (*RunsAsk) ProtoMessage() {}
 
 func (x *RunsAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[35]
+	mi := &file_hb_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3587,7 +3673,7 @@ func (x *RunsAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunsAsk.ProtoReflect.Descriptor instead.
 func (*RunsAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{35}
+	return file_hb_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RunsAsk) GetId() uint64 {
@@ -3617,7 +3703,7 @@ type Runs struct {
 
 func (x *Runs) Reset() {
 	*x = Runs{}
-	mi := &file_hb_proto_msgTypes[36]
+	mi := &file_hb_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3629,7 +3715,7 @@ func (x *Runs) String() string {
 func (*Runs) ProtoMessage() {}
 
 func (x *Runs) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[36]
+	mi := &file_hb_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3642,7 +3728,7 @@ func (x *Runs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Runs.ProtoReflect.Descriptor instead.
 func (*Runs) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{36}
+	return file_hb_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Runs) GetId() uint64 {
@@ -3685,7 +3771,7 @@ type Explain struct {
 
 func (x *Explain) Reset() {
 	*x = Explain{}
-	mi := &file_hb_proto_msgTypes[37]
+	mi := &file_hb_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3697,7 +3783,7 @@ func (x *Explain) String() string {
 func (*Explain) ProtoMessage() {}
 
 func (x *Explain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[37]
+	mi := &file_hb_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3710,7 +3796,7 @@ func (x *Explain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Explain.ProtoReflect.Descriptor instead.
 func (*Explain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{37}
+	return file_hb_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Explain) GetId() uint64 {
@@ -3755,7 +3841,7 @@ type Explained struct {
 
 func (x *Explained) Reset() {
 	*x = Explained{}
-	mi := &file_hb_proto_msgTypes[38]
+	mi := &file_hb_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3767,7 +3853,7 @@ func (x *Explained) String() string {
 func (*Explained) ProtoMessage() {}
 
 func (x *Explained) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[38]
+	mi := &file_hb_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3780,7 +3866,7 @@ func (x *Explained) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Explained.ProtoReflect.Descriptor instead.
 func (*Explained) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{38}
+	return file_hb_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Explained) GetId() uint64 {
@@ -3882,7 +3968,7 @@ type TaskProblem struct {
 
 func (x *TaskProblem) Reset() {
 	*x = TaskProblem{}
-	mi := &file_hb_proto_msgTypes[39]
+	mi := &file_hb_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3894,7 +3980,7 @@ func (x *TaskProblem) String() string {
 func (*TaskProblem) ProtoMessage() {}
 
 func (x *TaskProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[39]
+	mi := &file_hb_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3907,7 +3993,7 @@ func (x *TaskProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskProblem.ProtoReflect.Descriptor instead.
 func (*TaskProblem) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{39}
+	return file_hb_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *TaskProblem) GetKind() string {
@@ -3975,7 +4061,7 @@ type Candidate struct {
 
 func (x *Candidate) Reset() {
 	*x = Candidate{}
-	mi := &file_hb_proto_msgTypes[40]
+	mi := &file_hb_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3987,7 +4073,7 @@ func (x *Candidate) String() string {
 func (*Candidate) ProtoMessage() {}
 
 func (x *Candidate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[40]
+	mi := &file_hb_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4000,7 +4086,7 @@ func (x *Candidate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Candidate.ProtoReflect.Descriptor instead.
 func (*Candidate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{40}
+	return file_hb_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Candidate) GetNode() uint64 {
@@ -4115,7 +4201,7 @@ type LeaseAsk struct {
 
 func (x *LeaseAsk) Reset() {
 	*x = LeaseAsk{}
-	mi := &file_hb_proto_msgTypes[41]
+	mi := &file_hb_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4127,7 +4213,7 @@ func (x *LeaseAsk) String() string {
 func (*LeaseAsk) ProtoMessage() {}
 
 func (x *LeaseAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[41]
+	mi := &file_hb_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4140,7 +4226,7 @@ func (x *LeaseAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseAsk.ProtoReflect.Descriptor instead.
 func (*LeaseAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{41}
+	return file_hb_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *LeaseAsk) GetId() uint64 {
@@ -4192,7 +4278,7 @@ type LeaseGiven struct {
 
 func (x *LeaseGiven) Reset() {
 	*x = LeaseGiven{}
-	mi := &file_hb_proto_msgTypes[42]
+	mi := &file_hb_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4204,7 +4290,7 @@ func (x *LeaseGiven) String() string {
 func (*LeaseGiven) ProtoMessage() {}
 
 func (x *LeaseGiven) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[42]
+	mi := &file_hb_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4217,7 +4303,7 @@ func (x *LeaseGiven) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LeaseGiven.ProtoReflect.Descriptor instead.
 func (*LeaseGiven) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{42}
+	return file_hb_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *LeaseGiven) GetId() uint64 {
@@ -4260,7 +4346,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_hb_proto_msgTypes[43]
+	mi := &file_hb_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4272,7 +4358,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[43]
+	mi := &file_hb_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4285,7 +4371,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{43}
+	return file_hb_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Refused) GetTask() []byte {
@@ -4321,7 +4407,7 @@ type Done struct {
 
 func (x *Done) Reset() {
 	*x = Done{}
-	mi := &file_hb_proto_msgTypes[44]
+	mi := &file_hb_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4333,7 +4419,7 @@ func (x *Done) String() string {
 func (*Done) ProtoMessage() {}
 
 func (x *Done) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[44]
+	mi := &file_hb_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4346,7 +4432,7 @@ func (x *Done) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Done.ProtoReflect.Descriptor instead.
 func (*Done) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{44}
+	return file_hb_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Done) GetTask() []byte {
@@ -4380,7 +4466,7 @@ type DoneAck struct {
 
 func (x *DoneAck) Reset() {
 	*x = DoneAck{}
-	mi := &file_hb_proto_msgTypes[45]
+	mi := &file_hb_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4392,7 +4478,7 @@ func (x *DoneAck) String() string {
 func (*DoneAck) ProtoMessage() {}
 
 func (x *DoneAck) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[45]
+	mi := &file_hb_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4405,7 +4491,7 @@ func (x *DoneAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DoneAck.ProtoReflect.Descriptor instead.
 func (*DoneAck) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{45}
+	return file_hb_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *DoneAck) GetFence() uint64 {
@@ -4433,7 +4519,7 @@ type OutputPull struct {
 
 func (x *OutputPull) Reset() {
 	*x = OutputPull{}
-	mi := &file_hb_proto_msgTypes[46]
+	mi := &file_hb_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4445,7 +4531,7 @@ func (x *OutputPull) String() string {
 func (*OutputPull) ProtoMessage() {}
 
 func (x *OutputPull) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[46]
+	mi := &file_hb_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4458,7 +4544,7 @@ func (x *OutputPull) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputPull.ProtoReflect.Descriptor instead.
 func (*OutputPull) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{46}
+	return file_hb_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *OutputPull) GetId() uint64 {
@@ -4544,7 +4630,7 @@ type OutputChunk struct {
 
 func (x *OutputChunk) Reset() {
 	*x = OutputChunk{}
-	mi := &file_hb_proto_msgTypes[47]
+	mi := &file_hb_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4556,7 +4642,7 @@ func (x *OutputChunk) String() string {
 func (*OutputChunk) ProtoMessage() {}
 
 func (x *OutputChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[47]
+	mi := &file_hb_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4569,7 +4655,7 @@ func (x *OutputChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputChunk.ProtoReflect.Descriptor instead.
 func (*OutputChunk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{47}
+	return file_hb_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *OutputChunk) GetId() uint64 {
@@ -4656,7 +4742,7 @@ type WorkerRights struct {
 
 func (x *WorkerRights) Reset() {
 	*x = WorkerRights{}
-	mi := &file_hb_proto_msgTypes[48]
+	mi := &file_hb_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4668,7 +4754,7 @@ func (x *WorkerRights) String() string {
 func (*WorkerRights) ProtoMessage() {}
 
 func (x *WorkerRights) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[48]
+	mi := &file_hb_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4681,7 +4767,7 @@ func (x *WorkerRights) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerRights.ProtoReflect.Descriptor instead.
 func (*WorkerRights) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{48}
+	return file_hb_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *WorkerRights) GetPool() string {
@@ -4733,7 +4819,7 @@ type WorkerHello struct {
 
 func (x *WorkerHello) Reset() {
 	*x = WorkerHello{}
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4745,7 +4831,7 @@ func (x *WorkerHello) String() string {
 func (*WorkerHello) ProtoMessage() {}
 
 func (x *WorkerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[49]
+	mi := &file_hb_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4758,7 +4844,7 @@ func (x *WorkerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerHello.ProtoReflect.Descriptor instead.
 func (*WorkerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{49}
+	return file_hb_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *WorkerHello) GetLoad() *WorkerLoad {
@@ -4796,6 +4882,121 @@ func (x *WorkerHello) GetGoodbye() string {
 	return ""
 }
 
+// AwaitedWorkers lists the workers that are up, but have not found the leader since an election.
+// The next leader continues these waits.
+type AwaitedWorkers struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Workers       []*AwaitedWorker       `protobuf:"bytes,1,rep,name=workers,proto3" json:"workers,omitempty"`                       // by node
+	WallNanos     int64                  `protobuf:"varint,2,opt,name=wall_nanos,json=wallNanos,proto3" json:"wall_nanos,omitempty"` // when the times were counted
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitedWorkers) Reset() {
+	*x = AwaitedWorkers{}
+	mi := &file_hb_proto_msgTypes[51]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitedWorkers) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitedWorkers) ProtoMessage() {}
+
+func (x *AwaitedWorkers) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[51]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitedWorkers.ProtoReflect.Descriptor instead.
+func (*AwaitedWorkers) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{51}
+}
+
+func (x *AwaitedWorkers) GetWorkers() []*AwaitedWorker {
+	if x != nil {
+		return x.Workers
+	}
+	return nil
+}
+
+func (x *AwaitedWorkers) GetWallNanos() int64 {
+	if x != nil {
+		return x.WallNanos
+	}
+	return 0
+}
+
+// AwaitedWorker says how long the leaders have waited for a worker.
+type AwaitedWorker struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          uint64                 `protobuf:"fixed64,1,opt,name=node,proto3" json:"node,omitempty"`
+	LedMillis     uint32                 `protobuf:"varint,2,opt,name=led_millis,json=ledMillis,proto3" json:"led_millis,omitempty"`       // the time with a leader
+	TotalMillis   uint32                 `protobuf:"varint,3,opt,name=total_millis,json=totalMillis,proto3" json:"total_millis,omitempty"` // including a bounded part of each outage
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitedWorker) Reset() {
+	*x = AwaitedWorker{}
+	mi := &file_hb_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitedWorker) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitedWorker) ProtoMessage() {}
+
+func (x *AwaitedWorker) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitedWorker.ProtoReflect.Descriptor instead.
+func (*AwaitedWorker) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{52}
+}
+
+func (x *AwaitedWorker) GetNode() uint64 {
+	if x != nil {
+		return x.Node
+	}
+	return 0
+}
+
+func (x *AwaitedWorker) GetLedMillis() uint32 {
+	if x != nil {
+		return x.LedMillis
+	}
+	return 0
+}
+
+func (x *AwaitedWorker) GetTotalMillis() uint32 {
+	if x != nil {
+		return x.TotalMillis
+	}
+	return 0
+}
+
 // WorkerProfile is what a worker says about itself.
 type WorkerProfile struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4809,7 +5010,7 @@ type WorkerProfile struct {
 
 func (x *WorkerProfile) Reset() {
 	*x = WorkerProfile{}
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4821,7 +5022,7 @@ func (x *WorkerProfile) String() string {
 func (*WorkerProfile) ProtoMessage() {}
 
 func (x *WorkerProfile) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[50]
+	mi := &file_hb_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4834,7 +5035,7 @@ func (x *WorkerProfile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerProfile.ProtoReflect.Descriptor instead.
 func (*WorkerProfile) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{50}
+	return file_hb_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *WorkerProfile) GetVersion() string {
@@ -4876,7 +5077,7 @@ type WorkerCopy struct {
 
 func (x *WorkerCopy) Reset() {
 	*x = WorkerCopy{}
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4888,7 +5089,7 @@ func (x *WorkerCopy) String() string {
 func (*WorkerCopy) ProtoMessage() {}
 
 func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[51]
+	mi := &file_hb_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4901,7 +5102,7 @@ func (x *WorkerCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerCopy.ProtoReflect.Descriptor instead.
 func (*WorkerCopy) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{51}
+	return file_hb_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *WorkerCopy) GetAddr() string {
@@ -4936,7 +5137,7 @@ type WorkerLoad struct {
 
 func (x *WorkerLoad) Reset() {
 	*x = WorkerLoad{}
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4948,7 +5149,7 @@ func (x *WorkerLoad) String() string {
 func (*WorkerLoad) ProtoMessage() {}
 
 func (x *WorkerLoad) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[52]
+	mi := &file_hb_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4961,7 +5162,7 @@ func (x *WorkerLoad) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerLoad.ProtoReflect.Descriptor instead.
 func (*WorkerLoad) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{52}
+	return file_hb_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *WorkerLoad) GetNode() uint64 {
@@ -5050,7 +5251,7 @@ type WorkerStatus struct {
 
 func (x *WorkerStatus) Reset() {
 	*x = WorkerStatus{}
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5062,7 +5263,7 @@ func (x *WorkerStatus) String() string {
 func (*WorkerStatus) ProtoMessage() {}
 
 func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[53]
+	mi := &file_hb_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5075,7 +5276,7 @@ func (x *WorkerStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerStatus.ProtoReflect.Descriptor instead.
 func (*WorkerStatus) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{53}
+	return file_hb_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *WorkerStatus) GetLeader() *Contact {
@@ -5191,7 +5392,7 @@ type Contact struct {
 
 func (x *Contact) Reset() {
 	*x = Contact{}
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5203,7 +5404,7 @@ func (x *Contact) String() string {
 func (*Contact) ProtoMessage() {}
 
 func (x *Contact) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[54]
+	mi := &file_hb_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5216,7 +5417,7 @@ func (x *Contact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Contact.ProtoReflect.Descriptor instead.
 func (*Contact) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{54}
+	return file_hb_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Contact) GetNode() uint64 {
@@ -5273,7 +5474,7 @@ type WorkerAsk struct {
 
 func (x *WorkerAsk) Reset() {
 	*x = WorkerAsk{}
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5285,7 +5486,7 @@ func (x *WorkerAsk) String() string {
 func (*WorkerAsk) ProtoMessage() {}
 
 func (x *WorkerAsk) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[55]
+	mi := &file_hb_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5298,7 +5499,7 @@ func (x *WorkerAsk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerAsk.ProtoReflect.Descriptor instead.
 func (*WorkerAsk) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{55}
+	return file_hb_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *WorkerAsk) GetId() uint64 {
@@ -5335,7 +5536,7 @@ type WorkerAnswer struct {
 
 func (x *WorkerAnswer) Reset() {
 	*x = WorkerAnswer{}
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5347,7 +5548,7 @@ func (x *WorkerAnswer) String() string {
 func (*WorkerAnswer) ProtoMessage() {}
 
 func (x *WorkerAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[56]
+	mi := &file_hb_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5360,7 +5561,7 @@ func (x *WorkerAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerAnswer.ProtoReflect.Descriptor instead.
 func (*WorkerAnswer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{56}
+	return file_hb_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *WorkerAnswer) GetId() uint64 {
@@ -5405,7 +5606,7 @@ type WorkerCall struct {
 
 func (x *WorkerCall) Reset() {
 	*x = WorkerCall{}
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5417,7 +5618,7 @@ func (x *WorkerCall) String() string {
 func (*WorkerCall) ProtoMessage() {}
 
 func (x *WorkerCall) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[57]
+	mi := &file_hb_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5430,7 +5631,7 @@ func (x *WorkerCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerCall.ProtoReflect.Descriptor instead.
 func (*WorkerCall) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{57}
+	return file_hb_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *WorkerCall) GetWorker() uint64 {
@@ -5473,7 +5674,7 @@ type WorkerLoads struct {
 
 func (x *WorkerLoads) Reset() {
 	*x = WorkerLoads{}
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5485,7 +5686,7 @@ func (x *WorkerLoads) String() string {
 func (*WorkerLoads) ProtoMessage() {}
 
 func (x *WorkerLoads) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[58]
+	mi := &file_hb_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5498,7 +5699,7 @@ func (x *WorkerLoads) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerLoads.ProtoReflect.Descriptor instead.
 func (*WorkerLoads) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{58}
+	return file_hb_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *WorkerLoads) GetId() uint64 {
@@ -5534,7 +5735,7 @@ type TaskSecret struct {
 
 func (x *TaskSecret) Reset() {
 	*x = TaskSecret{}
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5546,7 +5747,7 @@ func (x *TaskSecret) String() string {
 func (*TaskSecret) ProtoMessage() {}
 
 func (x *TaskSecret) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[59]
+	mi := &file_hb_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5559,7 +5760,7 @@ func (x *TaskSecret) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskSecret.ProtoReflect.Descriptor instead.
 func (*TaskSecret) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{59}
+	return file_hb_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *TaskSecret) GetKey() string {
@@ -5596,7 +5797,7 @@ type WorkerState struct {
 
 func (x *WorkerState) Reset() {
 	*x = WorkerState{}
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5608,7 +5809,7 @@ func (x *WorkerState) String() string {
 func (*WorkerState) ProtoMessage() {}
 
 func (x *WorkerState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[60]
+	mi := &file_hb_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5621,7 +5822,7 @@ func (x *WorkerState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerState.ProtoReflect.Descriptor instead.
 func (*WorkerState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{60}
+	return file_hb_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *WorkerState) GetVoters() []*Contact {
@@ -5677,7 +5878,7 @@ type Enroll struct {
 
 func (x *Enroll) Reset() {
 	*x = Enroll{}
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5689,7 +5890,7 @@ func (x *Enroll) String() string {
 func (*Enroll) ProtoMessage() {}
 
 func (x *Enroll) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[61]
+	mi := &file_hb_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5702,7 +5903,7 @@ func (x *Enroll) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enroll.ProtoReflect.Descriptor instead.
 func (*Enroll) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{61}
+	return file_hb_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Enroll) GetVersion() uint32 {
@@ -5832,7 +6033,7 @@ type Enrolled struct {
 
 func (x *Enrolled) Reset() {
 	*x = Enrolled{}
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5844,7 +6045,7 @@ func (x *Enrolled) String() string {
 func (*Enrolled) ProtoMessage() {}
 
 func (x *Enrolled) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[62]
+	mi := &file_hb_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5857,7 +6058,7 @@ func (x *Enrolled) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Enrolled.ProtoReflect.Descriptor instead.
 func (*Enrolled) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{62}
+	return file_hb_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Enrolled) GetVersion() uint32 {
@@ -5962,7 +6163,7 @@ type Entry struct {
 
 func (x *Entry) Reset() {
 	*x = Entry{}
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5974,7 +6175,7 @@ func (x *Entry) String() string {
 func (*Entry) ProtoMessage() {}
 
 func (x *Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[63]
+	mi := &file_hb_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5987,7 +6188,7 @@ func (x *Entry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entry.ProtoReflect.Descriptor instead.
 func (*Entry) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{63}
+	return file_hb_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Entry) GetWallNanos() int64 {
@@ -6054,6 +6255,7 @@ type Command struct {
 	//	*Command_ReportCopies
 	//	*Command_Unpause
 	//	*Command_SetHealth
+	//	*Command_AwaitWorkers
 	//	*Command_DeleteTask
 	//	*Command_ChangeSchedules
 	//	*Command_ChangeStateMachine
@@ -6065,7 +6267,7 @@ type Command struct {
 
 func (x *Command) Reset() {
 	*x = Command{}
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6077,7 +6279,7 @@ func (x *Command) String() string {
 func (*Command) ProtoMessage() {}
 
 func (x *Command) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[64]
+	mi := &file_hb_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6090,7 +6292,7 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{64}
+	return file_hb_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *Command) GetProposer() uint64 {
@@ -6486,6 +6688,15 @@ func (x *Command) GetSetHealth() *Health {
 	return nil
 }
 
+func (x *Command) GetAwaitWorkers() *AwaitedWorkers {
+	if x != nil {
+		if x, ok := x.Body.(*Command_AwaitWorkers); ok {
+			return x.AwaitWorkers
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetDeleteTask() *DeleteTask {
 	if x != nil {
 		if x, ok := x.Body.(*Command_DeleteTask); ok {
@@ -6682,6 +6893,10 @@ type Command_SetHealth struct {
 	SetHealth *Health `protobuf:"bytes,700,opt,name=set_health,json=setHealth,proto3,oneof"`
 }
 
+type Command_AwaitWorkers struct {
+	AwaitWorkers *AwaitedWorkers `protobuf:"bytes,2500,opt,name=await_workers,json=awaitWorkers,proto3,oneof"` // since feature level 14
+}
+
 type Command_DeleteTask struct {
 	DeleteTask *DeleteTask `protobuf:"bytes,950,opt,name=delete_task,json=deleteTask,proto3,oneof"`
 }
@@ -6776,6 +6991,8 @@ func (*Command_Unpause) isCommand_Body() {}
 
 func (*Command_SetHealth) isCommand_Body() {}
 
+func (*Command_AwaitWorkers) isCommand_Body() {}
+
 func (*Command_DeleteTask) isCommand_Body() {}
 
 func (*Command_ChangeSchedules) isCommand_Body() {}
@@ -6796,7 +7013,7 @@ type Deed struct {
 
 func (x *Deed) Reset() {
 	*x = Deed{}
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6808,7 +7025,7 @@ func (x *Deed) String() string {
 func (*Deed) ProtoMessage() {}
 
 func (x *Deed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[65]
+	mi := &file_hb_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6821,7 +7038,7 @@ func (x *Deed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Deed.ProtoReflect.Descriptor instead.
 func (*Deed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{65}
+	return file_hb_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Deed) GetSubject() string {
@@ -6854,7 +7071,7 @@ type Act struct {
 
 func (x *Act) Reset() {
 	*x = Act{}
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6866,7 +7083,7 @@ func (x *Act) String() string {
 func (*Act) ProtoMessage() {}
 
 func (x *Act) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[66]
+	mi := &file_hb_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6879,7 +7096,7 @@ func (x *Act) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Act.ProtoReflect.Descriptor instead.
 func (*Act) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{66}
+	return file_hb_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *Act) GetIndex() uint64 {
@@ -6947,7 +7164,7 @@ type Value struct {
 
 func (x *Value) Reset() {
 	*x = Value{}
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6959,7 +7176,7 @@ func (x *Value) String() string {
 func (*Value) ProtoMessage() {}
 
 func (x *Value) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[67]
+	mi := &file_hb_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6972,7 +7189,7 @@ func (x *Value) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Value.ProtoReflect.Descriptor instead.
 func (*Value) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{67}
+	return file_hb_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *Value) GetKey() string {
@@ -7040,7 +7257,7 @@ type SetValue struct {
 
 func (x *SetValue) Reset() {
 	*x = SetValue{}
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7052,7 +7269,7 @@ func (x *SetValue) String() string {
 func (*SetValue) ProtoMessage() {}
 
 func (x *SetValue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[68]
+	mi := &file_hb_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7065,7 +7282,7 @@ func (x *SetValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetValue.ProtoReflect.Descriptor instead.
 func (*SetValue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{68}
+	return file_hb_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *SetValue) GetKey() string {
@@ -7130,7 +7347,7 @@ type Verdict struct {
 
 func (x *Verdict) Reset() {
 	*x = Verdict{}
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7142,7 +7359,7 @@ func (x *Verdict) String() string {
 func (*Verdict) ProtoMessage() {}
 
 func (x *Verdict) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[69]
+	mi := &file_hb_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7155,7 +7372,7 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
 func (*Verdict) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{69}
+	return file_hb_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Verdict) GetCode() uint32 {
@@ -7197,7 +7414,7 @@ type MemberUp struct {
 
 func (x *MemberUp) Reset() {
 	*x = MemberUp{}
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7209,7 +7426,7 @@ func (x *MemberUp) String() string {
 func (*MemberUp) ProtoMessage() {}
 
 func (x *MemberUp) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[70]
+	mi := &file_hb_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7222,7 +7439,7 @@ func (x *MemberUp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberUp.ProtoReflect.Descriptor instead.
 func (*MemberUp) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{70}
+	return file_hb_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *MemberUp) GetRows() []*Row {
@@ -7250,7 +7467,7 @@ type Absence struct {
 
 func (x *Absence) Reset() {
 	*x = Absence{}
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7262,7 +7479,7 @@ func (x *Absence) String() string {
 func (*Absence) ProtoMessage() {}
 
 func (x *Absence) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[71]
+	mi := &file_hb_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7275,7 +7492,7 @@ func (x *Absence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Absence.ProtoReflect.Descriptor instead.
 func (*Absence) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{71}
+	return file_hb_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Absence) GetOutages() uint32 {
@@ -7307,7 +7524,7 @@ type AddressMove struct {
 
 func (x *AddressMove) Reset() {
 	*x = AddressMove{}
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7319,7 +7536,7 @@ func (x *AddressMove) String() string {
 func (*AddressMove) ProtoMessage() {}
 
 func (x *AddressMove) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[72]
+	mi := &file_hb_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7332,7 +7549,7 @@ func (x *AddressMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddressMove.ProtoReflect.Descriptor instead.
 func (*AddressMove) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{72}
+	return file_hb_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *AddressMove) GetId() int64 {
@@ -7388,7 +7605,7 @@ type VoteMoves struct {
 
 func (x *VoteMoves) Reset() {
 	*x = VoteMoves{}
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7400,7 +7617,7 @@ func (x *VoteMoves) String() string {
 func (*VoteMoves) ProtoMessage() {}
 
 func (x *VoteMoves) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[73]
+	mi := &file_hb_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7413,7 +7630,7 @@ func (x *VoteMoves) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VoteMoves.ProtoReflect.Descriptor instead.
 func (*VoteMoves) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{73}
+	return file_hb_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *VoteMoves) GetWallNanos() int64 {
@@ -7442,7 +7659,7 @@ type MemberSettings struct {
 
 func (x *MemberSettings) Reset() {
 	*x = MemberSettings{}
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7454,7 +7671,7 @@ func (x *MemberSettings) String() string {
 func (*MemberSettings) ProtoMessage() {}
 
 func (x *MemberSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[74]
+	mi := &file_hb_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7467,7 +7684,7 @@ func (x *MemberSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberSettings.ProtoReflect.Descriptor instead.
 func (*MemberSettings) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{74}
+	return file_hb_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *MemberSettings) GetDrained() bool {
@@ -7503,7 +7720,7 @@ type MemberDown struct {
 
 func (x *MemberDown) Reset() {
 	*x = MemberDown{}
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7515,7 +7732,7 @@ func (x *MemberDown) String() string {
 func (*MemberDown) ProtoMessage() {}
 
 func (x *MemberDown) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[75]
+	mi := &file_hb_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7528,7 +7745,7 @@ func (x *MemberDown) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberDown.ProtoReflect.Descriptor instead.
 func (*MemberDown) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{75}
+	return file_hb_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *MemberDown) GetIds() []uint64 {
@@ -7562,7 +7779,7 @@ type SetVoters struct {
 
 func (x *SetVoters) Reset() {
 	*x = SetVoters{}
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7574,7 +7791,7 @@ func (x *SetVoters) String() string {
 func (*SetVoters) ProtoMessage() {}
 
 func (x *SetVoters) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[76]
+	mi := &file_hb_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7587,7 +7804,7 @@ func (x *SetVoters) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVoters.ProtoReflect.Descriptor instead.
 func (*SetVoters) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{76}
+	return file_hb_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *SetVoters) GetTarget() uint32 {
@@ -7608,7 +7825,7 @@ type SetVote struct {
 
 func (x *SetVote) Reset() {
 	*x = SetVote{}
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7620,7 +7837,7 @@ func (x *SetVote) String() string {
 func (*SetVote) ProtoMessage() {}
 
 func (x *SetVote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[77]
+	mi := &file_hb_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7633,7 +7850,7 @@ func (x *SetVote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetVote.ProtoReflect.Descriptor instead.
 func (*SetVote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{77}
+	return file_hb_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *SetVote) GetNode() uint64 {
@@ -7661,7 +7878,7 @@ type RaiseFeatures struct {
 
 func (x *RaiseFeatures) Reset() {
 	*x = RaiseFeatures{}
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7673,7 +7890,7 @@ func (x *RaiseFeatures) String() string {
 func (*RaiseFeatures) ProtoMessage() {}
 
 func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[78]
+	mi := &file_hb_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7686,7 +7903,7 @@ func (x *RaiseFeatures) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RaiseFeatures.ProtoReflect.Descriptor instead.
 func (*RaiseFeatures) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{78}
+	return file_hb_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *RaiseFeatures) GetTo() uint32 {
@@ -7709,7 +7926,7 @@ type Forget struct {
 
 func (x *Forget) Reset() {
 	*x = Forget{}
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7721,7 +7938,7 @@ func (x *Forget) String() string {
 func (*Forget) ProtoMessage() {}
 
 func (x *Forget) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[79]
+	mi := &file_hb_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7734,7 +7951,7 @@ func (x *Forget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Forget.ProtoReflect.Descriptor instead.
 func (*Forget) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{79}
+	return file_hb_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Forget) GetNode() uint64 {
@@ -7781,7 +7998,7 @@ type AcquireLock struct {
 
 func (x *AcquireLock) Reset() {
 	*x = AcquireLock{}
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7793,7 +8010,7 @@ func (x *AcquireLock) String() string {
 func (*AcquireLock) ProtoMessage() {}
 
 func (x *AcquireLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[80]
+	mi := &file_hb_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7806,7 +8023,7 @@ func (x *AcquireLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AcquireLock.ProtoReflect.Descriptor instead.
 func (*AcquireLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{80}
+	return file_hb_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *AcquireLock) GetName() string {
@@ -7869,7 +8086,7 @@ type LockService struct {
 
 func (x *LockService) Reset() {
 	*x = LockService{}
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7881,7 +8098,7 @@ func (x *LockService) String() string {
 func (*LockService) ProtoMessage() {}
 
 func (x *LockService) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[81]
+	mi := &file_hb_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7894,7 +8111,7 @@ func (x *LockService) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockService.ProtoReflect.Descriptor instead.
 func (*LockService) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{81}
+	return file_hb_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *LockService) GetAddresses() []string {
@@ -7925,7 +8142,7 @@ type SetLockReady struct {
 
 func (x *SetLockReady) Reset() {
 	*x = SetLockReady{}
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7937,7 +8154,7 @@ func (x *SetLockReady) String() string {
 func (*SetLockReady) ProtoMessage() {}
 
 func (x *SetLockReady) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[82]
+	mi := &file_hb_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7950,7 +8167,7 @@ func (x *SetLockReady) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetLockReady.ProtoReflect.Descriptor instead.
 func (*SetLockReady) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{82}
+	return file_hb_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *SetLockReady) GetName() string {
@@ -7994,7 +8211,7 @@ type MoveLock struct {
 
 func (x *MoveLock) Reset() {
 	*x = MoveLock{}
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8006,7 +8223,7 @@ func (x *MoveLock) String() string {
 func (*MoveLock) ProtoMessage() {}
 
 func (x *MoveLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[83]
+	mi := &file_hb_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8019,7 +8236,7 @@ func (x *MoveLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveLock.ProtoReflect.Descriptor instead.
 func (*MoveLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{83}
+	return file_hb_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *MoveLock) GetName() string {
@@ -8063,7 +8280,7 @@ type ReleaseLock struct {
 
 func (x *ReleaseLock) Reset() {
 	*x = ReleaseLock{}
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8075,7 +8292,7 @@ func (x *ReleaseLock) String() string {
 func (*ReleaseLock) ProtoMessage() {}
 
 func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[84]
+	mi := &file_hb_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8088,7 +8305,7 @@ func (x *ReleaseLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseLock.ProtoReflect.Descriptor instead.
 func (*ReleaseLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{84}
+	return file_hb_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *ReleaseLock) GetSession() []byte {
@@ -8131,7 +8348,7 @@ type SetSchedule struct {
 
 func (x *SetSchedule) Reset() {
 	*x = SetSchedule{}
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8143,7 +8360,7 @@ func (x *SetSchedule) String() string {
 func (*SetSchedule) ProtoMessage() {}
 
 func (x *SetSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[85]
+	mi := &file_hb_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8156,7 +8373,7 @@ func (x *SetSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetSchedule.ProtoReflect.Descriptor instead.
 func (*SetSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{85}
+	return file_hb_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *SetSchedule) GetSchedule() *Schedule {
@@ -8190,7 +8407,7 @@ type DropSchedule struct {
 
 func (x *DropSchedule) Reset() {
 	*x = DropSchedule{}
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8202,7 +8419,7 @@ func (x *DropSchedule) String() string {
 func (*DropSchedule) ProtoMessage() {}
 
 func (x *DropSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[86]
+	mi := &file_hb_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8215,7 +8432,7 @@ func (x *DropSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DropSchedule.ProtoReflect.Descriptor instead.
 func (*DropSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{86}
+	return file_hb_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *DropSchedule) GetName() string {
@@ -8236,7 +8453,7 @@ type ChangeSchedules struct {
 
 func (x *ChangeSchedules) Reset() {
 	*x = ChangeSchedules{}
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8248,7 +8465,7 @@ func (x *ChangeSchedules) String() string {
 func (*ChangeSchedules) ProtoMessage() {}
 
 func (x *ChangeSchedules) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[87]
+	mi := &file_hb_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8261,7 +8478,7 @@ func (x *ChangeSchedules) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeSchedules.ProtoReflect.Descriptor instead.
 func (*ChangeSchedules) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{87}
+	return file_hb_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ChangeSchedules) GetDrop() []string {
@@ -8289,7 +8506,7 @@ type PauseSchedule struct {
 
 func (x *PauseSchedule) Reset() {
 	*x = PauseSchedule{}
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8301,7 +8518,7 @@ func (x *PauseSchedule) String() string {
 func (*PauseSchedule) ProtoMessage() {}
 
 func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[88]
+	mi := &file_hb_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8314,7 +8531,7 @@ func (x *PauseSchedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSchedule.ProtoReflect.Descriptor instead.
 func (*PauseSchedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{88}
+	return file_hb_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *PauseSchedule) GetName() string {
@@ -8348,7 +8565,7 @@ type Fire struct {
 
 func (x *Fire) Reset() {
 	*x = Fire{}
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8360,7 +8577,7 @@ func (x *Fire) String() string {
 func (*Fire) ProtoMessage() {}
 
 func (x *Fire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[89]
+	mi := &file_hb_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8373,7 +8590,7 @@ func (x *Fire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fire.ProtoReflect.Descriptor instead.
 func (*Fire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{89}
+	return file_hb_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Fire) GetName() string {
@@ -8441,7 +8658,7 @@ type Unpause struct {
 
 func (x *Unpause) Reset() {
 	*x = Unpause{}
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8453,7 +8670,7 @@ func (x *Unpause) String() string {
 func (*Unpause) ProtoMessage() {}
 
 func (x *Unpause) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[90]
+	mi := &file_hb_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8466,7 +8683,7 @@ func (x *Unpause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unpause.ProtoReflect.Descriptor instead.
 func (*Unpause) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{90}
+	return file_hb_proto_rawDescGZIP(), []int{93}
 }
 
 // Release lets the tasks begin whose time has come.
@@ -8481,7 +8698,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8493,7 +8710,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[91]
+	mi := &file_hb_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8506,7 +8723,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{91}
+	return file_hb_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Release) GetOutages() bool {
@@ -8580,7 +8797,7 @@ type Schedule struct {
 
 func (x *Schedule) Reset() {
 	*x = Schedule{}
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8592,7 +8809,7 @@ func (x *Schedule) String() string {
 func (*Schedule) ProtoMessage() {}
 
 func (x *Schedule) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[92]
+	mi := &file_hb_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8605,7 +8822,7 @@ func (x *Schedule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Schedule.ProtoReflect.Descriptor instead.
 func (*Schedule) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{92}
+	return file_hb_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Schedule) GetName() string {
@@ -8933,7 +9150,7 @@ type OwedAlert struct {
 
 func (x *OwedAlert) Reset() {
 	*x = OwedAlert{}
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8945,7 +9162,7 @@ func (x *OwedAlert) String() string {
 func (*OwedAlert) ProtoMessage() {}
 
 func (x *OwedAlert) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[93]
+	mi := &file_hb_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8958,7 +9175,7 @@ func (x *OwedAlert) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwedAlert.ProtoReflect.Descriptor instead.
 func (*OwedAlert) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{93}
+	return file_hb_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *OwedAlert) GetJob() uint64 {
@@ -9034,7 +9251,7 @@ type AlertCause struct {
 
 func (x *AlertCause) Reset() {
 	*x = AlertCause{}
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9046,7 +9263,7 @@ func (x *AlertCause) String() string {
 func (*AlertCause) ProtoMessage() {}
 
 func (x *AlertCause) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[94]
+	mi := &file_hb_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9059,7 +9276,7 @@ func (x *AlertCause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertCause.ProtoReflect.Descriptor instead.
 func (*AlertCause) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{94}
+	return file_hb_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *AlertCause) GetSubject() string {
@@ -9133,7 +9350,7 @@ type WantLock struct {
 
 func (x *WantLock) Reset() {
 	*x = WantLock{}
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9145,7 +9362,7 @@ func (x *WantLock) String() string {
 func (*WantLock) ProtoMessage() {}
 
 func (x *WantLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[95]
+	mi := &file_hb_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9158,7 +9375,7 @@ func (x *WantLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantLock.ProtoReflect.Descriptor instead.
 func (*WantLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{95}
+	return file_hb_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *WantLock) GetName() string {
@@ -9208,7 +9425,7 @@ type IncidentReport struct {
 
 func (x *IncidentReport) Reset() {
 	*x = IncidentReport{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9220,7 +9437,7 @@ func (x *IncidentReport) String() string {
 func (*IncidentReport) ProtoMessage() {}
 
 func (x *IncidentReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9233,7 +9450,7 @@ func (x *IncidentReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncidentReport.ProtoReflect.Descriptor instead.
 func (*IncidentReport) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *IncidentReport) GetJob() uint64 {
@@ -9273,7 +9490,7 @@ type LastEnd struct {
 
 func (x *LastEnd) Reset() {
 	*x = LastEnd{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9285,7 +9502,7 @@ func (x *LastEnd) String() string {
 func (*LastEnd) ProtoMessage() {}
 
 func (x *LastEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9298,7 +9515,7 @@ func (x *LastEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastEnd.ProtoReflect.Descriptor instead.
 func (*LastEnd) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *LastEnd) GetTask() []byte {
@@ -9365,7 +9582,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9377,7 +9594,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9390,7 +9607,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *CreateToken) GetId() []byte {
@@ -9445,7 +9662,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9457,7 +9674,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9470,7 +9687,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *RevokeToken) GetId() []byte {
@@ -9499,7 +9716,7 @@ type Admit struct {
 
 func (x *Admit) Reset() {
 	*x = Admit{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9511,7 +9728,7 @@ func (x *Admit) String() string {
 func (*Admit) ProtoMessage() {}
 
 func (x *Admit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9524,7 +9741,7 @@ func (x *Admit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admit.ProtoReflect.Descriptor instead.
 func (*Admit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Admit) GetToken() []byte {
@@ -9603,7 +9820,7 @@ type Certify struct {
 
 func (x *Certify) Reset() {
 	*x = Certify{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9615,7 +9832,7 @@ func (x *Certify) String() string {
 func (*Certify) ProtoMessage() {}
 
 func (x *Certify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9628,7 +9845,7 @@ func (x *Certify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certify.ProtoReflect.Descriptor instead.
 func (*Certify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Certify) GetNode() uint64 {
@@ -9671,7 +9888,7 @@ type Recertify struct {
 
 func (x *Recertify) Reset() {
 	*x = Recertify{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9683,7 +9900,7 @@ func (x *Recertify) String() string {
 func (*Recertify) ProtoMessage() {}
 
 func (x *Recertify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9696,7 +9913,7 @@ func (x *Recertify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recertify.ProtoReflect.Descriptor instead.
 func (*Recertify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Recertify) GetNode() uint64 {
@@ -9726,7 +9943,7 @@ type Entrust struct {
 
 func (x *Entrust) Reset() {
 	*x = Entrust{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9738,7 +9955,7 @@ func (x *Entrust) String() string {
 func (*Entrust) ProtoMessage() {}
 
 func (x *Entrust) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9751,7 +9968,7 @@ func (x *Entrust) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entrust.ProtoReflect.Descriptor instead.
 func (*Entrust) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Entrust) GetNode() uint64 {
@@ -9796,7 +10013,7 @@ type RotateKey struct {
 
 func (x *RotateKey) Reset() {
 	*x = RotateKey{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9808,7 +10025,7 @@ func (x *RotateKey) String() string {
 func (*RotateKey) ProtoMessage() {}
 
 func (x *RotateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9821,7 +10038,7 @@ func (x *RotateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKey.ProtoReflect.Descriptor instead.
 func (*RotateKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *RotateKey) GetGeneration() uint32 {
@@ -9863,7 +10080,7 @@ type WrapKey struct {
 
 func (x *WrapKey) Reset() {
 	*x = WrapKey{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9875,7 +10092,7 @@ func (x *WrapKey) String() string {
 func (*WrapKey) ProtoMessage() {}
 
 func (x *WrapKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9888,7 +10105,7 @@ func (x *WrapKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrapKey.ProtoReflect.Descriptor instead.
 func (*WrapKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *WrapKey) GetGeneration() uint32 {
@@ -9917,7 +10134,7 @@ type WrappedKey struct {
 
 func (x *WrappedKey) Reset() {
 	*x = WrappedKey{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9929,7 +10146,7 @@ func (x *WrappedKey) String() string {
 func (*WrappedKey) ProtoMessage() {}
 
 func (x *WrappedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9942,7 +10159,7 @@ func (x *WrappedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrappedKey.ProtoReflect.Descriptor instead.
 func (*WrappedKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *WrappedKey) GetNode() uint64 {
@@ -9981,7 +10198,7 @@ type DatagramKey struct {
 
 func (x *DatagramKey) Reset() {
 	*x = DatagramKey{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9993,7 +10210,7 @@ func (x *DatagramKey) String() string {
 func (*DatagramKey) ProtoMessage() {}
 
 func (x *DatagramKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10006,7 +10223,7 @@ func (x *DatagramKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatagramKey.ProtoReflect.Descriptor instead.
 func (*DatagramKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *DatagramKey) GetGeneration() uint32 {
@@ -10069,7 +10286,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10081,7 +10298,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10094,7 +10311,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *JoinToken) GetId() []byte {
@@ -10183,7 +10400,7 @@ type Credential struct {
 
 func (x *Credential) Reset() {
 	*x = Credential{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10195,7 +10412,7 @@ func (x *Credential) String() string {
 func (*Credential) ProtoMessage() {}
 
 func (x *Credential) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10208,7 +10425,7 @@ func (x *Credential) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credential.ProtoReflect.Descriptor instead.
 func (*Credential) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *Credential) GetNode() uint64 {
@@ -10324,7 +10541,7 @@ type Endorsement struct {
 
 func (x *Endorsement) Reset() {
 	*x = Endorsement{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10336,7 +10553,7 @@ func (x *Endorsement) String() string {
 func (*Endorsement) ProtoMessage() {}
 
 func (x *Endorsement) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10349,7 +10566,7 @@ func (x *Endorsement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Endorsement.ProtoReflect.Descriptor instead.
 func (*Endorsement) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Endorsement) GetBy() uint64 {
@@ -10397,7 +10614,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10409,7 +10626,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10422,7 +10639,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Note) GetText() []byte {
@@ -10455,7 +10672,7 @@ type StateMachine struct {
 
 func (x *StateMachine) Reset() {
 	*x = StateMachine{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10467,7 +10684,7 @@ func (x *StateMachine) String() string {
 func (*StateMachine) ProtoMessage() {}
 
 func (x *StateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10480,7 +10697,7 @@ func (x *StateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMachine.ProtoReflect.Descriptor instead.
 func (*StateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *StateMachine) GetName() string {
@@ -10587,7 +10804,7 @@ type ReplicaFailure struct {
 
 func (x *ReplicaFailure) Reset() {
 	*x = ReplicaFailure{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10599,7 +10816,7 @@ func (x *ReplicaFailure) String() string {
 func (*ReplicaFailure) ProtoMessage() {}
 
 func (x *ReplicaFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10612,7 +10829,7 @@ func (x *ReplicaFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaFailure.ProtoReflect.Descriptor instead.
 func (*ReplicaFailure) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ReplicaFailure) GetText() string {
@@ -10657,7 +10874,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10669,7 +10886,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10682,7 +10899,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Batch) GetWriter() uint64 {
@@ -10737,7 +10954,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10749,7 +10966,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10762,7 +10979,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Checkpoint) GetWriter() uint64 {
@@ -10838,7 +11055,7 @@ type ChangeStateMachine struct {
 
 func (x *ChangeStateMachine) Reset() {
 	*x = ChangeStateMachine{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10850,7 +11067,7 @@ func (x *ChangeStateMachine) String() string {
 func (*ChangeStateMachine) ProtoMessage() {}
 
 func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10863,7 +11080,7 @@ func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeStateMachine.ProtoReflect.Descriptor instead.
 func (*ChangeStateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *ChangeStateMachine) GetName() string {
@@ -10967,7 +11184,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10979,7 +11196,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10992,7 +11209,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -11098,7 +11315,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11110,7 +11327,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11123,7 +11340,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Unable) GetWhy() string {
@@ -11172,7 +11389,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11184,7 +11401,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11197,7 +11414,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Definition) GetName() string {
@@ -11313,7 +11530,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11325,7 +11542,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11338,7 +11555,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -11444,13 +11661,14 @@ type Spec struct {
 	Replicate       bool     `protobuf:"varint,1600,opt,name=replicate,proto3" json:"replicate,omitempty"`                                      // its results are copied to other members; since feature level 10
 	Exec            bool     `protobuf:"varint,1970,opt,name=exec,proto3" json:"exec,omitempty"`                                                // it follows the rules of hb exec; since feature level 11
 	Required        []uint64 `protobuf:"fixed64,1979,rep,packed,name=required,proto3" json:"required,omitempty"`                                // those of among that --on names singly; no part of what is run; since feature level 13
+	LineWeights     []byte   `protobuf:"bytes,2600,opt,name=line_weights,json=lineWeights,proto3" json:"line_weights,omitempty"`                // a byte for each element, see WeighLines; no part of what is run; since feature level 14
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11462,7 +11680,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11475,7 +11693,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Spec) GetName() string {
@@ -11877,6 +12095,13 @@ func (x *Spec) GetRequired() []uint64 {
 	return nil
 }
 
+func (x *Spec) GetLineWeights() []byte {
+	if x != nil {
+		return x.LineWeights
+	}
+	return nil
+}
+
 // ResultIndex lists the sections of an archive of results (core/daemon/handover/archive), in their order.
 type ResultIndex struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -11889,7 +12114,7 @@ type ResultIndex struct {
 
 func (x *ResultIndex) Reset() {
 	*x = ResultIndex{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11901,7 +12126,7 @@ func (x *ResultIndex) String() string {
 func (*ResultIndex) ProtoMessage() {}
 
 func (x *ResultIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11914,7 +12139,7 @@ func (x *ResultIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultIndex.ProtoReflect.Descriptor instead.
 func (*ResultIndex) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *ResultIndex) GetOutput() []*OutputSection {
@@ -11950,7 +12175,7 @@ type OutputSection struct {
 
 func (x *OutputSection) Reset() {
 	*x = OutputSection{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11962,7 +12187,7 @@ func (x *OutputSection) String() string {
 func (*OutputSection) ProtoMessage() {}
 
 func (x *OutputSection) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11975,7 +12200,7 @@ func (x *OutputSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputSection.ProtoReflect.Descriptor instead.
 func (*OutputSection) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *OutputSection) GetSize() uint64 {
@@ -12011,7 +12236,7 @@ type FileSection struct {
 
 func (x *FileSection) Reset() {
 	*x = FileSection{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12023,7 +12248,7 @@ func (x *FileSection) String() string {
 func (*FileSection) ProtoMessage() {}
 
 func (x *FileSection) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12036,7 +12261,7 @@ func (x *FileSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSection.ProtoReflect.Descriptor instead.
 func (*FileSection) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *FileSection) GetSize() uint64 {
@@ -12073,7 +12298,7 @@ type FetchPlan struct {
 
 func (x *FetchPlan) Reset() {
 	*x = FetchPlan{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12085,7 +12310,7 @@ func (x *FetchPlan) String() string {
 func (*FetchPlan) ProtoMessage() {}
 
 func (x *FetchPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12098,7 +12323,7 @@ func (x *FetchPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchPlan.ProtoReflect.Descriptor instead.
 func (*FetchPlan) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *FetchPlan) GetPaths() []string {
@@ -12143,7 +12368,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12155,7 +12380,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12168,7 +12393,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *Turns) GetBare() bool {
@@ -12211,7 +12436,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12223,7 +12448,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12236,7 +12461,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Amount) GetName() string {
@@ -12266,7 +12491,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12278,7 +12503,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12291,7 +12516,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Share) GetName() string {
@@ -12329,7 +12554,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12341,7 +12566,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12354,7 +12579,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Place) GetTo() string {
@@ -12404,7 +12629,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12416,7 +12641,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12429,7 +12654,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Blob) GetId() []byte {
@@ -12461,7 +12686,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12473,7 +12698,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12486,7 +12711,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{131}
+	return file_hb_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -12543,7 +12768,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12555,7 +12780,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12568,7 +12793,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{132}
+	return file_hb_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -12608,7 +12833,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12620,7 +12845,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12633,7 +12858,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{133}
+	return file_hb_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -12689,7 +12914,7 @@ type ResumeAttempt struct {
 
 func (x *ResumeAttempt) Reset() {
 	*x = ResumeAttempt{}
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12701,7 +12926,7 @@ func (x *ResumeAttempt) String() string {
 func (*ResumeAttempt) ProtoMessage() {}
 
 func (x *ResumeAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12714,7 +12939,7 @@ func (x *ResumeAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeAttempt.ProtoReflect.Descriptor instead.
 func (*ResumeAttempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{134}
+	return file_hb_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *ResumeAttempt) GetTask() []byte {
@@ -12745,7 +12970,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12757,7 +12982,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12770,7 +12995,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{135}
+	return file_hb_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -12819,7 +13044,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12831,7 +13056,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12844,7 +13069,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{136}
+	return file_hb_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -12873,7 +13098,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12885,7 +13110,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12898,7 +13123,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{137}
+	return file_hb_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -12925,7 +13150,7 @@ type DeleteTask struct {
 
 func (x *DeleteTask) Reset() {
 	*x = DeleteTask{}
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12937,7 +13162,7 @@ func (x *DeleteTask) String() string {
 func (*DeleteTask) ProtoMessage() {}
 
 func (x *DeleteTask) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12950,7 +13175,7 @@ func (x *DeleteTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTask.ProtoReflect.Descriptor instead.
 func (*DeleteTask) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{138}
+	return file_hb_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *DeleteTask) GetTask() []byte {
@@ -12994,7 +13219,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13006,7 +13231,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13019,7 +13244,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{139}
+	return file_hb_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Result) GetExit() int32 {
@@ -13217,7 +13442,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13229,7 +13454,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13242,7 +13467,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{140}
+	return file_hb_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -13372,7 +13597,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13384,7 +13609,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13397,7 +13622,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{141}
+	return file_hb_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -13425,7 +13650,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13437,7 +13662,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13450,7 +13675,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{142}
+	return file_hb_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -13482,7 +13707,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13494,7 +13719,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13507,7 +13732,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{143}
+	return file_hb_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -13572,7 +13797,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13584,7 +13809,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13597,7 +13822,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{144}
+	return file_hb_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -13679,32 +13904,33 @@ func (x *Identity) GetWorker() *WorkerState {
 
 // Ledger is the body of a snapshot.
 type Ledger struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Format        uint32                 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
-	Cluster       []byte                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	ClusterName   string                 `protobuf:"bytes,3,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
-	Members       []*Agreed              `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"`
-	Tasks         []*Task                `protobuf:"bytes,5,rep,name=tasks,proto3" json:"tasks,omitempty"`
-	Applied       uint64                 `protobuf:"varint,6,opt,name=applied,proto3" json:"applied,omitempty"`
-	WallNanos     int64                  `protobuf:"varint,7,opt,name=wall_nanos,json=wallNanos,proto3" json:"wall_nanos,omitempty"`
-	ExpiredMillis int64                  `protobuf:"varint,8,opt,name=expired_millis,json=expiredMillis,proto3" json:"expired_millis,omitempty"` // no record dropped so far was minted later (Unix time)
-	Voters        uint32                 `protobuf:"varint,70,opt,name=voters,proto3" json:"voters,omitempty"`                                   // how many members shall vote; 0: the default
-	Tombstones    []*Tombstone           `protobuf:"bytes,71,rep,name=tombstones,proto3" json:"tombstones,omitempty"`                            // of members that were forgotten, oldest first
-	Epoch         uint64                 `protobuf:"fixed64,72,opt,name=epoch,proto3" json:"epoch,omitempty"`                                    // 0: of the founding
-	Features      uint32                 `protobuf:"varint,190,opt,name=features,proto3" json:"features,omitempty"`                              // core.Features of the cluster
-	Schedules     []*Schedule            `protobuf:"bytes,150,rep,name=schedules,proto3" json:"schedules,omitempty"`                             // by name
-	Authority     []byte                 `protobuf:"bytes,200,opt,name=authority,proto3" json:"authority,omitempty"`                             // the certificate of the cluster's own CA (DER); empty: there is none
-	Tokens        []*JoinToken           `protobuf:"bytes,201,rep,name=tokens,proto3" json:"tokens,omitempty"`                                   // in the order of their making
-	Credentials   []*Credential          `protobuf:"bytes,202,rep,name=credentials,proto3" json:"credentials,omitempty"`                         // by node
-	DatagramKeys  []*DatagramKey         `protobuf:"bytes,245,rep,name=datagram_keys,json=datagramKeys,proto3" json:"datagram_keys,omitempty"`   // oldest first
-	Locks         []*Lock                `protobuf:"bytes,320,rep,name=locks,proto3" json:"locks,omitempty"`                                     // by name
-	Values        []*Value               `protobuf:"bytes,490,rep,name=values,proto3" json:"values,omitempty"`                                   // by key
-	ValuesIndex   uint64                 `protobuf:"varint,491,opt,name=values_index,json=valuesIndex,proto3" json:"values_index,omitempty"`     // at which one of them changed last
-	Carried       []uint64               `protobuf:"fixed64,492,rep,packed,name=carried,proto3" json:"carried,omitempty"`                        // id and proposer of each command that must not be carried out twice, the latest last
-	Acts          []*Act                 `protobuf:"bytes,500,rep,name=acts,proto3" json:"acts,omitempty"`                                       // oldest first
-	Digest        uint64                 `protobuf:"fixed64,800,opt,name=digest,proto3" json:"digest,omitempty"`                                 // of the entries since feature level 6; 0: there were none
-	Paused        bool                   `protobuf:"varint,801,opt,name=paused,proto3" json:"paused,omitempty"`                                  // no task starts and no schedule fires; since feature level 6
-	Health        *Health                `protobuf:"bytes,700,opt,name=health,proto3" json:"health,omitempty"`                                   // absent: nothing is broken
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Format         uint32                 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
+	Cluster        []byte                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	ClusterName    string                 `protobuf:"bytes,3,opt,name=cluster_name,json=clusterName,proto3" json:"cluster_name,omitempty"`
+	Members        []*Agreed              `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty"`
+	Tasks          []*Task                `protobuf:"bytes,5,rep,name=tasks,proto3" json:"tasks,omitempty"`
+	Applied        uint64                 `protobuf:"varint,6,opt,name=applied,proto3" json:"applied,omitempty"`
+	WallNanos      int64                  `protobuf:"varint,7,opt,name=wall_nanos,json=wallNanos,proto3" json:"wall_nanos,omitempty"`
+	ExpiredMillis  int64                  `protobuf:"varint,8,opt,name=expired_millis,json=expiredMillis,proto3" json:"expired_millis,omitempty"`      // no record dropped so far was minted later (Unix time)
+	Voters         uint32                 `protobuf:"varint,70,opt,name=voters,proto3" json:"voters,omitempty"`                                        // how many members shall vote; 0: the default
+	Tombstones     []*Tombstone           `protobuf:"bytes,71,rep,name=tombstones,proto3" json:"tombstones,omitempty"`                                 // of members that were forgotten, oldest first
+	Epoch          uint64                 `protobuf:"fixed64,72,opt,name=epoch,proto3" json:"epoch,omitempty"`                                         // 0: of the founding
+	Features       uint32                 `protobuf:"varint,190,opt,name=features,proto3" json:"features,omitempty"`                                   // core.Features of the cluster
+	Schedules      []*Schedule            `protobuf:"bytes,150,rep,name=schedules,proto3" json:"schedules,omitempty"`                                  // by name
+	Authority      []byte                 `protobuf:"bytes,200,opt,name=authority,proto3" json:"authority,omitempty"`                                  // the certificate of the cluster's own CA (DER); empty: there is none
+	Tokens         []*JoinToken           `protobuf:"bytes,201,rep,name=tokens,proto3" json:"tokens,omitempty"`                                        // in the order of their making
+	Credentials    []*Credential          `protobuf:"bytes,202,rep,name=credentials,proto3" json:"credentials,omitempty"`                              // by node
+	DatagramKeys   []*DatagramKey         `protobuf:"bytes,245,rep,name=datagram_keys,json=datagramKeys,proto3" json:"datagram_keys,omitempty"`        // oldest first
+	Locks          []*Lock                `protobuf:"bytes,320,rep,name=locks,proto3" json:"locks,omitempty"`                                          // by name
+	Values         []*Value               `protobuf:"bytes,490,rep,name=values,proto3" json:"values,omitempty"`                                        // by key
+	ValuesIndex    uint64                 `protobuf:"varint,491,opt,name=values_index,json=valuesIndex,proto3" json:"values_index,omitempty"`          // at which one of them changed last
+	Carried        []uint64               `protobuf:"fixed64,492,rep,packed,name=carried,proto3" json:"carried,omitempty"`                             // id and proposer of each command that must not be carried out twice, the latest last
+	Acts           []*Act                 `protobuf:"bytes,500,rep,name=acts,proto3" json:"acts,omitempty"`                                            // oldest first
+	Digest         uint64                 `protobuf:"fixed64,800,opt,name=digest,proto3" json:"digest,omitempty"`                                      // of the entries since feature level 6; 0: there were none
+	Paused         bool                   `protobuf:"varint,801,opt,name=paused,proto3" json:"paused,omitempty"`                                       // no task starts and no schedule fires; since feature level 6
+	Health         *Health                `protobuf:"bytes,700,opt,name=health,proto3" json:"health,omitempty"`                                        // absent: nothing is broken
+	AwaitedWorkers *AwaitedWorkers        `protobuf:"bytes,2500,opt,name=awaited_workers,json=awaitedWorkers,proto3" json:"awaited_workers,omitempty"` // absent: none; since feature level 14
 	// Of the records that have moved to the members' histories, since feature level 6:
 	Archived       uint64     `protobuf:"varint,950,opt,name=archived,proto3" json:"archived,omitempty"`                                   // the index at which the last one moved
 	ArchivedSubmit uint64     `protobuf:"varint,951,opt,name=archived_submit,json=archivedSubmit,proto3" json:"archived_submit,omitempty"` // none was submitted at a later index
@@ -13719,7 +13945,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13731,7 +13957,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13744,7 +13970,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{145}
+	return file_hb_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -13922,6 +14148,13 @@ func (x *Ledger) GetHealth() *Health {
 	return nil
 }
 
+func (x *Ledger) GetAwaitedWorkers() *AwaitedWorkers {
+	if x != nil {
+		return x.AwaitedWorkers
+	}
+	return nil
+}
+
 func (x *Ledger) GetArchived() uint64 {
 	if x != nil {
 		return x.Archived
@@ -13980,7 +14213,7 @@ type HeldKey struct {
 
 func (x *HeldKey) Reset() {
 	*x = HeldKey{}
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13992,7 +14225,7 @@ func (x *HeldKey) String() string {
 func (*HeldKey) ProtoMessage() {}
 
 func (x *HeldKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14005,7 +14238,7 @@ func (x *HeldKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
 func (*HeldKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{146}
+	return file_hb_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *HeldKey) GetName() []byte {
@@ -14072,7 +14305,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14084,7 +14317,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14097,7 +14330,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{147}
+	return file_hb_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *Lock) GetName() string {
@@ -14153,7 +14386,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14165,7 +14398,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14178,7 +14411,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{148}
+	return file_hb_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -14213,7 +14446,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14225,7 +14458,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14238,7 +14471,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{149}
+	return file_hb_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -14320,7 +14553,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14332,7 +14565,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14345,7 +14578,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{150}
+	return file_hb_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -14406,27 +14639,28 @@ type Agreed struct {
 	SinceNanos    int64                  `protobuf:"varint,4,opt,name=since_nanos,json=sinceNanos,proto3" json:"since_nanos,omitempty"`
 	Index         uint64                 `protobuf:"varint,5,opt,name=index,proto3" json:"index,omitempty"`
 	Drained       bool                   `protobuf:"varint,40,opt,name=drained,proto3" json:"drained,omitempty"`
-	Evict         bool                   `protobuf:"varint,41,opt,name=evict,proto3" json:"evict,omitempty"`                                 // what runs there is to be ended
-	Vote          uint32                 `protobuf:"varint,70,opt,name=vote,proto3" json:"vote,omitempty"`                                   // core/consensus/ledger: Vote
-	Offer         *Offer                 `protobuf:"bytes,260,opt,name=offer,proto3" json:"offer,omitempty"`                                 // what it runs; its node is not repeated here
-	Turn          []byte                 `protobuf:"bytes,42,opt,name=turn,proto3" json:"turn,omitempty"`                                    // the task for which it is drained; empty: somebody has asked for that
-	TurnState     *TurnState             `protobuf:"bytes,320,opt,name=turn_state,json=turnState,proto3" json:"turn_state,omitempty"`        // since feature level 6
-	Outages       uint32                 `protobuf:"varint,71,opt,name=outages,proto3" json:"outages,omitempty"`                             // recent ones, at feature level 7 only
-	Absence       *Absence               `protobuf:"bytes,570,opt,name=absence,proto3" json:"absence,omitempty"`                             // as of since_nanos; since feature level 8
-	Move          *AddressMove           `protobuf:"bytes,571,opt,name=move,proto3" json:"move,omitempty"`                                   // its last; since feature level 8
-	OwnDrain      bool                   `protobuf:"varint,1400,opt,name=own_drain,json=ownDrain,proto3" json:"own_drain,omitempty"`         // only the worker itself has asked for its drain; since feature level 9
-	Losses        *Losses                `protobuf:"bytes,1690,opt,name=losses,proto3" json:"losses,omitempty"`                              // since feature level 9
-	Token         []byte                 `protobuf:"bytes,1540,opt,name=token,proto3" json:"token,omitempty"`                                // of one that has left: as in Tombstone
-	Uncopied      *Uncopied              `protobuf:"bytes,1600,opt,name=uncopied,proto3" json:"uncopied,omitempty"`                          // since feature level 10
-	FewCopies     *ResultSet             `protobuf:"bytes,1940,opt,name=few_copies,json=fewCopies,proto3" json:"few_copies,omitempty"`       // the results there that have too few copies; since feature level 11
-	LostResults   *ResultSet             `protobuf:"bytes,1941,opt,name=lost_results,json=lostResults,proto3" json:"lost_results,omitempty"` // of the whole cluster, if it has made the last audit; since feature level 11
+	Evict         bool                   `protobuf:"varint,41,opt,name=evict,proto3" json:"evict,omitempty"`                                        // what runs there is to be ended
+	Vote          uint32                 `protobuf:"varint,70,opt,name=vote,proto3" json:"vote,omitempty"`                                          // core/consensus/ledger: Vote
+	Offer         *Offer                 `protobuf:"bytes,260,opt,name=offer,proto3" json:"offer,omitempty"`                                        // what it runs; its node is not repeated here
+	Turn          []byte                 `protobuf:"bytes,42,opt,name=turn,proto3" json:"turn,omitempty"`                                           // the task for which it is drained; empty: somebody has asked for that
+	TurnState     *TurnState             `protobuf:"bytes,320,opt,name=turn_state,json=turnState,proto3" json:"turn_state,omitempty"`               // since feature level 6
+	Outages       uint32                 `protobuf:"varint,71,opt,name=outages,proto3" json:"outages,omitempty"`                                    // recent ones, at feature level 7 only
+	Absence       *Absence               `protobuf:"bytes,570,opt,name=absence,proto3" json:"absence,omitempty"`                                    // as of since_nanos; since feature level 8
+	Move          *AddressMove           `protobuf:"bytes,571,opt,name=move,proto3" json:"move,omitempty"`                                          // its last; since feature level 8
+	OwnDrain      bool                   `protobuf:"varint,1400,opt,name=own_drain,json=ownDrain,proto3" json:"own_drain,omitempty"`                // only the worker itself has asked for its drain; since feature level 9
+	Losses        *Losses                `protobuf:"bytes,1690,opt,name=losses,proto3" json:"losses,omitempty"`                                     // since feature level 9
+	Token         []byte                 `protobuf:"bytes,1540,opt,name=token,proto3" json:"token,omitempty"`                                       // of one that has left: as in Tombstone
+	Uncopied      *Uncopied              `protobuf:"bytes,1600,opt,name=uncopied,proto3" json:"uncopied,omitempty"`                                 // since feature level 10
+	FewCopies     *ResultSet             `protobuf:"bytes,1940,opt,name=few_copies,json=fewCopies,proto3" json:"few_copies,omitempty"`              // the results there that have too few copies; since feature level 11
+	LostResults   *ResultSet             `protobuf:"bytes,1941,opt,name=lost_results,json=lostResults,proto3" json:"lost_results,omitempty"`        // of the whole cluster, if it has made the last audit; since feature level 11
+	ExpectedNanos int64                  `protobuf:"varint,2450,opt,name=expected_nanos,json=expectedNanos,proto3" json:"expected_nanos,omitempty"` // when the cluster started without this member; since feature level 14
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14438,7 +14672,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14451,7 +14685,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{151}
+	return file_hb_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -14594,6 +14828,13 @@ func (x *Agreed) GetLostResults() *ResultSet {
 	return nil
 }
 
+func (x *Agreed) GetExpectedNanos() int64 {
+	if x != nil {
+		return x.ExpectedNanos
+	}
+	return 0
+}
+
 // ResultSet describes results that lack copies.
 type ResultSet struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -14608,7 +14849,7 @@ type ResultSet struct {
 
 func (x *ResultSet) Reset() {
 	*x = ResultSet{}
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14620,7 +14861,7 @@ func (x *ResultSet) String() string {
 func (*ResultSet) ProtoMessage() {}
 
 func (x *ResultSet) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14633,7 +14874,7 @@ func (x *ResultSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultSet.ProtoReflect.Descriptor instead.
 func (*ResultSet) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{152}
+	return file_hb_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *ResultSet) GetCount() uint32 {
@@ -14684,7 +14925,7 @@ type CopyReport struct {
 
 func (x *CopyReport) Reset() {
 	*x = CopyReport{}
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14696,7 +14937,7 @@ func (x *CopyReport) String() string {
 func (*CopyReport) ProtoMessage() {}
 
 func (x *CopyReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14709,7 +14950,7 @@ func (x *CopyReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyReport.ProtoReflect.Descriptor instead.
 func (*CopyReport) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{153}
+	return file_hb_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *CopyReport) GetNode() uint64 {
@@ -14752,7 +14993,7 @@ type UncopiedChange struct {
 
 func (x *UncopiedChange) Reset() {
 	*x = UncopiedChange{}
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14764,7 +15005,7 @@ func (x *UncopiedChange) String() string {
 func (*UncopiedChange) ProtoMessage() {}
 
 func (x *UncopiedChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14777,7 +15018,7 @@ func (x *UncopiedChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UncopiedChange.ProtoReflect.Descriptor instead.
 func (*UncopiedChange) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{154}
+	return file_hb_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *UncopiedChange) GetNode() uint64 {
@@ -14814,7 +15055,7 @@ type Uncopied struct {
 
 func (x *Uncopied) Reset() {
 	*x = Uncopied{}
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14826,7 +15067,7 @@ func (x *Uncopied) String() string {
 func (*Uncopied) ProtoMessage() {}
 
 func (x *Uncopied) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14839,7 +15080,7 @@ func (x *Uncopied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Uncopied.ProtoReflect.Descriptor instead.
 func (*Uncopied) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{155}
+	return file_hb_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *Uncopied) GetTasks() uint32 {
@@ -14881,7 +15122,7 @@ type Losses struct {
 
 func (x *Losses) Reset() {
 	*x = Losses{}
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14893,7 +15134,7 @@ func (x *Losses) String() string {
 func (*Losses) ProtoMessage() {}
 
 func (x *Losses) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14906,7 +15147,7 @@ func (x *Losses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Losses.ProtoReflect.Descriptor instead.
 func (*Losses) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{156}
+	return file_hb_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *Losses) GetCount() uint32 {
@@ -14936,7 +15177,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14948,7 +15189,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14961,7 +15202,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{157}
+	return file_hb_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -15032,17 +15273,18 @@ type Task struct {
 	Circumstances  *Circumstances `protobuf:"bytes,1802,opt,name=circumstances,proto3" json:"circumstances,omitempty"`                            // of a run of a schedule, or of a named task
 	CutShort       string         `protobuf:"bytes,1910,opt,name=cut_short,json=cutShort,proto3" json:"cut_short,omitempty"`                      // why a run ends as cancelled once its other elements have ended; since feature level 11
 	// Since feature level 13:
-	Pinned        bool     `protobuf:"varint,2200,opt,name=pinned,proto3" json:"pinned,omitempty"`                                   // a scheduled run, or its element, that no other machine may take over
-	GivenUpNanos  int64    `protobuf:"varint,2201,opt,name=given_up_nanos,json=givenUpNanos,proto3" json:"given_up_nanos,omitempty"` // when a drain or a move last ended the wait for its silent machine
-	ReportedOn    []uint64 `protobuf:"fixed64,2202,rep,packed,name=reported_on,json=reportedOn,proto3" json:"reported_on,omitempty"` // of a run: where it was reported as failing before its end, as in IncidentReport
-	WaitReported  bool     `protobuf:"varint,2203,opt,name=wait_reported,json=waitReported,proto3" json:"wait_reported,omitempty"`   // of a run: its wait for a machine was reported
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Pinned            bool     `protobuf:"varint,2200,opt,name=pinned,proto3" json:"pinned,omitempty"`                                                          // a scheduled run, or its element, that no other machine may take over
+	GivenUpNanos      int64    `protobuf:"varint,2201,opt,name=given_up_nanos,json=givenUpNanos,proto3" json:"given_up_nanos,omitempty"`                        // when a drain or a move last ended the wait for its silent machine
+	ReportedOn        []uint64 `protobuf:"fixed64,2202,rep,packed,name=reported_on,json=reportedOn,proto3" json:"reported_on,omitempty"`                        // of a run: where it was reported as failing before its end, as in IncidentReport
+	FailureReportedOn []uint64 `protobuf:"fixed64,2450,rep,packed,name=failure_reported_on,json=failureReportedOn,proto3" json:"failure_reported_on,omitempty"` // those of reported_on that were not merely silent; since feature level 14
+	WaitReported      bool     `protobuf:"varint,2203,opt,name=wait_reported,json=waitReported,proto3" json:"wait_reported,omitempty"`                          // of a run: its wait for a machine was reported
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15054,7 +15296,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15067,7 +15309,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{158}
+	return file_hb_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *Task) GetId() []byte {
@@ -15336,6 +15578,13 @@ func (x *Task) GetReportedOn() []uint64 {
 	return nil
 }
 
+func (x *Task) GetFailureReportedOn() []uint64 {
+	if x != nil {
+		return x.FailureReportedOn
+	}
+	return nil
+}
+
 func (x *Task) GetWaitReported() bool {
 	if x != nil {
 		return x.WaitReported
@@ -15359,7 +15608,7 @@ type Circumstances struct {
 
 func (x *Circumstances) Reset() {
 	*x = Circumstances{}
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15371,7 +15620,7 @@ func (x *Circumstances) String() string {
 func (*Circumstances) ProtoMessage() {}
 
 func (x *Circumstances) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15384,7 +15633,7 @@ func (x *Circumstances) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Circumstances.ProtoReflect.Descriptor instead.
 func (*Circumstances) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{159}
+	return file_hb_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *Circumstances) GetVersion() string {
@@ -15443,7 +15692,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15455,7 +15704,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15468,7 +15717,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{160}
+	return file_hb_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -15532,7 +15781,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15544,7 +15793,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15557,7 +15806,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{161}
+	return file_hb_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -15699,7 +15948,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15711,7 +15960,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15724,7 +15973,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{162}
+	return file_hb_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -15941,7 +16190,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15953,7 +16202,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15966,7 +16215,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{163}
+	return file_hb_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -16126,7 +16375,7 @@ type MemoryQuery struct {
 
 func (x *MemoryQuery) Reset() {
 	*x = MemoryQuery{}
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16138,7 +16387,7 @@ func (x *MemoryQuery) String() string {
 func (*MemoryQuery) ProtoMessage() {}
 
 func (x *MemoryQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16151,7 +16400,7 @@ func (x *MemoryQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryQuery.ProtoReflect.Descriptor instead.
 func (*MemoryQuery) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{164}
+	return file_hb_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *MemoryQuery) GetFences() []uint64 {
@@ -16180,7 +16429,7 @@ type MemoryReport struct {
 
 func (x *MemoryReport) Reset() {
 	*x = MemoryReport{}
-	mi := &file_hb_proto_msgTypes[165]
+	mi := &file_hb_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16192,7 +16441,7 @@ func (x *MemoryReport) String() string {
 func (*MemoryReport) ProtoMessage() {}
 
 func (x *MemoryReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[165]
+	mi := &file_hb_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16205,7 +16454,7 @@ func (x *MemoryReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryReport.ProtoReflect.Descriptor instead.
 func (*MemoryReport) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{165}
+	return file_hb_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *MemoryReport) GetAvailableBytes() uint64 {
@@ -16242,7 +16491,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[166]
+	mi := &file_hb_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16254,7 +16503,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[166]
+	mi := &file_hb_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16267,7 +16516,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{166}
+	return file_hb_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -16317,7 +16566,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[167]
+	mi := &file_hb_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16329,7 +16578,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[167]
+	mi := &file_hb_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16342,7 +16591,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{167}
+	return file_hb_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -16392,7 +16641,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[168]
+	mi := &file_hb_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16404,7 +16653,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[168]
+	mi := &file_hb_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16417,7 +16666,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{168}
+	return file_hb_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -16607,7 +16856,7 @@ type RunnerRlimit struct {
 
 func (x *RunnerRlimit) Reset() {
 	*x = RunnerRlimit{}
-	mi := &file_hb_proto_msgTypes[169]
+	mi := &file_hb_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16619,7 +16868,7 @@ func (x *RunnerRlimit) String() string {
 func (*RunnerRlimit) ProtoMessage() {}
 
 func (x *RunnerRlimit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[169]
+	mi := &file_hb_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16632,7 +16881,7 @@ func (x *RunnerRlimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRlimit.ProtoReflect.Descriptor instead.
 func (*RunnerRlimit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{169}
+	return file_hb_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *RunnerRlimit) GetResource() int32 {
@@ -16668,7 +16917,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[170]
+	mi := &file_hb_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16680,7 +16929,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[170]
+	mi := &file_hb_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16693,7 +16942,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{170}
+	return file_hb_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -16730,7 +16979,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[171]
+	mi := &file_hb_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16742,7 +16991,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[171]
+	mi := &file_hb_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16755,7 +17004,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{171}
+	return file_hb_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -16796,7 +17045,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[172]
+	mi := &file_hb_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16808,7 +17057,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[172]
+	mi := &file_hb_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16821,7 +17070,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{172}
+	return file_hb_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -16850,7 +17099,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[173]
+	mi := &file_hb_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16862,7 +17111,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[173]
+	mi := &file_hb_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16875,7 +17124,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{173}
+	return file_hb_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -16912,7 +17161,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[174]
+	mi := &file_hb_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16924,7 +17173,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[174]
+	mi := &file_hb_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16937,7 +17186,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{174}
+	return file_hb_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -16989,7 +17238,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[175]
+	mi := &file_hb_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17001,7 +17250,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[175]
+	mi := &file_hb_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17014,7 +17263,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{175}
+	return file_hb_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -17069,7 +17318,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[176]
+	mi := &file_hb_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17081,7 +17330,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[176]
+	mi := &file_hb_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17094,7 +17343,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{176}
+	return file_hb_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -17303,11 +17552,13 @@ const file_hb_proto_rawDesc = "" +
 	"\x04term\x18\x04 \x01(\x04R\x04term\x12\x16\n" +
 	"\x06repeat\x18\x05 \x01(\bR\x06repeat\x12\x18\n" +
 	"\aapplied\x18\x06 \x01(\x04R\aapplied\x12\x14\n" +
-	"\x05stamp\x18\a \x01(\x03R\x05stamp\"M\n" +
+	"\x05stamp\x18\a \x01(\x03R\x05stamp\"u\n" +
 	"\tChallenge\x12\x12\n" +
 	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x14\n" +
-	"\x05stamp\x18\x03 \x01(\x03R\x05stamp\"\xc8\x01\n" +
+	"\x05stamp\x18\x03 \x01(\x03R\x05stamp\x12\x12\n" +
+	"\x04held\x18\x04 \x01(\bR\x04held\x12\x12\n" +
+	"\x04copy\x18\x05 \x01(\x04R\x04copy\"\xe9\x01\n" +
 	"\bProposed\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12\x1a\n" +
@@ -17315,7 +17566,8 @@ const file_hb_proto_rawDesc = "" +
 	"\averdict\x18\x04 \x01(\v2\v.hb.VerdictR\averdict\x12\x12\n" +
 	"\x04node\x18\x05 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04task\x18\x06 \x01(\fR\x04task\x12+\n" +
-	"\tchallenge\x18\a \x01(\v2\r.hb.ChallengeR\tchallenge\"5\n" +
+	"\tchallenge\x18\a \x01(\v2\r.hb.ChallengeR\tchallenge\x12\x1f\n" +
+	"\x05value\x18\b \x01(\v2\t.hb.ValueR\x05value\"5\n" +
 	"\tReadIndex\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\"\xd2\x01\n" +
@@ -17413,7 +17665,7 @@ const file_hb_proto_rawDesc = "" +
 	"\n" +
 	"repeatable\x18\xf5\x03 \x01(\bR\n" +
 	"repeatable\x12\x13\n" +
-	"\x04exec\x18\xb2\x0f \x01(\bR\x04exec\"\x86\x02\n" +
+	"\x04exec\x18\xb2\x0f \x01(\bR\x04exec\"\xaf\x02\n" +
 	"\aRunning\x12\x16\n" +
 	"\x06fences\x18\x01 \x03(\x04R\x06fences\x12\x19\n" +
 	"\awaiting\x18\xa3\x02 \x03(\x04R\awaiting\x12'\n" +
@@ -17424,7 +17676,13 @@ const file_hb_proto_rawDesc = "" +
 	"\bstopping\x18\xd6\r \x01(\bR\bstopping\x12\x15\n" +
 	"\x05ended\x18\xd7\r \x03(\x04R\x05ended\x12\x19\n" +
 	"\asending\x18\xc0\f \x03(\x04R\asending\x12\x17\n" +
-	"\x06failed\x18\xc1\f \x03(\x04R\x06failed\"/\n" +
+	"\x06failed\x18\xc1\f \x03(\x04R\x06failed\x12'\n" +
+	"\x06memory\x18\xe0\x12 \x01(\v2\x0e.hb.MemoryRoomR\x06memory\"T\n" +
+	"\n" +
+	"MemoryRoom\x12\x1f\n" +
+	"\vtotal_bytes\x18\x01 \x01(\x04R\n" +
+	"totalBytes\x12%\n" +
+	"\x0ereserved_bytes\x18\x02 \x01(\x04R\rreservedBytes\"/\n" +
 	"\aRunsAsk\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05tasks\x18\x02 \x03(\fR\x05tasks\"i\n" +
@@ -17534,7 +17792,16 @@ const file_hb_proto_rawDesc = "" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12+\n" +
 	"\aprofile\x18\x03 \x01(\v2\x11.hb.WorkerProfileR\aprofile\x12\x16\n" +
 	"\x06roster\x18\x04 \x01(\x06R\x06roster\x12\x18\n" +
-	"\agoodbye\x18\x05 \x01(\tR\agoodbye\"\xd0\x01\n" +
+	"\agoodbye\x18\x05 \x01(\tR\agoodbye\"\\\n" +
+	"\x0eAwaitedWorkers\x12+\n" +
+	"\aworkers\x18\x01 \x03(\v2\x11.hb.AwaitedWorkerR\aworkers\x12\x1d\n" +
+	"\n" +
+	"wall_nanos\x18\x02 \x01(\x03R\twallNanos\"e\n" +
+	"\rAwaitedWorker\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x1d\n" +
+	"\n" +
+	"led_millis\x18\x02 \x01(\rR\tledMillis\x12!\n" +
+	"\ftotal_millis\x18\x03 \x01(\rR\vtotalMillis\"\xd0\x01\n" +
 	"\rWorkerProfile\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x12\x1a\n" +
 	"\bfeatures\x18\x02 \x01(\rR\bfeatures\x12/\n" +
@@ -17647,7 +17914,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x05Entry\x12\x1d\n" +
 	"\n" +
 	"wall_nanos\x18\x01 \x01(\x03R\twallNanos\x12'\n" +
-	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\x82\x11\n" +
+	"\bcommands\x18\x02 \x03(\v2\v.hb.CommandR\bcommands\"\xbe\x11\n" +
 	"\aCommand\x12\x1a\n" +
 	"\bproposer\x18\x01 \x01(\x06R\bproposer\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\x04R\x02id\x12\x12\n" +
@@ -17705,7 +17972,8 @@ const file_hb_proto_rawDesc = "" +
 	"\aunpause\x18\xa0\x06 \x01(\v2\v.hb.UnpauseH\x00R\aunpause\x12,\n" +
 	"\n" +
 	"set_health\x18\xbc\x05 \x01(\v2\n" +
-	".hb.HealthH\x00R\tsetHealth\x122\n" +
+	".hb.HealthH\x00R\tsetHealth\x12:\n" +
+	"\rawait_workers\x18\xc4\x13 \x01(\v2\x12.hb.AwaitedWorkersH\x00R\fawaitWorkers\x122\n" +
 	"\vdelete_task\x18\xb6\a \x01(\v2\x0e.hb.DeleteTaskH\x00R\n" +
 	"deleteTask\x12A\n" +
 	"\x10change_schedules\x18\xb4\v \x01(\v2\x13.hb.ChangeSchedulesH\x00R\x0fchangeSchedules\x12K\n" +
@@ -18134,7 +18402,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x1c\n" +
 	"\tabsent_at\x18\xb6\a \x01(\x04R\babsentAt\x12\x11\n" +
 	"\x03met\x18\xb7\a \x03(\fR\x03met\x12\x1b\n" +
-	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\x9c\f\n" +
+	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\xc0\f\n" +
 	"\x04Spec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04argv\x18\x02 \x03(\tR\x04argv\x12\x10\n" +
@@ -18206,7 +18474,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x05avoid\x18\xd8\r \x03(\x06R\x05avoid\x12\x1d\n" +
 	"\treplicate\x18\xc0\f \x01(\bR\treplicate\x12\x13\n" +
 	"\x04exec\x18\xb2\x0f \x01(\bR\x04exec\x12\x1b\n" +
-	"\brequired\x18\xbb\x0f \x03(\x06R\brequiredJ\x04\b4\x105J\x04\b5\x106\"y\n" +
+	"\brequired\x18\xbb\x0f \x03(\x06R\brequired\x12\"\n" +
+	"\fline_weights\x18\xa8\x14 \x01(\fR\vlineWeightsJ\x04\b4\x105J\x04\b5\x106\"y\n" +
 	"\vResultIndex\x12)\n" +
 	"\x06output\x18\x01 \x03(\v2\x11.hb.OutputSectionR\x06output\x12%\n" +
 	"\x05files\x18\x02 \x03(\v2\x0f.hb.FileSectionR\x05files\x12\x18\n" +
@@ -18358,7 +18627,7 @@ const file_hb_proto_rawDesc = "" +
 	" \x01(\v2\x0f.hb.WorkerStateR\x06worker\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xd7\b\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x95\t\n" +
 	"\x06Ledger\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12!\n" +
@@ -18389,7 +18658,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x06digest\x18\xa0\x06 \x01(\x06R\x06digest\x12\x17\n" +
 	"\x06paused\x18\xa1\x06 \x01(\bR\x06paused\x12#\n" +
 	"\x06health\x18\xbc\x05 \x01(\v2\n" +
-	".hb.HealthR\x06health\x12\x1b\n" +
+	".hb.HealthR\x06health\x12<\n" +
+	"\x0fawaited_workers\x18\xc4\x13 \x01(\v2\x12.hb.AwaitedWorkersR\x0eawaitedWorkers\x12\x1b\n" +
 	"\barchived\x18\xb6\a \x01(\x04R\barchived\x12(\n" +
 	"\x0farchived_submit\x18\xb7\a \x01(\x04R\x0earchivedSubmit\x12(\n" +
 	"\x0farchived_millis\x18\xb8\a \x01(\x03R\x0earchivedMillis\x12)\n" +
@@ -18439,7 +18709,7 @@ const file_hb_proto_rawDesc = "" +
 	"\bsettings\x18\x05 \x01(\v2\x12.hb.MemberSettingsR\bsettings\x12\x13\n" +
 	"\x04pool\x18\xf8\n" +
 	" \x01(\tR\x04pool\x12\x15\n" +
-	"\x05token\x18\x84\f \x01(\fR\x05token\"\x80\x05\n" +
+	"\x05token\x18\x84\f \x01(\fR\x05token\"\xa8\x05\n" +
 	"\x06Agreed\x12\x19\n" +
 	"\x03row\x18\x01 \x01(\v2\a.hb.RowR\x03row\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x16\n" +
@@ -18465,7 +18735,8 @@ const file_hb_proto_rawDesc = "" +
 	"\buncopied\x18\xc0\f \x01(\v2\f.hb.UncopiedR\buncopied\x12-\n" +
 	"\n" +
 	"few_copies\x18\x94\x0f \x01(\v2\r.hb.ResultSetR\tfewCopies\x121\n" +
-	"\flost_results\x18\x95\x0f \x01(\v2\r.hb.ResultSetR\vlostResults\"~\n" +
+	"\flost_results\x18\x95\x0f \x01(\v2\r.hb.ResultSetR\vlostResults\x12&\n" +
+	"\x0eexpected_nanos\x18\x92\x13 \x01(\x03R\rexpectedNanos\"~\n" +
 	"\tResultSet\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\x14\n" +
 	"\x05tasks\x18\x02 \x03(\tR\x05tasks\x12\x1f\n" +
@@ -18497,7 +18768,7 @@ const file_hb_proto_rawDesc = "" +
 	"\fkeep_drained\x18\x01 \x01(\bR\vkeepDrained\x12\x1c\n" +
 	"\trebooting\x18\x02 \x01(\bR\trebooting\x12!\n" +
 	"\fcheck_paused\x18\x03 \x01(\bR\vcheckPaused\x12*\n" +
-	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\x81\t\n" +
+	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\xb2\t\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x16\n" +
@@ -18543,7 +18814,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x06pinned\x18\x98\x11 \x01(\bR\x06pinned\x12%\n" +
 	"\x0egiven_up_nanos\x18\x99\x11 \x01(\x03R\fgivenUpNanos\x12 \n" +
 	"\vreported_on\x18\x9a\x11 \x03(\x06R\n" +
-	"reportedOn\x12$\n" +
+	"reportedOn\x12/\n" +
+	"\x13failure_reported_on\x18\x92\x13 \x03(\x06R\x11failureReportedOn\x12$\n" +
 	"\rwait_reported\x18\x9b\x11 \x01(\bR\fwaitReportedJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"\xcb\x01\n" +
 	"\rCircumstances\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x12\x1e\n" +
@@ -18715,7 +18987,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 181)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 184)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -18752,156 +19024,159 @@ var file_hb_proto_goTypes = []any{
 	(*LocalKey)(nil),           // 32: hb.LocalKey
 	(*Kill)(nil),               // 33: hb.Kill
 	(*Running)(nil),            // 34: hb.Running
-	(*RunsAsk)(nil),            // 35: hb.RunsAsk
-	(*Runs)(nil),               // 36: hb.Runs
-	(*Explain)(nil),            // 37: hb.Explain
-	(*Explained)(nil),          // 38: hb.Explained
-	(*TaskProblem)(nil),        // 39: hb.TaskProblem
-	(*Candidate)(nil),          // 40: hb.Candidate
-	(*LeaseAsk)(nil),           // 41: hb.LeaseAsk
-	(*LeaseGiven)(nil),         // 42: hb.LeaseGiven
-	(*Refused)(nil),            // 43: hb.Refused
-	(*Done)(nil),               // 44: hb.Done
-	(*DoneAck)(nil),            // 45: hb.DoneAck
-	(*OutputPull)(nil),         // 46: hb.OutputPull
-	(*OutputChunk)(nil),        // 47: hb.OutputChunk
-	(*WorkerRights)(nil),       // 48: hb.WorkerRights
-	(*WorkerHello)(nil),        // 49: hb.WorkerHello
-	(*WorkerProfile)(nil),      // 50: hb.WorkerProfile
-	(*WorkerCopy)(nil),         // 51: hb.WorkerCopy
-	(*WorkerLoad)(nil),         // 52: hb.WorkerLoad
-	(*WorkerStatus)(nil),       // 53: hb.WorkerStatus
-	(*Contact)(nil),            // 54: hb.Contact
-	(*WorkerAsk)(nil),          // 55: hb.WorkerAsk
-	(*WorkerAnswer)(nil),       // 56: hb.WorkerAnswer
-	(*WorkerCall)(nil),         // 57: hb.WorkerCall
-	(*WorkerLoads)(nil),        // 58: hb.WorkerLoads
-	(*TaskSecret)(nil),         // 59: hb.TaskSecret
-	(*WorkerState)(nil),        // 60: hb.WorkerState
-	(*Enroll)(nil),             // 61: hb.Enroll
-	(*Enrolled)(nil),           // 62: hb.Enrolled
-	(*Entry)(nil),              // 63: hb.Entry
-	(*Command)(nil),            // 64: hb.Command
-	(*Deed)(nil),               // 65: hb.Deed
-	(*Act)(nil),                // 66: hb.Act
-	(*Value)(nil),              // 67: hb.Value
-	(*SetValue)(nil),           // 68: hb.SetValue
-	(*Verdict)(nil),            // 69: hb.Verdict
-	(*MemberUp)(nil),           // 70: hb.MemberUp
-	(*Absence)(nil),            // 71: hb.Absence
-	(*AddressMove)(nil),        // 72: hb.AddressMove
-	(*VoteMoves)(nil),          // 73: hb.VoteMoves
-	(*MemberSettings)(nil),     // 74: hb.MemberSettings
-	(*MemberDown)(nil),         // 75: hb.MemberDown
-	(*SetVoters)(nil),          // 76: hb.SetVoters
-	(*SetVote)(nil),            // 77: hb.SetVote
-	(*RaiseFeatures)(nil),      // 78: hb.RaiseFeatures
-	(*Forget)(nil),             // 79: hb.Forget
-	(*AcquireLock)(nil),        // 80: hb.AcquireLock
-	(*LockService)(nil),        // 81: hb.LockService
-	(*SetLockReady)(nil),       // 82: hb.SetLockReady
-	(*MoveLock)(nil),           // 83: hb.MoveLock
-	(*ReleaseLock)(nil),        // 84: hb.ReleaseLock
-	(*SetSchedule)(nil),        // 85: hb.SetSchedule
-	(*DropSchedule)(nil),       // 86: hb.DropSchedule
-	(*ChangeSchedules)(nil),    // 87: hb.ChangeSchedules
-	(*PauseSchedule)(nil),      // 88: hb.PauseSchedule
-	(*Fire)(nil),               // 89: hb.Fire
-	(*Unpause)(nil),            // 90: hb.Unpause
-	(*Release)(nil),            // 91: hb.Release
-	(*Schedule)(nil),           // 92: hb.Schedule
-	(*OwedAlert)(nil),          // 93: hb.OwedAlert
-	(*AlertCause)(nil),         // 94: hb.AlertCause
-	(*WantLock)(nil),           // 95: hb.WantLock
-	(*IncidentReport)(nil),     // 96: hb.IncidentReport
-	(*LastEnd)(nil),            // 97: hb.LastEnd
-	(*CreateToken)(nil),        // 98: hb.CreateToken
-	(*RevokeToken)(nil),        // 99: hb.RevokeToken
-	(*Admit)(nil),              // 100: hb.Admit
-	(*Certify)(nil),            // 101: hb.Certify
-	(*Recertify)(nil),          // 102: hb.Recertify
-	(*Entrust)(nil),            // 103: hb.Entrust
-	(*RotateKey)(nil),          // 104: hb.RotateKey
-	(*WrapKey)(nil),            // 105: hb.WrapKey
-	(*WrappedKey)(nil),         // 106: hb.WrappedKey
-	(*DatagramKey)(nil),        // 107: hb.DatagramKey
-	(*JoinToken)(nil),          // 108: hb.JoinToken
-	(*Credential)(nil),         // 109: hb.Credential
-	(*Endorsement)(nil),        // 110: hb.Endorsement
-	(*Note)(nil),               // 111: hb.Note
-	(*StateMachine)(nil),       // 112: hb.StateMachine
-	(*ReplicaFailure)(nil),     // 113: hb.ReplicaFailure
-	(*Batch)(nil),              // 114: hb.Batch
-	(*Checkpoint)(nil),         // 115: hb.Checkpoint
-	(*ChangeStateMachine)(nil), // 116: hb.ChangeStateMachine
-	(*Offer)(nil),              // 117: hb.Offer
-	(*Unable)(nil),             // 118: hb.Unable
-	(*Definition)(nil),         // 119: hb.Definition
-	(*Submit)(nil),             // 120: hb.Submit
-	(*Spec)(nil),               // 121: hb.Spec
-	(*ResultIndex)(nil),        // 122: hb.ResultIndex
-	(*OutputSection)(nil),      // 123: hb.OutputSection
-	(*FileSection)(nil),        // 124: hb.FileSection
-	(*FetchPlan)(nil),          // 125: hb.FetchPlan
-	(*Turns)(nil),              // 126: hb.Turns
-	(*Amount)(nil),             // 127: hb.Amount
-	(*Share)(nil),              // 128: hb.Share
-	(*Place)(nil),              // 129: hb.Place
-	(*Blob)(nil),               // 130: hb.Blob
-	(*Assign)(nil),             // 131: hb.Assign
-	(*Finish)(nil),             // 132: hb.Finish
-	(*Requeue)(nil),            // 133: hb.Requeue
-	(*ResumeAttempt)(nil),      // 134: hb.ResumeAttempt
-	(*Drain)(nil),              // 135: hb.Drain
-	(*Cancel)(nil),             // 136: hb.Cancel
-	(*Expire)(nil),             // 137: hb.Expire
-	(*DeleteTask)(nil),         // 138: hb.DeleteTask
-	(*Result)(nil),             // 139: hb.Result
-	(*Record)(nil),             // 140: hb.Record
-	(*Mark)(nil),               // 141: hb.Mark
-	(*Intent)(nil),             // 142: hb.Intent
-	(*Started)(nil),            // 143: hb.Started
-	(*Identity)(nil),           // 144: hb.Identity
-	(*Ledger)(nil),             // 145: hb.Ledger
-	(*HeldKey)(nil),            // 146: hb.HeldKey
-	(*Lock)(nil),               // 147: hb.Lock
-	(*Succession)(nil),         // 148: hb.Succession
-	(*LockSession)(nil),        // 149: hb.LockSession
-	(*Tombstone)(nil),          // 150: hb.Tombstone
-	(*Agreed)(nil),             // 151: hb.Agreed
-	(*ResultSet)(nil),          // 152: hb.ResultSet
-	(*CopyReport)(nil),         // 153: hb.CopyReport
-	(*UncopiedChange)(nil),     // 154: hb.UncopiedChange
-	(*Uncopied)(nil),           // 155: hb.Uncopied
-	(*Losses)(nil),             // 156: hb.Losses
-	(*TurnState)(nil),          // 157: hb.TurnState
-	(*Task)(nil),               // 158: hb.Task
-	(*Circumstances)(nil),      // 159: hb.Circumstances
-	(*Missing)(nil),            // 160: hb.Missing
-	(*Attempt)(nil),            // 161: hb.Attempt
-	(*ToRunner)(nil),           // 162: hb.ToRunner
-	(*FromRunner)(nil),         // 163: hb.FromRunner
-	(*MemoryQuery)(nil),        // 164: hb.MemoryQuery
-	(*MemoryReport)(nil),       // 165: hb.MemoryReport
-	(*RunnerHello)(nil),        // 166: hb.RunnerHello
-	(*RunnerAdopt)(nil),        // 167: hb.RunnerAdopt
-	(*RunnerExec)(nil),         // 168: hb.RunnerExec
-	(*RunnerRlimit)(nil),       // 169: hb.RunnerRlimit
-	(*RunnerUser)(nil),         // 170: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 171: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 172: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 173: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 174: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 175: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 176: hb.RunnerNote
-	nil,                        // 177: hb.Row.TagsEntry
-	nil,                        // 178: hb.WorkerProfile.TagsEntry
-	nil,                        // 179: hb.MemberSettings.TagsEntry
-	nil,                        // 180: hb.Identity.TagsEntry
+	(*MemoryRoom)(nil),         // 35: hb.MemoryRoom
+	(*RunsAsk)(nil),            // 36: hb.RunsAsk
+	(*Runs)(nil),               // 37: hb.Runs
+	(*Explain)(nil),            // 38: hb.Explain
+	(*Explained)(nil),          // 39: hb.Explained
+	(*TaskProblem)(nil),        // 40: hb.TaskProblem
+	(*Candidate)(nil),          // 41: hb.Candidate
+	(*LeaseAsk)(nil),           // 42: hb.LeaseAsk
+	(*LeaseGiven)(nil),         // 43: hb.LeaseGiven
+	(*Refused)(nil),            // 44: hb.Refused
+	(*Done)(nil),               // 45: hb.Done
+	(*DoneAck)(nil),            // 46: hb.DoneAck
+	(*OutputPull)(nil),         // 47: hb.OutputPull
+	(*OutputChunk)(nil),        // 48: hb.OutputChunk
+	(*WorkerRights)(nil),       // 49: hb.WorkerRights
+	(*WorkerHello)(nil),        // 50: hb.WorkerHello
+	(*AwaitedWorkers)(nil),     // 51: hb.AwaitedWorkers
+	(*AwaitedWorker)(nil),      // 52: hb.AwaitedWorker
+	(*WorkerProfile)(nil),      // 53: hb.WorkerProfile
+	(*WorkerCopy)(nil),         // 54: hb.WorkerCopy
+	(*WorkerLoad)(nil),         // 55: hb.WorkerLoad
+	(*WorkerStatus)(nil),       // 56: hb.WorkerStatus
+	(*Contact)(nil),            // 57: hb.Contact
+	(*WorkerAsk)(nil),          // 58: hb.WorkerAsk
+	(*WorkerAnswer)(nil),       // 59: hb.WorkerAnswer
+	(*WorkerCall)(nil),         // 60: hb.WorkerCall
+	(*WorkerLoads)(nil),        // 61: hb.WorkerLoads
+	(*TaskSecret)(nil),         // 62: hb.TaskSecret
+	(*WorkerState)(nil),        // 63: hb.WorkerState
+	(*Enroll)(nil),             // 64: hb.Enroll
+	(*Enrolled)(nil),           // 65: hb.Enrolled
+	(*Entry)(nil),              // 66: hb.Entry
+	(*Command)(nil),            // 67: hb.Command
+	(*Deed)(nil),               // 68: hb.Deed
+	(*Act)(nil),                // 69: hb.Act
+	(*Value)(nil),              // 70: hb.Value
+	(*SetValue)(nil),           // 71: hb.SetValue
+	(*Verdict)(nil),            // 72: hb.Verdict
+	(*MemberUp)(nil),           // 73: hb.MemberUp
+	(*Absence)(nil),            // 74: hb.Absence
+	(*AddressMove)(nil),        // 75: hb.AddressMove
+	(*VoteMoves)(nil),          // 76: hb.VoteMoves
+	(*MemberSettings)(nil),     // 77: hb.MemberSettings
+	(*MemberDown)(nil),         // 78: hb.MemberDown
+	(*SetVoters)(nil),          // 79: hb.SetVoters
+	(*SetVote)(nil),            // 80: hb.SetVote
+	(*RaiseFeatures)(nil),      // 81: hb.RaiseFeatures
+	(*Forget)(nil),             // 82: hb.Forget
+	(*AcquireLock)(nil),        // 83: hb.AcquireLock
+	(*LockService)(nil),        // 84: hb.LockService
+	(*SetLockReady)(nil),       // 85: hb.SetLockReady
+	(*MoveLock)(nil),           // 86: hb.MoveLock
+	(*ReleaseLock)(nil),        // 87: hb.ReleaseLock
+	(*SetSchedule)(nil),        // 88: hb.SetSchedule
+	(*DropSchedule)(nil),       // 89: hb.DropSchedule
+	(*ChangeSchedules)(nil),    // 90: hb.ChangeSchedules
+	(*PauseSchedule)(nil),      // 91: hb.PauseSchedule
+	(*Fire)(nil),               // 92: hb.Fire
+	(*Unpause)(nil),            // 93: hb.Unpause
+	(*Release)(nil),            // 94: hb.Release
+	(*Schedule)(nil),           // 95: hb.Schedule
+	(*OwedAlert)(nil),          // 96: hb.OwedAlert
+	(*AlertCause)(nil),         // 97: hb.AlertCause
+	(*WantLock)(nil),           // 98: hb.WantLock
+	(*IncidentReport)(nil),     // 99: hb.IncidentReport
+	(*LastEnd)(nil),            // 100: hb.LastEnd
+	(*CreateToken)(nil),        // 101: hb.CreateToken
+	(*RevokeToken)(nil),        // 102: hb.RevokeToken
+	(*Admit)(nil),              // 103: hb.Admit
+	(*Certify)(nil),            // 104: hb.Certify
+	(*Recertify)(nil),          // 105: hb.Recertify
+	(*Entrust)(nil),            // 106: hb.Entrust
+	(*RotateKey)(nil),          // 107: hb.RotateKey
+	(*WrapKey)(nil),            // 108: hb.WrapKey
+	(*WrappedKey)(nil),         // 109: hb.WrappedKey
+	(*DatagramKey)(nil),        // 110: hb.DatagramKey
+	(*JoinToken)(nil),          // 111: hb.JoinToken
+	(*Credential)(nil),         // 112: hb.Credential
+	(*Endorsement)(nil),        // 113: hb.Endorsement
+	(*Note)(nil),               // 114: hb.Note
+	(*StateMachine)(nil),       // 115: hb.StateMachine
+	(*ReplicaFailure)(nil),     // 116: hb.ReplicaFailure
+	(*Batch)(nil),              // 117: hb.Batch
+	(*Checkpoint)(nil),         // 118: hb.Checkpoint
+	(*ChangeStateMachine)(nil), // 119: hb.ChangeStateMachine
+	(*Offer)(nil),              // 120: hb.Offer
+	(*Unable)(nil),             // 121: hb.Unable
+	(*Definition)(nil),         // 122: hb.Definition
+	(*Submit)(nil),             // 123: hb.Submit
+	(*Spec)(nil),               // 124: hb.Spec
+	(*ResultIndex)(nil),        // 125: hb.ResultIndex
+	(*OutputSection)(nil),      // 126: hb.OutputSection
+	(*FileSection)(nil),        // 127: hb.FileSection
+	(*FetchPlan)(nil),          // 128: hb.FetchPlan
+	(*Turns)(nil),              // 129: hb.Turns
+	(*Amount)(nil),             // 130: hb.Amount
+	(*Share)(nil),              // 131: hb.Share
+	(*Place)(nil),              // 132: hb.Place
+	(*Blob)(nil),               // 133: hb.Blob
+	(*Assign)(nil),             // 134: hb.Assign
+	(*Finish)(nil),             // 135: hb.Finish
+	(*Requeue)(nil),            // 136: hb.Requeue
+	(*ResumeAttempt)(nil),      // 137: hb.ResumeAttempt
+	(*Drain)(nil),              // 138: hb.Drain
+	(*Cancel)(nil),             // 139: hb.Cancel
+	(*Expire)(nil),             // 140: hb.Expire
+	(*DeleteTask)(nil),         // 141: hb.DeleteTask
+	(*Result)(nil),             // 142: hb.Result
+	(*Record)(nil),             // 143: hb.Record
+	(*Mark)(nil),               // 144: hb.Mark
+	(*Intent)(nil),             // 145: hb.Intent
+	(*Started)(nil),            // 146: hb.Started
+	(*Identity)(nil),           // 147: hb.Identity
+	(*Ledger)(nil),             // 148: hb.Ledger
+	(*HeldKey)(nil),            // 149: hb.HeldKey
+	(*Lock)(nil),               // 150: hb.Lock
+	(*Succession)(nil),         // 151: hb.Succession
+	(*LockSession)(nil),        // 152: hb.LockSession
+	(*Tombstone)(nil),          // 153: hb.Tombstone
+	(*Agreed)(nil),             // 154: hb.Agreed
+	(*ResultSet)(nil),          // 155: hb.ResultSet
+	(*CopyReport)(nil),         // 156: hb.CopyReport
+	(*UncopiedChange)(nil),     // 157: hb.UncopiedChange
+	(*Uncopied)(nil),           // 158: hb.Uncopied
+	(*Losses)(nil),             // 159: hb.Losses
+	(*TurnState)(nil),          // 160: hb.TurnState
+	(*Task)(nil),               // 161: hb.Task
+	(*Circumstances)(nil),      // 162: hb.Circumstances
+	(*Missing)(nil),            // 163: hb.Missing
+	(*Attempt)(nil),            // 164: hb.Attempt
+	(*ToRunner)(nil),           // 165: hb.ToRunner
+	(*FromRunner)(nil),         // 166: hb.FromRunner
+	(*MemoryQuery)(nil),        // 167: hb.MemoryQuery
+	(*MemoryReport)(nil),       // 168: hb.MemoryReport
+	(*RunnerHello)(nil),        // 169: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 170: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 171: hb.RunnerExec
+	(*RunnerRlimit)(nil),       // 172: hb.RunnerRlimit
+	(*RunnerUser)(nil),         // 173: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 174: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 175: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 176: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 177: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 178: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 179: hb.RunnerNote
+	nil,                        // 180: hb.Row.TagsEntry
+	nil,                        // 181: hb.WorkerProfile.TagsEntry
+	nil,                        // 182: hb.MemberSettings.TagsEntry
+	nil,                        // 183: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
-	110, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
-	59,  // 1: hb.Envelope.secrets:type_name -> hb.TaskSecret
+	113, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
+	62,  // 1: hb.Envelope.secrets:type_name -> hb.TaskSecret
 	8,   // 2: hb.Envelope.join:type_name -> hb.Join
 	9,   // 3: hb.Envelope.welcome:type_name -> hb.Welcome
 	10,  // 4: hb.Envelope.refusal:type_name -> hb.Refusal
@@ -18913,21 +19188,21 @@ var file_hb_proto_depIdxs = []int32{
 	20,  // 10: hb.Envelope.read_indexed:type_name -> hb.ReadIndexed
 	31,  // 11: hb.Envelope.grant:type_name -> hb.Grant
 	33,  // 12: hb.Envelope.kill:type_name -> hb.Kill
-	44,  // 13: hb.Envelope.done:type_name -> hb.Done
-	45,  // 14: hb.Envelope.done_ack:type_name -> hb.DoneAck
-	46,  // 15: hb.Envelope.output_pull:type_name -> hb.OutputPull
-	47,  // 16: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
+	45,  // 13: hb.Envelope.done:type_name -> hb.Done
+	46,  // 14: hb.Envelope.done_ack:type_name -> hb.DoneAck
+	47,  // 15: hb.Envelope.output_pull:type_name -> hb.OutputPull
+	48,  // 16: hb.Envelope.output_chunk:type_name -> hb.OutputChunk
 	13,  // 17: hb.Envelope.echo:type_name -> hb.Echo
 	11,  // 18: hb.Envelope.rows:type_name -> hb.Rows
 	30,  // 19: hb.Envelope.transfer:type_name -> hb.Transfer
-	43,  // 20: hb.Envelope.refused:type_name -> hb.Refused
+	44,  // 20: hb.Envelope.refused:type_name -> hb.Refused
 	34,  // 21: hb.Envelope.running:type_name -> hb.Running
-	37,  // 22: hb.Envelope.explain:type_name -> hb.Explain
-	38,  // 23: hb.Envelope.explained:type_name -> hb.Explained
-	35,  // 24: hb.Envelope.runs_ask:type_name -> hb.RunsAsk
-	36,  // 25: hb.Envelope.runs:type_name -> hb.Runs
-	41,  // 26: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
-	42,  // 27: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
+	38,  // 22: hb.Envelope.explain:type_name -> hb.Explain
+	39,  // 23: hb.Envelope.explained:type_name -> hb.Explained
+	36,  // 24: hb.Envelope.runs_ask:type_name -> hb.RunsAsk
+	37,  // 25: hb.Envelope.runs:type_name -> hb.Runs
+	42,  // 26: hb.Envelope.lease_ask:type_name -> hb.LeaseAsk
+	43,  // 27: hb.Envelope.lease_given:type_name -> hb.LeaseGiven
 	21,  // 28: hb.Envelope.position_ask:type_name -> hb.PositionAsk
 	23,  // 29: hb.Envelope.position:type_name -> hb.Position
 	25,  // 30: hb.Envelope.mesh_ask:type_name -> hb.MeshAsk
@@ -18936,12 +19211,12 @@ var file_hb_proto_depIdxs = []int32{
 	1,   // 33: hb.Envelope.key_ask:type_name -> hb.KeyAsk
 	2,   // 34: hb.Envelope.key_given:type_name -> hb.KeyGiven
 	4,   // 35: hb.Envelope.path_probe:type_name -> hb.PathProbe
-	49,  // 36: hb.Envelope.worker_hello:type_name -> hb.WorkerHello
-	53,  // 37: hb.Envelope.worker_status:type_name -> hb.WorkerStatus
-	55,  // 38: hb.Envelope.worker_ask:type_name -> hb.WorkerAsk
-	56,  // 39: hb.Envelope.worker_answer:type_name -> hb.WorkerAnswer
-	57,  // 40: hb.Envelope.worker_call:type_name -> hb.WorkerCall
-	58,  // 41: hb.Envelope.worker_loads:type_name -> hb.WorkerLoads
+	50,  // 36: hb.Envelope.worker_hello:type_name -> hb.WorkerHello
+	56,  // 37: hb.Envelope.worker_status:type_name -> hb.WorkerStatus
+	58,  // 38: hb.Envelope.worker_ask:type_name -> hb.WorkerAsk
+	59,  // 39: hb.Envelope.worker_answer:type_name -> hb.WorkerAnswer
+	60,  // 40: hb.Envelope.worker_call:type_name -> hb.WorkerCall
+	61,  // 41: hb.Envelope.worker_loads:type_name -> hb.WorkerLoads
 	5,   // 42: hb.PathProbe.links:type_name -> hb.BrokenLink
 	5,   // 43: hb.Health.links:type_name -> hb.BrokenLink
 	6,   // 44: hb.Health.members:type_name -> hb.Impaired
@@ -18950,203 +19225,208 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 47: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 48: hb.Welcome.log:type_name -> hb.Page
 	12,  // 49: hb.Rows.rows:type_name -> hb.Row
-	177, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
-	51,  // 51: hb.Row.copy:type_name -> hb.WorkerCopy
+	180, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	54,  // 51: hb.Row.copy:type_name -> hb.WorkerCopy
 	22,  // 52: hb.Page.digest:type_name -> hb.Digest
-	64,  // 53: hb.Propose.command:type_name -> hb.Command
-	69,  // 54: hb.Proposed.verdict:type_name -> hb.Verdict
+	67,  // 53: hb.Propose.command:type_name -> hb.Command
+	72,  // 54: hb.Proposed.verdict:type_name -> hb.Verdict
 	17,  // 55: hb.Proposed.challenge:type_name -> hb.Challenge
-	22,  // 56: hb.ReadIndexed.digest:type_name -> hb.Digest
-	24,  // 57: hb.Position.standings:type_name -> hb.Standing
-	22,  // 58: hb.Position.digest:type_name -> hb.Digest
-	27,  // 59: hb.Mesh.views:type_name -> hb.MeshView
-	28,  // 60: hb.MeshView.counts:type_name -> hb.LinkCounts
-	29,  // 61: hb.LinkCounts.out:type_name -> hb.LinkDirection
-	29,  // 62: hb.LinkCounts.back:type_name -> hb.LinkDirection
-	121, // 63: hb.Grant.spec:type_name -> hb.Spec
-	128, // 64: hb.Grant.has:type_name -> hb.Share
-	32,  // 65: hb.Grant.local_key:type_name -> hb.LocalKey
-	121, // 66: hb.Explain.spec:type_name -> hb.Spec
-	40,  // 67: hb.Explained.candidates:type_name -> hb.Candidate
-	39,  // 68: hb.Explained.problems:type_name -> hb.TaskProblem
-	139, // 69: hb.Done.result:type_name -> hb.Result
-	52,  // 70: hb.WorkerHello.load:type_name -> hb.WorkerLoad
-	50,  // 71: hb.WorkerHello.profile:type_name -> hb.WorkerProfile
-	178, // 72: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
-	117, // 73: hb.WorkerProfile.offer:type_name -> hb.Offer
-	54,  // 74: hb.WorkerStatus.leader:type_name -> hb.Contact
-	54,  // 75: hb.WorkerStatus.members:type_name -> hb.Contact
-	135, // 76: hb.WorkerAsk.drain:type_name -> hb.Drain
-	69,  // 77: hb.WorkerAnswer.refused:type_name -> hb.Verdict
-	67,  // 78: hb.WorkerAnswer.values:type_name -> hb.Value
-	54,  // 79: hb.WorkerCall.member:type_name -> hb.Contact
-	46,  // 80: hb.WorkerCall.pull:type_name -> hb.OutputPull
-	52,  // 81: hb.WorkerLoads.loads:type_name -> hb.WorkerLoad
-	69,  // 82: hb.TaskSecret.refused:type_name -> hb.Verdict
-	54,  // 83: hb.WorkerState.voters:type_name -> hb.Contact
-	54,  // 84: hb.WorkerState.witnesses:type_name -> hb.Contact
-	69,  // 85: hb.Enrolled.refused:type_name -> hb.Verdict
-	74,  // 86: hb.Enrolled.replaced:type_name -> hb.MemberSettings
-	64,  // 87: hb.Entry.commands:type_name -> hb.Command
-	70,  // 88: hb.Command.member_up:type_name -> hb.MemberUp
-	75,  // 89: hb.Command.member_down:type_name -> hb.MemberDown
-	120, // 90: hb.Command.submit:type_name -> hb.Submit
-	131, // 91: hb.Command.assign:type_name -> hb.Assign
-	132, // 92: hb.Command.finish:type_name -> hb.Finish
-	136, // 93: hb.Command.cancel:type_name -> hb.Cancel
-	111, // 94: hb.Command.note:type_name -> hb.Note
-	133, // 95: hb.Command.requeue:type_name -> hb.Requeue
-	137, // 96: hb.Command.expire:type_name -> hb.Expire
-	135, // 97: hb.Command.drain:type_name -> hb.Drain
-	76,  // 98: hb.Command.set_voters:type_name -> hb.SetVoters
-	77,  // 99: hb.Command.set_vote:type_name -> hb.SetVote
-	79,  // 100: hb.Command.forget:type_name -> hb.Forget
-	78,  // 101: hb.Command.raise_features:type_name -> hb.RaiseFeatures
-	85,  // 102: hb.Command.set_schedule:type_name -> hb.SetSchedule
-	86,  // 103: hb.Command.drop_schedule:type_name -> hb.DropSchedule
-	88,  // 104: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
-	89,  // 105: hb.Command.fire:type_name -> hb.Fire
-	91,  // 106: hb.Command.release:type_name -> hb.Release
-	117, // 107: hb.Command.offer:type_name -> hb.Offer
-	98,  // 108: hb.Command.create_token:type_name -> hb.CreateToken
-	99,  // 109: hb.Command.revoke_token:type_name -> hb.RevokeToken
-	100, // 110: hb.Command.admit:type_name -> hb.Admit
-	101, // 111: hb.Command.certify:type_name -> hb.Certify
-	102, // 112: hb.Command.recertify:type_name -> hb.Recertify
-	103, // 113: hb.Command.entrust:type_name -> hb.Entrust
-	104, // 114: hb.Command.rotate_key:type_name -> hb.RotateKey
-	105, // 115: hb.Command.wrap_key:type_name -> hb.WrapKey
-	80,  // 116: hb.Command.acquire_lock:type_name -> hb.AcquireLock
-	84,  // 117: hb.Command.release_lock:type_name -> hb.ReleaseLock
-	82,  // 118: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
-	83,  // 119: hb.Command.move_lock:type_name -> hb.MoveLock
-	95,  // 120: hb.Command.want_lock:type_name -> hb.WantLock
-	68,  // 121: hb.Command.set_value:type_name -> hb.SetValue
-	65,  // 122: hb.Command.deed:type_name -> hb.Deed
-	72,  // 123: hb.Command.move_address:type_name -> hb.AddressMove
-	153, // 124: hb.Command.report_copies:type_name -> hb.CopyReport
-	90,  // 125: hb.Command.unpause:type_name -> hb.Unpause
-	7,   // 126: hb.Command.set_health:type_name -> hb.Health
-	138, // 127: hb.Command.delete_task:type_name -> hb.DeleteTask
-	87,  // 128: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
-	116, // 129: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
-	134, // 130: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
-	12,  // 131: hb.MemberUp.rows:type_name -> hb.Row
-	65,  // 132: hb.VoteMoves.moves:type_name -> hb.Deed
-	179, // 133: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
-	81,  // 134: hb.AcquireLock.service:type_name -> hb.LockService
-	92,  // 135: hb.SetSchedule.schedule:type_name -> hb.Schedule
-	85,  // 136: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
-	121, // 137: hb.Schedule.spec:type_name -> hb.Spec
-	97,  // 138: hb.Schedule.ended:type_name -> hb.LastEnd
-	97,  // 139: hb.Schedule.runs:type_name -> hb.LastEnd
-	96,  // 140: hb.Schedule.reports:type_name -> hb.IncidentReport
-	93,  // 141: hb.Schedule.owed:type_name -> hb.OwedAlert
-	94,  // 142: hb.OwedAlert.cause:type_name -> hb.AlertCause
-	48,  // 143: hb.CreateToken.worker:type_name -> hb.WorkerRights
-	110, // 144: hb.Entrust.endorsements:type_name -> hb.Endorsement
-	106, // 145: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	106, // 146: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	106, // 147: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	48,  // 148: hb.JoinToken.worker:type_name -> hb.WorkerRights
-	74,  // 149: hb.Credential.inherited:type_name -> hb.MemberSettings
-	110, // 150: hb.Credential.endorsements:type_name -> hb.Endorsement
-	48,  // 151: hb.Credential.worker:type_name -> hb.WorkerRights
-	115, // 152: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
-	114, // 153: hb.StateMachine.batches:type_name -> hb.Batch
-	114, // 154: hb.StateMachine.writers:type_name -> hb.Batch
-	115, // 155: hb.StateMachine.upload:type_name -> hb.Checkpoint
-	113, // 156: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
-	113, // 157: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
-	114, // 158: hb.ChangeStateMachine.batch:type_name -> hb.Batch
-	115, // 159: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
-	113, // 160: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
-	119, // 161: hb.Offer.tasks:type_name -> hb.Definition
-	118, // 162: hb.Offer.unable:type_name -> hb.Unable
-	127, // 163: hb.Offer.has:type_name -> hb.Amount
-	127, // 164: hb.Definition.need:type_name -> hb.Amount
-	121, // 165: hb.Submit.spec:type_name -> hb.Spec
-	130, // 166: hb.Spec.files:type_name -> hb.Blob
-	130, // 167: hb.Spec.input:type_name -> hb.Blob
-	129, // 168: hb.Spec.place:type_name -> hb.Place
-	127, // 169: hb.Spec.need:type_name -> hb.Amount
-	127, // 170: hb.Spec.at_most:type_name -> hb.Amount
-	130, // 171: hb.Spec.items:type_name -> hb.Blob
-	126, // 172: hb.Spec.turns:type_name -> hb.Turns
-	125, // 173: hb.Spec.fetch:type_name -> hb.FetchPlan
-	130, // 174: hb.Spec.environment:type_name -> hb.Blob
-	123, // 175: hb.ResultIndex.output:type_name -> hb.OutputSection
-	124, // 176: hb.ResultIndex.files:type_name -> hb.FileSection
-	139, // 177: hb.Finish.result:type_name -> hb.Result
-	142, // 178: hb.Record.intent:type_name -> hb.Intent
-	143, // 179: hb.Record.started:type_name -> hb.Started
-	44,  // 180: hb.Record.ended:type_name -> hb.Done
-	141, // 181: hb.Record.mark:type_name -> hb.Mark
-	31,  // 182: hb.Intent.grant:type_name -> hb.Grant
-	180, // 183: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	60,  // 184: hb.Identity.worker:type_name -> hb.WorkerState
-	151, // 185: hb.Ledger.members:type_name -> hb.Agreed
-	158, // 186: hb.Ledger.tasks:type_name -> hb.Task
-	150, // 187: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	92,  // 188: hb.Ledger.schedules:type_name -> hb.Schedule
-	108, // 189: hb.Ledger.tokens:type_name -> hb.JoinToken
-	109, // 190: hb.Ledger.credentials:type_name -> hb.Credential
-	107, // 191: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	147, // 192: hb.Ledger.locks:type_name -> hb.Lock
-	67,  // 193: hb.Ledger.values:type_name -> hb.Value
-	66,  // 194: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 195: hb.Ledger.health:type_name -> hb.Health
-	146, // 196: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	112, // 197: hb.Ledger.state_machines:type_name -> hb.StateMachine
-	149, // 198: hb.Lock.sessions:type_name -> hb.LockSession
-	148, // 199: hb.Lock.succession:type_name -> hb.Succession
-	83,  // 200: hb.Lock.move:type_name -> hb.MoveLock
-	81,  // 201: hb.LockSession.service:type_name -> hb.LockService
-	74,  // 202: hb.Tombstone.settings:type_name -> hb.MemberSettings
-	12,  // 203: hb.Agreed.row:type_name -> hb.Row
-	117, // 204: hb.Agreed.offer:type_name -> hb.Offer
-	157, // 205: hb.Agreed.turn_state:type_name -> hb.TurnState
-	71,  // 206: hb.Agreed.absence:type_name -> hb.Absence
-	72,  // 207: hb.Agreed.move:type_name -> hb.AddressMove
-	156, // 208: hb.Agreed.losses:type_name -> hb.Losses
-	155, // 209: hb.Agreed.uncopied:type_name -> hb.Uncopied
-	152, // 210: hb.Agreed.few_copies:type_name -> hb.ResultSet
-	152, // 211: hb.Agreed.lost_results:type_name -> hb.ResultSet
-	152, // 212: hb.CopyReport.few_copies:type_name -> hb.ResultSet
-	152, // 213: hb.CopyReport.lost_results:type_name -> hb.ResultSet
-	154, // 214: hb.CopyReport.uncopied:type_name -> hb.UncopiedChange
-	155, // 215: hb.UncopiedChange.from:type_name -> hb.Uncopied
-	155, // 216: hb.UncopiedChange.to:type_name -> hb.Uncopied
-	121, // 217: hb.Task.spec:type_name -> hb.Spec
-	161, // 218: hb.Task.attempts:type_name -> hb.Attempt
-	139, // 219: hb.Task.result:type_name -> hb.Result
-	160, // 220: hb.Task.missing:type_name -> hb.Missing
-	159, // 221: hb.Task.circumstances:type_name -> hb.Circumstances
-	139, // 222: hb.Attempt.result:type_name -> hb.Result
-	128, // 223: hb.Attempt.has:type_name -> hb.Share
-	127, // 224: hb.Attempt.limits:type_name -> hb.Amount
-	166, // 225: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	167, // 226: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	168, // 227: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	172, // 228: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	173, // 229: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	174, // 230: hb.ToRunner.read:type_name -> hb.RunnerRead
-	164, // 231: hb.ToRunner.measure:type_name -> hb.MemoryQuery
-	166, // 232: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	143, // 233: hb.FromRunner.started:type_name -> hb.Started
-	44,  // 234: hb.FromRunner.ended:type_name -> hb.Done
-	175, // 235: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	176, // 236: hb.FromRunner.note:type_name -> hb.RunnerNote
-	165, // 237: hb.FromRunner.memory:type_name -> hb.MemoryReport
-	143, // 238: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	170, // 239: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	171, // 240: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	169, // 241: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
-	242, // [242:242] is the sub-list for method output_type
-	242, // [242:242] is the sub-list for method input_type
-	242, // [242:242] is the sub-list for extension type_name
-	242, // [242:242] is the sub-list for extension extendee
-	0,   // [0:242] is the sub-list for field type_name
+	70,  // 56: hb.Proposed.value:type_name -> hb.Value
+	22,  // 57: hb.ReadIndexed.digest:type_name -> hb.Digest
+	24,  // 58: hb.Position.standings:type_name -> hb.Standing
+	22,  // 59: hb.Position.digest:type_name -> hb.Digest
+	27,  // 60: hb.Mesh.views:type_name -> hb.MeshView
+	28,  // 61: hb.MeshView.counts:type_name -> hb.LinkCounts
+	29,  // 62: hb.LinkCounts.out:type_name -> hb.LinkDirection
+	29,  // 63: hb.LinkCounts.back:type_name -> hb.LinkDirection
+	124, // 64: hb.Grant.spec:type_name -> hb.Spec
+	131, // 65: hb.Grant.has:type_name -> hb.Share
+	32,  // 66: hb.Grant.local_key:type_name -> hb.LocalKey
+	35,  // 67: hb.Running.memory:type_name -> hb.MemoryRoom
+	124, // 68: hb.Explain.spec:type_name -> hb.Spec
+	41,  // 69: hb.Explained.candidates:type_name -> hb.Candidate
+	40,  // 70: hb.Explained.problems:type_name -> hb.TaskProblem
+	142, // 71: hb.Done.result:type_name -> hb.Result
+	55,  // 72: hb.WorkerHello.load:type_name -> hb.WorkerLoad
+	53,  // 73: hb.WorkerHello.profile:type_name -> hb.WorkerProfile
+	52,  // 74: hb.AwaitedWorkers.workers:type_name -> hb.AwaitedWorker
+	181, // 75: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
+	120, // 76: hb.WorkerProfile.offer:type_name -> hb.Offer
+	57,  // 77: hb.WorkerStatus.leader:type_name -> hb.Contact
+	57,  // 78: hb.WorkerStatus.members:type_name -> hb.Contact
+	138, // 79: hb.WorkerAsk.drain:type_name -> hb.Drain
+	72,  // 80: hb.WorkerAnswer.refused:type_name -> hb.Verdict
+	70,  // 81: hb.WorkerAnswer.values:type_name -> hb.Value
+	57,  // 82: hb.WorkerCall.member:type_name -> hb.Contact
+	47,  // 83: hb.WorkerCall.pull:type_name -> hb.OutputPull
+	55,  // 84: hb.WorkerLoads.loads:type_name -> hb.WorkerLoad
+	72,  // 85: hb.TaskSecret.refused:type_name -> hb.Verdict
+	57,  // 86: hb.WorkerState.voters:type_name -> hb.Contact
+	57,  // 87: hb.WorkerState.witnesses:type_name -> hb.Contact
+	72,  // 88: hb.Enrolled.refused:type_name -> hb.Verdict
+	77,  // 89: hb.Enrolled.replaced:type_name -> hb.MemberSettings
+	67,  // 90: hb.Entry.commands:type_name -> hb.Command
+	73,  // 91: hb.Command.member_up:type_name -> hb.MemberUp
+	78,  // 92: hb.Command.member_down:type_name -> hb.MemberDown
+	123, // 93: hb.Command.submit:type_name -> hb.Submit
+	134, // 94: hb.Command.assign:type_name -> hb.Assign
+	135, // 95: hb.Command.finish:type_name -> hb.Finish
+	139, // 96: hb.Command.cancel:type_name -> hb.Cancel
+	114, // 97: hb.Command.note:type_name -> hb.Note
+	136, // 98: hb.Command.requeue:type_name -> hb.Requeue
+	140, // 99: hb.Command.expire:type_name -> hb.Expire
+	138, // 100: hb.Command.drain:type_name -> hb.Drain
+	79,  // 101: hb.Command.set_voters:type_name -> hb.SetVoters
+	80,  // 102: hb.Command.set_vote:type_name -> hb.SetVote
+	82,  // 103: hb.Command.forget:type_name -> hb.Forget
+	81,  // 104: hb.Command.raise_features:type_name -> hb.RaiseFeatures
+	88,  // 105: hb.Command.set_schedule:type_name -> hb.SetSchedule
+	89,  // 106: hb.Command.drop_schedule:type_name -> hb.DropSchedule
+	91,  // 107: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
+	92,  // 108: hb.Command.fire:type_name -> hb.Fire
+	94,  // 109: hb.Command.release:type_name -> hb.Release
+	120, // 110: hb.Command.offer:type_name -> hb.Offer
+	101, // 111: hb.Command.create_token:type_name -> hb.CreateToken
+	102, // 112: hb.Command.revoke_token:type_name -> hb.RevokeToken
+	103, // 113: hb.Command.admit:type_name -> hb.Admit
+	104, // 114: hb.Command.certify:type_name -> hb.Certify
+	105, // 115: hb.Command.recertify:type_name -> hb.Recertify
+	106, // 116: hb.Command.entrust:type_name -> hb.Entrust
+	107, // 117: hb.Command.rotate_key:type_name -> hb.RotateKey
+	108, // 118: hb.Command.wrap_key:type_name -> hb.WrapKey
+	83,  // 119: hb.Command.acquire_lock:type_name -> hb.AcquireLock
+	87,  // 120: hb.Command.release_lock:type_name -> hb.ReleaseLock
+	85,  // 121: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
+	86,  // 122: hb.Command.move_lock:type_name -> hb.MoveLock
+	98,  // 123: hb.Command.want_lock:type_name -> hb.WantLock
+	71,  // 124: hb.Command.set_value:type_name -> hb.SetValue
+	68,  // 125: hb.Command.deed:type_name -> hb.Deed
+	75,  // 126: hb.Command.move_address:type_name -> hb.AddressMove
+	156, // 127: hb.Command.report_copies:type_name -> hb.CopyReport
+	93,  // 128: hb.Command.unpause:type_name -> hb.Unpause
+	7,   // 129: hb.Command.set_health:type_name -> hb.Health
+	51,  // 130: hb.Command.await_workers:type_name -> hb.AwaitedWorkers
+	141, // 131: hb.Command.delete_task:type_name -> hb.DeleteTask
+	90,  // 132: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
+	119, // 133: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
+	137, // 134: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
+	12,  // 135: hb.MemberUp.rows:type_name -> hb.Row
+	68,  // 136: hb.VoteMoves.moves:type_name -> hb.Deed
+	182, // 137: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
+	84,  // 138: hb.AcquireLock.service:type_name -> hb.LockService
+	95,  // 139: hb.SetSchedule.schedule:type_name -> hb.Schedule
+	88,  // 140: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
+	124, // 141: hb.Schedule.spec:type_name -> hb.Spec
+	100, // 142: hb.Schedule.ended:type_name -> hb.LastEnd
+	100, // 143: hb.Schedule.runs:type_name -> hb.LastEnd
+	99,  // 144: hb.Schedule.reports:type_name -> hb.IncidentReport
+	96,  // 145: hb.Schedule.owed:type_name -> hb.OwedAlert
+	97,  // 146: hb.OwedAlert.cause:type_name -> hb.AlertCause
+	49,  // 147: hb.CreateToken.worker:type_name -> hb.WorkerRights
+	113, // 148: hb.Entrust.endorsements:type_name -> hb.Endorsement
+	109, // 149: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	109, // 150: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	109, // 151: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	49,  // 152: hb.JoinToken.worker:type_name -> hb.WorkerRights
+	77,  // 153: hb.Credential.inherited:type_name -> hb.MemberSettings
+	113, // 154: hb.Credential.endorsements:type_name -> hb.Endorsement
+	49,  // 155: hb.Credential.worker:type_name -> hb.WorkerRights
+	118, // 156: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
+	117, // 157: hb.StateMachine.batches:type_name -> hb.Batch
+	117, // 158: hb.StateMachine.writers:type_name -> hb.Batch
+	118, // 159: hb.StateMachine.upload:type_name -> hb.Checkpoint
+	116, // 160: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
+	116, // 161: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
+	117, // 162: hb.ChangeStateMachine.batch:type_name -> hb.Batch
+	118, // 163: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
+	116, // 164: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
+	122, // 165: hb.Offer.tasks:type_name -> hb.Definition
+	121, // 166: hb.Offer.unable:type_name -> hb.Unable
+	130, // 167: hb.Offer.has:type_name -> hb.Amount
+	130, // 168: hb.Definition.need:type_name -> hb.Amount
+	124, // 169: hb.Submit.spec:type_name -> hb.Spec
+	133, // 170: hb.Spec.files:type_name -> hb.Blob
+	133, // 171: hb.Spec.input:type_name -> hb.Blob
+	132, // 172: hb.Spec.place:type_name -> hb.Place
+	130, // 173: hb.Spec.need:type_name -> hb.Amount
+	130, // 174: hb.Spec.at_most:type_name -> hb.Amount
+	133, // 175: hb.Spec.items:type_name -> hb.Blob
+	129, // 176: hb.Spec.turns:type_name -> hb.Turns
+	128, // 177: hb.Spec.fetch:type_name -> hb.FetchPlan
+	133, // 178: hb.Spec.environment:type_name -> hb.Blob
+	126, // 179: hb.ResultIndex.output:type_name -> hb.OutputSection
+	127, // 180: hb.ResultIndex.files:type_name -> hb.FileSection
+	142, // 181: hb.Finish.result:type_name -> hb.Result
+	145, // 182: hb.Record.intent:type_name -> hb.Intent
+	146, // 183: hb.Record.started:type_name -> hb.Started
+	45,  // 184: hb.Record.ended:type_name -> hb.Done
+	144, // 185: hb.Record.mark:type_name -> hb.Mark
+	31,  // 186: hb.Intent.grant:type_name -> hb.Grant
+	183, // 187: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	63,  // 188: hb.Identity.worker:type_name -> hb.WorkerState
+	154, // 189: hb.Ledger.members:type_name -> hb.Agreed
+	161, // 190: hb.Ledger.tasks:type_name -> hb.Task
+	153, // 191: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	95,  // 192: hb.Ledger.schedules:type_name -> hb.Schedule
+	111, // 193: hb.Ledger.tokens:type_name -> hb.JoinToken
+	112, // 194: hb.Ledger.credentials:type_name -> hb.Credential
+	110, // 195: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	150, // 196: hb.Ledger.locks:type_name -> hb.Lock
+	70,  // 197: hb.Ledger.values:type_name -> hb.Value
+	69,  // 198: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 199: hb.Ledger.health:type_name -> hb.Health
+	51,  // 200: hb.Ledger.awaited_workers:type_name -> hb.AwaitedWorkers
+	149, // 201: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	115, // 202: hb.Ledger.state_machines:type_name -> hb.StateMachine
+	152, // 203: hb.Lock.sessions:type_name -> hb.LockSession
+	151, // 204: hb.Lock.succession:type_name -> hb.Succession
+	86,  // 205: hb.Lock.move:type_name -> hb.MoveLock
+	84,  // 206: hb.LockSession.service:type_name -> hb.LockService
+	77,  // 207: hb.Tombstone.settings:type_name -> hb.MemberSettings
+	12,  // 208: hb.Agreed.row:type_name -> hb.Row
+	120, // 209: hb.Agreed.offer:type_name -> hb.Offer
+	160, // 210: hb.Agreed.turn_state:type_name -> hb.TurnState
+	74,  // 211: hb.Agreed.absence:type_name -> hb.Absence
+	75,  // 212: hb.Agreed.move:type_name -> hb.AddressMove
+	159, // 213: hb.Agreed.losses:type_name -> hb.Losses
+	158, // 214: hb.Agreed.uncopied:type_name -> hb.Uncopied
+	155, // 215: hb.Agreed.few_copies:type_name -> hb.ResultSet
+	155, // 216: hb.Agreed.lost_results:type_name -> hb.ResultSet
+	155, // 217: hb.CopyReport.few_copies:type_name -> hb.ResultSet
+	155, // 218: hb.CopyReport.lost_results:type_name -> hb.ResultSet
+	157, // 219: hb.CopyReport.uncopied:type_name -> hb.UncopiedChange
+	158, // 220: hb.UncopiedChange.from:type_name -> hb.Uncopied
+	158, // 221: hb.UncopiedChange.to:type_name -> hb.Uncopied
+	124, // 222: hb.Task.spec:type_name -> hb.Spec
+	164, // 223: hb.Task.attempts:type_name -> hb.Attempt
+	142, // 224: hb.Task.result:type_name -> hb.Result
+	163, // 225: hb.Task.missing:type_name -> hb.Missing
+	162, // 226: hb.Task.circumstances:type_name -> hb.Circumstances
+	142, // 227: hb.Attempt.result:type_name -> hb.Result
+	131, // 228: hb.Attempt.has:type_name -> hb.Share
+	130, // 229: hb.Attempt.limits:type_name -> hb.Amount
+	169, // 230: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	170, // 231: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	171, // 232: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	175, // 233: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	176, // 234: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	177, // 235: hb.ToRunner.read:type_name -> hb.RunnerRead
+	167, // 236: hb.ToRunner.measure:type_name -> hb.MemoryQuery
+	169, // 237: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	146, // 238: hb.FromRunner.started:type_name -> hb.Started
+	45,  // 239: hb.FromRunner.ended:type_name -> hb.Done
+	178, // 240: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	179, // 241: hb.FromRunner.note:type_name -> hb.RunnerNote
+	168, // 242: hb.FromRunner.memory:type_name -> hb.MemoryReport
+	146, // 243: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	173, // 244: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	174, // 245: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	172, // 246: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
+	247, // [247:247] is the sub-list for method output_type
+	247, // [247:247] is the sub-list for method input_type
+	247, // [247:247] is the sub-list for extension type_name
+	247, // [247:247] is the sub-list for extension extendee
+	0,   // [0:247] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -19197,7 +19477,7 @@ func file_hb_proto_init() {
 		(*Envelope_WorkerCall)(nil),
 		(*Envelope_WorkerLoads)(nil),
 	}
-	file_hb_proto_msgTypes[64].OneofWrappers = []any{
+	file_hb_proto_msgTypes[67].OneofWrappers = []any{
 		(*Command_MemberUp)(nil),
 		(*Command_MemberDown)(nil),
 		(*Command_Submit)(nil),
@@ -19237,18 +19517,19 @@ func file_hb_proto_init() {
 		(*Command_ReportCopies)(nil),
 		(*Command_Unpause)(nil),
 		(*Command_SetHealth)(nil),
+		(*Command_AwaitWorkers)(nil),
 		(*Command_DeleteTask)(nil),
 		(*Command_ChangeSchedules)(nil),
 		(*Command_ChangeStateMachine)(nil),
 		(*Command_ResumeAttempt)(nil),
 	}
-	file_hb_proto_msgTypes[116].OneofWrappers = []any{
+	file_hb_proto_msgTypes[119].OneofWrappers = []any{
 		(*ChangeStateMachine_Batch)(nil),
 		(*ChangeStateMachine_Checkpoint)(nil),
 		(*ChangeStateMachine_Delete)(nil),
 		(*ChangeStateMachine_Failure)(nil),
 	}
-	file_hb_proto_msgTypes[140].OneofWrappers = []any{
+	file_hb_proto_msgTypes[143].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -19257,7 +19538,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[162].OneofWrappers = []any{
+	file_hb_proto_msgTypes[165].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -19271,7 +19552,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Recall)(nil),
 		(*ToRunner_Measure)(nil),
 	}
-	file_hb_proto_msgTypes[163].OneofWrappers = []any{
+	file_hb_proto_msgTypes[166].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -19288,7 +19569,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   181,
+			NumMessages:   184,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
