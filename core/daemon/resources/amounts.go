@@ -38,13 +38,12 @@ func Memory() uint64 {
 	return min(memoryOf(string(text), "MemTotal:"), taskLimits().Memory())
 }
 
-// MemoryLeft returns how many more bytes tasks can use now, counting cache that the kernel can
-// reclaim. If that is unknown, it returns more than any machine has.
+// MemoryLeft returns how many more bytes tasks can use now, counting cache that the kernel or ZFS
+// can reclaim. If that is unknown, it returns more than any machine has.
 func MemoryLeft() uint64 {
-	const label = "MemAvailable:"
 	left := uint64(math.MaxInt64)
-	if text, _ := os.ReadFile("/proc/meminfo"); strings.Contains(string(text), label) {
-		left = memoryOf(string(text), label)
+	if text, _ := os.ReadFile("/proc/meminfo"); strings.Contains(string(text), "MemAvailable:") {
+		left = availableMemory(string(text))
 	}
 	return min(left, taskLimits().MemoryAvailable())
 }

@@ -83,7 +83,8 @@ func (s *Sampler) Sample() (core.Load, error) {
 	if text, err = s.memory.head(); err != nil {
 		return core.Load{}, err
 	}
-	memory, available := memoryOf(text, "MemTotal:"), memoryOf(text, "MemAvailable:")
+	memory := memoryOf(text, "MemTotal:")
+	available := availableMemory(text)
 	pids, tasks := s.processes()
 	tasks += cpuTime(pids)
 	others := permilleOf(busy-s.busy-max(0, (tasks-s.tasks).Seconds()), total-s.total)
