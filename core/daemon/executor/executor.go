@@ -41,7 +41,7 @@ type Executor struct {
 	live    attempts
 	printed chan struct{} // signaled when an attempt with output has ended
 
-	memoryLeft func() uint64
+	memory *memoryGauge
 
 	// journalDamaged says that the journal may have forgotten attempts.
 	journalDamaged bool
@@ -61,8 +61,8 @@ func New(env service.Env, o Options) *Executor {
 		secrets: secrets{open: o.OpenSecret, data: dir, dirs: map[core.Fence]string{}},
 		fitness: fitness{dir: dir, log: env.Log, worker: o.Worker, urgent: make(chan struct{}, 1)}, live: attempts{pids: map[core.Fence]int{}},
 		sessions: service.NewMailbox[*session](), stop: make(chan bool, 1), done: make(chan struct{}), printed: make(chan struct{}, 1),
-		memoryLeft: o.MemoryLeft,
 	}
+	e.memory = newMemoryGauge(o.MemoryLeft, e.memoryOfAttempt)
 	if o.Noop {
 		e.noop = &noopRunner{service.NewMailbox[node.Event]()}
 	}

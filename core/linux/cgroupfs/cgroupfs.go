@@ -34,12 +34,15 @@ func groupsOf(p procfs.Proc, err error) (groups []procfs.Cgroup) {
 var errNotVisible = errors.New("cgroup v2 is not completely visible here")
 
 // OwnPath returns the path of this process in the unified hierarchy.
-func OwnPath() (string, error) {
-	mine, err := os.ReadFile("/proc/self/cgroup")
+func OwnPath() (string, error) { return pathOf("self") }
+
+// pathOf is OwnPath for the process with the given directory in /proc.
+func pathOf(process string) (string, error) {
+	groups, err := os.ReadFile("/proc/" + process + "/cgroup")
 	if err != nil {
 		return "", err
 	}
-	for line := range strings.Lines(string(mine)) {
+	for line := range strings.Lines(string(groups)) {
 		if path, is := strings.CutPrefix(strings.TrimSpace(line), "0::"); is {
 			return path, nil
 		}
@@ -48,8 +51,13 @@ func OwnPath() (string, error) {
 }
 
 // OwnDir returns the directory of the cgroup of this process.
-func OwnDir() (string, error) {
-	path, err := OwnPath()
+func OwnDir() (string, error) { return dirOf("self") }
+
+// DirOf returns the directory of a process's cgroup in the unified hierarchy.
+func DirOf(pid int) (string, error) { return dirOf(strconv.Itoa(pid)) }
+
+func dirOf(process string) (string, error) {
+	path, err := pathOf(process)
 	if err != nil {
 		return "", err
 	}

@@ -74,6 +74,10 @@ const (
 	// have some, and trialLimit is longer than that takes.
 	trial      = "hb-try"
 	trialLimit = time.Minute
+
+	// rootPrefix begins the name of the cgroup that holds a node's attempts, and keepSuffix ends that of cgroups.keep.
+	rootPrefix = "hb"
+	keepSuffix = "-keep"
 )
 
 // removeTrials removes what nodes have left that were killed while they tried, and whose
@@ -91,7 +95,7 @@ func removeTrials(own string) {
 // every process that is left below it. Where there can be none, there are none.
 // With shared it ends nothing, because an elder's attempts may run there.
 func openCgroups(dataDir string, shared bool) *cgroups {
-	c, err := makeCgroups(dataDir, "hb", shared)
+	c, err := makeCgroups(dataDir, rootPrefix, shared)
 	var able []string
 	if err == nil {
 		enable(filepath.Dir(c.root))
@@ -192,7 +196,7 @@ func (c *cgroups) close() {
 }
 
 // keep is the cgroup for attempts whose children may outlive them. Nobody clears it.
-func (c *cgroups) keep() string { return c.root + "-keep" }
+func (c *cgroups) keep() string { return c.root + keepSuffix }
 
 // apart returns a place there.
 func (c *cgroups) apart() *cgroup {

@@ -3,13 +3,16 @@ package runnerd
 import (
 	"bytes"
 	"os"
+	"path/filepath"
 	"runtime"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"hb/core/linux/cgroupfs"
 	"hb/core/wire"
 )
 
@@ -105,18 +108,47 @@ func (a *attempt) sampleMemory() (stop func()) {
 	return func() { close(done) }
 }
 
+// unreclaimable are the lines of memory.stat that count as memory in use.
+var unreclaimable = []string{"anon ", "shmem ", "kernel_stack ", "pagetables ", "sock ", "slab_unreclaimable "}
+
 // memoryInUse returns the bytes that a memory limit must allow the attempt now: without cached
 // files, and with shared pages counted once. A result up to floor may be too high.
 func (a *attempt) memoryInUse(floor int64) int64 {
 	if g := a.cgroup; g != nil && g.memoryStat != nil {
-		return sumFields(g.memoryStat, "anon ", "shmem ", "kernel_stack ", "pagetables ", "sock ", "slab_unreclaimable ")
+		return sumFields(g.memoryStat, unreclaimable...)
 	}
 	return memoryOf(append(a.family.of(a), a.pid), floor)
 }
 
-// MemoryOfTree returns the bytes that a process and its descendants use, without cached files. It
+// MemoryOfAttempt is memoryInUse for the daemon, which knows only the first process of an attempt.
+// Only a cgroup shows the attempt's files in a tmpfs. Without one, its processes are measured.
+func MemoryOfAttempt(dataDir string, pid int) uint64 {
+	node, nodeErr := nodeName(dataDir)
+	dir, dirErr := cgroupfs.DirOf(pid)
+	if nodeErr == nil && dirErr == nil {
+		if used, ok := memoryOfCgroup(dir, node); ok {
+			return used
+		}
+	}
+	return memoryOfTree(pid)
+}
+
+// memoryOfCgroup returns the bytes in use by the attempt whose cgroup is dir or contains it. It reports
+// false if dir belongs to no attempt of the node, or if the cgroup does not count memory.
+func memoryOfCgroup(dir, node string) (used uint64, ok bool) {
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		parent := filepath.Base(filepath.Dir(dir))
+		if strings.TrimSuffix(parent, keepSuffix) == rootPrefix+"-"+node {
+			stat, err := os.ReadFile(filepath.Join(dir, "memory.stat"))
+			return uint64(sumLines(stat, unreclaimable)), err == nil
+		}
+	}
+	return 0, false
+}
+
+// memoryOfTree returns the bytes that a process and its descendants use, without cached files. It
 // looks at no more than 1,000 processes.
-func MemoryOfTree(pid int) uint64 {
+func memoryOfTree(pid int) uint64 {
 	const most = 1000
 	pids := []int{pid}
 	for i := 0; i < len(pids) && len(pids) < most; i++ {
