@@ -14,6 +14,7 @@ const (
 	CauseNotItsTurn Cause = "not-its-turn" // an earlier member or step of a rolling run is not done
 	CauseBackoff    Cause = "backoff"      // it pauses before its next attempt
 	CauseNoSlot     Cause = "no-slot"      // the members that may run it are full
+	CauseNoMemory   Cause = "no-memory"    // other programs use the memory that it needs
 	CauseKey        Cause = "key"          // another task holds its exclusive key
 	CauseAtMost     Cause = "at-most"      // as many tasks run as its --at-most allows
 )

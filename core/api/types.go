@@ -382,7 +382,7 @@ type Task struct {
 	Fetch *FetchPlan `json:"fetch,omitempty"`
 	// ReasonCause classifies Reason: cancelled, not-started, skipped or other.
 	ReasonCause core.Cause `json:"reason_cause,omitempty"`
-	// WaitingCause classifies Waiting: held, no-member, not-its-turn, backoff, no-slot, key, at-most
+	// WaitingCause classifies Waiting: held, no-member, not-its-turn, backoff, no-slot, no-memory, key, at-most
 	// or other. It is missing if the leader is older than hb 0.3.
 	WaitingCause core.Cause `json:"waiting_cause,omitempty"`
 	// KeyHolder is the task that holds the exclusive key for which this one waits.

@@ -50,6 +50,10 @@ func (j *judge) waiting() {
 			p.Severity = api.Note
 		case t.Schedule != nil && t.WaitingCause == core.CauseNoSlot && !j.explained["schedule "+name]:
 			p = j.add("schedule-late", name, "schedule %s waits for a slot for task %s", name, t.ID)
+		case t.WaitingCause == core.CauseNoMemory && t.Schedule == nil:
+			p = j.add("memory-wait", t.ID, "%s (%s) waits for memory", name, t.ID).explains("memory")
+		case t.WaitingCause == core.CauseNoMemory && !j.explained["schedule "+name]:
+			p = j.add("schedule-late", name, "schedule %s waits for memory for task %s", name, t.ID)
 		default:
 			continue
 		}

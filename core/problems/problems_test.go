@@ -183,6 +183,13 @@ var incidents = []struct {
 		f.wait(time.Hour, "a has no free slot", api.Task{WaitingCause: core.CauseNoSlot})
 		f.Status.Tasks.Assigned, f.Members[0].Stress = 4, new(1000)
 	}},
+	{"memory-wait", "waits for memory", func(f *Facts) { // one problem for all that wait
+		f.wait(time.Hour, "needs 2G mem", api.Task{WaitingCause: core.CauseNoMemory})
+		f.wait(time.Hour, "needs 2G mem", api.Task{WaitingCause: core.CauseNoMemory})
+	}},
+	{"schedule-late", "waits for memory", func(f *Facts) {
+		f.wait(time.Hour, "needs 2G mem", api.Task{WaitingCause: core.CauseNoMemory, Schedule: new("s")})
+	}},
 	{"schedule-late", "no free slot", func(f *Facts) {
 		f.wait(time.Hour, "a has no free slot", api.Task{WaitingCause: core.CauseNoSlot, Schedule: new("s")})
 	}},

@@ -76,6 +76,7 @@ func (a *Agent) sendRunning(held runner.Held) {
 	r.Stopping, r.Ended = held.Stopping, fencesToWire(held.Ended)
 	r.Sending, r.Failed = fencesToWire(held.Sending), fencesToWire(held.Failed)
 	r.ShortOfMemory = fencesToWire(held.ShortOfMemory)
+	r.Memory = held.Memory
 	for _, b := range held.Begun {
 		since := b.Nanos
 		if since == 0 && b.At != core.Never {

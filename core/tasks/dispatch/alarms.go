@@ -90,7 +90,11 @@ func (m *Machine) assignReserve(now core.Instant, l *lane) bool {
 		p.passed, p.avoided = nil, nil // the preference below covers these
 	}
 	hosts := m.filter(func(h *host) bool {
-		return h.reserveAdmits(l.job, p.spec.Urgent) && m.against(p, h, only) == "" && h.spares(ledger.NeedOn(p.spec, h.row.Offer), nil)
+		need := ledger.NeedOn(p.spec, h.row.Offer)
+		if !p.alarm && !h.hasMemory(need, nil) {
+			return false
+		}
+		return h.reserveAdmits(l.job, p.spec.Urgent) && m.against(p, h, only) == "" && h.spares(need, nil)
 	})
 	hosts = prefer(hosts, func(h *host) bool { return now >= h.steady })
 	h := m.draw(prefer(hosts, func(h *host) bool { return !slices.Contains(p.tried, h.id) }))

@@ -17,7 +17,8 @@ const (
 
 // backOff returns how long a task that is queued again waits. The pause doubles with each failure,
 // and from the second loss in a row on, because the task may be what brings its members down. It
-// also doubles if a task with files is given back: a full disk stays so for a while.
+// also doubles if a task with files or needs is given back again and again: a full disk stays so for
+// a while, and the free memory of a machine may swing.
 func backOff(t *wire.Task, wall int64) time.Duration {
 	if t.NotBeforeNanos != 0 {
 		return delayLeft(t, wall)
@@ -41,7 +42,7 @@ func backOff(t *wire.Task, wall int64) time.Duration {
 		return min(lostMost, doubled(n-1))
 	case last.Result.GetUnstarted():
 		return 0
-	case bringsFiles(t.Spec):
+	case bringsFiles(t.Spec), len(last.Has) > 0 && last.Result == nil:
 		return min(RetryMost, doubled(inRow-1))
 	}
 	return RetryFirst

@@ -51,6 +51,9 @@
 // always leave too little for a big one. Then a member is kept for it (kept.go): it begins there
 // at the latest when all has ended that ran there then.
 //
+// Memory must also be really free, by what the machine reports (memory.go), unless the task would be
+// the only one there that reserves any. An attempt that does not fit after all is asked back.
+//
 // # Fair share
 //
 // A free slot goes to the user who has the fewest, and of that user's jobs to the one that has

@@ -69,7 +69,7 @@ type Candidate struct {
 // has it and waits (zero: none) it says why.
 func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) Explanation {
 	if g := m.grants[task]; g != nil && g.lacksMemory {
-		return Explanation{Waits: "its machine does not have that much memory left, until other tasks there end", Cause: core.CauseOther}
+		return Explanation{Waits: "its machine does not have that much memory left, until other tasks there end", Cause: core.CauseNoMemory}
 	}
 	t, waits := m.opt.Ledger().Task(task)
 	if waits = waits && t.Status == ledger.Queued; !waits {
@@ -116,7 +116,7 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 	}
 	if h == nil && spec.Urgent {
 		h = m.draw(m.filter(func(h *host) bool {
-			return h.reserveAdmits(nil, true) && m.against(p, h, only) == "" && h.spares(ledger.NeedOn(spec, h.row.Offer), nil)
+			return h.reserveAdmits(nil, true) && m.against(p, h, only) == "" && h.hasRoom(ledger.NeedOn(spec, h.row.Offer), nil)
 		}))
 	}
 	if h != nil {
@@ -221,7 +221,7 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 				short += "; " + pool.kept.host.name + " is kept for it, and begins nothing that would be in its way"
 			}
 		}
-		return short + m.aheadOf(t), core.CauseNoSlot
+		return short + m.aheadOf(t), m.shortageCause(p)
 	}
 	may, free, slots, last := 0, 0, 0, ""
 	objections := map[string][]string{}

@@ -334,7 +334,7 @@ func (m *Machine) held(now core.Instant, ev Held) {
 		m.noteFarewell(now, h, ev)
 	}
 	m.askBack(now, h, ev.Waiting)
-	m.excuse(now, h, ev.ShortOfMemory)
+	m.noteMemory(now, h, ev)
 	m.killStrays(h, m.resumeHeld(now, h, ev))
 }
 

@@ -37,6 +37,7 @@ type host struct {
 	wide      int          // slots that these take besides one each
 	extra     int          // slots of all these that are in addition to its own: alarms and urgent tasks
 	farewell  farewell
+	memory    memoryReport
 	speed     *estimate.Member
 	runs      []*grant  // its open grants, as they were made
 	frees     []float64 // see slotTimes; nil: not looked at
@@ -163,6 +164,9 @@ func (m *Machine) heard(now core.Instant, ev Heard) {
 		return
 	}
 	h.load, h.known = ev.Load, true
+	if now >= h.memory.expires {
+		h.memory = memoryReport{}
+	}
 	h.noteFitness(now)
 	h.speed.Report(now, ev.Load)
 	h.begin(now)

@@ -40,7 +40,13 @@ func (m *Machine) besideKept(k *kept, p *placement, need []*wire.Amount) bool {
 	if l := m.model.Length(p.key); l.Seconds > 0 && h.seconds(l) <= k.left {
 		return true
 	}
+	if k.takesKeptMemory(need) {
+		return false
+	}
 	slots := h.width(need) + h.width(k.need)
+	if h.width(k.need) == 1 && !h.hasRoom(k.need, nil) {
+		slots-- // the task whose end makes room will free a slot, too
+	}
 	own := need
 	need = slices.Concat(need, k.need)
 	for _, g := range h.runs {
@@ -109,7 +115,9 @@ func (m *Machine) keepRoom(now core.Instant, pool *pool) {
 func (m *Machine) deservesRoom(now core.Instant, l *lane) bool {
 	first := l.tasks.first()
 	switch {
-	case l.age.overtaken == 0 || now.Sub(first.since) < patienceOf(first.spec):
+	case l.age.overtaken == 0:
+		return false
+	case now.Sub(first.since) < patienceOf(first.spec) && !m.lacksOnlyFreeMemory(l):
 		return false
 	case m.awaitsEarlierRun(first.parent): // it would keep the key from the run that it waits for
 		return false

@@ -89,8 +89,10 @@ type (
 		Instance        core.Instance
 		Fences, Waiting []core.Fence
 		Begun           map[core.Fence]int64
-		// ShortOfMemory are those of Fences that wait until other attempts there have ended.
+		// ShortOfMemory are those of Fences for which the machine has too little memory left.
 		ShortOfMemory []core.Fence
+		// Memory is nil unless the machine has measured its memory lately.
+		Memory *wire.MemoryRoom
 		// Sending are those of Fences whose processes have ended, and whose results are being
 		// handed over. Ended are other attempts, whose ends the runner is reporting.
 		Sending, Ended []core.Fence

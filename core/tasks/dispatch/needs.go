@@ -57,7 +57,7 @@ func (m *Machine) fits(p *placement, h *host) bool {
 	if h.keptFrom(p) && !m.besideKept(&h.pool.kept, p, need) || m.withholds(h, need) {
 		return false
 	}
-	return len(need) == 0 || h.busy()+h.width(need) <= h.slots() && h.spares(need, nil)
+	return len(need) == 0 || h.busy()+h.width(need) <= h.slots() && h.hasRoom(need, nil)
 }
 
 // crowded says why a host that may run a task has no room for it now; empty if it has.
@@ -69,6 +69,8 @@ func (m *Machine) crowded(p *placement, h *host) string {
 		return ""
 	case short != "":
 		return short
+	case !h.hasMemory(ledger.NeedOn(p.spec, h.row.Offer), nil):
+		return h.memoryShortage()
 	case m.withholds(h, ledger.NeedOn(p.spec, h.row.Offer)):
 		return fmt.Sprintf("the pool %s has used up its share of the records, and gets such tasks one at a time", h.pool.name)
 	case width > 1:
@@ -79,7 +81,13 @@ func (m *Machine) crowded(p *placement, h *host) string {
 	return fmt.Sprintf("%d of %d slots taken", h.busy(), h.slots())
 }
 
-// spares says whether a host has so much left once these runs and plans have ended.
+// hasRoom reports whether a host has what a task needs once these runs and plans have ended, both by
+// its offer and by the memory that it reports.
+func (h *host) hasRoom(need []*wire.Amount, ended []holding) bool {
+	return h.spares(need, ended) && h.hasMemory(need, ended)
+}
+
+// spares says whether a host's offer has so much left once these runs and plans have ended.
 func (h *host) spares(need []*wire.Amount, ended []holding) bool {
 	for _, a := range need {
 		taken := h.ledger().TakenOf(h.id, a.Name)
@@ -108,7 +116,7 @@ func (m *Machine) roomIn(now core.Instant, h *host, need []*wire.Amount) float64
 	if free, lacking := m.slotTimes(now, h), h.busy()+h.width(need)-h.slots(); lacking > 0 && len(free) > 0 {
 		in = free[min(lacking, len(free))-1]
 	}
-	if h.spares(need, nil) {
+	if h.hasRoom(need, nil) {
 		return in
 	}
 	var all []holding
@@ -124,7 +132,7 @@ func (m *Machine) roomIn(now core.Instant, h *host, need []*wire.Amount) float64
 	}
 	slices.SortFunc(all, func(a, b holding) int { return cmp.Compare(a.left, b.left) })
 	for i, e := range all {
-		if h.spares(need, all[:i+1]) {
+		if h.hasRoom(need, all[:i+1]) {
 			return max(in, e.left)
 		}
 	}
@@ -154,7 +162,9 @@ func (m *Machine) needClass(spec *wire.Spec) (class string) {
 	for _, a := range spec.GetNeed() {
 		part := m.partOf(spec.Pool, a)
 		class += fmt.Sprintf("%s=%.0f\x00", a.Name, math.Ceil(part*needParts))
-		if part == 1 { // only workers may have that much, and their sizes are not compared
+		// Only workers may have more than all, and their sizes are not compared. Other programs
+		// may leave so little memory that small needs differ, too.
+		if part == 1 || a.Name == wire.Memory {
 			class += fmt.Sprint(bits.Len64(a.Amount-1), "\x00")
 		}
 	}

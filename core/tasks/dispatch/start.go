@@ -1,7 +1,6 @@
 package dispatch
 
 import (
-	"slices"
 	"time"
 
 	"hb/core"
@@ -95,20 +94,6 @@ func (m *Machine) countFrom(began core.Instant) core.Instant {
 		return began
 	}
 	return m.opt.CountFrom(began)
-}
-
-// excuse resets the start timeout of the attempts that wait for memory on a member, if the member has another
-// grant whose end can free memory. A drained member is asked to give the waiting attempts back.
-func (m *Machine) excuse(now core.Instant, h *host, short []core.Fence) {
-	if h.row.Drained {
-		m.askBack(now, h, short)
-	}
-	for _, g := range h.runs {
-		g.lacksMemory = slices.Contains(short, g.fence)
-		if g.lacksMemory && len(short) < len(h.runs) {
-			g.excused = now
-		}
-	}
 }
 
 // awaitsWorker reports whether an earlier leader made a grant, to a worker that has yet to report

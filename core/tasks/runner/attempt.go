@@ -70,8 +70,7 @@ type attempt struct {
 	lease    core.Instant // of an exclusive attempt: until when it may run
 	cause    cause
 
-	// waitedForMemory keeps the leader from asking for the attempt back while its intent is being written.
-	waitedForMemory bool
+	shortOfMemory bool // a measurement has shown too little memory for it
 
 	handsOver bool         // its results go to the members before it counts as ended
 	stopBy    core.Instant // if its cause is byStop: when the node will end

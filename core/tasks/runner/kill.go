@@ -18,7 +18,7 @@ func (m *Machine) killed(now core.Instant, k *wire.Kill) {
 		} else if !k.Unstarted {
 			m.kill(now, a, byKill)
 		} else if a.phase <= starting && a.cause == byItself {
-			m.giveBack(a, "it was asked back before it began")
+			m.giveBack(a, a.whyAskedBack())
 		}
 		return
 	}
@@ -35,12 +35,21 @@ func (m *Machine) killed(now core.Instant, k *wire.Kill) {
 	m.refuse(task, f, "it never came here")
 }
 
+// whyAskedBack returns the reason with which an attempt is given back on request.
+func (a *attempt) whyAskedBack() string {
+	if a.shortOfMemory {
+		return "too little memory was left to start it"
+	}
+	return "it was asked back before it began"
+}
+
 // parting gives back what has not started: this run of the node ends, what runs
 // goes on without it.
 func (m *Machine) parting() {
 	m.noteBegun()
 	for _, a := range slices.Clone(m.live) {
-		if (a.revocable() || a.isExec() && a.phase == waiting) && a.cause == byItself {
+		stuck := a.phase == waiting && (a.isExec() || a.shortOfMemory)
+		if (a.revocable() || stuck) && a.cause == byItself {
 			m.giveBack(a, "its member is started again")
 		}
 	}

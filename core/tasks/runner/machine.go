@@ -226,8 +226,10 @@ type (
 		// Sending are those of Fences whose results are being handed over. Ended are the other
 		// attempts, whose ends are being reported.
 		Sending, Ended []core.Fence
-		// ShortOfMemory are those of Fences that wait for other attempts to free memory.
+		// ShortOfMemory are those of Fences for which the machine has too little memory left.
 		ShortOfMemory []core.Fence
+		// Memory is nil unless the memory was measured lately.
+		Memory *wire.MemoryRoom
 		// Failed are those of Sending that have not succeeded.
 		Failed []core.Fence
 		// Stopping says that the runner takes no more grants.
@@ -403,7 +405,7 @@ func (m *Machine) answered(now core.Instant, a wire.RunnerAnswer) {
 	case *wire.FromRunner_Unbegun:
 		m.unbegun(core.Fence(a.Unbegun))
 	case *wire.FromRunner_Memory:
-		m.memory.take(now, a.Memory)
+		m.measured(now, a.Memory)
 	case *wire.FromRunner_Gone:
 		m.gone(now, core.Fence(a.Gone))
 	}
@@ -474,7 +476,7 @@ func (m *Machine) Next() core.Instant {
 	}
 	next := core.Earlier(m.heldAt(), m.leases.Due)
 	next = core.Earlier(next, core.Earlier(m.laterDue, m.endsDue))
-	return min(next, m.reportsDue, m.leaveExecsAt, m.memory.due())
+	return min(next, m.reportsDue, m.leaveExecsAt, m.memory.due)
 }
 
 func (m *Machine) put(e Effect) { m.effects = append(m.effects, e) }

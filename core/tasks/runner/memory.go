@@ -1,7 +1,8 @@
 package runner
 
 import (
-	"fmt"
+	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -10,44 +11,55 @@ import (
 )
 
 const (
-	// reportLife is how long a memory report stays valid for starting attempts.
+	// reportLife is how long a measurement of memory stays valid for starting attempts.
 	reportLife = time.Second
-	// memoryNoteGap is the least time between two notes that attempts wait for memory.
-	memoryNoteGap = time.Minute
+	// While no attempt waits, the pause between two measurements is measurePauseFactor times as long
+	// as the last one took, but at least reportLife and at most maxMeasurePause.
+	measurePauseFactor = 50
+	maxMeasurePause    = 15 * time.Second
+	// measureGrace is how long the leader still gets a measurement after the next one became due.
+	measureGrace = 3 * time.Second
 )
 
 // memory is what a Machine knows of the memory that is really left. The log grants all that the
 // machine has, although other programs use a part of it.
 type memory struct {
-	// report is the latest. It is nil if the driver measures nothing, and then no attempt waits.
-	report  *wire.MemoryReport
-	used    map[core.Fence]uint64 // by that report
-	expires core.Instant
-	asking  bool         // a query is unanswered
-	waiting bool         // an attempt waits for memory
-	quietTo core.Instant // the earliest time for the next note
+	measurable bool // the driver answers queries; otherwise no attempt waits
+	// room is the memory for all attempts that reserve some. It includes what they already use, so it
+	// does not change when one of them starts, grows or ends.
+	room       uint64
+	validUntil core.Instant // for starting attempts
+	toldUntil  core.Instant // for reports to the leader
+	refreshAt  core.Instant // when to measure again if no attempt waits
+	due        core.Instant // of the next query, or core.Never
+	asking     bool         // a query is unanswered
+	askedAt    core.Instant
 }
 
-// take records a report. An unsolicited report says only that the driver answers queries.
-func (mem *memory) take(now core.Instant, r *wire.MemoryReport) {
-	mem.report = r
-	mem.used = map[core.Fence]uint64{}
-	for i, f := range r.Fences {
-		mem.used[core.Fence(f)] = r.UsedBytes[i]
-	}
-	mem.expires = now
-	if mem.asking {
-		mem.expires = now.Add(reportLife)
+// measured takes the driver's report. An unsolicited report says only that the driver answers queries.
+func (m *Machine) measured(now core.Instant, r *wire.MemoryReport) {
+	mem := &m.memory
+	mem.measurable = true
+	if !mem.asking {
+		return
 	}
 	mem.asking = false
-}
-
-// due returns when the next query must be sent.
-func (mem *memory) due() core.Instant {
-	if mem.waiting && !mem.asking {
-		return mem.expires
+	mem.room = r.AvailableBytes
+	for i, f := range r.Fences {
+		if a, ok := m.find(core.Fence(f)); ok {
+			mem.room += min(r.UsedBytes[i], a.reserved())
+		}
 	}
-	return core.Never
+	if now >= mem.toldUntil {
+		m.changed() // until it hears this, the leader has only an estimate
+	}
+	pause := min(max(reportLife, measurePauseFactor*now.Sub(mem.askedAt)), maxMeasurePause)
+	// An attempt that arrives later gets a measurement of its own.
+	if slices.ContainsFunc(m.live, func(a *attempt) bool { return a.wantsMemory(now) }) {
+		mem.validUntil = now.Add(reportLife)
+	}
+	mem.refreshAt = now.Add(pause)
+	mem.toldUntil = mem.refreshAt.Add(measureGrace)
 }
 
 // reserved returns how many bytes of memory an attempt was granted.
@@ -60,87 +72,113 @@ func (a *attempt) reserved() uint64 {
 	return 0
 }
 
-// holdsMemory reports whether an attempt has reserved memory, and may be running.
+// holdsMemory reports whether an attempt has reserved memory, and is running or about to start.
 func (a *attempt) holdsMemory() bool {
-	return a.phase >= handed && a.phase <= adopting && a.reserved() > 0
+	active := a.phase >= intending && a.phase <= adopting
+	return active && a.reserved() > 0
 }
 
 // wantsMemory reports whether an attempt could start, if the memory that it has reserved is left.
 // Alarms and hb exec wait for no other task.
 func (a *attempt) wantsMemory(now core.Instant) bool {
-	urgent := a.reserve || a.isExec()
-	unstarted := a.phase < handed && a.reserved() > 0
-	return unstarted && !urgent && a.mayBegin(now)
-}
-
-// lacksMemory reports whether an attempt must wait for memory, or for a report of it.
-//
-// A small attempt may overtake a larger waiting attempt, but only while older attempts block the larger
-// attempt. So a series of small attempts cannot starve it.
-func (m *Machine) lacksMemory(now core.Instant, a *attempt) bool {
-	if m.memory.report == nil || !a.wantsMemory(now) {
+	if a.reserve || a.isExec() {
 		return false
 	}
-	if m.opt.Features != nil && m.opt.Features() < core.FeaturesMemoryWait {
+	unstarted := a.phase == waiting && a.reserved() > 0
+	return unstarted && a.mayBegin(now)
+}
+
+// clusterHas reports whether the cluster has reached a feature level.
+func (m *Machine) clusterHas(level core.Features) bool {
+	return m.opt.Features == nil || m.opt.Features() >= level
+}
+
+// lacksMemory reports whether an attempt cannot start for lack of memory, or of a valid measurement.
+func (m *Machine) lacksMemory(now core.Instant, a *attempt) bool {
+	if !m.memory.measurable || !a.wantsMemory(now) {
+		return false
+	}
+	if !m.clusterHas(core.FeaturesMemoryWait) {
 		return false // an older leader would call this machine unfit
 	}
 	if !slices.ContainsFunc(m.live, (*attempt).holdsMemory) {
 		return false
 	}
-	if now >= m.memory.expires || !m.fitsBeside(a, m.live) {
+	if now >= m.memory.validUntil || !m.fitsBeside(a, m.live) {
 		return true
 	}
-	i := slices.IndexFunc(m.live, func(b *attempt) bool { return b.wantsMemory(now) })
-	first := m.live[i]
-	return !m.fitsBeside(first, m.live) && m.fitsBeside(first, m.live[:i])
+	return !m.clusterHas(core.FeaturesMemoryRoom) && m.oldestIsStarved(now)
+}
+
+// oldestIsStarved reports whether the oldest waiting attempt lacks memory only because younger
+// attempts have overtaken it. That matters under a leader of hb 0.10, which lets attempts wait here.
+func (m *Machine) oldestIsStarved(now core.Instant) bool {
+	i := slices.IndexFunc(m.live, func(a *attempt) bool { return a.wantsMemory(now) })
+	oldest := m.live[i]
+	return !m.fitsBeside(oldest, m.live) && m.fitsBeside(oldest, m.live[:i])
 }
 
 // fitsBeside reports whether there would be enough memory for a if only the attempts in others remained, and
 // each used its full reservation.
 func (m *Machine) fitsBeside(a *attempt, others []*attempt) bool {
-	room := m.memory.report.AvailableBytes
-	for _, b := range m.live {
-		if b.holdsMemory() {
-			room += min(m.memory.used[b.fence], b.reserved())
-		}
-	}
 	var taken uint64
 	for _, b := range others {
 		if b.holdsMemory() {
 			taken += b.reserved()
 		}
 	}
-	return taken == 0 || taken+a.reserved() <= room
+	return taken == 0 || taken+a.reserved() <= m.memory.room
 }
 
-// watchMemory asks for a report if an attempt waits, and the last one is out of date.
+// watchMemory marks the attempts that do not fit, and has the memory measured while any attempt reserves some.
 func (m *Machine) watchMemory(now core.Instant) {
 	mem := &m.memory
-	i := slices.IndexFunc(m.live, func(a *attempt) bool { return m.lacksMemory(now, a) })
-	mem.waiting = i >= 0
-	if !mem.waiting || mem.asking {
+	mem.due = core.Never
+	if !mem.measurable || mem.asking {
 		return
 	}
-	query := new(wire.MemoryQuery)
-	measured := 0
 	for _, a := range m.live {
-		query.EnoughBytes += a.reserved()
-		if !a.holdsMemory() {
+		if a.phase > adopting || a.reserved() == 0 {
 			continue
 		}
-		query.Fences = append(query.Fences, uint64(a.fence))
-		if _, ok := mem.used[a.fence]; ok {
-			measured++
+		mem.due = min(mem.due, mem.refreshAt)
+		if !m.lacksMemory(now, a) {
+			continue
+		}
+		mem.due = mem.validUntil
+		if now < mem.validUntil && !a.shortOfMemory {
+			a.shortOfMemory = true
+			m.changed()
 		}
 	}
-	someEnded := measured < len(mem.used)
-	switch {
-	case now >= mem.expires || someEnded:
-		mem.asking = true
-		m.order(&wire.ToRunner_Measure{Measure: query})
-	case now >= mem.quietTo:
-		mem.quietTo = now.Add(memoryNoteGap)
-		need := &wire.Amount{Name: wire.Memory, Amount: m.live[i].reserved()}
-		m.put(Note{Text: fmt.Sprintf("task %v waits for other tasks to end: this machine does not have %s of memory left", m.live[i].task, need.Quantity())})
+	if now >= mem.due {
+		m.queryMemory(now)
 	}
+}
+
+func (m *Machine) queryMemory(now core.Instant) {
+	query := &wire.MemoryQuery{EnoughBytes: cmp.Or(m.amountOf(wire.Memory), math.MaxUint64)}
+	for _, a := range m.live {
+		if a.holdsMemory() {
+			query.Fences = append(query.Fences, uint64(a.fence))
+		}
+	}
+	m.memory.asking = true
+	m.memory.askedAt = now
+	m.memory.due = core.Never
+	m.order(&wire.ToRunner_Measure{Measure: query})
+}
+
+// memoryRoom returns the figures for the leader, or nil if there is no recent measurement.
+func (m *Machine) memoryRoom(now core.Instant) *wire.MemoryRoom {
+	if now >= m.memory.toldUntil {
+		return nil
+	}
+	room := &wire.MemoryRoom{TotalBytes: m.memory.room}
+	for _, a := range m.live {
+		if a.phase <= adopting {
+			room.ReservedBytes += a.reserved()
+		}
+	}
+	return room
 }

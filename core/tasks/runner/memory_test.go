@@ -63,6 +63,7 @@ func TestReservedMemoryCountsOnceWhetherItIsUsedOrNot(t *testing.T) {
 		b.used[1] = used
 		for n := range 4 {
 			b.carry(b.needy(n+1, 100))
+			b.carry(b.after(2 * time.Second))
 		}
 		b.carry(b.grant(5))
 		b.wantStarted(1, 2, 5)
@@ -104,8 +105,9 @@ func TestMemoryIsMeasuredAgain(t *testing.T) {
 	b.wantStarted(1, 2)
 }
 
-func TestSmallAttemptsDoNotKeepALargeOneWaiting(t *testing.T) {
+func TestSmallAttemptsDoNotKeepALargeOneWaitingUnderAnOlderLeader(t *testing.T) {
 	b := newMemoryBench(t, 100)
+	b.Machine.opt.Features = func() core.Features { return 13 }
 	b.carry(b.needy(1, 20))
 	b.carry(b.needy(2, 100))
 	b.carry(b.needy(3, 20))
@@ -123,4 +125,59 @@ func TestNoAttemptWaitsForMemoryWhileAnOlderMemberCanLead(t *testing.T) {
 	b.carry(b.needy(1, 100))
 	b.carry(b.needy(2, 100))
 	b.wantStarted(1, 2)
+}
+
+func TestTheLeaderLearnsOfMoreRoomAlthoughNothingWaitsHere(t *testing.T) {
+	b := newMemoryBench(t, 150)
+	b.used[1] = 40
+	b.carry(b.needy(1, 100))
+	for _, left := range []uint64{150, 900} {
+		b.left = left
+		b.carry(b.after(time.Second))
+		b.carry(b.after(time.Second))
+		if got := b.told.Memory; got.GetTotalBytes() != left || got.GetReservedBytes() != 100 {
+			t.Errorf("told %v, want a room of %d with 100 reserved", got, left)
+		}
+	}
+}
+
+func TestAOnceAttemptThatLackedMemoryStaysRefusedAfterAPowerCut(t *testing.T) {
+	for _, askedBack := range []bool{true, false} {
+		b := newMemoryBench(t, 150)
+		b.carry(b.needy(1, 100))
+		g := grant(2, 1, 2)
+		g.Instance = 1
+		g.Spec.Once = true
+		g.Has = []*wire.Share{{Name: wire.Memory, Amount: 100}}
+		b.carry(b.do(Granted{Grant: g}))
+		if askedBack {
+			b.do(Killed{&wire.Kill{Task: g.Task, Fence: g.Fence, Unstarted: true}})
+			b.want("refuse 2;")
+		}
+		b.restart()
+		b.end(1)
+		b.do(Granted{Grant: g})
+		b.want("refuse 2;")
+		b.wantStarted(1)
+	}
+}
+
+func TestANewAttemptDoesNotStartByAMeasurementForTheLeader(t *testing.T) {
+	b := newMemoryBench(t, 1000)
+	b.carry(b.needy(1, 100))
+	b.carry(b.after(5 * time.Second))
+	b.left = 150
+	b.carry(b.needy(2, 100))
+	b.wantStarted(1)
+}
+
+func TestANodeThatRestartsGivesBackWhatWaitsForMemory(t *testing.T) {
+	b := newMemoryBench(t, 150)
+	b.carry(b.needy(1, 100))
+	g := grant(2, 1, 2)
+	g.Spec.Once = true
+	g.Has = []*wire.Share{{Name: wire.Memory, Amount: 100}}
+	b.carry(b.do(Granted{Grant: g}))
+	b.do(Parting{})
+	b.want("refuse 2;")
 }

@@ -128,12 +128,15 @@ func (m *Machine) sayHeld(now core.Instant) {
 	if now < m.heldAt() {
 		return
 	}
-	held := Held{Fences: m.Fences()}
+	held := Held{Fences: m.Fences(), Memory: m.memoryRoom(now)}
 	for _, a := range m.live {
 		switch {
-		case m.lacksMemory(now, a), a.phase == intending && a.waitedForMemory && !m.diskStuck(now):
-			a.waitedForMemory = true
+		case a.phase == waiting && a.shortOfMemory:
 			held.ShortOfMemory = append(held.ShortOfMemory, a.fence)
+		case m.lacksMemory(now, a):
+			// It waits only for a measurement.
+		case a.phase == intending && a.shortOfMemory:
+			// It has found memory after all, and is about to start.
 		case a.revocable() && !m.prepares(a):
 			held.Waiting = append(held.Waiting, a.fence)
 		case a.phase == running:

@@ -9,6 +9,6 @@ var transferBugs = []bug{
 		"w.size = min(w.size, size)", "_ = size",
 		"netutil/window.TestSendersDoNotTakeEachOtherForRivals"),
 	plant("memory: unused reservations count as free", "core/tasks/runner/memory.go",
-		"taken += b.reserved()", "taken += m.memory.used[b.fence]",
+		"taken += b.reserved()", "taken++",
 		"core/tasks/runner.TestReservedMemoryCountsOnceWhetherItIsUsedOrNot"),
 }

@@ -19,8 +19,8 @@ var userBugs = []bug{
 	}}}, "TestNothingStarvesBehindALongList"},
 	{mutant{"a user's wide task gets no member kept", []change{{
 		"core/tasks/dispatch/kept.go",
-		"now.Sub(first.since) < patienceOf(first.spec):",
-		"now.Sub(first.since) < 100*patienceOf(first.spec):",
+		"now.Sub(first.since) < patienceOf(first.spec) &&",
+		"now.Sub(first.since) < 100*patienceOf(first.spec) &&",
 	}}}, "TestNothingStarvesBehindALongList"},
 	{mutant{"a user with more slots never gets a key", []change{{
 		"core/tasks/dispatch/aging.go",
