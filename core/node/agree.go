@@ -180,7 +180,7 @@ func (n *Node) withoutSpared(silent []member.Row) []member.Row {
 		if refused { // it may have been killed before it could answer a node that has just thawed
 			answered = n.presence.LastDatagram(row.ID)
 		}
-		if !tracker.Spares(n.now, answered, refused) {
+		if !tracker.Spares(n.now, answered, row.Since, refused) {
 			return false
 		}
 		if ping {

@@ -185,7 +185,7 @@ func TestEveryCommandIsTakenFromThoseOnlyWhoHaveTheRight(t *testing.T) {
 	table := map[string]string{
 		"members": "submit cancel delete_task note drain set_voters set_vote forget set_schedule drop_schedule pause_schedule change_schedules create_token revoke_token admit rotate_key wrap_key set_value change_state_machine deed move_address unpause move_lock",
 		"signers": "certify entrust",
-		"nobody":  "member_up member_down assign finish requeue resume_attempt expire set_health raise_features fire recertify offer release acquire_lock release_lock want_lock set_lock_ready report_copies",
+		"nobody":  "member_up member_down assign finish requeue resume_attempt expire set_health await_workers raise_features fire recertify offer release acquire_lock release_lock want_lock set_lock_ready report_copies",
 	}
 	s := crowded(t)
 	for kind, c := range bodies(t, &wire.Command{}) {

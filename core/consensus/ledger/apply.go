@@ -94,6 +94,8 @@ func (s *State) apply(o *Outcome) {
 		o.Verdict = moveAddress(s, o, b.MoveAddress)
 	case *wire.Command_ReportCopies:
 		o.Verdict = reportCopies(s, b.ReportCopies)
+	case *wire.Command_AwaitWorkers:
+		o.Verdict = s.directory.AwaitWorkers(s.context(o), b.AwaitWorkers)
 	case *wire.Command_SetHealth:
 		events, verdict := s.directory.SetHealth(s.context(o), b.SetHealth)
 		o.Verdict = verdict

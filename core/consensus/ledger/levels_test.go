@@ -126,6 +126,9 @@ func TestTheLevelsOfMembers(t *testing.T) {
 		offer.GetOffer().Has = []*wire.Amount{{Amount: 1}}
 		return !b.accepts(offer)
 	})
+	beginsAt(t, 14, "the leader lists the workers that it waits for", func(b *book) bool {
+		return b.accepts(&wire.Command{Body: &wire.Command_AwaitWorkers{AwaitWorkers: &wire.AwaitedWorkers{}}})
+	})
 	beginsAt(t, 11, "members report copies", func(b *book) bool {
 		return b.accepts(&wire.Command{Body: &wire.Command_ReportCopies{ReportCopies: &wire.CopyReport{Node: 1}}})
 	})

@@ -6,9 +6,12 @@
 //
 // Every node runs a [Tracker], because any voter may be elected. An ordinary election is no outage,
 // so it neither delays the verdict on the former leader nor renews the allowance.
+//
+// One silence gets one allowance. Further outages only suspend it, and only for a bounded time.
 package repair
 
 import (
+	"sort"
 	"time"
 
 	"hb/core"
@@ -24,11 +27,15 @@ const (
 	// An outage shorter than sureOutage may be a slow election. Such outages restart a wait only
 	// once, so that a series of them cannot spare a dead member for ever.
 	sureOutage = 2 * time.Second
-	// Two short outages count as one if the time between them is below briefLeader, which is about an
-	// election timeout.
+	// A short outage continues the one before it if the time between them is below briefLeader, which is
+	// about an election timeout.
 	briefLeader = 850 * time.Millisecond
 	// mergeInterval is the least time between two such merges, so that the allowance can run out.
 	mergeInterval = 15 * time.Second
+	// MaxSuspension is for how long further outages suspend a wait in all, not counting the longest of them.
+	MaxSuspension = 30 * time.Second
+	// keepSure is how many sure outages are remembered. So many outlast every wait.
+	keepSure = 96
 	// keepShort is how many short outages are remembered.
 	keepShort = 16
 	// refuteTime is how long a member that is heard again may need to refute its death.
@@ -37,11 +44,16 @@ const (
 	pingInterval = 500 * time.Millisecond
 )
 
+// An outage is a time without a leader.
+type outage struct {
+	end    core.Instant
+	length time.Duration // 0 if it began before the node's start
+}
+
 // A Tracker notices when a node has a leader again. The zero value is ready for use.
 type Tracker struct {
 	led        core.Instant   // when the node last had a leader, or 0
-	repaired   core.Instant   // when the last sure outage ended, or 0
-	outage     time.Duration  // how long that had lasted; 0 if it began before the node's start
+	sure       []outage       // the latest sure outages, oldest first
 	short      []core.Instant // when the later, short outages ended
 	dropped    core.Instant   // the last of those that was forgotten
 	mergeAfter core.Instant   // when two of them may next count as one
@@ -60,11 +72,19 @@ func (t *Tracker) HasLeader(now core.Instant) {
 	}
 	switch {
 	case t.led == 0:
-		t.repaired = now
+		t.sure = []outage{{end: now}}
 	case gap >= sureOutage:
-		t.repaired = now
-		t.outage = gap
+		if len(t.sure) == keepSure {
+			t.sure = t.sure[1:]
+		}
+		t.sure = append(t.sure, outage{end: now, length: gap})
 		t.short = nil
+	case gap >= minOutage && t.Outage() > 0 && t.led.Sub(t.Repaired()) < briefLeader && now >= t.mergeAfter:
+		// The last sure outage only seemed to end when this node thawed.
+		last := &t.sure[len(t.sure)-1]
+		last.length += now.Sub(last.end)
+		last.end = now
+		t.mergeAfter = now.Add(mergeInterval)
 	case gap >= minOutage:
 		if len(t.short) == keepShort {
 			t.dropped = t.short[0]
@@ -75,17 +95,29 @@ func (t *Tracker) HasLeader(now core.Instant) {
 	t.led = now
 }
 
+// last returns the last sure outage, or the zero value.
+func (t *Tracker) last() outage {
+	if len(t.sure) == 0 {
+		return outage{}
+	}
+	return t.sure[len(t.sure)-1]
+}
+
 // Repaired returns when the last sure outage ended.
-func (t *Tracker) Repaired() core.Instant { return t.repaired }
+func (t *Tracker) Repaired() core.Instant { return t.last().end }
 
 // Outage returns how long that outage lasted, or 0 if it began before the node's start.
-func (t *Tracker) Outage() time.Duration { return t.outage }
+func (t *Tracker) Outage() time.Duration { return t.last().length }
 
 // CountFrom returns from when a leader counts a wait for another machine that began at an instant.
-// That is later if the leader has had an outage since.
+// The leader's first outage since then restarts the wait, and further ones suspend it.
 func (t *Tracker) CountFrom(began core.Instant) core.Instant {
-	if began < max(t.repaired, t.dropped) {
-		return max(began, t.repaired)
+	if began < t.Repaired() {
+		first := sort.Search(len(t.sure), func(i int) bool { return t.sure[i].end > began })
+		return t.sure[first].end.Add(suspension(t.sure[first:]))
+	}
+	if began < t.dropped {
+		return began
 	}
 	for _, ended := range t.short {
 		if ended > began {
@@ -95,13 +127,30 @@ func (t *Tracker) CountFrom(began core.Instant) core.Instant {
 	return began
 }
 
+// suspension returns for how long the outages after the first suspend a wait.
+func suspension(outages []outage) time.Duration {
+	var sum, longest time.Duration
+	for i := 1; i < len(outages); i++ {
+		// A node still trusts its leader for a moment after the majority has gone.
+		length := min(outages[i].length+briefLeader, outages[i].end.Sub(outages[i-1].end))
+		sum += length
+		longest = max(longest, length)
+	}
+	return min(sum, longest+MaxSuspension)
+}
+
 // Spares reports whether a silent member must stay up for now. Heard is when it last answered
-// this node, or 0. Refused means that the member's machine refuses connections.
-func (t *Tracker) Spares(now, heard core.Instant, refused bool) bool {
+// this node, or 0, and accused is when the detector last changed its status. Refused means that the
+// member's machine refuses connections.
+func (t *Tracker) Spares(now, heard, accused core.Instant, refused bool) bool {
 	// A member that was heard as an outage ended has failed since, and gets no allowance.
 	silent := heard.Add(minOutage)
+	if silent < t.Repaired() {
+		// A healthy member may not have been pinged for long, and older outages were no part of its silence.
+		silent = max(silent, min(accused.Add(-Allowance), t.Repaired()-1))
+	}
 	if from := t.CountFrom(silent); from > silent {
-		killed := refused && from != t.repaired // that may be what has caused a short outage
+		killed := refused && from > t.Repaired() // that may be what has caused a short outage
 		return !killed && now < from.Add(Allowance)
 	}
 	recently := now.Add(-Allowance)

@@ -39,25 +39,62 @@ func TestWhoIsSpared(t *testing.T) {
 		var n node
 		n.run(time.Hour, time.Minute)
 		n.run(test.outage, test.led)
-		if got := n.Spares(n.now, n.now.Add(-test.silent), test.refused); got != test.want {
+		if got := n.Spares(n.now, n.now.Add(-test.silent), 0, test.refused); got != test.want {
 			t.Errorf("%s: spared is %t, want %t", test.name, got, test.want)
 		}
 	}
 }
 
-func TestOnlyAnotherOutageRenewsTheAllowance(t *testing.T) {
+func TestSlowElectionsDoNotRenewTheAllowance(t *testing.T) {
 	var n node
 	n.run(time.Hour, time.Minute)
 	heard := n.now
 	n.run(20*time.Second, time.Second)
 	n.run(1500*time.Millisecond, time.Second)
 	n.run(1500*time.Millisecond, time.Second)
-	if n.Spares(n.now, heard, false) {
+	if n.Spares(n.now, heard, heard, false) {
 		t.Error("a member is spared after two slow elections, want the allowance over")
 	}
-	n.run(5*time.Second, 3*time.Second)
-	if !n.Spares(n.now, heard, false) {
-		t.Error("a member is not spared after a second outage, want a new allowance")
+}
+
+func TestFurtherOutagesOnlySuspendTheAllowance(t *testing.T) {
+	var n node
+	n.run(time.Hour, time.Minute)
+	heard := n.now
+	n.run(5*time.Second, 2*time.Second)
+	n.run(time.Hour, time.Second)
+	if !n.Spares(n.now, heard, heard, false) {
+		t.Error("a member is not spared after 3 s with a leader")
+	}
+	n.run(5*time.Second, 4*time.Second)
+	if n.Spares(n.now, heard, heard, false) {
+		t.Error("a member is spared after 7 s with a leader")
+	}
+}
+
+func TestEndlessOutagesEndEveryWait(t *testing.T) {
+	for _, led := range []time.Duration{100 * time.Millisecond, time.Second, 4 * time.Second} {
+		var n node
+		n.run(time.Hour, time.Minute)
+		heard := n.now
+		for range 300 {
+			n.run(3*time.Second, led)
+			// hb-guarantees(7): the first outage, the longest further one, and 36 seconds.
+			if silence := n.now.Sub(heard); silence > 42*time.Second && n.Spares(n.now, heard, heard, false) {
+				t.Fatalf("with leaders that last %v, a dead member is spared after %v", led, silence)
+			}
+		}
+	}
+}
+
+func TestAMemberThatWasNeverPingedIsSparedAfterALaterOutage(t *testing.T) {
+	var n node
+	n.run(time.Hour, time.Minute)
+	n.run(time.Minute, 10*time.Second)
+	accused := n.now.Add(2 * time.Second)
+	n.run(time.Minute, 4*time.Second)
+	if !n.Spares(n.now, 0, accused, false) {
+		t.Error("the member is not spared")
 	}
 }
 
@@ -67,7 +104,7 @@ func TestAFreezeAndTheElectionAfterItAreOneOutage(t *testing.T) {
 	heard := n.now
 	n.run(1800*time.Millisecond, 700*time.Millisecond)
 	n.run(1800*time.Millisecond, 3*time.Second)
-	if !n.Spares(n.now, heard, false) {
+	if !n.Spares(n.now, heard, heard, false) {
 		t.Error("a member is not spared three seconds after the election")
 	}
 }
@@ -79,9 +116,24 @@ func TestEndlessSlowElectionsSpareNobodyForEver(t *testing.T) {
 	// hb-guarantees(7): no doubt about a member lasts longer than 15 seconds.
 	for n.now.Sub(heard) < 15*time.Second {
 		n.run(1200*time.Millisecond, 700*time.Millisecond)
-		if !n.Spares(n.now, heard, false) {
+		if !n.Spares(n.now, heard, heard, false) {
 			return
 		}
 	}
 	t.Errorf("a dead member is still spared after %v", n.now.Sub(heard))
+}
+
+func TestTheAllowanceStartsWithTheMajorityAndNotWithTheThaw(t *testing.T) {
+	var n node
+	n.run(time.Hour, time.Minute)
+	heard := n.now
+	n.run(6*time.Second, 600*time.Millisecond) // it trusts a leader that is still frozen
+	n.run(1500*time.Millisecond, 3*time.Second)
+	if !n.Spares(n.now, heard, heard, false) {
+		t.Error("a member is not spared 3 s after the election")
+	}
+	n.run(0, 2*time.Second)
+	if n.Spares(n.now, heard, heard, false) {
+		t.Error("a member is spared 5 s after the election")
+	}
 }

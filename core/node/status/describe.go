@@ -44,6 +44,8 @@ func (p *Part) commandText(c *wire.Command) string {
 		return verb + p.view.Name(core.NodeID(b.Drain.Node))
 	case *wire.Command_SetHealth:
 		return fmt.Sprintf("health: %d broken links, %d impaired members", len(b.SetHealth.GetLinks()), len(b.SetHealth.GetMembers()))
+	case *wire.Command_AwaitWorkers:
+		return fmt.Sprintf("workers that have yet to find the leader: %d", len(b.AwaitWorkers.GetWorkers()))
 	case *wire.Command_Unpause:
 		return "resume the cluster"
 	case *wire.Command_ReportCopies:

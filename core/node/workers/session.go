@@ -25,10 +25,12 @@ const (
 	suspectAfter = downAfter / 2
 	// findLeader is how long workers have to find a new leader.
 	findLeader = 30 * time.Second
-	// reconnectLimit is how long a new leader waits at most while workers keep arriving.
+	// reconnectLimit is how long a silent worker stays up at most while others keep arriving, or leaders keep changing.
 	reconnectLimit = 2 * time.Minute
 	// checkInterval is how often the leader looks for silent workers.
 	checkInterval = time.Second
+	// maxDownAtOnce is how many workers one command calls down, because every member applies it in one step.
+	maxDownAtOnce = 256
 	// stressStep is the change of stress, in permille, that the dispatcher hears of at once.
 	stressStep = 200
 )
@@ -121,6 +123,7 @@ func (p *Part) update(s *session, h *wire.WorkerHello) {
 		p.arrived = p.view.Now() // it had to find this leader a second time
 	}
 	s.heard, s.load, s.goodbye = p.view.Now(), h.Load.Load(), ""
+	p.awaited.end(s.id)
 	if h.Goodbye == ledger.Shutdown || h.Goodbye == ledger.Restart || h.Goodbye == directory.Left {
 		s.goodbye = h.Goodbye
 	}
@@ -268,26 +271,50 @@ func (p *Part) suspectSilent() {
 // the others then says little, since they may be queued behind these at a gateway or a handshake.
 func (p *Part) reconnecting() bool {
 	now := p.view.Now()
-	return now.Sub(p.arrived) < downAfter && now.Sub(p.led) < reconnectLimit
+	return now.Sub(p.arrived) < downAfter && now.Sub(p.resumed) < reconnectLimit
+}
+
+// isOverdue reports whether a worker has been silent for too long.
+func (p *Part) isOverdue(id core.NodeID) bool {
+	w, unheard := p.awaited.waits[id]
+	if !unheard {
+		w.led = p.Silence(id)
+		w.total = w.led
+	}
+	limit := findLeader
+	// A worker sends its profile once it follows this leader. Until then it may have to connect again.
+	if s := p.sessions[id]; s != nil && s.began != 0 && (s.profile != nil || p.view.Now().Sub(p.resumed) >= findLeader) {
+		limit = downAfter
+	}
+	if w.total >= reconnectLimit {
+		return true
+	}
+	if p.reconnecting() {
+		return false
+	}
+	return w.led >= limit+cluster.TimeoutTrips*p.view.Overload.Slack()
 }
 
 // proposeSilent proposes that the workers which have been silent for too long are down.
 func (p *Part) proposeSilent() {
-	if p.reconnecting() {
-		return
-	}
 	down := &wire.MemberDown{Reason: ledger.Crash}
 	for _, m := range p.view.Ledger().Directory().Workers() {
-		id, limit := core.NodeID(m.Row.Id), findLeader
-		// A worker sends its profile once it follows this leader. Until then it may have to connect again.
-		if s := p.sessions[id]; s != nil && s.began != 0 && (s.profile != nil || p.view.Now().Sub(p.led) >= findLeader) {
-			limit = downAfter
-		}
-		if m.State == directory.Up && p.Silence(id) >= limit+cluster.TimeoutTrips*p.view.Overload.Slack() {
+		if m.State == directory.Up && p.isOverdue(core.NodeID(m.Row.Id)) {
 			down.Ids, down.Instances = append(down.Ids, m.Row.Id), append(down.Instances, m.Row.Instance)
 		}
 	}
-	if len(down.Ids) > 0 {
-		p.commit.Decide(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: down}}, nil)
+	if len(down.Ids) == 0 {
+		return
 	}
+	var proposeRest func(commit.Result)
+	if len(down.Ids) > maxDownAtOnce {
+		down.Ids = down.Ids[:maxDownAtOnce]
+		down.Instances = down.Instances[:maxDownAtOnce]
+		proposeRest = func(r commit.Result) {
+			if r.Verdict == nil {
+				p.proposeSilent()
+			}
+		}
+	}
+	p.commit.Decide(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: down}}, proposeRest)
 }

@@ -65,7 +65,9 @@ type Part struct {
 	sessions map[core.NodeID]*session
 	changed  []core.NodeID // workers whose rows have changed in this step
 	led      core.Instant
-	arrived  core.Instant // when a worker of an earlier leader last found this one
+	resumed  core.Instant // when it began to lead, or last went on after a long stall
+	arrived  core.Instant // when it began to lead, or a worker of an earlier leader last found it
+	awaited  awaited
 	due      core.Instant // when to look for silent workers
 	roster   roster
 }
@@ -80,7 +82,14 @@ func New(env part.Env, host Host) *Part {
 }
 
 // Led starts the time that workers have to find this leader.
-func (p *Part) Led() { p.led, p.due, p.roster = p.view.Now(), core.Never, roster{} }
+func (p *Part) Led() {
+	p.led = p.view.Now()
+	p.resumed = p.led
+	p.arrived = p.led
+	p.due = core.Never
+	p.roster = roster{}
+	p.beginWaits()
+}
 
 // Deposed sends the workers to the next leader.
 func (p *Part) Deposed() {
@@ -88,6 +97,7 @@ func (p *Part) Deposed() {
 		p.redirect(Peer{ID: id, Key: p.keys[id]})
 	}
 	clear(p.sessions)
+	p.awaited = awaited{}
 	p.due = core.Never
 }
 
@@ -152,12 +162,14 @@ func (p *Part) Advance() {
 		p.due = core.Never
 	} else if p.due == core.Never || now >= p.due {
 		if p.due != core.Never && now.Sub(p.due) > downAfter/2 {
-			p.led = now // this node has stood still, so silence says nothing
+			p.resumed = now // the workers have given this leader up, and must find it again
 		}
 		p.due = now.Add(checkInterval)
+		p.countWaits()
 		p.suspectSilent()
 		p.proposeSilent()
 	}
+	p.recordWaits()
 }
 
 // Next returns when Advance must be called.

@@ -125,7 +125,8 @@ func (m *Machine) checkExecStart(now core.Instant, h *host, g *grant) {
 // time to report.
 func (m *Machine) downUntil(now core.Instant, h *host, d time.Duration) core.Instant {
 	down := max(time.Duration(m.opt.Wall()-h.row.SinceNanos), now.Sub(max(m.led, h.gone)))
-	return max(now.Add(d-down), m.led.Add(returnGrace))
+	end := now.Add(d - down)
+	return max(end, m.renewedAt(end).Add(returnGrace))
 }
 
 // endStalledExecs ends the elements that wait for their turn while silent machines hold all places of

@@ -29,7 +29,7 @@ type farewell struct {
 // graceEnd returns when the processes of a grant are gone at the latest, if they were in their
 // grace period when their member went down. Otherwise it returns 0. A member that reports the
 // end of the attempt closes the grant earlier.
-func (m *Machine) graceEnd(g *grant) core.Instant {
+func (m *Machine) graceEnd(now core.Instant, g *grant) core.Instant {
 	h := m.byID[g.node]
 	t, open := m.opt.Ledger().OpenGrant(g.fence)
 	if h == nil || h.state != directory.Down || !open || g.leased() { // an attempt is killed when its lease expires
@@ -50,7 +50,7 @@ func (m *Machine) graceEnd(g *grant) core.Instant {
 	case grace == 0:
 		grace = ledger.DefaultGrace
 	}
-	return max(m.led, h.gone).Add(grace + graceMargin)
+	return m.goneSince(now, h).Add(grace + graceMargin)
 }
 
 // reachedLimit reports whether an attempt may have reached its time limit before its member went down.

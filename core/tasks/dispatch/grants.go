@@ -272,7 +272,7 @@ func (m *Machine) takeBack(now core.Instant, g *grant, why string, unstarted boo
 	if now < g.taken {
 		return
 	}
-	if until := max(m.leaseEnd(g), m.returnEnd(now, g), m.graceEnd(g), m.downAfterEnd(now, g)); now < until && !unstarted {
+	if until := max(m.leaseEnd(g), m.returnEnd(now, g), m.graceEnd(now, g), m.downAfterEnd(now, g)); now < until && !unstarted {
 		m.wakeAt(g, until)
 		return
 	}

@@ -136,8 +136,11 @@ func (m *Machine) memberChanged(now core.Instant, row *wire.Agreed) {
 	if h := m.byID[core.NodeID(row.Row.Id)]; h != nil && (h.state != row.State || h.instance != core.Instance(row.Row.Instance)) {
 		h.arrived = now
 	}
+	// Other changes of its row, such as a drain, must not restart the waits for a machine that is down.
+	before := m.byID[core.NodeID(row.Row.Id)]
+	sameState := before != nil && before.arrived != now && before.row.Reason == row.Reason
 	h := m.hostFor(now, row)
-	if h.state != directory.Up {
+	if h.state != directory.Up && !sameState {
 		h.known, h.gone = false, now
 	}
 	h.noteFitness(now)

@@ -35,12 +35,26 @@ const (
 	restartGrace = 30 * time.Second
 	returnGrace  = 10 * time.Second
 	stopGrace    = 40 * time.Second
+	// renewGraceFor is for how long after a member went down a new leader begins the waits for it anew.
+	renewGraceFor = 30 * time.Second
 
 	// pinnedOpenFor is how long a silent member keeps the grants of its pinned runs.
 	pinnedOpenFor = core.ExecOpenFor
 	// pinnedPoll is how often a pinned grant on a silent member is checked, because many commands can end the wait.
 	pinnedPoll = time.Second
 )
+
+// goneSince returns from when the waits for a machine that is down count.
+func (m *Machine) goneSince(now core.Instant, h *host) core.Instant {
+	wentDown := now.Add(-max(0, time.Duration(m.opt.Wall()-h.row.SinceNanos)))
+	return max(h.gone, m.renewedAt(wentDown))
+}
+
+// renewedAt returns when this leader has begun a wait anew that is about an instant. That is at its
+// election, but not so late that frequent elections could make the wait endless.
+func (m *Machine) renewedAt(about core.Instant) core.Instant {
+	return min(m.led, m.countFrom(about).Add(renewGraceFor))
+}
 
 // returnEnd is until when the member of a grant may come back to it. What is
 // cancelled needs no answer, except with hb exec, which only an open grant can end.
@@ -52,7 +66,7 @@ func (m *Machine) returnEnd(now core.Instant, g *grant) core.Instant {
 	if h == nil || h.state != directory.Down || g.cancelled {
 		return 0
 	}
-	gone := max(m.led, h.gone)
+	gone := m.goneSince(now, h)
 	t, open := m.opt.Ledger().OpenGrant(g.fence)
 	if open && ledger.Reboots(t) {
 		return gone.Add(ledger.ReturnWithin(t.Spec))

@@ -11,5 +11,6 @@
 //	departed.go  tombstones, and the limits for machines that have left
 //	voters.go    how many members should vote, and which
 //	health.go    the leader's report of broken links and impaired members
+//	awaited.go   the workers that have not found the leader since an election
 //	load.go      reading and writing a snapshot, and checking the invariants
 package directory

@@ -14,6 +14,7 @@ func (v *View) Save(snapshot *wire.Ledger) {
 	snapshot.Tombstones = slices.Clone(v.tombstones)
 	snapshot.Voters = v.voters
 	snapshot.Health = v.health
+	snapshot.AwaitedWorkers = v.awaited
 }
 
 // Load fills an empty table from a snapshot, and checks it.
@@ -42,6 +43,7 @@ func (t *Table) Load(snapshot *wire.Ledger) error {
 	}
 	t.voters = snapshot.Voters
 	t.health = snapshot.Health
+	t.awaited = snapshot.AwaitedWorkers
 	return nil
 }
 

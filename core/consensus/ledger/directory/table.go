@@ -27,6 +27,8 @@ type View struct {
 
 	voters uint32       // satisfies ValidVoters, or is 0 for DefaultVoters
 	health *wire.Health // nil if nothing is wrong
+
+	awaited *wire.AwaitedWorkers // nil if there are none
 }
 
 // A Table changes the directory.
