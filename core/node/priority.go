@@ -6,6 +6,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"hb/core/node/commit"
 	"hb/core/wire"
 )
 
@@ -38,6 +39,8 @@ func classify(f *SendFrame, e *wire.Envelope) {
 		f.Bypass = f.Urgent
 	case *wire.Envelope_PathProbe:
 		f.Urgent = len(body.PathProbe.Padding) == 0 // a backlog must not be mistaken for a TCP failure
+	case *wire.Envelope_Propose:
+		f.Urgent = commit.IsUrgent(body.Propose)
 	case *wire.Envelope_Raft:
 		f.Urgent = isVoteOrHeartbeat(body.Raft)
 	}

@@ -65,24 +65,30 @@ func (b *batch) take() []*wire.Command {
 
 // HandlePropose takes another member's proposal.
 func (p *Pipeline) HandlePropose(from core.NodeID, m *wire.Propose) {
+	id := proposalID{uint64(from), m.Id}
 	c := m.Command
-	if c.GetBody() == nil || c.Id != m.Id || core.NodeID(c.Proposer) != from {
+	if c == nil && m.Serial != 0 {
+		c = p.held.get(id)
+	} else if c.GetBody() == nil || id != (proposalID{c.Proposer, c.Id}) {
 		return
 	}
 	if !p.view.Log().Leading() {
 		p.Redirect(c)
 		return
 	}
-	overtaken := p.serials.observe(from, m.Serial)
-	result, answered := p.results.find(m)
+	p.held.remove(id)
+	overtaken := p.serials.observe(from, m)
+	result, answered := p.results.find(from, m)
 	switch {
 	case p.pending.has(p.view.Log().Term(), c):
 	case answered:
 		p.Answer(c, result)
+	case c.Body == nil:
+		p.challenge(c, m.Serial)
 	case !p.host.MayPropose(from, c):
 		p.Reject(c, errLeaderOnly())
-	case p.mayBeLate(m, overtaken):
-		p.challenge(c)
+	case p.mayBeLate(m, c, overtaken):
+		p.challenge(c, m.Serial)
 	default:
 		p.batch.repeats = p.batch.repeats || m.Repeat
 		p.host.Screen(c)

@@ -66,6 +66,7 @@ type Pipeline struct {
 	batch        batch
 	pending      pending
 	serials      serials
+	held         held
 	results      results
 	reads        reads
 	verification verification
@@ -85,6 +86,7 @@ func New(view cluster.View, out cluster.Out, clients *requests.Table, host Host)
 func (p *Pipeline) Advance() {
 	p.advanceReads()
 	p.advanceProposals()
+	p.held.expire(p.view.Now())
 }
 
 // Next returns when Advance and Flush must be called.
@@ -109,6 +111,7 @@ func (p *Pipeline) Deposed() {
 	p.withdrawVerdicts()
 	p.returnBatch()
 	clear(p.serials)
+	p.held = held{}
 	clear(p.reads.remote)
 }
 

@@ -1,6 +1,7 @@
 package commit
 
 import (
+	"bytes"
 	"fmt"
 	"time"
 
@@ -32,6 +33,8 @@ type Result struct {
 	// if that was decided at once.
 	Task []byte
 	Node core.NodeID
+	// Value is what a SetValue has left, without key and content. A leader of hb 0.10 does not tell.
+	Value *wire.Value
 	// Unanswered is set if no leader answered in time.
 	Unanswered *core.Fault
 }
@@ -64,7 +67,14 @@ type proposal struct {
 	verdict    bool            // it came by Decide, and is never sent again
 	applied    uint64          // the ledger's index when it was proposed
 	challenge  *wire.Challenge // the last that a leader has sent, or nil
+
+	opened       core.Instant
+	confirmation uint64 // the serial of the copy that answered the last challenge
+	duplicated   bool   // a copy may arrive twice, so copies may be too low
 }
+
+// mayBeLogged reports whether a copy that was sent may be in the log.
+func (pr *proposal) mayBeLogged() bool { return pr.copies > 0 || pr.duplicated }
 
 type proposals struct {
 	open   map[uint64]*proposal // by Command.Id
@@ -117,6 +127,7 @@ func (p *Pipeline) register(client uint64, c *wire.Command, done func(Result)) *
 	c.Id = p.clients.Ticket()
 	_, note := c.Body.(*wire.Command_Note)
 	pr := &proposal{command: c, done: done, deadline: p.view.Deadline(ProposeLimit), client: client, repeatable: !note}
+	pr.opened = p.view.Now()
 	pr.applied = p.view.Ledger().Applied()
 	all.open[c.Id] = pr
 	all.order = append(all.order, pr)
@@ -139,7 +150,7 @@ func (p *Pipeline) transmit(pr *proposal) {
 	case p.view.Log().Leading() && p.pending.has(p.view.Log().Term(), pr.command):
 		return
 	case p.view.Log().Leading():
-		p.batch.repeats = p.batch.repeats || pr.copies > 0
+		p.batch.repeats = p.batch.repeats || pr.mayBeLogged()
 		p.host.Screen(pr.command)
 	case leader == p.view.ID():
 		return
@@ -179,10 +190,22 @@ func (p *Pipeline) Applied(o *ledger.Outcome) {
 	if o.Earlier != nil {
 		r.Task, r.Fence = o.Earlier.Task, core.Fence(o.Earlier.Order)
 	}
+	if set := c.GetSetValue(); set != nil {
+		r.Value = p.valueSetBy(set)
+	}
 	p.results.add(c, r, o.Fence.Index())
 	if core.NodeID(c.Proposer) == p.view.ID() || p.view.Log().Leading() {
 		p.Answer(c, r)
 	}
+}
+
+// valueSetBy returns Result.Value for a command that has just been applied.
+func (p *Pipeline) valueSetBy(set *wire.SetValue) *wire.Value {
+	v, ok := p.view.Ledger().Values().Get(set.Key)
+	if !ok || !bytes.Equal(v.Value, set.Value) {
+		return nil
+	}
+	return &wire.Value{Index: v.Index, SetNanos: v.SetNanos, By: v.By}
 }
 
 // Answer delivers r to the proposer of c, on this node or another.
@@ -191,7 +214,7 @@ func (p *Pipeline) Answer(c *wire.Command, r Result) {
 	if id := core.NodeID(c.Proposer); id != p.view.ID() {
 		p.out.Answer(id, &wire.Envelope{Body: &wire.Envelope_Proposed{Proposed: &wire.Proposed{
 			Id: c.Id, Index: r.Fence.Index(), Position: uint32(r.Fence) & (1<<20 - 1), Verdict: r.Verdict,
-			Node: uint64(r.Node), Task: r.Task,
+			Node: uint64(r.Node), Task: r.Task, Value: r.Value,
 		}}})
 		return
 	}
@@ -204,7 +227,7 @@ func (p *Pipeline) HandleProposed(m *wire.Proposed) {
 		p.handleChallenge(m.Id, m.Challenge)
 		return
 	}
-	p.settle(m.Id, Result{Fence: core.NewFence(m.Index, int(m.Position)), Verdict: m.Verdict, Node: core.NodeID(m.Node), Task: m.Task})
+	p.settle(m.Id, Result{Fence: core.NewFence(m.Index, int(m.Position)), Verdict: m.Verdict, Node: core.NodeID(m.Node), Task: m.Task, Value: m.Value})
 }
 
 // settle completes a proposal. A request that was redirected keeps waiting for the next leader.
@@ -271,9 +294,9 @@ func (p *Pipeline) extend(pr *proposal) {
 
 // timeout returns the error for a proposal that no leader has answered.
 func (p *Pipeline) timeout(pr *proposal) *core.Fault {
-	if pr.copies == 0 {
+	if !pr.mayBeLogged() {
 		return p.NothingWritten()
 	}
 	return core.Faultf(core.CodeTimeout, "the leader did not answer, so this change may or may not be in the log").
-		WithHint("hb log shows the latest entries")
+		WithHint("hb log shows the latest entries, but the change may still arrive later")
 }

@@ -1,6 +1,9 @@
 package commit
 
-import "hb/core/wire"
+import (
+	"hb/core"
+	"hb/core/wire"
+)
 
 // keepResults is how many request results a member caches. If an older request is repeated,
 // its sender must first confirm that it still waits for the answer.
@@ -36,8 +39,8 @@ func (s *results) add(c *wire.Command, r Result, applied uint64) {
 }
 
 // find returns the result of the proposal that m repeats, if there is one.
-func (s *results) find(m *wire.Propose) (Result, bool) {
-	r, found := s.byID[proposalID{m.Command.Proposer, m.Id}]
+func (s *results) find(from core.NodeID, m *wire.Propose) (Result, bool) {
+	r, found := s.byID[proposalID{uint64(from), m.Id}]
 	return r, found && m.Repeat
 }
 
