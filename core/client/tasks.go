@@ -199,7 +199,7 @@ func (c *Client) submit(ctx context.Context, path, id string, body any) (*api.Su
 	}
 	if f, ok := errors.AsType[*core.Fault](err); ok {
 		err = core.Faultf(f.Code, "%s; the task may or may not have been submitted", f.Message).
-			WithHint("hb task show %s", id).WithCause(core.CauseUnknownOutcome)
+			WithHint("hb task show %s; an absent task may still arrive, so only a submission with --key is safe to repeat", id).WithCause(core.CauseUnknownOutcome)
 	}
 	return &api.Submitted{Task: id}, err
 }

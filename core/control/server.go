@@ -38,13 +38,14 @@ type Backend interface {
 func NewServer(b Backend) http.Handler {
 	mux, unread := http.NewServeMux(), new(atomic.Int64)
 	for pattern, r := range (server{b}).routes() {
+		onHangUp := hangUpRuleOf(pattern, r)
 		if h, whole := r.handle.(handler); whole {
 			r.handle = h.bounded(unread)
 		}
 		if takesStale(pattern) {
 			r.handle = withStale(r.handle)
 		}
-		mux.Handle(pattern, revocable(pattern, r.right, r.right.needs(r.handle)))
+		mux.Handle(pattern, revocable(pattern, r.right, r.right.needs(onHangUp.apply(r.handle))))
 	}
 	mux.Handle("/", Read.needs(nothing(mux)))
 	return whole(mux)

@@ -48,6 +48,7 @@ type client struct {
 	serve   func(*client)                // begins the goroutine
 	unwatch func() bool                  // ends the watch over the asker's context
 	cut     chan struct{}                // closed when the client is dropped for being slow
+	change  *control.Change              // nil unless the request is part of one
 	// What waits for it, in the box or already taken out of it.
 	replies, bytes atomic.Int64
 	held           *atomic.Int64 // the bytes of all clients
@@ -112,6 +113,7 @@ func (c *client) slow(clients int) bool {
 func (d *daemon) Ask(ctx context.Context, r node.Request) <-chan node.Reply {
 	id := d.requests.Add(1)
 	c := newClient(ahead(ctx, r), &d.held, func(c *client) { d.group.Go(func() { d.answer(ctx, id, c) }) })
+	c.change = control.ChangeOf(ctx)
 	if _, output := r.(tasks.FollowOutput); !output && control.Frugal(ctx) {
 		c.mayHold = maxFrugalBytes
 	}

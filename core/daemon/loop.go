@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"time"
@@ -67,6 +68,7 @@ type loop struct {
 	at      core.Instant // the time of what is being taken
 	next    core.Instant // when the machine wanted to be woken, as the loop went to sleep
 	later   []node.Event // of the loop's own, for after this step
+	stall   stall        // the last one
 	stopped bool
 	fault   *core.Fault
 }
@@ -105,7 +107,7 @@ func (l *loop) run(ctx context.Context) *core.Fault {
 			l.tick()
 		case <-asked:
 			asked, late = nil, time.After(shutdownLimit)
-			l.at = l.now()
+			l.wakeUp()
 			l.step(node.Shutdown{Restart: restarting(ctx)})
 		case <-late:
 			return core.Faultf(core.CodeTimeout, "the node did not shut down within %v", shutdownLimit)
@@ -130,9 +132,17 @@ func (l *loop) tick() {
 	l.wakeUp()
 	l.takeUrgent(queueLength)
 	l.takeMore(len(l.queue.in))
-	l.at = l.now()
-	if !l.stopped && l.machine.Next() <= l.at {
-		l.step(node.Tick{})
+	l.flush() // the tick may compute a report, or a slice of long work
+	l.readClock(l.at)
+	if l.stopped || l.machine.Next() > l.at {
+		return
+	}
+	l.step(node.Tick{})
+	if l.machine.Next() <= l.at+1 {
+		// More such work follows at once. The readers of the sockets must run in between, and the
+		// goroutines that encode reports must not pile up.
+		l.flush()
+		runtime.Gosched()
 	}
 }
 
@@ -140,7 +150,7 @@ func (l *loop) tick() {
 // wants to be woken at once may name any time that has passed.
 func (l *loop) wakeUp() {
 	due := max(l.next, l.at)
-	l.at = l.now()
+	l.readClock(min(due, l.at.Add(l.longest)))
 	l.late(l.at.Sub(due))
 }
 
@@ -184,9 +194,14 @@ func (l *loop) takeWritten() {
 func (l *loop) take(i input) {
 	switch ev := i.ev.(type) {
 	case node.Asked:
+		if l.isAbandoned(i.client) {
+			l.logDrop()
+			i.client.end()
+			return
+		}
 		l.clients[ev.ID] = i.client
 	case node.Datagram, node.Frame:
-		l.at = l.now() // round trips and leases need a time that is not before the message was sent
+		l.readClock(l.at) // round trips and leases need a time that is not before the message was sent
 	case node.Gone:
 		if !l.clients.drop(ev.ID) {
 			return // it had its last answer

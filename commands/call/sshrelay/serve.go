@@ -30,11 +30,7 @@ func pipe(ctx context.Context, a, b net.Conn) {
 	for _, way := range [][2]net.Conn{{a, b}, {b, a}} {
 		ways.Go(func() {
 			_, _ = io.Copy(way[0], way[1])
-			if half, ok := way[0].(interface{ CloseWrite() error }); ok {
-				_ = half.CloseWrite()
-			} else {
-				_ = way[0].Close()
-			}
+			_ = way[0].Close() // after a mere half-close, the node would go on serving a client that has gone
 		})
 	}
 	ways.Wait()

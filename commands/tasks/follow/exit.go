@@ -35,12 +35,13 @@ func (d detached) Error() string { return "detached by " + d.sig.String() }
 
 // submitError returns the error of a submission whose outcome may be unknown.
 func submitError(ctx context.Context, id string, err error) error {
+	const hint = "hb task show %s; an absent task may still arrive, so only a submission with --key is safe to repeat"
 	var d detached
 	switch {
 	case errors.As(context.Cause(ctx), &d):
-		return core.Faultf(d.code(), "stopped by a signal, so task %s may or may not have been submitted", id).WithHint("hb task show %s", id)
+		return core.Faultf(d.code(), "stopped by a signal, so task %s may or may not have been submitted", id).WithHint(hint, id)
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		return core.Faultf(core.CodeTaskLost, "the node did not answer in time, so task %s may or may not have been submitted", id).WithHint("hb task show %s", id)
+		return core.Faultf(core.CodeTaskLost, "the node did not answer in time, so task %s may or may not have been submitted", id).WithHint(hint, id)
 	}
 	return waitError(ctx, id, err)
 }
