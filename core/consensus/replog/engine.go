@@ -32,6 +32,7 @@ type lead struct {
 
 	// These belong to a leader.
 	snapshots    map[core.RaftID]sentSnapshot
+	appends      map[core.RaftID]sentAppends
 	unanswered   map[core.RaftID]int // the engine's ticks since each voter's last answer
 	transfer     transfer
 	predecessors Predecessors
@@ -219,6 +220,7 @@ func (l *Log) endLeading() {
 	l.failReads()
 	l.lead.transfer, l.disk.probe = transfer{}, diskProbe{}
 	clear(l.lead.snapshots)
+	clear(l.lead.appends)
 	clear(l.lead.unanswered)
 	clear(l.lead.news.held)
 	if l.lead.ready != 0 {
@@ -360,12 +362,16 @@ func (l *Log) send(m *raftpb.Message) {
 	if m.GetType() == raftpb.MsgVoteResp && !m.GetReject() {
 		l.addSilence(m)
 	}
+	if m.GetType() == raftpb.MsgApp && !l.admitAppend(m) {
+		return
+	}
 	if onlyNews(m) {
 		l.hold(m)
 		return
 	}
 	if m.GetType() == raftpb.MsgApp {
 		delete(l.lead.news.held, to) // it says the same, and more
+		l.trimRepeatedProbe(m)
 	}
 	l.emit(Send{To: to, Msg: m})
 }

@@ -70,6 +70,7 @@ func New(opt Options, from Restored) *Log {
 	l.disk.wrote = from.Hard
 	l.follow.heard, l.follow.shy = map[core.NodeID]uint64{}, map[core.NodeID]shy{}
 	l.election.lost, l.lead.snapshots = map[core.RaftID]*loss{}, map[core.RaftID]sentSnapshot{}
+	l.lead.appends = map[core.RaftID]sentAppends{}
 	l.lead.unanswered = map[core.RaftID]int{}
 	l.startDoubt(position{from.DoubtTerm, from.DoubtIndex})
 	return l

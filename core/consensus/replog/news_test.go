@@ -62,3 +62,22 @@ func TestNewsOfTheLastCommitDoesNotWaitForATick(t *testing.T) {
 		t.Errorf("the others learned of it after %v", took)
 	}
 }
+
+func TestAVoterWithABacklogGetsFewEmptyAppends(t *testing.T) {
+	w := newWorld(t, 1)
+	w.cluster(3)
+	s := w.leader()
+	slow := w.sites[(s.n+1)%3]
+	slow.stall = true // it still answers heartbeats
+	w.write("a", 10)
+	before := s.apps
+	for range 100 { // each read sends a heartbeat
+		w.read(s)
+		w.run(10 * time.Millisecond)
+	}
+	if n := s.apps - before; n > 10 {
+		t.Errorf("got %d appends in a second without writes, want at most 10", n)
+	}
+	w.unstall(slow)
+	w.until("all are level", time.Second, w.level)
+}
