@@ -59,6 +59,8 @@ const (
 	dialBackQuiet = 10 * time.Second
 	// openMost bounds the unanswered probes that are remembered for one peer.
 	openMost = 32
+	// promptedMost bounds the probes that the peer's own probes prompt in one round of a search.
+	promptedMost = 12
 )
 
 // Options connect the machine to the member's view of its cluster. The

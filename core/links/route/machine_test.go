@@ -294,3 +294,25 @@ func TestRelaysAreTriedOnlyWhileThePeerIsInUse(t *testing.T) {
 		t.Error("no relay was found once the peer was used again")
 	}
 }
+
+// If two members search for each other, each probe of one calls forth a probe of the other. Those must
+// not push each other out of the list of open probes, or no answer would ever count.
+func TestABacklogOfThePeersProbesDoesNotProlongASearch(t *testing.T) {
+	for _, via := range []core.NodeID{0, 1} {
+		r := newRig(t)
+		r.breakLink()
+		r.pass(4*time.Second, true)
+		var probes []Probe
+		for range 100 {
+			for _, f := range r.m.Step(r.now, Asked{Peer: peer, Via: via}) {
+				if probe, ok := f.(Probe); ok {
+					probes = append(probes, probe)
+				}
+			}
+		}
+		r.step(Answered{Peer: peer, Nonce: probes[0].Nonce})
+		if r.m.Unreachable(r.now, peer) != 0 {
+			t.Errorf("via %v: the peer is unreachable after it has answered the first of %d probes", via, len(probes))
+		}
+	}
+}

@@ -39,6 +39,7 @@ type path struct {
 type search struct {
 	searching core.Instant // when it began; 0: there is none
 	rounds    int
+	prompted  int         // the probes of this round that the peer's probes have prompted
 	repeated  bool        // a probe was sent again after its tunnel had failed
 	cursor    int         // the next relay to try
 	hint      core.NodeID // a relay that has worked for the peer
@@ -160,16 +161,25 @@ func (m *Machine) asked(now core.Instant, ev Asked) {
 			if p.stalled { // the peer's probe shows that TCP works again
 				m.redial(now, p)
 			}
-			m.probe(now, p, 0)
+			m.probeBack(now, p, 0)
 		}
 		return
 	case p.searching != 0 && p.rounds > 0: // also the hint, which the rounds skip if its own link is in doubt
-		m.probe(now, p, ev.Via)
+		m.probeBack(now, p, ev.Via)
 	case p.searching == 0 && p.via == 0 && m.wanted(now, p, inUse):
 		m.beginSearch(now, p)
 		p.spareRelays = now.Add(slowPeerPatience)
 	}
 	p.hint = ev.Via
+}
+
+// probeBack tries the path by which the peer's probe has come. If the peer searches too, it does the
+// same. Without a bound, the probes would circle until so many are open that no answer is recognized.
+func (m *Machine) probeBack(now core.Instant, p *path, via core.NodeID) {
+	if p.prompted < promptedMost {
+		p.prompted++
+		m.probe(now, p, via)
+	}
 }
 
 func (m *Machine) restarted(now core.Instant, ev Restarted) {
@@ -243,6 +253,7 @@ func (m *Machine) round(now core.Instant, p *path) {
 		}
 	}
 	p.rounds++
+	p.prompted = 0
 	m.wake(p, now.Add(wait+m.opt.Overload.Slack()))
 }
 
