@@ -160,7 +160,8 @@ func (m *Machine) doubt(now core.Instant, e member.Evidence, by core.NodeID) mem
 		return e
 	}
 	e.Status, e.Why, e.Since = core.Suspect, wire.ReasonHearsay, 0
-	if e.Accuser == 0 {
+	// The sender, who has the member dead, will never confirm a suspicion of this node's own.
+	if e.Accuser == 0 || e.Accuser == m.self {
 		e.Accuser = by
 	}
 	m.tell(now, row.ID, row.Addr, e.Row)
