@@ -270,6 +270,7 @@ type lifecycleHost struct{ n *Node }
 
 func (h lifecycleHost) HandOver(to core.RaftID)   { h.n.replogStep(replog.Transfer{To: to}) }
 func (h lifecycleHost) TasksBusy() bool           { return h.n.work.Busy() }
+func (h lifecycleHost) TasksUnsynced() bool       { return h.n.work.Unsynced() }
 func (h lifecycleHost) NeededUntil() core.Instant { return h.n.work.NeededUntil() }
 
 func (h lifecycleHost) HoldsOnly(f core.Fence) bool { return h.n.work.HoldsOnly(f) }

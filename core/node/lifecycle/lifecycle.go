@@ -45,6 +45,8 @@ type Host interface {
 	StopTasks(restart bool)
 	// TasksBusy reports whether attempts run here whose end a shutdown can wait for.
 	TasksBusy() bool
+	// TasksUnsynced reports whether the disk still lacks a record that the next start needs to adopt an attempt.
+	TasksUnsynced() bool
 	// NeededUntil returns the earliest time at which this node may leave, as far as its
 	// tasks and their readers are concerned. It is core.Never while the node holds a grant.
 	NeededUntil() core.Instant

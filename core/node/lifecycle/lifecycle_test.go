@@ -18,6 +18,7 @@ type fixture struct {
 	*parttest.Cluster
 	part      *Part
 	busy      bool         // tasks run here
+	unsynced  bool         // their journal waits for the disk
 	readUntil core.Instant // results are being read
 
 	calls   []string // of the Host methods that change something, except ReportLoad
@@ -43,6 +44,7 @@ func (f *fixture) StopTasks(restart bool) {
 	f.calls = append(f.calls, fmt.Sprint("stop tasks ", restart))
 }
 func (f *fixture) TasksBusy() bool           { return f.busy }
+func (f *fixture) TasksUnsynced() bool       { return f.unsynced }
 func (f *fixture) HoldsOnly(core.Fence) bool { return false }
 
 func (f *fixture) NeededUntil() core.Instant {

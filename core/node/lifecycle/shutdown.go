@@ -47,7 +47,8 @@ func (p *Part) advanceShutdown() {
 	}
 	p.proposeGoodbye()
 	busy := !p.restart && p.host.TasksBusy()
-	if p.goodbyeDone() && !busy && !p.view.Log().Unsynced() || p.view.Now() >= p.stopDeadline {
+	unsynced := p.view.Log().Unsynced() || p.host.TasksUnsynced()
+	if p.goodbyeDone() && !busy && !unsynced || p.view.Now() >= p.stopDeadline {
 		p.host.Stop()
 	}
 }

@@ -40,6 +40,22 @@ func TestARestartWaitsForTheDiskButNotForTasks(t *testing.T) {
 	}
 }
 
+// An only voter has no goodbye to wait for. Its next start would end a task that the journal lacks.
+func TestARestartWaitsForTheJournalOfItsTasks(t *testing.T) {
+	f := newFixture(1, 1)
+	f.unsynced = true
+	f.part.Shutdown(true)
+	f.Settle()
+	if f.stopped {
+		t.Error("it has stopped before the sync")
+	}
+	f.unsynced = false
+	f.Settle()
+	if !f.stopped {
+		t.Error("it still waits after the sync")
+	}
+}
+
 func TestAShutdownEndsByItsDeadline(t *testing.T) {
 	for _, test := range []struct {
 		name    string

@@ -123,6 +123,9 @@ func (a *Agent) HandleLeaseGiven(given *wire.LeaseGiven) {
 // Busy reports whether this node has attempts that a shutdown can wait for.
 func (a *Agent) Busy() bool { return a.runner.Busy() }
 
+// Unsynced reports whether a write to the runner's journal is not yet on the disk.
+func (a *Agent) Unsynced() bool { return a.runner.Unsynced() }
+
 // HasAttempts reports whether the runner holds any grant.
 func (a *Agent) HasAttempts() bool { return len(a.runner.Fences()) > 0 }
 

@@ -51,6 +51,9 @@ func (m *Machine) Busy() bool {
 	})
 }
 
+// Unsynced reports whether a write to the journal is not yet on the disk.
+func (m *Machine) Unsynced() bool { return m.synced < m.seq }
+
 // LastGrant is the highest fence that was granted here: Load.Granted.
 func (m *Machine) LastGrant() core.Fence { return m.last }
 
