@@ -39,13 +39,24 @@ type drainWaiter struct {
 	evicted bool         // that has been proposed
 }
 
-// drain proposes the change that q asks for.
+// drain proposes the change that q asks for. A repeated drain proposes nothing, because that would
+// cancel an eviction. A quorum must then confirm that the eviction has not ended meanwhile.
 func (p *Part) drain(id uint64, q Drain) {
-	if m, ok := p.view.Ledger().Directory().Member(q.Node); ok && q.On && m.Evict {
-		p.awaitDrain(id, 0, q) // a repeated drain must not cancel the eviction
+	repeats := func() bool { return q.On && p.view.Ledger().Directory().Find(q.Node).GetEvict() }
+	propose := func() {
+		p.commit.ProposeFor(id, drainCommand(q.Node, q.On, false), func(r commit.Result) { p.awaitDrain(id, r.Fence.Index(), q) })
+	}
+	if !repeats() {
+		propose()
 		return
 	}
-	p.commit.ProposeFor(id, drainCommand(q.Node, q.On, false), func(r commit.Result) { p.awaitDrain(id, r.Fence.Index(), q) })
+	p.commit.ReadFor(id, func() {
+		if repeats() {
+			p.awaitDrain(id, 0, q)
+		} else {
+			propose()
+		}
+	})
 }
 
 // awaitDrain makes the client wait for the entry at index, and for the member's tasks if

@@ -37,8 +37,31 @@ func (p *Part) handleSet(id uint64, q Set) {
 		// able to read its own write here.
 		p.commit.WhenApplied(r.Fence.Index(), func() {
 			if p.clients.IsOpen(id) {
-				p.clients.Reply(id, p.lookup([]string{q.Command.Key}))
+				p.clients.Reply(id, p.viewAfter(set, r))
 			}
 		})
 	})
+}
+
+// viewAfter returns the view of a key after a command. If this node lags, as with a hung disk, its own copy
+// is older than that, so the view is made from the command and the leader's answer.
+func (p *Part) viewAfter(set *wire.SetValue, r commit.Result) View {
+	view := p.lookup([]string{set.Key})
+	if view.Applied >= r.Fence.Index() {
+		return view
+	}
+	view.Values = nil
+	if set.Unset {
+		return view
+	}
+	stored := r.Value
+	if stored == nil {
+		stored = &wire.Value{Index: r.Fence.Index(), SetNanos: p.view.ClusterWall(), By: set.By}
+	}
+	view.Values = []*wire.Value{{
+		Key: set.Key, Value: set.Value, Generation: set.Generation,
+		Index: stored.Index, SetNanos: stored.SetNanos, By: stored.By,
+	}}
+	redactSecrets(view.Values)
+	return view
 }

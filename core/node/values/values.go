@@ -8,7 +8,8 @@
 //   - A secret is encrypted before it is proposed.
 //   - Nothing is proposed until all members support values.
 //   - A Set is answered once this node has applied it, so a client reads its own writes
-//     here. The exception is a node that lags for longer than a read may take.
+//     here. The exception is a node that lags for longer than a read may take. Its
+//     answer shows the write all the same.
 //   - A node that is still copying the log does not show the old values that its ledger
 //     passes through.
 //   - After its first View, a Watch gets another only if one of its keys has changed.
