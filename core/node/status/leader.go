@@ -50,7 +50,15 @@ func (p *Part) NoQuorum() *core.Fault {
 		fault.Message += ": " + p.view.Ledger().Directory().LinkText(p.host.BrokenLinks()[i])
 		return fault.WithHint("hb probe --mesh shows which members reach each other")
 	}
-	return fault
+	leader := p.leader().ID
+	if leader == 0 || leader == p.view.ID() {
+		return fault
+	}
+	fault.Message = "the leader's answer is late"
+	if len(p.view.Voters()) > 1 {
+		fault.Message += ", or no quorum confirms it"
+	}
+	return fault.WithHint("hb probe %s tests the link to the leader", p.view.Name(leader))
 }
 
 // leaderLostAfter is how long no path may reach the leader before it is not shown any more. A

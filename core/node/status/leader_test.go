@@ -51,6 +51,15 @@ func TestNoQuorumNamesTheCause(t *testing.T) {
 	}
 }
 
+func TestALateAnswerOfTheOnlyVoterIsNoLostQuorum(t *testing.T) {
+	f := newFixture(t)
+	f.Leader = 2
+	f.Voters = []core.RaftID{2}
+	if got, want := f.part.NoQuorum().Message, "the leader's answer is late"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func (f *fixture) kill(ids ...core.NodeID) {
 	for _, id := range ids {
 		row := parttest.Row(id)
