@@ -138,7 +138,7 @@ func (d *daemon) openNetwork() *core.Fault {
 	n, fault := transport.Open(d.env(), transport.Options{
 		Config: d.options.Config, Bind: addresses(d.options.Config.Node.Bind...), Seeds: d.seeds, Guard: d.credentials.Guard(), Slack: d.slack.get,
 		ServeAnonymous: identity.NewJoinServer(d.env(), d.options.Version).Serve, ServeWorker: hub.Serve,
-		HandshakeDelay: hub.HandshakeDelay, Offer: d.queue.offer, Deliver: deliver,
+		Offer: d.queue.offer, Deliver: deliver,
 	})
 	if fault == nil {
 		d.network = memberNetwork{n, hub}

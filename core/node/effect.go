@@ -59,6 +59,9 @@ type (
 		RenewsLock bool
 		// Bypass lets a copy take a stream that the receiver has dialled, while the usual one is stuck.
 		Bypass bool
+		// Heartbeat marks a worker's heartbeat that a later one may replace. With Leased, the worker has
+		// an attempt that ends unless it soon reaches a leader.
+		Heartbeat, Leased bool
 	}
 
 	// SetRoute says through which member the driver's own calls to an address go

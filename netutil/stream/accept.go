@@ -54,8 +54,6 @@ type Incoming struct {
 	Calls *Calls
 	// Guest serves a guest, barred or not, and must limit their number. If it is nil, they are rejected.
 	Guest func(context.Context, Guest) error
-	// Delay, if not nil, returns how long a connection from an address waits for its handshake.
-	Delay func(netip.Addr) time.Duration
 	// Reject is called, if not nil, when this side ends a stream. The address is invalid if accepting
 	// has failed.
 	Reject func(from netip.AddrPort, why error)
@@ -64,6 +62,7 @@ type Incoming struct {
 
 	budget *budget
 	quotas *quotas
+	guests *turnstile
 }
 
 // Serve accepts streams until ctx ends, then closes the listener and every
@@ -78,6 +77,7 @@ func Serve(ctx context.Context, l net.Listener, in Incoming) error {
 	}
 	in.initLimits()
 	places := newSlots(in.MaxStreams)
+	in.guests = newTurnstile(places.maxSilent * 3 / 4) // or the waiters would evict the handshakes that have begun
 	for {
 		conn, err := l.Accept()
 		switch {
@@ -132,10 +132,7 @@ func (in Incoming) serve(ctx context.Context, conn net.Conn, place *slot) error 
 		_ = conn.SetReadDeadline(time.Time{})
 		return in.Calls.serve(ctx, conn, b, peer{})
 	}
-	if d := in.delay(conn); d > 0 {
-		pause(ctx, d)
-	}
-	sealed, who, err := in.Guard.accept(ctx, conn, in.Anonymous != nil)
+	sealed, who, err := in.Guard.accept(ctx, conn, in.Anonymous != nil, in.guests)
 	switch {
 	case err != nil:
 		if errors.Is(err, os.ErrDeadlineExceeded) {
@@ -224,13 +221,6 @@ func nextWithin(conn net.Conn, r *FrameReader, limit time.Duration) ([]byte, err
 	_ = conn.SetReadDeadline(time.Now().Add(limit))
 	defer func() { _ = conn.SetReadDeadline(time.Time{}) }()
 	return r.Next()
-}
-
-func (in Incoming) delay(conn net.Conn) time.Duration {
-	if in.Delay == nil {
-		return 0
-	}
-	return in.Delay(remote(conn).Addr())
 }
 
 func (in Incoming) reject(from netip.AddrPort, why error) {

@@ -20,7 +20,7 @@ func BenchmarkHandshake(b *testing.B) {
 			if err != nil {
 				return
 			}
-			_, _, _ = server.accept(context.Background(), conn, false)
+			_, _, _ = server.accept(context.Background(), conn, false, nil)
 			_ = conn.Close()
 		}
 	}()

@@ -47,6 +47,9 @@
 // connection gets five seconds, 16 KiB and one of a few slots; the address with the most such
 // connections loses its oldest first (GHSA-6vch-6vgr-m6v6, CVE-2020-7219).
 //
+// The handshakes of guests take turns (turnstile.go), so that a fleet which connects at once delays no
+// member. A guest that has to wait is told so (queued.go), and its five seconds begin with its turn.
+//
 // There are no session tickets, so each handshake checks the certificate and the barred peers.
 // A frame with a key goes only to the holder of that key. Barring a peer closes its streams at
 // once. A stream also ends with its certificates; the dialler replaces it before that, and hourly.

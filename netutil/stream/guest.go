@@ -35,13 +35,25 @@ func (g *Guard) DialAsGuest(ctx context.Context, to netip.AddrPort) (Guest, erro
 	if err != nil {
 		return Guest{}, err
 	}
-	return g.HandshakeAsGuest(ctx, tcp)
+	return g.HandshakeAsGuest(ctx, tcp, GuestOptions{})
+}
+
+// GuestOptions concern the wait of a handshake at a member to which many guests connect at once.
+type GuestOptions struct {
+	// Urgent asks for a turn ahead of the crowd.
+	Urgent bool
+	// Queued, if not nil, is called when the member says that the handshake waits for its turn.
+	Queued func()
 }
 
 // HandshakeAsGuest begins TLS with the member at the other end of a connection, which may itself
 // be a Guest. It closes the connection on error.
-func (g *Guard) HandshakeAsGuest(ctx context.Context, under net.Conn) (Guest, error) {
-	conn, who, err := g.dial(ctx, under, g.Guests)
+func (g *Guard) HandshakeAsGuest(ctx context.Context, under net.Conn, o GuestOptions) (Guest, error) {
+	protocols := []string{g.Guests}
+	if o.Urgent {
+		protocols = append(protocols, urgentProtocol)
+	}
+	conn, who, err := g.dial(ctx, &noticeConn{Conn: under, queued: o.Queued}, protocols...)
 	if err != nil {
 		_ = underlying(under).Close()
 		return Guest{}, err

@@ -185,6 +185,10 @@ func unwrap(conn net.Conn) (tcp *net.TCPConn, paced bool) {
 			conn = c.Conn
 		case *limitedConn:
 			conn = c.Conn
+		case *queuedConn:
+			conn = c.Conn
+		case *noticeConn:
+			conn = c.Conn
 		case *peekedConn:
 			conn = c.Conn
 		default:

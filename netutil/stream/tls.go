@@ -55,8 +55,8 @@ func (g *Guard) baseConfig(c Credentials) *tls.Config {
 }
 
 // serverConfig chooses by the client's protocol (ALPN). If anonymous is set, it admits clients
-// without a certificate.
-func (g *Guard) serverConfig(anonymous bool, who *peer) *tls.Config {
+// without a certificate. For a guest it calls awaitTurn, before the costly part of the handshake.
+func (g *Guard) serverConfig(anonymous bool, who *peer, awaitTurn func(urgent bool) error) *tls.Config {
 	choose := func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		own, err := g.credentials()
 		if err != nil {
@@ -83,6 +83,7 @@ func (g *Guard) serverConfig(anonymous bool, who *peer) *tls.Config {
 				*who, err = g.identify(own, s, c.NextProtos)
 				return err
 			}
+			return c, awaitTurn(slices.Contains(hello.SupportedProtos, urgentProtocol))
 		case anonymous && slices.Contains(hello.SupportedProtos, g.anonymous):
 			c.NextProtos = []string{g.anonymous}
 		default:
@@ -126,11 +127,18 @@ func (g *Guard) identify(own Credentials, s tls.ConnectionState, protocols []str
 }
 
 // accept runs the server's handshake. It returns the zero peer for an anonymous client, if those
-// are allowed.
-func (g *Guard) accept(ctx context.Context, conn net.Conn, anonymous bool) (*tls.Conn, peer, error) {
+// are allowed. Guests wait at the turnstile.
+func (g *Guard) accept(ctx context.Context, conn net.Conn, anonymous bool, guests *turnstile) (*tls.Conn, peer, error) {
 	var who peer
-	leash := &limitedConn{Conn: g.Pace(conn), left: handshakeBytes}
-	t := tls.Server(leash, g.serverConfig(anonymous, &who))
+	queued := &queuedConn{Conn: g.Pace(conn)}
+	defer queued.endTurn()
+	awaitTurn := func(urgent bool) error {
+		err := queued.awaitTurn(ctx, guests, urgent)
+		_ = conn.SetDeadline(time.Now().Add(g.stretch(handshakeLimit))) // the wait is not the peer's fault
+		return err
+	}
+	leash := &limitedConn{Conn: queued, left: handshakeBytes}
+	t := tls.Server(leash, g.serverConfig(anonymous, &who, awaitTurn))
 	if err := runHandshake(ctx, conn, t, g.stretch(handshakeLimit)); err != nil {
 		return nil, peer{}, err
 	}

@@ -15,7 +15,7 @@ func TestTheSideThatDialsWaitsLongerForAHandshake(t *testing.T) {
 	g := newAuthority(t).guard(t, 1)
 	for want, handshake := range map[time.Duration]func(*testing.T, net.Conn) error{
 		5 * time.Second: func(t *testing.T, conn net.Conn) error {
-			_, _, err := g.accept(t.Context(), conn, false)
+			_, _, err := g.accept(t.Context(), conn, false, nil)
 			return err
 		},
 		15 * time.Second: func(t *testing.T, conn net.Conn) error {

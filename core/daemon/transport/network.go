@@ -103,7 +103,7 @@ func (n *Network) receive(ctx context.Context, spawn func(func())) {
 		spawn(func() {
 			defer close(rejected)
 			err := stream.Serve(ctx, tcp, stream.Incoming{
-				Guard: n.guard, Calls: n.calls, Guest: n.options.ServeWorker, Delay: n.options.HandshakeDelay,
+				Guard: n.guard, Calls: n.calls, Guest: n.options.ServeWorker,
 				Anonymous: func(ctx context.Context, from netip.AddrPort, conn *tls.Conn) {
 					if err := n.options.ServeAnonymous(ctx, from, conn); err != nil && ctx.Err() == nil {
 						reject(from, err)

@@ -30,8 +30,6 @@ type Options struct {
 	ServeAnonymous func(context.Context, netip.AddrPort, *tls.Conn) error
 	// ServeWorker serves a connection with a worker's certificate.
 	ServeWorker func(context.Context, stream.Guest) error
-	// HandshakeDelay is stream.Incoming.Delay.
-	HandshakeDelay func(netip.Addr) time.Duration
 	// Offer is like Env.Tell, but drops the event and returns false if the queue is full.
 	Offer func(node.Event) bool
 	// Deliver is like Env.Tell, and calls done once the node has handled the event.

@@ -69,9 +69,6 @@ func (h *Hub) open(ctx context.Context, c *conn) (head, error) {
 	if err != nil {
 		return head{}, err
 	}
-	if h.countDial(c, a.Pool) && a.Pool != "" {
-		_ = h.env.Check(ctx, workers.Crowded{Pool: a.Pool}) // it only informs the node
-	}
 	if a.Pool == "" {
 		return h.openUnknown(ctx, c, a.Refusal)
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/daemon/service"
 	"hb/core/linux"
 	"hb/netutil/proxy"
 	"hb/netutil/stream"
@@ -27,6 +28,8 @@ const (
 	// handshakeHeadStart is the same for a way that has one. It doubles with each such way, so that
 	// workers do not add to the load of a member that is slow.
 	handshakeHeadStart = 1500 * time.Millisecond
+	// queueMemory is how long a worker still counts as queued after its turn. In a tunnel, a second handshake follows.
+	queueMemory = time.Second
 	// slowHandshakes is for how many handshakes like the last a worker waits at least.
 	slowHandshakes = 4
 	// maxUnreachable is how many relays must fail to reach a member before a dial gives up.
@@ -43,9 +46,9 @@ func (e finalError) Unwrap() error { return e.error }
 
 // race tries the ways one after the other, and returns the first connection that comes about. A
 // way that is slow stays in the race. Try calls connected once it has a TCP connection; the next
-// way then waits for firstHeadStart. The error
-// is that of the way which has come furthest.
-func race(ctx context.Context, ways []way, firstHeadStart time.Duration, try func(ctx context.Context, w way, connected func()) (net.Conn, error)) (net.Conn, way, error) {
+// way then waits for firstHeadStart, and for as long as queued reports that a member makes this worker
+// wait. The error is that of the way which has come furthest.
+func race(ctx context.Context, ways []way, firstHeadStart time.Duration, queued func() bool, try func(ctx context.Context, w way, connected func()) (net.Conn, error)) (net.Conn, way, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type result struct {
@@ -76,10 +79,13 @@ func race(ctx context.Context, ways []way, firstHeadStart time.Duration, try fun
 	defer next.Stop()
 	var directErr, proxyErr, memberErr error
 	headStart := firstHeadStart
+	open := 0 // ways that have a TCP connection, and have not ended
 	for started, ended := 0, 0; ended < len(ways); {
 		select {
 		case <-next.C:
-			if started < len(ways) {
+			if open > 0 && queued() {
+				next.Reset(firstHeadStart)
+			} else if started < len(ways) {
 				go run(started, ways[started])
 				started++
 				next.Reset(connectHeadStart)
@@ -88,6 +94,7 @@ func race(ctx context.Context, ways []way, firstHeadStart time.Duration, try fun
 				}
 			}
 		case <-progress:
+			open++
 			next.Reset(headStart)
 			headStart *= 2
 		case r := <-results:
@@ -96,6 +103,7 @@ func race(ctx context.Context, ways []way, firstHeadStart time.Duration, try fun
 			case r.err == nil:
 				return r.conn, ways[r.index], nil
 			case r.connected:
+				open--
 				memberErr = cmp.Or(memberErr, r.err)
 				headStart = max(headStart/2, firstHeadStart)
 			case ways[r.index].proxied:
@@ -121,7 +129,7 @@ func race(ctx context.Context, ways []way, firstHeadStart time.Duration, try fun
 // begin TLS.
 func (u *Uplink) reach(ctx context.Context, t target, secure bool) (net.Conn, way, error) {
 	var unreachable atomic.Int32
-	return race(ctx, u.atlas.waysTo(t, time.Now()), u.stretch(handshakeHeadStart), func(ctx context.Context, w way, connected func()) (net.Conn, error) {
+	return race(ctx, u.atlas.waysTo(t, time.Now()), u.stretch(handshakeHeadStart), u.isQueued, func(ctx context.Context, w way, connected func()) (net.Conn, error) {
 		tcp, err := u.connect(ctx, w)
 		if w.addr == t.addr && errors.Is(err, syscall.ECONNREFUSED) && u.atlas.refused(t, time.Now()) {
 			return nil, finalError{err}
@@ -191,15 +199,34 @@ func (u *Uplink) continueTo(ctx context.Context, tcp net.Conn, t target, secure 
 // handshake begins TLS with a member, and records how long that has taken.
 func (u *Uplink) handshake(ctx context.Context, conn net.Conn) (stream.Guest, error) {
 	began := time.Now()
-	g, err := u.guard.HandshakeAsGuest(ctx, conn)
+	queued := false
+	g, err := u.guard.HandshakeAsGuest(ctx, conn, stream.GuestOptions{
+		Urgent: u.leased.Load(),
+		Queued: func() {
+			queued = true
+			u.queued.Add(1)
+		},
+	})
+	if queued {
+		u.queuedUntil.Store(int64(service.Now().Add(queueMemory)))
+		u.queued.Add(-1)
+	}
 	if err == nil {
 		u.lastHandshake.Store(int64(time.Since(began)))
 	}
 	return g, err
 }
 
-// stretch lengthens a time after which a worker opens a further connection, if members are slow.
-// A fleet that has lost its leader would otherwise bury them under handshakes.
+// isQueued reports whether a member makes a handshake of this worker wait for its turn. That member is
+// alive, so a further connection would only lengthen its queue. The handshake's time limit bounds the wait.
+// A worker with a lease has too little time to rely on one member.
+func (u *Uplink) isQueued() bool {
+	waits := u.queued.Load() > 0 || service.Now() < core.Instant(u.queuedUntil.Load())
+	return waits && !u.leased.Load()
+}
+
+// stretch lengthens a time after which a worker opens a further connection, if its last handshake was
+// slow. Neither a slow link nor a member before hb 0.11 tells a worker that it has to wait.
 func (u *Uplink) stretch(d time.Duration) time.Duration {
 	return max(d, min(slowHandshakes*time.Duration(u.lastHandshake.Load()), lastPatience))
 }

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hb/core/daemon/service"
 	"hb/core/node"
 	"hb/core/wire"
 	"hb/netutil/proxy"
@@ -47,7 +48,7 @@ func TestRace(t *testing.T) {
 			}
 			var started atomic.Int32
 			begin := time.Now()
-			_, won, err := race(t.Context(), ways, handshakeHeadStart, func(ctx context.Context, w way, connected func()) (net.Conn, error) {
+			_, won, err := race(t.Context(), ways, handshakeHeadStart, func() bool { return false }, func(ctx context.Context, w way, connected func()) (net.Conn, error) {
 				started.Add(1)
 				p := c.plans[w.addr.Port()]
 				if p.connects == 0 {
@@ -64,6 +65,43 @@ func TestRace(t *testing.T) {
 				t.Errorf("%s: way %d of %d wins after %v with %v, want %+v", name, winner, started.Load(), time.Since(begin), err, c)
 			}
 		})
+	}
+}
+
+func TestAWorkerThatWaitsForItsTurnOpensNoFurtherConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		filtered := way{addr: port(0)}
+		balancer := way{addr: port(1)}
+		var connections atomic.Int32
+		_, _, err := race(t.Context(), []way{filtered, balancer, balancer, balancer}, handshakeHeadStart, func() bool { return true },
+			func(ctx context.Context, w way, connected func()) (net.Conn, error) {
+				var turn <-chan time.Time
+				if w == balancer {
+					connections.Add(1)
+					connected()
+					turn = time.After(12 * time.Second)
+				}
+				select {
+				case <-turn:
+					return &socket{}, nil
+				case <-ctx.Done():
+					return nil, ctx.Err()
+				}
+			})
+		if err != nil || connections.Load() != 1 {
+			t.Errorf("got %v after %d connections, want success after 1", err, connections.Load())
+		}
+	})
+}
+
+func TestHeartbeatsThatWaitedForADialBecomeOne(t *testing.T) {
+	frames := []node.SendFrame{{ID: 1}, {ID: 2, Heartbeat: true}, {ID: 3}, {ID: 4, Heartbeat: true}, {ID: 5, Heartbeat: true}, {ID: 6}}
+	var got []uint64
+	for _, f := range withLatestHeartbeat(frames) {
+		got = append(got, f.ID)
+	}
+	if want := []uint64{1, 5, 3, 6}; !slices.Equal(got, want) {
+		t.Errorf("got the frames %v, want %v", got, want)
 	}
 }
 
@@ -88,4 +126,22 @@ func TestADetourIsRememberedForAWhile(t *testing.T) {
 	contacts.Seeds = []netip.AddrPort{alias}
 	a.setContacts(contacts)
 	check(time.Hour, direct, seed, way{alias, true})
+}
+
+func TestAWorkerThatDialsItsNewLeaderBeginsNoSearch(t *testing.T) {
+	for _, c := range []struct {
+		leased    bool
+		dialedFor time.Duration
+		wantLines int
+	}{{false, 0, 1}, {true, 0, 2}, {false, 2 * time.Second, 2}} {
+		u := NewUplink(service.Env{Go: func(func()) {}}, nil, nil, UplinkOptions{})
+		u.SendFrame(node.SendFrame{To: port(1), Key: [32]byte{1}, Heartbeat: true})
+		for _, l := range u.lines {
+			l.created = service.Now().Add(-c.dialedFor)
+		}
+		u.SendFrame(node.SendFrame{To: port(2), Heartbeat: true, Leased: c.leased})
+		if len(u.lines) != c.wantLines {
+			t.Errorf("%+v: got %d lines", c, len(u.lines))
+		}
+	}
 }

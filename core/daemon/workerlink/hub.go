@@ -48,7 +48,6 @@ type Hub struct {
 	workers map[identity]*worker
 	pools   map[string]*pool
 	refused []*conn // oldest first
-	redials redials
 	calls   map[uint64]*call
 	missed  map[core.NodeID]time.Time // when a call last timed out, unless the worker has answered since
 }

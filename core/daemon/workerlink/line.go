@@ -50,8 +50,9 @@ type route struct {
 // A router or a relay can lose a connection without telling either end. So a session that gets no
 // answers dials again, and goes on with the old connection until it has the new one.
 type line struct {
-	uplink *Uplink
-	frames *service.Mailbox[node.SendFrame]
+	uplink  *Uplink
+	created core.Instant
+	frames  *service.Mailbox[node.SendFrame]
 	// unanswered is the core.Instant of the first write since the last frame came, or 0.
 	unanswered atomic.Int64
 
@@ -88,11 +89,30 @@ func (l *line) run() (failed bool) {
 		idle.Stop()
 		c := l.current(ctx, fail)
 		l.unanswered.CompareAndSwap(0, int64(service.Now()))
-		if err := l.write(c, frames); err != nil && l.isCurrent(c) {
+		if err := l.write(c, withLatestHeartbeat(frames)); err != nil && l.isCurrent(c) {
 			return true
 		}
 		idle.Reset(idleTimeout)
 	}
+}
+
+// withLatestHeartbeat replaces the heartbeats that have gathered during a dial by the latest, because the
+// member would answer each. It takes the place of the first, since the other frames need a session.
+func withLatestHeartbeat(frames []node.SendFrame) []node.SendFrame {
+	kept := frames[:0]
+	first := -1
+	for _, f := range frames {
+		switch {
+		case f.Heartbeat && first >= 0:
+			kept[first] = f
+		case f.Heartbeat:
+			first = len(kept)
+			kept = append(kept, f)
+		default:
+			kept = append(kept, f)
+		}
+	}
+	return kept
 }
 
 // write writes frames to c, except for copies of bulk frames. The time limit counts for each
@@ -135,7 +155,8 @@ func (l *line) current(ctx context.Context, fail context.CancelFunc) *lineConn {
 	patience := u.stretch(l.patience)
 	silent := since != 0 && now.Sub(max(since, l.conn.opened)) >= patience
 	fruitless := searching && l.isFruitless(now, max(patience, fruitlessAfter))
-	if l.route.kind != forSession || l.redialing || !silent && !fruitless {
+	useless := l.route.kind == forSession && (silent || fruitless)
+	if !useless || l.redialing || u.isQueued() {
 		return l.conn
 	}
 	l.redialing = true

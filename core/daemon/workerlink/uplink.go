@@ -33,6 +33,9 @@ type Uplink struct {
 
 	bytesIn, bytesOut atomic.Uint64
 	lastHandshake     atomic.Int64 // a time.Duration
+	queued            atomic.Int32 // handshakes that wait for their turn at a member
+	queuedUntil       atomic.Int64 // a core.Instant; see queueMemory
+	leased            atomic.Bool  // by the last heartbeat
 
 	mu     sync.Mutex // taken before that of the atlas
 	lines  map[route]*line
@@ -83,15 +86,40 @@ func (u *Uplink) AnswerCall(f node.AnswerCall) {
 
 // SendFrame queues a frame, and connects to its member if need be.
 func (u *Uplink) SendFrame(f node.SendFrame) {
+	if f.Heartbeat {
+		u.leased.Store(f.Leased)
+	}
 	r, limit := route{f.To, f.Key, forSession}, maxFrames
 	if f.Bulk {
 		r.kind, limit = forOutput, maxChunks
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
+	startsSearch := f.Heartbeat && r.key == [32]byte{} && u.lines[r] == nil
+	if startsSearch && u.expectsSession() {
+		return // the worker asks again if that session comes to nothing
+	}
 	if l := u.lineFor(r); l.frames.Len() < limit {
 		l.frames.Put(f)
 	}
+}
+
+// expectsSession reports whether a session is about to open, so that a search for the leader would only
+// add a handshake. The caller holds u.mu.
+func (u *Uplink) expectsSession() bool {
+	if u.leased.Load() {
+		return false
+	}
+	for r, l := range u.lines { // any will do, in any order
+		if r.kind != forSession || l.conn != nil {
+			continue
+		}
+		justNamed := r.key != [32]byte{} && service.Now().Sub(l.created) < handshakeHeadStart
+		if justNamed || u.isQueued() {
+			return true
+		}
+	}
+	return false
 }
 
 // lineFor returns the line of a route. It takes over one on which the search for the leader has
@@ -105,7 +133,7 @@ func (u *Uplink) lineFor(r route) *line {
 		delete(u.lines, l.route)
 		l.route = r
 	} else {
-		l = &line{uplink: u, route: r, frames: service.NewMailbox[node.SendFrame](), patience: firstPatience}
+		l = &line{uplink: u, route: r, frames: service.NewMailbox[node.SendFrame](), patience: firstPatience, created: service.Now()}
 		u.env.Go(func() { u.runLine(l) })
 	}
 	u.lines[r] = l
