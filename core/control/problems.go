@@ -23,12 +23,25 @@ type Judge interface {
 	Judge(*problems.Facts) *api.Problems
 }
 
-func (l local) problems(r *http.Request) (any, error) {
-	confirm, err := yesNo(r, "confirm")
-	if err != nil {
-		return nil, err
+// problems returns the handler for the node's problems. These are the same for all callers, so checks
+// that arrive together share the work.
+func (l local) problems() handler {
+	byMode := map[gather.Mode]*rounds{gather.Quick: newRounds(), gather.Confirmed: newRounds()}
+	return func(r *http.Request) (any, error) {
+		confirm, err := yesNo(r, "confirm")
+		if err != nil {
+			return nil, err
+		}
+		mode := gather.Quick
+		if confirm {
+			mode = gather.Confirmed
+		}
+		return byMode[mode].do(r.Context(), func() (any, error) { return l.findProblems(r.Context(), mode) })
 	}
-	f, err := gather.Facts(r.Context(), l, map[bool]gather.Mode{false: gather.Quick, true: gather.Confirmed}[confirm])
+}
+
+func (l local) findProblems(ctx context.Context, mode gather.Mode) (*api.Problems, error) {
+	f, err := gather.Facts(ctx, l, mode)
 	if err != nil {
 		return nil, err
 	}

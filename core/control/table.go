@@ -15,7 +15,7 @@ func (s server) routes() map[string]route {
 	return map[string]route{
 		"GET /v1/members":            {Read, handler(s.members)},
 		"GET /v1/status":             {Read, handler(s.status)},
-		"GET /v1/problems":           {Read, handler(local{s}.problems)},
+		"GET /v1/problems":           {Read, local{s}.problems()},
 		"GET /v1/load":               {Read, handler(s.load)},
 		"GET /v1/leader":             {Read, handler(s.leader)},
 		"POST /v1/leader/transfer":   {Admin, handler(s.transfer)},

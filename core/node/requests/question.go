@@ -19,6 +19,7 @@ type Question struct {
 	Ticket   uint64         // identifies the answer
 	Frame    *wire.Envelope // asks a remote leader
 	Local    func() any     // returns the answer if this node leads
+	Topic    string         // as in Report
 	Deadline core.Instant
 	Fallback func() any // returns the answer if none has come by the deadline
 }
@@ -46,7 +47,8 @@ func (w *question) Serve() core.Instant {
 		w.table.Reply(w.ID, w.q.Fallback())
 	case now < w.retry:
 	case w.view.Leading():
-		w.table.Reply(w.ID, w.q.Local())
+		w.retry = now.Add(questionRetry)
+		w.table.Enqueue(Report{Asker: Asker{Number: w.ID}, Deadline: w.q.Deadline, Topic: w.q.Topic, Compute: w.q.Local, Deliver: w.deliver})
 	default:
 		w.retry = now.Add(questionRetry)
 		if leader := w.view.Leader().ID; leader != 0 && leader != w.view.ID() {
@@ -55,6 +57,13 @@ func (w *question) Serve() core.Instant {
 		}
 	}
 	return core.Earlier(w.retry, w.q.Deadline)
+}
+
+// deliver passes on this node's own answer, unless it has lost the lead before the question's turn.
+func (w *question) deliver(answer any) {
+	if w.view.Leading() {
+		w.table.Reply(w.ID, answer)
+	}
 }
 
 // Answered passes a member's answer to the client of a question. It ignores the

@@ -5,7 +5,8 @@
 // reply, and handlers need not check whether their client is still there.
 //
 // A request that cannot be answered at once becomes a [Waiter], which the table
-// serves after every event, in the order in which they began to wait.
+// serves after every event, in the order in which they began to wait. One whose
+// answer is costly becomes a [Report], of which the table serves one for each Tick.
 package requests
 
 import (
@@ -68,6 +69,7 @@ type Table struct {
 	ended   bool         // waiting has requests that are no longer open
 	due     core.Instant // when a waiter must be served
 	tickets *ticket.Source
+	reports reports
 }
 
 // resumed is a request whose wait is over and that is handled anew.
@@ -81,6 +83,7 @@ func New(instance core.Instance, now func() core.Instant, send func(id uint64, b
 	return &Table{
 		now: now, send: send, tickets: ticket.NewSource(instance),
 		open: map[uint64]bool{}, users: map[uint64]string{}, gone: map[uint64]func(){},
+		reports: reports{askers: map[Asker]bool{}},
 	}
 }
 
@@ -200,8 +203,13 @@ func (t *Table) Advance() {
 	t.resumed = nil
 }
 
-// Next returns when Advance must be called.
-func (t *Table) Next() core.Instant { return t.due }
+// Next returns when Advance and ServeReport must be called.
+func (t *Table) Next() core.Instant {
+	if len(t.reports.queue) > 0 {
+		return min(t.due, t.reports.due)
+	}
+	return t.due
+}
 
 // NeedsLog reports whether any waiter needs this node to follow the log closely.
 func (t *Table) NeedsLog() bool { return slices.ContainsFunc(t.waiting, Waiter.NeedsLog) }

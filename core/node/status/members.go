@@ -118,19 +118,7 @@ func (p *Part) handleGetMembers(id uint64, q GetMembers) {
 			p.clients.Reply(id, p.Members(q.Of))
 			return
 		}
-		ids := p.view.Lookup(q.Called)
-		if q.Workers && q.Called == "" {
-			ids = p.view.Machines()
-		}
-		v := p.Members(ids)
-		if q.Workers && q.Called == "" {
-			v.Members = append(v.Members, p.awaitingAudit()...)
-		}
-		v.Pending = p.pending()
-		if q.Called != "" {
-			v.OpenTokens = p.openTokens(ids)
-		}
-		p.clients.Reply(id, v)
+		p.replyAboutAll(id, func() any { return p.searchMembers(q) })
 	}
 	if !q.Agreed {
 		answer()
@@ -143,6 +131,23 @@ func (p *Part) handleGetMembers(id uint64, q GetMembers) {
 		}
 		answer()
 	})
+}
+
+// searchMembers answers a GetMembers that does not list the IDs.
+func (p *Part) searchMembers(q GetMembers) MembersView {
+	ids := p.view.Lookup(q.Called)
+	if q.Workers && q.Called == "" {
+		ids = p.view.Machines()
+	}
+	v := p.Members(ids)
+	if q.Workers && q.Called == "" {
+		v.Members = append(v.Members, p.awaitingAudit()...)
+	}
+	v.Pending = p.pending()
+	if q.Called != "" {
+		v.OpenTokens = p.openTokens(ids)
+	}
+	return v
 }
 
 // awaitingAudit returns the forgotten workers that had the only copy of some results. They stay
@@ -202,6 +207,7 @@ func (p *Part) pending() (list []MemberView) {
 // Members describes the members with these IDs. It omits unknown ones.
 func (p *Part) Members(ids []core.NodeID) MembersView {
 	v := MembersView{Cluster: p.view.Self().Info(), Gone: map[core.NodeID]string{}, Isolated: p.view.Members().Isolated()}
+	v.Members = slices.Grow(v.Members, len(ids))
 	for _, id := range ids {
 		if m, ok := p.Member(id); ok {
 			v.Members = append(v.Members, m)

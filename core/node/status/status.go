@@ -141,9 +141,9 @@ func (p *Part) Handle(id uint64, q Request) {
 	case GetMembers:
 		p.handleGetMembers(id, q)
 	case Get:
-		p.clients.Reply(id, p.statusView())
+		p.replyAboutAll(id, func() any { return p.statusView() })
 	case GetFigures:
-		p.clients.Reply(id, p.figuresView())
+		p.replyAboutAll(id, func() any { return p.figuresView() })
 	case GetLeader:
 		p.handleGetLeader(id, q)
 	case FollowLog:
@@ -159,4 +159,18 @@ func (p *Part) Handle(id uint64, q Request) {
 	default:
 		panic(fmt.Sprintf("status: no handler for %T", q))
 	}
+}
+
+// manyMachines is from how many members and workers an answer about all of them is costly.
+const manyMachines = 256
+
+// replyAboutAll answers a request whose cost grows with the number of machines. In a large cluster it takes
+// turns with the other reports. Elsewhere hb status need not wait for those.
+func (p *Part) replyAboutAll(id uint64, compute func() any) {
+	all := p.view.Ledger().Directory()
+	if len(all.MemberIDs())+len(all.WorkerIDs()) >= manyMachines {
+		p.clients.ReplyInTurn(id, compute)
+		return
+	}
+	p.clients.Reply(id, compute())
 }

@@ -36,8 +36,12 @@ func (p *Part) askDispatcher(client uint64, q Explain) {
 	if !q.Task.IsZero() {
 		ask.Task = q.Task[:]
 	}
+	topic := ""
+	if q.Spec == nil {
+		topic = requests.TaskProblems
+	}
 	p.clients.AskLeader(p.view, p.out, requests.Question{
-		Client: client, Ticket: ask.Id, Deadline: p.view.Deadline(explainTimeout),
+		Client: client, Ticket: ask.Id, Topic: topic, Deadline: p.view.Deadline(explainTimeout),
 		Frame:    &wire.Envelope{Body: &wire.Envelope_Explain{Explain: ask}},
 		Local:    func() any { return p.host.Explain(ask) },
 		Fallback: func() any { return p.commit.NoQuorum() },

@@ -54,14 +54,19 @@ func (p *Part) History() History {
 // replyLater answers a client with the result of read, which runs outside the node's
 // goroutine. Its argument is nil if no record has been archived.
 func (p *Part) replyLater(client uint64, read func(History) (any, error)) {
+	p.clients.Reply(client, p.later(read))
+}
+
+// later returns the answer of replyLater.
+func (p *Part) later(read func(History) (any, error)) requests.Later {
 	h := p.History()
-	p.clients.Reply(client, requests.Later(func() any {
+	return func() any {
 		answer, err := read(h)
 		if err != nil {
 			return unreadableHistory(err)
 		}
 		return answer
-	}))
+	}
 }
 
 // Recalled is the driver's answer to Host.Recall.

@@ -187,8 +187,10 @@ type ListView struct {
 }
 
 func (p *Part) handleList(id uint64, q List) {
-	records := p.view.Ledger().View()
-	p.replyLater(id, func(h History) (any, error) { return mergeTasks(q.Query, records.Find(q.Query), h) })
+	p.clients.ReplyInTurn(id, func() any {
+		records := p.view.Ledger().View()
+		return p.later(func(h History) (any, error) { return mergeTasks(q.Query, records.Find(q.Query), h) })
+	})
 }
 
 // mergeTasks returns a page of the ledger's matches and those of h, which may be nil.

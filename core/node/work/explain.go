@@ -2,16 +2,36 @@ package work
 
 import (
 	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/node/requests"
 	"hb/core/tasks/dispatch"
 	"hb/core/wire"
 )
 
-// HandleExplain sends the result of Explain to the member that asks.
+// explainTimeout is how long a member on a local network waits for the answer to an Explain.
+const explainTimeout = 2 * time.Second
+
+// HandleExplain sends the result of Explain to the member that asks, when it has its turn.
 func (p *Part) HandleExplain(from core.NodeID, q *wire.Explain) {
-	p.out.Send(from, &wire.Envelope{Body: &wire.Envelope_Explained{Explained: p.Explain(q)}})
+	report := requests.Report{Asker: requests.Asker{Member: from, Number: q.Id}, Deadline: p.view.Deadline(explainTimeout)}
+	if q.Spec == nil {
+		report.Topic = requests.TaskProblems
+	}
+	report.Compute = func() any { return p.Explain(q) }
+	report.Deliver = func(result any) {
+		answer := result.(*wire.Explained)
+		if answer.Id != q.Id { // it is shared with another question
+			answer = proto.CloneOf(answer)
+			answer.Id = q.Id
+		}
+		p.out.Send(from, &wire.Envelope{Body: &wire.Envelope_Explained{Explained: answer}})
+	}
+	p.clients.Enqueue(report)
 }
 
 // Explain returns where the dispatcher would place a task now, or why the task waits. If

@@ -47,7 +47,11 @@ func (p *Part) handleGetRuns(client uint64, q GetRuns) {
 
 // HandleRunsAsk answers the GetRuns of another member.
 func (p *Part) HandleRunsAsk(from core.NodeID, q *wire.RunsAsk) {
-	p.out.Send(from, &wire.Envelope{Body: &wire.Envelope_Runs{Runs: p.runs(q)}})
+	p.clients.Enqueue(requests.Report{
+		Asker: requests.Asker{Member: from, Number: q.Id}, Deadline: p.view.Deadline(runsTimeout),
+		Compute: func() any { return p.runs(q) },
+		Deliver: func(runs any) { p.out.Send(from, &wire.Envelope{Body: &wire.Envelope_Runs{Runs: runs.(*wire.Runs)}}) },
+	})
 }
 
 // HandleRuns passes the leader's answer to the client of a GetRuns.

@@ -35,9 +35,18 @@ func (p *Part) handleGetLoads(client uint64) {
 func (p *Part) HandleLoads(from core.NodeID, m *wire.WorkerLoads) {
 	if m.Reply {
 		p.clients.Answered(from, m.Id, true, loadsOf(m.Loads))
-	} else if p.view.Leading() {
-		p.out.Answer(from, &wire.Envelope{Body: &wire.Envelope_WorkerLoads{WorkerLoads: &wire.WorkerLoads{Id: m.Id, Reply: true, Loads: p.loads()}}})
+		return
 	}
+	p.clients.Enqueue(requests.Report{
+		Asker: requests.Asker{Member: from, Number: m.Id}, Deadline: p.view.Deadline(loadsTimeout), Topic: "loads of workers",
+		Compute: func() any { return p.loads() },
+		Deliver: func(loads any) {
+			if p.view.Leading() {
+				answer := &wire.WorkerLoads{Id: m.Id, Reply: true, Loads: loads.([]*wire.WorkerLoad)}
+				p.out.Answer(from, &wire.Envelope{Body: &wire.Envelope_WorkerLoads{WorkerLoads: answer}})
+			}
+		},
+	})
 }
 
 func (p *Part) loads() (list []*wire.WorkerLoad) {

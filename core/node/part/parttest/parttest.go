@@ -157,6 +157,7 @@ func (c *Cluster) Settle() {
 		}
 		c.Commit.Advance()
 		c.Clients.Advance()
+		c.Clients.ServeReport()
 		if c.OnAdvance != nil {
 			c.OnAdvance()
 		}
