@@ -52,13 +52,13 @@ func bytesOf(n byte) []byte { return bytes.Repeat([]byte{n}, 32) }
 
 // chartered is a node that founded a cluster with an authority, whose own
 // certificate ends after that time.
-func chartered(t *testing.T, until time.Duration) (*solo, *clerk) {
+func chartered(t testing.TB, until time.Duration) (*solo, *clerk) {
 	t.Helper()
 	return charteredAt(t, until, core.FeaturesNow)
 }
 
 // charteredAt is like chartered, for a program of a feature level.
-func charteredAt(t *testing.T, until time.Duration, level core.Features) (*solo, *clerk) {
+func charteredAt(t testing.TB, until time.Duration, level core.Features) (*solo, *clerk) {
 	t.Helper()
 	r := rand.New(rand.NewPCG(1, 2))
 	wall := int64(1_000_001 * time.Hour)

@@ -12,7 +12,7 @@ import (
 
 // solo drives one founded node with a disk that syncs at once.
 type solo struct {
-	t       *testing.T
+	t       testing.TB
 	n       *Node
 	now     core.Instant
 	asked   uint64
@@ -30,6 +30,8 @@ type solo struct {
 	// certificates are those that were to be kept.
 	certificates []string
 	replies      map[uint64][]Reply
+	// timed, if set, runs each step of the node.
+	timed func(step func())
 }
 
 func found(t *testing.T) *solo {
@@ -59,10 +61,18 @@ func (s *solo) tell(ev Event) {
 	for len(events) > 0 {
 		next := events[0]
 		events = events[1:]
-		for _, f := range s.n.Step(s.now, next) {
+		for _, f := range s.step(next) {
 			events = append(events, s.carry(f)...)
 		}
 	}
+}
+
+func (s *solo) step(ev Event) (effects []Effect) {
+	if s.timed == nil {
+		return s.n.Step(s.now, ev)
+	}
+	s.timed(func() { effects = s.n.Step(s.now, ev) })
+	return effects
 }
 
 func (s *solo) carry(f Effect) []Event {

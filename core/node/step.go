@@ -88,6 +88,7 @@ func (n *Node) begin(now core.Instant) {
 func (n *Node) outer(ev Event) {
 	switch ev := ev.(type) {
 	case Tick:
+		n.work.ContinueDispatcher()
 		n.clients.ServeReport()
 	case Datagram:
 		if ev.Arrived != 0 {

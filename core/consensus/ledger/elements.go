@@ -301,6 +301,9 @@ func (s *State) cancelElements(o *Outcome, e *entry, why string) {
 // targetGone ends the queued elements of members that are up no more: nobody
 // else may run them, and whoever waits for the others is not to wait for these.
 func (s *State) targetGone(o *Outcome, id core.NodeID, why string) {
+	if s.tasks.targets[uint64(id)] == 0 { // a fleet that goes down must not search the queue once for each worker
+		return
+	}
 	var lost []*entry
 	for e := range s.tasks.queued.each() {
 		if e.task.Target == uint64(id) && (why == directory.Left || !inTurns(e.task) && !s.inDelay(e.task)) {

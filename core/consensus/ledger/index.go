@@ -30,6 +30,7 @@ type index struct {
 	granted    map[core.Fence]*entry
 	holders    map[string]*entry // by exclusive key: who has an open grant
 	on         map[core.NodeID]map[core.Fence]*entry
+	targets    map[uint64]int // by Task.target: how many are queued
 	order      order
 	taken      map[core.NodeID]map[string]uint64 // what open grants have of their member, by name
 	sharing    map[string]map[uint64]uint64      // by at-most key: how many open grants have which bound
@@ -137,6 +138,7 @@ func newIndex() index {
 		granted:    map[core.Fence]*entry{},
 		holders:    map[string]*entry{},
 		on:         map[core.NodeID]map[core.Fence]*entry{},
+		targets:    map[uint64]int{},
 		order:      newOrder(),
 		taken:      map[core.NodeID]map[string]uint64{},
 		sharing:    map[string]map[uint64]uint64{},
@@ -274,6 +276,7 @@ func (x *index) place(e *entry) {
 	case isParent(e.task):
 	case e.task.Status == Queued:
 		x.queued.insert(e)
+		x.countTarget(e.task, 1)
 		if hasDelay(e.task) {
 			x.delayed.insert(e)
 		}
@@ -310,6 +313,7 @@ func (x *index) unplace(e *entry) {
 	case isParent(e.task):
 	case e.task.Status == Queued:
 		x.queued.remove(e)
+		x.countTarget(e.task, -1)
 		if hasDelay(e.task) {
 			x.delayed.remove(e)
 		}
@@ -328,6 +332,17 @@ func (x *index) unplace(e *entry) {
 	x.forgetRun(e)
 	x.openBytes -= e.size
 	x.charge(e, -1)
+}
+
+// countTarget keeps count of the queued tasks that are for one machine.
+func (x *index) countTarget(t *wire.Task, by int) {
+	if t.Target == 0 {
+		return
+	}
+	x.targets[t.Target] += by
+	if x.targets[t.Target] == 0 {
+		delete(x.targets, t.Target)
+	}
 }
 
 // countOut keeps count of a parent's elements that are out.

@@ -111,6 +111,7 @@ func (s *State) memberDown(o *Outcome, c *wire.MemberDown) {
 	if c.Reason == directory.Left {
 		state = directory.Left
 	}
+	waitsForLocks := s.locks.WaitingNodes()
 	for i, id := range c.Ids {
 		old, known := s.directory.Member(core.NodeID(id))
 		if c.Reason == Overdue && old.GetLosses() != nil { // it may have returned since this was proposed
@@ -139,7 +140,7 @@ func (s *State) memberDown(o *Outcome, c *wire.MemberDown) {
 		o.Members = append(o.Members, m)
 		o.Events = append(o.Events, Event{"agreed-down", old.Row.Name, c.Reason})
 		s.targetGone(o, core.NodeID(id), directory.Down)
-		if c.Reason != Restart { // then its clients come back
+		if waitsForLocks[core.NodeID(id)] && c.Reason != Restart { // after a restart its clients come back
 			o.addLockChanges(s.locks.DropWaiters(s.context(o), core.NodeID(id)))
 		}
 	}

@@ -3,6 +3,8 @@ package ledger
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -219,6 +221,17 @@ func (s *State) Task(id core.TaskID) (*wire.Task, bool) {
 	}
 	return nil, false
 }
+
+// OpenTask returns the record of a task that has not ended, or nil. Unlike State.Task, it unpacks nothing.
+func OpenTask(s *State, id core.TaskID) *wire.Task {
+	if e := s.tasks.byID[id]; e != nil {
+		return e.task
+	}
+	return nil
+}
+
+// Grantees returns the machines that have open grants, sorted.
+func Grantees(s *State) []core.NodeID { return slices.Sorted(maps.Keys(s.tasks.on)) }
 
 // Tasks are all records there are, in the order of their submits.
 func (s *State) Tasks() []*wire.Task {

@@ -49,9 +49,17 @@ func (p *Part) EntryApplied(outcomes []ledger.Outcome) {
 	p.StepDispatcher(dispatch.Applied{Outcomes: outcomes})
 }
 
-// AdvanceDispatcher ticks the dispatcher if it is due.
+// AdvanceDispatcher ticks the dispatcher if it is due, unless that would begin a slice of long work.
 func (p *Part) AdvanceDispatcher() {
-	if p.view.Now() >= p.dispatcher.Next() {
+	if p.view.Now() >= p.dispatcher.Next() && !p.dispatcher.Behind() {
+		p.StepDispatcher(dispatch.Tick{})
+	}
+}
+
+// ContinueDispatcher lets the dispatcher do the next slice of long work, if it has any. The node calls
+// it only for a Tick, so that no other event waits for a slice.
+func (p *Part) ContinueDispatcher() {
+	if p.dispatcher.Behind() {
 		p.StepDispatcher(dispatch.Tick{})
 	}
 }

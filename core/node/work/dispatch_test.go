@@ -176,6 +176,7 @@ func TestOnlyTheLeaderExplainsAPlacement(t *testing.T) {
 		f := newFixture(t, leader)
 		f.part.HandleLoad(3, core.Load{Slots: 2})
 		f.part.HandleExplain(2, &wire.Explain{Id: 5, Spec: spec("n3")})
+		f.Clients.ServeReport()
 		if e := parttest.Sent[*wire.Envelope_Explained](f.Cluster)[0].GetExplained(); e.Id != 5 || e.Leading != (leader == 1) || e.Choice != want {
 			t.Errorf("with leader %v: %v, want the choice %d", leader, e, want)
 		}

@@ -5,6 +5,9 @@
 // from the ledger by whoever leads next (Led), so a change of leader neither
 // loses a task nor starts one twice.
 //
+// A long queue is taken in, and cleared after a cancellation, in slices (backlog.go). A new leader
+// places nothing until it knows all grants and queued tasks, but renews leases meanwhile.
+//
 // # Late binding
 //
 // No member is given a task that it cannot start at once: what does not fit

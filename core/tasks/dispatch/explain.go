@@ -80,7 +80,7 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 	only := m.only(p)
 	length := p.length
 	length.Seconds = cmp.Or(length.Seconds, m.model.Typical())
-	e := Explanation{Demand: inTime(length.Seconds)}
+	e := Explanation{Demand: inTime(length.Seconds), Candidates: make([]Candidate, 0, len(m.hosts))}
 	for _, h := range m.hosts {
 		if h.state == directory.Left {
 			continue // another member may have its name by now
@@ -176,6 +176,9 @@ func (m *Machine) keptFrom(p *placement, t *wire.Task) (text string) {
 
 // waits says why a task waits.
 func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates []Candidate) (string, core.Cause) {
+	if m.backlog.incomplete() {
+		return "the leader is still reading the queue", core.CauseOther
+	}
 	if t.Spec.Leased() && m.opt.Ledger().Locks().OldLeasesMayLast() {
 		return "a task from before the restore or recovery may hold its key for a few more seconds", core.CauseOther
 	}
@@ -225,9 +228,10 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 	}
 	may, free, slots, last := 0, 0, 0, ""
 	objections := map[string][]string{}
+	only := m.only(p)
 	for i := range candidates {
 		h := m.byID[candidates[i].Node]
-		if why := m.against(p, h, m.only(p)); why != "" {
+		if why := m.against(p, h, only); why != "" {
 			objections[why] = append(objections[why], h.name)
 			continue
 		}
@@ -240,7 +244,7 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 	case may == 0 && len(p.failing) > 0:
 		return "the members that may run it pause", core.CauseOther
 	case may == 0:
-		return "no member may run it now: " + objectionsText(objections, p, m.only(p)), core.CauseNoMember
+		return "no member may run it now: " + objectionsText(objections, p, only), core.CauseNoMember
 	case free == 0 && may == 1:
 		return last + " has no free slot" + m.aheadOf(t), core.CauseNoSlot
 	case free == 0:
@@ -274,11 +278,12 @@ func objectionsText(members map[string][]string, p *placement, only *host) strin
 func (m *Machine) shortOf(p *placement, candidates []Candidate) string {
 	const named = 3 // so many members are enough to see why
 	need, taken, more := "", []string{}, 0
+	only := m.only(p)
 	for _, c := range candidates {
 		h := m.byID[c.Node]
 		short := m.crowded(p, h)
 		switch {
-		case m.against(p, h, m.only(p)) != "":
+		case m.against(p, h, only) != "":
 		case short == "" || len(ledger.NeedOn(p.spec, h.row.Offer)) == 0:
 			return ""
 		case len(taken) == named:

@@ -138,20 +138,26 @@ func (m *Machine) noteSending(now core.Instant, h *host, g *grant) {
 
 // follow tells the runner of an open grant, and of the wish to end it.
 func (m *Machine) follow(now core.Instant, t *wire.Task, open *wire.Attempt) {
+	m.takeInGrants(now, m.byID[core.NodeID(open.Node)]) // in the order of their fences
 	id := core.TaskID(t.Id)
 	g := m.grants[id]
 	if g == nil {
 		g = &grant{task: id, fence: core.Fence(open.Fence), node: core.NodeID(open.Node), due: core.Never, given: now, since: now, spec: t.Spec, once: t.Spec.Once, reserve: open.Reserve}
 		g.pinned = t.Pinned
+		g.renewed = now
+		inherited := now == m.led || m.backlog.incomplete() && g.fence.Index() <= m.ledIndex
+		if inherited {
+			g.given = m.led
+		}
 		m.grants[id] = g
 		if t.Spec.Exec {
-			g.parent, g.startBy, g.permitted = core.TaskID(t.Parent), m.startDeadline(now, t), now == m.led
+			g.parent, g.startBy, g.permitted = core.TaskID(t.Parent), m.startDeadline(now, t), inherited
 		}
 		if h := m.byID[g.node]; h != nil {
 			g.key, g.series = estimate.KeyOf(t.Spec), m.seriesOf(t)
 			m.firstRuns[g.key] = cmp.Or(m.firstRuns[g.key], g)
 			g.exempt = h.row.Evict && t.Spec.Turns != nil || t.Spec.Exec
-			g.killed = now == m.led && (t.Status == ledger.Cancelling || h.row.Evict && !g.exempt) // by an earlier leader
+			g.killed = inherited && (t.Status == ledger.Cancelling || h.row.Evict && !g.exempt) // by an earlier leader
 			h.open++
 			g.need = had(open)
 			g.width = h.width(g.need)

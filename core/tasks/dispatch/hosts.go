@@ -32,6 +32,7 @@ type host struct {
 	steady    core.Instant // when it no longer counts as flapping
 	open      int          // its open grants in the ledger, without those in sending
 	sending   int          // its open grants whose slots are free; see noteSending
+	unread    bool         // its grants have yet to be taken in; see takeInGrants
 	returning bool         // it gets no work until it is known which attempts it continues
 	plans     []*plan      // assignments to it that were not applied yet
 	wide      int          // slots that these take besides one each
@@ -147,6 +148,7 @@ func (m *Machine) memberChanged(now core.Instant, row *wire.Agreed) {
 	if h.arrived == now {
 		m.awaitReport(now, h)
 	}
+	m.takeInGrants(now, h)
 	for _, t := range m.opt.Ledger().OpenOn(h.id) {
 		if g := m.grants[core.TaskID(t.Id)]; g != nil {
 			g.held, g.runs = false, false

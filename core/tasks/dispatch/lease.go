@@ -23,7 +23,7 @@ func (m *Machine) leaseEnd(g *grant) core.Instant {
 	if !g.leased() {
 		return 0
 	}
-	return max(m.led, g.since, g.renewed).Add(core.Lease + core.LeaseGrace)
+	return max(m.led, g.renewed).Add(core.Lease + core.LeaseGrace)
 }
 
 const (
@@ -93,6 +93,10 @@ func (m *Machine) Renew(now core.Instant, node core.NodeID, f core.Fence) bool {
 		return false
 	}
 	g := m.grants[core.TaskID(t.Id)]
+	if h := m.byID[node]; g == nil && h != nil && h.unread {
+		// Its lease will count from the later moment at which it is taken in. A permit has to wait for that.
+		return !t.Spec.Exec
+	}
 	if g == nil || g.fence != f || g.taken != 0 || g.abandoned {
 		return false
 	}

@@ -183,6 +183,9 @@ type Machine struct {
 	plans  map[core.TaskID]*plan  // assignments proposed and not applied yet
 	queue  queue
 
+	backlog  backlog
+	ledIndex uint64 // the applied index when this node came to lead
+
 	// holding are the exclusive keys of plans; led is since when this node leads.
 	holding map[string]core.TaskID
 	sharing map[string]int      // plans by at-most key
@@ -251,6 +254,7 @@ func (m *Machine) reset() {
 	m.queue, m.pools = newQueue(), nil
 	m.emptySince = map[*host]core.Instant{}
 	m.returns = newReturns()
+	m.backlog = backlog{}
 }
 
 // Step takes an event and gives what is to be done, in order. The slice is
@@ -266,6 +270,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	if !m.leading {
 		return nil
 	}
+	m.backlog.beginStep(now, ev)
 	switch ev := ev.(type) {
 	case Applied:
 		for i := range ev.Outcomes {
@@ -289,13 +294,35 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 			h.noteFitness(now)
 		}
 	case Held:
+		m.takeInGrants(now, m.byID[ev.Node])
 		m.held(now, ev)
 	case Refused:
+		m.takeInGrants(now, m.byID[ev.Node])
 		m.refused(now, ev)
 	case Dropped:
 		for _, c := range ev.Commands {
 			m.unplan(now, c.GetAssign())
 		}
+	}
+	switch ev.(type) {
+	case Heard, Lost:
+		if len(m.hosts) >= manyHosts { // the node may have such news of a whole fleet in one step
+			m.again = min(m.again, now)
+			return m.effects
+		}
+	}
+	m.advance(now)
+	return m.effects
+}
+
+// advance does what is due, and places the tasks for which there is room.
+func (m *Machine) advance(now core.Instant) {
+	if m.backlog.behind {
+		return
+	}
+	m.takeIn(now)
+	if m.backlog.incomplete() {
+		return
 	}
 	m.lookAtDue(now)
 	m.checkStarts(now)
@@ -306,11 +333,13 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	m.fillReserve(now)
 	m.leaveOutUnfit(now)
 	m.endStalledExecs(now)
-	return m.effects
 }
 
 // Next is when the machine wants a Tick at the latest.
 func (m *Machine) Next() core.Instant {
+	if m.backlog.behind {
+		return m.backlog.resume
+	}
 	return min(m.due, m.expiry, m.starts, m.again, m.queue.next(), m.returns.next())
 }
 
@@ -322,6 +351,7 @@ func (m *Machine) lead(now core.Instant) {
 	m.led = now
 	m.leading, m.expiry = true, now.Add(ExpireEvery)
 	l := m.opt.Ledger()
+	m.ledIndex = l.Applied()
 	for _, row := range l.Directory().All() {
 		m.hostFor(now, row).arrived = now
 	}
@@ -329,18 +359,6 @@ func (m *Machine) lead(now core.Instant) {
 	m.followAll(now)
 	for _, h := range m.hosts {
 		m.awaitReport(now, h)
-	}
-}
-
-// followAll takes in all open grants and queued tasks that the soft state does not have yet.
-func (m *Machine) followAll(now core.Instant) {
-	l := m.opt.Ledger()
-	for _, t := range l.OpenGrants() {
-		m.refresh(now, t)
-	}
-	for _, t := range l.QueuedTasks() {
-		m.trackSuspended(t)
-		m.ready(now, t)
 	}
 }
 
@@ -354,6 +372,11 @@ func (m *Machine) applied(now core.Instant, o *ledger.Outcome) {
 	m.notTaken(o)
 	m.unparkAfter(o)
 	for _, t := range o.Also {
+		fresh := t.Status == ledger.Queued && len(t.Attempts) == 0
+		if fresh && len(o.Also) > sliceWork {
+			m.backlog.tasks = append(m.backlog.tasks, t)
+			continue
+		}
 		m.refreshByID(now, t)
 	}
 	if o.Task != nil {
@@ -368,6 +391,10 @@ func (m *Machine) applied(now core.Instant, o *ledger.Outcome) {
 // refreshByID looks a record up anew: the one of an outcome may be superseded.
 func (m *Machine) refreshByID(now core.Instant, t *wire.Task) {
 	id := core.TaskID(t.Id)
+	tracked := m.grants[id] != nil || m.returns.byTask[id] != nil
+	if !tracked && ledger.OpenTask(m.opt.Ledger(), id) == nil {
+		return // without unpacking its record
+	}
 	if current, ok := m.opt.Ledger().Task(id); ok {
 		m.refresh(now, current)
 	} else if g := m.grants[id]; g != nil { // one entry has both ended and removed it
@@ -380,13 +407,13 @@ func (m *Machine) lookAtDue(now core.Instant) {
 	if now >= m.expiry {
 		m.proposeExpiry(now)
 	}
-	if now < m.due {
+	if now < m.due || len(m.backlog.repeats) > 0 {
+		m.repeatDue(now)
 		return
 	}
 	m.due = core.Never
-	for _, id := range dueOf(m, now, m.grants, func(g *grant) core.Instant { return g.due }) {
-		m.repeat(now, m.grants[id])
-	}
+	m.backlog.repeats = dueOf(m, now, m.grants, func(g *grant) core.Instant { return g.due })
+	m.repeatDue(now)
 	// Plans that never came back.
 	for _, id := range dueOf(m, now, m.plans, func(p *plan) core.Instant { return p.until }) {
 		m.dropPlan(now, id)

@@ -51,7 +51,10 @@ func (m *Machine) HeldBack(now core.Instant) (list []*wire.TaskProblem) {
 func (m *Machine) Stalled() (elements []string) {
 	l, seen, until := m.opt.Ledger(), map[core.TaskID]bool{}, m.opt.Wall()-int64(LongWait)
 	for _, t := range l.QueuedTasks() {
-		if t.N == 0 || came(t) > until || m.isGated(t) || t.Spec.Turns != nil || seen[core.TaskID(t.Parent)] {
+		if t.N == 0 || came(t) > until || seen[core.TaskID(t.Parent)] {
+			continue
+		}
+		if t.Spec.Turns != nil || m.isGated(t) {
 			continue
 		}
 		id := core.TaskID(t.Parent)
@@ -71,6 +74,9 @@ func (m *Machine) Problems(now core.Instant) []*wire.TaskProblem {
 	l, list := m.opt.Ledger(), m.HeldBack(now)
 	most := len(list) + maxProblems
 	for _, t := range slices.Concat(l.OpenGrants(), l.QueuedTasks()) {
+		if len(t.Attempts) < reportLosses {
+			continue
+		}
 		n, last := losses(t, m.opt.Wall())
 		if n < reportLosses || len(list) == most {
 			continue

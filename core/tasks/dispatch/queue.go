@@ -279,7 +279,7 @@ func (m *Machine) move(w waiting) {
 
 // wake moves tasks whose back-off is over into their lanes.
 func (m *Machine) wake(now core.Instant) {
-	for m.queue.aside.len() > 0 && m.queue.next() <= now {
+	for m.queue.aside.len() > 0 && m.queue.next() <= now && m.backlog.spend(1) {
 		m.move(m.queue.aside.pop())
 	}
 }
@@ -375,18 +375,24 @@ func (m *Machine) serve(now core.Instant, l *lane, rest *[]deferred) bool {
 
 // open says whether a lane has a task that may start now, and looks at it.
 func (m *Machine) open(now core.Instant, l *lane) bool {
-	for m.live(l) {
+	for {
+		if !m.live(l) {
+			return false
+		}
 		if m.postponeAlert(now, l) {
 			continue
 		}
 		if l.key.keys != "" || !m.keyTaken(l.tasks.first().spec) {
 			break
 		}
+		if !m.backlog.spend(1) {
+			return false
+		}
 		w := l.take()
 		w.keys = keysOf(w.spec)
 		m.move(w)
 	}
-	if l.tasks.len() == 0 || m.blocked(l.tasks.first().spec, l.tasks.first().parent) || m.awaitsTurn(l.tasks.first()) {
+	if m.blocked(l.tasks.first().spec, l.tasks.first().parent) || m.awaitsTurn(l.tasks.first()) {
 		return false
 	}
 	l.look(now, m)
@@ -401,19 +407,26 @@ func (m *Machine) assign(now core.Instant, p *placement, w waiting, h *host) {
 	m.queue.lanes[p.lane].age = age{since: now}
 }
 
-// live drops tasks that wait no more from the head of a lane, and a lane
-// without tasks. It parks those that their schedule holds back.
+// live drops tasks that wait no more from the head of a lane, and a lane without tasks. It parks those
+// that their schedule holds back. It reports whether a waiting task is now first, which may take several slices.
 func (m *Machine) live(l *lane) bool {
 	for l.tasks.len() > 0 {
 		first := l.tasks.first().ticket()
-		t, ok := m.opt.Ledger().Task(first.id)
-		if _, planned := m.plans[first.id]; ok && !planned && t.Status == ledger.Queued && t.Order == first.order {
+		t := ledger.OpenTask(m.opt.Ledger(), first.id)
+		queued := t.GetStatus() == ledger.Queued && t.Order == first.order
+		if queued && m.plans[first.id] == nil {
 			run, closed := m.gateIn(l, t)
 			if !closed {
 				return true
 			}
+			if !m.backlog.spend(1) {
+				return false
+			}
 			m.queue.parked[run] = append(m.queue.parked[run], l.take())
 			continue
+		}
+		if !m.backlog.spend(1) {
+			return false
 		}
 		l.take()
 		delete(m.queue.in, first)
@@ -424,74 +437,4 @@ func (m *Machine) live(l *lane) bool {
 		m.queue.order = slices.DeleteFunc(m.queue.order, func(o *lane) bool { return o == l })
 	}
 	return false
-}
-
-// plan counts an assignment and makes the command for it.
-func (m *Machine) plan(now core.Instant, place *placement, id core.TaskID, attempt uint32, h *host, why string) *wire.Command {
-	spec := place.spec
-	p := &plan{node: h.id, attempt: attempt, until: now.Add(ReplanAfter), holds: spec.Exclusive, series: place.series,
-		need: ledger.NeedOn(spec, h.row.Offer), keys: spec.AtMost}
-	p.width = h.width(p.need)
-	p.expected = cmp.Or(h.seconds(place.length), math.Inf(1))
-	job, arrived := jobKey{user: userOf(spec)}, m.opt.Wall()
-	if t, ok := m.opt.Ledger().Task(id); ok {
-		if job, arrived = jobOf(t), came(t); t.N > 0 {
-			p.parent = core.TaskID(t.Parent)
-			m.flying[p.parent]++
-		}
-	}
-	p.job = m.queue.shares.job(job)
-	m.countOvertaken(now, spec, p.job, arrived, h)
-	m.plans[id] = p
-	h.wide += p.width - 1
-	if size := largeSize(p.need); size > 0 {
-		h.pool.large += size
-		h.pool.lastLarge = m.opt.Wall()
-	}
-	h.promise(p)
-	if spec.Exclusive != "" {
-		m.holding[spec.Exclusive] = id
-	}
-	for _, key := range p.keys {
-		m.sharing[key.Name]++
-	}
-	m.queue.shares.serve(p.job, p.width)
-	m.due = core.Earlier(m.due, p.until)
-	return &wire.Command{Body: &wire.Command_Assign{Assign: &wire.Assign{
-		Task: id[:], Attempt: attempt, Node: uint64(h.id), Instance: uint32(h.instance), Why: why,
-	}}}
-}
-
-// planLater is the demand, in seconds, from which a task of many is not worth
-// planning before it is in the queue with the others: what that costs is less than
-// a hundredth of its time, and the longest of them can go first.
-const planLater = 0.5
-
-// PlanFor chooses a member for a task that is about to be proposed: the Assign
-// belongs right behind the Submit in the same entry. False says that no slot is
-// free, that the task does better to wait or to be weighed beside others, that it
-// is known already, or that this node does not lead; then the task is assigned in
-// its turn once it has been applied.
-func (m *Machine) PlanFor(now core.Instant, sub *wire.Submit) (*wire.Command, bool) {
-	if !m.leading || len(sub.GetTask()) != len(core.TaskID{}) || sub.Spec == nil {
-		return nil, false
-	}
-	id := core.TaskID(sub.Task)
-	l := m.opt.Ledger()
-	_, known := l.Task(id)
-	_, keyed := l.Keyed(sub.Spec.Key)
-	_, planned := m.plans[id]
-	if known || keyed || planned || sub.Spec.Array > 0 || sub.Spec.All || ledger.Waits(sub.Spec) || m.blocked(sub.Spec, core.TaskID{}) {
-		return nil, false
-	}
-	p := m.placementOf(now, m.waitingOf(now, &wire.Task{Spec: sub.Spec}))
-	if p.length.Seconds >= planLater && len(m.plans) > 0 {
-		return nil, false
-	}
-	h, _ := m.pick(now, p)
-	m.forgetEstimates()
-	if h == nil {
-		return nil, false
-	}
-	return m.plan(now, p, id, 1, h, m.reason(p, h)), true
 }

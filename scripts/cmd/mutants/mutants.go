@@ -38,7 +38,7 @@ var mutants = []mutant{
 		"	case c.Attempt == 0:\n",
 	}, {
 		// The leader alone never proposes such a grant; its plan goes first.
-		"core/tasks/dispatch/queue.go",
+		"core/tasks/dispatch/plan.go",
 		"	if known || keyed || planned || sub.",
 		"	if keyed && (known || planned) || sub.",
 	}}},

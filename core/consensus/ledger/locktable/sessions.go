@@ -167,6 +167,19 @@ func (u *update) emitRelease(l *wire.Lock, holder *wire.LockSession, c *wire.Rel
 	}
 }
 
+// WaitingNodes returns the nodes on which a client waits for a lock.
+func (t *Table) WaitingNodes() map[core.NodeID]bool {
+	nodes := map[core.NodeID]bool{}
+	for _, l := range t.All() {
+		for _, s := range l.Sessions {
+			if s.Fence == 0 {
+				nodes[core.NodeID(s.Node)] = true
+			}
+		}
+	}
+	return nodes
+}
+
 // DropWaiters ends the waiting sessions of a member that is gone, so that no lock is granted to
 // them. Its holders stay, because they may be at work until their leases expire.
 func (t *Table) DropWaiters(x subject.Context, node core.NodeID) Changes {
