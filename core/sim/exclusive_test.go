@@ -102,3 +102,18 @@ func minority(w *World, holder int) {
 	}
 	w.Partition([]int{holder, with}, rest)
 }
+
+// The new leader has never heard how many slots the dead member has.
+func TestAFreedSlotDoesNotRenewALeaseOnADeadMember(t *testing.T) {
+	w := New(Options{Seed: 1, Nodes: 3, Voters: 3, Slots: 8})
+	defer w.Close()
+	d := startFailovers(w, w.chance("script"))
+	submitSpec(t, w, 0, &wire.Spec{Name: "job", Argv: []string{Work, "1h"}, Once: true, On: "n3"})
+	submitSpec(t, w, 0, &wire.Spec{Name: "job", Argv: []string{Work, "1h"}, Exclusive: "key", On: "n3"})
+	d.wait(time.Second)
+	w.Kill(2)
+	d.wait(time.Second)
+	w.PowerCut(0, 1, 2)
+	w.Start(2)
+	until(t, w, 16*time.Second, func() bool { return w.referee.ledger.Granted() == 0 })
+}

@@ -177,3 +177,14 @@ func TestWorkersStopWhenTheyLeaveOrAreForgotten(t *testing.T) {
 		t.Errorf("the forgotten worker has stopped with %v", f)
 	}
 }
+
+func TestANewLeaderGrantsNothingToAWorkerThatItHasNotHeard(t *testing.T) {
+	p := startPool(t)
+	p.PowerCut(3)
+	p.Kill(p.Leader())
+	p.pass(2 * time.Second)
+	id := p.start(&wire.Spec{Argv: []string{Work}, Once: true})
+	p.pass(time.Minute)
+	p.Restart(3)
+	p.wantOneAttempt(id)
+}

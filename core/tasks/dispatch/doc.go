@@ -104,7 +104,8 @@
 // # What is repeated
 //
 // Messages get lost, so a Grant or a Kill is sent again every Resend until the
-// runner says that it holds the attempt, or the ledger that it has ended. A
+// runner says that it holds the attempt, or the ledger that it has ended. Of several large
+// grants, only the newest is repeated until one is known to be lost (delivery.go). A
 // proposal that has not come back within ReplanAfter is forgotten, and made
 // anew if it is still wanted: Apply refuses whichever copy comes second.
 // Among many hosts, only some assignments are proposed at a time (window.go).

@@ -115,7 +115,12 @@ func (m *Machine) checkExecStart(now core.Instant, h *host, g *grant) {
 		m.put(Kill{h.id, &wire.Kill{Task: t.Id, Fence: uint64(g.fence), Unstarted: true, Instance: ledger.OpenAttempt(t).Instance, Exec: true}})
 		// Silence is no evidence, because the command may have cut its machine off.
 		overdue := max(g.startBy, h.arrived.Add(core.ExecStartWithin)).Add(core.ExecPermit + startSlacks*m.opt.Overload.Slack())
-		if g.held && g.reported >= overdue {
+		if !g.held || g.reported < overdue {
+			return
+		}
+		// One report is no evidence either: a node that thaws sends it before it reads its runner's news.
+		g.stuck = cmp.Or(g.stuck, g.reported)
+		if g.reported.Sub(g.stuck) >= startEvery/2 {
 			m.abandon(now, g, "the runner process on "+h.name+" does not answer; if the command has not started, it never will")
 		}
 	}

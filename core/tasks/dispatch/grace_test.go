@@ -120,3 +120,45 @@ func TestTheRecordHasTheGraceInForce(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestNothingRestartsTheWaitForAGraceForEver(t *testing.T) {
+	drain := &wire.Command{Body: &wire.Command_Drain{Drain: &wire.Drain{Node: 2, On: true}}}
+	for name, disturb := range map[string]func(*desk){
+		"elections": func(d *desk) { d.do(Led{}) },
+		"drains": func(d *desk) {
+			drain.GetDrain().Evict = !drain.GetDrain().Evict
+			d.apply(drain)
+		},
+	} {
+		d := onSecond(t, job())
+		d.apply(cancel(1))
+		d.apply(down(2, 1))
+		began := d.now
+		wall := d.opt.Wall()
+		d.opt.Wall = func() int64 { return wall + int64(d.now.Sub(began)) }
+		for range 15 {
+			disturb(d)
+			d.after(3 * time.Second)
+			d.settle()
+		}
+		if got := d.task(1).Status; got != ledger.Cancelled {
+			t.Errorf("after 45 s of %s, the task is %s", name, got)
+		}
+	}
+}
+
+func TestACancellationReachesAMemberThatIsDownButRenewsItsLease(t *testing.T) {
+	spec := job()
+	spec.Exclusive = "key"
+	d := onSecond(t, spec)
+	d.apply(down(2, 1))
+	d.after(time.Second)
+	if !d.Renew(d.now, 2, d.fence(1)) {
+		t.Fatal("the lease is not renewed")
+	}
+	d.settle()
+	d.apply(cancel(1))
+	if got := shape(d.settle()); got != "kill 1 on 2;" {
+		t.Errorf("got %q, want a kill", got)
+	}
+}

@@ -35,7 +35,7 @@ type grant struct {
 	reserve     bool         // it has a slot of the reserve for alarms
 	once        bool         // it may not run again
 	pinned      bool         // no other machine may take it over; see ledger.Outages
-	renewed     core.Instant // when its lease was last renewed
+	renewed     core.Instant // when its lease was last renewed, or this leader took the grant in
 	started     bool         // its runner has said that it runs, or how it ended
 	lacksMemory bool         // its member has said that it waits for memory
 	excused     core.Instant // when it last had a reason not to have started
@@ -55,6 +55,7 @@ type grant struct {
 	startBy   core.Instant // see startDeadline
 	permitted bool         // a leader may have let it start
 	reported  core.Instant // when held was last set
+	stuck     core.Instant // the first report after which it should have started, or 0
 }
 
 // without takes a run out of a list. It is one of the first, mostly: those that begin
@@ -99,6 +100,7 @@ func (m *Machine) closeGrant(now core.Instant, g *grant) {
 		m.freeSlots(now, g)
 	}
 	if h := m.byID[g.node]; h != nil {
+		h.delivery.settled = max(h.delivery.settled, g.fence)
 		h.pool.large -= largeSize(g.need)
 		if g.sending {
 			h.sending--
@@ -195,9 +197,14 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 			why += fate(g, h)
 		}
 		m.takeBack(now, g, why, unstarted)
+		// An unsteady member is down, but may keep the attempt for ever by renewing its lease.
+		renews := h != nil && g.leased() && g.renewed > max(h.gone, g.given)
+		if renews && g.mustEnd(h) {
+			m.sendKill(h, g)
+		}
 		return
 	}
-	kill := g.cancelled || h.row.Evict && !g.exempt
+	kill := g.mustEnd(h)
 	if g.held && !kill {
 		m.wakeAt(g, core.Never)
 		return
@@ -206,20 +213,19 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 		m.wakeAt(g, g.given.Add(ownStartDelay))
 		return
 	}
-	g.sent = now
 	m.wakeAt(g, now.Add(Resend+m.opt.Overload.Slack()))
-	if kill {
-		g.killed = g.killed || !h.suspected
-		why := "cancelled"
-		if !g.cancelled {
-			why = h.name + " is drained"
-		}
-		kill := &wire.Kill{Task: g.task[:], Fence: uint64(g.fence), Reason: why, Exec: g.spec.Exec}
-		if t, ok := m.opt.Ledger().OpenGrant(g.fence); ok {
-			kill.Instance, kill.Repeatable = ledger.OpenAttempt(t).Instance, g.repeatable()
-		}
-		m.put(Kill{g.node, kill})
+	if !kill && h.delivery.mayBeQueued(g) {
 		return
+	}
+	g.sent = now
+	h.delivery.newest = max(h.delivery.newest, g.fence)
+	if kill {
+		m.sendKill(h, g)
+		return
+	}
+	finishing := m.opt.Finishing != nil && m.opt.Finishing(g.fence)
+	if finishing || g.recalled && !g.started {
+		return // on a thin link, more copies would delay the entry that closes it
 	}
 	t, ok := m.opt.Ledger().OpenGrant(g.fence)
 	if !ok {
@@ -235,6 +241,24 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 		Task: g.task[:], Attempt: open.N, Fence: uint64(g.fence), Spec: ledger.SpecFor(spec, h.row.Row), Instance: open.Instance, Has: open.Has,
 		AgeNanos: int64(now.Sub(g.given)), Reserve: g.reserve, LocalKey: key,
 	}})
+}
+
+// mustEnd reports whether a cancellation or a drain of its host ends the attempt of a grant.
+func (g *grant) mustEnd(h *host) bool { return g.cancelled || h.row.Evict && !g.exempt }
+
+// sendKill tells a runner to end an attempt.
+func (m *Machine) sendKill(h *host, g *grant) {
+	g.killed = g.killed || !h.suspected
+	why := "cancelled"
+	if !g.cancelled {
+		why = h.name + " is drained"
+	}
+	kill := &wire.Kill{Task: g.task[:], Fence: uint64(g.fence), Reason: why, Exec: g.spec.Exec}
+	if t, ok := m.opt.Ledger().OpenGrant(g.fence); ok {
+		kill.Instance = ledger.OpenAttempt(t).Instance
+		kill.Repeatable = g.repeatable()
+	}
+	m.put(Kill{g.node, kill})
 }
 
 // fate returns the end of a sentence that says what becomes of the process of a grant that is taken from
@@ -325,6 +349,9 @@ func (m *Machine) held(now core.Instant, ev Held) {
 		}
 		_, g.held = slices.BinarySearch(fences, g.fence)
 		g.reported = now
+		if g.held {
+			h.delivery.settled = max(h.delivery.settled, g.fence)
+		}
 		if !g.held && g.taken == 0 {
 			// Sent only just now, it may not have been there yet.
 			m.wakeAt(g, max(now, g.sent.Add(Resend+m.opt.Overload.Slack())))

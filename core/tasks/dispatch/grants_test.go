@@ -301,7 +301,7 @@ func TestANewLeaderGoesOnWhereTheLedgerStands(t *testing.T) {
 	d.apply(finish(1, d.fence(1), &wire.Result{})) // under another leader
 	d.want("")
 	d.do(Led{})
-	d.want("requeue 2;kill 3 on 1;")
+	d.want("kill 3 on 1;requeue 2;")
 	d.hear(1, 2, 0)
 	d.want("assign 4 to 1;")
 }

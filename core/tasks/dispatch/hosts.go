@@ -38,6 +38,7 @@ type host struct {
 	wide      int          // slots that these take besides one each
 	extra     int          // slots of all these that are in addition to its own: alarms and urgent tasks
 	farewell  farewell
+	delivery  delivery
 	memory    memoryReport
 	speed     *estimate.Member
 	runs      []*grant  // its open grants, as they were made

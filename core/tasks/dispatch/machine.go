@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/machinekit/overload"
 	"hb/core/tasks/estimate"
 	"hb/core/tasks/exclude"
@@ -353,7 +354,12 @@ func (m *Machine) lead(now core.Instant) {
 	l := m.opt.Ledger()
 	m.ledIndex = l.Applied()
 	for _, row := range l.Directory().All() {
-		m.hostFor(now, row).arrived = now
+		h := m.hostFor(now, row)
+		h.arrived = now
+		if directory.IsWorker(row) { // no grant could reach it before it has found this leader
+			h.suspected = true
+			h.lost = true
+		}
 	}
 	m.learnAgain(now)
 	m.followAll(now)

@@ -22,6 +22,10 @@ const (
 	abandonOnceAfter = 30 * time.Second
 	// startSlacks is how often the slack for overload is added to these three limits.
 	startSlacks = 5
+	// maxStartBackoff is the most by which they are multiplied; see startBackoff.
+	maxStartBackoff = 6
+	// silenceExcuses is for how long after a grant a worker's silence restarts them.
+	silenceExcuses = 30 * time.Second
 	// refusalsMost is how many attempts in a row a member may refuse unasked
 	// before it counts as not starting its tasks.
 	refusalsMost = 3
@@ -64,8 +68,17 @@ func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
 		g.excused = now
 		return
 	}
+	worker := directory.IsWorker(h.row)
+	if worker && h.suspected && now.Sub(g.since) < silenceExcuses {
+		g.excused = now // the wait counts from its return; if it stays away, it is called down
+		return
+	}
 	t, open := m.opt.Ledger().OpenGrant(g.fence)
 	waited := now.Sub(m.countFrom(max(g.excused, g.since, h.arrived))) - startSlacks*m.opt.Overload.Slack()
+	if worker {
+		waited -= startEvery // its silence may be noticed one check later
+	}
+	waited /= startBackoff(t, h)
 	if !open || waited < startLimit {
 		return
 	}
@@ -86,6 +99,18 @@ func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
 	if waited >= limit && g.spec.GetTurns() == nil && m.opt.Ledger().Features() >= core.FeaturesAbandon {
 		m.abandon(now, g, why+", and did not give it back")
 	}
+}
+
+// startBackoff returns the factor for the start limits of a task that was taken from this host before.
+// If the host's link is merely slow, fixed limits would take the task back for ever.
+func startBackoff(t *wire.Task, h *host) time.Duration {
+	factor := time.Duration(1)
+	for _, a := range t.GetAttempts() {
+		if core.NodeID(a.Node) == h.id && a.Outcome != "" && a.Outcome != ledger.Ended {
+			factor++
+		}
+	}
+	return min(factor, maxStartBackoff)
 }
 
 // countFrom returns the effective start of a wait for a member; see Options.CountFrom.

@@ -85,3 +85,36 @@ func TestATaskThatRunsOrFetchesIsLeftAlone(t *testing.T) {
 		t.Errorf("when its member offers no slots it is on %d", d.on(1))
 	}
 }
+
+func TestAGrantIsNotRepeatedWhileItsEndWaitsForTheLog(t *testing.T) {
+	d := stuck(t, job())
+	finishing := true
+	d.opt.Finishing = func(core.Fence) bool { return finishing }
+	d.do(Held{Node: 1, Instance: 1, Ended: []core.Fence{d.fence(1)}})
+	if got := d.wait(time.Minute); len(got) > 0 {
+		t.Fatalf("got %v, want nothing", got)
+	}
+	finishing = false // the log has dropped the entry
+	if got := d.wait(time.Second); len(got) != 1 {
+		t.Errorf("got %v, want the grant", got)
+	}
+}
+
+func TestATaskWhoseGrantsAreSlowStartsInTheEnd(t *testing.T) {
+	spec := job()
+	spec.On = "web1"
+	d := stuck(t, spec)
+	const delay = 25 * time.Second
+	for range 10 {
+		attempts := len(d.task(1).Attempts)
+		d.do(Impaired{Node: 1})
+		granted := d.on(1) == 1
+		d.wait(delay)
+		if granted && d.on(1) == 1 && len(d.task(1).Attempts) == attempts {
+			return
+		}
+		d.do(Impaired{Node: 1})
+		d.settle()
+	}
+	t.Errorf("no grant stays open for %v: %v", delay, d.task(1))
+}
