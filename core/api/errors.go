@@ -42,3 +42,6 @@ type OlderNodeError struct{ *core.Fault }
 
 // Unwrap returns the fault.
 func (e OlderNodeError) Unwrap() error { return e.Fault }
+
+// CauseNodeFull is the cause of an error with which a node refuses a request, because it has too many connections.
+const CauseNodeFull core.Cause = "node-full"

@@ -74,6 +74,15 @@ func (u Unable) Text() string {
 	return fmt.Sprintf("%s %s, and so cannot run %s", u.Member, u.Why, strings.Join(words, ", "))
 }
 
+// MaxStarted is how many elements one request for [Started] may name.
+const MaxStarted = 128
+
+// Started is the shape hb.started/1: elements of a task that no longer wait in the queue.
+type Started struct {
+	Schema   string   `json:"schema"`
+	Elements []uint32 `json:"elements"`
+}
+
 // Ended is the shape hb.ended/1: elements of a task that have ended, in the order of their
 // ends.
 type Ended struct {

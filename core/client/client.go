@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -173,8 +174,29 @@ func (c *Client) read(ctx context.Context, method, path string, body []byte) ([]
 	return b, nil
 }
 
-// do sends a request and gives the response when it is a good one.
+// do sends a request and gives the response when it is a good one. A request that follows a task
+// waits for a place at a full node, because the task goes on whether or not its client does.
 func (c *Client) do(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
+	follows := method == http.MethodGet && strings.HasPrefix(path, "/v1/tasks/")
+	for pause := retryPause; ; pause = min(2*pause, maxFullPause) {
+		resp, err := c.doOnce(ctx, method, path, body)
+		if !follows || !errors.Is(err, core.CauseError(api.CauseNodeFull)) {
+			return resp, err
+		}
+		if c.NoReconnect {
+			return nil, err
+		}
+		if !sleep(ctx, pause/2+rand.N(pause/2)) {
+			return nil, ended(ctx)
+		}
+	}
+}
+
+// maxFullPause is the longest pause between two requests to a full node.
+const maxFullPause = 2 * time.Second
+
+// doOnce is do without the wait.
+func (c *Client) doOnce(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
 	resp, err := c.exchange(ctx, method, path, body)
 	if err != nil {
 		return nil, c.broken(ctx, err)

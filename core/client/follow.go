@@ -256,7 +256,8 @@ func (s *taskStream) readElements(ctx context.Context) (*api.Task, error) {
 		errs := make([]error, len(task.Elements))
 		slots := make(chan struct{}, elementsAtOnce)
 		var all sync.WaitGroup
-		for i, e := range task.Elements {
+		for i := range s.asStarted(ctx, task) {
+			e := task.Elements[i]
 			slots <- struct{}{}
 			all.Go(func() {
 				defer func() { <-slots }()

@@ -78,6 +78,7 @@ func (s *taskStream) explainWaiting(ctx context.Context) {
 	seen := map[string]bool{}
 	for pause := firstPoll; sleep(ctx, pause); pause = min(2*pause, maxPoll) {
 		reason, key, cause := whyWaiting(ctx, s.client, id)
+		s.client.transport.CloseIdleConnections() // the node limits connections, and this wait may be long
 		if key != "" && !seen[key] && s.emit(ctx, TaskEvent{Kind: Waiting, Reason: reason, Cause: cause}) != nil {
 			return
 		}

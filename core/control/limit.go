@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
@@ -16,9 +17,10 @@ import (
 )
 
 const (
-	// spares are the connections kept for refusing: one more client is told that
-	// the node is busy. Whoever comes when these are taken, too, is hung up on.
-	spares = 16
+	// spares are the connections beyond the limit. Each serves one short request, or tells its client
+	// that the node is busy. A client that finds none within spareWait is hung up on.
+	spares    = 16
+	spareWait = 100 * time.Millisecond
 	// bodyLimit is how long a client may take for a request's body, answerLimit to read
 	// an answer, which somebody may look at a page at a time.
 	bodyLimit   = 30 * time.Second
@@ -29,7 +31,7 @@ const (
 type place int
 
 const (
-	spare    place = iota // to be refused in
+	spare    place = iota // for one short request, or to be refused in
 	ordinary              // for any request
 	session               // for the stream of a lock
 	renewal               // for renewals and releases: a user has one for each stream of a lock
@@ -49,6 +51,21 @@ func placeFor(r *http.Request, c Caller) place {
 	return ordinary
 }
 
+// isShort reports whether a request is one that a full node still serves. These wait for no task, and
+// are what an administrator needs to see the load and to end it.
+func isShort(r *http.Request) bool {
+	task, aboutTask := strings.CutPrefix(r.URL.Path, "/v1/tasks/")
+	if r.Method == http.MethodPost {
+		return aboutTask && strings.HasSuffix(task, "/cancel")
+	}
+	switch r.URL.Path {
+	case "/v1/status", "/v1/problems", "/v1/members", "/v1/leader", "/v1/voters", "/v1/caller", "/v1/tasks", "/v1/locks", "/v1/schedules":
+		return true
+	}
+	showsTask := aboutTask && !strings.Contains(task, "/")
+	return showsTask || strings.HasPrefix(r.URL.Path, "/v1/schedules/") // a task's name is first tried as a schedule's
+}
+
 // Limit makes a server serve at most so many connections of a listener at a
 // time, and tell whoever comes then to try again. Hundreds of clients that hang
 // or never read would otherwise take every file that the node may open, its
@@ -63,6 +80,7 @@ func placeFor(r *http.Request, c Caller) place {
 // that it has granted.
 func Limit(s *http.Server, l net.Listener, most int, who func(net.Conn) Caller) *Listener {
 	limited := &Listener{Listener: l, most: most, who: who, of: map[string][places]int{}, streams: map[string]int{}, conns: map[*limitedConn]bool{}}
+	limited.freed = make(chan struct{}, 1)
 	s.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
 		c := conn.(*limitedConn)
 		return context.WithValue(context.WithValue(ctx, connKey{}, c), callerKey{}, c.caller)
@@ -75,9 +93,9 @@ func Limit(s *http.Server, l net.Listener, most int, who func(net.Conn) Caller) 
 		if !placed || want == session {
 			w.Header()["Connection"] = []string{"close"}
 		}
-		if !placed && want != renewal {
+		if !placed && want != renewal && !isShort(r) {
 			refuse(w, core.Faultf(core.CodeBusy, "too many connections to the node (limit %d clients, and fewer for one user)", most).
-				WithHint("try again, or end some of them: ss -xp shows the processes"))
+				WithHint("try again, or end some of them: ss -xp shows the processes").WithCause(api.CauseNodeFull))
 			return
 		}
 		if want == session {
@@ -99,6 +117,9 @@ type Listener struct {
 	most int
 	who  func(net.Conn) Caller
 
+	freed chan struct{} // signaled when a connection is closed
+	stuck bool          // the last wait for a place was in vain; only Accept uses it
+
 	mu      sync.Mutex
 	taken   [places]int
 	of      map[string][places]int // by user
@@ -118,7 +139,8 @@ func (l *Listener) Accept() (net.Conn, error) {
 			c.caller = l.who(conn)
 			c.right = c.caller.Right
 		}
-		if l.admit(c) {
+		if l.admit(c) || l.admitSoon(c) {
+			l.stuck = false
 			if c.caller.frugal {
 				shrinkBuffer(conn)
 			}
@@ -126,6 +148,23 @@ func (l *Listener) Accept() (net.Conn, error) {
 		}
 		conn.Close()
 	}
+}
+
+// admitSoon is admit within spareWait. A burst of clients takes all spares, but only for a moment. If the
+// spares are held for longer, it does not wait again, because clients that have a place may be next.
+func (l *Listener) admitSoon(c *limitedConn) bool {
+	limit := time.After(spareWait)
+	for !l.stuck {
+		select {
+		case <-l.freed:
+			if l.admit(c) {
+				return true
+			}
+		case <-limit:
+			l.stuck = true
+		}
+	}
+	return false
 }
 
 // admit gives a new connection a place, and reports whether there was one.
@@ -216,6 +255,10 @@ func (c *limitedConn) Close() error {
 	if l.conns[c] {
 		delete(l.conns, c)
 		l.count(c, -1)
+	}
+	select {
+	case l.freed <- struct{}{}:
+	default:
 	}
 	return err
 }

@@ -17,6 +17,7 @@ import (
 	"hb/core"
 	"hb/core/node"
 	"hb/core/node/status"
+	"hb/core/node/tasks"
 	"hb/netutil/nettest"
 )
 
@@ -50,6 +51,9 @@ func TestOneClientTooManyIsToldToTryAgain(t *testing.T) {
 			if _, is := r.(status.FollowEvents); is {
 				return []node.Reply{{}} // begins a stream, and breaks it off at its end
 			}
+			if _, is := r.(tasks.Wait); is {
+				return last(exampleTask())
+			}
 			return last(status.MembersView{})
 		})
 		hold := make(chan struct{})
@@ -75,13 +79,25 @@ func TestOneClientTooManyIsToldToTryAgain(t *testing.T) {
 		c := NewClient()
 		c.Dial = l.Dial
 		defer c.Close()
-		_, err := c.Members(context.Background())
+		if _, err := c.Members(t.Context()); err != nil {
+			t.Fatalf("a short request to a full node: %v, want it served", err)
+		}
+		followed := make(chan error)
+		go func() {
+			_, err := c.WaitTaken(t.Context(), taskID(exampleTask().Id))
+			followed <- err
+		}()
+		_, err := c.Keys(context.Background())
 		var fault *core.Fault
 		if !errors.As(err, &fault) || fault.Code != core.CodeBusy {
 			t.Fatalf("the fourth client got %v", err)
 		}
+		synctest.Wait()
 		close(hold)
 		first.Close()
+		if err := <-followed; err != nil {
+			t.Fatalf("a client that follows a task: %v, want it only delayed", err)
+		}
 		synctest.Wait()
 		if _, err := c.Members(t.Context()); err != nil {
 			t.Fatalf("after the others had gone: %v", err)
@@ -184,5 +200,17 @@ func TestABodyAndItsAnswerAreHurriedAndStreamsAreNot(t *testing.T) {
 	})).ServeHTTP(w, r)
 	if len(w.write) != 2 || w.write[1].IsZero() {
 		t.Errorf("an answer has the deadlines %v", w.write)
+	}
+}
+
+func TestAFullNodeServesWhatFindsOrCancelsATask(t *testing.T) {
+	for request, want := range map[string]bool{
+		"GET /v1/status": true, "GET /v1/schedules/nightly": true, "GET /v1/tasks?name=a": true, "GET /v1/tasks/t": true, "POST /v1/tasks/t/cancel": true,
+		"GET /v1/tasks/t/wait": false, "GET /v1/events": false, "POST /v1/tasks": false, "POST /v1/schedules/nightly/run": false,
+	} {
+		method, path, _ := strings.Cut(request, " ")
+		if got := isShort(httptest.NewRequest(method, path, nil)); got != want {
+			t.Errorf("%s: served %t, want %t", request, got, want)
+		}
 	}
 }

@@ -44,7 +44,8 @@ var access = map[string]struct {
 	"GET /v1/keys": {Read, anybodys}, "GET /metrics": {Read, anybodys}, "GET /v1/openapi.json": {Read, anybodys},
 
 	"GET /v1/tasks": {Read, anybodys}, "GET /v1/tasks/defined": {Read, anybodys}, "GET /v1/tasks/{id}": {Read, anybodys},
-	"GET /v1/tasks/{id}/wait": {Read, anybodys}, "GET /v1/problems": {Read, anybodys}, "GET /v1/task-problems": {Read, anybodys}, "POST /v1/explain": {Read, anybodys}, "POST /v1/turns/explain": {Read, anybodys},
+	"GET /v1/tasks/{id}/started": {Read, anybodys},
+	"GET /v1/tasks/{id}/wait":    {Read, anybodys}, "GET /v1/problems": {Read, anybodys}, "GET /v1/task-problems": {Read, anybodys}, "POST /v1/explain": {Read, anybodys}, "POST /v1/turns/explain": {Read, anybodys},
 	"POST /v1/tasks": {Submit, anybodys}, "POST /v1/run": {Submit, anybodys}, "POST /v1/files": {Submit, anybodys},
 	"GET /v1/files/delta": {Submit, anybodys}, "POST /v1/files/delta": {Submit, anybodys}, // with the caller's own uploads
 	"GET /v1/tasks/{id}/files":   {Read, ownersAlways},

@@ -30,6 +30,7 @@ func (s server) routes() map[string]route {
 		"POST /v1/files/delta":       {Submit, http.HandlerFunc(s.keepDelta)},
 		"GET /v1/tasks/{id}/wait":    {Read, handler(s.waitTask)},
 		"GET /v1/tasks/{id}/output":  {Read, s.stream(s.output)},
+		"GET /v1/tasks/{id}/started": {Read, handler(s.started)},
 		"GET /v1/tasks/{id}/ended":   {Read, handler(s.ended)},
 		"GET /v1/tasks/{id}/changes": {Read, handler(s.changes)},
 		"POST /v1/tasks/{id}/cancel": {Submit, s.owned(taskInPath, "cancelled", noFields(s.cancel))},

@@ -37,6 +37,9 @@ import (
 // someTask runs on the node of every leading world, and never ends.
 var someTask = core.MintTaskID(1, [10]byte{1})
 
+// stuckArray is in every leading world, too, and its last element never gets a slot.
+var stuckArray = core.MintTaskID(2, [10]byte{2})
+
 // allRequests is one of each kind, as hard to answer as possible: what it asks for does
 // not happen.
 func allRequests(self core.NodeID) []Request {
@@ -44,7 +47,7 @@ func allRequests(self core.NodeID) []Request {
 	schedule := &wire.Schedule{Name: "nightly", Cron: "0 3 * * *", Spec: spec}
 	return []Request{
 		status.GetMembers{Agreed: true}, status.Get{}, status.GetFigures{}, work.GetLoad{}, tasks.GetBlobs{}, status.GetLeader{}, tasks.Submit{Task: core.TaskID{2}, Spec: spec},
-		tasks.Get{Task: someTask}, tasks.Wait{Task: someTask}, tasks.ListElements{Task: someTask}, tasks.ListEnded{Task: someTask}, tasks.List{}, tasks.GetRetention{}, tasks.Delete{Task: someTask}, tasks.Cancel{Task: someTask},
+		tasks.Get{Task: someTask}, tasks.Wait{Task: someTask}, tasks.ListElements{Task: someTask}, tasks.ListStarted{Task: stuckArray, Elements: []uint32{3}}, tasks.ListEnded{Task: someTask}, tasks.List{}, tasks.GetRetention{}, tasks.Delete{Task: someTask}, tasks.Cancel{Task: someTask},
 		tasks.Retry{Task: someTask, As: core.TaskID{3}}, work.GetRuns{Tasks: []core.TaskID{someTask}}, tasks.Explain{Spec: spec},
 		tasks.ListSchedules{Name: "nightly"}, tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: schedule}}}},
 		lifecycle.Drain{Node: self, On: true, Wait: true, KillAfter: -1}, tasks.FollowOutput{Task: someTask, Follow: true},
@@ -68,7 +71,7 @@ func workerEnroll() admission.Enroll {
 }
 
 // patient are those that wait as long as their client does.
-var patient = []Request{tasks.Wait{}, tasks.ListEnded{}, lifecycle.Drain{}, tasks.FollowOutput{}, status.FollowLog{}, status.FollowEvents{}, status.Await{}, locks.Hold{}, lifecycle.Leave{}, values.Watch{}, replicas.Next{}}
+var patient = []Request{tasks.Wait{}, tasks.ListEnded{}, tasks.ListStarted{}, lifecycle.Drain{}, tasks.FollowOutput{}, status.FollowLog{}, status.FollowEvents{}, status.Await{}, locks.Hold{}, lifecycle.Leave{}, values.Watch{}, replicas.Next{}}
 
 // worlds are a node that leads alone and runs a task, one whose disk hangs, one that hears
 // nobody of a cluster, and one whose leader falls silent.
@@ -102,6 +105,7 @@ func leadsBusy(t *testing.T) *solo {
 	s, notary := chartered(t, 90*24*time.Hour)
 	notary.open = false // so that nobody gets a certificate
 	s.one(tasks.Submit{Task: someTask, Spec: &wire.Spec{Name: "sleep", Argv: []string{"sleep", "inf"}}})
+	s.one(tasks.Submit{Task: stuckArray, Spec: &wire.Spec{Name: "true", Argv: []string{"true"}, Array: 3}})
 	return s
 }
 

@@ -120,6 +120,7 @@ func (o *operator) queries() []func(*host) node.Request {
 		func(*host) node.Request { return probe.Target{Node: o.member()} },
 		func(*host) node.Request { return tasks.ListElements{Task: o.task()} },
 		func(*host) node.Request { return tasks.ListEnded{Task: o.task()} },
+		func(*host) node.Request { return tasks.ListStarted{Task: o.task(), Elements: []uint32{1, 2}} },
 		func(*host) node.Request { return work.GetRuns{Tasks: []core.TaskID{o.task(), o.task()}} },
 		func(*host) node.Request {
 			return tasks.Explain{Spec: &wire.Spec{Name: "job", Argv: []string{Work, "1s"}}}

@@ -165,7 +165,7 @@ func (a *apiTour) calls(id string, requests ...string) {
 func (a *apiTour) tasks() {
 	for _, spec := range []string{`{"name":"sh","args":["echo a; exit 1"],"retries":1}`, `{"name":"sh","args":["true"],"array":2}`, `{"name":"sh","args":["true"],"all":true}`} {
 		id := fmt.Sprint(a.call("POST /v1/tasks "+spec, "")["task"])
-		a.calls(id, "GET /v1/tasks/{id}", "GET /v1/tasks/{id}/wait", "GET /v1/tasks/{id}/output", "GET /v1/tasks/{id}/ended",
+		a.calls(id, "GET /v1/tasks/{id}", "GET /v1/tasks/{id}/wait", "GET /v1/tasks/{id}/started?elements=1", "GET /v1/tasks/{id}/output", "GET /v1/tasks/{id}/ended",
 			"POST /v1/explain "+spec, "GET /v1/problems", "GET /v1/task-problems", "POST /v1/tasks/{id}/retry", "GET /v1/tasks", "POST /v1/tasks/{id}/delete", "GET /v1/tasks/{id}")
 	}
 	// Two runs of one job that differ, so that the answer has differences.

@@ -134,3 +134,17 @@ func TestRetentionHasNoTimeUnlessTheClocksAgree(t *testing.T) {
 		}
 	}
 }
+
+func TestOneRequestWaitsForAnyOfSeveralElementsToStart(t *testing.T) {
+	f := newFixture(t)
+	f.submit(taskID(1), specWith(&wire.Spec{Array: 3}))
+	id := f.ask(tasks.ListStarted{Task: taskID(1), Elements: []uint32{2, 3}})
+	f.assign(ledger.ElementID(taskID(1), 1), 2)
+	f.Pass(time.Minute)
+	f.wantOpen(id)
+	f.assign(ledger.ElementID(taskID(1), 3), 2)
+	f.Settle()
+	if got := answer[tasks.StartedView](f, id); !slices.Equal(got, []uint32{3}) {
+		t.Errorf("got the elements %v, want 3", got)
+	}
+}

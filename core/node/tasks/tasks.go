@@ -99,6 +99,8 @@ func (p *Part) Handle(id uint64, q Request) {
 		p.handleList(id, q)
 	case ListElements:
 		p.handleListElements(id, q)
+	case ListStarted:
+		p.clients.Wait(&startWaiter{Pending: requests.Pending{ID: id}, part: p, q: q})
 	case ListEnded:
 		p.handleListEnded(id, q)
 	case GetBlobs:
