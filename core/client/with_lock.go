@@ -180,7 +180,7 @@ func (h *holder) run(ctx context.Context) {
 		case <-stop:
 			stop = nil
 			h.step(hold.Stop{})
-		case <-time.After(min(lease.MaxSleep, h.machine.Next().Sub(lease.Now()))):
+		case <-time.After(lease.Sleep(h.machine)):
 			h.step(hold.Tick{})
 		}
 	}

@@ -2,6 +2,7 @@ package holdd
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -14,7 +15,10 @@ import (
 // diagnosisLimit bounds the search for the cause of a lost lease or a long wait, on a local network.
 const diagnosisLimit = time.Second
 
-const noMajority = "this node reaches no leader with a majority (hb status says why)"
+const (
+	noMajority = "this node reaches no leader with a majority (hb status says why)"
+	lateAnswer = "hb got no answer in time (hb status says whether this machine is overloaded, or lacks a majority)"
+)
 
 // ExplainExpiry returns why a lease was not renewed, as far as the node can tell. Only if the cluster
 // is in order does it advise a longer lease. The result is empty if there is nothing to say.
@@ -25,8 +29,8 @@ func ExplainExpiry(ctx context.Context, c *client.Client, lease time.Duration) s
 	if err != nil {
 		return "the node does not answer"
 	}
-	if !hasMajority(ctx, c, status) {
-		return noMajority
+	if doubt := doubtAboutLeader(ctx, c, status); doubt != "" {
+		return doubt
 	}
 	for _, link := range status.Links {
 		if slices.ContainsFunc(link.Between, func(end api.Named) bool { return end.ID != nil && *end.ID == status.ID }) {
@@ -39,14 +43,25 @@ func ExplainExpiry(ctx context.Context, c *client.Client, lease time.Duration) s
 	return "on busy machines or slow links, use a --lease longer than " + core.FormatDuration(lease)
 }
 
-// hasMajority reports whether a majority confirms the node's leader before ctx ends. If the round-trip time is
-// too long for diagnosisLimit, it only checks that the node knows a leader.
-func hasMajority(ctx context.Context, c *client.Client, status *api.Status) bool {
-	if 4*status.RoundTrip > diagnosisLimit.Seconds() {
-		return status.Leader.ID != nil
+// doubtAboutLeader returns "" if a majority confirms the node's leader before ctx ends, and otherwise what is
+// wrong. If the round-trip time is too long for diagnosisLimit, it only checks that the node knows a leader.
+func doubtAboutLeader(ctx context.Context, c *client.Client, status *api.Status) string {
+	far := 4*status.RoundTrip > diagnosisLimit.Seconds()
+	known := status.Leader.ID != nil
+	if far && known {
+		return ""
+	}
+	if far {
+		return noMajority
 	}
 	_, err := c.Leader(ctx, false)
-	return err == nil
+	switch {
+	case err == nil:
+		return ""
+	case known && errors.Is(err, client.ErrTimeout): // this process itself may be short of processor time
+		return lateAnswer
+	}
+	return noMajority
 }
 
 // noteExpiry prints why the lease of a service has ended. It runs in a goroutine of its own,
@@ -63,13 +78,16 @@ func (h *holder) explainWait(session string) {
 	ctx, cancel := context.WithTimeout(h.ctx, diagnosisLimit)
 	defer cancel()
 	status, err := h.brief.Status(ctx)
-	cutOff := err == nil && !hasMajority(ctx, h.brief, status)
+	doubt := ""
+	if err == nil {
+		doubt = doubtAboutLeader(ctx, h.brief, status)
+	}
 	h.lease.InSession(session, func() {
 		switch {
-		case !cutOff:
+		case doubt == "":
 			h.findHolders()
 		case !h.lease.Granted():
-			h.Impatient(nil, noMajority)
+			h.Impatient(nil, doubt)
 		}
 	})
 }

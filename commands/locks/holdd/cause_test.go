@@ -18,6 +18,7 @@ func TestAnExpiryNamesItsCause(t *testing.T) {
 	for want, answers := range map[string]map[string]string{
 		"the node does not answer":  {},
 		"no leader with a majority": {"status": `{}`},
+		"no answer in time":         {"status": `{"leader": {"id": "a"}}`, "leader": ""},
 		"a and b have no link":      {"status": broken, "leader": `{}`},
 		"--lease longer than 2s":    {"status": `{}`, "leader": `{}`},
 	} {
@@ -25,6 +26,9 @@ func TestAnExpiryNamesItsCause(t *testing.T) {
 			answer, known := answers[path.Base(r.URL.Path)]
 			if !known {
 				w.WriteHeader(http.StatusInternalServerError)
+			}
+			if known && answer == "" {
+				<-r.Context().Done()
 			}
 			_, _ = io.WriteString(w, answer)
 		}))

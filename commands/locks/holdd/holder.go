@@ -100,11 +100,21 @@ func Run(ctx context.Context, c Config) Result {
 			if sig == syscall.SIGCONT {
 				h.step(hold.Resumed{})
 			}
-		case <-time.After(min(lease.MaxSleep, h.machine.Next().Sub(lease.Now()))):
+		case <-time.After(h.sleep()):
 			h.step(hold.Tick{})
 		}
 	}
 	return h.result
+}
+
+// sleep returns the time until the next Tick, which also feeds systemd's watchdog.
+func (h *holder) sleep() time.Duration {
+	d := lease.Sleep(h.machine)
+	managed := h.Unit != nil && h.Unit.Manager != nil
+	if managed && h.Unit.Manager.Watchdog > 0 {
+		return min(d, h.Unit.Manager.Watchdog/4)
+	}
+	return d
 }
 
 // step gives the machine an event, and then those that its effects cause at once.

@@ -32,6 +32,7 @@ func (h *holder) withSessions(f func([]api.LockSession)) {
 		defer cancel()
 		var sessions []api.LockSession
 		if list, err := h.brief.Locks(ctx); err == nil {
+			sessions = []api.LockSession{} // nil means that the node has not answered
 			for _, l := range list.Locks {
 				if l.Name == h.Request.Name {
 					sessions = l.Sessions
@@ -50,8 +51,12 @@ func (h *holder) findHolders() {
 				holders = append(holders, s.Node)
 			}
 		}
+		obstacle := ""
+		if sessions != nil && len(sessions) == 0 { // not even this client's request is in the log
+			obstacle = "the cluster is slow to write (hb status says why)"
+		}
 		if !h.lease.Granted() {
-			h.Impatient(holders, "")
+			h.Impatient(holders, obstacle)
 		}
 	})
 }

@@ -113,6 +113,9 @@ func New(opt Options) *Machine {
 // Next returns when the machine needs a Tick at the latest.
 func (m *Machine) Next() core.Instant { return m.next }
 
+// Waiting reports whether the holder waits for the lock.
+func (m *Machine) Waiting() bool { return m.phase == waiting }
+
 // Step takes an event and returns what is to be done.
 func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	m.now, m.next, m.out = now, core.Never, nil

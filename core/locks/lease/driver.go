@@ -21,9 +21,21 @@ import (
 // time ends with its lease.
 const AnswerWithin = 5 * time.Second
 
-// MaxSleep bounds the time between two Ticks of the machine: Go's timers do not count the
-// time for which the computer is suspended, and leases do.
-const MaxSleep = 200 * time.Millisecond
+// Go's timers do not count the time for which the computer is suspended, and leases do. So maxSleep bounds
+// the time between two Ticks of the machine. A waiter has no lease to watch, and needs only maxWaiterSleep.
+const (
+	maxSleep       = 200 * time.Millisecond
+	maxWaiterSleep = 10 * time.Second
+)
+
+// Sleep returns how long a driver may sleep before the machine's next Tick.
+func Sleep(m *hold.Machine) time.Duration {
+	limit := maxSleep
+	if m.Waiting() {
+		limit = maxWaiterSleep
+	}
+	return min(limit, m.Next().Sub(Now()))
+}
 
 // Node is the part of a client that a Driver uses.
 type Node interface {
