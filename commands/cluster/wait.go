@@ -34,7 +34,7 @@ func WaitCommand() *cli.Command {
                     never was a member
 
 If the node is not running yet, hb waits for it to start. When --timeout
-expires, hb exits 124. If the node has never answered, hb exits 69 instead.
+expires, hb exits 124. If hb has never found a running node, it exits 69.
 
 Examples:
 

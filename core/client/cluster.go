@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"io"
 	"net/http"
@@ -59,6 +60,10 @@ func (c *Client) Wait(ctx context.Context, conditions []string) error {
 	for away := false; ; {
 		_, err := get[api.Empty](ctx, c, path)
 		away = away || c.away(err)
+		if isCode(err, core.CodeTimeout) && !away {
+			// The deadline may have passed before the request found that no node runs.
+			return cmp.Or(c.missingNode(), err)
+		}
 		if err == nil || !isCode(err, core.CodeNoNode) {
 			return err
 		}

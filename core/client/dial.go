@@ -133,6 +133,21 @@ func (c *Client) Connect() (net.Conn, error) {
 	return conn, err
 }
 
+// missingNode returns an error if no node has ever answered c and none is listening now.
+func (c *Client) missingNode() error {
+	if c.met.Load() {
+		return nil
+	}
+	conn, err := c.Connect()
+	if isCode(err, core.CodeNoNode) {
+		return err
+	}
+	if err == nil {
+		_ = conn.Close() // nothing was sent
+	}
+	return nil
+}
+
 // dial connects to the first socket that lets us. That takes no time worth a deadline:
 // when too many wait to be let in, the kernel says so at once.
 func (c *Client) dial() (net.Conn, error) {
