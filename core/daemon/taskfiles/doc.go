@@ -3,7 +3,8 @@
 // bytes; package copies decides where they go.
 //
 //	manager.go    the Manager, and its periodic work
-//	peers.go      the other members
+//	peers.go      the other members; call.go sends requests to them
+//	progress.go   what users see of a transfer
 //	upload.go     files from clients
 //	copier.go     the driver of a copies.Machine
 //	replicate.go  what it does for blobs
