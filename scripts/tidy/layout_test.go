@@ -9,7 +9,7 @@ func floors() [][]string {
 		1: {"membership", "links", "consensus", "tasks", "locks", "trust", "files/copies"},
 		2: {"node"},
 		3: {
-			"api", "client", "control", "config", "enroll", "files/blobs", "locks/lease", "tasks/runnerd", "trust/pki",
+			"api", "client", "control", "config", "enroll", "files/blobs", "files/transfer", "locks/lease", "tasks/runnerd", "trust/pki",
 			"consensus/store", "consensus/history", "consensus/recovery", "trust/machine", "daemon/retention", "linux", "problems",
 		},
 		4: {"daemon", "sim"},
@@ -74,6 +74,7 @@ func allowedSideways() []sideways {
 		{"daemon/retention", "consensus/history", "it deletes records, and asks whose an output is"},
 		{"consensus/recovery", "consensus/store consensus/history", "it works on the data directories of stopped nodes"},
 		{"consensus/recovery", "files/blobs", "a backup has the files of tasks"},
+		{"files/blobs", "files/transfer", "it asks other members for pieces"},
 		{"enroll", "trust/pki consensus/store config", "it stores credentials, under a name that hb.toml would take"},
 		{"trust/machine", "trust/pki", "its record lies beside the keys"},
 		{"locks/lease", "api", "it sends and receives those types"},

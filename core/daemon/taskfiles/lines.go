@@ -3,6 +3,7 @@ package taskfiles
 import (
 	"context"
 	"io"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -157,7 +158,7 @@ func (m *Manager) prepareElement(ctx context.Context, a Attempt) error {
 // of one line.
 func (m *Manager) unpackItem(ctx context.Context, a Attempt, common uint64, item items.Item) error {
 	id := blobs.ID(a.Spec.Files.Id)
-	if a.Spec.Files.Size <= maxWhole && !m.store.Has(id) { // Range checks what it reads
+	if a.Spec.Files.Size <= maxWhole && !m.store.Has(id) { // ReadRanges checks what it reads
 		if err := m.fetch(ctx, id); err != nil {
 			return err
 		}
@@ -172,20 +173,15 @@ func (m *Manager) unpackItem(ctx context.Context, a Attempt, common uint64, item
 	case item.Size == 0: // the common files end the archive
 		common += bundle.End
 	}
-	sources, _ := c.sources(id)
-	var parts []io.Reader
-	for _, part := range []struct{ from, size uint64 }{{0, common}, {item.From, item.Size}} {
-		if part.size == 0 {
-			continue
-		}
-		r, err := m.lender.Range(ctx, id, sources, part.from, part.size)
+	ranges := []blobs.Range{{Size: common, Shared: true}, {From: item.From, Size: item.Size}}
+	return m.search(ctx, c, id, func(sources []netip.AddrPort) error {
+		r, err := m.Fetcher.ReadRanges(ctx, id, sources, ranges...)
 		if err != nil {
 			return err
 		}
 		defer func() { _ = r.Close() }() // it was only read
-		parts = append(parts, r)
-	}
-	return m.unpack(a, contextReader{ctx, io.MultiReader(parts...)}, common+item.Size)
+		return m.unpack(a, contextReader{ctx, r}, common+item.Size)
+	})
 }
 
 // ReleaseLine forgets the line and the environment of an attempt that will not start.

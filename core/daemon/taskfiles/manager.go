@@ -25,6 +25,8 @@ const (
 	watchEvery = 5 * time.Second
 	// cleanEvery is how often it deletes unused blobs.
 	cleanEvery = time.Minute
+	// lineGap is how long a worker keeps pieces for the next line of a list. It cannot tell when the list ends.
+	lineGap = 10 * time.Minute
 )
 
 // Options connect a Manager to its node.
@@ -54,7 +56,6 @@ type Manager struct {
 
 	o       Options
 	store   *blobs.Store
-	lender  *blobs.Lender
 	workers *http.Client // the hosts of its URLs are IDs
 	addr    atomic.Pointer[netip.AddrPort]
 	bytes   atomic.Int64 // in the store
@@ -80,7 +81,6 @@ func New(o Options) *Manager {
 	m.addr.Store(&o.Addr)
 	m.interrupted.Store(new(time.Now()))
 	m.Fetcher = blobs.NewFetcher(o.Store, func() netip.AddrPort { return *m.addr.Load() }, o.Dial)
-	m.lender = blobs.NewLender(m.Fetcher)
 	if !o.Worker {
 		m.copier = m.NewCopier(copies.Options{Kind: copies.Blobs}, blobMover{m, make(chan struct{}, maxSearches)})
 	}
@@ -96,7 +96,7 @@ func (m *Manager) Routes(mux *http.ServeMux) {
 
 // Stored implements control.Files.
 func (m *Manager) Stored() control.Stored {
-	return control.Stored{Bytes: m.bytes.Load(), Arriving: m.store.Arriving()}
+	return control.Stored{Bytes: m.bytes.Load(), Arriving: m.Fetcher.Arriving()}
 }
 
 var errStopping = core.Faultf(core.CodeBusy, "the node is stopping")
@@ -214,7 +214,11 @@ func (m *Manager) clean() error {
 	}
 	failed := m.clearEnvironments(func(id blobs.ID) bool { return in(open.Wanted)(id) || in(ended)(id) })
 	_, bytes, err := m.store.ClearKeeping(in(open.Wanted), in(ended), time.Now())
-	m.bytes.Store(bytes)
+	usedAfter := time.Now()
+	if m.o.Worker {
+		usedAfter = usedAfter.Add(-lineGap)
+	}
+	m.bytes.Store(bytes + m.Fetcher.ClearRanges(in(open.Wanted), usedAfter))
 	return errors.Join(failed, err)
 }
 
@@ -223,6 +227,7 @@ func (m *Manager) makeRoom(bytes int64) error {
 	if m.store.Room(bytes) == nil {
 		return nil
 	}
+	m.Fetcher.DropRanges()
 	if err := m.clean(); err != nil {
 		return err
 	}

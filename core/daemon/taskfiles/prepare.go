@@ -2,6 +2,7 @@ package taskfiles
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/netip"
@@ -24,6 +25,15 @@ type Attempt struct {
 
 // Prepare fetches the files, input and line of an attempt, and unpacks the files in its directory.
 func (m *Manager) Prepare(ctx context.Context, a Attempt) error {
+	err := m.prepare(ctx, a)
+	_, isShort := errors.AsType[*space.Shortage](err)
+	if isShort || errors.Is(err, core.CodeError(core.CodeBusy)) {
+		m.Fetcher.DropRanges() // for the next try
+	}
+	return err
+}
+
+func (m *Manager) prepare(ctx context.Context, a Attempt) error {
 	if err := m.prepareEnvironment(ctx, a); err != nil {
 		return err
 	}

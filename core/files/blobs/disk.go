@@ -42,8 +42,13 @@ func (s *Store) allocate(file *os.File, size, divisor int64) error {
 	if err := s.room(unallocated(file, size), divisor); err != nil || size <= PieceSize {
 		return err
 	}
-	_ = unix.Fallocate(int(file.Fd()), unix.FALLOC_FL_KEEP_SIZE, 0, size) // not every file system can; a write tells if it is full
+	takeBlocks(file, 0, size)
 	return nil
+}
+
+// takeBlocks allocates a part of a file. Not every file system can; a write tells if it is full.
+func takeBlocks(file *os.File, offset, size int64) {
+	_ = unix.Fallocate(int(file.Fd()), unix.FALLOC_FL_KEEP_SIZE, offset, size)
 }
 
 // unallocated returns how many more bytes of the disk a file needs to reach that size.

@@ -13,6 +13,9 @@
 //	reuse.go    pieces that are put together from blobs that are here
 //	upload.go   a blob that a client sends as a delta
 //	follow.go   reading a blob while it arrives
+//	range.go    reading parts of a blob that may be elsewhere
+//	excerpt.go  the download that such readers share; cache.go keeps its pieces
+//	activity.go what is on its way, for reports of progress
 //	clear.go    which blobs are dropped; prefix.go drops some sooner
 //	crowd.go    who is sent to whom for a piece
 //	serve.go    what other members may ask

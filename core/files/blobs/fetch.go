@@ -16,6 +16,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"hb/core/files/transfer"
 )
 
 const (
@@ -31,43 +33,50 @@ const (
 	// callsToOne is how many other calls one member gets at a time, the rest waits: it would
 	// end the oldest of more than 32.
 	callsToOne = 24
-	// pieceLimit is how long a piece may take, planLimit to hear who gives some.
-	pieceLimit = time.Minute
-	planLimit  = 10 * time.Second
-	// keepLimit bounds how long another member may take to keep a whole blob.
-	keepLimit = 12 * time.Hour
+	// planLimit is how long it may take to hear who gives some pieces.
+	planLimit = 10 * time.Second
+	// keepPatience is how long a member may take to keep a whole blob. It gives up itself if the pieces stall.
+	keepPatience = 12 * time.Hour
 )
 
 // Fetcher moves blobs between this member's store and others'.
 type Fetcher struct {
+	// IsDown, if it is set before the first use, reports whether the member at an address is down.
+	IsDown func(netip.AddrPort) bool
+
 	store  *Store
 	self   func() netip.AddrPort // where others reach this member
 	client *http.Client          // for pieces
 	calls  *http.Client          // for what may take long: it must not keep pieces waiting
 	came   atomic.Int64          // bytes
 	given  atomic.Int64
+
+	excerpts excerpts
+	incoming tally[netip.AddrPort] // see Source
+	meters   tally[int64]          // see Meter
+	metered  atomic.Int64
 }
 
 // NewFetcher makes one for a store. Dial opens a stream to another member, on which both
 // sides are known to be members.
 func NewFetcher(s *Store, self func() netip.AddrPort, dial func(context.Context, netip.AddrPort) (net.Conn, error)) *Fetcher {
-	to := func(most int) *http.Client {
-		return &http.Client{
-			Transport: &http.Transport{
-				DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
-					to, err := netip.ParseAddrPort(addr)
-					if err != nil {
-						return nil, err
-					}
-					return dial(ctx, to)
-				},
-				MaxConnsPerHost: most, MaxIdleConnsPerHost: most, IdleConnTimeout: 10 * time.Second, DisableCompression: true,
-				ExpectContinueTimeout: time.Minute, // longer than any caller waits for a silent member
-			},
-			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		}
+	f := &Fetcher{store: s, self: self}
+	network := transfer.Network{
+		Dial: func(ctx context.Context, host string) (net.Conn, error) {
+			to, err := netip.ParseAddrPort(host)
+			if err != nil {
+				return nil, err
+			}
+			return dial(ctx, to)
+		},
+		IsDown: func(host string) bool {
+			at, _ := netip.ParseAddrPort(host) // Dial refuses it
+			return f.IsDown != nil && f.IsDown(at)
+		},
 	}
-	return &Fetcher{store: s, self: self, client: to(fromOne), calls: to(callsToOne)}
+	f.client = transfer.NewClient(network, fromOne)
+	f.calls = transfer.NewClient(network, callsToOne)
+	return f
 }
 
 // Client asks other members, whose addresses are the hosts of its URLs.
@@ -76,8 +85,9 @@ func (f *Fetcher) Client() *http.Client { return f.calls }
 // Moved are the bytes that have come from other members, and gone to them.
 func (f *Fetcher) Moved() (in, out int64) { return f.came.Load(), f.given.Load() }
 
-// Close ends the streams that nobody uses.
+// Close ends the streams that nobody uses, and deletes the pieces that ReadRanges has kept.
 func (f *Fetcher) Close() {
+	f.DropRanges()
 	f.client.CloseIdleConnections()
 	f.calls.CloseIdleConnections()
 }
@@ -119,6 +129,7 @@ func (f *Fetcher) Fetch(ctx context.Context, id ID, sources []netip.AddrPort) er
 }
 
 func (f *Fetcher) fetch(ctx context.Context, id ID, sources []netip.AddrPort) error {
+	defer f.incoming.begin(id)()
 	all, sources, err := f.find(ctx, id, sources)
 	if err != nil {
 		return err
@@ -150,9 +161,7 @@ func (f *Fetcher) find(ctx context.Context, id ID, sources []netip.AddrPort) (su
 
 // sumsFrom asks a member for the sums of a blob.
 func (f *Fetcher) sumsFrom(ctx context.Context, id ID, from netip.AddrPort) (sums, error) {
-	ctx, cancel := context.WithTimeout(ctx, pieceLimit)
-	defer cancel()
-	r, err := f.get(ctx, from, "/blobs/"+id.String(), nil)
+	r, err := f.get(ctx, id, from, "/blobs/"+id.String(), nil)
 	if err != nil {
 		return sums{}, err
 	}
@@ -164,8 +173,9 @@ func (f *Fetcher) sumsFrom(ctx context.Context, id ID, from netip.AddrPort) (sum
 	return decode(id, b)
 }
 
-// get asks a member something.
-func (f *Fetcher) get(ctx context.Context, from netip.AddrPort, path string, head http.Header) (*http.Response, error) {
+// get asks a member something about a blob.
+func (f *Fetcher) get(ctx context.Context, id ID, from netip.AddrPort, path string, head http.Header) (*http.Response, error) {
+	f.incoming.with(id, func(source *netip.AddrPort) { *source = from })
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+from.String()+path, nil)
 	if err != nil {
 		return nil, err
@@ -219,7 +229,7 @@ type wish struct {
 
 // pieces fetches what is missing, several runs at a time.
 func (f *Fetcher) pieces(ctx context.Context, id ID, a *arrival, sources []netip.AddrPort) error {
-	d := &download{Fetcher: f, id: id, arrival: a, givers: &givers{all: sources}}
+	d := &download{Fetcher: f, id: id, sums: a.sums, add: a.add, givers: &givers{all: sources}}
 	runs := make(chan run)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -284,6 +294,22 @@ func (g *givers) now() []netip.AddrPort {
 	return g.all
 }
 
+// update replaces the sources, unless there are none. Those that are known keep their order, and come first.
+func (g *givers) update(sources []netip.AddrPort) {
+	if len(sources) == 0 {
+		return
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	all := slices.DeleteFunc(slices.Clone(g.all), func(at netip.AddrPort) bool { return !slices.Contains(sources, at) })
+	for _, at := range sources {
+		if !slices.Contains(all, at) {
+			all = append(all, at)
+		}
+	}
+	g.all = all
+}
+
 func (g *givers) failed(one netip.AddrPort) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -292,11 +318,11 @@ func (g *givers) failed(one netip.AddrPort) {
 }
 
 // piece fetches one from whom the plan names, or else from the first source that gives it.
-func (f *Fetcher) piece(ctx context.Context, id ID, all sums, w wish, from *givers, buf []byte) ([]byte, error) {
+func (d *download) piece(ctx context.Context, w wish, buf []byte) ([]byte, error) {
 	var last error
-	path, vain := "/blobs/"+id.String()+"/"+strconv.Itoa(w.piece), http.Header{}
+	path, vain := "/blobs/"+d.id.String()+"/"+strconv.Itoa(w.piece), http.Header{}
 	if w.from.IsValid() && !w.failed {
-		b, err := f.pieceFrom(ctx, w.from, path, nil, all, w.piece, buf)
+		b, err := d.pieceFrom(ctx, w.from, path, nil, w.piece, buf)
 		if err == nil {
 			return b, nil
 		}
@@ -304,30 +330,28 @@ func (f *Fetcher) piece(ctx context.Context, id ID, all sums, w wish, from *give
 	if w.from.IsValid() {
 		vain.Set(vainHeader, w.from.String())
 	}
-	for _, source := range from.now() {
-		b, err := f.pieceFrom(ctx, source, path, vain, all, w.piece, buf)
+	for _, source := range d.givers.now() {
+		b, err := d.pieceFrom(ctx, source, path, vain, w.piece, buf)
 		if err == nil {
 			return b, nil
 		}
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		from.failed(source)
+		d.givers.failed(source)
 		last = err
 	}
-	return nil, &Absent{ID: id, Last: last}
+	return nil, &Absent{ID: d.id, Last: last}
 }
 
 // pieceFrom gets a piece from one member.
-func (f *Fetcher) pieceFrom(ctx context.Context, from netip.AddrPort, path string, head http.Header, all sums, piece int, buf []byte) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, pieceLimit)
-	defer cancel()
-	r, err := f.get(ctx, from, path, head)
+func (d *download) pieceFrom(ctx context.Context, from netip.AddrPort, path string, head http.Header, piece int, buf []byte) ([]byte, error) {
+	r, err := d.get(ctx, d.id, from, path, head)
 	if err != nil {
 		return nil, err
 	}
 	defer r.Body.Close()
-	b, err := f.readPiece(r.Body, from, all, piece, buf)
+	b, err := d.readPiece(r.Body, from, piece, buf)
 	if err == nil {
 		readEnd(r.Body)
 	}
@@ -338,21 +362,23 @@ func (f *Fetcher) pieceFrom(ctx context.Context, from netip.AddrPort, path strin
 func readEnd(body io.Reader) { _, _ = io.Copy(io.Discard, io.LimitReader(body, 1)) }
 
 // readPiece reads a piece from a member's answer, and checks it.
-func (f *Fetcher) readPiece(body io.Reader, from netip.AddrPort, all sums, piece int, buf []byte) ([]byte, error) {
-	b := buf[:all.length(piece)]
+func (d *download) readPiece(body io.Reader, from netip.AddrPort, piece int, buf []byte) ([]byte, error) {
+	b := buf[:d.sums.length(piece)]
 	if _, err := io.ReadFull(body, b); err != nil {
 		return nil, err
 	}
-	if !all.fits(piece, b) {
+	if !d.sums.fits(piece, b) {
 		return nil, fmt.Errorf("%v gave a wrong piece", from)
 	}
-	f.came.Add(int64(len(b)))
+	d.came.Add(int64(len(b)))
+	d.count(d.id, len(b))
 	return b, nil
 }
 
 // Keep has another member fetch a blob that is here, and returns when that has it on disk, so
 // that it outlives a loss of power.
 func (f *Fetcher) Keep(ctx context.Context, id ID, member netip.AddrPort) error {
+	defer f.Meter(id)() // the copies of other clients may be queued behind this one
 	return f.post(ctx, id, member, "keep")
 }
 
@@ -362,8 +388,7 @@ func (f *Fetcher) Send(ctx context.Context, id ID, member netip.AddrPort) error 
 }
 
 func (f *Fetcher) post(ctx context.Context, id ID, member netip.AddrPort, what string) error {
-	ctx, cancel := context.WithTimeout(ctx, keepLimit)
-	defer cancel()
+	ctx = transfer.WithOptions(ctx, transfer.Options{Patience: keepPatience})
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+member.String()+"/blobs/"+id.String()+"/"+what, nil)
 	if err != nil {
 		return err
@@ -402,13 +427,6 @@ func (s *Store) finish(id ID, a *arrival, err error) error {
 		a.file.Close() // it is synced, or not needed; who reads a piece right now looks again
 	}
 	return err
-}
-
-// Arriving is how many blobs are on their way here.
-func (s *Store) Arriving() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.arriving)
 }
 
 // known are the sums of a blob that is here or arriving.

@@ -7,151 +7,179 @@ import (
 	"io/fs"
 	"net/netip"
 	"os"
-	"strconv"
 	"sync"
 )
 
-// Lender reads parts of blobs. What is not here comes from others and is not kept: many
-// members may each need little of a large blob.
-type Lender struct {
-	from   *Fetcher
-	lately lately
-}
-
-// NewLender makes one.
-func NewLender(f *Fetcher) *Lender { return &Lender{from: f} }
-
-// Range reads so many bytes of a blob, and checks them as Reader does: from the disk if the
-// blob is here, else from those of the sources that have it.
-func (l *Lender) Range(ctx context.Context, id ID, sources []netip.AddrPort, begin, size uint64) (io.ReadCloser, error) {
-	buf := buffers.Get().(*[PieceSize]byte)
-	r := &part{next: int(begin / PieceSize), skip: int(begin % PieceSize), left: int64(size), end: func() { buffers.Put(buf) }}
-	all, err := r.open(ctx, l, id, sources, buf[:])
-	if end := begin + size; err == nil && (end < begin || end > uint64(all.size)) {
-		err = errRange
-	}
-	if err != nil {
-		r.Close()
-		return nil, err
-	}
-	return r, nil
+// A Range is a part of a blob.
+type Range struct {
+	From, Size uint64
+	// Shared says that other readers will want the same bytes.
+	Shared bool
 }
 
 // errRange says that a blob has no such part.
 var errRange = errors.New("the file is shorter than that")
 
-// part reads some of the bytes of a blob.
-type part struct {
-	piece      func(int) ([]byte, error)
-	next, skip int
-	left       int64
-	rest       []byte
-	end        func()
+// ReadRanges reads parts of a blob one after the other, and checks them as Reader does. If the blob is not
+// here, it fetches only their pieces from the sources: many machines may each need little of a large blob.
+func (f *Fetcher) ReadRanges(ctx context.Context, id ID, sources []netip.AddrPort, ranges ...Range) (io.ReadCloser, error) {
+	all, err := f.store.sumsOf(id)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, errSums) {
+		return f.fetchRanges(ctx, id, sources, ranges)
+	}
+	if err != nil {
+		return nil, err
+	}
+	cuts, err := cutsOf(all, ranges)
+	if err != nil {
+		return nil, err
+	}
+	file, err := os.Open(f.store.Path(id))
+	if err != nil {
+		return nil, err
+	}
+	piece := func(i int, buf []byte) ([]byte, error) { return f.store.whole(id, file, all, cuts[i].piece, buf) }
+	return newRangeReader(cuts, piece, file.Close), nil
 }
 
-// open finds out where the pieces come from.
-func (p *part) open(ctx context.Context, l *Lender, id ID, sources []netip.AddrPort, buf []byte) (sums, error) {
-	s := l.from.store
-	all, err := s.sumsOf(id)
-	if err == nil {
-		file, err := os.Open(s.Path(id))
-		if err != nil {
-			return sums{}, err
-		}
-		done := p.end
-		p.end = func() { file.Close(); done() }
-		p.piece = func(n int) ([]byte, error) { return s.whole(id, file, all, n, buf) }
-		return all, nil
-	}
-	if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errSums) {
-		return sums{}, err
-	}
-	last, sure := errors.New("no other member could be asked"), true
-	for ; len(sources) > 0; sources = sources[1:] {
-		if all, err = l.from.sumsFrom(ctx, id, sources[0]); err == nil {
-			p.piece = func(n int) ([]byte, error) { return l.piece(ctx, id, all, n, sources, buf) }
-			return all, nil
-		}
-		last, sure = err, sure && errors.Is(err, errNot)
-	}
-	return sums{}, &Absent{ID: id, Last: last, Sure: sure}
+// A cut is the part of a Range that lies in one piece.
+type cut struct {
+	piece    int
+	from, to int // in the piece
+	shared   bool
 }
 
-// Read reads on.
-func (p *part) Read(b []byte) (int, error) {
-	if p.left == 0 {
-		return 0, io.EOF
+func cutsOf(all sums, ranges []Range) (cuts []cut, err error) {
+	for _, r := range ranges {
+		end := r.From + r.Size
+		if end < r.From || end > uint64(all.size) {
+			return nil, errRange
+		}
+		for at := r.From; at < end; {
+			from := at % PieceSize
+			length := min(PieceSize-from, end-at)
+			cuts = append(cuts, cut{piece: int(at / PieceSize), from: int(from), to: int(from + length), shared: r.Shared})
+			at += length
+		}
 	}
-	if len(p.rest) == 0 {
-		piece, err := p.piece(p.next)
+	return cuts, nil
+}
+
+// A rangeReader reads cuts in order.
+type rangeReader struct {
+	cuts  []cut
+	piece func(i int, buf []byte) ([]byte, error) // reads the piece of a cut
+	close func() error
+	buf   *[PieceSize]byte
+	next  int
+	rest  []byte
+}
+
+func newRangeReader(cuts []cut, piece func(int, []byte) ([]byte, error), close func() error) *rangeReader {
+	return &rangeReader{cuts: cuts, piece: piece, close: close, buf: buffers.Get().(*[PieceSize]byte)}
+}
+
+// Read implements io.Reader.
+func (r *rangeReader) Read(b []byte) (int, error) {
+	if len(r.rest) == 0 {
+		if r.next == len(r.cuts) {
+			return 0, io.EOF
+		}
+		piece, err := r.piece(r.next, r.buf[:])
 		if err != nil {
 			return 0, err
 		}
-		p.rest = piece[p.skip:]
-		p.next, p.skip = p.next+1, 0
+		r.rest = piece[r.cuts[r.next].from:r.cuts[r.next].to]
+		r.next++
 	}
-	n := copy(b, p.rest[:min(int64(len(p.rest)), p.left)])
-	p.rest, p.left = p.rest[n:], p.left-int64(n)
+	n := copy(b, r.rest)
+	r.rest = r.rest[n:]
 	return n, nil
 }
 
-// Close closes it.
-func (p *part) Close() error {
-	p.end()
-	return nil
+// Close implements io.Closer.
+func (r *rangeReader) Close() error {
+	buffers.Put(r.buf)
+	return r.close()
 }
 
-// piece gives one that is not here, from the first source that has it.
-func (l *Lender) piece(ctx context.Context, id ID, all sums, piece int, sources []netip.AddrPort, buf []byte) ([]byte, error) {
-	if b, ok := l.lately.get(id, piece, buf); ok {
-		return b, nil
+// fetchRanges is ReadRanges for a blob that is not here.
+func (f *Fetcher) fetchRanges(ctx context.Context, id ID, sources []netip.AddrPort, ranges []Range) (io.ReadCloser, error) {
+	arrived := f.incoming.begin(id)
+	e := f.excerpts.acquire(f, id)
+	ctx, cancel := context.WithCancel(ctx)
+	p := &prefetcher{excerpt: e, ctx: ctx}
+	end := func() error {
+		cancel()
+		p.close()
+		f.excerpts.release(e)
+		arrived()
+		return nil
 	}
-	var last error
-	for _, source := range sources {
-		// It does not say who asks: others would be sent on to this member.
-		b, err := l.from.pieceFrom(ctx, source, "/blobs/"+id.String()+"/"+strconv.Itoa(piece), nil, all, piece, buf)
-		if err == nil {
-			l.lately.put(id, piece, b)
+	err := e.connect(ctx, sources)
+	if err == nil {
+		p.cuts, err = cutsOf(e.download.sums, ranges)
+	}
+	if err != nil {
+		return nil, errors.Join(err, end())
+	}
+	return newRangeReader(p.cuts, p.piece, end), nil
+}
+
+// A prefetcher downloads pieces into an excerpt, a few runs ahead of one reader.
+type prefetcher struct {
+	excerpt *excerpt
+	ctx     context.Context
+	cuts    []cut
+	ahead   []*cachedPiece // those of the next cuts
+	runs    sync.WaitGroup
+}
+
+// piece returns the piece of the cut i, which must be the next one.
+func (p *prefetcher) piece(i int, buf []byte) ([]byte, error) {
+	p.readAhead(p.cuts[i:])
+	if len(p.ahead) > 0 {
+		cached := p.ahead[0]
+		select {
+		case <-cached.done:
+		case <-p.ctx.Done():
+			return nil, context.Cause(p.ctx)
+		}
+		p.ahead = p.ahead[1:]
+		defer p.excerpt.cache.release(cached)
+		if b, ok := p.excerpt.cache.read(cached, buf); ok {
 			return b, nil
 		}
-		if ctx.Err() != nil {
-			return nil, context.Cause(ctx)
+	}
+	// The disk is full or has damaged the piece, or the run that should have brought it has ended early.
+	b, err := p.excerpt.download.piece(p.ctx, wish{piece: p.cuts[i].piece}, buf)
+	if err != nil {
+		p.excerpt.isLocated.Store(false)
+	}
+	return b, err
+}
+
+// readAhead starts runs for the first of the remaining cuts, two for each connection.
+func (p *prefetcher) readAhead(rest []cut) {
+	length := p.excerpt.download.runLength(len(rest) + fromOne - 1)
+	for len(p.ahead)+length <= 2*fromOne*length {
+		next := rest[len(p.ahead):]
+		// The reader needs room to unpack the rest.
+		held, missing := p.excerpt.cache.hold(next[:min(length, len(next))], int64(len(rest))*PieceSize)
+		if len(held) == 0 {
+			return
 		}
-		last = err
-	}
-	return nil, &Absent{ID: id, Last: last}
-}
-
-// mostLately is how many pieces are remembered that came last: several parts that are
-// needed one after the other may lie in one.
-const mostLately = 16
-
-// lately are those pieces.
-type lately struct {
-	mu   sync.Mutex
-	next int
-	all  [mostLately]struct {
-		id    ID
-		piece int
-		bytes []byte
-	}
-}
-
-func (l *lately) get(id ID, piece int, buf []byte) ([]byte, bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for i := range l.all {
-		if p := &l.all[i]; p.bytes != nil && p.id == id && p.piece == piece {
-			return buf[:copy(buf, p.bytes)], true
+		p.ahead = append(p.ahead, held...)
+		if len(missing) > 0 {
+			p.runs.Go(func() { p.excerpt.fetch(p.ctx, missing) })
 		}
 	}
-	return nil, false
 }
 
-func (l *lately) put(id ID, piece int, b []byte) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	p := &l.all[l.next]
-	p.id, p.piece, p.bytes = id, piece, append(p.bytes[:0], b...)
-	l.next = (l.next + 1) % len(l.all)
+// close waits for the runs, whose context must have ended.
+func (p *prefetcher) close() {
+	p.runs.Wait()
+	for _, cached := range p.ahead {
+		p.excerpt.cache.release(cached)
+	}
 }

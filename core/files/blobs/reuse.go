@@ -180,9 +180,7 @@ func (f *Fetcher) assemble(ctx context.Context, id ID, a *arrival, source netip.
 		}
 	}
 	if len(words) > 0 {
-		ctx, cancel := context.WithTimeout(ctx, pieceLimit)
-		defer cancel()
-		r, err := f.get(ctx, source, fmt.Sprintf("/blobs/%v/%d/parts?of=%s", id, piece, strings.Join(words, ",")), nil)
+		r, err := f.get(ctx, id, source, fmt.Sprintf("/blobs/%v/%d/parts?of=%s", id, piece, strings.Join(words, ",")), nil)
 		if err != nil {
 			return err
 		}
@@ -205,9 +203,7 @@ func (f *Fetcher) assemble(ctx context.Context, id ID, a *arrival, source netip.
 
 // chunksFrom asks a member for the index of a blob.
 func (f *Fetcher) chunksFrom(ctx context.Context, id ID, size int64, from netip.AddrPort) ([]delta.Chunk, error) {
-	ctx, cancel := context.WithTimeout(ctx, pieceLimit)
-	defer cancel()
-	r, err := f.get(ctx, from, "/blobs/"+id.String()+"/index", nil)
+	r, err := f.get(ctx, id, from, "/blobs/"+id.String()+"/index", nil)
 	if err != nil {
 		return nil, err
 	}
@@ -280,5 +276,6 @@ func (s *server) parts(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header()["Content-Length"] = []string{strconv.Itoa(kept)}
 	n, _ := w.Write(b[:kept]) // the asker notices a failure
+	s.count(id, n)
 	s.given.Add(int64(n))
 }

@@ -35,19 +35,29 @@ type run struct {
 // A download fetches the pieces of one blob, in runs whose length suits the link.
 type download struct {
 	*Fetcher
-	id      ID
-	arrival *arrival
-	givers  *givers
+	id     ID
+	sums   sums
+	add    func(piece int, b []byte) error // stores a piece that was checked
+	givers *givers
 
-	trip   atomic.Int64 // the shortest time that a plan has taken, in nanoseconds; 0 before the first
+	trip   atomic.Int64 // the shortest time until an answer has begun, in nanoseconds; 0 before the first
 	length atomic.Int64 // of the next runs; 0 means 1
+}
+
+// runLength returns the length of the next runs. They shrink toward the end, so that all connections are
+// busy until then.
+func (d *download) runLength(missing int) int {
+	return max(min(int(d.length.Load()), missing/fromOne), 1)
+}
+
+func (d *download) noteTrip(took time.Duration) {
+	d.trip.Store(min(int64(took), cmp.Or(d.trip.Load(), int64(took))))
 }
 
 // planRuns finds sources for a prefix of the missing pieces, and sends their runs to out. It returns the
 // remaining pieces.
 func (d *download) planRuns(ctx context.Context, missing []int, out chan<- run) []int {
-	// Runs shrink toward the end, so that all connections are busy until then.
-	length := max(min(int(d.length.Load()), len(missing)/fromOne), 1)
+	length := d.runLength(len(missing))
 	n := min(len(missing), max(abreast, fromOne*length))
 	groups := slices.Collect(slices.Chunk(missing[:n], length))
 	rand.Shuffle(len(groups), func(i, j int) { groups[i], groups[j] = groups[j], groups[i] })
@@ -58,8 +68,7 @@ func (d *download) planRuns(ctx context.Context, missing []int, out chan<- run) 
 	for few := range slices.Chunk(groups, perPlan) {
 		began := time.Now()
 		wishes := d.plan(ctx, d.id, slices.Concat(few...), d.givers)
-		took := int64(time.Since(began))
-		d.trip.Store(min(took, cmp.Or(d.trip.Load(), took)))
+		d.noteTrip(time.Since(began))
 		for _, r := range runsOf(wishes, length) {
 			select {
 			case out <- r:
@@ -87,9 +96,11 @@ func runsOf(wishes []wish, length int) (runs []run) {
 // any source.
 func (d *download) fetchRun(ctx context.Context, r run, buf []byte) (err error) {
 	var began time.Time // the wait for a free connection does not count
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) {
-		began = cmp.Or(began, time.Now())
-	}})
+	called := time.Now()
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GotConn:              func(httptrace.GotConnInfo) { began = cmp.Or(began, time.Now()) },
+		GotFirstResponseByte: func() { d.noteTrip(time.Since(called)) },
+	})
 	rest := r
 	if r.count > 1 {
 		rest, err = d.fetchTogether(ctx, r, buf)
@@ -100,11 +111,11 @@ func (d *download) fetchRun(ctx context.Context, r run, buf []byte) (err error) 
 	for i := range rest.count {
 		w := rest.wish
 		w.piece += i
-		b, err := d.piece(ctx, d.id, d.arrival.sums, w, d.givers, buf)
+		b, err := d.piece(ctx, w, buf)
 		if err != nil {
 			return err
 		}
-		if err := d.arrival.add(w.piece, b); err != nil {
+		if err := d.add(w.piece, b); err != nil {
 			return err
 		}
 	}
@@ -119,28 +130,23 @@ func (d *download) fetchRun(ctx context.Context, r run, buf []byte) (err error) 
 // fetchTogether asks for a run in one request, and returns the part that has not come. It fails only
 // if a piece cannot be stored.
 func (d *download) fetchTogether(ctx context.Context, r run, buf []byte) (rest run, err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stalled := time.AfterFunc(pieceLimit, cancel)
-	defer stalled.Stop()
 	giver := cmp.Or(r.from, d.givers.now()[0])
-	answer, err := d.get(ctx, giver, fmt.Sprintf("/blobs/%v/%d?count=%d", d.id, r.piece, r.count), nil)
+	answer, err := d.get(ctx, d.id, giver, fmt.Sprintf("/blobs/%v/%d?count=%d", d.id, r.piece, r.count), nil)
 	if err != nil {
 		return d.giveUp(r, giver), nil
 	}
 	defer func() { _ = answer.Body.Close() }() // it was only read
 	for ; r.count > 0; r.count-- {
-		b, err := d.readPiece(answer.Body, giver, d.arrival.sums, r.piece, buf)
+		b, err := d.readPiece(answer.Body, giver, r.piece, buf)
 		if errors.Is(err, io.EOF) { // an older member sends one piece
 			return r, nil
 		}
 		if err != nil {
 			return d.giveUp(r, giver), nil
 		}
-		if err := d.arrival.add(r.piece, b); err != nil {
+		if err := d.add(r.piece, b); err != nil {
 			return r, err
 		}
-		stalled.Reset(pieceLimit)
 		r.piece++
 	}
 	readEnd(answer.Body)

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,6 +20,8 @@ const (
 	vainHeader = "Hb-In-Vain"
 	// crowdFor is how long it is remembered who has got what.
 	crowdFor = 5 * time.Minute
+	// meterStep is how many bytes a Meter counts at a time. They take a second at 256 kbit/s.
+	meterStep = 32 << 10
 )
 
 // server answers other members. What it may be asked:
@@ -112,7 +115,7 @@ func (s *server) piece(w http.ResponseWriter, r *http.Request) {
 	if count <= 1 {
 		w.Header()["Content-Length"] = []string{strconv.Itoa(len(b))}
 	}
-	for sent := 1; s.send(w, r, b) == nil && sent < min(count, maxRun); sent++ {
+	for sent := 1; s.send(w, r, id, b) == nil && sent < min(count, maxRun); sent++ {
 		b, err = s.store.piece(id, piece+sent, buf[:], r.Context().Done())
 		if err != nil {
 			return // the peer asks for this piece alone, and then gets the error
@@ -121,9 +124,20 @@ func (s *server) piece(w http.ResponseWriter, r *http.Request) {
 }
 
 // send writes a piece as soon as one of the server's slots is free.
-func (s *server) send(w http.ResponseWriter, r *http.Request, piece []byte) (err error) {
+func (s *server) send(w http.ResponseWriter, r *http.Request, id ID, piece []byte) (err error) {
 	s.given.Add(int64(len(piece)))
-	s.slots.run(r.Context(), func() { _, err = w.Write(piece) })
+	step := PieceSize
+	if isMetered := s.count(id, 0); isMetered {
+		step = meterStep
+	}
+	s.slots.run(r.Context(), func() {
+		for part := range slices.Chunk(piece, step) {
+			if _, err = w.Write(part); err != nil {
+				return
+			}
+			s.count(id, len(part))
+		}
+	})
 	return err
 }
 
