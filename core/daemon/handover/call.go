@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"hb/core/daemon/taskfiles"
+	"hb/core/files/transfer"
 )
 
 const (
@@ -20,6 +21,8 @@ const (
 	// while a user or a task waits.
 	answerLimit = 5 * time.Second
 	quickLimit  = 2 * time.Second
+	// releasePatience is how long a machine may take to pass all its results on.
+	releasePatience = 12 * time.Hour
 	// maxBody limits the JSON of a request or an answer.
 	maxBody = 16 << 20
 	// fanOut is how many machines are called at a time.
@@ -29,18 +32,16 @@ const (
 var errOlder = errors.New("runs an older hb")
 
 // post sends JSON to a machine, and decodes its answer unless that is nil.
-func (s *Service) post(ctx context.Context, to taskfiles.Peer, path string, request, answer any) error {
+func (s *Service) post(ctx context.Context, to taskfiles.Peer, path string, patience time.Duration, request, answer any) error {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return err
 	}
-	via, host := s.files.Endpoint(to)
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+host+path, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	r.Header["Idempotency-Key"] = nil // lets net/http repeat it after a stale connection
-	response, err := via.Do(r)
+	response, err := s.files.Call(ctx, to, taskfiles.Request{
+		Method: http.MethodPost, Path: path, Body: bytes.NewReader(body),
+		Header:  http.Header{"Idempotency-Key": nil}, // lets net/http repeat it after a stale connection
+		Options: transfer.Options{Patience: patience},
+	})
 	if err != nil {
 		return fmt.Errorf("%s does not answer: %w", to.Name(), causeOf(ctx, err))
 	}
@@ -62,7 +63,7 @@ func (s *Service) post(ctx context.Context, to taskfiles.Peer, path string, requ
 func (s *Service) notify(ctx context.Context, to taskfiles.Peer, path string, request any) (ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
-	return s.post(ctx, to, path, request, nil) == nil
+	return s.post(ctx, to, path, answerLimit, request, nil) == nil
 }
 
 // readJSON decodes the body of a request. If that fails, it refuses the request.

@@ -16,6 +16,7 @@ import (
 	"hb/core"
 	"hb/core/daemon/handover/archive"
 	"hb/core/daemon/taskfiles"
+	"hb/core/files/transfer"
 )
 
 // tailSize is how much of the end of an archive a reader gets first. That is the index, and all of
@@ -63,6 +64,8 @@ type source struct {
 	size  int64
 	tail  []byte // the last bytes of the archive; with its checksum, they tell it from another
 	index *archive.Index
+
+	tailTime time.Duration // how long the holder took to send the tail
 }
 
 // locate finds a copy of an attempt's results, and reads its index.
@@ -116,6 +119,7 @@ func (s *source) noCopy() error {
 // readTail reads the end of the current holder's copy. Copies of two uploads may differ, so it must
 // equal that of the earlier holders.
 func (s *source) readTail() error {
+	began := time.Now()
 	body, size, err := s.openRange(-tailSize, tailSize)
 	if err != nil {
 		return err
@@ -129,6 +133,7 @@ func (s *source) readTail() error {
 		return fs.ErrNotExist
 	}
 	s.size, s.tail = size, tail
+	s.tailTime = time.Since(began)
 	return nil
 }
 
@@ -154,36 +159,23 @@ func (s *source) openRange(offset, n int64) (body io.ReadCloser, size int64, err
 
 // requestRange is openRange for another member.
 func (s *source) requestRange(offset, n int64) (body io.ReadCloser, size int64, err error) {
-	ctx, stop := s.files.WhileUp(s.ctx, *s.holder)
-	defer func() {
-		if err != nil {
-			stop()
-		}
-	}()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%v/copies/%v", s.holder.Addr, s.fence), nil)
-	if err != nil {
-		return nil, 0, err
-	}
+	wanted := fmt.Sprintf("bytes=%d-%d", offset, offset+n-1)
 	if offset < 0 {
-		r.Header.Set("Range", fmt.Sprintf("bytes=-%d", n))
-	} else {
-		r.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", offset, offset+n-1))
+		wanted = fmt.Sprintf("bytes=-%d", n)
 	}
-	watchdog := time.AfterFunc(s.limits.silence, stop)
-	answer, err := s.files.Fetcher.Client().Do(r)
-	watchdog.Stop()
+	answer, err := s.files.Call(s.ctx, *s.holder, taskfiles.Request{
+		Path: fmt.Sprintf("/copies/%v", s.fence), Header: http.Header{"Range": {wanted}},
+		Options: transfer.Options{Patience: s.limits.silence},
+	})
 	if err != nil {
-		return nil, 0, causeOf(ctx, err)
+		return nil, 0, causeOf(s.ctx, err)
 	}
 	size, err = sizeOf(answer)
 	if err != nil {
 		_ = answer.Body.Close() // it was only read
 		return nil, 0, err
 	}
-	return &readCloser{answer.Body, func() {
-		_ = answer.Body.Close()
-		stop()
-	}}, size, nil
+	return answer.Body, size, nil
 }
 
 // sizeOf returns the size of the copy of which an answer has a range.

@@ -79,7 +79,7 @@ func (s mover) send(ctx context.Context, e copies.Send) copies.Sent {
 	case err == nil:
 		defer stored.close()
 		path := copyPath(e, stored.pool, stored.info.ModTime().UnixNano())
-		_, err = s.upload(ctx, transfer{to: member, path: path, body: stored.reader(), size: stored.size, silence: s.limits.forward})
+		_, err = s.upload(ctx, delivery{to: member, path: path, body: stored.reader(), size: stored.size, silence: s.limits.forward})
 	case isMissing(err):
 		sent.Copies, err = s.sendOriginal(ctx, e, member)
 	default:

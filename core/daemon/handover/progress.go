@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// A progressReport tells the sender of an archive that its request gets on; see transfer. The
+// A progressReport tells the sender of an archive that its request gets on; see delivery. The
 // methods of a nil report do nothing.
 type progressReport struct {
 	w       http.ResponseWriter

@@ -34,7 +34,7 @@ func (s *Service) askHas(ctx context.Context, machine taskfiles.Peer, q question
 		}
 		var has []bool
 		ctx, cancel := q.withLimit(ctx, limit)
-		err := s.post(ctx, machine, "/copies?"+string(q), fences, &has)
+		err := s.post(ctx, machine, "/copies?"+string(q), limit, fences, &has)
 		cancel()
 		if err != nil {
 			return nil, err
@@ -49,7 +49,7 @@ func (s *Service) askHas(ctx context.Context, machine taskfiles.Peer, q question
 
 func (q question) withLimit(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	if q == isWhole {
-		return whileProgressing(ctx, limit, nil)
+		return context.WithCancel(ctx)
 	}
 	return context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s", core.FormatDuration(limit)))
 }
@@ -110,8 +110,8 @@ func (s *Service) verify(f core.Fence, progress *progressReport) bool {
 		return false
 	}
 	if p.Sum == 0 {
-		// Without a checksum, which hb 0.8 does not store, the original may be incomplete. A member therefore gets a
-		// copy as well. A worker is asked only for results of which no copy is left.
+		// hb 0.8 stored no checksum, so this original cannot be checked. A member answers no, which makes the asker
+		// keep or make another copy. A worker answers yes, because it is asked only when no other copy is left.
 		return s.worker
 	}
 	return s.pack(progress, list) == nil && list.sum == p.Sum

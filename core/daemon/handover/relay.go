@@ -58,7 +58,7 @@ func (s *Service) startRelay(ctx context.Context, a arrival, members []taskfiles
 		done := make(chan error, 1)
 		legs = append(legs, relayLeg{member.ID, w, done})
 		s.env.Go(func() {
-			_, err := s.upload(ctx, transfer{
+			_, err := s.upload(ctx, delivery{
 				to: member, path: fmt.Sprintf("/copies/%v?%s", a.fence, url.Values{"pool": {a.pool}}.Encode()), body: r,
 				size: func() int64 { return a.announced }, silence: s.limits.forward, progress: progress.note,
 			})

@@ -111,9 +111,7 @@ func (s *Service) Release(ctx context.Context, q control.Release) (sole api.Resu
 }
 
 func (s *Service) releaseOther(ctx context.Context, machine taskfiles.Peer) (left remainder) {
-	ctx, stop := s.files.WhileUp(ctx, machine)
-	defer stop()
-	if err := s.post(ctx, machine, "/release", nil, &left); err != nil {
+	if err := s.post(ctx, machine, "/release", releasePatience, nil, &left); err != nil {
 		return remainder{Why: err.Error()}
 	}
 	left.Why = shortText(strings.Map(printable, left.Why)) // a worker may say anything

@@ -139,7 +139,7 @@ func TestAWorkerCannotChangeWhatItHasHandedOver(t *testing.T) {
 		with, without := f.holders(1)
 		for _, down := range []bool{false, true} {
 			f.setDown(down, with...)
-			_, err := f.worker.upload(t.Context(), transfer{
+			_, err := f.worker.upload(t.Context(), delivery{
 				to: taskfiles.Peer{ID: without[0].id, Addr: without[0].addr}, path: "/results/1?pool=spot&again", body: archiveOf(t, 9), silence: time.Minute,
 			})
 			if stored := without[0].has(1); stored || (err != nil) != down {

@@ -61,9 +61,7 @@ func (s *Service) requestReminder(ctx context.Context) error {
 	}
 	var failures []error
 	for _, member := range taskfiles.Rank(uint64(roster.Self), roster.Others) {
-		ctx, cancel := whileProgressing(ctx, s.limits.silence, nil)
-		err := s.post(ctx, member, fmt.Sprintf("/remind?from=%v", roster.Self), nil, nil)
-		cancel()
+		err := s.post(ctx, member, fmt.Sprintf("/remind?from=%v", roster.Self), s.limits.silence, nil, nil)
 		if err == nil {
 			return nil
 		}

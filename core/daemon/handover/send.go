@@ -138,7 +138,7 @@ func (s *Service) sendOriginal(ctx context.Context, e copies.Send, member taskfi
 	if err != nil {
 		return 0, localError{err}
 	}
-	t := transfer{to: member, path: copyPath(e, membersPool, p.Ended), silence: s.limits.silence}
+	t := delivery{to: member, path: copyPath(e, membersPool, p.Ended), silence: s.limits.silence}
 	if e.Delegate {
 		t.path = fmt.Sprintf("/results/%v?task=%v&from=%v", fence, core.TaskID(p.Task), s.copier.Self())
 		t.progress = func() { s.copier.Tell(copies.Progress{ID: e.ID}) }
@@ -209,7 +209,7 @@ func (s *Service) settle(h *handOver, p plan, unreadable error) {
 }
 
 // packAndUpload packs an archive while it uploads it.
-func (s *Service) packAndUpload(ctx context.Context, t transfer, list *packList) (answer string, err error) {
+func (s *Service) packAndUpload(ctx context.Context, t delivery, list *packList) (answer string, err error) {
 	r, w := io.Pipe()
 	packed := make(chan error, 1)
 	s.env.Go(func() {

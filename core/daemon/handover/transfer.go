@@ -4,27 +4,24 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptrace"
-	"net/textproto"
 	"strconv"
 	"strings"
 	"time"
 
-	"hb/core"
 	"hb/core/daemon/service"
 	"hb/core/daemon/taskfiles"
+	"hb/core/files/transfer"
 	"hb/core/linux"
 )
 
-// A transfer is one upload of an archive to a member.
+// A delivery is one upload of an archive to a member.
 //
 // The sender cannot judge progress by its writes, which buffers on the way absorb. So the receiver
 // sends a 102 response every progressEvery in which it has got on, and the sender gives up when
 // those stay out.
-type transfer struct {
+type delivery struct {
 	to       taskfiles.Peer
 	path     string // of the URL, with its query
 	body     io.Reader
@@ -71,8 +68,8 @@ func readShort(r io.Reader) (same io.Reader, short bool, err error) {
 	return io.MultiReader(bytes.NewReader(head), r), false, err
 }
 
-// upload carries out a transfer, and returns the text of the answer.
-func (s *Service) upload(ctx context.Context, t transfer) (string, error) {
+// upload carries out a delivery, and returns the text of the answer.
+func (s *Service) upload(ctx context.Context, t delivery) (string, error) {
 	body, short, err := readShort(t.body)
 	if err != nil {
 		return "", err
@@ -83,16 +80,10 @@ func (s *Service) upload(ctx context.Context, t transfer) (string, error) {
 		header.Set("Expect", "100-continue")
 		header.Set(sizeHeader, strconv.FormatInt(t.size(), 10))
 	}
-	ctx, stop := s.files.WhileUp(ctx, t.to)
-	defer stop()
-	ctx, cancel := whileProgressing(ctx, t.silence, t.progress)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodPut, "http://"+t.to.Addr.String()+t.path, body)
-	if err != nil {
-		return "", err
-	}
-	r.Header = header
-	answer, err := s.files.Fetcher.Client().Do(r)
+	answer, err := s.files.Call(ctx, t.to, taskfiles.Request{
+		Method: http.MethodPut, Path: t.path, Header: header, Body: body,
+		Options: transfer.Options{Patience: t.silence, Progress: t.progress},
+	})
 	if err != nil {
 		return "", causeOf(ctx, err)
 	}
@@ -103,26 +94,6 @@ func (s *Service) upload(ctx context.Context, t transfer) (string, error) {
 		return "", &refusal{answer.StatusCode, text, answer.Header.Get(service.UnneededHeader) != ""}
 	}
 	return text, err
-}
-
-// whileProgressing returns a context for a request, which ends when the receiver has been silent for
-// too long. It calls progress for each report of progress, unless that is nil.
-func whileProgressing(ctx context.Context, silence time.Duration, progress func()) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	watchdog := time.AfterFunc(silence, func() { cancel(fmt.Errorf("no progress for %s", core.FormatDuration(silence.Round(time.Second)))) })
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		Got1xxResponse: func(status int, _ textproto.MIMEHeader) error {
-			watchdog.Reset(silence)
-			if progress != nil && status == http.StatusProcessing {
-				progress()
-			}
-			return nil
-		},
-	})
-	return ctx, func() {
-		watchdog.Stop()
-		cancel(nil)
-	}
 }
 
 // causeOf returns why a request has failed, without its URL.

@@ -15,6 +15,7 @@ import (
 	"hb/core/consensus/ledger/directory"
 	"hb/core/daemon/taskfiles"
 	"hb/core/files/space"
+	"hb/core/files/transfer"
 )
 
 // fetchLoop calls fetchMissing with backoff whenever records are missing.
@@ -58,13 +59,10 @@ func (k *Keeper) fetchMissing() error {
 	var failed error
 	partial, dropped := 0, k.records.Status().Dropped
 	for _, m := range others {
-		err := k.peers.Call(m, func(ctx context.Context) error {
-			lacks, err := k.importFrom(ctx, m, after, upTo)
-			if lacks {
-				partial++
-			}
-			return err
-		})
+		lacks, err := k.importFrom(k.env.Context, m, after, upTo)
+		if lacks {
+			partial++
+		}
 		answered[m.ID], failed = err == nil, cmp.Or(failed, err)
 		if a, u, err := k.records.Missing(); err != nil || a != after || u < upTo {
 			return err
@@ -87,11 +85,8 @@ func (k *Keeper) fetchMissing() error {
 
 // importFrom copies records from a member, and reports whether that one lacks some of them.
 func (k *Keeper) importFrom(ctx context.Context, m taskfiles.Peer, after, upTo uint64) (partial bool, err error) {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%v/history/%d/%d", m.Addr, after, upTo), nil)
-	if err != nil {
-		return false, err
-	}
-	answer, err := k.peers.Fetcher.Client().Do(r)
+	path := fmt.Sprintf("/history/%d/%d", after, upTo)
+	answer, err := k.peers.Call(ctx, m, taskfiles.Request{Path: path, Options: transfer.Options{Patience: taskfiles.DiskPatience}})
 	if err != nil {
 		return false, err
 	}

@@ -2,7 +2,6 @@ package taskfiles
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"time"
 
@@ -60,12 +59,7 @@ func (m *Manager) isFetchedFrom(ctx context.Context, id core.NodeID) bool {
 	if machine.Status != core.Alive {
 		return false
 	}
-	client, host := m.Endpoint(PeerOf(machine))
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%s/fetching", host), nil)
-	if err != nil {
-		return false
-	}
-	answer, err := client.Do(r)
+	answer, err := m.Call(ctx, PeerOf(machine), Request{Path: "/fetching"})
 	if err != nil {
 		return false
 	}

@@ -69,6 +69,7 @@ type Manager struct {
 
 	lastFetch atomic.Pointer[time.Time] // when this machine was last sending files of an attempt
 	deletions deletions
+	addresses addressBook
 
 	copier  *Copier       // of the blobs; nil on a worker
 	copiers []*Copier     // that one, and those of other services
@@ -81,6 +82,7 @@ func New(o Options) *Manager {
 	m.addr.Store(&o.Addr)
 	m.interrupted.Store(new(time.Now()))
 	m.Fetcher = blobs.NewFetcher(o.Store, func() netip.AddrPort { return *m.addr.Load() }, o.Dial)
+	m.Fetcher.IsDown = m.isDownAt
 	if !o.Worker {
 		m.copier = m.NewCopier(copies.Options{Kind: copies.Blobs}, blobMover{m, make(chan struct{}, maxSearches)})
 	}

@@ -1,14 +1,10 @@
 package taskfiles
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"net/http"
 	"net/netip"
 	"slices"
-	"time"
 
 	"hb/core"
 	"hb/core/files/blobs"
@@ -16,12 +12,8 @@ import (
 	"hb/core/node/status"
 )
 
-const (
-	// upEvery is how often a call checks that its peer is still up.
-	upEvery = 2 * time.Second
-	// maxAsked is how many members are asked to give a blob.
-	maxAsked = 16
-)
+// maxAsked is how many members are asked to give a blob.
+const maxAsked = 16
 
 // A Peer is a machine that is up.
 type Peer struct {
@@ -164,55 +156,6 @@ func (m *Manager) search(ctx context.Context, c cluster, id blobs.ID, get func(s
 		absent.Sure = ok && rest.Sure
 	}
 	return err
-}
-
-// Call calls do with a context that ends when the peer is no longer up.
-func (m *Manager) Call(p Peer, do func(context.Context) error) error {
-	ctx, cancel := m.WhileUp(m.o.Context, p)
-	defer cancel()
-	if err := do(ctx); err != nil {
-		return cmp.Or(context.Cause(ctx), err)
-	}
-	return nil
-}
-
-// WhileUp returns a context that ends when the peer is no longer up. A process that hangs does
-// not answer, and its kernel keeps the stream open.
-func (m *Manager) WhileUp(ctx context.Context, p Peer) (context.Context, context.CancelFunc) {
-	return m.whileUpOr(ctx, p, func() bool { return false })
-}
-
-// whileUpOr is like WhileUp, but does not end the context while flows reports true.
-func (m *Manager) whileUpOr(ctx context.Context, p Peer, flows func() bool) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	m.o.Spawn(func() {
-		for {
-			select {
-			case <-time.After(upEvery):
-			case <-ctx.Done():
-				return
-			}
-			if flows() {
-				continue
-			}
-			view, _ := ask[status.MembersView](ctx, m, status.GetMembers{Of: []core.NodeID{p.ID}}) // empty if the node is stopping
-			if !slices.ContainsFunc(view.Members, func(v status.MemberView) bool {
-				return v.ID == p.ID && v.Addr == p.Addr && (v.Status == core.Alive || v.Status == core.Suspect)
-			}) {
-				cancel(fmt.Errorf("%v is no longer up", p.ID))
-				return
-			}
-		}
-	})
-	return ctx, func() { cancel(nil) }
-}
-
-// Endpoint returns how to reach a member or a worker: a client, and the host for its URLs.
-func (m *Manager) Endpoint(machine Peer) (client *http.Client, host string) {
-	if machine.worker {
-		return m.workers, machine.ID.String()
-	}
-	return m.Fetcher.Client(), machine.Addr.String()
 }
 
 // PeerOf returns the peer for a member or a worker.

@@ -79,7 +79,7 @@ func (m *Manager) share(ctx context.Context, id blobs.ID, spec *wire.Spec) (cont
 	if spec.All {
 		_, rest := rank(id, withoutSelf(c.up), copies.MinCopies, size <= blobs.MaxSmall) // the first get copies anyway
 		for _, p := range rest[:min(maxAhead, len(rest))] {
-			m.o.Spawn(func() { _ = m.Call(p, func(ctx context.Context) error { return m.Fetcher.Send(ctx, id, p.Addr) }) })
+			m.o.Spawn(func() { _ = m.Fetcher.Send(m.contextFor(p), id, p.Addr) })
 		}
 	}
 	m.copier.setCluster(c)
@@ -170,7 +170,7 @@ func (m blobMover) find(ctx context.Context, e copies.Search) copies.Searched {
 func (m *Manager) keep(id blobs.ID, p Peer) error {
 	switch {
 	case !p.self:
-		return m.Call(p, func(ctx context.Context) error { return m.Fetcher.Keep(ctx, id, p.Addr) })
+		return m.Fetcher.Keep(m.contextFor(p), id, p.Addr)
 	case m.store.Intact(m.o.Context, id):
 		return m.store.Last(id)
 	}

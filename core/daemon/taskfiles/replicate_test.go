@@ -145,7 +145,7 @@ func TestASilentMemberCostsARepairOneTimeout(t *testing.T) {
 		c, _ := m.cluster(t.Context(), false)
 		s.all[0].stop()
 		m.copier.setCluster(c) // it takes the silent member to be up
-		pass(2 * upEvery)
+		pass(4 * time.Second)
 		for id, contents := range sent {
 			if got := len(holders(s.all[1:3], id, contents)); got != 2 {
 				t.Errorf("%d of the two other voters have the blob %v", got, contents)

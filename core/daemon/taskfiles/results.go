@@ -9,19 +9,17 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
-	"sync/atomic"
 	"time"
 	"unicode"
 
 	"hb/core"
 	"hb/core/bundle"
 	"hb/core/control"
+	"hb/core/files/transfer"
 	"hb/core/linux"
 	"hb/core/node/lifecycle"
 	"hb/core/node/status"
@@ -56,6 +54,10 @@ var (
 	ErrAbsent = core.Faultf(core.CodeUnheard, "the task has left no such file").WithHint("hb fetch ID . copies all that it has left").WithCause(core.CauseNoSuchFile)
 )
 
+// absentAnswer stands for ErrAbsent between machines. It is a constant of the protocol, which all versions
+// of hb compare, and no user sees it.
+const absentAnswer = "the task has left no such file"
+
 // openResults opens the files that an attempt has left on a member.
 func (m *Manager) openResults(ctx context.Context, at core.NodeID, fence core.Fence, q control.FileQuery) (io.ReadCloser, error) {
 	view, err := ask[status.MembersView](ctx, m, status.GetMembers{Of: []core.NodeID{at}})
@@ -71,40 +73,26 @@ func (m *Manager) openResults(ctx context.Context, at core.NodeID, fence core.Fe
 	if holder.Status != core.Alive && holder.Status != core.Suspect {
 		return nil, core.Faultf(core.CodeBusy, "the files are on %s, which is down", holder.Name).WithHint("try again when that member is up")
 	}
-	// A node that stops finishes its fetches although it is down already.
-	body := &resultBody{}
-	body.noteWait()
-	ctx, cancel := m.whileUpOr(ctx, Peer{ID: at, Addr: holder.Addr}, body.flows)
-	via, host := m.Fetcher.Client(), holder.Addr.String()
+	path := fmt.Sprintf("/left/%v?%s", fence, q.Encode())
+	patience := DiskPatience
 	if holder.Pool != "" {
-		via, host = m.workers, at.String()
+		patience = workerPatience
 	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://%v/left/%v", host, fence), nil)
-	if err != nil {
-		cancel()
-		return nil, err
-	}
-	r.URL.RawQuery = q.Encode()
-	answer, err := via.Do(r)
+	answer, err := m.Call(ctx, PeerOf(holder), Request{Path: path, Options: transfer.Options{Patience: patience}})
 	switch {
 	case err != nil && holder.Pool != "":
-		cancel()
 		return nil, core.Faultf(core.CodeBusy, "the files are on the worker %s: %v", holder.Name, linux.Errno(errors.Unwrap(err))).
 			WithHint("the worker's log says why; try on the leader").WithCause(core.CauseNoConnection)
 	case err != nil:
-		cancel()
 		return nil, core.Faultf(core.CodeBusy, "the member that ran the task does not answer: %v", linux.Errno(err))
 	case answer.StatusCode == http.StatusOK:
-		body.from, body.cancel = answer.Body, cancel
-		body.waiting.Store(nil)
-		return body, nil
+		return answer.Body, nil
 	}
-	defer cancel()
 	defer func() { _ = answer.Body.Close() }() // it was only read
 	why, _ := io.ReadAll(io.LimitReader(answer.Body, 500))
 	switch {
 	case answer.StatusCode != http.StatusNotFound:
-	case string(bytes.TrimSpace(why)) == ErrAbsent.Message:
+	case string(bytes.TrimSpace(why)) == absentAnswer:
 		return nil, ErrAbsent
 	default:
 		return nil, ErrGone
@@ -118,52 +106,6 @@ func printable(r rune) rune {
 		return ' '
 	}
 	return r
-}
-
-// workerClient returns a client for the files that attempts have left on workers.
-func workerClient(dial func(context.Context, core.NodeID) (net.Conn, error)) *http.Client {
-	return &http.Client{
-		Transport: &http.Transport{
-			DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
-				id, err := core.ParseNodeID(strings.TrimSuffix(addr, ":80"))
-				if err != nil {
-					return nil, err
-				}
-				return dial(ctx, id)
-			},
-			MaxConnsPerHost: 8, MaxIdleConnsPerHost: 8, IdleConnTimeout: 10 * time.Second,
-			DisableCompression: true, MaxResponseHeaderBytes: 4 << 10, ResponseHeaderTimeout: 5 * time.Minute,
-		},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
-}
-
-// A resultBody reads the files that another machine sends, and cancels its request when it is closed.
-type resultBody struct {
-	from    io.ReadCloser
-	cancel  context.CancelFunc
-	waiting atomic.Pointer[time.Time] // since when it waits for that machine, or nil
-}
-
-func (b *resultBody) noteWait() { b.waiting.Store(new(time.Now())) }
-
-// flows reports whether the other machine keeps up with the reader.
-func (b *resultBody) flows() bool {
-	since := b.waiting.Load()
-	return since == nil || time.Since(*since) < upEvery
-}
-
-// Read implements io.Reader.
-func (b *resultBody) Read(p []byte) (int, error) {
-	b.noteWait()
-	defer b.waiting.Store(nil)
-	return b.from.Read(p)
-}
-
-// Close implements io.Closer.
-func (b *resultBody) Close() error {
-	b.cancel()
-	return b.from.Close()
 }
 
 // WriteResults writes the bundle of the files that an attempt has left on this machine.
@@ -278,11 +220,14 @@ func (m *Manager) serveResults(w http.ResponseWriter, r *http.Request) {
 	}
 	body, err := m.packResults(core.Fence(fence), control.ParseFileQuery(r.URL.Query()))
 	if err != nil {
-		status := http.StatusInternalServerError
-		if err == ErrGone || err == ErrAbsent {
-			status = http.StatusNotFound
+		switch err {
+		case ErrAbsent:
+			http.Error(w, absentAnswer, http.StatusNotFound)
+		case ErrGone:
+			http.Error(w, err.Error(), http.StatusNotFound)
+		default:
+			http.Error(w, err.Error(), http.StatusInternalServerError)
 		}
-		http.Error(w, err.Error(), status)
 		return
 	}
 	defer func() { _ = body.Close() }() // it was only read

@@ -3,9 +3,12 @@ package taskfiles
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"net/netip"
+	"path"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -43,6 +46,8 @@ type site struct {
 	disk   *platter
 	starts core.Instance
 	lost   atomic.Int32 // how often it has reported a blob as lost
+	// withholdsPieces is a blob for whose pieces it never answers, although it stays up.
+	withholdsPieces atomic.Pointer[blobs.ID]
 
 	plug   *plug    // nil: it has no power
 	node   *Manager // what runs there
@@ -76,7 +81,13 @@ func (s *site) start() {
 	s.of.mu.Unlock()
 	mux := http.NewServeMux()
 	m.Routes(mux)
-	server := &http.Server{Handler: mux}
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if isPiece, _ := path.Match(fmt.Sprintf("/blobs/%v/[0-9]*", s.withholdsPieces.Load()), r.URL.Path); isPiece {
+			<-r.Context().Done()
+			return
+		}
+		mux.ServeHTTP(w, r)
+	})}
 	s.group.Go(func() { _ = server.Serve(plug) })
 	s.group.Go(func() {
 		m.Run()
@@ -101,10 +112,13 @@ func (s *site) ask(_ context.Context, q node.Request) <-chan node.Reply {
 	out := make(chan node.Reply, 1)
 	s.of.mu.Lock()
 	defer s.of.mu.Unlock()
-	switch q.(type) {
+	switch q := q.(type) {
 	case status.GetMembers:
 		view := status.MembersView{}
 		for _, one := range s.of.all {
+			if q.Of != nil && !slices.Contains(q.Of, one.id) {
+				continue
+			}
 			believed, role := core.Alive, "member"
 			if int(one.id) <= s.of.voters {
 				role = "voter"
@@ -112,7 +126,7 @@ func (s *site) ask(_ context.Context, q node.Request) <-chan node.Reply {
 			if one.plug == nil {
 				believed = core.Dead
 			}
-			view.Members = append(view.Members, status.MemberView{ID: one.id, Addr: one.at, Status: believed, Self: one == s, Role: role, Instance: one.starts})
+			view.Members = append(view.Members, status.MemberView{ID: one.id, Name: one.id.String(), Addr: one.at, Status: believed, Self: one == s, Role: role, Instance: one.starts})
 		}
 		out <- node.Reply{Body: view, Last: true}
 	case tasks.GetBlobs:
