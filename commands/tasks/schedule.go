@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strings"
 
@@ -177,7 +178,8 @@ func withSchedules(run func(*call.Call, *schedule.Command) error) func(*call.Cal
 			return err
 		}
 		return run(c, &schedule.Command{
-			Console: c.Console(), Client: cl, Deadline: c.RequestContext, Flags: scheduleAddCommand().Flags,
+			Console: c.Console(), Client: cl, Flags: scheduleAddCommand().Flags,
+			Deadline:         func() (context.Context, context.CancelFunc, error) { return copyContext(c) },
 			WarnOfConditions: func(where []string) { c.WarnOfConditions(cl, where) },
 			Upload:           func(job *client.Job) error { return upload(c, cl, job, false) },
 			Define:           func(e *schedule.Entry) (*schedule.Definition, error) { return defineEntry(c.Console(), e) },

@@ -157,13 +157,10 @@ func submitWith(c *call.Call, o *taskopt.Options) (err error) {
 // submitOnly submits a task, and prints its ID.
 func submitOnly(c *call.Call, cl *client.Client, spec api.Spec, o *taskopt.Options) error {
 	block := o.Follow.Block
-	limit, err := c.Timeout(call.RequestTimeout)
-	if block {
-		limit = 0
-	} else if err != nil {
+	ctx, cancel, err := submitContext(c, block)
+	if err != nil {
 		return err
 	}
-	ctx, cancel := c.WithTimeout(limit)
 	defer cancel()
 	made, err := follow.Submit(ctx, c.Console(), cl, spec, block)
 	if err != nil {
@@ -178,6 +175,15 @@ func submitOnly(c *call.Call, cl *client.Client, spec api.Spec, o *taskopt.Optio
 		warnOfTimeout(c, &spec)
 	}
 	return printSubmitted(c, made)
+}
+
+// submitContext returns the context for a submission. One that blocks has no default timeout.
+func submitContext(c *call.Call, block bool) (context.Context, context.CancelFunc, error) {
+	if !block {
+		return c.CopyContext()
+	}
+	ctx, cancel := c.WaitContext()
+	return ctx, cancel, nil
 }
 
 // checkFailureLine refuses a command line for --on-failure while the cluster has members

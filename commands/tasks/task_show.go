@@ -80,6 +80,7 @@ func printTask(c *call.Call, t *api.Task, problems []string) error {
 		add("note", problem)
 	}
 	add("waiting", render.LocalTimes(render.Text(t.Waiting), time.Local))
+	add("transfer", t.Transfer)
 	waitsFor, options := taskopt.TaskFacts(t, c.FormatTime)
 	facts = append(facts, waitsFor...)
 	add("led to by", strings.Join(t.Chain, ", "))

@@ -47,6 +47,19 @@ func upload(c *call.Call, cl *client.Client, job *client.Job, wait bool) error {
 	})
 }
 
+// copyContext is Call.CopyContext with a progress bar, which ends with the context.
+func copyContext(c *call.Call) (context.Context, context.CancelFunc, error) {
+	ctx, cancel, err := c.CopyContext()
+	if err != nil {
+		return nil, nil, err
+	}
+	ctx, end := follow.ShowCopying(ctx, c.Console())
+	return ctx, func() {
+		cancel()
+		end()
+	}, nil
+}
+
 // checkArguments refuses a command line that no node would accept, so that its files are not sent in vain.
 func checkArguments(spec *api.Spec) *core.Fault {
 	if n := len(spec.Argv) + len(spec.Args); n > api.MaxValues {

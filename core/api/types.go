@@ -385,6 +385,8 @@ type Task struct {
 	// WaitingCause classifies Waiting: held, no-member, not-its-turn, backoff, no-slot, no-memory, key, at-most
 	// or other. It is missing if the leader is older than hb 0.3.
 	WaitingCause core.Cause `json:"waiting_cause,omitempty"`
+	// Transfer names the transfer of files for which the task or one of its elements waits.
+	Transfer string `json:"transfer,omitempty"`
 	// KeyHolder is the task that holds the exclusive key for which this one waits.
 	KeyHolder string `json:"key_holder,omitempty"`
 

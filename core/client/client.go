@@ -229,6 +229,7 @@ func (c *Client) exchange(ctx context.Context, method, path string, body []byte)
 		return nil, err
 	}
 	markStale(req)
+	askForProgress(req)
 	return c.transport.RoundTrip(req)
 }
 
@@ -252,7 +253,7 @@ func ended(ctx context.Context) error {
 	if why, is := context.Cause(ctx).(noLeader); is {
 		return why.error
 	}
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) || context.Cause(ctx) == context.DeadlineExceeded {
 		return core.Faultf(core.CodeTimeout, "no answer in time").
 			WithHint("the node waits for a leader, is overloaded or hangs; hb status shows which, and --timeout waits longer")
 	}

@@ -266,6 +266,7 @@ func (c *limitedConn) Close() error {
 // whole has a handler's requests read to their end, of maxBody at most, before it gets
 // them, and not wait for a body that does not come. Uploads are read by their handlers.
 func whole(inner http.Handler) http.Handler {
+	inner = withCopyReports(inner)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		control := http.NewResponseController(w)
 		_ = control.SetWriteDeadline(time.Time{}) // that of the answer before, on the same connection

@@ -228,6 +228,9 @@ func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (
 			return nil, err
 		}
 	}
+	if census != nil { // the caller has time for questions to other machines
+		s.addTransfer(r.Context(), t, out)
+	}
 	return out, nil
 }
 

@@ -20,6 +20,8 @@ const blockPause = 500 * time.Millisecond
 // Submit submits a task. With block it retries while the cluster has no room for it.
 func Submit(ctx context.Context, c *console.Console, cl *client.Client, spec api.Spec, block bool) (*api.Submitted, error) {
 	defer noteNoLeader(ctx, c, cl)()
+	ctx, end := ShowCopying(ctx, c)
+	defer end()
 	for {
 		got, err := cl.SubmitSpec(ctx, spec)
 		var f *core.Fault

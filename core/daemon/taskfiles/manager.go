@@ -94,6 +94,7 @@ func (m *Manager) Routes(mux *http.ServeMux) {
 	mux.Handle("/blobs/", m.Fetcher.Handler())
 	mux.HandleFunc("GET /left/{fence}", m.serveResults)
 	mux.HandleFunc("GET /fetching", m.serveFetching)
+	mux.HandleFunc("GET /source", m.serveSource)
 }
 
 // Stored implements control.Files.

@@ -65,6 +65,7 @@ func (m *Manager) share(ctx context.Context, id blobs.ID, spec *wire.Spec) (cont
 	if err != nil {
 		return control.Shared{}, err
 	}
+	defer m.reportCopying(ctx, id, c.largeCopies()-1)()
 	sources, _ := c.sources(id)
 	if !m.store.Intact(ctx, id) {
 		if err := m.Fetcher.Fetch(ctx, id, sources); err != nil {
