@@ -5,10 +5,11 @@
 //	move.go      carries out the effects of the copies.Machine
 //	originals.go the results of this machine's own attempts that need copies; unmarked.go finds more
 //	send.go      the machine that ran the attempt uploads an archive; pack.go writes it
+//	site.go      a worker prefers a member that is near
 //	receive.go   a member stores it, and forwards it to others; relay.go does both at once
 //	transfer.go  one such upload, as its sender sees it
 //	store.go     the copies on a member's disk; put.go adds one, within its pool's share
-//	locate.go    finding a copy, and reading any part of it
+//	locate.go    finding a copy, and reading any part of it; nearest.go prefers a fast holder
 //	read.go      output and files, read from a copy
 //	survey.go    who has which results now; question.go asks one machine
 //	audit.go     reports of results that are lost, or have too few copies

@@ -77,7 +77,7 @@ func (s *Service) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (
 	if last.Result.GetCopies() == 0 {
 		return s.leftOrLateCopy(ctx, t, last, q)
 	}
-	src, noCopy := s.locate(ctx, core.Fence(last.Fence))
+	src, noCopy := s.locateNearest(ctx, core.Fence(last.Fence))
 	if noCopy == nil {
 		if section, ok := src.sectionFor(path, q); ok {
 			return src.openSection(section)
@@ -99,7 +99,7 @@ func (s *Service) leftOrLateCopy(ctx context.Context, t *wire.Task, a *wire.Atte
 	if !isUnavailable(noOriginal) || !ledger.MayHaveCopies(t, a) {
 		return body, noOriginal
 	}
-	src, err := s.locate(ctx, core.Fence(a.Fence))
+	src, err := s.locateNearest(ctx, core.Fence(a.Fence))
 	if err != nil {
 		return nil, withReason(noOriginal, a.Result.GetNotCopied())
 	}

@@ -61,7 +61,7 @@ func (s *Service) handOver(h *handOver, g *wire.Grant) node.ResultsSent {
 	p, err := s.planOf(h.ctx, g, time.Now().UnixNano())
 	if err == nil {
 		h.plan.Store(p)
-		placed, err = s.copier.Place(h.ctx, copies.Place{File: originalFile(fence), HandOver: true})
+		placed, err = s.copier.Place(h.ctx, copies.Place{File: originalFile(fence), HandOver: true, Prefer: s.nearMember()})
 	}
 	if err != nil {
 		placed.Why = err.Error()
@@ -218,8 +218,15 @@ func (s *Service) packAndUpload(ctx context.Context, t delivery, list *packList)
 		packed <- err
 	})
 	t.body = r
-	t.size = func() int64 { return s.measure(list) }
+	var size int64
+	t.size = func() int64 {
+		size = s.measure(list)
+		return size
+	}
 	answer, err = s.upload(ctx, t)
+	if s.worker && size >= minSited {
+		s.refreshSite()
+	}
 	_ = r.Close()
 	if failed := <-packed; failed != nil && !errors.Is(failed, io.ErrClosedPipe) {
 		return "", localError{failed}

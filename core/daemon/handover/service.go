@@ -42,6 +42,7 @@ type Service struct {
 	originals *originals
 	allMarked atomic.Bool // no original lacks its mark
 	relaying  relaySlots
+	site      site
 	reminding chan struct{} // has an element for each request of a worker that serveRemind works on
 	evicting  atomic.Bool   // this member is deleting copies because others have them
 	dropped   atomic.Bool   // this member has deleted copies early, and has yet to tell the others

@@ -43,7 +43,7 @@ type (
 		Ticket uint64
 		File
 		Holders []core.NodeID // the other members that have it already
-		Prefer  core.NodeID   // the member that will need a blob anyway, or 0
+		Prefer  core.NodeID   // the member that will need a blob anyway, or is nearest for a hand-over; or 0
 		// HandOver marks the results of this machine's own attempt. They go to one member, which
 		// makes the other copies.
 		HandOver bool

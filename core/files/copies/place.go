@@ -76,6 +76,10 @@ func (m *Machine) order(it *item) []*peer {
 			return 2
 		case p.ID == it.first.prefer && it.Size > MaxSmall:
 			return 0
+		case p.ID == it.first.prefer && it.first.handOver:
+			if !p.Drained {
+				return 0
+			}
 		}
 		return 1
 	}
