@@ -48,9 +48,9 @@ const maxSharedInputs = 1 << 18
 // sharedInputs keeps one copy of an input that many attempts have left unchanged. Each attempt
 // runs with a copy of its own; when it has ended, that becomes a hard link to an earlier one.
 type sharedInputs struct {
-	mu   sync.Mutex
-	seed maphash.Seed
-	last map[uint64]core.Fence // by the hash of an inputKey: the last ended attempt with such a file
+	mu      sync.Mutex
+	seed    maphash.Seed
+	holders map[uint64]core.Fence // by the hash of a variant: an ended attempt with such a file
 }
 
 // inputKey is what two files must agree in, apart from their contents, to become one.
@@ -66,17 +66,53 @@ func keyOf(name string, info fs.FileInfo) inputKey {
 	return inputKey{name, info.Size(), info.ModTime().UnixNano(), info.Mode(), stat.Uid, stat.Gid}
 }
 
-// swap records that an attempt has a file, and returns the one that had such a file before.
-func (s *sharedInputs) swap(key inputKey, f core.Fence) (earlier core.Fence, known bool) {
+// maxVariants is how many files that differ only in their contents can be shared at a time.
+// A reproducible build gives all its files one time of modification.
+const maxVariants = 4
+
+// A variant is one of the files that an inputKey describes.
+type variant struct {
+	inputKey
+	n int
+}
+
+// holder returns the attempt that holds the shared copy of v. It first makes f the holder
+// if there is none, or if the current holder is former.
+func (s *sharedInputs) holder(v variant, f, former core.Fence) core.Fence {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.last == nil || len(s.last) >= maxSharedInputs {
-		s.last, s.seed = map[uint64]core.Fence{}, maphash.MakeSeed()
+	if s.holders == nil || len(s.holders) >= maxSharedInputs {
+		s.holders = map[uint64]core.Fence{}
+		s.seed = maphash.MakeSeed()
 	}
-	hash := maphash.Comparable(s.seed, key)
-	earlier, known = s.last[hash]
-	s.last[hash] = f
-	return earlier, known
+	hash := maphash.Comparable(s.seed, v)
+	if known, ok := s.holders[hash]; ok && known != former {
+		return known
+	}
+	s.holders[hash] = f
+	return f
+}
+
+// link replaces a file in own, the directory of attempt f, with a hard link to an identical
+// file of another attempt. If there is no such file, f's copy becomes the shared one.
+//
+// After linking, f becomes the holder, because its directory expires last. Doing that before
+// the link would let another attempt link to f's private copy and keep it on the disk.
+func (s *sharedInputs) link(own, work *os.Root, key inputKey, f core.Fence) {
+	v := variant{inputKey: key}
+	holder := s.holder(v, f, f)
+	for holder != f {
+		err := linkIfEqual(own, work, path.Join(holder.String(), key.name), key)
+		if err == errDifferent && v.n+1 < maxVariants {
+			v.n++
+			holder = s.holder(v, f, f)
+			continue
+		}
+		holder = s.holder(v, f, holder)
+		if err == nil {
+			return
+		}
+	}
 }
 
 // share links the unchanged inputs of an attempt that has ended. A file that cannot be linked
@@ -104,13 +140,12 @@ func (s *sharedInputs) share(dataDir string, f core.Fence) {
 		if err != nil || !sent.Unchanged(name, info) || info.Sys().(*syscall.Stat_t).Nlink > 1 {
 			return nil
 		}
-		key := keyOf(name, info)
-		if earlier, known := s.swap(key, f); known {
-			_ = linkIfEqual(own, work, path.Join(earlier.String(), name), key)
-		}
+		s.link(own, work, keyOf(name, info), f)
 		return nil
 	})
 }
+
+var errDifferent = errors.New("the files differ")
 
 // linkIfEqual replaces the file that key describes in own by a hard link to other, in work.
 func linkIfEqual(own, work *os.Root, other string, key inputKey) error {
@@ -119,8 +154,12 @@ func linkIfEqual(own, work *os.Root, other string, key inputKey) error {
 		return err
 	}
 	defer func() { _ = from.Close() }() // it was only read
-	if info, err := from.Stat(); err != nil || keyOf(key.name, info) != key || !replace.Equal(from, own, key.name) {
+	info, err := from.Stat()
+	if err != nil {
 		return err
+	}
+	if keyOf(key.name, info) != key || !replace.Equal(from, own, key.name) {
+		return errDifferent
 	}
 	dir, err := own.Open(path.Dir(key.name))
 	if err != nil {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"os"
 	"strings"
+	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -53,6 +55,53 @@ func TestOnlyEqualInputsAreKeptOnce(t *testing.T) {
 	check(t, RemoveWorkDir(data, 1))
 	if text, err := os.ReadFile(second + "/model"); err != nil || string(text) != "sent" {
 		t.Errorf("without the first attempt the second has %q: %v", text, err)
+	}
+}
+
+// The lines of a list end side by side on a machine with several slots.
+func TestAttemptsThatEndTogetherKeepOneCopy(t *testing.T) {
+	const attempts = 32
+	data := t.TempDir()
+	from := t.TempDir()
+	check(t, os.WriteFile(from+"/model", bytes.Repeat([]byte("sent"), 1<<20), 0o644))
+	for f := core.Fence(1); f <= attempts; f++ {
+		unpacked(t, data, f, from)
+	}
+	var inputs sharedInputs
+	inputs.share(data, 1)
+	check(t, RemoveWorkDir(data, 1)) // the others must agree on a new holder
+	var ending sync.WaitGroup
+	for f := core.Fence(2); f <= attempts; f++ {
+		ending.Go(func() { inputs.share(data, f) })
+	}
+	ending.Wait()
+	info, err := os.Stat(WorkDir(data, attempts) + "/model")
+	check(t, err)
+	if links := info.Sys().(*syscall.Stat_t).Nlink; links != attempts-1 {
+		t.Errorf("%d attempts share the file, want %d", links, attempts-1)
+	}
+}
+
+func TestListsWhoseFilesDifferOnlyInContentsKeepOneCopyEach(t *testing.T) {
+	const lines = 5
+	data := t.TempDir()
+	from := t.TempDir()
+	built := time.Unix(1e9, 0)
+	contents := []string{"even", "odd."}
+	var inputs sharedInputs
+	for f := core.Fence(1); f <= 2*lines; f++ {
+		check(t, os.WriteFile(from+"/model", []byte(contents[f%2]), 0o644), os.Chtimes(from+"/model", built, built))
+		unpacked(t, data, f, from)
+		inputs.share(data, f)
+	}
+	for f := core.Fence(1); f <= 2*lines; f++ {
+		name := WorkDir(data, f) + "/model"
+		text, errRead := os.ReadFile(name)
+		info, errStat := os.Stat(name)
+		check(t, errRead, errStat)
+		if links := info.Sys().(*syscall.Stat_t).Nlink; links != lines || string(text) != contents[f%2] {
+			t.Errorf("attempt %d has %q with %d links, want %q with %d", f, text, links, contents[f%2], lines)
+		}
 	}
 }
 
