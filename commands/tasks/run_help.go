@@ -145,6 +145,11 @@ command into a file and run it with --script.
 Empty lines are skipped, and get no number. A file can have up to 100,000 lines.
 If the file is empty, hb runs nothing, prints no ID and exits 0.
 
+If each line sends its own files, the lines with large files start first, on the
+fastest members. Lines of about equal size keep their order. All lines start in
+order with --keep-order, --parallel, --max-failures, --exclusive or --at-most,
+or if only one slot can run them.
+
 When a command ends, hb prints its output in one piece. With --keep-order, hb
 prints the output in the order of the file. --json prints one JSON object for
 each line of the file.

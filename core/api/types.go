@@ -218,6 +218,8 @@ type Spec struct {
 	// Exec runs the command by the rules of hb exec: at once or never, as the caller's user unless User is
 	// set, and through outages. It needs All and hb 0.8, is for administrators, and not for schedules.
 	Exec bool `json:"exec,omitempty"`
+	// KeepOrder starts the lines of Items in their order, instead of those with large files first.
+	KeepOrder bool `json:"keep_order,omitempty"`
 }
 
 // EnvironmentHeader begins the blob of Spec.Environment. It tells each machine with a copy to

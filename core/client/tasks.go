@@ -175,6 +175,10 @@ func (c *Client) SubmitSpec(ctx context.Context, s api.Spec) (*api.Submitted, er
 		s.Task = new(api.MintTask().String())
 	}
 	got, err := c.submit(ctx, "/v1/tasks", *s.Task, s)
+	if IsOlder(err) && s.KeepOrder { // such a node keeps the order anyway
+		s.KeepOrder = false
+		return c.SubmitSpec(ctx, s)
+	}
 	if IsOlder(err) && s.Fetch != nil {
 		s.Fetch = nil
 		return c.SubmitSpec(ctx, s)

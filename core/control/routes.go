@@ -170,6 +170,9 @@ func (s server) submit(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if !want.KeepOrder {
+		s.weighLines(r.Context(), spec)
+	}
 	v, err := one[tasks.Submitted](r.Context(), s, tasks.Submit{Task: id, Spec: spec, Admin: isAdmin(r.Context())})
 	if err != nil {
 		return nil, inWordsOf(want, err)

@@ -110,6 +110,8 @@ var unsaid = map[protoreflect.Name]*wire.Spec{
 	"fetch":    {Fetch: &wire.FetchPlan{}},
 	"avoid":    {Avoid: []uint64{7}},
 	"required": {Required: []uint64{7}},
+
+	"line_weights": {LineWeights: []byte{1}},
 }
 
 // While a member runs the last release, the cluster takes nothing that this one could not

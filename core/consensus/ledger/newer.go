@@ -28,7 +28,7 @@ type newerOption struct {
 }
 
 // newerOptions returns the table of those fields for a spec, which may be nil.
-func newerOptions(s *wire.Spec) [9]newerOption {
+func newerOptions(s *wire.Spec) [10]newerOption {
 	return [...]newerOption{
 		{"exec", s.GetExec(), core.FeaturesExec, tooOldForExec, true},
 		{"user", s.GetUser() != "", core.FeaturesUser, tooOld, true},
@@ -38,6 +38,7 @@ func newerOptions(s *wire.Spec) [9]newerOption {
 		{field: "retry_delay_nanos", set: s.GetRetryDelayNanos() != 0, since: core.FeaturesDelays},
 		{field: "required", set: len(s.GetRequired()) > 0, since: core.FeaturesRequired},
 		{field: "avoid", set: len(s.GetAvoid()) > 0, since: core.FeaturesCheckpoints},
+		{field: "line_weights", set: len(s.GetLineWeights()) > 0, since: core.FeaturesLineWeights},
 		{field: "closed", set: s.GetClosed(), since: core.FeaturesUser},
 	}
 }

@@ -31,9 +31,18 @@ func (s shared) of(spec *wire.Spec) *wire.Spec {
 // sameWork reports whether two specs describe the same work, regardless of their submitter and of where
 // their results go.
 func sameWork(a, b *wire.Spec) bool {
-	a = WithoutRequired(a)
-	b = WithoutRequired(b)
+	a = WithoutLineWeights(WithoutRequired(a))
+	b = WithoutLineWeights(WithoutRequired(b))
 	return proto.Equal(withoutFetchPlan(a), withoutFetchPlan(signedLike(b, a)))
+}
+
+// WithoutLineWeights returns spec without the weights of its lines. It does not change spec.
+func WithoutLineWeights(spec *wire.Spec) *wire.Spec {
+	if len(spec.GetLineWeights()) > 0 {
+		spec = proto.CloneOf(spec)
+		spec.LineWeights = nil
+	}
+	return spec
 }
 
 // StripFetchPlan removes from a command what members below core.FeaturesFetchPlan cannot read.

@@ -54,6 +54,9 @@ func (p *Part) ifOffered(id uint64, spec *wire.Spec, then func(*wire.Spec)) {
 	if p.view.Ledger().Features() < core.FeaturesTurnOrder { // for a --key, the order would count as a difference
 		spec = ledger.WithoutTurnOrder(spec)
 	}
+	if p.view.Ledger().Features() < core.FeaturesLineWeights {
+		spec = ledger.WithoutLineWeights(spec)
+	}
 	spec = p.withoutUnusedRequired(spec)
 	if checked, f := p.checkOffers(spec); f == nil {
 		then(checked)

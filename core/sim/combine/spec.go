@@ -16,6 +16,9 @@ import (
 // Spec draws the spec of a task. It is well-formed, but it may be one that no member can run.
 func (g *Generator) Spec() *wire.Spec {
 	s := g.spec(ledger.MaxSpecBytes)
+	if s.Items != nil && s.Array%2 == 0 {
+		s.LineWeights = wire.WeighLines([]uint64{1, 900, 30, 30}) // longer lists have lines without a weight
+	}
 	if s.All && s.Place == nil && (g.Chance(20) || g.option("drain")) {
 		g.addTurns(s)
 	}

@@ -99,7 +99,8 @@
 // of its submit, less PriorityWorth for each step of priority, less what its
 // expected length is worth (a long task that begins last ends last: longest
 // processing time first), which grows with it but never beyond LengthMost. So
-// nothing is overtaken for longer than these sums.
+// nothing is overtaken for longer than these sums. The lines of a list that sends files start by
+// their sizes instead (sizes.go).
 //
 // # What is repeated
 //

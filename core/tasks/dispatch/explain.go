@@ -79,6 +79,9 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 	m.avoid(now, p)
 	only := m.only(p)
 	length := p.length
+	if length.Relative {
+		length.Seconds = 0
+	}
 	length.Seconds = cmp.Or(length.Seconds, m.model.Typical())
 	e := Explanation{Demand: inTime(length.Seconds), Candidates: make([]Candidate, 0, len(m.hosts))}
 	for _, h := range m.hosts {
@@ -349,7 +352,7 @@ func (m *Machine) reason(p *placement, h *host) string {
 		what = fmt.Sprintf("the least stressed (%d)", h.load.Stress)
 	case p.failures(h).Failures > 0:
 		what = fmt.Sprintf("a trial after %d failures in a row", p.failures(h).Failures)
-	case p.length.Seconds > 0:
+	case p.length.Seconds > 0 && !p.length.Relative:
 		what = fmt.Sprintf("the first to finish, in about %s", core.FormatDuration(inTime(p.length.Seconds*h.factor(p.length)).Round(time.Millisecond)))
 	}
 	speed := "average speed"

@@ -65,7 +65,7 @@ func (m *Machine) outlasts(now core.Instant, p *placement, seconds float64) bool
 	var work, capacity float64
 	for _, l := range m.queue.order {
 		if l.key.group == p.lane.group {
-			work += float64(l.tasks.len()) * l.place.length.Seconds
+			work += l.work()
 		}
 	}
 	rate := func(h *host) float64 {

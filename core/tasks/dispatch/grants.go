@@ -156,7 +156,7 @@ func (m *Machine) follow(now core.Instant, t *wire.Task, open *wire.Attempt) {
 			g.parent, g.startBy, g.permitted = core.TaskID(t.Parent), m.startDeadline(now, t), inherited
 		}
 		if h := m.byID[g.node]; h != nil {
-			g.key, g.series = estimate.KeyOf(t.Spec), m.seriesOf(t)
+			g.key, g.series = keyOf(t), m.seriesOf(t)
 			m.firstRuns[g.key] = cmp.Or(m.firstRuns[g.key], g)
 			g.exempt = h.row.Evict && t.Spec.Turns != nil || t.Spec.Exec
 			g.killed = inherited && (t.Status == ledger.Cancelling || h.row.Evict && !g.exempt) // by an earlier leader
@@ -285,6 +285,7 @@ func specOf(t *wire.Task) *wire.Spec {
 	}
 	spec := proto.CloneOf(ledger.StepSpec(t))
 	spec.Avoid = nil // it is for the leader alone
+	spec.LineWeights = nil
 	if t.N == 0 {
 		return spec
 	}

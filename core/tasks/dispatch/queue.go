@@ -144,6 +144,8 @@ type lane struct {
 	tasks heaped[waiting]
 	mixed bool // it has had tasks that do not share their evidence
 	age   age
+	// bySize says that the heap has the largest lines first; see sortBySize.
+	bySize bool
 
 	rank   int64 // of the first task at this look at the queue, with its length
 	passed int   // how many tasks were found to do better by waiting
@@ -234,7 +236,7 @@ func (m *Machine) enter(since core.Instant, t *wire.Task) (w waiting, fresh bool
 // waitingOf returns what a placement needs of a task, which need not be in the ledger.
 func (m *Machine) waitingOf(since core.Instant, t *wire.Task) waiting {
 	w := waiting{since: since, order: t.Order, spec: t.Spec, n: t.N, target: core.NodeID(t.Target), schedule: t.Schedule, origin: t.Origin}
-	w.traits = traits{key: estimate.KeyOf(t.Spec), series: m.seriesOf(t), tried: triedOf(t), attempts: len(t.Attempts), deferred: core.Never}
+	w.traits = traits{key: keyOf(t), series: m.seriesOf(t), tried: triedOf(t), attempts: len(t.Attempts), deferred: core.Never}
 	w.unstarted = len(t.Attempts) > 0 && t.Attempts[len(t.Attempts)-1].Result.GetUnstarted()
 	w.retried = t.Failures > 0
 	copy(w.parent[:], t.Parent)
@@ -375,6 +377,7 @@ func (m *Machine) serve(now core.Instant, l *lane, rest *[]deferred) bool {
 
 // open says whether a lane has a task that may start now, and looks at it.
 func (m *Machine) open(now core.Instant, l *lane) bool {
+	m.sortBySize(l)
 	for {
 		if !m.live(l) {
 			return false

@@ -5,7 +5,6 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/tasks/estimate"
 	"hb/core/tasks/exclude"
 	"hb/core/wire"
 )
@@ -73,7 +72,7 @@ func (m *Machine) learnAgain(now core.Instant) {
 		ended := now.Add(-time.Duration(max(0, m.opt.Wall()-t.EndedNanos)))
 		for _, a := range t.Attempts {
 			if h := m.byID[core.NodeID(a.Node)]; h != nil && a.Outcome == ledger.Ended && a.Result != nil {
-				m.model.Record(ended, estimate.KeyOf(t.Spec), h.speed, a.Result)
+				m.model.Record(ended, keyOf(t), h.speed, a.Result)
 			}
 		}
 	}

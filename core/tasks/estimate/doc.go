@@ -3,6 +3,7 @@
 //
 // A job is the tasks that should take equally long: those of one user with the same --name, or
 // else with the same command and list. With --weight, its times count per second of weight.
+// The size of a line's own files counts as its weight for as long as that predicts the list's runs better.
 //
 // # Guesses
 //

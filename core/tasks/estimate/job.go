@@ -31,6 +31,7 @@ const (
 type Key struct {
 	Job, Program uint64 // hashes
 	weight       float64
+	size         float64 // see WithSize
 }
 
 // KeyOf returns the key of a task.
@@ -66,7 +67,10 @@ type Length struct {
 	Risk    float64 // how many times longer it may well take
 	Runs    int     // on how many this rests
 	Own     bool    // it rests on the job's own runs or weight, not on the program's
-	waits   float64 // the part in which it uses no processor
+	BySize  bool    // it is proportional to the size of the line
+	// Relative says that Seconds only compares the lines of a list, of which none has ended yet.
+	Relative bool
+	waits    float64 // the part in which it uses no processor
 }
 
 // Factor returns how many times Seconds the task takes on a member that gives it this share of a core.
@@ -95,6 +99,7 @@ type job struct {
 	runs    []run
 	total   int       // how many there ever were
 	noise   []float64 // by how much successive runs on one member differed, as logarithms
+	spread  float64   // see measureSpread; only of lines with sizes
 	on      map[*Member]recent
 	expires core.Instant // the latest of those
 }
@@ -146,6 +151,15 @@ func (m *Model) touch(hash uint64) *job {
 
 // Length guesses how long a task takes.
 func (m *Model) Length(k Key) Length {
+	variant := m.resolve(k)
+	l := m.length(variant)
+	l.BySize = variant.Job != k.Job
+	isGuess := l.Runs == 0 && k.weight <= 0
+	l.Relative = l.BySize && isGuess
+	return l
+}
+
+func (m *Model) length(k Key) Length {
 	if j := m.find(k.Job); j != nil {
 		l := j.length
 		l.Seconds, l.Own = l.Seconds*k.units(), true
@@ -179,6 +193,7 @@ func (m *Model) Typical() float64 { return m.typical }
 // Runs returns how many recent runs of a task's job on a member there are, and the seconds that
 // the shortest and the longest took.
 func (m *Model) Runs(now core.Instant, k Key, member *Member) (n int, least, most float64) {
+	k = m.resolve(k)
 	j := m.find(k.Job)
 	if j == nil || len(j.secondsOn(member)) == 0 || now >= j.on[member].expires {
 		return 0, 0, 0
@@ -190,6 +205,7 @@ func (m *Model) Runs(now core.Instant, k Key, member *Member) (n int, least, mos
 // Scaled is Runs for a member without recent runs. It takes the job's runs on all members, less
 // the extremes, and scales the time that they computed by the member's processor alone.
 func (m *Model) Scaled(now core.Instant, k Key, member *Member) (n int, least, most float64) {
+	k = m.resolve(k)
 	j := m.find(k.Job)
 	if j == nil || now >= j.expires {
 		return 0, 0, 0
@@ -203,6 +219,27 @@ func (m *Model) Scaled(now core.Instant, k Key, member *Member) (n int, least, m
 
 // Record learns from a run that ended at the given time.
 func (m *Model) Record(ended core.Instant, k Key, member *Member, result *wire.Result) {
+	if k.size == 0 {
+		m.record(ended, k, member, result, true)
+		return
+	}
+	plain, sized := k.variants()
+	better := m.resolve(k)
+	worse := plain
+	if better == plain {
+		worse = sized
+	}
+	m.record(ended, better, member, result, true)
+	m.record(ended, worse, member, result, false)
+	for _, variant := range []Key{plain, sized} {
+		if j := m.find(variant.Job); j != nil {
+			j.measureSpread()
+		}
+	}
+}
+
+// record adds a run to one job. Only if rates is set does it also judge the member.
+func (m *Model) record(ended core.Instant, k Key, member *Member, result *wire.Result, rates bool) {
 	took := time.Duration(result.EndedNanos - result.StartedNanos)
 	seconds := took.Seconds() / k.units()
 	if took <= 0 || !result.Good() || seconds < 1e-30 || seconds > 1e30 { // a weight may be absurd
@@ -226,7 +263,7 @@ func (m *Model) Record(ended core.Instant, k Key, member *Member, result *wire.R
 		[2]float64{j.on[member].lastTwo[1], r.seconds}, j.total}
 	j.total++
 	j.expires = max(j.expires, j.on[member].expires)
-	if took.Seconds() >= minSeconds {
+	if rates && took.Seconds() >= minSeconds {
 		j.rate(r)
 	}
 	j.add(r)
