@@ -141,7 +141,8 @@ func (a alerts) machines(t *wire.Task) (failed []uint64, succeeded map[uint64]bo
 	if a.precedesFailure(t) {
 		clear(succeeded)
 	}
-	failed = slices.DeleteFunc(failed, func(id uint64) bool { return slices.Contains(t.ReportedOn, id) })
+	news := a.realFailures(t)
+	failed = slices.DeleteFunc(failed, func(id uint64) bool { return slices.Contains(t.ReportedOn, id) && !news[id] })
 	slices.Sort(failed)
 	return slices.Compact(failed), succeeded
 }
@@ -156,6 +157,8 @@ func (a alerts) failed(o *Outcome, t *wire.Task) {
 		if a.ignoresNews(sc) || !s.waitsForJob(sc, ev) {
 			continue
 		}
+		a.withdrawSilence(i, t)
+		sc = s.schedules[i]
 		failed, _ := a.machines(t)
 		fresh := accountOf(sc).Unreported(ev.job(), failed)
 		var alert []byte
@@ -326,7 +329,7 @@ func (s *State) answerFailure(o *Outcome, t *wire.Task) {
 	if (alerts{s}).wasReported(t) {
 		return
 	}
-	if len(t.ReportedOn) == 0 {
+	if (alerts{s}).firesFailed(t) {
 		s.answerJob(o, endEvent(EndFailed, t))
 	}
 	if a := (alerts{s}); a.enabled() {

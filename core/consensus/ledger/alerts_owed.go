@@ -58,6 +58,45 @@ func (a alerts) setRemaining(i int, outbox incident.Outbox) {
 		sc := proto.CloneOf(a.state.schedules[i])
 		clearFailing(sc)
 		a.state.schedules[i] = sc
+		a.retractFailure(old)
+	}
+}
+
+// retractFailure closes the incidents of an alert schedule that has ceased to be failing without a run, and
+// announces its recovery to those who expect one. Old is its record with the alerts that were dropped.
+func (a alerts) retractFailure(old *wire.Schedule) {
+	s := a.state
+	isAboutJob := func(alert *wire.OwedAlert) bool {
+		subject, _ := s.Schedule(alert.Cause.Schedule)
+		return !incident.IsStale(alert) && !isAlertSchedule(subject)
+	}
+	// Without the second condition, two broken channels would report on each other without end.
+	if !a.tellsRealFailures() || !slices.ContainsFunc(old.Owed, isAboutJob) {
+		return
+	}
+	job := incident.JobOf(old.Name, "")
+	cause := &wire.AlertCause{
+		Subject:    old.Name,
+		Detail:     "the alerts that it could not send are no longer true; it has not run since",
+		Schedule:   old.Name,
+		TaskName:   old.Spec.Name,
+		Chain:      []string{old.Name},
+		ByNonAdmin: old.FailingByNonAdmin || !ByAdmin(old.Spec),
+	}
+	if len(old.Task) > 0 {
+		cause.Subject = core.TaskID(old.Task).String()
+	}
+	a.dropJob(job)
+	for i, sc := range s.schedules {
+		expected := eventKind(sc) == JobRecovered && accountOf(sc).Has(job)
+		a.setAccount(i, accountOf(sc).CloseJob(job))
+		if !expected || !maySend(sc, cause) {
+			continue
+		}
+		alert := &wire.OwedAlert{Job: uint64(job), Machines: []uint64{incident.WholeJob}, Cause: cause}
+		if next := outboxOf(sc).Hold(alert, s.wall); a.hasRoom(outboxOf(sc), next) {
+			a.setOutbox(i, next)
+		}
 	}
 }
 

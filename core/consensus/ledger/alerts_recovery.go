@@ -64,8 +64,9 @@ func (a alerts) showsRecovery(t *wire.Task) bool {
 	})
 }
 
-// failsElsewhere reports whether a job still selects one of the failing machines on which the task t has
-// not succeeded. Its schedule may be nil.
+// failsElsewhere reports whether a job is still failing on some machine after its task t has ended. A machine in
+// failing no longer counts if t has succeeded there, or if the job is no longer meant for it. The job's
+// schedule sc is nil for a named task.
 func (a alerts) failsElsewhere(t *wire.Task, sc *wire.Schedule, failing []uint64) bool {
 	if len(failing) == 0 {
 		return false

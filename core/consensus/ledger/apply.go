@@ -78,6 +78,7 @@ func (s *State) apply(o *Outcome) {
 	switch b := o.Command.GetBody().(type) {
 	// Machines.
 	case *wire.Command_MemberUp:
+		Outages{s}.expectMembers(o, b.MemberUp)
 		s.memberUp(o, b.MemberUp)
 	case *wire.Command_MemberDown:
 		s.memberDown(o, b.MemberDown)

@@ -63,11 +63,11 @@ func isParent(t *wire.Task) bool { return t.N == 0 && (t.Spec.Array > 0 || t.Spe
 // to run and which members have none. The list of members is that of this
 // moment, and stays so.
 func (s *State) split(spec *wire.Spec) (targets []core.NodeID, missing []*wire.Missing) {
-	return s.splitAmong(spec, false)
+	return s.splitAmong(spec, func(*wire.Agreed) bool { return false })
 }
 
-// splitAmong is like split. If restarting is set, members that have announced a restart count as up.
-func (s *State) splitAmong(spec *wire.Spec, restarting bool) (targets []core.NodeID, missing []*wire.Missing) {
+// splitAmong is like split, but the members for which awaited returns true count as up.
+func (s *State) splitAmong(spec *wire.Spec, awaited func(*wire.Agreed) bool) (targets []core.NodeID, missing []*wire.Missing) {
 	if !spec.All {
 		return make([]core.NodeID, s.opens(spec)), nil
 	}
@@ -82,7 +82,7 @@ func (s *State) splitAmong(spec *wire.Spec, restarting bool) (targets []core.Nod
 		why := m.State
 		if s.inOtherRun(spec, m) {
 			why = Unfit(spec, m.Offer)
-		} else if m.State == directory.Up || restarting && isRestarting(m) {
+		} else if m.State == directory.Up || awaited(m) {
 			why = Objection(spec, m)
 		}
 		if why == "" {

@@ -82,6 +82,7 @@ func (s *State) rowUp(o *Outcome, row *wire.Row, leaderUptime time.Duration) {
 	}
 	if known && old.State == directory.Up && old.Row.Instance == row.Instance {
 		m.SinceNanos, m.Outages, m.Absence = old.SinceNanos, old.Outages, old.Absence // a new address or tag: it was up all the time
+		m.ExpectedNanos = old.ExpectedNanos
 		s.setMember(m)
 		o.Members = append(o.Members, m)
 		return
@@ -135,6 +136,7 @@ func (s *State) memberDown(o *Outcome, c *wire.MemberDown) {
 		m.Drained, m.Evict, m.Vote, m.Offer, m.Turn = old.Drained, old.Evict, old.Vote, old.Offer, old.Turn
 		m.TurnState, m.Outages = old.TurnState, outagesAfter(old, s.wall, s.features)
 		m.Absence, m.Move, m.OwnDrain = absenceAt(old, s.wall), old.Move, old.OwnDrain
+		m.ExpectedNanos = old.ExpectedNanos
 		m.Losses = lossesOnDown(o, old, c.Reason, s.features, s.wall)
 		s.setMember(m)
 		o.Members = append(o.Members, m)
@@ -174,7 +176,7 @@ func (s *State) drain(o *Outcome, c *wire.Drain) {
 	m := &wire.Agreed{
 		Row: old.Row, State: old.State, Reason: old.Reason, SinceNanos: old.SinceNanos, Index: s.applied, Outages: old.Outages,
 		Drained: c.On, Evict: c.Evict, Offer: old.Offer, Turn: c.Turn, TurnState: s.turnStateAfter(old, c), Absence: old.Absence, Move: old.Move,
-		Losses: old.Losses,
+		Losses: old.Losses, ExpectedNanos: old.ExpectedNanos,
 	}
 	o.addLockChanges(s.locks.ExpectBack(s.context(o), c))
 	if c.On && len(c.Turn) == 0 {

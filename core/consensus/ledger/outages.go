@@ -10,11 +10,13 @@ import (
 	"hb/core/wire"
 )
 
-// Outages decides what becomes of scheduled runs whose machines are down or unfit:
+// Outages decides what becomes of scheduled runs whose machines are down, unfit or drained:
 //
 //	pinned.go           a run that has started keeps its grant
 //	restarts.go         a run that is due waits for an announced restart
-//	outages_report.go   a run is reported if its machine stays away
+//	cluster_start.go    it also waits for machines that boot later than the majority
+//	outages_drain.go    a drain that refuses a run counts as an outage
+//	outages_report.go   a run is reported if its machine stays away, or a part of it has failed
 //	runs_moved.go       a schedule that is moved or removed stops waiting
 //
 // While a member is away, the leader's timetable asks Due, and then proposes a Release with Outages.
@@ -25,7 +27,12 @@ func (g Outages) enabled() bool { return g.Of.features >= core.FeaturesPinnedRun
 // covers reports whether these rules apply to a run of sc with a spec. Alarms must not wait, and
 // workers, the leader's tasks and rolling runs have rules of their own.
 func (g Outages) covers(sc *wire.Schedule, spec *wire.Spec) bool {
-	ownRules := spec.Pool != "" || spec.On == OnLeader || spec.Turns != nil
+	return spec.Pool == "" && g.coversStart(sc, spec)
+}
+
+// coversStart is like covers for the wait after a start of the whole cluster, which includes pools.
+func (g Outages) coversStart(sc *wire.Schedule, spec *wire.Spec) bool {
+	ownRules := spec.On == OnLeader || spec.Turns != nil
 	return g.enabled() && !ownRules && !IsAlarmSchedule(sc)
 }
 
@@ -40,8 +47,8 @@ func (g Outages) candidates(spec *wire.Spec) []*wire.Agreed {
 	return machines
 }
 
-// whyAway returns why a machine takes no tasks, as the words that follow its name, or "" if it does.
-func (g Outages) whyAway(m *wire.Agreed) string {
+// whyAway returns why a machine does not take a task, as the words that follow its name, or "" if it does.
+func (g Outages) whyAway(spec *wire.Spec, m *wire.Agreed) string {
 	if m.State != directory.Up {
 		return "is " + m.State
 	}
@@ -53,26 +60,29 @@ func (g Outages) whyAway(m *wire.Agreed) string {
 			return impaired.Reason
 		}
 	}
+	if g.drainRefuses(spec, m) {
+		return "is drained"
+	}
 	return ""
 }
 
 // awaited returns the machines that may run a task or an element, if all of them are away.
 func (g Outages) awaited(spec *wire.Spec, target uint64) []*wire.Agreed {
 	if m := g.Of.directory.Find(core.NodeID(target)); m != nil {
-		if g.whyAway(m) == "" {
+		if g.whyAway(spec, m) == "" {
 			return nil
 		}
 		return []*wire.Agreed{m}
 	}
-	if id, up := g.Of.directory.UpByName(spec.On); up && g.whyAway(g.Of.directory.Find(id)) == "" {
+	if id, up := g.Of.directory.UpByName(spec.On); up && g.whyAway(spec, g.Of.directory.Find(id)) == "" {
 		return nil // fast path for the usual case
 	}
 	for _, m := range serving(g.Of.Directory(), spec) {
-		if g.whyAway(m) == "" && Objection(spec, m) == "" {
+		if g.whyAway(spec, m) == "" && Objection(spec, m) == "" {
 			return nil
 		}
 	}
-	return g.candidates(spec)
+	return append(g.candidates(spec), g.drainedCandidates(spec)...)
 }
 
 // waitingParts returns the run, or those of its elements, that are queued for machines which are away.
@@ -120,20 +130,23 @@ func (g Outages) delayEnd(t *wire.Task) int64 {
 	return g.Of.delayEnd(t)
 }
 
-// Possible reports whether Due can become true before members, their health or schedules change.
+// Possible reports whether Due can become true before members, their health or schedules change, or a part of a run fails.
 func (g Outages) Possible() bool {
 	s := g.Of
 	if !g.enabled() || len(s.schedules)+len(s.tasks.runs) == 0 {
 		return false
 	}
 	isDown := func(id core.NodeID) bool { return s.directory.Find(id).State == directory.Down }
-	return len(s.directory.Unfit()) > 0 || slices.ContainsFunc(s.directory.MemberIDs(), isDown)
+	isMissed := func(id core.NodeID) bool { return s.directory.Find(id).ExpectedNanos != 0 && isDown(id) }
+	anyDown := slices.ContainsFunc(s.directory.MemberIDs(), isDown) || slices.ContainsFunc(s.directory.WorkerIDs(), isMissed)
+	anyAway := anyDown || len(g.Unavailable()) > 0
+	return anyAway || slices.ContainsFunc(s.schedules, g.hasPartlyFailedRun)
 }
 
 // Due reports whether a Release with Outages and these unfit members has work at a Unix time, in nanoseconds.
 func (g Outages) Due(now int64, unfit []uint64) bool {
 	return slices.ContainsFunc(g.openRuns(), func(run *entry) bool {
-		return len(g.expiredParts(run, now)) > 0 || g.silenceNotice(run, now) != nil || g.unreportedWait(run, now, unfit) != ""
+		return len(g.expiredParts(run, now)) > 0 || g.earlyNotice(run, now) != nil || g.unreportedWait(run, now, unfit) != ""
 	})
 }
 
@@ -148,7 +161,7 @@ func (g Outages) review(o *Outcome, unfit []uint64) {
 			g.endExpired(o, run)
 		}
 		if run.task != nil {
-			g.reportSilence(o, run)
+			g.reportEarly(o, run)
 		}
 		if run.task != nil {
 			g.reportWait(o, run, unfit)
@@ -172,10 +185,35 @@ func (g Outages) openRuns() []*entry {
 const warmUp = 10 * time.Second
 
 // backlog returns the overlap of a schedule with --no-queue that allows or queues overlapping runs. At
-// most one of its runs waits for an unfit machine. Otherwise all would start together after the repair.
+// most one of its runs waits for an unfit, drained or booting machine. Otherwise all would start together when
+// the machine is back. For a booting machine, that also holds with --all, but not with --catch-up all.
 func (g Outages) backlog(sc *wire.Schedule) overlap {
-	if !sc.Spec.NoQueue || !g.covers(sc, sc.Spec) || len(g.Of.directory.Unfit()) == 0 {
+	queues := !sc.Spec.NoQueue && !sc.Spec.All
+	if queues || !g.coversStart(sc, sc.Spec) {
 		return overlap{}
+	}
+	candidates := g.candidates(sc.Spec)
+	if g.Of.features >= core.FeaturesClusterStart { // a machine outside a list in --on must not count as free
+		candidates = slices.DeleteFunc(candidates, func(m *wire.Agreed) bool { return !selects(sc.Spec, m) })
+	}
+	limitsUnfit := sc.Spec.NoQueue && g.covers(sc, sc.Spec) && len(g.Unavailable()) > 0
+	limitsBooting := sc.CatchUp != CatchUpAll && slices.ContainsFunc(candidates, g.isBooting)
+	if !limitsUnfit && !limitsBooting {
+		return overlap{}
+	}
+	// A drain outlasts a restart, so neither the restart nor the warm-up after it admits further runs.
+	staysDrained := func(m *wire.Agreed) bool {
+		getsRuns := m.State == directory.Up || g.awaits(sc, sc.Spec, m)
+		return limitsUnfit && getsRuns && g.drainRefuses(sc.Spec, m)
+	}
+	isLimited := func(m *wire.Agreed) bool {
+		if staysDrained(m) {
+			return true
+		}
+		if m.State == directory.Up {
+			return limitsUnfit && g.Of.wall >= g.after(m.SinceNanos, warmUp)
+		}
+		return limitsBooting && g.isBooting(m)
 	}
 	v := overlap{busy: map[core.NodeID]bool{}}
 	for _, run := range Runs(g).open(sc.Name) {
@@ -184,7 +222,7 @@ func (g Outages) backlog(sc *wire.Schedule) overlap {
 		}
 		for _, e := range g.waitingParts(run) {
 			for _, m := range g.awaited(e.task.Spec, e.task.Target) {
-				if m.State == directory.Up && g.Of.wall >= g.after(m.SinceNanos, warmUp) {
+				if isLimited(m) {
 					v.busy[core.NodeID(m.Row.Id)] = true
 					v.run = run.task.Id
 					v.byNonAdmin = v.byNonAdmin || run.task.ByNonAdmin
@@ -192,7 +230,12 @@ func (g Outages) backlog(sc *wire.Schedule) overlap {
 			}
 		}
 	}
-	isFree := func(m *wire.Agreed) bool { return m.State == directory.Up && !v.busy[core.NodeID(m.Row.Id)] }
-	v.whole = reachable(g.Of.Directory(), sc.Spec) && !slices.ContainsFunc(g.candidates(sc.Spec), isFree)
+	isFree := func(m *wire.Agreed) bool {
+		present := m.State == directory.Up || g.isBooting(m)
+		return present && !v.busy[core.NodeID(m.Row.Id)]
+	}
+	waitsForResume := len(v.busy) > 0 && slices.ContainsFunc(candidates, staysDrained)
+	hasMachine := limitsBooting || waitsForResume || reachable(g.Of.Directory(), sc.Spec)
+	v.whole = hasMachine && !slices.ContainsFunc(candidates, isFree)
 	return v
 }

@@ -63,17 +63,17 @@ func (a alerts) wasReported(t *wire.Task) bool {
 	return len(failed) == 0
 }
 
-// reportSilence fires the alarms of a run whose machines have been silent for long. If the run later fails
-// on further machines, only failing:NAME fires again.
-func (g Outages) reportSilence(o *Outcome, run *entry) {
+// reportEarly fires the alarms of an open run that has failed in part, or whose machines have been silent for long.
+func (g Outages) reportEarly(o *Outcome, run *entry) {
 	s := g.Of
-	notice := g.silenceNotice(run, s.wall)
+	notice := g.earlyNotice(run, s.wall)
 	if notice == nil {
 		return
 	}
 	failed, _ := alerts{s}.machines(notice)
 	t := revise(run.task)
 	t.ReportedOn = incident.Union(t.ReportedOn, failed)
+	t.FailureReportedOn = incident.Union(t.FailureReportedOn, alerts{s}.withoutSilent(notice, failed))
 	s.tasks.set(run, t)
 	if old, known := s.Schedule(t.Schedule); known {
 		sc := proto.CloneOf(old)
@@ -108,14 +108,17 @@ func (g Outages) unreportedWait(run *entry, now int64, unfit []uint64) string {
 	machines := g.awaited(t.Spec, 0)
 	mayReturnSoon := func(m *wire.Agreed) bool {
 		if m.State == directory.Up {
-			return !slices.Contains(unfit, m.Row.Id)
+			// A drained member is listed as unfit all the time, even if it takes this run once it has warmed up.
+			admitsRun := g.isDrained(m) && !g.drainRefuses(t.Spec, m)
+			warmsUp := admitsRun && now < g.after(m.SinceNanos, UnfitAfter)
+			return warmsUp || !slices.Contains(unfit, m.Row.Id)
 		}
-		return now < g.after(m.SinceNanos, strandedAfter)
+		return now < max(g.after(m.SinceNanos, strandedAfter), g.bootEnd(m))
 	}
 	if len(machines) == 0 || slices.ContainsFunc(machines, mayReturnSoon) || !g.isReady(run, now) {
 		return ""
 	}
-	return fmt.Sprintf("the run %s waits for %s, which %s", Name(t), machines[0].Row.Name, g.whyAway(machines[0]))
+	return fmt.Sprintf("the run %s waits for %s, which %s", Name(t), machines[0].Row.Name, g.whyAway(t.Spec, machines[0]))
 }
 
 // isReady reports whether a queued run waits for no earlier run, restart or delay.
@@ -150,6 +153,10 @@ func (g Outages) lacksMachine(sc *wire.Schedule) bool {
 		return false
 	}
 	last := g.Of.lookup(sc.Task).task
+	isBootingWorker := func(m *wire.Agreed) bool { return directory.IsWorker(m) && g.awaits(sc, last.Spec, m) }
+	if slices.ContainsFunc(g.candidates(last.Spec), isBootingWorker) {
+		return false
+	}
 	if !g.covers(sc, last.Spec) {
 		return !reachable(g.Of.Directory(), sc.Spec)
 	}

@@ -132,8 +132,8 @@ func TestWhatEndsTheWaitForASilentMachine(t *testing.T) {
 	}
 }
 
-func TestASilentRunIsReportedOnce(t *testing.T) {
-	for result, want := range map[*wire.Result]string{exit(0): oneFailure + " recovered", exit(3): oneFailure, {Lost: true}: oneFailure} {
+func TestASilenceIsReportedOnce(t *testing.T) {
+	for result, want := range map[*wire.Result]string{exit(0): oneFailure + " recovered", exit(3): "failed failed failing failing hook", {Lost: true}: oneFailure} {
 		b := chained(t)
 		b.watchJob(onMachine("web2"))
 		fence := b.cutDuringRun()
@@ -163,7 +163,7 @@ func TestASilentMachineHoldsUpNoOther(t *testing.T) {
 	b.wantAlarmsMade(oneFailure)
 	b.run(1, 1, 1, exit(1))
 	b.reviewAfter(0)
-	b.wantAlarmsMade("failed failing failing hook")
+	b.wantAlarmsMade("failed failed failing failing hook")
 	if env := b.lastOf(JobFailing).Spec.Env; !slices.Contains(env, "HB_EVENT_NODES=web1") {
 		t.Errorf("the second alert has %q, want only web1", env)
 	}

@@ -12,7 +12,8 @@ import (
 
 // A run is pinned if no other machine may take it over: its schedule has --on NODE, or --all without
 // --parallel. Giving up such a run helps nobody, so its grant stays open while its machine is silent.
-// The dispatcher bounds that time.
+// The dispatcher bounds that time. A run with --once is pinned to the machine that gets it, provided that
+// no other run has to wait for it.
 
 // IsAlarmSchedule reports whether a schedule, which may be nil, waits for a failure or a recovery.
 func IsAlarmSchedule(sc *wire.Schedule) bool {
@@ -23,14 +24,36 @@ func IsAlarmSchedule(sc *wire.Schedule) bool {
 // pins reports whether a new task is a pinned run.
 func (g Outages) pins(t *wire.Task) bool {
 	sc, scheduled := g.Of.Schedule(t.Schedule)
+	return scheduled && g.pinsSpec(sc, t.Spec)
+}
+
+// Outlasts reports whether the next run of a schedule will be pinned.
+func (g Outages) Outlasts(sc *wire.Schedule) bool { return g.pinsSpec(sc, g.Of.scheduledSpec(sc, 0)) }
+
+// pinsSpec reports whether a run of sc with a spec is pinned.
+func (g Outages) pinsSpec(sc *wire.Schedule, spec *wire.Spec) bool {
 	switch {
-	case !scheduled || !g.covers(sc, t.Spec) || sc.Spec.Leased():
+	case !g.covers(sc, spec) || sc.Spec.Leased():
 		return false
-	case t.Spec.All:
-		return independent(t.Spec) && !t.Spec.Leased()
+	case spec.All:
+		return independent(spec) && !spec.Leased()
+	case spec.On == "":
+		blocksNone := sc.Overlap == OverlapAllow && !spec.Leased() && spec.Parallel == 0
+		return spec.Once && blocksNone && g.Of.features >= core.FeaturesOnceOutlasts
 	}
 	// A retry by hand has the keys of an earlier definition.
-	return t.Spec.On != "" && hasNoKeyBut(t.Spec, overlapPrefix+sc.Name)
+	return hasNoKeyBut(spec, overlapPrefix+sc.Name)
+}
+
+// blocksOthers reports whether a run that any machine could have got now holds up later runs, because
+// its schedule has ceased to allow overlaps.
+func (g Outages) blocksOthers(t *wire.Task) bool {
+	if t.Spec.All || t.Spec.On != "" {
+		return false
+	}
+	run := g.Of.tasks.taskOf(t).task
+	sc, known := g.Of.Schedule(run.GetSchedule())
+	return known && belongsTo(run, sc.Spec) && sc.Overlap != OverlapAllow
 }
 
 // hasNoKeyBut reports whether a spec has no exclusive or at-most key other than the given one.
@@ -79,7 +102,8 @@ func (g Outages) KeepsGrant(t *wire.Task) bool {
 	}
 	_, reinstalled := g.Of.directory.UpByName(m.Row.Name)
 	givenUp := t.GivenUpNanos >= m.SinceNanos // a drain or a move during an earlier outage does not count
-	return !reinstalled && !givenUp && !g.hasLeft(t, m)
+	unwanted := givenUp || g.hasLeft(t, m) || g.blocksOthers(t)
+	return !reinstalled && !unwanted
 }
 
 // silentParts returns the run, or those of its elements, for which KeepsGrant holds.

@@ -14,7 +14,8 @@ import (
 // dead machine is listed as missing, and counts as one failure for the machines after it in the list. The
 // count never falls, so the elements of those machines are cancelled once they are sure to hit the limit.
 
-// Requires reports whether a task counts a failure if node is dead at its turn.
+// Requires reports whether a task must not skip node. If that machine is down when its turn comes, it
+// counts towards the task's limit of failures.
 func Requires(spec *wire.Spec, node core.NodeID) bool {
 	stopsAtFailure := spec.Parallel > 0 && FailureLimit(spec) > 0
 	return stopsAtFailure && !spec.SkipDown && slices.Contains(spec.Required, uint64(node))

@@ -26,7 +26,7 @@ func (g Outages) hasMoved(sc *wire.Schedule, t *wire.Task, machines []*wire.Agre
 	}
 	// The schedule may have been opened to further machines.
 	sameKind := t.Spec.All && sc.Spec.All
-	return !sameKind && slices.ContainsFunc(g.candidates(sc.Spec), func(m *wire.Agreed) bool { return g.whyAway(m) == "" })
+	return !sameKind && slices.ContainsFunc(g.candidates(sc.Spec), func(m *wire.Agreed) bool { return g.whyAway(sc.Spec, m) == "" })
 }
 
 // hasLeft reports whether the owner of a run, or of an element's run, has moved its schedule away from a
@@ -50,7 +50,8 @@ func (g Outages) freeSchedule(o *Outcome, run *entry) {
 		return
 	}
 	if sc, known := g.Of.Schedule(run.task.Schedule); known {
-		// An ordinary user who moves the schedule also decides what a later outage does to the run.
+		// After a move, an outage of the former machine ends the run. If an ordinary user has made the move,
+		// the run is tainted now, so that such an end cannot start a task with --user.
 		if p := (provenance{g.Of}); p.byOrdinaryUser(o.Command) && !samePlace(run.task.Spec, sc.Spec) {
 			p.taint(run)
 		}
@@ -100,8 +101,10 @@ func (g Outages) endMoved(o *Outcome, run *entry) {
 	}
 }
 
-// mayEnd reports whether a command may end a run because of sc, which is nil if it was removed. hb itself
-// does not do so for another user's schedule, or for a removal that an ordinary user may have made.
+// mayEnd reports whether the command c may end a run whose schedule was moved, or removed (sc is nil).
+// Only Finish and Requeue are restricted, because they do not say who changed the schedule. After a removal,
+// they spare a run for which a task with --user waits. After a move, they end only a run that belongs to
+// the schedule's owner, or that was already given up.
 func (g Outages) mayEnd(c *wire.Command, run *entry, sc *wire.Schedule) bool {
 	switch {
 	case c.GetFinish() == nil && c.GetRequeue() == nil:

@@ -337,6 +337,8 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 	var replaced []*entry
 	if byHand {
 		replaced = Runs{s}.replacedByHand(o.Command, sc)
+	} else {
+		sc = Outages{s}.yieldToNextRun(o, sc)
 	}
 	var overlap overlap
 	if len(replaced) == 0 {
@@ -441,7 +443,7 @@ func (s *State) objection(sc *wire.Schedule, v overlap) (why string, missed bool
 		return "no member that may run it is up, and it is not to wait for one", true
 	}
 	if sc.Spec.SkipDown && s.features >= core.FeaturesAlarms { // it would succeed without having run
-		if targets, missing := s.split(sc.Spec); len(targets) == 0 && len(missing) > 0 {
+		if targets, missing := (Outages{s}).split(sc); len(targets) == 0 && len(missing) > 0 {
 			return "no member that may run it is up", true
 		}
 	}

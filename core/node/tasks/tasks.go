@@ -59,7 +59,7 @@ func New(env part.Env, host Host, history History) *Part {
 	p := &Part{
 		view: env.View, out: env.Out, clients: env.Clients, commit: env.Commit, host: host,
 		history: history, recalls: map[uint64]func(Recalled){}, spoolReads: map[uint64]spoolRead{},
-		timetable: timetable.New(timetable.Options{Ledger: env.View.Ledger}),
+		timetable: timetable.New(timetable.Options{Ledger: env.View.Ledger, Listed: env.View.IsUp}),
 	}
 	p.stepper = part.NewStepper(p.timetable.Step, p.performTimetable)
 	return p

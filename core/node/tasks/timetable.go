@@ -1,6 +1,8 @@
 package tasks
 
 import (
+	"slices"
+
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/tasks/timetable"
@@ -29,10 +31,11 @@ func (p *Part) EntryApplied(outcomes []ledger.Outcome) {
 	}
 }
 
-// startsClock reports whether a schedule may become overdue, or an outage may have to be watched, after a command.
+// startsClock reports whether a schedule may become overdue, or an outage or a failed part may have to be watched, after a command.
 func startsClock(o *ledger.Outcome) bool {
 	machinesChanged := len(o.Members) > 0 || o.Command.GetSetHealth() != nil
-	return o.InTime || machinesChanged || o.Command.GetRaiseFeatures() != nil
+	needsWatch := machinesChanged || ledger.MayHaveFailedPart(o.Task) || slices.ContainsFunc(o.Also, ledger.MayHaveFailedPart)
+	return o.InTime || needsWatch || o.Command.GetRaiseFeatures() != nil
 }
 
 // isScheduleCommand reports whether c sets, drops, pauses or fires a schedule.

@@ -174,6 +174,10 @@ func (w *world) drawAdministration() *wire.Command {
 		c.Body = &wire.Command_WrapKey{WrapKey: &wire.WrapKey{Generation: generation, Wraps: wraps}}
 	case 8:
 		c.Body = &wire.Command_Deed{Deed: &wire.Deed{Subject: "m1", Text: "reloaded"}}
+		if id%2 == 0 && w.state.Features() >= core.FeaturesAwaitedWorkers {
+			awaited := &wire.AwaitedWorkers{Workers: []*wire.AwaitedWorker{{Node: id, LedMillis: 1000, TotalMillis: 4000}}}
+			c.Body = &wire.Command_AwaitWorkers{AwaitWorkers: awaited}
+		}
 	case 9:
 		c.Proposer, c.Body = id, &wire.Command_MoveAddress{MoveAddress: &wire.AddressMove{Id: int64(w.Rand.IntN(3)), From: "192.0.2.1", To: "192.0.2.2"}}
 	case 10:

@@ -109,6 +109,13 @@ func (m *model) repeated(now int64, t *wire.Task) {
 
 // checkAllTold checks that each fact has an alert that has succeeded.
 func (m *model) checkAllTold() {
+	for name := range m.overlap { // in any order
+		for _, id := range m.open[name] {
+			if len(m.untoldFailures(m.records[id])) > 0 {
+				failf("a failed part of an open run of %s was never told", name)
+			}
+		}
+	}
 	for f, msg := range m.facts { // in any order
 		if m.records[msg.task].GetStatus() != "succeeded" {
 			failf("%+v was never told", f)
@@ -131,7 +138,9 @@ func (m *model) end(now int64, t *wire.Task) {
 	if t.Schedule == "" {
 		job.task = t.Spec.Name
 	}
-	if t.Status == "failed" && t.Schedule != "" {
+	told := m.toldEarly[string(t.Id)] && len(m.untoldFailures(t)) == 0
+	fails := t.Status == "failed" && !told
+	if fails && t.Schedule != "" {
 		m.lastFailed[job] = max(m.lastFailed[job], t.Order)
 	}
 	switch {
@@ -140,7 +149,7 @@ func (m *model) end(now int64, t *wire.Task) {
 	case t.Status == "succeeded" && m.failing[job]:
 		m.closeJob(job)
 		m.announce(allClear, job)
-	case t.Status == "failed":
+	case fails:
 		m.failing[job] = true
 		m.refute(job, allClear)
 	}
@@ -151,19 +160,55 @@ func (m *model) end(now int64, t *wire.Task) {
 	}
 }
 
+// untoldFailures returns the parts of a run that have failed, and were not reported before its end.
+func (m *model) untoldFailures(run *wire.Task) (parts []*wire.Task) {
+	for id, part := range m.records { // in any order
+		failed := part.Final != 0 && part.Status != "succeeded" && part.Failures > 0
+		if failed && string(part.Parent) == string(run.Id) && !m.toldEarly[id] {
+			parts = append(parts, part)
+		}
+	}
+	return parts
+}
+
+// review expects the alerts about open runs of which a part has failed ten seconds ago or earlier.
+func (m *model) review(now int64) {
+	isDue := func(part *wire.Task) bool { return time.Duration(now-part.EndedNanos) >= 10*time.Second }
+	for _, name := range slices.Sorted(maps.Keys(m.overlap)) {
+		job := modelJob{schedule: name}
+		for _, id := range m.open[name] {
+			run := m.records[id]
+			parts := m.untoldFailures(run)
+			if !slices.ContainsFunc(parts, isDue) {
+				continue
+			}
+			m.seen["early"]++
+			m.failing[job] = true
+			m.lastFailed[job] = max(m.lastFailed[job], run.Order)
+			m.refute(job, allClear)
+			m.report(run, firstAlert, job)
+			m.report(run, secondAlert, job)
+			for _, t := range append(parts, run) {
+				m.toldEarly[string(t.Id)] = true
+			}
+		}
+	}
+}
+
 // report expects one alert for all incidents that begin with a task.
 func (m *model) report(t *wire.Task, alert string, job modelJob) {
 	begun := false
+	fails := t.Status == "failed" || t.Final == 0
 	for _, part := range m.records { // in any order
 		counts := string(part.Parent) == string(t.Id) || part == t && !t.Spec.All
 		f := fact{alert, job, part.Target}
 		switch {
-		case !counts:
+		case !counts || part.Final == 0 || m.toldEarly[string(part.Id)]:
 		case part.Status == "succeeded":
-			if t.Order >= m.lastFailed[job] {
+			if t.Final != 0 && t.Order >= m.lastFailed[job] {
 				delete(m.facts, f)
 			}
-		case t.Status == "failed" && part.Failures > 0 && m.facts[f] == nil:
+		case fails && part.Failures > 0 && m.facts[f] == nil:
 			m.facts[f] = &message{node: fmt.Sprint("m", part.Attempts[len(part.Attempts)-1].Node)}
 			begun = true
 		}

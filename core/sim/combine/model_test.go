@@ -19,6 +19,7 @@ type model struct {
 	facts      map[fact]*message
 	failing    map[modelJob]bool   // or overdue
 	lastFailed map[modelJob]uint64 // the order of the newest run that has failed
+	toldEarly  map[string]bool     // by ID, the parts and runs whose failure was reported before the run ended
 	jobOf      map[string]modelJob // by the subject of an event
 	made       []*wire.Task        // the present command's alerts that are not explained yet
 	seen       map[string]int      // how often each rule had something to check
@@ -28,7 +29,7 @@ func newModel(seen map[string]int) *model {
 	return &model{
 		overlap: map[string]string{}, pausedAt: map[string]int64{}, records: map[string]*wire.Task{}, open: map[string][]string{},
 		byHand: map[string]bool{}, facts: map[fact]*message{}, jobOf: map[string]modelJob{}, failing: map[modelJob]bool{}, seen: seen,
-		lastFailed: map[modelJob]uint64{},
+		lastFailed: map[modelJob]uint64{}, toldEarly: map[string]bool{},
 	}
 }
 
@@ -70,6 +71,8 @@ func (m *model) accepted(now int64, c *wire.Command, changed []*wire.Task) {
 		m.overlap[c.GetSetSchedule().Schedule.Name] = c.GetSetSchedule().Schedule.Overlap
 	case c.GetFire().GetOverdue():
 		m.overdue(c.GetFire().Name)
+	case c.GetRelease().GetOutages():
+		m.review(now)
 	case c.GetDropSchedule() != nil:
 		m.remove(now, c.GetDropSchedule().Name)
 	case pause != nil && !pause.On:

@@ -24,7 +24,7 @@ func TestSchedulesFollowTheModel(t *testing.T) {
 			t.Fatalf("seed %d, entry %d: %v", seed, w.state.Applied(), err)
 		}
 	}
-	for _, rule := range []string{"order", "repeated " + firstAlert, "repeated " + lateAlert, "repeated " + allClear} {
+	for _, rule := range []string{"order", "early", "repeated " + firstAlert, "repeated " + lateAlert, "repeated " + allClear} {
 		if seen[rule] == 0 {
 			t.Errorf("the model had nothing to check for %q", rule)
 		}

@@ -73,6 +73,9 @@ func (w *world) drawTaskRequest() *wire.Command {
 		return w.submit(spec, t.Schedule)
 	}
 	spec := w.Spec()
+	if w.state.Features() < core.FeaturesLineWeights { // as the node does
+		spec.LineWeights = nil
+	}
 	if w.state.Features() < core.FeaturesRequired { // as the node does
 		spec.Required = nil
 	}

@@ -136,3 +136,23 @@ func TestTheLedgerLearnsOfATimeThatIsTooLate(t *testing.T) {
 		}
 	}
 }
+
+func TestALeaderEntersItsOwnStartBeforeItFires(t *testing.T) {
+	for _, everListed := range []bool{true, false} {
+		c := newClerk(t)
+		c.set("*/5 * * * *", ledger.CatchUpOnce)
+		c.do(Deposed{})
+		c.pass(5 * time.Minute)
+		listed := false
+		c.opt.Listed = func() bool { return listed }
+		c.do(Led{})
+		c.want("")
+		if everListed {
+			listed = true
+			c.do(Changed{})
+		} else {
+			c.pass(5 * time.Second)
+		}
+		c.want("5")
+	}
+}

@@ -29,6 +29,8 @@ const (
 type Options struct {
 	// Ledger gives the ledger as it is now; its answer may change between steps.
 	Ledger func() *ledger.State
+	// Listed reports whether the ledger lists this instance of the node as up. Nil means that it does.
+	Listed func() bool
 }
 
 // Event is what the node tells the machine.
@@ -76,6 +78,7 @@ type Effect struct {
 type Machine struct {
 	opt       Options
 	leading   bool
+	led       core.Instant // when it began to lead
 	clock     time.Duration
 	pending   bool         // as in Clock
 	confirmed bool         // likewise
@@ -118,6 +121,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	switch ev := ev.(type) {
 	case Led:
 		m.leading, m.releasing = true, flight{}
+		m.led = now
 		m.outages = newOutageWatch(now)
 		m.overdue = map[string]flight{}
 		m.lines, m.flying, m.late = map[string]line{}, map[string]flight{}, map[string]core.Instant{}
@@ -146,6 +150,10 @@ func (m *Machine) Next() core.Instant { return m.next }
 // look fires what is due, and finds when the next is.
 func (m *Machine) look(now core.Instant) {
 	m.next = min(m.release(now), m.watchOutages(now))
+	if end := m.led.Add(returnGrace); now < end && m.isUnlisted() {
+		m.next = min(m.next, end)
+		return
+	}
 	wall := int64(now.Add(m.clock))
 	schedules := m.opt.Ledger().Schedules()
 	var late []dueTime
@@ -184,6 +192,15 @@ func (m *Machine) look(now core.Instant) {
 	if len(m.lines) > len(schedules) {
 		m.forgetRemoved()
 	}
+}
+
+// isUnlisted reports whether this leader has yet to enter its own start in the ledger. That entry makes runs
+// wait for the members that are still booting, so it must precede the first Fire.
+func (m *Machine) isUnlisted() bool {
+	if m.opt.Listed == nil || m.opt.Ledger().Features() < core.FeaturesClusterStart {
+		return false
+	}
+	return !m.opt.Listed()
 }
 
 // forgetRemoved drops the state of the schedules that no longer exist.

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// outagePoll is how often the runs are checked while a member is down or unfit.
+	// outagePoll is how often the runs are checked while a member is away, or a run has failed in part.
 	outagePoll = 2 * time.Second
 	// returnGrace is how long a new leader lets members return before it reports their runs.
 	returnGrace = 5 * time.Second
@@ -57,7 +57,7 @@ func (m *Machine) watchOutages(now core.Instant) core.Instant {
 	if !outages.Possible() {
 		return core.Never
 	}
-	unfit := w.observe(now, m.opt.Ledger().Directory().Unfit())
+	unfit := w.observe(now, outages.Unavailable())
 	if now < w.next {
 		return w.next
 	}
