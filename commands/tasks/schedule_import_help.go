@@ -33,8 +33,13 @@ A job may run on any suitable member. To choose the machines, give --on or
 
 No job starts on a machine that is cut off or has a full disk, or while the
 cluster has no majority. So leave in cron the jobs that repair their own machine
-or watch hb. With --on or --all, a job that has started outlasts an outage of up
-to an hour.
+or watch hb. A job that has started outlasts an outage of up to an hour.
+
+A lock such as that of flock holds on one machine only. So if a whole line runs
+under an exclusive lock that does not wait, as with flock -n, its schedule gets
+overlap = "skip". Such a job outlasts an outage only with --on or --all. hb does
+not see the locks that a script takes. If a script has one, or if several jobs
+share a lock, give --on.
 
 JOBS WITH A USER
 

@@ -102,7 +102,7 @@ func (conv *conversion) add(e *cron.Entry) {
 		s.text("task", name)
 		conv.addTask(e, name, user, env)
 	}
-	s.text("overlap", "allow")
+	s.text("overlap", conv.overlapFor(e))
 	s.text("catch-up", "skip")
 	s.flag("no-queue", true)
 	s.text("on", conv.on)
