@@ -59,7 +59,7 @@ func showTask(c *call.Call, id string, ask func(context.Context, *client.Client,
 	if e := cl.WaitingElement(ctx, task); task.Waiting == nil && e != nil {
 		task.Waiting, task.WaitingCause = e.Waiting, e.WaitingCause
 	}
-	return printTask(c, task, follow.Problems(ctx, cl, task))
+	return printTask(c, task, append(follow.SilentMachines(ctx, cl, task), follow.Problems(ctx, cl, task)...))
 }
 
 // printTask prints a task's properties, its attempts and the tail of its output.

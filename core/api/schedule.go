@@ -96,6 +96,12 @@ type Schedule struct {
 	// LastSkipped is when it last skipped or missed a run, and SkipReason why.
 	LastSkipped *time.Time `json:"last_skipped,omitempty"`
 	SkipReason  string     `json:"skip_reason,omitempty"`
+	// OutlastsOutage reports whether a run stays open for up to an hour while its machine is silent. Nodes
+	// before hb 0.11 omit it.
+	OutlastsOutage *bool `json:"outlasts_outage,omitempty"`
+	// FailedRun is its newest run with All that has not ended, but has failed on the machines FailedOn.
+	FailedRun string   `json:"failed_run,omitempty"`
+	FailedOn  []string `json:"failed_on,omitempty"`
 }
 
 // ScheduleRun is an ended task of a schedule.

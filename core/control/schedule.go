@@ -251,6 +251,13 @@ func withDelayed(sc Schedule, v tasks.SchedulesView) Schedule {
 	for _, id := range v.Silent[sc.Name] {
 		sc.Silent = append(sc.Silent, id.String())
 	}
+	if failed, found := v.Failed[sc.Name]; found {
+		sc.FailedRun = failed.Run.String()
+		sc.FailedOn = failed.Machines
+	}
+	if outlasts, known := v.Outlasts[sc.Name]; known {
+		sc.OutlastsOutage = &outlasts
+	}
 	return sc
 }
 

@@ -11,6 +11,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/tasks/dispatch"
+	"hb/core/text/hostlist"
 )
 
 // LongWait is how long a task may be queued before hb asks why.
@@ -121,6 +122,9 @@ func (j *judge) schedules() {
 		switch e := s.Ended; {
 		case s.Paused:
 			run = "it is paused: hb schedule resume " + s.Name + " && hb schedule run " + s.Name
+		case s.Failing && s.FailedRun != "":
+			add("schedule-failed", "has failed").because("task %s has failed on %s, and has not ended on all machines", s.FailedRun, hostlist.Some(s.FailedOn)).
+				fix("see how it has failed: hb task show %s", s.FailedRun).fix("see its output: hb logs %s", s.FailedRun)
 		case s.Failing && len(s.Silent) > 0:
 			add("schedule-failed", "has failed").because("task %s is on a machine that is down, and may still run there", s.Silent[0]).
 				fix("see where: hb task show %s", s.Silent[0]).fix("if that machine stays away: hb task cancel %s", s.Silent[0])
@@ -130,7 +134,7 @@ func (j *judge) schedules() {
 			}
 			add("schedule-failed", "has failed").because("%s", endText(e)).fix("see its output: hb logs %s", s.Name).fix("%s", run).Since = e.At
 		case s.Failing:
-			add("schedule-failed", "has failed").because("no success since a run failed or did not start").fix("%s", run)
+			add("schedule-failed", "has failed").because("%s", noSuccessText(&s)).fix("%s", run)
 		}
 		if s.Overdue {
 			p := add("schedule-overdue", "is overdue").because("no success yet").fix("%s", run)
@@ -149,6 +153,15 @@ func (j *judge) schedules() {
 func lastEndCounts(s *api.Schedule) bool {
 	failed := s.Ended != nil && s.Ended.Status != api.Succeeded && s.Ended.Status != api.Cancelled
 	return failed && (s.Failing || len(s.Runs) == 0)
+}
+
+// noSuccessText says why a schedule is failing although its last run has not failed.
+func noSuccessText(s *api.Schedule) string {
+	const why = "no success since a run failed or did not start"
+	if s.SkippedSince == 0 || s.SkipReason == "" {
+		return why
+	}
+	return why + "; its last run was skipped: " + s.SkipReason
 }
 
 // endText says how the last run of a schedule has failed.

@@ -107,6 +107,12 @@ var incidents = []struct {
 	{"schedule-failed", "[a run has not ended yet: hb task show t2]", func(f *Facts) {
 		f.Schedules = []api.Schedule{{Task: new("t2"), Overlap: "skip", Failing: true}}
 	}},
+	{"schedule-failed", "task t2 has failed on b, and has not ended", func(f *Facts) {
+		f.Schedules = []api.Schedule{{Failing: true, FailedRun: "t2", FailedOn: []string{"b"}}}
+	}},
+	{"schedule-failed", "skipped: c has left the cluster", func(f *Facts) {
+		f.Schedules = []api.Schedule{{Failing: true, Skipped: 1, SkippedSince: 1, SkipReason: "c has left the cluster"}}
+	}},
 	{"member-unreachable", "c", func(f *Facts) { f.Members[2].Status = "unreachable" }},
 	{"member-cut", "no TCP passes between c and a, b, so c gets no tasks", func(f *Facts) { f.down(2, "alive", "unreachable"); f.breakLinks(false, "ac", "bc") }},
 	{"member-cut", "no UDP passes between c and a, b", func(f *Facts) { f.Members[2].Status = "dead"; f.breakLinks(true, "ac", "bc") }},

@@ -63,6 +63,10 @@ func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string,
 		p = &tailPrinter{printer: p, ctx: ctx, most: *o.Tail, kept: map[uint32]*[2]tail{}}
 	}
 	end, err := r.print(ctx, task, p)
+	if err == nil {
+		r.idle.stop()
+		r.noteUnreadAttempts(ctx, record)
+	}
 	if err == nil && end.Incomplete {
 		return core.Faultf(core.CodeTaskLost, "some of the output of task %s is missing here", task.ID)
 	}

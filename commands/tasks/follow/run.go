@@ -15,6 +15,7 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
+	"slices"
 	"syscall"
 	"time"
 
@@ -70,6 +71,7 @@ type run struct {
 	noWait     bool
 	hinted     bool // see hintAtExec
 	idle       *idleTimer
+	printed    []uint32  // the numbers of the attempts that had output
 	incomplete *api.Task // the first task or element whose output is incomplete
 }
 
@@ -165,6 +167,9 @@ func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (la
 			return last, err
 		}
 		r.idle.stop()
+		if e.Kind == client.Printed && !slices.Contains(r.printed, e.Output.Attempt) {
+			r.printed = append(r.printed, e.Output.Attempt)
+		}
 		if e.Incomplete || e.Kind == client.OutputLost {
 			r.incomplete = cmp.Or(r.incomplete, e.Task)
 		}

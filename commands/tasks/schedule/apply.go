@@ -88,6 +88,8 @@ func (c *Command) Apply(path string, dryRun bool) error {
 	for _, change := range done {
 		if change.Change == removed {
 			c.tellCancelled(&change.Schedule)
+		} else {
+			c.tellOpenProblems(&change.Schedule)
 		}
 		old := slices.IndexFunc(there.Schedules, func(sc api.Schedule) bool { return sc.Name == change.Schedule.Name })
 		if change.Change == ledger.ScheduleReplaced && old >= 0 {

@@ -76,6 +76,7 @@ func (c *Command) Add(d *Definition, unknownTask string) error {
 		c.tellSuperseded(old)
 	}
 	c.warnOfShortened(d.NewSchedule)
+	c.tellOpenProblems(sc)
 	if c.IsJSON() {
 		return render.JSON(c.Stdout, sc)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"hb/commands/tasks/follow"
 	"hb/core/api"
 	"hb/core/consensus/ledger"
 )
@@ -77,6 +78,7 @@ func (c *Command) tellCancelled(sc *api.Schedule) {
 	}
 	c.tellFreed(sc)
 	c.tellSilent(sc.Name, sc.Silent)
+	c.tellNoRecovery(sc)
 }
 
 // tellSuperseded says what has become of the delayed runs of a replaced schedule.
@@ -156,6 +158,9 @@ func (c *Command) Run(name string) (*api.Submitted, error) {
 	made, err := ask(c, func(ctx context.Context) (*api.Submitted, error) { return c.Client.RunSchedule(ctx, name) })
 	if err == nil && before.Overlap == ledger.OverlapSkip {
 		c.tellDelayed(before, "replaced by this one")
+	}
+	if err != nil && len(before.Silent) > 0 {
+		return nil, c.do(func(ctx context.Context) error { return follow.ExplainOpen(ctx, c.Client, before.Silent[0], err) })
 	}
 	return made, err
 }

@@ -156,6 +156,9 @@ func (c *Command) applyEdit(old *api.Schedule, path string, text []byte) error {
 	if !slices.Equal(old.Spec.Where, sc.Spec.Where) {
 		c.WarnOfConditions(want.Spec.Where)
 	}
+	if render.Text(old.Event) != render.Text(sc.Event) {
+		c.tellOpenProblems(sc)
+	}
 	c.warnOfShortened(want)
 	c.tellSuperseded(before)
 	c.tellNext(sc)

@@ -69,6 +69,9 @@ func (c *Command) scheduleFacts(sc *api.Schedule) [][2]string {
 		add("next", c.Time(&sc.Next[i]))
 	}
 	add("overlap", sc.Overlap)
+	if c.Form != "plain" {
+		add("outage", outageText(sc))
+	}
 	if sc.Event == nil {
 		add("catch up", sc.CatchUp)
 	}
@@ -139,12 +142,30 @@ func (c *Command) printRuns(runs []api.ScheduleRun) error {
 	return c.Print(nil, nil, t)
 }
 
-// stateOf returns how a schedule's last task has ended, and whether the schedule is overdue.
+// stateOf returns how a schedule's last task has ended, and what else is wrong with the schedule.
 func stateOf(sc *api.Schedule) string {
-	if sc.Overdue {
-		return strings.TrimPrefix(endOf(sc)+", overdue", ", ")
+	state := endOf(sc)
+	looksWell := sc.Ended == nil || sc.Ended.Status == api.Succeeded || sc.Ended.Status == api.Cancelled
+	if len(sc.Silent) > 0 {
+		state += ", machine silent"
+	} else if sc.Failing && looksWell {
+		state += ", failing"
 	}
-	return endOf(sc)
+	if sc.Overdue {
+		state += ", overdue"
+	}
+	return strings.TrimPrefix(state, ", ")
+}
+
+// outageText says whether the runs of a schedule outlast an outage, or returns "" if the node does not say.
+func outageText(sc *api.Schedule) string {
+	switch {
+	case sc.OutlastsOutage == nil:
+		return ""
+	case *sc.OutlastsOutage:
+		return "a run outlasts an outage of up to an hour"
+	}
+	return "a run does not outlast an outage of its machine"
 }
 
 // length shows a duration: to people as they write it, to programs as every version did.

@@ -30,10 +30,18 @@ type SchedulesView struct {
 	Retrying  map[string][]core.TaskID // by schedule, the runs that wait for a retry
 	Stranded  map[string][]core.TaskID // by schedule, the runs that wait for machines which are down or unfit
 	Silent    map[string][]core.TaskID // by schedule, the runs that may go on at machines which are down
+	Outlasts  map[string]bool          // by schedule, whether its runs outlast an outage of their machine
+	Failed    map[string]PartlyFailed  // by schedule
+}
+
+// PartlyFailed is an open run with --all that has failed on some machines.
+type PartlyFailed struct {
+	Run      core.TaskID
+	Machines []string
 }
 
 func (p *Part) viewOf(schedules ...*wire.Schedule) SchedulesView {
-	v := SchedulesView{Schedules: schedules}
+	v := SchedulesView{Schedules: schedules, Outlasts: map[string]bool{}, Failed: map[string]PartlyFailed{}}
 	runs := ledger.Runs{Of: p.view.Ledger()}
 	for _, sc := range schedules {
 		v.Delayed = withRuns(v.Delayed, sc.GetName(), runs.Delayed(sc))
@@ -41,6 +49,10 @@ func (p *Part) viewOf(schedules ...*wire.Schedule) SchedulesView {
 		stranded, silent := ledger.Outages(runs).Stranded(sc)
 		v.Stranded = withRuns(v.Stranded, sc.GetName(), stranded)
 		v.Silent = withRuns(v.Silent, sc.GetName(), silent)
+		v.Outlasts[sc.GetName()] = sc != nil && ledger.Outages(runs).Outlasts(sc)
+		if run, machines := ledger.Outages(runs).PartlyFailed(sc); machines != nil {
+			v.Failed[sc.Name] = PartlyFailed{Run: run, Machines: machines}
+		}
 	}
 	return v
 }
@@ -59,7 +71,7 @@ func withRuns(bySchedule map[string][]core.TaskID, name string, runs []core.Task
 
 func (p *Part) handleListSchedules(id uint64, q ListSchedules) {
 	if q.Name == "" {
-		p.clients.Reply(id, p.viewOf(p.view.Ledger().Schedules()...))
+		p.clients.ReplyInTurn(id, func() any { return p.viewOf(p.view.Ledger().Schedules()...) })
 		return
 	}
 	p.readUnlessStale(id, q.Stale, func() {
