@@ -142,9 +142,10 @@ func (r *fetchReporter) retryLost(report client.DownloadReport) string {
 	return retryAndFetch("hb task retry --only "+formatNumbers(slices.Compact(lost))+" "+id, r.words)
 }
 
-// retryAndFetch returns a shell line that runs a retry, and fetches its results.
+// retryAndFetch returns a shell line that runs a retry, and fetches its results. It shows the output of a
+// retry that fails, and ends with its exit code.
 func retryAndFetch(retry string, words []string) string {
-	return fmt.Sprintf("id=$(%s); hb task wait $id; %s", retry, fetchLine("$id", words))
+	return fmt.Sprintf("id=$(%s); hb task wait $id || hb logs $id; %s; hb task wait $id", retry, fetchLine("$id", words))
 }
 
 func labelsOf(parts []client.Part) string {

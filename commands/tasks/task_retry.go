@@ -2,6 +2,7 @@ package tasks
 
 import (
 	"hb/commands/call"
+	"hb/commands/tasks/follow"
 	"hb/commands/tasks/taskopt"
 	"hb/core/api"
 )
@@ -15,16 +16,25 @@ func runTaskRetry(c *call.Call) error {
 	if err != nil {
 		return err
 	}
-	ctx, cl, done, err := c.Connect()
+	cl, err := c.Client()
+	if err != nil {
+		return err
+	}
+	ctx, done, err := c.CopyContext()
 	if err != nil {
 		return err
 	}
 	defer done()
-	got, err := cl.RetryWith(ctx, id, body)
+	copying, end := follow.ShowCopying(ctx, c.Console())
+	got, err := cl.RetryWith(copying, id, body)
+	end()
 	if err != nil {
-		return err
+		return follow.ExplainOpen(ctx, cl, id, err)
 	}
-	warnOfDroppedOrder(ctx, c, cl, id)
+	if old, err := cl.Task(ctx, id); err == nil {
+		warnOfDroppedOrder(c, old)
+		follow.NoteSentFiles(c.Console(), old)
+	}
 	return printSubmitted(c, got)
 }
 
@@ -50,9 +60,10 @@ const retryHelp = `Submits a copy of a task that has ended, and prints the new I
 does not inherit --key, --after, --after-ended or the start time from the old
 one. If the task has not ended, hb exits 1.
 
-The retry needs the files that you sent with --send. hb keeps them until the old
-task expires, unless the disk runs short of space. If the files are gone, hb
-exits 66.
+The retry uses the files of --send as they were first sent. If you have repaired
+a file since, repeat the original command for that file instead. hb keeps sent
+files until the old task expires, unless the disk runs short of space. If the
+files are gone, hb exits 66.
 
 If you own the old task or are an administrator, you can override some of its
 options with flags. --need changes only the resources that you name. For

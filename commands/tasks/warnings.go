@@ -1,7 +1,6 @@
 package tasks
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -109,9 +108,8 @@ func requiresDead(c *call.Call, cl *client.Client, spec *api.Spec) bool {
 
 // warnOfDroppedOrder warns that a retry will not wait for the dependencies that the original
 // task was waiting for when it was cancelled.
-func warnOfDroppedOrder(ctx context.Context, c *call.Call, cl *client.Client, id string) {
-	old, err := cl.Task(ctx, id)
-	if err == nil && old.Status == api.Cancelled && len(old.After) > 0 && len(old.Attempts)+len(old.Elements) == 0 {
+func warnOfDroppedOrder(c *call.Call, old *api.Task) {
+	if old.Status == api.Cancelled && len(old.After) > 0 && len(old.Attempts)+len(old.Elements) == 0 {
 		c.Warn("the new task starts at once: it does not wait for "+strings.Join(old.After, ", "), "to keep the order, use hb submit --after instead")
 	}
 }

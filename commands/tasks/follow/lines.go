@@ -177,4 +177,7 @@ func (p *linePrinter) summarize(task *api.Task) {
 		p.c.Hint("first " + hint)
 	}
 	p.failures.noteUser(p.c, task)
+	if p.cannotRun < p.started {
+		NoteSentFiles(p.c, task)
+	}
 }

@@ -78,6 +78,13 @@ func (f failures) retryLine(t *api.Task) (line string, changes bool) {
 	return line + flags + " " + id, flags != ""
 }
 
+// NoteSentFiles says which files a retry of t gets, if t has sent any.
+func NoteSentFiles(c *console.Console, t *api.Task) {
+	if t.Files != nil && t.Files.ID != "" {
+		c.Notef("hb: a retry uses the files as they were first sent; if you have repaired some, repeat the original command for those")
+	}
+}
+
 // stoppedByFailures reports whether a task has left elements out, and has a limit on failures. Without
 // one, they were cancelled singly.
 func stoppedByFailures(t *api.Task) bool {
