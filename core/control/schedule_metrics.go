@@ -53,6 +53,9 @@ func scheduleMetrics(schedules []*wire.Schedule, now time.Time) []metric.Family 
 			at, watched := ledger.OverdueAt(sc)
 			return float64(at) / float64(time.Second), watched
 		})
+	add("hb_schedule_skipped_total", "How often the schedule was due and submitted no task.",
+		func(sc *wire.Schedule) (float64, bool) { return float64(sc.Skipped), true })
+	families[len(families)-1].Kind = "counter"
 	return families
 }
 

@@ -19,6 +19,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} gives no metrics"
           action: "On that machine: hb status, then journalctl -u hb."
+      # A node that answers between its crashes resets the waits of HbNodeSilent and HbMemberDown.
+      - alert: HbNodeRestarts
+        expr: changes(process_start_time_seconds{job="hb"}[15m]) > 4
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has restarted {{ $value }} times in a quarter of an hour"
+          action: "On that machine: journalctl -u hb says why the node ends."
       - alert: HbNoLeader
         expr: max(hb_cluster_has_leader{job="hb"}) == 0
         for: 30s
@@ -40,6 +47,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} hears no other member"
           action: "On that machine: ip addr, the firewall (UDP and TCP 7117), hb probe."
+      # Each node is judged by itself, so that the brief problems of a rolling restart do not add up.
+      - alert: HbCritical
+        expr: max without (severity) (hb_problems_by_severity{job="hb",severity="critical"}) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "hb check is critical on {{ $labels.instance }}"
+          action: "On that machine: hb status names the problem, and says what to do."
+      - alert: HbProblem
+        expr: hb_problems{job="hb",code=~"damage|config|clock|results-lost"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} reports the problem {{ $labels.code }}"
+          action: "On that machine: hb status says what to do; hb-problems(7) explains the code."
       - alert: HbMemberDown
         expr: max(hb_members_agreed{job="hb",state="down"}) > 0
         for: 5m
@@ -143,7 +165,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "Nobody holds the lock {{ $labels.name }}: its service runs nowhere"
-          action: "hb events --since 1h says why the last holder stopped; hb lock --list shows who waits, and who is ready."
+          action: "hb events --since 1h says why the last holder stopped; hb lock --list shows who waits, and who is ready. If nobody waits, this alert resolves after an hour, although the service still runs nowhere."
       - alert: HbLockNoStandby
         expr: max by (name) (hb_lock_standbys{job="hb"}) == 0
         for: 15m

@@ -116,7 +116,7 @@ tests:
           - exp_labels: {severity: page, name: web}
             exp_annotations:
               summary: "Nobody holds the lock web: its service runs nowhere"
-              action: "hb events --since 1h says why the last holder stopped; hb lock --list shows who waits, and who is ready."
+              action: "hb events --since 1h says why the last holder stopped; hb lock --list shows who waits, and who is ready. If nobody waits, this alert resolves after an hour, although the service still runs nowhere."
   - name: a schedule that fails, becomes overdue and recovers, and a member that lags
     interval: 1m
     input_series:
@@ -159,3 +159,27 @@ tests:
         exp_samples:
           - {labels: '{alertname="HbPoolWithoutWorkers",pool="spot"}', value: 1}
           - {labels: '{alertname="HbTokenExpires"}', value: 1}
+  - name: brief problems on one node after another, and then lasting ones
+    interval: 15s
+    input_series:
+      - {series: 'hb_problems_by_severity{job="hb",instance="a",severity="critical"}', values: '1x2 0x20 1x40'}
+      - {series: 'hb_problems_by_severity{job="hb",instance="b",severity="critical"}', values: '0x2 1x2 0x60'}
+      - {series: 'hb_problems{job="hb",instance="b",code="damage"}', values: '0x20 1x40'}
+    alert_rule_test:
+      - {eval_time: 75s, alertname: HbCritical}
+    promql_expr_test:
+      - expr: count by (alertname, instance, severity) (ALERTS{alertname=~"HbCritical|HbProblem",alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="HbCritical",instance="a",severity="page"}', value: 1}
+          - {labels: '{alertname="HbProblem",instance="b",severity="warning"}', value: 1}
+  - name: one node keeps crashing, and another is upgraded and rebooted
+    interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{job="hb",instance="a"}', values: '0 stale 110 stale 230 stale 350 stale 470 stale 590 stale'}
+      - {series: 'process_start_time_seconds{job="hb",instance="b"}', values: '0 50 50 stale 230x7'}
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="HbNodeRestarts",alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{instance="a"}', value: 1}
