@@ -41,6 +41,7 @@ reach.
 
 Each schedule, list, task and member has a page with its own URL. All pages are
 read-only. They show only what you could also see with other hb commands.
+Without a majority, they show what this node knows, as with --stale, and say so.
 
 hb web serves the page on 127.0.0.1 until you press ^C. It also exits when no
 browser has had the page open for an hour. If hb cannot start a browser (no

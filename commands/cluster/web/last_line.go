@@ -11,12 +11,13 @@ import (
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/client"
 )
 
 const (
 	// maxLastLines is for how many failing schedules the front page shows a line of output.
 	maxLastLines = 20
-	// lastLinesTimeout limits the wait for them all. Without a leader, no record can be read.
+	// lastLinesTimeout limits the wait for them all.
 	lastLinesTimeout = 500 * time.Millisecond
 	// maxLineLength is the length to which such a line is cut.
 	maxLineLength = 200
@@ -24,7 +25,7 @@ const (
 
 // addLastLines gives the first failing schedules the last line of their failed run.
 func (p *source) addLastLines(ctx context.Context, rows []scheduleRow) {
-	ctx, cancel := context.WithTimeout(ctx, lastLinesTimeout)
+	ctx, cancel := context.WithTimeout(client.WithStale(ctx), lastLinesTimeout) // an ended run does not change
 	defer cancel()
 	left := maxLastLines
 	for i, row := range rows {

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"encoding/json"
 	"net/http"
 	"sync"
@@ -28,14 +29,18 @@ type OutputLine struct {
 
 // output streams what the task ?id= prints, until it ends.
 func (p *source) output(w http.ResponseWriter, r *http.Request) {
-	if _, err := p.client.TaskWithElements(r.Context(), r.FormValue("id"), 0, ""); err != nil {
+	ctx, _, err := p.readOrStale(r.Context(), func(ctx context.Context) error {
+		_, err := p.client.TaskWithElements(ctx, r.FormValue("id"), 0, "")
+		return err
+	})
+	if err != nil {
 		Refuse(w, err)
 		return
 	}
 	var kept outputBuffer
 	done := make(chan error, 1)
 	go func() {
-		_, err := p.client.Output(r.Context(), r.FormValue("id"), true, kept.add)
+		_, err := p.client.Output(ctx, r.FormValue("id"), true, kept.add)
 		done <- err
 	}()
 	w.Header().Set("Content-Type", "application/jsonl")

@@ -26,11 +26,16 @@ type ScheduleView struct {
 	// Runs, newest first, replaces the schedule's own list. It also has older and open runs.
 	Runs   []api.ScheduleRun `json:"runs"`
 	Advice []Advice          `json:"advice"`
+	Stale  bool              `json:"stale"` // no majority has confirmed it
 }
 
 // schedule returns the schedule ?name=.
 func (p *source) schedule(ctx context.Context, r *http.Request) (any, error) {
-	sc, err := p.client.Schedule(ctx, r.FormValue("name"))
+	var sc *api.Schedule
+	ctx, stale, err := p.readOrStale(ctx, func(ctx context.Context) (err error) {
+		sc, err = p.client.Schedule(ctx, r.FormValue("name"))
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -45,6 +50,8 @@ func (p *source) schedule(ctx context.Context, r *http.Request) (any, error) {
 	for i := range runs {
 		if slices.Contains(sc.Delayed, runs[i].Task) {
 			runs[i].Reason = "waits for its jitter or retry delay"
+		} else if slices.Contains(sc.Silent, runs[i].Task) {
+			runs[i].Reason = "its machine is silent"
 		}
 	}
 	return ScheduleView{
@@ -52,6 +59,7 @@ func (p *source) schedule(ctx context.Context, r *http.Request) (any, error) {
 		Command:  render.Command(sc.Spec.Name, sc.Spec.Argv, sc.Spec.Args),
 		Options:  taskopt.ScheduleFacts(&sc.Spec, false, duration),
 		Runs:     runs,
+		Stale:    stale,
 		Advice:   scheduleAdvice(sc),
 	}, nil
 }

@@ -20,6 +20,7 @@ type TaskView struct {
 	Counts   map[string]int `json:"counts"`   // of elements, by status
 	Matching int            `json:"matching"` // how many elements ?find= selects
 	Advice   []Advice       `json:"advice"`
+	Stale    bool           `json:"stale"` // no majority has confirmed it
 }
 
 // Advice is a command that the page suggests, and what it does.
@@ -32,12 +33,17 @@ type Advice struct {
 // ?find=. Those that have failed come first, and then those that run.
 func (p *source) task(ctx context.Context, r *http.Request) (any, error) {
 	limit, _ := strconv.Atoi(r.FormValue("limit"))
-	t, err := p.client.TaskWithElements(ctx, r.FormValue("id"), max(limit, elementsShown), r.FormValue("find"))
+	var t *api.Task
+	ctx, stale, err := p.readOrStale(ctx, func(ctx context.Context) (err error) {
+		t, err = p.client.TaskWithElements(ctx, r.FormValue("id"), max(limit, elementsShown), r.FormValue("find"))
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}
 	t.Changes, _ = p.client.ChangesIfFailed(ctx, t) // the task is shown without them, too
 	out := TaskView{Task: t, Command: render.Command(t.Name, t.Argv, t.Args), Counts: t.ElementPage.Counts, Matching: t.ElementPage.Matching}
+	out.Stale = stale
 	out.Advice = adviceFor(t, p.parentOf(ctx, t))
 	return out, nil
 }

@@ -144,6 +144,9 @@ func timeline(events []api.Event, from time.Time) []Lane {
 			add(t, open[t])
 		}
 	}
+	for name, held := range spans["lock"] {
+		spans["lock"][name] = withUnknown(held, spans["leader"][""])
+	}
 	var lanes []Lane
 	for _, kind := range []string{"leader", "member", "links", "lock", "schedule", "unknown"} {
 		found := lanesOf(kind, spans[kind], from)
@@ -153,6 +156,42 @@ func timeline(events []api.Event, from time.Time) []Lane {
 		lanes = append(lanes, found...)
 	}
 	return lanes
+}
+
+// withUnknown returns the spans of a lock, in which the holder is unknown whenever the leader's lane shows an outage.
+func withUnknown(lock, leader []*Span) []*Span {
+	outages := slices.DeleteFunc(slices.Clone(leader), func(s *Span) bool { return s.State != "bad" })
+	var spans []*Span
+	for _, s := range lock {
+		if s.State == "ok" {
+			spans = append(spans, splitAtOutages(*s, outages)...)
+		} else {
+			spans = append(spans, s)
+		}
+	}
+	return spans
+}
+
+// splitAtOutages splits the span of a lock's holder at the outages that begin within it.
+func splitAtOutages(held Span, outages []*Span) []*Span {
+	beforeEnd := func(t time.Time) bool { return held.To == nil || t.Before(*held.To) }
+	var parts []*Span
+	for _, outage := range outages {
+		if outage.From.Before(held.From) || !beforeEnd(outage.From) {
+			continue
+		}
+		if outage.From.After(held.From) {
+			parts = append(parts, &Span{From: held.From, To: &outage.From, State: held.State, Text: held.Text})
+		}
+		unknown := &Span{From: outage.From, To: held.To, State: "warn", Text: "unknown; was on " + held.Text}
+		parts = append(parts, unknown)
+		if outage.To == nil || !beforeEnd(*outage.To) {
+			return parts
+		}
+		unknown.To = outage.To
+		held.From = *outage.To
+	}
+	return append(parts, &held)
 }
 
 // lanesOf returns the lanes of one kind that have spans after from, sorted by name. Of too many,

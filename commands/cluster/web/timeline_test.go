@@ -46,7 +46,7 @@ func TestTheTimelineShowsEachStateFromItsBeginningToItsEnd(t *testing.T) {
 	want := `leader: ok 1-111 ok 111- bad 150-160
 a: bad 110-120
 links: warn 130-140 warn 131-
-lock web: ok 50-110 bad 110-112 ok 112-
+lock web: ok 50-110 bad 110-112 ok 112-150 warn 150-160 ok 160-
 schedule backup: bad 170-180
 `
 	if got != want {
@@ -68,5 +68,12 @@ func TestManyMembersShareALaneAndTheWorstHaveTheirOwn(t *testing.T) {
 	got := strings.Split(drawn(t, lines...), "\n")
 	if len(got) != lanesEach+2 || got[0] != "m0: off 120-" || got[lanesEach-1] != "z: bad 110-" || !strings.HasPrefix(got[lanesEach], "47 more members:") {
 		t.Errorf("got %.40q", got)
+	}
+}
+
+func TestTheHolderOfALockIsUnknownWithoutAMajority(t *testing.T) {
+	got := drawn(t, "110|lock-acquired|web|on a", "120|health|a|no-quorum", "130|health|a|isolated")
+	if want := "lock web: ok 110-120 warn 120-130 warn 130-\n"; !strings.Contains(got, want) {
+		t.Errorf("got\n%swant the lane %s", got, want)
 	}
 }

@@ -45,3 +45,6 @@ export function progressBar(p) {
 
 // pause returns after so many seconds.
 export const pause = (seconds) => new Promise((resolve) => setTimeout(resolve, seconds * 1000))
+
+// staleNote marks a record that the node has read from its own copy.
+export const staleNote = ({ stale }) => (stale ? el('p', { class: 'warn' }, 'No majority confirms this. It is what this node knows, and may be out of date.') : '')

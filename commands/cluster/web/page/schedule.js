@@ -3,7 +3,7 @@
 import { ask } from './ask.js'
 import { el } from './dom.js'
 import { runWords } from './jobs.js'
-import { commands, facts, head, pause, table } from './parts.js'
+import { commands, facts, head, pause, staleNote, table } from './parts.js'
 import { exitWords, mood } from './tasks.js'
 import { ago, clock, many, span, until } from './words.js'
 
@@ -30,10 +30,13 @@ function page(s) {
   const state = s.overdue ? 'overdue' : s.failing ? 'failing' : s.paused ? 'paused' : ''
   return [
     head(s.name, state, s.overdue || s.failing ? 'bad' : ''),
+    staleNote(s),
     el('pre', { class: 'command', tabindex: 0, 'aria-label': 'Command' }, s.command),
     facts([
       ['when', s.cron ? `${s.cron} (${s.zone})` : `at the event ${s.event}`],
       ['next', s.paused ? 'it is paused' : s.next[0] && `${clock(s.next[0])}, ${until(s.next[0])}`],
+      ['machine silent', s.silent?.join(' ')], ['no machine', s.stranded?.join(' ')],
+      ['last skip', s.last_skipped && `${clock(s.last_skipped)}: ${s.skip_reason}`],
       ['last success', s.succeeded && `${clock(s.succeeded)}, ${ago(s.succeeded)}`],
       ['overdue after', s.overdue_after && span(s.overdue_after)], ['jitter', s.jitter && span(s.jitter)],
       ['overlap', s.overlap], ['catch up', s.cron && `${s.catch_up}${s.within ? `, within ${span(s.within)}` : ''}`],

@@ -3,7 +3,7 @@
 import { ask, follow } from './ask.js'
 import { el, linked, say, set } from './dom.js'
 import { Output } from './output.js'
-import { commands, facts, head, pause, progressBar, progressWords, table } from './parts.js'
+import { commands, facts, head, pause, progressBar, progressWords, staleNote, table } from './parts.js'
 import { exitWords, mood } from './tasks.js'
 import { ago, bytes, clock, span, took } from './words.js'
 
@@ -52,6 +52,7 @@ function summary(task) {
   const first = task.attempts.find((a) => a.started), [whole, element] = task.id.split('.')
   const unreached = task.missing.map((m) => `${m.node} (${m.why})`).join(', ')
   return [
+    staleNote(task),
     el('pre', { class: 'command', tabindex: 0, 'aria-label': 'Command' }, task.command),
     facts({
       schedule: task.schedule && el('a', { href: `#schedule=${task.schedule}` }, task.schedule), 'part of': element && el('a', { href: `#task=${whole}`, class: 'id' }, whole),
@@ -86,7 +87,7 @@ export async function showTask(dialog, id, signal) {
   const look = async () => {
     const mine = ++asked, task = await ask('task', { id, find: elements.box.value, limit: elements.limit })
     if (signal.aborted || mine !== asked) return task
-    const state = JSON.stringify([task.status, task.attempts.length, task.waiting, task.advice])
+    const state = JSON.stringify([task.status, task.attempts.length, task.waiting, task.advice, task.stale])
     if (state !== shown) {
       const next = head(task.schedule ?? task.name, task.status, mood(task.status))
       title.replaceWith(next)
