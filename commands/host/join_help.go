@@ -76,6 +76,9 @@ not inherit the old member's tags. Nor does it inherit the effect of hb drain,
 hb voters promote or hb voters demote. hb prints the commands that restore these
 settings.
 
+Unlike hb forget, --replace does not revoke the token with which the old member
+joined. If that token may be in the wrong hands, use hb token revoke.
+
 If the old machine has only just failed, the cluster may still count it as up.
 Add --timeout to wait until it counts as down.
 

@@ -440,9 +440,15 @@ func runSnapshotRestore(c *call.Call, file *os.File) error {
 	if c.Bool("paused") {
 		s.Ledger.Pause()
 	}
+	tags := planTags(c, s.Ledger)
+	s.Tags = tags.kept
 	done, err := s.Restore(files, now, newRand())
 	if err != nil {
 		return printStack(c, err)
+	}
+	if done.NewMember {
+		tags.kept = done.Tags
+		tags.report(c)
 	}
 	return finishRecovery(c, dir, done.Kept, done.Epoch, done.Index, began, review)
 }

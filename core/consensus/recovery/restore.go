@@ -3,6 +3,7 @@ package recovery
 import (
 	"errors"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -31,6 +32,8 @@ type Snapshot struct {
 	Source io.ReaderAt
 	// Authority sees to it that the node holds the key of the cluster's authority.
 	Authority Authority
+	// Tags are set, as by hb tag, if no member has run in the directory yet.
+	Tags map[string]string
 }
 
 // Lacks describes the records and files that the snapshot should have and does not, or returns "".
@@ -65,6 +68,10 @@ type Restored struct {
 	Epoch core.Epoch
 	Index uint64
 	Node  core.NodeID
+	// NewMember reports that no member has run in the directory, so that it has got Snapshot.Tags.
+	NewMember bool
+	// Tags are all that such a directory now sets. They include those of an earlier restore.
+	Tags map[string]string
 }
 
 // Review lists what a restore at the time now does with tasks and schedules.
@@ -121,6 +128,14 @@ func (s *Snapshot) Restore(files store.FS, now time.Time, r *rand.Rand) (*Restor
 		if id = (&wire.Identity{Format: 1, Node: uint64(node)}); node == 0 {
 			id.Node = mint(r)
 		}
+	}
+	neverStarted := found.Snapshot != nil && len(found.Entries) == 0 // since an earlier restore
+	out.NewMember = len(id.Cluster) == 0 || neverStarted && s.Ledger.Directory().Find(core.NodeID(id.Node)) == nil
+	if out.NewMember {
+		out.Tags = map[string]string{}
+		maps.Copy(out.Tags, id.Tags)
+		maps.Copy(out.Tags, s.Tags)
+		id.Tags = out.Tags
 	}
 	cluster := s.Ledger.Cluster()
 	id.Cluster, id.ClusterName, id.Raft, id.Epoch = cluster[:], s.Ledger.Name(), mint(r), uint64(out.Epoch)
