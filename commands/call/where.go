@@ -6,10 +6,12 @@ import (
 	"strings"
 	"sync"
 
+	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/text/hostlist"
+	"hb/core/text/shellwords"
 )
 
 // WarnOfConditions warns of conditions of --where that select more machines than they seem to.
@@ -32,6 +34,10 @@ func (c *Call) WarnOfConditions(cl *client.Client, where []string) {
 			if err != nil {
 				return
 			}
+			if missed := listingValue(w, conditions, c.selectable(list)); len(missed) > 0 {
+				c.warnOfListedValue(w, missed)
+				continue
+			}
 			why, hint := doubtCondition(w, list)
 			// Only hb exec gets this hint. In other commands, a list in --on could turn one task into one for each machine.
 			runsOnAll := c.Name() == "hb exec" && !c.IsSet("on")
@@ -40,8 +46,64 @@ func (c *Call) WarnOfConditions(cl *client.Client, where []string) {
 			}
 			if why != "" {
 				c.Warn(fmt.Sprintf("--where %s excludes no member, because %s", w, why), hint)
+			} else if !slices.ContainsFunc(MachinesOfPool(list, c.String("pool")), func(m api.Member) bool { return !w.Matches(m.Tags) }) {
+				c.Console().Tipf("hb: --where %s excludes no member, because none has that value", render.Safe(w.String()))
 			}
 		}
+	}
+	if len(conditions) > 0 && hostlist.IsList(c.String("on")) {
+		if list, err := members(); err == nil {
+			c.warnOfNamedButUnmatched(conditions, c.selectable(list))
+		}
+	}
+}
+
+// selectable returns the machines that --pool and --on leave for --where to choose from.
+func (c *Call) selectable(list *api.Members) []api.Member {
+	machines := MachinesOfPool(list, c.String("pool"))
+	if c.String("on") == "" {
+		return machines
+	}
+	ids, _ := SelectListed(c.String("on"), machines) // the request that follows reports an error
+	return slices.DeleteFunc(machines, func(m api.Member) bool { return !slices.Contains(ids, m.ID) })
+}
+
+// listingValue returns the machines that the exclusion w misses only because their tag is a list with its value.
+// It omits those whose whole list another condition excludes.
+func listingValue(w hostlist.Condition, all []hostlist.Condition, machines []api.Member) []api.Member {
+	isSeparator := func(r rune) bool { return strings.ContainsRune(",;:|+ \t", r) }
+	return slices.DeleteFunc(machines, func(m api.Member) bool {
+		excludes := func(other hostlist.Condition) bool {
+			return other.Differs && other.Tag == w.Tag && !other.Matches(m.Tags)
+		}
+		listed := slices.Contains(strings.FieldsFunc(m.Tags[w.Tag], isSeparator), w.Value)
+		return !listed || slices.ContainsFunc(all, excludes)
+	})
+}
+
+// warnOfListedValue warns of the machines that listingValue has found.
+func (c *Call) warnOfListedValue(w hostlist.Condition, missed []api.Member) {
+	var names []string
+	for _, m := range missed {
+		names = append(names, m.Name)
+	}
+	value := missed[0].Tags[w.Tag]
+	c.Warn(fmt.Sprintf("--where %s does not exclude %s, because a tag like %s=%s is one value, and not a list", w, hostlist.Some(names), w.Tag, value),
+		"to exclude that value, too, add "+shellwords.Join("--where", w.Tag+"!="+value))
+}
+
+// warnOfNamedButUnmatched warns of the machines that --on names one by one, and that --where leaves out.
+func (c *Call) warnOfNamedButUnmatched(conditions []hostlist.Condition, machines []api.Member) {
+	named := hostlist.Singles(c.String("on"))
+	var names []string
+	for _, m := range machines {
+		isNamed := slices.Contains(named, m.Name) || slices.Contains(named, m.ID)
+		if isNamed && slices.ContainsFunc(conditions, func(w hostlist.Condition) bool { return !w.Matches(m.Tags) }) {
+			names = append(names, m.Name)
+		}
+	}
+	if len(names) > 0 {
+		c.Warn("--where leaves out "+hostlist.Some(names)+", which --on names", "a machine must match both flags; hb members shows the tags")
 	}
 }
 

@@ -91,8 +91,12 @@ var flagSynonyms = map[string]string{
 	"is-me": "is-self", "is-leader": "is-self", "list-hosts": "dry-run", "noop": "dry-run",
 }
 
+const lockLineHint = "to run a line of shell under the lock: hb lock NAME -- sh -c LINE"
+
 // flagHints has a hint for each flag that users try on one command, where no flag simply replaces it.
 var flagHints = map[string]string{
+	"lock c":            lockLineHint,
+	"lock command":      lockLineHint,
 	"probe from":        "hb probe --mesh NODE... measures the links between other members",
 	"members sort":      "hb top --sort sorts the members; in a script, pass hb members -o plain to sort",
 	"members failed":    "hb members --status dead lists the members that have failed",
@@ -120,6 +124,9 @@ func (a *arranger) unknownCommand(word string, known []*cli.Command) error {
 	if hint := commandHint(full); hint != "" {
 		return fault.WithHint("%s", hint)
 	}
+	if nested := a.subcommandsNamed(word, known); len(nested) > 0 {
+		return fault.WithHint("did you mean %s?", strings.Join(nested, " or "))
+	}
 	if near := core.Nearest(word, names); near != "" {
 		i := slices.IndexFunc(known, func(c *cli.Command) bool { return c.Name == near })
 		if i >= 0 {
@@ -128,6 +135,33 @@ func (a *arranger) unknownCommand(word string, known []*cli.Command) error {
 		return fault.WithHint("did you mean hb %s?", strings.TrimSpace(a.name()+" "+near))
 	}
 	return fault.WithHint("%s lists the commands", strings.TrimSpace("hb help "+a.name()))
+}
+
+// subcommandsNamed returns the full names of the subcommands of some commands that are called word.
+func (a *arranger) subcommandsNamed(word string, parents []*cli.Command) []string {
+	var names []string
+	for _, parent := range parents {
+		for _, sub := range parent.Subcommands {
+			visible := !parent.Hidden && !sub.Hidden
+			if visible && sub.HasName(word) {
+				names = append(names, FullName(append(slices.Clone(a.out.Path), parent, sub)))
+			}
+		}
+	}
+	return names
+}
+
+// nearestFlag is like core.Nearest, but a flag with another first letter must also be near for its own length.
+// Otherwise long words would resemble short flags by their endings alone.
+func nearestFlag(name string, flags []string) string {
+	near := core.Nearest(name, flags)
+	if near == "" || strings.EqualFold(near[:1], name[:1]) {
+		return near
+	}
+	if core.Nearest(near, []string{strings.ToLower(name)}) == "" {
+		return ""
+	}
+	return near
 }
 
 func (a *arranger) unknownFlag(shown string) *core.Fault {
@@ -159,9 +193,12 @@ func (a *arranger) unknownFlag(shown string) *core.Fault {
 		return fault.WithHint("%s", taskFlagHints[name])
 	}
 	if other := flagSynonyms[name]; slices.Contains(candidates, other) {
+		if name == "serial" {
+			other += " 1"
+		}
 		return fault.WithHint("did you mean --%s?", other)
 	}
-	if near := core.Nearest(name, candidates); near != "" && len(shown) > 2 {
+	if near := nearestFlag(name, candidates); near != "" && len(shown) > 2 {
 		return fault.WithHint("did you mean --%s?", near)
 	}
 	if a.name() == "set" && len(a.words) == 1 {

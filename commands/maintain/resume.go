@@ -2,10 +2,12 @@ package maintain
 
 import (
 	"context"
+	"errors"
 
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/call"
+	"hb/core"
 	"hb/core/client"
 )
 
@@ -47,5 +49,12 @@ func runResume(c *call.Call) error {
 		return err
 	}
 	defer done()
-	return cl.Resume(ctx, call.First(c.Words))
+	name := call.First(c.Words)
+	err = cl.Resume(ctx, name)
+	if fault, ok := errors.AsType[*core.Fault](err); ok && fault.Code == core.CodeUnheard {
+		if sc, err := cl.Schedule(ctx, name); err == nil && sc.Name == name {
+			return fault.WithHint("%s is a schedule: hb schedule resume %[1]s", name)
+		}
+	}
+	return err
 }

@@ -96,10 +96,15 @@ func CommandWords(name string, argv, args []string) []string {
 	if len(argv) == 0 {
 		argv = append([]string{name}, args...)
 	}
-	if i := slices.Index(argv, api.ScriptPath); i > 4 && strings.HasPrefix(argv[2], api.ScriptPrefix) {
+	if i := slices.Index(argv, api.ScriptPath); i > 4 && isScriptLauncher(argv[2]) {
 		argv = append([]string{argv[3]}, argv[i+1:]...)
 	}
 	return argv
+}
+
+// isScriptLauncher reports whether shell code starts a script of --script, which is an argument or a sent file.
+func isScriptLauncher(code string) bool {
+	return strings.HasPrefix(code, api.ScriptPrefix) || strings.HasPrefix(code, `exec 3<"$1" && `)
 }
 
 // NamedCommand returns the command line of a task, after the name of its schedule or its own,

@@ -95,6 +95,21 @@ func runCopy(c *call.Call) error {
 	return runJob(c, cl, job, follow.Options{Fold: c.Bool("fold")})
 }
 
+// copyHint returns the command line for arguments without --to. It translates a last argument in scp's form NODE:PATH.
+func copyHint(args []string) string {
+	files := args[:len(args)-1]
+	node, to, remote := strings.Cut(args[len(files)], ":")
+	node = node[strings.LastIndexByte(node, '@')+1:]
+	namesNode := remote && node != "" && !strings.Contains(node, "/")
+	if !namesNode || len(files) == 0 {
+		return "hb copy --to PATH FILE..."
+	}
+	if !filepath.IsAbs(to) {
+		to = "PATH"
+	}
+	return shellwords.Join(append([]string{"hb", "copy", "--on", node, "--to", to}, files...)...)
+}
+
 // copySpec returns the spec of the task that installs the files.
 func copySpec(c *call.Call) (*client.Job, error) {
 	to := c.String("to")
@@ -102,7 +117,7 @@ func copySpec(c *call.Call) (*client.Job, error) {
 	case c.NArg() == 0:
 		return nil, call.Usagef("no files to copy").WithHint("hb copy --to PATH FILE...")
 	case to == "":
-		return nil, call.Usagef("--to is missing: it says where the members store the files").WithHint("hb copy --to PATH FILE...")
+		return nil, call.Usagef("--to is missing: it says where the members store the files").WithHint("%s", copyHint(c.Args().Slice()))
 	case !filepath.IsAbs(to):
 		return nil, call.Usagef("--to %s: must be an absolute path, like /etc/motd", to)
 	}

@@ -31,14 +31,9 @@ user's groups anew for each command. Setuid programs such as sudo work.
 Processes that CMD leaves behind go on running. If hb ends CMD, it spares only
 daemons: processes that have their own session, and no longer descend from CMD.
 
-CMD gets hb's standard input only with --stdin. Without that flag, hb warns if
-the input holds data. If you have typed hb exec or sudo hb exec with a
-redirection or pipe at the prompt of bash or zsh, hb runs nothing and exits 64.
-</dev/null avoids both. A redirection in a function of that shell counts as
-typed, and so does a redirection in a file that an interactive bash sources.
-hb also exits 64 if, at such a prompt, you give input to a zsh script that ends
-in "exec hb exec", or to a "bash -c" command that ends in hb exec. It cannot
-tell any of these from a typed hb exec.
+CMD gets hb's standard input only with --stdin. If the input holds data and that
+flag is missing, hb warns, or refuses with exit code 64. Give --stdin or
+</dev/null.
 
 WHEN IT STARTS
 

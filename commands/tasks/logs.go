@@ -13,6 +13,7 @@ import (
 	"hb/commands/console"
 	"hb/commands/render"
 	"hb/commands/tasks/follow"
+	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
 )
@@ -48,7 +49,9 @@ space; hb-design(7) has the rules.
 If the output of one attempt exceeds 2.5 % of the disk, hb keeps only the
 beginning and the end. hb logs exits 125 if output was cut in this way, or if
 any output of the last attempt is missing. If the machine of an earlier attempt
-is gone, hb logs may omit that attempt's output without a warning.
+is down, hb logs omits that attempt's output, and says so on stderr. It gives no
+such warning if the machine has left the cluster, or if it prints all elements
+of a task.
 
 If a task ran on a worker or has --replicate, its output is also copied to other
 members. You can then read the output while the task's machine is down or gone.
@@ -89,8 +92,8 @@ func runLogs(c *call.Call) error {
 	defer cancel()
 	var run *api.Task // of a schedule or a name
 	resolve := func(ctx context.Context, cl *client.Client, name string, unheard error) (_ *api.Task, err error) {
-		run, err = findByName(ctx, cl, name, unheard)
-		return run, err
+		run, err = findByName(ctx, c, cl, name, unheard)
+		return run, hintAtJournal(ctx, cl, name, err)
 	}
 	o := follow.LogOptions{Follow: c.Bool("follow"), LastAttempt: c.Bool("last-attempt"), Resolve: resolve}
 	if c.IsSet("tail") {
@@ -116,6 +119,18 @@ func runLogs(c *call.Call) error {
 		warnOfRun(c, id, run)
 	}
 	return err
+}
+
+// hintAtJournal points to the journal if err says that a name is no task's, and a member has that name.
+func hintAtJournal(ctx context.Context, cl *client.Client, name string, err error) error {
+	fault, ok := errors.AsType[*core.Fault](err)
+	if !ok || fault.Code != core.CodeUnheard {
+		return err
+	}
+	if members, listErr := cl.Members(ctx); listErr != nil || !call.HasMember(members, name) {
+		return err
+	}
+	return fault.WithHint("%s is a member, and its node logs to the journal: hb exec --on %[1]s -- journalctl -u hb", name)
 }
 
 // warnOfRun says if the output of a schedule's last run may be incomplete.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"hb/commands/call"
+	"hb/commands/console"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
@@ -33,7 +34,7 @@ func resolveName(c *call.Call, word string) (string, error) {
 	}
 	defer done()
 	unknown := core.Faultf(core.CodeUnheard, "there is no task %q", word)
-	task, err := findByName(ctx, cl, word, unknown)
+	task, err := findByName(ctx, c, cl, word, unknown)
 	switch {
 	case err == error(unknown): // the request for the word reports it
 		return word, nil
@@ -78,10 +79,10 @@ func resolveOpenName(c *call.Call, word string) (string, error) {
 }
 
 // findByName returns the task that a name stands for. unheard is the error of looking it up as an ID.
-func findByName(ctx context.Context, cl *client.Client, name string, unheard error) (*api.Task, error) {
+func findByName(ctx context.Context, c *call.Call, cl *client.Client, name string, unheard error) (*api.Task, error) {
 	task, err := lastRun(ctx, cl, name, unheard)
 	if errors.Is(err, client.ErrNotFound) {
-		return lastNamed(ctx, cl, name, err)
+		return lastNamed(ctx, c, cl, name, err)
 	}
 	return task, err
 }
@@ -109,7 +110,7 @@ func lastRun(ctx context.Context, cl *client.Client, name string, unheard error)
 
 // lastNamed returns the last task with a name, or else notFound. A schedule of that name that has
 // made no task yet is not passed over.
-func lastNamed(ctx context.Context, cl *client.Client, name string, notFound error) (*api.Task, error) {
+func lastNamed(ctx context.Context, c *call.Call, cl *client.Client, name string, notFound error) (*api.Task, error) {
 	_, err := cl.Schedule(ctx, name)
 	if isUnanswered(err) {
 		return nil, err
@@ -124,7 +125,26 @@ func lastNamed(ctx context.Context, cl *client.Client, name string, notFound err
 	if err != nil || len(page.Tasks) == 0 {
 		return nil, notFound
 	}
+	warnOfNamesake(ctx, c.Console(), cl, name, &page.Tasks[0])
 	return cl.Task(ctx, page.Tasks[0].ID)
+}
+
+// warnOfNamesake warns if the newest task with a name is another user's, and the caller has one of that name, too.
+func warnOfNamesake(ctx context.Context, c *console.Console, cl *client.Client, name string, newest *api.TaskRow) {
+	if c.Quiet || newest.By == nil {
+		return
+	}
+	caller, err := cl.Caller(ctx)
+	if err != nil || strings.HasPrefix(*newest.By, caller.User+"@") {
+		return
+	}
+	own, err := cl.TaskPage(ctx, client.TaskQuery{Name: name, By: caller.User, Newest: 1})
+	if err != nil || len(own.Tasks) == 0 {
+		return
+	}
+	if id := own.Tasks[0].ID; id != newest.ID {
+		c.Warn(name+" means the newest task of that name, which belongs to "+*newest.By, "for your own, give its ID: "+id)
+	}
 }
 
 // isUnanswered reports whether err means that a lookup got no answer, so the name may still exist.

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/call"
 	"hb/commands/render"
+	"hb/commands/tasks/follow"
 	"hb/commands/tasks/schedule"
 	"hb/commands/tasks/taskopt"
 	"hb/core/api"
@@ -103,7 +105,8 @@ The columns of the list:
     NEXT      when the schedule is due next
     LAST      when it submitted its last task; TASK is the ID of that task
     ENDED     the result of the last task that has ended, with its exit code,
-              and whether the schedule is overdue
+              and whether the schedule is overdue, is failing all the same, or
+              has a run on a silent machine
     FIRED     how often it has submitted a task
     SKIPPED   how often it was due and submitted none`
 
@@ -206,8 +209,25 @@ func runScheduleAdd(c *call.Call) error {
 		warnOfUnrunnableHook(c, s.Client, d.Spec.OnFailure)
 		c.WarnOfConditions(s.Client, d.Spec.Where)
 		warnOfTimeout(c, &d.Spec)
+		warnOfRelativeProgram(c, d.Job)
 		return s.Add(d, cmp.Or(reloadHint(c, call.First(c.Words)), "hb task defined lists them; "+scheduleHint(d.NewSchedule, c.Words)))
 	})(c)
+}
+
+// warnOfRelativeProgram warns if a job names a local file by a path that its runs will not find.
+func warnOfRelativeProgram(c *call.Call, job *client.Job) {
+	argv := job.Spec.Argv
+	program := call.First(argv)
+	relative := strings.Index(program, "/") > 0
+	hasDirectory := job.Spec.Cwd != "" || len(job.Send) > 0
+	if !relative || hasDirectory {
+		return
+	}
+	if _, err := os.Stat("/" + program); err == nil {
+		return
+	}
+	c.Warn("the runs will not find "+program+", because they do not start in this directory",
+		cmp.Or(follow.LocalFileHint(argv), "give an absolute path or --cwd, or send a local script with --script"))
 }
 
 func runScheduleEdit(c *call.Call, s *schedule.Command) error { return s.Edit(c.Words[0]) }

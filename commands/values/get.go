@@ -88,7 +88,7 @@ func runGet(c *call.Call) error {
 		for _, key := range c.Words {
 			switch i := slices.IndexFunc(values.Values, func(v api.Value) bool { return v.Key == key }); {
 			case i < 0:
-				return core.Faultf(core.CodeUnheard, "%s is not set", key).WithHint("run hb get to list all keys")
+				return core.Faultf(core.CodeUnheard, "%s is not set", key).WithHint("%s", unsetHint(key))
 			case values.Values[i].Secret:
 				return secretValue(key)
 			}
@@ -98,6 +98,19 @@ func runGet(c *call.Call) error {
 		}
 		return printValues(c, values)
 	})
+}
+
+// unsetHint returns the hint for a key that is not set. Users of kubectl expect hb get to list other things.
+func unsetHint(key string) string {
+	switch key {
+	case "node", "nodes", "members":
+		return "hb get reads shared values; hb members lists the machines"
+	case "pods", "jobs", "tasks":
+		return "hb get reads shared values; hb tasks lists the tasks"
+	case "cronjobs", "schedules":
+		return "hb get reads shared values; hb schedule lists the schedules"
+	}
+	return "run hb get to list all keys"
 }
 
 func printValues(c *call.Call, values *api.Values) error {
