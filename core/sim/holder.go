@@ -49,7 +49,14 @@ func (l *lockers) newHolder(host int, ask locks.Hold, o hold.Options, then func(
 	return k
 }
 
-func (k *holder) clock() core.Instant { return k.zero + core.Instant(k.all.w.now) }
+func (k *holder) drift() clockDrift { return k.all.w.hosts[k.host].drift }
+
+func (k *holder) clock() core.Instant { return k.zero.Add(k.drift().local(k.all.w.now)) }
+
+// until returns how much time passes in the world until the holder's clock shows an instant.
+func (k *holder) until(t core.Instant) time.Duration {
+	return k.drift().world(t.Sub(k.zero)) - k.all.w.now
+}
 
 func (k *holder) fit() bool {
 	return k.all.w.now >= k.linkUntil && (k.sick == nil || k.sick != k.running[hold.Command])
@@ -64,7 +71,7 @@ func (k *holder) step(ev hold.Event) {
 	}
 	if next := k.machine.Next(); next != core.Never && next != k.tickAt {
 		k.tickAt = next
-		k.all.w.after(next.Sub(k.clock()), func() {
+		k.all.w.after(k.until(next), func() {
 			if k.tickAt == next {
 				k.step(hold.Tick{})
 			}
@@ -106,7 +113,7 @@ func (k *holder) carry(f hold.Effect) {
 		}
 	case hold.SetAddress:
 		k.hasAddress = true
-		l.setAddress(k.host, l.w.now+f.Until.Sub(k.clock()))
+		l.setAddress(k.host, l.w.now+k.until(f.Until))
 		k.later(0, hold.AddressSet{Usable: true})
 	case hold.RemoveAddress:
 		k.hasAddress, l.addresses[k.host] = false, 0
@@ -189,12 +196,12 @@ func (k *holder) kill(role hold.Role) {
 // setDeadline is the watchdog, and the kernel's timer.
 func (k *holder) setDeadline(f hold.Deadline) {
 	k.deadline = f
-	if w := k.all.w; f.Last != 0 && w.now+f.Last.Sub(k.clock()) > k.session.until {
-		w.fail("a holder keeps within its lease", "a client of n%d would work until %v, but its lease ends at %v", k.host+1, w.now+f.Last.Sub(k.clock()), k.session.until)
+	if w := k.all.w; f.Last != 0 && w.now+k.until(f.Last) > k.session.until {
+		w.fail("a holder keeps within its lease", "a client of n%d would work until %v, but its lease ends at %v", k.host+1, w.now+k.until(f.Last), k.session.until)
 	}
 	at := func(when core.Instant, do func()) {
 		if when != 0 {
-			k.all.w.after(max(0, when.Sub(k.clock())), func() {
+			k.all.w.after(max(0, k.until(when)), func() {
 				if k.deadline == f {
 					do()
 				}

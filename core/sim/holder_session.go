@@ -110,7 +110,7 @@ func (s *lockSession) dial() {
 // that no two work: a command may take until the end of its lease to stop.
 func (s *lockSession) promised(v locks.View) {
 	k, w := s.holder, s.holder.all.w
-	until := w.now + v.Until.Sub(w.hosts[k.host].clock())
+	until := w.hosts[k.host].when(v.Until)
 	if until <= w.now {
 		return
 	}

@@ -66,8 +66,9 @@ type host struct {
 	lastTick moment
 	ticks    int // at lastTick
 
-	zero core.Instant  // what the host's clock showed at moment 0
-	wall time.Duration // how far its wall clock is off
+	zero  core.Instant  // what the host's clock showed at moment 0
+	wall  time.Duration // how far its wall clock is off
+	drift clockDrift
 
 	features core.Features // of its program; 0: this program's
 	vault    *vault        // its private keys
@@ -76,6 +77,7 @@ type host struct {
 	offer    *wire.Offer   // what it is configured to run; nil: anything
 
 	hardware hardware
+	memory   hostMemory
 	storage  *storage
 	records  *history.Tasks
 	part     node.Part // in the log, when it was looked at last
@@ -99,7 +101,10 @@ func newHost(w *World, i int) *host {
 }
 
 // clock is the host's time at this moment.
-func (h *host) clock() core.Instant { return h.zero + core.Instant(h.w.now) }
+func (h *host) clock() core.Instant { return h.zero + core.Instant(h.drift.local(h.w.now)) }
+
+// when returns the moment at which the host's clock shows an instant.
+func (h *host) when(t core.Instant) moment { return h.drift.world(t.Sub(h.zero)) }
 
 // unix is its wall clock, in nanoseconds since 1970.
 func (h *host) unix() int64 { return int64(epoch + h.w.now + h.wall) }
@@ -268,7 +273,7 @@ func (h *host) schedule() {
 	if next == core.Never {
 		return
 	}
-	at := max(moment(next-h.zero), h.w.now)
+	at := max(h.when(next), h.w.now)
 	if at >= h.tickAt {
 		return
 	}
@@ -304,6 +309,12 @@ func (h *host) measure() {
 	busy := uint16(h.luck.IntN(300))
 	load := core.Load{Stress: busy, BusyPermille: busy, FreeMemoryMiB: 2048 + uint32(h.luck.IntN(2048))}
 	load.Slots = uint16(h.w.options.Slots)
+	if h.memory.room > 0 {
+		load.FreeMemoryMiB = max(1, uint32(h.memoryAvailable()>>20))
+	}
+	if h.drift != 0 {
+		h.deliver(h.life, h.clockEvent())
+	}
 	h.deliver(h.life, node.Measured{Load: load, Waiting: h.w.cpu.waiting(h)})
 	next := measureEvery
 	if h.w.cpu != nil { // hosts that measured in step would always find each other in the run queue

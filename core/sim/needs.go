@@ -12,7 +12,7 @@ import (
 
 // full is what the hosts of a run have that tasks can need: every other one has two gpus.
 func full(i int) []*wire.Amount {
-	return []*wire.Amount{{Name: "gpu", Amount: uint64(2 - i%2)}, {Name: wire.Memory, Amount: 8 << 20}}
+	return []*wire.Amount{{Name: "gpu", Amount: uint64(2 - i%2)}, {Name: wire.Memory, Amount: hostMemoryMiB << 20}}
 }
 
 // equip has a host say what it has, now or when it starts.

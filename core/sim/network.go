@@ -19,6 +19,7 @@ type network struct {
 	// links[from][to] are the lasting faults of that direction; Heal leaves them.
 	links   [][]Link
 	tunnels map[[3]int]*tunnel // by sender, relay and receiver
+	thin    *thinLink          // or nil
 	// loss is what a host loses beside, of all that it sends and gets.
 	loss    []float64
 	streams map[[2]int]*stream
@@ -99,7 +100,7 @@ func (n *network) beacon(from *host, data []byte) {
 
 func (n *network) packet(from, to *host, packet node.Datagram) {
 	link := n.links[from.i][to.i]
-	delay := n.delay() + link.Delay
+	delay := n.delay() + link.Delay + min(n.thin.enqueue(from, to, len(packet.Data)), longestQueue)
 	lost := n.loses(from, to) || link.NoUDP || link.Small && len(packet.Data) > smallPacket
 	if n.chance(n.is.Reorder) {
 		delay += time.Duration(n.luck.Int64N(int64(20 * time.Millisecond)))

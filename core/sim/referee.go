@@ -39,6 +39,8 @@ type referee struct {
 	resumes   resumeBook
 	// onOutcome, if set, sees what each command of the agreed log has done.
 	onOutcome func(*ledger.Outcome)
+	// onStart, if set, sees each process that starts.
+	onStart func(*child)
 	// onProposal, if set, sees each encoded proposal that a node sends to another.
 	onProposal func(from *host, proposal []byte)
 
@@ -199,6 +201,9 @@ func (r *referee) executed(k *child) {
 	r.order.execute(k)
 	if k.alive {
 		r.check("nothing is taken beyond what there is", r.shares.execute(k))
+	}
+	if r.onStart != nil {
+		r.onStart(k)
 	}
 	r.settle()
 }

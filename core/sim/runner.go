@@ -171,6 +171,10 @@ func (c *children) order(e node.RunnerOrder) {
 	switch o := e.Body.(type) {
 	case *wire.ToRunner_Adopt:
 		c.adopt(e)
+		c.h.measureMemory(new(wire.MemoryQuery)) // tells the node that it can ask
+		return
+	case *wire.ToRunner_Measure:
+		c.h.measureMemory(o.Measure)
 		return
 	case *wire.ToRunner_Read:
 		if s == nil || s.closed {
@@ -311,7 +315,7 @@ func (r *runner) schedule() {
 	if next == core.Never {
 		return
 	}
-	at := max(moment(next-h.zero), h.w.now)
+	at := max(h.when(next), h.w.now)
 	if at >= r.tickAt {
 		return
 	}

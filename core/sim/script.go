@@ -188,7 +188,7 @@ func (h *host) powerOn() {
 		return
 	}
 	h.powered = true
-	h.zero = core.Instant(20*time.Second) - core.Instant(h.w.now)
+	h.zero = core.Instant(20*time.Second) - core.Instant(h.drift.local(h.w.now))
 	h.children.newBoot()
 }
 

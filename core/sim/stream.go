@@ -41,6 +41,9 @@ type stream struct {
 	used        moment // when the last frame was sent there
 	spoken      moment // when one has arrived there
 	stalled     moment // since when nothing passes; never: it does
+
+	via     *host // the member through which a worker tunnels, or nil
+	viaLife int
 }
 
 // lane is one direction of a stream. Back go answers, and what is for a host that cannot be dialled.
@@ -95,6 +98,9 @@ func (n *network) frame(from *host, e node.SendFrame, whom core.NodeID) {
 			return
 		}
 	}
+	if s.stalled != never && n.w.now-s.stalled >= detourAfter {
+		s = n.detour(s)
+	}
 	if s.used = n.w.now; !diverted {
 		n.put(s, &s.there, next)
 	}
@@ -113,6 +119,7 @@ func (n *network) dial(from, to *host, stranger bool) *stream {
 		if n.streams[[2]int{from.i, to.i}] == s && !s.made && (n.roundTrip(from, to) == 0 || n.roundTrip(from, to) > callAfter || !n.connects(from, to)) {
 			n.isBehind(s, 0)
 			n.call(from, to.addr, s.there.frames)
+			n.detour(s)
 		}
 	})
 	return s
@@ -221,7 +228,7 @@ func (n *network) put(s *stream, l *lane, next parcel) {
 	l.frames = append(l.frames, next)
 	if !l.moving {
 		l.moving = true
-		n.w.after(n.delay()+far, func() { n.arrive(s, l) })
+		n.w.after(n.delay()+far+n.thin.frameDelay(s, l), func() { n.arrive(s, l) })
 	}
 }
 
@@ -243,7 +250,8 @@ func (n *network) arrive(s *stream, l *lane) {
 	l.frames = l.frames[1:]
 	if l.moving = len(l.frames) > 0; l.moving {
 		// The rest follows closely; what was sent together arrives together.
-		n.w.after(max(time.Duration(n.luck.Int64N(int64(20*time.Microsecond))), l.frames[0].due-n.w.now), func() { n.arrive(s, l) })
+		gap := time.Duration(n.luck.Int64N(int64(20*time.Microsecond))) + n.thin.frameDelay(s, l)
+		n.w.after(max(gap, l.frames[0].due-n.w.now), func() { n.arrive(s, l) })
 	}
 	if l == &s.there {
 		s.spoken = n.w.now
@@ -265,12 +273,12 @@ func (n *network) moves(s *stream, l *lane) bool {
 	if !s.accepted && s.to.up() && s.to.identity() == s.ids[1] {
 		s.life[1] = s.to.life // a repeated SYN reaches the process that listens by then
 	}
-	if !s.accepted && !lost && n.connects(s.from, s.to) && s.to.up() && s.to.life == s.life[1] {
+	if !s.accepted && !lost && n.carries(s) && s.to.up() && s.to.life == s.life[1] {
 		s.accepted = true
 		s.from.later(0, node.Dialled{To: s.to.addr})
 	}
 	switch {
-	case !lost && n.connects(s.from, s.to) && !n.tooLarge(s, l):
+	case !lost && n.carries(s) && !n.tooLarge(s, l):
 		if s.to.up() && s.to.life == s.life[1] {
 			if !s.made {
 				n.w.cpu.charge(s.from, costHandshake)
