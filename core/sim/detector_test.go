@@ -97,3 +97,25 @@ func TestACentreThatNobodyCanReplaceIsUnreachableAndNeverDead(t *testing.T) {
 	w.Restart(leader)
 	believed(t, w, leader, core.Alive, 20*time.Second)
 }
+
+// A node that starts hears a deaf member, and learns of its death only from the table of another.
+// That table may name the node itself as the accuser.
+func TestADeafMemberIsDeadForNodesThatRestart(t *testing.T) {
+	const deaf = 1
+	for seed := range uint64(4) {
+		w := New(Options{Seed: seed + 1, Nodes: 3, Voters: 1})
+		t.Cleanup(w.Close)
+		w.Start(3)
+		reach(t, w, 10*time.Second, node.Condition{Kind: "members", N: 3})
+		pass(t, w, 2*time.Second)
+		w.Cut(0, deaf)
+		w.Cut(2, deaf)
+		believed(t, w, deaf, core.Dead, longestDoubt)
+		for _, host := range []int{0, 2} {
+			w.Kill(host)
+			w.Restart(host)
+			pass(t, w, time.Second)
+			believed(t, w, deaf, core.Dead, longestDoubt)
+		}
+	}
+}

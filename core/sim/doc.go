@@ -52,7 +52,11 @@
 //
 // [Hunt] is another kind of run. It aims series of overlapping faults at the machines that have a
 // role, on cues such as an election or a thaw. Its network keeps frames beyond their connections
-// (stragglers.go), and an oracle fails it if a healthy machine is harmed (oracle.go).
+// (stragglers.go). Some faults repeat for minutes, and some last until the cluster has done all that it can.
+// Each seed draws what its users do (hunt_clients.go), and how good its links, disks, processors and
+// clocks are (hunt_conditions.go). An oracle fails the hunt if a machine is harmed without one of the
+// manual's excuses (oracle_excuses.go), or if the cluster waits for longer than the manual allows
+// (progress_duties.go). On slow or lossy equipment, only safety and the end of all work are demanded.
 //
 // A scenario of one's own is a few lines of script.go:
 //
@@ -103,6 +107,6 @@
 // # Limits
 //
 // A Step takes no virtual time unless Options.Cores is set; then the hosts share a
-// processor, and pay for each step, packet and handshake (cpu.go). Clocks jump but do
-// not drift.
+// processor, and pay for each step, packet and handshake (cpu.go). Only the hunt
+// draws clocks that drift (drift.go), and memory that other programs use (memory.go).
 package sim

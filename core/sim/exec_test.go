@@ -325,3 +325,20 @@ func TestExecEndsWhenItsMemberIsForgotten(t *testing.T) {
 	p.pass(10 * time.Second)
 	p.wantStatus(id, ledger.Failed)
 }
+
+func TestExecOutlastsAFreezeOfItsNodeRightAfterItsStart(t *testing.T) {
+	w := startVoters(t, 1, 1)
+	leader := w.Leader()
+	var started *child
+	w.referee.onStart = func(k *child) {
+		if k.host == leader {
+			started = k
+			w.Pause(leader, 25*time.Second)
+		}
+	}
+	w.insist(leader, tasks.Submit{Task: w.mintTask(), Spec: execSpec("40s"), Admin: true})
+	pass(t, w, time.Minute)
+	if got := w.Task(started.Task); got.Status != ledger.Succeeded {
+		t.Errorf("the element is %s (%s), want it to succeed", got.Status, got.Reason)
+	}
+}

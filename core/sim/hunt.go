@@ -1,14 +1,15 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
 
+	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/ledger/locktable"
 	"hb/core/node"
 	"hb/core/node/status"
@@ -16,18 +17,19 @@ import (
 )
 
 // huntTime is for how long a hunt begins new series of faults.
-const huntTime = 80 * time.Second
+const huntTime = 50 * time.Second
 
 // A hunt aims series of quick, overlapping faults at the machines that matter at the moment. Its
-// faults are in hunt_faults.go and hunt_style.go, its clients in hunt_clients.go, and its judge of harm
-// in oracle.go.
+// faults are in hunt_faults.go and hunt_style.go, its clients in hunt_clients.go, and its judges in
+// oracle.go and progress.go.
 type hunt struct {
-	w       *World
-	luck    *rand.Rand
-	style   huntStyle
-	faults  *faultSet
-	oracle  *oracle
-	clients *huntClients
+	w        *World
+	luck     *rand.Rand
+	style    huntStyle
+	faults   *faultSet
+	oracle   *oracle
+	clients  *huntClients
+	progress *progress
 
 	leader, formerLeader int
 	last                 blow // the latest fault
@@ -35,17 +37,20 @@ type hunt struct {
 }
 
 // Hunt plays the aimed faults of a seed; of the other options it takes only Trace. The error is a
-// *Violation if an invariant breaks, or if a healthy machine is harmed.
-func Hunt(o Options) error {
+// *Violation if an invariant breaks, if a healthy machine is harmed, or if the cluster waits for too long.
+func Hunt(o Options) (Excuses, error) {
 	luck := chance(o.Seed, "hunt")
 	size := oneOf(luck, [][2]int{{3, 3}, {3, 3}, {3, 3}, {4, 3}, {5, 3}, {5, 5}, {3, 1}, {2, 1}})
-	workers := oneOf(luck, []int{0, 0, 0, 1})
+	workers := oneOf(luck, []int{0, 0, 0, 1, 2})
+	conditions := drawConditions(luck)
 	queue := oneOf(luck, []time.Duration{0, 2 * time.Second})
 	w := New(Options{
 		Seed: o.Seed, Nodes: size[0] + workers, Voters: size[1], Workers: workers, Sealed: workers > 0,
-		Slots: 8, Net: Network{Stragglers: true, BulkQueue: queue}, Trace: o.Trace,
+		Slots: 8, Cores: conditions.Cores, Trace: o.Trace,
+		Net: Network{Stragglers: true, BulkQueue: queue, Loss: conditions.Loss, Jitter: conditions.Jitter},
 	})
 	defer w.Close()
+	conditions.equip(w, luck)
 	w.Start(len(w.hosts))
 	for i := range size[0] {
 		w.insist(i, status.Await{Conditions: []node.Condition{
@@ -53,21 +58,33 @@ func Hunt(o Options) error {
 		}})
 	}
 	h := &hunt{w: w, luck: luck, style: drawStyle(luck), faults: &faultSet{w: w}}
-	h.oracle = startOracle(w, h.faults)
+	h.oracle = startOracle(w, h.faults, conditions.areIdeal())
 	h.clients = startHuntClients(w, h.oracle)
+	h.progress = startProgress(h.oracle, h.clients)
+	w.referee.onStart = h.clients.checkStart
 	w.referee.onOutcome = h.applied
 	w.referee.onProposal = h.forwarded
 	h.wait(3 * time.Second)
-	for w.broken == nil && w.now < huntTime {
-		h.playSeries()
-	}
+	h.play()
 	h.checkRecovery()
 	if v := w.broken; v != nil {
-		story := h.faults.story[max(0, len(h.faults.story)-12):]
-		v.Detail += fmt.Sprintf("\n%d members, %d voters, %d workers:\n%s", size[0], size[1], workers, strings.Join(story, "\n"))
+		story := h.faults.story[max(0, len(h.faults.story)-20):]
+		v.Detail += fmt.Sprintf("\n%d members, %d voters, %d workers, %+v:\n%s", size[0], size[1], workers, conditions, strings.Join(story, "\n"))
+		v.Detail += describeNamedTasks(w, v.Detail)
 		v.Replay = fmt.Sprintf("go test ./core/sim -run TestHunt -seed %d -trace", o.Seed)
 	}
-	return w.Err()
+	return h.oracle.excuses, w.Err()
+}
+
+// describeNamedTasks returns a line for each open task whose ID occurs in a text.
+func describeNamedTasks(w *World, text string) (lines string) {
+	for _, t := range w.referee.ledger.OpenTasks() {
+		if id := core.TaskID(t.Id).String(); strings.Contains(text, id) {
+			lines += fmt.Sprintf("\ntask %s is %s (%s), needs %v, and was last on n%d: %s",
+				id, t.Status, t.Reason, t.Spec.Need, w.hostOfNode(lastAttempt(t).GetNode())+1, clip(lastAttempt(t).String()))
+		}
+	}
+	return lines
 }
 
 // oneOf returns a random element of a list.
@@ -76,7 +93,7 @@ func oneOf[T any](luck *rand.Rand, list []T) T { return list[luck.IntN(len(list)
 // members returns how many hosts are no workers. They are the first.
 func (w *World) members() int { return len(w.hosts) - w.options.Workers }
 
-// applied counts the verdicts in the log, and shows each outcome to the oracle.
+// applied counts the verdicts in the log, and shows each outcome to the oracle and the clients.
 func (h *hunt) applied(o *ledger.Outcome) {
 	if o.Command.GetReleaseLock().GetLost() {
 		h.expiries++
@@ -85,6 +102,7 @@ func (h *hunt) applied(o *ledger.Outcome) {
 		h.downs++
 	}
 	h.oracle.applied(o)
+	h.clients.applied(o)
 }
 
 // forwarded fails the run if a former leader sends one of its verdicts to the next. That does harm
@@ -112,6 +130,58 @@ func (h *hunt) waitFor(holds func() bool, limit time.Duration) {
 
 func (h *hunt) wait(d time.Duration) { h.waitFor(func() bool { return false }, d) }
 
+// play plays series of faults. At some point between them come the long faults of the style.
+func (h *hunt) play() {
+	h.playUntil(time.Duration(h.luck.Int64N(int64(huntTime))))
+	if h.style.lasting {
+		kinds := []blowKind{blowFreeze, blowKill, blowPower, blowPower, blowStop, blowUnplug, blowUnplug, blowDeaf, blowMute, blowNoTCP, blowLinkCut, blowLinkTCP}
+		b := h.draw(kinds)
+		if last := len(h.w.hosts) - 1; last != b.host && h.luck.IntN(3) == 0 { // a worker, if there is one
+			b.peer = b.host
+			b.host = last
+		}
+		if slices.Equal(h.oracle.voters, []int{b.host}) { // nothing could be demanded without the only voter
+			b.host, b.peer = b.peer, b.host
+		}
+		h.faults.begin(b, forever)
+		h.awaitCue(time.Duration(h.luck.Int64N(int64(deadAfterSilence))) >> h.luck.IntN(3))
+	}
+	if h.style.repeating {
+		h.playRepeats()
+	}
+	h.playUntil(huntTime)
+}
+
+func (h *hunt) playUntil(end moment) {
+	for h.w.broken == nil && h.w.now < end {
+		h.playSeries()
+	}
+}
+
+// playRepeats repeats one fault at a steady rate, as a bad cable or a stalling hypervisor does. It
+// strikes one machine, or whichever leads. It goes on for longer while the cluster has a duty open.
+func (h *hunt) playRepeats() {
+	w := h.w
+	b := h.draw([]blowKind{blowFreeze, blowUnplug, oneOf(h.luck, h.style.kinds)})
+	followsLeader := h.luck.IntN(2) == 0
+	length := time.Second + time.Duration(h.luck.Int64N(int64(4*time.Second)))
+	pause := settleTime + time.Duration(h.luck.Int64N(int64(oneOf(h.luck, []time.Duration{3 * time.Second, 3 * time.Second, 25 * time.Second}))))
+	began := w.now
+	least := oneOf(h.luck, []time.Duration{30 * time.Second, 30 * time.Second, 2 * time.Minute})
+	for w.broken == nil && w.now-began < 4*time.Minute {
+		mayStop := b.kind.endsNode() || h.progress.unfinished() == "" // a crash loop suspends the bounds
+		if w.now-began > least && mayStop {
+			return
+		}
+		if followsLeader && h.leader != b.host {
+			b.peer = b.host
+			b.host = h.leader
+		}
+		h.faults.begin(b, length)
+		h.wait(length + pause)
+	}
+}
+
 // playSeries strikes a few times, each at a cue. It then waits for the faults to end, and mostly
 // for the recovery, because the oracle demands the most of a cluster that has had a rest.
 func (h *hunt) playSeries() {
@@ -120,7 +190,7 @@ func (h *hunt) playSeries() {
 		h.awaitCue(length)
 		length = h.strike()
 	}
-	h.waitFor(h.faults.none, time.Minute)
+	h.waitFor(h.faults.haveHealed, time.Minute)
 	h.wait(oneOf(h.luck, []time.Duration{time.Second, 5 * time.Second, 5 * time.Second, 7 * time.Second, 15 * time.Second}))
 }
 
@@ -182,48 +252,85 @@ func (w *World) hostOfNode(id uint64) int {
 	return slices.IndexFunc(w.hosts, func(h *host) bool { return uint64(w.referee.who[h.i]) == id })
 }
 
-// strike begins one fault, and returns its length.
-func (h *hunt) strike() time.Duration {
-	b := blow{kind: oneOf(h.luck, h.style.kinds), host: h.aim(), peer: h.aim()}
-	if h.luck.Float64() < h.style.relapse && len(h.faults.all) > 0 {
-		b = h.last
-	}
+// draw returns an aimed fault of one of these kinds.
+func (h *hunt) draw(kinds []blowKind) blow {
+	b := blow{kind: oneOf(h.luck, kinds), host: h.aim(), peer: h.aim()}
 	if b.peer == b.host {
 		b.peer = (b.host + 1 + h.luck.IntN(len(h.w.hosts)-1)) % len(h.w.hosts)
 	}
+	return b
+}
+
+// strike begins one fault, and returns its length.
+func (h *hunt) strike() time.Duration {
+	b := h.draw(h.style.kinds)
+	if h.luck.Float64() < h.style.relapse && h.last != (blow{}) {
+		b = h.last
+	}
 	h.last = b
+	length := h.style.drawLength(h.luck)
 	if h.style.busyVictims && b.host < h.w.members() {
 		h.clients.burst(b.host)
 		h.wait(time.Duration(h.luck.Int64N(int64(20 * time.Millisecond))))
+		victim := b.host
+		h.w.after(length+time.Millisecond, func() { h.clients.requestEach(victim) })
 	}
-	length := h.style.drawLength(h.luck)
+	if h.style.spreading && length < core.Lease/2 && !b.kind.strikesLink() {
+		h.spread(b, length)
+		return length
+	}
 	if !b.kind.canStrikeAll() || h.luck.IntN(5) > 0 {
 		h.faults.begin(b, length)
 		return length
 	}
-	// A switch or a rack fails, and its machines return one after another.
+	// A switch or a rack fails, or all machines are shut down. They return one after another.
 	for b.host = range h.w.hosts {
 		h.faults.begin(b, length+time.Duration(h.luck.Int64N(int64(returnAllowance))))
 	}
 	return length
 }
 
-// checkRecovery checks that all machines come up and all tasks end once the faults are over.
+// spread passes a fault from one machine to the next, as the rollout of an update or a bad setting does.
+func (h *hunt) spread(b blow, length time.Duration) {
+	h.faults.begin(b, length)
+	for range h.w.hosts[1:] {
+		h.wait(time.Duration(float64(length) * (0.7 + 0.4*h.luck.Float64())))
+		b.host = (b.host + 1) % len(h.w.hosts)
+		h.faults.begin(b, length)
+	}
+}
+
+// checkRecovery checks that the cluster does its duties in spite of the faults that do not heal. It then
+// repairs those, and checks that the rest of the work ends, too.
 func (h *hunt) checkRecovery() {
 	w := h.w
 	h.clients.closed = true
-	problem := func() string {
-		for _, m := range w.referee.ledger.Directory().All() {
-			if m.State != directory.Up {
-				return fmt.Sprintf("%s is %s (%s)", m.Row.Name, m.State, m.Reason)
-			}
+	h.finish("work ends while a fault lasts", func() string {
+		if w.now-h.oracle.majority > oracleInterval {
+			return ""
 		}
-		return h.clients.unfinished()
-	}
-	for end := w.now + 3*patience; w.broken == nil && problem() != ""; h.wait(time.Second) {
-		if w.now > end {
-			w.fail("the cluster recovers", "%s", problem())
-		}
-	}
+		return h.progress.unfinished()
+	})
+	h.faults.repairAll()
+	h.finish("the cluster recovers", func() string { return cmp.Or(h.clients.unfinished(), h.progress.unfinished()) })
+	h.clients.checkAnswers()
 	w.referee.check("the ledger is sound", ledger.Check(w.referee.ledger))
+}
+
+// finish resumes drained machines, cancels the endless tasks, and waits until problem returns "".
+func (h *hunt) finish(invariant string, problem func() string) {
+	w := h.w
+	end := w.now + 3*patience
+	for w.broken == nil {
+		h.clients.resume(h.leader)
+		h.clients.cancelEndless(h.leader)
+		h.wait(time.Second)
+		left := problem()
+		if left == "" {
+			return
+		}
+		if w.now > end+h.progress.longestLossPause() {
+			w.fail(invariant, "%s", left)
+		}
+	}
 }

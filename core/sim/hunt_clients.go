@@ -17,8 +17,8 @@ import (
 	"hb/core/wire"
 )
 
-// huntClients are the users of a cluster during a hunt. Unlike a crowd they cancel and drain nothing,
-// so only a fault can explain the end of a task or of a lease.
+// huntClients are the users of a cluster during a hunt. Unlike a crowd they have no mishaps of their own,
+// so only a fault or a command in the log can explain the end of a task or of a lease.
 type huntClients struct {
 	w       *World
 	luck    *rand.Rand
@@ -26,9 +26,22 @@ type huntClients struct {
 	lockers *lockers
 	closed  bool // nothing new is begun
 
-	tasks      []huntTask // acknowledged
-	readers    int        // that have not finished
-	lastReader int        // the host of the latest
+	requests []func(host int)   // the kinds that this hunt makes
+	options  []func(*wire.Spec) // of which each task gets one
+	taskTime time.Duration      // the mean
+
+	jobs       *huntJobs
+	register   *register
+	services   []huntService
+	views      []status.MembersView // the latest, by host
+	running    []*child             // the processes that may be alive
+	calls      []*Call              // the reads and writes that may be open
+	refused    []core.TaskID        // of which nothing was written
+	drainedAt  map[int]uint64       // the index of the last drain, by host
+	emptiedAt  map[int]uint64       // the end of the log when the last finished drain began, by host
+	tasks      []huntTask           // acknowledged
+	readers    int                  // that have not finished
+	lastReader int                  // the host of the latest
 }
 
 // A huntTask is a task whose output is known.
@@ -38,30 +51,39 @@ type huntTask struct {
 	submitted moment
 }
 
-// startHuntClients starts a schedule, a service with a standby for each member, and the clients.
+// startHuntClients starts the schedules, the services, and the clients.
+// Like the faults, the requests are a random subset of all kinds.
 func startHuntClients(w *World, o *oracle) *huntClients {
 	c := &huntClients{w: w, luck: w.chance("clients"), oracle: o, lockers: newLockers(w)}
 	c.lockers.onLoss = o.judgeExpiry
-	w.insist(0, tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_SetSchedule{SetSchedule: &wire.SetSchedule{Schedule: &wire.Schedule{
-		Name: "tick", Cron: "@every 10s", Overlap: ledger.OverlapAllow, CatchUp: ledger.CatchUpAll,
-		Spec: &wire.Spec{Name: "tick", Argv: []string{Work, "2s"}},
-	}}}}})
-	doublings := oneOf(c.luck, [][]int{{0}, {0, 0, 1, 2}})
-	for host := range w.members() {
-		lease := leasePerFault << oneOf(c.luck, doublings)
-		ask := locks.Hold{Name: fmt.Sprint("service-", host+1), Wait: true, Lease: lease}
-		c.serve(host, ask)
-		w.after(time.Second, func() { c.serve((host+1)%w.members(), ask) })
+	c.register = &register{w: w, writes: map[string]*registerWrite{}}
+	c.drainedAt = map[int]uint64{}
+	c.emptiedAt = map[int]uint64{}
+	c.jobs = startJobs(w, c.luck)
+	requests := []func(int){
+		c.submit, c.submit, c.submit, c.submitEndless, c.submitEndless, c.submitFailing, c.submitBatch,
+		c.setValue, c.setValue, c.getValue, c.query, c.note, c.lock, c.exec, c.roll, c.drain,
+	}
+	c.requests = append(someOf(c.luck, requests, 1+c.luck.IntN(7)), c.submit)
+	c.options = someOf(c.luck, []func(*wire.Spec){
+		func(*wire.Spec) {},
+		func(s *wire.Spec) { s.Once = true },
+		func(s *wire.Spec) { s.Exclusive = fmt.Sprint("key-", c.luck.IntN(4)) },
+		func(s *wire.Spec) { s.AtMost = []*wire.Amount{{Name: "licence", Amount: 2}} },
+		func(s *wire.Spec) { s.On = w.hosts[c.anyMember()].name },
+		func(s *wire.Spec) {
+			s.Need = []*wire.Amount{{Name: wire.Memory, Amount: (1 + c.luck.Uint64N(4)) << 20}}
+		},
+	}, 1+c.luck.IntN(4))
+	c.taskTime = oneOf(c.luck, []time.Duration{time.Second, 4 * time.Second, 12 * time.Second})
+	c.startServices()
+	c.views = make([]status.MembersView, w.members())
+	for host := range c.views {
+		c.watchMembers(host)
 	}
 	// An idle cluster notices faults in other ways than a busy one.
 	c.act(oneOf(c.luck, []time.Duration{300 * time.Millisecond, time.Second, 5 * time.Second}))
 	return c
-}
-
-// serve runs a service on a host, and again whenever its hb lock has ended.
-func (c *huntClients) serve(host int, ask locks.Hold) {
-	o := hold.Options{Command: "service", Lease: ask.Lease, Wait: true, Service: true}
-	c.lockers.newHolder(host, ask, o, func() { c.w.after(time.Second, func() { c.serve(host, ask) }) })
 }
 
 // act sends requests to random members until the clients are closed. The mean time between two is pause.
@@ -71,7 +93,7 @@ func (c *huntClients) act(pause time.Duration) {
 	}
 	w := c.w
 	w.after(c.lockers.about(pause), func() { c.act(pause) })
-	c.request(c.luck.IntN(w.members()))
+	c.request(c.anyMember())
 }
 
 // burst gives a member many open requests at once, including reads of the latest tasks' output.
@@ -86,21 +108,63 @@ func (c *huntClients) burst(host int) {
 	}
 }
 
-// request makes one random request to a member. The referee judges the answer.
-func (c *huntClients) request(host int) {
-	w := c.w
-	switch dice := c.luck.IntN(8); {
-	case dice == 0:
-		w.Ask(host, status.GetLeader{})
-	case dice == 1:
-		w.Ask(host, node.AppendNote{Text: fmt.Append(nil, "at ", w.now)})
-	case dice == 2:
-		c.lockers.newHolder(host, locks.Hold{Name: "job"}, hold.Options{Command: "job"}, func() {})
-	case dice == 3 && len(c.tasks) > 0:
-		w.Ask(host, tasks.Get{Task: c.tasks[len(c.tasks)-1].id})
-	default:
-		c.submit(host)
+func (c *huntClients) anyMember() int { return c.luck.IntN(c.w.members()) }
+
+// request makes one random request to a member.
+func (c *huntClients) request(host int) { oneOf(c.luck, c.requests)(host) }
+
+// requestEach makes a request of each kind to a member.
+func (c *huntClients) requestEach(host int) {
+	for _, request := range c.requests {
+		request(host)
 	}
+}
+
+// ask makes a read or a write, which a healthy member must serve.
+func (c *huntClients) ask(host int, q node.Request, then func(*Call)) {
+	call := c.w.ask(c.w.hosts[host], q, func(call *Call) {
+		c.oracle.judgeAnswer(call)
+		then(call)
+	})
+	c.calls = append(c.calls, call)
+}
+
+// query asks for the leader and for the latest task. The referee judges the answers.
+func (c *huntClients) query(host int) {
+	c.ask(host, status.GetLeader{}, func(*Call) {})
+	if len(c.tasks) > 0 {
+		c.ask(host, tasks.Get{Task: c.tasks[len(c.tasks)-1].id}, func(*Call) {})
+	}
+}
+
+func (c *huntClients) note(host int) {
+	c.ask(host, node.AppendNote{Text: fmt.Append(nil, "at ", c.w.now)}, func(*Call) {})
+}
+
+func (c *huntClients) lock(host int) {
+	c.lockers.newHolder(host, locks.Hold{Name: "job"}, hold.Options{Command: "job"}, func() {})
+}
+
+// hasOpen reports whether at least n open tasks match. Clients then wait, so that no backlog outlasts the hunt.
+func (c *huntClients) hasOpen(matches func(*wire.Spec) bool, n int) bool {
+	for _, t := range c.w.referee.ledger.OpenTasks() {
+		if len(t.Parent) == 0 && matches(t.Spec) {
+			n--
+		}
+	}
+	return n <= 0
+}
+
+// submitSpec submits a task, and calls then if it is acknowledged.
+func (c *huntClients) submitSpec(host int, id core.TaskID, spec *wire.Spec, then func(*Call)) {
+	c.ask(host, tasks.Submit{Task: id, Spec: spec, Admin: spec.Admin}, func(call *Call) {
+		if saysNothingWritten(call.Fault()) {
+			c.refused = append(c.refused, id)
+		}
+		if _, ok := call.Answer().(tasks.Submitted); ok {
+			then(call)
+		}
+	})
 }
 
 // submit runs a task that prints its own ID, and has its output read.
@@ -108,24 +172,37 @@ func (c *huntClients) submit(host int) {
 	w := c.w
 	id := w.mintTask()
 	text := strings.Repeat(id.String(), oneOf(c.luck, []int{1, 200})) // a long one takes a side stream
-	runs := min(c.lockers.about(5*time.Second), 20*time.Second)
+	runs := min(c.lockers.about(c.taskTime), 3*c.taskTime)
 	spec := &wire.Spec{Name: "job", Argv: []string{Work, runs.String(), "out=" + text, "err=" + id.String()}}
-	switch c.luck.IntN(5) {
-	case 0:
-		spec.Once = true
-	case 1:
-		spec.Exclusive = fmt.Sprint("key-", c.luck.IntN(4))
-	}
-	if w.options.Workers > 0 && c.luck.IntN(3) == 0 {
+	oneOf(c.luck, c.options)(spec)
+	machines := w.members()
+	if w.options.Workers > 0 && spec.On == "" && c.luck.IntN(3) == 0 {
 		spec.Pool = honestPool
+		machines = w.options.Workers
 	}
-	w.ask(w.hosts[host], tasks.Submit{Task: id, Spec: spec}, func(call *Call) {
-		if _, ok := call.Answer().(tasks.Submitted); ok {
-			task := huntTask{id, []string{text, id.String()}, call.asked}
-			c.tasks = append(c.tasks, task)
-			c.readers++
-			c.read(c.luck.IntN(w.members()), task)
-		}
+	competes := func(s *wire.Spec) bool { return s.Pool == spec.Pool && len(s.Need) == len(spec.Need) }
+	most := machines * w.options.Slots
+	switch {
+	case spec.Exclusive != "":
+		competes = func(s *wire.Spec) bool { return s.Exclusive == spec.Exclusive }
+		most = 2
+	case spec.AtMost != nil:
+		competes = func(s *wire.Spec) bool { return s.AtMost != nil }
+		most = 4
+	case spec.On != "":
+		competes = func(s *wire.Spec) bool { return s.On == spec.On }
+		most = w.options.Slots
+	case spec.Need != nil:
+		most = 2 * machines
+	}
+	if c.hasOpen(competes, most) {
+		return
+	}
+	c.submitSpec(host, id, spec, func(call *Call) {
+		task := huntTask{id, []string{text, id.String()}, call.asked}
+		c.tasks = append(c.tasks, task)
+		c.readers++
+		c.read(c.anyMember(), task)
 	})
 }
 
@@ -152,7 +229,8 @@ func (c *huntClients) read(host int, task huntTask) {
 		// A power cut can take a spool. Package control notices that, by the count in the record.
 		lostSpool := func(b blow) bool { return b.kind == blowPower && b.host == w.hostOfNode(last.GetNode()) }
 		told := cut[n] || t.Status != ledger.Succeeded || slices.ContainsFunc(faults, lostSpool)
-		if (len(faults) == 0 || !told) && !slices.Equal(got[n], want) {
+		undisturbed := len(faults) == 0 && c.oracle.ideal
+		if (undisturbed || !told) && !slices.Equal(got[n], want) {
 			w.fail(invariant, "n%d has got only %.30q of task %s", host+1, got[n], id)
 		}
 	})
@@ -174,13 +252,29 @@ func (c *huntClients) read(host int, task huntTask) {
 
 // unfinished describes some work that has not ended, or returns "".
 func (c *huntClients) unfinished() string {
-	for _, task := range c.tasks {
-		if t := c.w.Task(task.id); !ledger.IsFinal(t.GetStatus()) {
-			return fmt.Sprintf("task %s is %q: %s", task.id, t.GetStatus(), t.GetReason())
+	for _, t := range c.w.referee.ledger.OpenTasks() {
+		isRecentRun := t.Schedule != "" && epoch+c.w.now-time.Duration(t.SubmittedNanos) < jobPeriod
+		if !isRecentRun {
+			return fmt.Sprintf("%s %s is %q: %s", t.Spec.Name, core.TaskID(t.Id), t.Status, t.Reason)
 		}
 	}
 	if c.readers > 0 {
 		return fmt.Sprintf("%d readers of output hang", c.readers)
 	}
-	return ""
+	return c.jobs.wrongAlert()
+}
+
+// checkAnswers compares what the clients were told with the complete log.
+func (c *huntClients) checkAnswers() {
+	c.register.checkAnswers()
+	for _, task := range c.tasks {
+		if c.w.Task(task.id) == nil {
+			c.w.fail("no acknowledged task is lost", "task %s is not in the log", task.id)
+		}
+	}
+	for _, id := range c.refused {
+		if c.w.Task(id) != nil {
+			c.w.fail("a refused change is never made", "task %s is in the log", id)
+		}
+	}
 }

@@ -16,6 +16,7 @@ const (
 	blowFreeze blowKind = iota
 	blowKill
 	blowPower
+	blowStop
 	blowUnplug
 	// These strike one machine.
 	blowRestart
@@ -35,14 +36,18 @@ const (
 // String returns what happens to the victim.
 func (k blowKind) String() string {
 	return [...]string{
-		"is frozen", "is killed", "has no power", "is unplugged", "restarts", "is deaf", "is mute", "has no TCP", "has a hung disk",
+		"is frozen", "is killed", "has no power", "is stopped", "is unplugged", "restarts", "is deaf", "is mute", "has no TCP", "has a hung disk",
 		"is asked to lead", "has no link to", "has no TCP to", "has a slow link to", "loses its connections to",
 	}[k]
 }
 
 func (k blowKind) canStrikeAll() bool { return k <= blowUnplug }
 func (k blowKind) strikesLink() bool  { return k >= blowLinkCut }
-func (k blowKind) endsNode() bool     { return k == blowKill || k == blowPower || k == blowRestart }
+func (k blowKind) isOrderly() bool    { return k == blowStop || k == blowRestart }
+func (k blowKind) endsNode() bool     { return k == blowKill || k == blowPower || k.isOrderly() }
+
+// forever is the length of a fault that lasts until repairAll.
+const forever = 24 * time.Hour
 
 // A blow is one fault of a hunt.
 type blow struct {
@@ -51,19 +56,31 @@ type blow struct {
 	begin, end moment
 }
 
-// A faultSet keeps a world in line with faults that overlap.
-type faultSet struct {
-	w        *World
-	active   []blow
-	all      []blow // in the order of their beginnings
-	story    []string
-	onChange func() // is called when a fault has begun or ended
+// isPartial reports whether the victim of a fault can still exchange some packets.
+func (b blow) isPartial() bool {
+	return slices.Contains([]blowKind{blowDeaf, blowMute, blowNoTCP, blowLinkCut, blowLinkTCP}, b.kind)
 }
 
-func (s *faultSet) none() bool { return len(s.active) == 0 }
+func (b blow) heals() bool { return b.end < forever }
+
+// A faultSet keeps a world in line with faults that overlap.
+type faultSet struct {
+	w         *World
+	active    []blow
+	all       []blow // in the order of their beginnings
+	restarted moment // when a member's node last started
+	story     []string
+	onChange  func() // is called when a fault has begun or ended
+}
+
+// haveHealed reports whether all faults have ended that do so by themselves.
+func (s *faultSet) haveHealed() bool { return !slices.ContainsFunc(s.active, blow.heals) }
 
 // tell adds a line to the story that a violation tells.
 func (s *faultSet) tell(format string, args ...any) {
+	if s.w.broken != nil {
+		return
+	}
 	s.story = append(s.story, fmt.Sprintf("%8.3f ", s.w.now.Seconds())+fmt.Sprintf(format, args...))
 }
 
@@ -72,9 +89,24 @@ func (s *faultSet) has(host int, kinds ...blowKind) bool {
 	return slices.ContainsFunc(s.active, func(b blow) bool { return b.host == host && slices.Contains(kinds, b.kind) })
 }
 
+// had reports whether a host has had a fault of one of these kinds since a moment.
+func (s *faultSet) had(host int, since moment, kinds ...blowKind) bool {
+	return slices.ContainsFunc(s.since(since), func(b blow) bool { return b.host == host && slices.Contains(kinds, b.kind) })
+}
+
+// struck reports whether a host has had any fault since a moment.
+func (s *faultSet) struck(host int, since moment) bool {
+	return slices.ContainsFunc(s.since(since), func(b blow) bool { return b.host == host })
+}
+
 // since returns the faults that have not ended before a moment.
-func (s *faultSet) since(at moment) []blow {
-	return slices.DeleteFunc(slices.Clone(s.all), func(b blow) bool { return b.end < at })
+func (s *faultSet) since(at moment) (found []blow) {
+	for _, b := range s.all {
+		if b.end >= at {
+			found = append(found, b)
+		}
+	}
+	return found
 }
 
 // begin starts a fault, which ends by itself.
@@ -86,6 +118,8 @@ func (s *faultSet) begin(b blow, length time.Duration) {
 		w.Kill(b.host)
 	case blowPower:
 		w.PowerCut(b.host)
+	case blowStop:
+		w.Shutdown(b.host)
 	case blowRestart:
 		w.ShutdownToRestart(b.host)
 	case blowDisk:
@@ -108,14 +142,32 @@ func (s *faultSet) begin(b blow, length time.Duration) {
 	s.active = append(s.active, b)
 	s.enforce()
 	s.onChange()
-	w.after(length, func() {
-		if b.kind == blowRestart && h.asked {
-			w.Kill(b.host) // its time to stop is over
+	w.after(length, func() { s.end(b) })
+}
+
+// end ends an active fault.
+func (s *faultSet) end(b blow) {
+	h := s.w.hosts[b.host]
+	if b.kind.isOrderly() && h.asked {
+		s.w.Kill(b.host) // its time to stop is over
+	}
+	if b.kind.endsNode() && !h.isWorker() {
+		s.restarted = s.w.now
+	}
+	s.active = slices.DeleteFunc(s.active, func(other blow) bool { return other == b })
+	s.enforce()
+	s.onChange()
+}
+
+// repairAll ends the faults that do not heal.
+func (s *faultSet) repairAll() {
+	for i, b := range s.all {
+		if !b.heals() {
+			s.tell("%s is repaired", s.w.hosts[b.host].name)
+			s.all[i].end = s.w.now
+			s.end(b)
 		}
-		s.active = slices.DeleteFunc(s.active, func(other blow) bool { return other == b })
-		s.enforce()
-		s.onChange()
-	})
+	}
 }
 
 // enforce sets the links, and starts, freezes or thaws the nodes.
@@ -129,7 +181,7 @@ func (s *faultSet) enforce() {
 		}
 	}
 	for i, h := range w.hosts {
-		if !s.has(i, blowKill, blowPower, blowRestart) {
+		if !s.has(i, blowKill, blowPower, blowStop, blowRestart) {
 			w.Restart(i)
 		}
 		if s.has(i, blowFreeze) {

@@ -16,8 +16,12 @@ type huntStyle struct {
 	maxSeries int
 	// relapse is the probability that a fault repeats the last, as in a crash loop or on a flapping link.
 	relapse float64
-	// busyVictims lets each fault strike in the middle of a burst of requests.
+	// busyVictims lets each fault begin and end in the middle of a burst of requests.
 	busyVictims bool
+	// spreading lets each short fault of a machine strike all others in turn.
+	spreading bool
+	// lasting lets one fault never heal, and repeating lets one come again and again for minutes.
+	lasting, repeating bool
 }
 
 func drawStyle(luck *rand.Rand) huntStyle {
@@ -37,13 +41,18 @@ func drawStyle(luck *rand.Rand) huntStyle {
 		5000 * ms,                    // a proposal, a missing path
 		core.Lease,                   // also a stalled stream
 		core.Lease + core.LeaseGrace, // an expiry
+		restartWait,                  // also a worker's search for the leader
 	}
+	repeating := luck.IntN(5) == 0
 	return huntStyle{
 		kinds:       someOf(luck, kinds, 1+luck.IntN(5)),
 		timeouts:    someOf(luck, timeouts, oneOf(luck, []int{1, 2, 3, len(timeouts)})),
 		maxSeries:   oneOf(luck, []int{1, 5, 5}),
 		relapse:     oneOf(luck, []float64{0, 0.5}),
 		busyVictims: luck.IntN(2) == 0,
+		lasting:     luck.IntN(3) == 0 || repeating && luck.IntN(4) > 0,
+		spreading:   luck.IntN(5) == 0,
+		repeating:   repeating,
 	}
 }
 

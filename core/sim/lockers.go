@@ -43,6 +43,8 @@ type lockers struct {
 
 	primary  *holder      // the last whose service ran, if that has a readiness check
 	caughtUp map[int]bool // the hosts whose readiness check has passed
+	// behind reports whether the readiness check of a host must fail. By default it does on one host in three.
+	behind func(host int) bool
 }
 
 // Tenure is how somebody had a lock, as Seen.Answer of the locks.Hold by which he got it.
@@ -54,7 +56,9 @@ type Tenure struct {
 }
 
 func newLockers(w *World) *lockers {
-	return &lockers{w: w, luck: w.chance("lockers"), addresses: map[int]moment{}, caughtUp: map[int]bool{}}
+	l := &lockers{w: w, luck: w.chance("lockers"), addresses: map[int]moment{}, caughtUp: map[int]bool{}}
+	l.behind = func(host int) bool { return (w.options.Seed+uint64(host))%3 == 0 }
+	return l
 }
 
 // enter starts n clients that come and go, and with them a service on two or three hosts.
@@ -221,9 +225,6 @@ func (l *lockers) startsWork(k *holder) {
 	}
 	l.primary = k
 }
-
-// behind reports whether the readiness check of a host always fails, as on one host in three.
-func (l *lockers) behind(host int) bool { return (l.w.options.Seed+uint64(host))%3 == 0 }
 
 // setAddress checks that no other machine has the address that a host's kernel is given.
 func (l *lockers) setAddress(host int, until moment) {

@@ -15,14 +15,17 @@ const (
 	// A member has returnAllowance to return after an outage of at least sureOutage.
 	returnAllowance = 3 * time.Second
 	sureOutage      = 3 * time.Second
+	// Further outages suspend that time by at most the longest of them plus maxSuspension.
+	maxSuspension = 30 * time.Second
 	// noticeable is the shortest silence for which a member may be put down.
 	noticeable = time.Second
 	// recoveryTime is for how long after its end a fault may still have consequences.
 	recoveryTime = 3 * time.Second
 	// leasePerFault is the lease that outlasts one fault of another machine or of a link.
 	leasePerFault = 2500 * time.Millisecond
-	// unsteadyMemory is how long ago the faults of a member may be that make it unsteady.
-	unsteadyMemory = 30 * time.Second
+	// unsteadyMemory is how long ago the faults of a member may be that make it unsteady. It must
+	// go unaccused for 30 s, and an accusation can come a little after its cause.
+	unsteadyMemory = 30*time.Second + recoveryTime
 )
 
 // oracleInterval is how often the oracle looks at the world.
@@ -36,28 +39,120 @@ type oracle struct {
 	faults   *faultSet
 	voters   []int
 	majority moment // when there last was one
+	lingered moment // when a voter that is stopping last ran, and may have completed one
 	repaired moment // when one last came back after a sure outage
 	machines []machineHealth
 	requeued map[uint64]bool // the fences of the attempts that were judged when the log gave them up
+
+	term          uint64              // of the latest leader
+	handOverUntil moment              // a leader that was drained may hand over until then
+	ideal         bool                // the conditions are those that the manual's times assume
+	disturbed     moment              // when a fault last began or ended, a drain moved the leader, or no majority could work
+	losses        map[core.TaskID]int // how often each task was taken from its machine
+	excuses       Excuses
 }
 
 // machineHealth is what the oracle knows of one machine.
 type machineHealth struct {
 	healthy, unhealthy moment        // when it last was so
-	down               moment        // when the log last had it down
 	excuse             time.Duration // for how much more time with a majority it may be put down
+	allowance          allowance
+	cutOff             []span // the times in which it was not healthy
+	isCutOff           bool
+
+	downs       int    // how often the log has put it down
+	wentDown    moment // when it last did so
+	givenUp     moment // when it last had been down for long enough to lose its tasks
+	givenUpOnce moment // the same for tasks with --once
+	evicted     uint64 // the last index at which a drain had its tasks ended
+	unfitUntil  moment // it may get no tasks, because it has not started one
 }
 
-func startOracle(w *World, faults *faultSet) *oracle {
+// An allowance is the time that a silent machine has to return after an outage.
+type allowance struct {
+	began        moment        // the first repair that the machine has missed, or 0
+	sum, longest time.Duration // of the further outages
+}
+
+// addOutage records an outage that has just ended.
+func (a *allowance) addOutage(now moment, length time.Duration) {
+	if a.began == 0 {
+		a.began = now
+		return
+	}
+	a.sum += length
+	a.longest = max(a.longest, length)
+}
+
+// used returns how much of the allowance has passed.
+func (a allowance) used(now moment) time.Duration {
+	return now - a.began - min(a.sum, a.longest+maxSuspension)
+}
+
+// A span is a period of time.
+type span struct{ begin, end moment }
+
+// setCutOff records whether the machine is cut off now.
+func (m *machineHealth) setCutOff(now moment, is bool) {
+	switch {
+	case m.isCutOff:
+		m.cutOff[len(m.cutOff)-1].end = now
+	case is:
+		m.cutOff = append(m.cutOff, span{now, now})
+	}
+	m.isCutOff = is
+}
+
+// cutOffSince returns for how long the machine has not been healthy since a moment.
+func (m *machineHealth) cutOffSince(since moment) (sum time.Duration) {
+	for _, s := range m.cutOff {
+		sum += max(0, s.end-max(s.begin, since))
+	}
+	return sum
+}
+
+// noteDown records that the log has the machine down now.
+func (m *machineHealth) noteDown(now moment, reason string) {
+	down := now - m.wentDown + time.Second // the leader's clock may be fast
+	if reason == ledger.Restart && down < restartWait {
+		return
+	}
+	m.givenUp = now
+	if down >= onceWait {
+		m.givenUpOnce = now
+	}
+}
+
+func startOracle(w *World, faults *faultSet, ideal bool) *oracle {
 	o := &oracle{w: w, faults: faults, majority: w.now, machines: make([]machineHealth, len(w.hosts)), requeued: map[uint64]bool{}}
-	faults.onChange = func() { o.sample(0) } // a fault or a majority may last less than oracleInterval
+	o.ideal = ideal
+	o.losses = map[core.TaskID]int{}
+	o.excuses = Excuses{}
+	faults.onChange = func() {
+		o.disturbed = w.now
+		o.sample(0) // a fault or a majority may last less than oracleInterval
+	}
 	o.look()
 	return o
 }
 
 // runs reports whether a host's node runs.
 func (o *oracle) runs(host int) bool {
-	return !o.faults.has(host, blowFreeze, blowKill, blowPower, blowRestart)
+	return !o.faults.has(host, blowFreeze, blowKill, blowPower, blowStop, blowRestart)
+}
+
+// lingers reports whether a host's node was told to stop, and still waits for its tasks.
+func (o *oracle) lingers(host int) bool {
+	return o.faults.has(host, blowStop, blowRestart) && o.w.hosts[host].up()
+}
+
+// isHealthy reports whether a host runs and reaches a majority.
+func (o *oracle) isHealthy(host int) bool { return !o.machines[host].isCutOff }
+
+// hasFailed reports whether a fault of its own keeps a host from the majority.
+func (o *oracle) hasFailed(host int) bool {
+	isIsolated := o.faults.has(host, blowFreeze, blowUnplug, blowDeaf, blowMute, blowNoTCP)
+	return !o.isHealthy(host) && (isIsolated || !o.w.hosts[host].up())
 }
 
 // connected reports whether two hosts run, and have a sound link.
@@ -66,10 +161,10 @@ func (o *oracle) connected(a, b int) bool {
 	return o.runs(a) && o.runs(b) && links[a][b] == Link{} && links[b][a] == Link{}
 }
 
-// reaches reports whether a host has a path to a member. Only members use relays.
+// reaches reports whether a host has a path to a member, directly or through another.
 func (o *oracle) reaches(from, to int) bool {
 	for relay := range o.w.members() {
-		if o.connected(from, relay) && o.connected(relay, to) && (relay == to || from < o.w.members()) {
+		if o.connected(from, relay) && o.connected(relay, to) {
 			return true
 		}
 	}
@@ -117,20 +212,27 @@ func (o *oracle) sample(elapsed time.Duration) {
 		leaders = []int{w.Leader()}
 	}
 	if len(leaders) > 0 {
-		if w.now-o.majority >= sureOutage {
-			o.repaired = w.now
-		}
-		o.majority = w.now
+		o.noteMajority()
+	}
+	if slices.ContainsFunc(o.voters, o.lingers) {
+		o.lingered = w.now
 	}
 	// A hung disk or a slow link can hold a verdict up, so its excuse must last.
 	stalled := slices.ContainsFunc(o.faults.active, blow.slowsTheLog)
+	o.noteHandOver()
+	if stalled || len(leaders) == 0 {
+		o.disturbed = w.now
+	}
 	for host := range o.machines {
 		m := &o.machines[host]
-		if !w.isUp(host) {
-			m.down = w.now
+		if row := w.rowOf(host); row.GetState() == directory.Down {
+			m.noteDown(w.now, row.Reason)
 		}
-		if slices.ContainsFunc(leaders, func(leader int) bool { return o.reaches(host, leader) }) {
+		healthy := slices.ContainsFunc(leaders, func(leader int) bool { return o.reaches(host, leader) })
+		m.setCutOff(w.now, !healthy)
+		if healthy {
 			m.healthy = w.now
+			m.allowance = allowance{}
 			if !stalled {
 				m.excuse -= elapsed
 			}
@@ -140,6 +242,36 @@ func (o *oracle) sample(elapsed time.Duration) {
 		if o.mayGoDown(host) || stalled && w.now-m.healthy >= noticeable {
 			m.excuse = recoveryTime
 		}
+	}
+}
+
+// noteMajority records that a majority can work now.
+func (o *oracle) noteMajority() {
+	now := o.w.now
+	outage := now - max(o.majority, o.lingered)
+	o.majority = now
+	if outage < sureOutage {
+		return
+	}
+	o.repaired = now
+	for host := range o.machines {
+		o.machines[host].allowance.addOutage(now, outage)
+	}
+}
+
+// noteHandOver counts a new leader as a disturbance if a drain or a rolling run may have asked for it.
+func (o *oracle) noteHandOver() {
+	r := o.w.referee
+	if leader := o.w.Leader(); leader >= 0 && o.w.rowOf(leader).GetDrained() {
+		o.handOverUntil = o.w.now + recoveryTime
+	}
+	if r.leaders.latest == o.term {
+		return
+	}
+	o.term = r.leaders.latest
+	rolls := slices.ContainsFunc(r.ledger.OpenTasks(), func(t *wire.Task) bool { return t.Spec.GetTurns() != nil })
+	if rolls || o.w.now < o.handOverUntil {
+		o.disturbed = o.w.now
 	}
 }
 
@@ -155,14 +287,14 @@ func (o *oracle) mayGoDown(host int) bool {
 		return b.host == host && b.kind == blowKill && (thawed || now-b.begin < noticeable)
 	}
 	switch {
-	case o.faults.has(host, blowRestart): // it says so itself
+	case o.faults.has(host, blowStop, blowRestart): // it says so itself
 		return true
 	case slices.ContainsFunc(o.faults.active, heardSinceOutage):
 		// The majority may be newer than the last look. If the kill has ended it, the leader does not know yet.
 		return now-o.majority < noticeable || slices.ContainsFunc(o.voters, o.canLead)
-	case now-o.majority > oracleInterval:
+	case now-max(o.majority, o.lingered) > oracleInterval:
 		return false
-	case healthy < o.repaired && now-o.repaired < returnAllowance:
+	case healthy < o.repaired && o.machines[host].allowance.used(now) < returnAllowance:
 		return false
 	}
 	return now-healthy >= noticeable || o.faults.has(host, blowKill, blowPower)
@@ -170,22 +302,37 @@ func (o *oracle) mayGoDown(host int) bool {
 
 // applied judges what a command has done to machines and tasks.
 func (o *oracle) applied(out *ledger.Outcome) {
+	down := out.Command.GetMemberDown()
+	isVerdict := down != nil && down.Reason != ledger.Overdue // that concerns a machine that is already down
 	for _, m := range out.Members {
-		if out.Command.GetMemberDown() != nil && m.State == directory.Down {
+		if m.Evict {
+			o.machines[o.w.hostOfNode(m.Row.Id)].evicted = out.Fence.Index()
+		}
+		if isVerdict && m.State == directory.Down {
 			o.judgeDown(m)
 		}
 	}
 	if out.Verdict != nil {
 		return
 	}
+	if out.Command.GetDrain().GetOn() {
+		o.handOverUntil = o.w.now + recoveryTime
+	}
 	if requeue := out.Command.GetRequeue(); requeue != nil {
 		o.requeued[requeue.Fence] = true
-		o.judgeLoss(core.Fence(requeue.Fence), requeue.Reason)
+		if !requeue.Unstarted {
+			o.losses[core.TaskID(requeue.Task)]++
+		}
+		if requeue.Abandoned {
+			o.machines[o.w.hostOfNode(lastAttempt(out.Task).Node)].unfitUntil = o.w.now + unfitPause
+		}
+		o.judgeLoss(out, core.Fence(requeue.Fence), requeue.Reason)
 	}
 	finish := out.Command.GetFinish()
 	killed := finish.GetResult().GetLost() || finish.GetResult().GetSignal() != 0
 	if killed && !o.requeued[finish.Fence] {
-		o.judgeLoss(core.Fence(finish.Fence), finish.Result.Error)
+		o.losses[core.TaskID(finish.Task)]++
+		o.judgeLoss(out, core.Fence(finish.Fence), finish.Result.Error)
 	}
 }
 
@@ -193,55 +340,58 @@ func (o *oracle) judgeDown(row *wire.Agreed) {
 	now := o.w.now
 	host := o.w.hostOfNode(row.Row.Id)
 	m := &o.machines[host]
-	m.down = now
+	m.downs++
+	m.wentDown = now
+	m.noteDown(now, row.Reason)
 	o.faults.tell("%s is put down (%s)", row.Row.Name, row.Reason)
-	switch {
-	case m.excuse > 0, !o.runs(host) && o.mayGoDown(host):
-	case (row.Reason == ledger.Unsteady || directory.IsWorker(row)) && now-m.unhealthy < unsteadyMemory:
-	default:
+	why := o.whyDown(host, row)
+	if why == onlyVoterCutOff { // it has also missed the reports of starts
+		m.unfitUntil = max(m.unfitUntil, now+unfitPause)
+	}
+	if !o.excuse("machine down", why) {
 		o.w.fail("a healthy machine stays up", "%s is put down (%s); it was last cut off at %v", row.Row.Name, row.Reason, m.unhealthy)
 	}
 }
 
-// judgeLoss judges an attempt that was ended or given up.
-func (o *oracle) judgeLoss(fence core.Fence, why string) {
+// judgeLoss judges an attempt that a command has ended or given up.
+func (o *oracle) judgeLoss(out *ledger.Outcome, fence core.Fence, why string) {
 	k := o.w.referee.runs.runs[fence]
 	if k == nil { // it never started
 		return
 	}
-	began := k.begin - recoveryTime
-	ended := func(b blow) bool { return b.host == k.host && b.kind.endsNode() }
-	switch {
-	case o.machines[k.host].down >= began, slices.ContainsFunc(o.faults.since(began), ended):
-	case o.machines[k.host].excuse > 0: // it could have been put down
-	case k.Spec.Leased() && o.mayExpire(k.host, core.Lease, began):
-	default:
-		o.w.fail("a healthy machine keeps its tasks", "n%d loses task %s, which began at %v: %s", k.host+1, k.Task, k.begin, why)
+	isCancelled := out.Task.GetStatus() == ledger.Cancelled && k.Spec.Name == "endless"
+	isEvicted := !k.Spec.Exec && o.machines[k.host].evicted >= fence.Index()
+	if isCancelled || isEvicted || k.isOverTime(o.w.now) { // a user has asked for that
+		return
+	}
+	if !o.excuse("task lost", o.whyLost(k, out.Task, out.Command.GetRequeue().GetAbandoned())) {
+		o.w.fail("a healthy machine keeps its tasks", "n%d loses %s %s (once: %t, leased: %t), which began at %v: %s",
+			k.host+1, k.Spec.Name, k.Task, k.Spec.Once, k.Spec.Leased(), k.begin, why)
 	}
 }
 
 // judgeExpiry judges a holder that has had to give up its lock.
 func (o *oracle) judgeExpiry(k *holder, why string) {
 	lease := core.Scaled(core.Lease, k.options.Lease)
-	if !o.mayExpire(k.host, lease, o.w.now-lease-recoveryTime) {
+	if !o.excuse("lock lost", o.whyExpired(k.host, lease, o.w.now-lease-recoveryTime)) {
 		o.w.fail("a healthy holder keeps its lock", "n%d loses %s, with a lease of %v: %s", k.host+1, k.ask.Name, lease, why)
 	}
 }
 
-// mayExpire reports whether what has happened since a moment may cost a host a lease.
-func (o *oracle) mayExpire(host int, lease time.Duration, since moment) bool {
-	faults := o.faults.since(since)
-	switch {
-	case o.machines[host].unhealthy >= since:
-		return true
-	case len(faults) == 1: // even a hung disk costs no lease, unless there is an election
-		return faults[0].kind == blowLinkDelay || o.w.hosts[host].isWorker()
+// judgeAnswer judges a read or a write that has ended.
+func (o *oracle) judgeAnswer(call *Call) {
+	f := call.Fault()
+	unserved := f != nil && (f.Code == core.CodeNoQuorum || f.Code == core.CodeTimeout)
+	if unserved && !o.excuse("request failed", o.whyRefused(call)) {
+		o.w.fail("a healthy member serves requests", "n%d fails %T, asked at %v: %v", call.Host+1, call.Body, call.asked, f)
 	}
-	return slices.ContainsFunc(faults, blow.slowsTheLog) || time.Duration(len(faults))*leasePerFault > lease
+}
+
+// rowOf returns what the log says about a host's machine, or nil.
+func (w *World) rowOf(host int) *wire.Agreed {
+	m, _ := w.referee.ledger.Directory().Member(w.referee.who[host])
+	return m
 }
 
 // isUp reports whether the log has a host's machine up.
-func (w *World) isUp(host int) bool {
-	m, _ := w.referee.ledger.Directory().Member(w.referee.who[host])
-	return m.GetState() == directory.Up
-}
+func (w *World) isUp(host int) bool { return w.rowOf(host).GetState() == directory.Up }
