@@ -4,7 +4,7 @@ package main
 // five minutes on two cores.
 const (
 	hunt      = "TestHunt"
-	huntSeeds = 800
+	huntSeeds = 2000
 )
 
 // aftermathBugs let a node act on what it knew before a fault.
@@ -102,4 +102,19 @@ var aftermathBugs = []bug{
 		"n.paths.LacksQuorum()",
 		"false",
 	}}}, "TestAMajorityWithoutTCPIsAnOutage"},
+	{mutant{"after: each outage renews the allowance", []change{{
+		"core/membership/repair/repair.go",
+		"return t.sure[i].end > began",
+		"return i == len(t.sure)-1",
+	}}}, "TestRepeatedOutagesKeepNoDeadMemberUp"},
+	{mutant{"after: each leader waits anew for a worker", []change{{
+		"core/node/workers/workers.go",
+		"	p.recordWaits()\n",
+		"",
+	}}}, "TestRepeatedOutagesKeepNoDeadWorkerUp"},
+	{mutant{"after: an abandoned change is carried out", []change{{
+		"core/daemon/loop.go",
+		"l.isAbandoned(i.client)",
+		"false",
+	}}}, "core/daemon.TestAStallDropsChanges"},
 }

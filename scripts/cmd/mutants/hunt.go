@@ -1,0 +1,131 @@
+package main
+
+// huntBugs test the hunt: it must find each without a scenario. Many only keep work from getting done.
+var huntBugs = []bug{
+	{mutant{"hunt: a failed member never goes down", []change{{
+		"core/node/agree.go",
+		"	n.agreement.flying++\n",
+		"	if down := c.GetMemberDown(); down != nil && !cluster.Graceful(down.Reason) {\n		return\n	}\n	n.agreement.flying++\n",
+	}}}, hunt},
+	{mutant{"hunt: a lease never expires", []change{{
+		"core/locks/lock/lease.go",
+		"	if k.ending != 0 {\n",
+		"	end = max(end, now.Add(time.Second))\n	if k.ending != 0 {\n",
+	}}}, hunt},
+	{mutant{"hunt: an inherited lease never expires", []change{{
+		"core/locks/lock/lease.go",
+		"return led.Since",
+		"return led.Since.Add(24 * time.Hour)",
+	}}}, hunt},
+	{mutant{"hunt: an expired lease is renewed", []change{{
+		"core/locks/lock/lease.go",
+		"if !known || m.keeper.leases[session].ending != 0 || core.NodeID(x.Node) != node {",
+		"if !known || core.NodeID(x.Node) != node {",
+	}}}, hunt},
+	{mutant{"hunt: an outage gives no allowance", []change{{
+		"core/node/agree.go",
+		"if n.leader().ID != 0 && !(n.leading && n.paths.LacksQuorum()) {",
+		"if false {",
+	}}}, hunt},
+	{mutant{"hunt: the votes do not date the leases", []change{{
+		"core/consensus/replog/predecessor.go",
+		"if !vote.GetReject() {",
+		"if false {",
+	}}}, hunt},
+	{mutant{"hunt: each outage renews the allowance", []change{{
+		"core/membership/repair/repair.go",
+		"return t.sure[i].end > began",
+		"return i == len(t.sure)-1",
+	}}}, hunt},
+	{mutant{"hunt: a challenge gets no answer", []change{{
+		"core/node/commit/late.go",
+		"	pr.challenge = challenge\n	pr.sent = 0\n	p.transmit(pr)\n",
+		"",
+	}}}, hunt},
+	{mutant{"hunt: a write that was sent is called unwritten", []change{{
+		"core/node/commit/propose.go",
+		"	if !pr.mayBeLogged() {\n		return p.NothingWritten()",
+		"	if p.view.Leader().ID == 0 || !pr.mayBeLogged() {\n		return p.NothingWritten()",
+	}}}, hunt},
+	// This also skips the comparison of digests, which would repeat the read until the node has caught up.
+	{mutant{"hunt: a confirmed read does not wait for the log", []change{{
+		"core/node/commit/read.go",
+		"q.result = result\n",
+		"q.result = result\nq.apply = false\n",
+	}}}, hunt},
+	{mutant{"hunt: a leader without TCP stays", []change{{
+		"core/node/engine.go",
+		" && n.paths.StreamsBlocked()",
+		" && false",
+	}}}, hunt},
+	{mutant{"hunt: the next attempt is read from the old offset", []change{{
+		"core/node/tasks/output.go",
+		"	case c.Eof, c.Error != \"\" && r.wasClosed:\n",
+		"	case c.Eof && !a.Result.Good():\n		r.attempt++\n	case c.Eof, c.Error != \"\" && r.wasClosed:\n",
+	}}}, hunt},
+	{mutant{"hunt: a suspected worker is down", []change{{
+		"core/node/workers/session.go",
+		"limit = downAfter",
+		"limit = suspectAfter",
+	}}}, hunt},
+	{mutant{"hunt: an announced restart loses tasks", []change{{
+		"core/tasks/dispatch/lease.go",
+		"return gone.Add(restartGrace)",
+		"return 0",
+	}}}, hunt},
+	{mutant{"hunt: the leader forgets a task's renewal", []change{{
+		"core/tasks/dispatch/lease.go",
+		"	g.renewed = now\n",
+		"",
+	}}}, hunt},
+	{mutant{"hunt: a second term fires no schedule", []change{{
+		"core/tasks/timetable/machine.go",
+		"m.leading, m.releasing = true,",
+		"m.leading, m.releasing = m.overdue == nil,",
+	}}}, hunt},
+	{mutant{"hunt: a task waits for memory on one machine", []change{{
+		"core/tasks/dispatch/memory.go",
+		"return core.Features(h.row.Row.Features) >= core.FeaturesMemoryRoom",
+		"return false",
+	}}}, hunt},
+	{mutant{"hunt: a deaf member is never dead", []change{{
+		"core/membership/detect/swim/suspicion.go",
+		"s.periods(maxReprieve)",
+		"s.periods(1000 * maxReprieve)",
+	}}}, hunt},
+	{mutant{"hunt: a read joins a round that has begun", []change{{
+		"core/node/commit/read.go",
+		"asked := r.asked\n",
+		"asked := append(r.asked, r.waiting...)\nr.waiting = nil\n",
+	}}}, hunt},
+	{mutant{"hunt: an inherited standby stays ready", []change{{
+		"core/locks/lock/ready.go",
+		"!known && !listed",
+		"!known",
+	}}}, hunt},
+	{mutant{"hunt: a lost kill is not repeated", []change{{
+		"core/tasks/dispatch/grants.go",
+		"if g.held && !kill {",
+		"if g.held && (!kill || g.killed) {",
+	}}}, hunt},
+	{mutant{"hunt: each leader renews a worker's allowance", []change{{
+		"core/node/workers/awaited.go",
+		"range list.GetWorkers()",
+		"range list.GetWorkers()[:0]",
+	}}}, hunt},
+	{mutant{"hunt: no run waits for a restart", []change{{
+		"core/consensus/ledger/restarts.go",
+		"isRestarting(m) && !spec.SkipDown",
+		"false",
+	}}}, hunt},
+	{mutant{"hunt: an inherited exec counts as unstarted", []change{{
+		"core/tasks/dispatch/grants.go",
+		"m.startDeadline(now, t), inherited",
+		"m.startDeadline(now, t), false",
+	}}}, hunt},
+	{mutant{"hunt: unused reserved memory counts as free", []change{{
+		"core/tasks/runner/memory.go",
+		"min(r.UsedBytes[i], a.reserved())",
+		"max(r.UsedBytes[i], a.reserved())",
+	}}}, hunt},
+}
