@@ -14,6 +14,11 @@ import (
 // delay makes the host's cable take a time in each direction, until ctx ends and cuts it. The
 // packets pass through this process, because not every kernel has netem.
 func (h *host) delay(ctx context.Context, oneWay time.Duration) error {
+	return h.delayBy(ctx, func() time.Duration { return oneWay })
+}
+
+// delayBy is delay for a time that varies. Packets keep their order.
+func (h *host) delayBy(ctx context.Context, oneWay func() time.Duration) error {
 	near, err := openTap(ctx, h.port+"near")
 	if err != nil {
 		return err
@@ -54,7 +59,7 @@ func openTap(ctx context.Context, name string) (*os.File, error) {
 }
 
 // forwardLate copies packets in order, each after a delay, until from is closed.
-func forwardLate(from, to *os.File, delay time.Duration) {
+func forwardLate(from, to *os.File, delay func() time.Duration) {
 	type packet struct {
 		data []byte
 		due  time.Time
@@ -73,6 +78,6 @@ func forwardLate(from, to *os.File, delay time.Duration) {
 		if err != nil {
 			return
 		}
-		cable <- packet{bytes.Clone(data[:n]), time.Now().Add(delay)}
+		cable <- packet{bytes.Clone(data[:n]), time.Now().Add(delay())}
 	}
 }

@@ -36,6 +36,11 @@ func (b *bench) workers(ctx context.Context) (rows []row, err error) {
 		more, err = b.workersBehindBalancer(ctx, 10*n)
 		rows = append(rows, more...)
 	}
+	if err == nil && b.parts.MatchString("herd") {
+		var more []row
+		more, err = b.workersAsHerd(ctx, 6*n)
+		rows = append(rows, more...)
+	}
 	if err == nil && b.parts.MatchString("sessions") {
 		more, err := b.workerSessions(ctx, 10*n)
 		return append(rows, more...), err

@@ -30,33 +30,8 @@ func (b *bench) workersBehindBalancer(ctx context.Context, n int) ([]row, error)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	gateway, err := startBalancer(ctx, p.members)
+	fleet, lead, err := p.busyBehindBalancer(ctx, n)
 	if err != nil {
-		return nil, err
-	}
-	filtered := map[string]string{}
-	for _, m := range p.members {
-		filtered[m.addr], err = filteredPort(ctx)
-		if err != nil {
-			return nil, err
-		}
-	}
-	fleet := &lightFleet{terms: make([]atomic.Uint64, n), edit: func(st *wire.WorkerStatus) {
-		for _, c := range append(st.Members, st.Leader) {
-			if c != nil {
-				c.Addr = filtered[c.Addr]
-			}
-		}
-	}}
-	if err := fleet.start(ctx, p.token, gateway); err != nil {
-		return nil, err
-	}
-	if _, err := p.do(ctx, "submit", "--pool", "bench", "--array", fmt.Sprintf("1-%d", n), "--", "sleep", "infinity"); err != nil {
-		return nil, err
-	}
-	err = await(ctx, 20*time.Millisecond, "a task on each worker", func() bool { return fleet.starts.Load() >= int64(n) })
-	lead, noLeader := leader(ctx, p.members)
-	if err = cmp.Or(err, noLeader, sleep(ctx, idleWatch)); err != nil {
 		return nil, err
 	}
 	term, starts, killed := fleet.terms[0].Load(), fleet.starts.Load(), time.Now()
@@ -72,9 +47,41 @@ func (b *bench) workersBehindBalancer(ctx context.Context, n int) ([]row, error)
 	}, err
 }
 
+// busyBehindBalancer starts n workers that reach the members only through a balancer, and gives each a task.
+func (p *pool) busyBehindBalancer(ctx context.Context, n int) (fleet *lightFleet, lead *instance, err error) {
+	fleet = &lightFleet{terms: make([]atomic.Uint64, n)}
+	gateway, err := startBalancer(ctx, p.members, &fleet.balanced)
+	if err != nil {
+		return nil, nil, err
+	}
+	filtered := map[string]string{}
+	for _, m := range p.members {
+		filtered[m.addr], err = filteredPort(ctx)
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	fleet.edit = func(st *wire.WorkerStatus) {
+		for _, c := range append(st.Members, st.Leader) {
+			if c != nil {
+				c.Addr = filtered[c.Addr]
+			}
+		}
+	}
+	if err := fleet.start(ctx, p.token, gateway); err != nil {
+		return nil, nil, err
+	}
+	if _, err := p.do(ctx, "submit", "--pool", "bench", "--array", fmt.Sprintf("1-%d", n), "--", "sleep", "infinity"); err != nil {
+		return nil, nil, err
+	}
+	err = await(ctx, 20*time.Millisecond, "a task on each worker", func() bool { return fleet.starts.Load() >= int64(n) })
+	lead, noLeader := leader(ctx, p.members)
+	return fleet, lead, cmp.Or(err, noLeader, sleep(ctx, idleWatch))
+}
+
 // startBalancer passes each connection to the next member that accepts it, until ctx ends. It
-// returns its address.
-func startBalancer(ctx context.Context, members []*instance) (string, error) {
+// counts them, and returns its address.
+func startBalancer(ctx context.Context, members []*instance, count *atomic.Int64) (string, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", err
@@ -101,6 +108,7 @@ func startBalancer(ctx context.Context, members []*instance) (string, error) {
 			if err != nil {
 				return
 			}
+			count.Add(1)
 			go serve(near, turn)
 		}
 	}()

@@ -53,9 +53,10 @@ func (b *bench) workerSessions(ctx context.Context, n int) ([]row, error) {
 // A lightFleet is workers in this process. They have the real state machine and connections, but no
 // disk and no runner process, so their tasks never end.
 type lightFleet struct {
-	terms  []atomic.Uint64          // for each, that of the last leader which has said that it is up
-	starts atomic.Int64             // of attempts
-	edit   func(*wire.WorkerStatus) // if not nil, it changes what members tell the workers
+	balanced atomic.Int64             // connections that its balancer has accepted
+	terms    []atomic.Uint64          // for each, that of the last leader which has said that it is up
+	starts   atomic.Int64             // of attempts
+	edit     func(*wire.WorkerStatus) // if not nil, it changes what members tell the workers
 }
 
 // start joins all workers, and waits until they are up.
