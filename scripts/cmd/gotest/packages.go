@@ -7,6 +7,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -98,6 +99,7 @@ func packages() (map[kind][]string, error) {
 			does[p.ImportPath] |= found
 		}
 	}
+	files["hb/commands"] = math.MaxInt32 // its tests are scripts in testdata, which wait for minutes
 	for _, names := range tested {
 		// The packages with the most files take longest, so they start first.
 		slices.SortFunc(names, func(a, b string) int { return cmp.Or(files[b]-files[a], cmp.Compare(a, b)) })
