@@ -98,6 +98,9 @@ func (p *Terminal) read() {
 	var b [64 << 10]byte
 	for {
 		n, err := p.Control.Read(b[:])
+		if err != nil { // Linux can report the hangup ahead of output that was written just before it
+			n, err = p.Control.Read(b[:])
+		}
 		if err != nil {
 			return
 		}

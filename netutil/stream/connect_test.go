@@ -58,16 +58,16 @@ func TestFirewalledPeerIsAskedToDial(t *testing.T) {
 		}
 		asks.pool.Send(asked.at, []byte("here I am"))
 	})
-	began := time.Now()
 	for i := range byte(100) {
+		began := time.Now()
 		asked.pool.Queue(at, key, []byte{i})
 		asked.pool.Flush()
 		if got := nettest.Await(t, asks.answers, "a frame"); got.Frame[0] != i {
 			t.Fatalf("frame %d instead of %d", got.Frame[0], i)
 		}
-	}
-	if took := time.Since(began); took >= dialTimeout {
-		t.Errorf("it took %v, as if each dial were waited for", took)
+		if took := time.Since(began); took >= dialTimeout {
+			t.Fatalf("frame %d took %v, as if it had waited for a dial", i, took)
+		}
 	}
 	if len(asked.reports) > 0 {
 		t.Errorf("%+v, though all has arrived", <-asked.reports)

@@ -28,13 +28,22 @@ func (l *lan) hub() {
 	l.ip("-n", l.name, "link", "set", "br0", "type", "bridge", "ageing_time", "0")
 }
 
-// goroutines ends a node, and counts what it says that it was doing.
+// inTunnel matches the stack of a goroutine that serves a tunnel between members.
+var inTunnel = regexp.MustCompile(`stream\.\(\*(tunnelConn\)|Relay\)|Calls\)\.serve)|stream\.splice`)
+
+// goroutines ends a node, and counts its goroutines. It leaves out those of tunnels: members try
+// relays to a node that restarts, and keep them open for 15 s. The count of open files covers them.
 func (c *cluster) goroutines(n *node) int {
 	c.t.Helper()
 	n.Cmd.Process.Signal(syscall.SIGQUIT)
 	n.Wait()
 	n.Cmd = nil
-	count := len(regexp.MustCompile(`(?m)^goroutine [1-9]`).FindAllString(n.Log.String(), -1))
+	count := 0
+	for _, stack := range regexp.MustCompile(`(?m)^goroutine [1-9]`).Split(n.Log.String(), -1)[1:] {
+		if !inTunnel.MatchString(stack) {
+			count++
+		}
+	}
 	if count == 0 {
 		c.t.Fatalf("%s said nothing of its goroutines: %.2000s", n.Name, n.Log)
 	}
