@@ -68,9 +68,11 @@ type situation struct {
 
 // untilGo writes its process ID into the file begun, and leaves ended when there is a file
 // go, or stopped when a signal ends it before. It starts nothing that would keep it from
-// being stopped.
+// being stopped. It reads once before it begins, because the first read with a timeout makes
+// bash catch SIGINT for a moment, even if that signal is ignored.
 const untilGo = `"$@" bash -c 'for s in HUP INT TERM; do trap "touch \"$0/stopped\"; trap - $s; kill -$s $$" $s; done
-exec 9<> <(:); echo $$ >"$0/begun"; echo "be""gun"; until test -e "$0/go"; do read -rt 0.02 -u 9; done; echo >"$0/ended"' "$DIR"`
+exec 9<> <(:); read -rt 0.001 -u 9
+echo $$ >"$0/begun"; echo "be""gun"; until test -e "$0/go"; do read -rt 0.02 -u 9; done; echo >"$0/ended"' "$DIR"`
 
 func situations() map[string]situation {
 	const begins, all = "first\n", "first\nsecond 0\nthird 3\n"
