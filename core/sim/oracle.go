@@ -45,6 +45,7 @@ type oracle struct {
 	requeued map[uint64]bool // the fences of the attempts that were judged when the log gave them up
 
 	term          uint64              // of the latest leader
+	elected       moment              // when that term was first seen
 	handOverUntil moment              // a leader that was drained may hand over until then
 	ideal         bool                // the conditions are those that the manual's times assume
 	disturbed     moment              // when a fault last began or ended, a drain moved the leader, or no majority could work
@@ -269,6 +270,7 @@ func (o *oracle) noteHandOver() {
 		return
 	}
 	o.term = r.leaders.latest
+	o.elected = o.w.now
 	rolls := slices.ContainsFunc(r.ledger.OpenTasks(), func(t *wire.Task) bool { return t.Spec.GetTurns() != nil })
 	if rolls || o.w.now < o.handOverUntil {
 		o.disturbed = o.w.now

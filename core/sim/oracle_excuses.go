@@ -124,12 +124,15 @@ func (o *oracle) whyExpired(host int, lease time.Duration, since moment) string 
 	needed := time.Duration(len(faults)) * leasePerFault
 	// TCP backs off, so a connection can stay silent for as long again as it was cut.
 	silence := 2 * o.machines[host].cutOffSince(since)
+	onlyDisk := len(faults) == 1 && faults[0].kind == blowDisk
 	switch {
 	case o.faults.had(host, since, blowPower, blowStop):
 		return "its machine was off"
 	case silence > 0 && silence+needed > lease:
 		return "it was cut off for much of its lease"
-	case len(faults) == 1 && faults[0].kind == blowDisk: // that costs no lease without an election
+	case onlyDisk && faults[0].host == host && o.elected > faults[0].begin+recoveryTime:
+		return "its disk hung while the leader changed for another reason"
+	case onlyDisk:
 		return ""
 	case slices.ContainsFunc(faults, blow.slowsTheLog):
 		return "a slow link or a hung disk delayed its renewal"
