@@ -136,7 +136,7 @@ func (h *hunt) play() {
 	if h.style.lasting {
 		kinds := []blowKind{blowFreeze, blowKill, blowPower, blowPower, blowStop, blowUnplug, blowUnplug, blowDeaf, blowMute, blowNoTCP, blowLinkCut, blowLinkTCP}
 		b := h.draw(kinds)
-		if last := len(h.w.hosts) - 1; last != b.host && h.luck.IntN(3) == 0 { // a worker, if there is one
+		if last := len(h.w.hosts) - 1; last != b.host && h.w.hosts[last].isWorker() && h.luck.IntN(3) > 0 { // aim seldom picks a worker
 			b.peer = b.host
 			b.host = last
 		}
@@ -163,7 +163,7 @@ func (h *hunt) playUntil(end moment) {
 func (h *hunt) playRepeats() {
 	w := h.w
 	b := h.draw([]blowKind{blowFreeze, blowUnplug, oneOf(h.luck, h.style.kinds)})
-	followsLeader := h.luck.IntN(2) == 0
+	followsLeader := h.luck.IntN(3) > 0
 	length := time.Second + time.Duration(h.luck.Int64N(int64(4*time.Second)))
 	pause := settleTime + time.Duration(h.luck.Int64N(int64(oneOf(h.luck, []time.Duration{3 * time.Second, 3 * time.Second, 25 * time.Second}))))
 	began := w.now
