@@ -11,6 +11,8 @@ type Part struct {
 	Joint bool
 	// Leads says that it is the leader of Term.
 	Leads bool
+	// LeasesFrom is the instant from which a leader counts the leases that it has inherited.
+	LeasesFrom core.Instant
 	// Doubt says that its log's end was torn, so that it may have promised more.
 	Doubt bool
 	// Applied is how far that is, Last the last entry on this disk.
@@ -28,5 +30,6 @@ func (n *Node) Part() Part {
 		Key:  uint32(n.keys.Newest()),
 		Raft: n.self.Raft, Voters: n.replog.Voters(), Joint: n.replog.Joint(), Doubt: n.replog.Doubts(),
 		Applied: n.ledger.Applied(), Last: n.replog.LastIndex(), Term: n.replog.Term(), Leads: n.replog.Leading(),
+		LeasesFrom: n.replog.Predecessors().Until,
 	}
 }

@@ -21,7 +21,7 @@ const huntTime = 50 * time.Second
 
 // A hunt aims series of quick, overlapping faults at the machines that matter at the moment. Its
 // faults are in hunt_faults.go and hunt_style.go, its clients in hunt_clients.go, and its judges in
-// oracle.go and progress.go.
+// oracle.go, progress.go and hunt_leases.go.
 type hunt struct {
 	w        *World
 	luck     *rand.Rand
@@ -30,6 +30,7 @@ type hunt struct {
 	oracle   *oracle
 	clients  *huntClients
 	progress *progress
+	leases   *leaseAudit
 
 	leader, formerLeader int
 	last                 blow // the latest fault
@@ -61,6 +62,8 @@ func Hunt(o Options) (Excuses, error) {
 	h.oracle = startOracle(w, h.faults, conditions.areIdeal())
 	h.clients = startHuntClients(w, h.oracle)
 	h.progress = startProgress(h.oracle, h.clients)
+	h.leases = newLeaseAudit(w)
+	h.clients.lockers.onPromise = h.leases.promised
 	w.referee.onStart = h.clients.checkStart
 	w.referee.onOutcome = h.applied
 	w.referee.onProposal = h.forwarded
@@ -95,8 +98,9 @@ func (w *World) members() int { return len(w.hosts) - w.options.Workers }
 
 // applied counts the verdicts in the log, and shows each outcome to the oracle and the clients.
 func (h *hunt) applied(o *ledger.Outcome) {
-	if o.Command.GetReleaseLock().GetLost() {
+	if release := o.Command.GetReleaseLock(); release.GetLost() {
 		h.expiries++
+		h.leases.checkExpiry(locktable.SessionID(release.Session))
 	}
 	if o.Command.GetMemberDown() != nil {
 		h.downs++

@@ -33,6 +33,8 @@ type lockers struct {
 	closed bool // nothing new is begun
 	// onLoss, if set, hears of each service that must stop, and why.
 	onLoss func(k *holder, why string)
+	// onPromise, if set, hears of each lease that a holder gets.
+	onPromise func(s *lockSession, until core.Instant)
 
 	working   []*holder      // whose command runs, or whose address is in use
 	addresses map[int]moment // by host: until when its kernel has the shared address

@@ -25,6 +25,9 @@ type Predecessors struct {
 	Until core.Instant
 }
 
+// Predecessors returns what this voter learned from the last election that it won.
+func (l *Log) Predecessors() Predecessors { return l.lead.predecessors }
+
 // addSilence adds to a vote how long ago this voter last heard a leader, led, or started.
 func (l *Log) addSilence(vote *raftpb.Message) {
 	silence := l.now.Sub(l.lead.heard)
