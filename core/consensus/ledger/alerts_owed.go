@@ -230,7 +230,10 @@ func isRepetition(sc *wire.Schedule, run *wire.Task) bool {
 // resultOf returns what the end of a run means for the alert that it was to send.
 func (a alerts) resultOf(sc *wire.Schedule, run *wire.Task) incident.Result {
 	awaitedRetry := run.Failures > 0 && run.NotBeforeNanos != 0 || run.CutShort != ""
+	interrupted := run.Status == Cancelled && run.Reason == reasonInterrupted
 	switch {
+	case interrupted && a.tellsRealFailures():
+		return incident.FailedOnce // a shutdown or a drain has ended it, and no person
 	case run.Status == Cancelled && awaitedRetry && isSuperseded(run, sc):
 		return incident.Failed // the new command sends it
 	case run.Status == Cancelled && (saysNotRepeated(run.Reason) || saysMoved(run.Reason)):

@@ -100,8 +100,34 @@ func TestAnAlertWithOnceWaitsForItsJob(t *testing.T) {
 			t.Errorf("%s: the clock has repeated it", status)
 		}
 		b.runByHand("job", 9, exit(1))
-		if got := b.repeats(); got != (status == Failed) {
+		if got := b.repeats(); got != (status != Unknown) {
 			t.Errorf("%s: it is repeated after the job's next run: %t", status, got)
+		}
+	}
+}
+
+func TestAnAlertThatAShutdownInterruptsIsRepeated(t *testing.T) {
+	for _, kind := range []string{JobOverdue, JobRecovered} {
+		repeatsAfter := func(b *book, byPerson bool) bool {
+			page := spec("page")
+			page.Once = true
+			b.alerted(kind, page)
+			alert := b.lastOf("alert")
+			if byPerson {
+				b.yes(&wire.Command{Body: &wire.Command_Cancel{Cancel: &wire.Cancel{Task: alert.Id}}})
+			} else {
+				b.runs(alert, &wire.Result{Cancelled: true})
+			}
+			unchanged := exit(1)
+			if kind == JobRecovered {
+				unchanged = exit(0)
+			}
+			b.runByHand("job", 9, unchanged)
+			return b.repeats()
+		}
+		beginsAt(t, 14, kind, func(b *book) bool { return repeatsAfter(b, false) })
+		if repeatsAfter(chained(t), true) {
+			t.Errorf("%s: an alert that a person has cancelled is repeated", kind)
 		}
 	}
 }
