@@ -22,6 +22,7 @@ const (
 	onceWait         = 10 * time.Second // for the machine of a --once task, after it is down
 	orderlyStop      = 45 * time.Second
 	longestWrite     = 20 * time.Second
+	slowLinkExtra    = 8 * time.Second // timeouts grow by eight round trips, and a slow link takes a second
 	shortTaskTime    = 15 * time.Second
 	slotPause        = 5 * time.Second   // for a machine that has just come back, or has failed the task
 	unfitPause       = time.Minute       // for a machine that has not started a task
@@ -83,9 +84,15 @@ func (p *progress) demandAnswers() {
 	c := p.clients
 	c.calls = slices.DeleteFunc(c.calls, func(call *Call) bool { return call.Done })
 	for _, call := range c.calls {
-		if p.oracle.isHealthy(call.Host) {
-			p.demand("a request is answered", fmt.Sprintf("%T %d on n%d", call.Body, call.id, call.Host+1), bound{calm: longestWrite})
+		if !p.oracle.isHealthy(call.Host) {
+			continue
 		}
+		limit := longestWrite
+		wasSlow := func(b blow) bool { return b.kind == blowLinkDelay && b.begin < call.asked }
+		if slices.ContainsFunc(p.oracle.faults.since(call.asked-recoveryTime), wasSlow) {
+			limit += slowLinkExtra
+		}
+		p.demand("a request is answered", fmt.Sprintf("%T %d on n%d", call.Body, call.id, call.Host+1), bound{calm: limit})
 	}
 }
 
