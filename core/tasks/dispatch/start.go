@@ -24,7 +24,7 @@ const (
 	startSlacks = 5
 	// maxStartBackoff is the most by which they are multiplied; see startBackoff.
 	maxStartBackoff = 6
-	// silenceExcuses is for how long after a grant a worker's silence restarts them.
+	// silenceExcuses is for how long after a grant a machine's silence restarts them.
 	silenceExcuses = 30 * time.Second
 	// refusalsMost is how many attempts in a row a member may refuse unasked
 	// before it counts as not starting its tasks.
@@ -68,14 +68,13 @@ func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
 		g.excused = now
 		return
 	}
-	worker := directory.IsWorker(h.row)
-	if worker && h.suspected && now.Sub(g.since) < silenceExcuses {
+	if h.suspected && now.Sub(g.since) < silenceExcuses {
 		g.excused = now // the wait counts from its return; if it stays away, it is called down
 		return
 	}
 	t, open := m.opt.Ledger().OpenGrant(g.fence)
 	waited := now.Sub(m.countFrom(max(g.excused, g.since, h.arrived))) - startSlacks*m.opt.Overload.Slack()
-	if worker {
+	if directory.IsWorker(h.row) {
 		waited -= startEvery // its silence may be noticed one check later
 	}
 	waited /= startBackoff(t, h)

@@ -53,6 +53,28 @@ func TestATaskThatDoesNotStartIsAskedBackAndThenTaken(t *testing.T) {
 	}
 }
 
+func TestTheWaitForAStartCountsFromTheMembersReturn(t *testing.T) {
+	d := stuck(t, job())
+	d.do(Lost{Node: 1})
+	d.wait(4 * time.Second)
+	d.hear(1, 1, 0)
+	if got := d.wait(4 * time.Second); len(got) > 0 {
+		t.Fatalf("4s after its return: %v, want nothing", got)
+	}
+	if got := shape(d.wait(time.Second)); got != "kill 1 on 1;" {
+		t.Fatalf("5s after its return: %q, want the task asked back", got)
+	}
+}
+
+func TestAMemberThatStaysSuspectedLosesAnUnstartedTask(t *testing.T) {
+	d := stuck(t, job())
+	d.do(Lost{Node: 1})
+	d.wait(40 * time.Second)
+	if got := d.on(1); got != 2 {
+		t.Fatalf("the task is on member %d, want 2", got)
+	}
+}
+
 func TestATaskThatRunsOnceMovesOnlyAfterARefusal(t *testing.T) {
 	once := job()
 	once.Once = true
