@@ -32,6 +32,9 @@ const (
 	briefLeader = 850 * time.Millisecond
 	// mergeInterval is the least time between two such merges, so that the allowance can run out.
 	mergeInterval = 15 * time.Second
+	// minRemainder is the shortest time without a leader that continues a sure outage in the same way.
+	// Allowance has room for a shorter one.
+	minRemainder = 400 * time.Millisecond
 	// MaxSuspension is for how long further outages suspend a wait in all, not counting the longest of them.
 	MaxSuspension = 30 * time.Second
 	// keepSure is how many sure outages are remembered. So many outlast every wait.
@@ -52,12 +55,13 @@ type outage struct {
 
 // A Tracker notices when a node has a leader again. The zero value is ready for use.
 type Tracker struct {
-	led        core.Instant   // when the node last had a leader, or 0
-	sure       []outage       // the latest sure outages, oldest first
-	short      []core.Instant // when the later, short outages ended
-	dropped    core.Instant   // the last of those that was forgotten
-	mergeAfter core.Instant   // when two of them may next count as one
-	pinged     core.Instant
+	led         core.Instant   // when the node last had a leader, or 0
+	sure        []outage       // the latest sure outages, oldest first
+	extendUntil core.Instant   // how far the last of those may turn out to have lasted
+	short       []core.Instant // when the later, short outages ended
+	dropped     core.Instant   // the last of those that was forgotten
+	mergeAfter  core.Instant   // when two of them may next count as one
+	pinged      core.Instant
 }
 
 // HasLeader must be called in each step in which the node knows a leader. So the time in which the
@@ -70,6 +74,7 @@ func (t *Tracker) HasLeader(now core.Instant) {
 		gap += minOutage
 		t.mergeAfter = now.Add(mergeInterval)
 	}
+	justThawed := t.led.Sub(t.Repaired()) < briefLeader
 	switch {
 	case t.led == 0:
 		t.sure = []outage{{end: now}}
@@ -79,12 +84,12 @@ func (t *Tracker) HasLeader(now core.Instant) {
 		}
 		t.sure = append(t.sure, outage{end: now, length: gap})
 		t.short = nil
-	case gap >= minOutage && t.Outage() > 0 && t.led.Sub(t.Repaired()) < briefLeader && now >= t.mergeAfter:
+		t.extendUntil = now.Add(briefLeader + sureOutage)
+	case gap >= minRemainder && justThawed && now < t.extendUntil:
 		// The last sure outage only seemed to end when this node thawed.
 		last := &t.sure[len(t.sure)-1]
 		last.length += now.Sub(last.end)
 		last.end = now
-		t.mergeAfter = now.Add(mergeInterval)
 	case gap >= minOutage:
 		if len(t.short) == keepShort {
 			t.dropped = t.short[0]

@@ -137,3 +137,20 @@ func TestTheAllowanceStartsWithTheMajorityAndNotWithTheThaw(t *testing.T) {
 		t.Error("a member is spared 5 s after the election")
 	}
 }
+
+// hb-guarantees(7) gives a member 3 s from the new majority. The leader's clock may be 2.5 % fast.
+func TestAMemberHasThreeSecondsHoweverSoonTheMajorityFollowsAThaw(t *testing.T) {
+	const step = 100 * time.Millisecond
+	for trusted := step; trusted <= 800*time.Millisecond; trusted += step {
+		for leaderless := step; leaderless < 1900*time.Millisecond; leaderless += step {
+			var n node
+			n.run(time.Hour, time.Minute)
+			heard := n.now
+			n.run(6*time.Second, trusted)
+			n.run(leaderless, 3100*time.Millisecond)
+			if !n.Spares(n.now, heard, heard, false) {
+				t.Errorf("not spared after %v with the old leader and %v with none", trusted, leaderless)
+			}
+		}
+	}
+}
