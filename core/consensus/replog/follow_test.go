@@ -313,6 +313,21 @@ func TestVotersThatPullInVainElectALeader(t *testing.T) {
 	}
 }
 
+func TestALatePullDoesNotDisplaceANewerOne(t *testing.T) {
+	w := newWorld(t, 11)
+	s := w.found()
+	w.until("it leads", time.Second, func() bool { return s.led != 0 })
+	w.write("word", 3)
+	s.log.Step(w.now, PullAsked{From: 99, Pull: &wire.Pull{Nonce: 8, From: s.at + 1, WaitMillis: 100}})
+	s.log.Step(w.now, PullAsked{From: 99, Pull: &wire.Pull{Nonce: 7, From: 2}})
+	for _, e := range s.log.Step(w.now.Add(time.Second), Tick{}) {
+		if p, ok := e.(Page); ok && p.Page.Nonce == 8 {
+			return
+		}
+	}
+	t.Error("the newer pull has got no answer")
+}
+
 func TestPullsAreAnsweredWithWhatIsAppliedWithinTheLimit(t *testing.T) {
 	w := newWorld(t, 11)
 	s := w.found()

@@ -55,9 +55,14 @@ type answered struct {
 func (l *Log) pullAsked(ev PullAsked) {
 	s := &l.serve
 	delete(s.answered, ev.From)
-	s.waiting = slices.DeleteFunc(s.waiting, func(w waiting) bool { return w.to == ev.From })
 	wait := min(time.Duration(ev.Pull.GetWaitMillis())*time.Millisecond, maxWait)
-	if ev.Pull.GetFrom() <= l.state.applied || wait == 0 || len(s.waiting) >= maxWaiting {
+	atOnce := ev.Pull.GetFrom() <= l.state.applied || wait == 0
+	s.waiting = slices.DeleteFunc(s.waiting, func(w waiting) bool {
+		// An old connection can deliver a pull late. The member still waits for the answer to its newer one.
+		isLate := atOnce && ev.Pull.GetNonce() < w.pull.GetNonce()
+		return w.to == ev.From && !isLate
+	})
+	if atOnce || len(s.waiting) >= maxWaiting {
 		l.answerPull(ev.From, ev.Pull)
 		return
 	}
