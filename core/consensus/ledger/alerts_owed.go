@@ -240,6 +240,8 @@ func (a alerts) resultOf(sc *wire.Schedule, run *wire.Task) incident.Result {
 		return incident.Failed // the new definition sends it
 	case run.Status == Succeeded || run.Status == Cancelled:
 		return incident.Settled
+	case a.tellsRealFailures() && !isSuperseded(run, sc) && a.lacksOnlyCancelled(run):
+		return incident.Settled
 	case !run.Spec.Once:
 		return incident.Failed
 	case run.Status == Unknown:
@@ -248,6 +250,21 @@ func (a alerts) resultOf(sc *wire.Schedule, run *wire.Task) incident.Result {
 		return incident.Failed
 	}
 	return incident.FailedOnce
+}
+
+// lacksOnlyCancelled reports whether a run has failed only because a person has cancelled some of its elements.
+func (a alerts) lacksOnlyCancelled(run *wire.Task) bool {
+	if len(run.Missing) > 0 && !run.Spec.SkipDown {
+		return false
+	}
+	found := false
+	for _, e := range a.state.Elements(core.TaskID(run.Id)) {
+		if isFailure(e, a.state.features) || saysMoved(e.Reason) {
+			return false
+		}
+		found = found || e.Status == Cancelled
+	}
+	return found
 }
 
 // hasStarted reports whether the command of an ended run may have started anywhere.

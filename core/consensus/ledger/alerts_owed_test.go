@@ -132,6 +132,21 @@ func TestAnAlertThatAShutdownInterruptsIsRepeated(t *testing.T) {
 	}
 }
 
+func TestAnAlertIsNotRepeatedForAnElementThatAPersonHasCancelled(t *testing.T) {
+	repeatsAfter := func(b *book, other *wire.Result) bool {
+		b.alerted(JobRecovered, everywhere())
+		elements := b.Elements(core.TaskID(b.lastOf("alert").Id))
+		b.runs(elements[0], other)
+		b.yes(&wire.Command{Body: &wire.Command_Cancel{Cancel: &wire.Cancel{Task: elements[1].Id}}})
+		b.runByHand("job", 9, exit(0))
+		return b.repeats()
+	}
+	beginsAt(t, 14, "the other element succeeds", func(b *book) bool { return !repeatsAfter(b, exit(0)) })
+	if !repeatsAfter(bookAt(t, core.FeaturesNow), exit(1)) {
+		t.Error("the alert is not repeated although its other element has failed")
+	}
+}
+
 func withRetry(program string) *wire.Spec {
 	s := spec(program)
 	s.Retries = 1
