@@ -61,6 +61,14 @@ func (b blow) isPartial() bool {
 	return slices.Contains([]blowKind{blowDeaf, blowMute, blowNoTCP, blowLinkCut, blowLinkTCP}, b.kind)
 }
 
+// touches reports whether a fault strikes a link of a host.
+func (b blow) touches(host int) bool {
+	return b.kind.strikesLink() && (b.host == host || b.peer == host)
+}
+
+// delay returns what a blowLinkDelay adds to the round trip.
+func (b blow) delay() time.Duration { return min(b.end-b.begin, 2*time.Second) / 2 }
+
 func (b blow) heals() bool { return b.end < forever }
 
 // A faultSet keeps a world in line with faults that overlap.
@@ -205,7 +213,7 @@ func (s *faultSet) link(from, to int) (l Link) {
 		case b.kind == blowLinkTCP:
 			l.NoTCP = true
 		case b.kind == blowLinkDelay && b.host == from:
-			l.Delay = min(b.end-b.begin, 2*time.Second) / 2
+			l.Delay = b.delay()
 		}
 	}
 	l.NoUDP = cut

@@ -19,6 +19,17 @@ func (c *huntClients) watchMembers(host int) {
 	})
 }
 
+// isAlone reports whether a member reaches none of several others. It then takes itself to be cut off,
+// and calls them unreachable instead of dead.
+func (o *oracle) isAlone(host int) bool {
+	for other := range o.w.members() {
+		if other != host && o.connected(host, other) {
+			return false
+		}
+	}
+	return o.w.members() > 2
+}
+
 // demandViews demands that healthy members call silent ones dead, and those that they reach alive.
 func (p *progress) demandViews() {
 	o := p.oracle
@@ -34,7 +45,8 @@ func (p *progress) demandViews() {
 			}
 			isSilent := o.faults.has(host, blowFreeze, blowKill, blowPower, blowUnplug, blowDeaf, blowMute)
 			isReached := o.isHealthy(host) && o.connected(viewer, host)
-			if isSilent && m.Status != core.Dead || isReached && m.Status != core.Alive {
+			seemsGone := m.Status == core.Dead || m.Status != core.Alive && o.isAlone(viewer)
+			if isSilent && !seemsGone || isReached && m.Status != core.Alive {
 				p.demand("members see each other as they are", fmt.Sprintf("n%d's view of %s (silent: %t)", viewer+1, m.Name, isSilent), limit)
 			}
 		}

@@ -45,8 +45,27 @@ func (o *oracle) whyDown(host int, row *wire.Agreed) string {
 		return "it was silent"
 	case row.Reason == ledger.Unsteady && now-m.unhealthy < unsteadyMemory:
 		return "it was unsteady"
+	case row.Reason == ledger.Unreachable && o.neededSlowRelay(host):
+		return "the round trip through its relay was above the limit"
 	}
 	return ""
+}
+
+// neededSlowRelay reports whether a host has lately lost a link, while another link at either end of that
+// was slower than hb-limits(7) allows.
+func (o *oracle) neededSlowRelay(host int) bool {
+	const longestTrip = 600 * time.Millisecond
+	faults := o.faults.since(o.w.now - 2*recoveryTime) // a tunnel takes several round trips to open
+	for _, lost := range faults {
+		slowsRelay := func(b blow) bool {
+			isBeside := b.touches(lost.host) != b.touches(lost.peer)
+			return b.kind == blowLinkDelay && b.delay() > longestTrip && isBeside
+		}
+		if lost.isPartial() && lost.touches(host) && slices.ContainsFunc(faults, slowsRelay) {
+			return true
+		}
+	}
+	return false
 }
 
 // whyWorkerDown is whyDown for a worker. Its silence counts from its last heartbeat, and lasts until
@@ -58,7 +77,7 @@ func (o *oracle) whyWorkerDown(host int) string {
 	recent := m.cutOffSince(o.w.now - workerSilence + heartbeat)
 	lostLink := func(b blow) bool {
 		isEarly := b.begin < o.w.now-workerSilence+heartbeat
-		return isEarly && b.kind.strikesLink() && b.isPartial() && (b.host == host || b.peer == host)
+		return isEarly && b.isPartial() && b.touches(host)
 	}
 	switch {
 	case all < noticeable:
