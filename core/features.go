@@ -36,7 +36,8 @@ type Features uint16
 //	12	hb 0.9: likewise
 //	13	hb 0.10: likewise
 //	14	hb 0.11: likewise
-const FeaturesNow Features = 14
+//	15	hb 0.12: likewise
+const FeaturesNow Features = 15
 
 // FeaturesOutputBytes is the level from which a result says how many bytes its attempt has printed.
 const FeaturesOutputBytes Features = 13
@@ -204,3 +205,9 @@ const (
 
 // FeaturesLineWeights is the level from which the lines of a list have weights, by the sizes of their files.
 const FeaturesLineWeights Features = 14
+
+// These features need level 15.
+const (
+	FeaturesAttemptNotes Features = 15 // an attempt says why it was given back unstarted, and that memory was short at its start
+	FeaturesAwaitedIDs   Features = 15 // a task for all machines needs free IDs for the machines that are down, too
+)
