@@ -3218,11 +3218,12 @@ type Grant struct {
 	Attempt       uint32                 `protobuf:"varint,2,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	Fence         uint64                 `protobuf:"varint,3,opt,name=fence,proto3" json:"fence,omitempty"`
 	Spec          *Spec                  `protobuf:"bytes,4,opt,name=spec,proto3" json:"spec,omitempty"`
-	Instance      uint32                 `protobuf:"varint,5,opt,name=instance,proto3" json:"instance,omitempty"`                   // of the member, when the log granted it
-	Has           []*Share               `protobuf:"bytes,6,rep,name=has,proto3" json:"has,omitempty"`                              // as in Attempt
-	AgeNanos      int64                  `protobuf:"varint,810,opt,name=age_nanos,json=ageNanos,proto3" json:"age_nanos,omitempty"` // for how long the sender has known of it
-	Reserve       bool                   `protobuf:"varint,1100,opt,name=reserve,proto3" json:"reserve,omitempty"`                  // as in Attempt
-	LocalKey      *LocalKey              `protobuf:"bytes,2200,opt,name=local_key,json=localKey,proto3" json:"local_key,omitempty"` // since feature level 13
+	Instance      uint32                 `protobuf:"varint,5,opt,name=instance,proto3" json:"instance,omitempty"`                                   // of the member, when the log granted it
+	Has           []*Share               `protobuf:"bytes,6,rep,name=has,proto3" json:"has,omitempty"`                                              // as in Attempt
+	AgeNanos      int64                  `protobuf:"varint,810,opt,name=age_nanos,json=ageNanos,proto3" json:"age_nanos,omitempty"`                 // for how long the sender has known of it
+	Reserve       bool                   `protobuf:"varint,1100,opt,name=reserve,proto3" json:"reserve,omitempty"`                                  // as in Attempt
+	LocalKey      *LocalKey              `protobuf:"bytes,2200,opt,name=local_key,json=localKey,proto3" json:"local_key,omitempty"`                 // since feature level 13
+	RoomElsewhere bool                   `protobuf:"varint,2500,opt,name=room_elsewhere,json=roomElsewhere,proto3" json:"room_elsewhere,omitempty"` // another machine may have room for its files, so it must not fail here for lack of room
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3318,6 +3319,13 @@ func (x *Grant) GetLocalKey() *LocalKey {
 		return x.LocalKey
 	}
 	return nil
+}
+
+func (x *Grant) GetRoomElsewhere() bool {
+	if x != nil {
+		return x.RoomElsewhere
+	}
+	return false
 }
 
 // A LocalKey keeps the attempts of one machine apart without a lease. Two attempts with the same name
@@ -4340,6 +4348,7 @@ type Refused struct {
 	Task          []byte                 `protobuf:"bytes,1,opt,name=task,proto3" json:"task,omitempty"`
 	Fence         uint64                 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	NoRoom        bool                   `protobuf:"varint,2500,opt,name=no_room,json=noRoom,proto3" json:"no_room,omitempty"` // its files do not fit on the runner's disk; since hb 0.12
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4393,6 +4402,13 @@ func (x *Refused) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *Refused) GetNoRoom() bool {
+	if x != nil {
+		return x.NoRoom
+	}
+	return false
 }
 
 // Done reports the end of an attempt; repeated until acknowledged.
@@ -12679,7 +12695,8 @@ type Assign struct {
 	Node          uint64                 `protobuf:"fixed64,3,opt,name=node,proto3" json:"node,omitempty"`
 	Instance      uint32                 `protobuf:"varint,4,opt,name=instance,proto3" json:"instance,omitempty"`
 	Why           string                 `protobuf:"bytes,40,opt,name=why,proto3" json:"why,omitempty"`
-	Reserve       bool                   `protobuf:"varint,1100,opt,name=reserve,proto3" json:"reserve,omitempty"` // as in Attempt
+	Reserve       bool                   `protobuf:"varint,1100,opt,name=reserve,proto3" json:"reserve,omitempty"`                            // as in Attempt
+	MemoryShort   bool                   `protobuf:"varint,2500,opt,name=memory_short,json=memoryShort,proto3" json:"memory_short,omitempty"` // as in Attempt
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -12752,6 +12769,13 @@ func (x *Assign) GetWhy() string {
 func (x *Assign) GetReserve() bool {
 	if x != nil {
 		return x.Reserve
+	}
+	return false
+}
+
+func (x *Assign) GetMemoryShort() bool {
+	if x != nil {
+		return x.MemoryShort
 	}
 	return false
 }
@@ -15773,8 +15797,10 @@ type Attempt struct {
 	// What its member allows, if that is less than the spec asks for. Since feature level 10.
 	GraceNanos     int64     `protobuf:"varint,1750,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"`
 	TimeLimitNanos int64     `protobuf:"varint,1751,opt,name=time_limit_nanos,json=timeLimitNanos,proto3" json:"time_limit_nanos,omitempty"`
-	Limits         []*Amount `protobuf:"bytes,300,rep,name=limits,proto3" json:"limits,omitempty"`         // of memory and processors
-	Resumable      bool      `protobuf:"varint,1600,opt,name=resumable,proto3" json:"resumable,omitempty"` // it was requeued, but its machine may take it back; since feature level 10
+	Limits         []*Amount `protobuf:"bytes,300,rep,name=limits,proto3" json:"limits,omitempty"`                                // of memory and processors
+	Resumable      bool      `protobuf:"varint,1600,opt,name=resumable,proto3" json:"resumable,omitempty"`                        // it was requeued, but its machine may take it back; since feature level 10
+	MemoryShort    bool      `protobuf:"varint,2500,opt,name=memory_short,json=memoryShort,proto3" json:"memory_short,omitempty"` // other programs left its machine less memory than it reserves; since feature level 15
+	GivenBack      string    `protobuf:"bytes,2501,opt,name=given_back,json=givenBack,proto3" json:"given_back,omitempty"`        // why its machine gave it back without starting it; since feature level 15
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -15919,6 +15945,20 @@ func (x *Attempt) GetResumable() bool {
 		return x.Resumable
 	}
 	return false
+}
+
+func (x *Attempt) GetMemoryShort() bool {
+	if x != nil {
+		return x.MemoryShort
+	}
+	return false
+}
+
+func (x *Attempt) GetGivenBack() string {
+	if x != nil {
+		return x.GivenBack
+	}
+	return ""
 }
 
 // ToRunner is an order of a node to its runner process, the process that runs its
@@ -17642,7 +17682,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x06passed\x18\x03 \x01(\rR\x06passed\x12\x18\n" +
 	"\adropped\x18\x04 \x01(\rR\adropped\"\x1a\n" +
 	"\bTransfer\x12\x0e\n" +
-	"\x02to\x18\x01 \x01(\x06R\x02to\"\x87\x02\n" +
+	"\x02to\x18\x01 \x01(\x06R\x02to\"\xaf\x02\n" +
 	"\x05Grant\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\rR\aattempt\x12\x14\n" +
@@ -17652,7 +17692,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x03has\x18\x06 \x03(\v2\t.hb.ShareR\x03has\x12\x1c\n" +
 	"\tage_nanos\x18\xaa\x06 \x01(\x03R\bageNanos\x12\x19\n" +
 	"\areserve\x18\xcc\b \x01(\bR\areserve\x12*\n" +
-	"\tlocal_key\x18\x98\x11 \x01(\v2\f.hb.LocalKeyR\blocalKey\"4\n" +
+	"\tlocal_key\x18\x98\x11 \x01(\v2\f.hb.LocalKeyR\blocalKey\x12&\n" +
+	"\x0eroom_elsewhere\x18\xc4\x13 \x01(\bR\rroomElsewhere\"4\n" +
 	"\bLocalKey\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\x04R\x05group\"\xba\x01\n" +
@@ -17747,11 +17788,12 @@ const file_hb_proto_rawDesc = "" +
 	"\x06fences\x18\x02 \x03(\x04R\x06fences\x12\x15\n" +
 	"\x05locks\x18\xc0\x02 \x03(\fR\x05locks\x12 \n" +
 	"\vlock_fences\x18\xc1\x02 \x03(\x04R\n" +
-	"lockFences\"K\n" +
+	"lockFences\"e\n" +
 	"\aRefused\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason\"T\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x18\n" +
+	"\ano_room\x18\xc4\x13 \x01(\bR\x06noRoom\"T\n" +
 	"\x04Done\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\"\n" +
@@ -18514,14 +18556,15 @@ const file_hb_proto_rawDesc = "" +
 	"\x05admin\x18\x05 \x01(\bR\x05admin\"*\n" +
 	"\x04Blob\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
-	"\x04size\x18\x02 \x01(\x04R\x04size\"\x93\x01\n" +
+	"\x04size\x18\x02 \x01(\x04R\x04size\"\xb7\x01\n" +
 	"\x06Assign\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\rR\aattempt\x12\x12\n" +
 	"\x04node\x18\x03 \x01(\x06R\x04node\x12\x1a\n" +
 	"\binstance\x18\x04 \x01(\rR\binstance\x12\x10\n" +
 	"\x03why\x18( \x01(\tR\x03why\x12\x19\n" +
-	"\areserve\x18\xcc\b \x01(\bR\areserve\"V\n" +
+	"\areserve\x18\xcc\b \x01(\bR\areserve\x12\"\n" +
+	"\fmemory_short\x18\xc4\x13 \x01(\bR\vmemoryShort\"V\n" +
 	"\x06Finish\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\"\n" +
@@ -18832,7 +18875,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x03why\x18\x03 \x01(\tR\x03why\x12\x1f\n" +
 	"\vsince_nanos\x18\x04 \x01(\x03R\n" +
 	"sinceNanos\x12\x19\n" +
-	"\afailure\x18\xbb\x0f \x01(\bR\afailure\"\xc5\x03\n" +
+	"\afailure\x18\xbb\x0f \x01(\bR\afailure\"\x89\x04\n" +
 	"\aAttempt\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x12\n" +
@@ -18852,7 +18895,10 @@ const file_hb_proto_rawDesc = "" +
 	"\x10time_limit_nanos\x18\xd7\r \x01(\x03R\x0etimeLimitNanos\x12#\n" +
 	"\x06limits\x18\xac\x02 \x03(\v2\n" +
 	".hb.AmountR\x06limits\x12\x1d\n" +
-	"\tresumable\x18\xc0\f \x01(\bR\tresumable\"\xc3\x03\n" +
+	"\tresumable\x18\xc0\f \x01(\bR\tresumable\x12\"\n" +
+	"\fmemory_short\x18\xc4\x13 \x01(\bR\vmemoryShort\x12\x1e\n" +
+	"\n" +
+	"given_back\x18\xc5\x13 \x01(\tR\tgivenBack\"\xc3\x03\n" +
 	"\bToRunner\x12(\n" +
 	"\x05hello\x18\x82\x01 \x01(\v2\x0f.hb.RunnerHelloH\x00R\x05hello\x12(\n" +
 	"\x05adopt\x18\x83\x01 \x01(\v2\x0f.hb.RunnerAdoptH\x00R\x05adopt\x12%\n" +
