@@ -190,7 +190,7 @@ func (d *daemon) carry(f node.Effect) {
 	case node.RunnerOrder:
 		d.tasks.Order(f)
 	case node.FetchFiles:
-		d.tasks.FetchFiles(f.Grant)
+		d.tasks.FetchFiles(f)
 	case node.SendResults:
 		d.handover.Send(f.Grant)
 	case node.AbortResults:

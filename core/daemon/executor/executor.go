@@ -123,14 +123,15 @@ func (e *Executor) Order(order node.RunnerOrder) {
 }
 
 // FetchFiles begins to fetch and unpack an attempt's files.
-func (e *Executor) FetchFiles(g *wire.Grant) {
+func (e *Executor) FetchFiles(order node.FetchFiles) {
+	g := order.Grant
 	if e.files.PrepareCached(core.Fence(g.Fence), g.Spec) {
 		e.env.Go(func() { e.env.Tell(node.FilesFetched{Fence: core.Fence(g.Fence)}) })
 		return
 	}
 	e.live.set(core.Fence(g.Fence), 0)
 	as, _ := e.policy.Apply(core.TaskID(g.Task), &wire.RunnerExec{}, wire.PlainSpec(g.Spec)) // if it may not run here, exec says so
-	e.files.fetch(g, as)
+	e.files.fetch(order, as)
 }
 
 // adopt names the attempts that the runner process is to keep. It begins a new session, unless the

@@ -136,7 +136,7 @@ func (m *Machine) granted(now core.Instant, g *wire.Grant, uptime time.Duration)
 	// After a restart, only the journal shows which resources a surviving process still uses.
 	a.early = (a.spec.Repeatable() || a.isExec()) && !a.reboots() && len(a.has) == 0 && g.Instance != 0 && m.opt.Instance != 0
 	m.insert(a)
-	m.fetch(a)
+	m.fetch(now, a)
 	if a.needsLease() {
 		m.leases.Due = now
 	}

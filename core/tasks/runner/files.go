@@ -11,10 +11,10 @@ func brings(spec *wire.Spec) bool {
 }
 
 // fetch has the files of a new attempt fetched, while it may still wait for a slot.
-func (m *Machine) fetch(a *attempt) {
+func (m *Machine) fetch(now core.Instant, a *attempt) {
 	if brings(a.spec) {
 		a.fetching = true
-		m.put(Fetch{a.grant(a.spec)})
+		m.put(Fetch{Grant: a.grant(a.spec), NoWait: m.stalls.overdue(now, a)})
 	}
 }
 
@@ -26,9 +26,12 @@ func (m *Machine) fetched(now core.Instant, ev Fetched) {
 	case ev.Lost:
 		a.fetching = false
 		m.end(now, a, &wire.Result{Exit: int32(core.CodeTaskLost), Error: ev.Why})
+	case ev.NoRoom:
+		m.lackedRoom(now, a, ev.Why)
 	case ev.Why != "":
 		m.withdraw(a, ev.Why)
 	default:
+		m.stalls.end(a)
 		a.fetching = false
 		m.changed()
 		if a.isExec() {

@@ -124,11 +124,12 @@ type (
 	NewLeader struct{}
 
 	// Fetched says that what an attempt brings along is on this machine's disk; or why
-	// not, and then Lost that no member has it any more.
+	// not, and then Lost that no member has it any more, or NoRoom that the disk is too full.
 	Fetched struct {
-		Fence core.Fence
-		Why   string
-		Lost  bool
+		Fence  core.Fence
+		Why    string
+		Lost   bool
+		NoRoom bool
 	}
 
 	// ResultsSent answers SendResults: so many members have the results, or why none has.
@@ -194,7 +195,11 @@ type (
 
 	// Fetch wants what a grant's task brings along (Spec.files and input) on this machine's
 	// disk. Fetched follows.
-	Fetch struct{ Grant *wire.Grant }
+	Fetch struct {
+		Grant *wire.Grant
+		// NoWait tells the driver to report a full disk at once, instead of waiting for room.
+		NoWait bool
+	}
 
 	// SendResults wants the output of an attempt, and the files that the grant's Spec.fetch
 	// names, handed over to the members. ResultsSent follows, unless AbortResults comes first.
@@ -289,6 +294,7 @@ type Machine struct {
 	leftExecs    bool
 
 	memory memory
+	stalls stalls
 
 	leases      core.LeaseQuestions
 	heldSent    core.Instant
@@ -303,6 +309,7 @@ func New(opt Options, journal []*wire.Record) *Machine {
 	opt.Tickets = cmp.Or(opt.Tickets, new(ticket.Source))
 	m := &Machine{opt: opt, past: newPast(), tasks: map[core.TaskID]int{}, leases: core.NewLeaseQuestions(opt.Tickets.Next), heldSent: longAgo, heldDue: core.Never, laterDue: core.Never, endsDue: core.Never}
 	m.leaveExecsAt = core.Never
+	m.stalls = stalls{}
 	for _, r := range journal {
 		m.recall(r)
 	}

@@ -1,0 +1,75 @@
+package runner
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+	"time"
+
+	"hb/core"
+	"hb/core/wire"
+)
+
+// This file decides what becomes of an attempt whose files do not fit on the disk.
+
+// maxStall is how long a job may find no room on a machine before its attempts fail there.
+const maxStall = 10 * time.Minute
+
+// stalls holds the jobs whose attempts find no room on this machine, by jobOf.
+type stalls map[string]*stall
+
+// A stall is a period in which no attempt of a job has found room.
+type stall struct {
+	since, last core.Instant         // its first and its latest refusal
+	refused     map[core.TaskID]bool // the tasks and elements that were given back
+}
+
+// jobOf returns a key that the elements of one task share.
+func jobOf(s *wire.Spec) string {
+	blobs := string(s.GetFiles().GetId()) + "\x00" + string(s.GetInput().GetId()) + "\x00" + string(s.GetItems().GetId())
+	return strings.Join([]string{s.GetBy(), s.GetName(), blobs}, "\x00")
+}
+
+// overdue reports whether an attempt's job has found no room for maxStall.
+func (s stalls) overdue(now core.Instant, a *attempt) bool {
+	if len(s) == 0 {
+		return false
+	}
+	job := s[jobOf(a.spec)]
+	return job != nil && now.Sub(job.last) < maxStall && now.Sub(job.since) >= maxStall
+}
+
+// refuse records that an attempt has found no room, and reports whether it may fail. Each task
+// is given back once first, so that a machine with room gets its chance.
+func (s stalls) refuse(now core.Instant, a *attempt) (mayFail bool) {
+	maps.DeleteFunc(s, func(_ string, job *stall) bool { return now.Sub(job.last) >= maxStall })
+	key := jobOf(a.spec)
+	job := s[key]
+	if job == nil {
+		job = &stall{since: now, refused: map[core.TaskID]bool{}}
+		s[key] = job
+	}
+	mayFail = job.refused[a.task] && now.Sub(job.since) >= maxStall
+	job.last = now
+	job.refused[a.task] = true
+	return mayFail
+}
+
+// end records that an attempt has found room.
+func (s stalls) end(a *attempt) {
+	if len(s) > 0 {
+		delete(s, jobOf(a.spec))
+	}
+}
+
+// lackedRoom gives back an attempt whose files do not fit, or fails it if that has lasted too long.
+func (m *Machine) lackedRoom(now core.Instant, a *attempt, shortage string) {
+	limit := core.FormatDuration(maxStall)
+	if m.stalls.refuse(now, a) {
+		a.fetching = false
+		why := fmt.Sprintf("its files have not fit on this member for %s: %s", limit, shortage)
+		m.end(now, a, &wire.Result{Exit: int32(core.CodeTaskLost), Error: why})
+		return
+	}
+	m.withdraw(a, fmt.Sprintf("its files do not fit on this member: %s; it fails after %s without room", shortage, limit))
+}

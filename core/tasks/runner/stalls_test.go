@@ -1,0 +1,57 @@
+package runner
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"hb/core"
+	"hb/core/wire"
+)
+
+// grantWithFiles returns a grant for a line of a list that sends files.
+func grantWithFiles(line, fence int) *wire.Grant {
+	g := grant(line, fence, fence)
+	g.Spec.Files = &wire.Blob{Id: make([]byte, 32), Size: 1}
+	return g
+}
+
+// failsForRoom has a granted attempt find no room, and reports whether it fails instead of being given back.
+func (b *bench) failsForRoom(g *wire.Grant) bool {
+	b.do(Granted{Grant: g})
+	b.do(Fetched{Fence: core.Fence(g.Fence), Why: "the disk is full", NoRoom: true})
+	refused := strings.Contains(shape(b.seen), "refuse")
+	b.sync()
+	failed := strings.Contains(shape(b.seen), "exit 125")
+	if refused == failed {
+		b.Fatalf("attempt %d: refused = %v and failed = %v, want one of them", g.Fence, refused, failed)
+	}
+	return failed
+}
+
+func TestAJobWithoutRoomFailsAfterTenMinutes(t *testing.T) {
+	b := newBench(t, 8)
+	began := b.now
+	for i, step := range []struct {
+		minute, line int
+		room, fails  bool
+	}{
+		{0, 1, false, false},
+		{9, 1, false, false},
+		{10, 1, false, true},
+		{10, 2, false, false}, // another member may have room for it
+		{11, 2, false, true},
+		{11, 3, true, false},
+		{12, 2, false, false},
+		{30, 2, false, false}, // it has not been here meanwhile
+	} {
+		b.now = began.Add(time.Duration(step.minute) * time.Minute)
+		g := grantWithFiles(step.line, i+1)
+		if step.room {
+			b.do(Granted{Grant: g})
+			b.do(Fetched{Fence: core.Fence(g.Fence)})
+		} else if got := b.failsForRoom(g); got != step.fails {
+			t.Errorf("step %d: fails = %v, want %v", i, got, step.fails)
+		}
+	}
+}
