@@ -37,6 +37,8 @@ type leader struct {
 	progress func(float64)
 	// attempt returns how long a task takes on a member, and its result.
 	attempt func(task, member int, start time.Duration) (time.Duration, *wire.Result)
+	// deliver, if set, takes all grants and kills to real runners.
+	deliver func(dispatch.Effect)
 	round
 }
 
@@ -231,6 +233,10 @@ func (l *leader) apply(commands []*wire.Command) {
 // tell gives the dispatcher an event and carries out what it wants.
 func (l *leader) tell(ev dispatch.Event) {
 	for _, f := range append([]dispatch.Effect(nil), l.machine.Step(l.now, ev)...) {
+		if _, proposes := f.(dispatch.Propose); !proposes && l.deliver != nil {
+			l.deliver(f)
+			continue
+		}
 		switch f := f.(type) {
 		case dispatch.Propose:
 			l.propose(f.Command)

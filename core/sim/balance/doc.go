@@ -25,6 +25,8 @@
 // A Scenario breaks these assumptions: its tasks wait instead of computing, one program has very
 // different lengths, or a member is broken. scripts/bench runs the same scenarios on real nodes.
 // A Mix is generated from a seed, and judges how the dispatcher treats failures.
+// A Site is generated, too. It has unequal machines with real runners, and several users, and
+// judges where and when tasks start (site_judge.go).
 //
 // # What it is compared with
 //

@@ -1,0 +1,82 @@
+package balance
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// This file judges the slots that stay empty.
+
+// emptyAllowed is how long a slot may stay empty for a faster machine, or after a lack of room on its disk.
+const emptyAllowed = time.Minute
+
+// A vacancy is a machine that has room for a task of a job.
+type vacancy struct {
+	machine *machineState
+	job     *jobState
+}
+
+// noteUse records that a task starts on a machine.
+func (j *judge) noteUse(m *machineState) {
+	maps.DeleteFunc(j.emptyFor, func(v vacancy, _ time.Duration) bool { return v.machine == m })
+}
+
+// judgeEmptySlots counts one second for each vacancy. A waiting job can have one machine kept for it,
+// and the vacancies there which it excuses do not count.
+func (j *judge) judgeEmptySlots(waiting []*siteTask) {
+	before := j.emptyFor
+	j.emptyFor = map[vacancy]time.Duration{}
+	keptFor := map[*siteTask]*machineState{}
+	for _, m := range j.machines {
+		used := m.usage()
+		for _, t := range waiting {
+			if !m.fits(t, used) || j.holderOf(t.job) != nil {
+				continue
+			}
+			v := vacancy{m, t.job}
+			j.emptyFor[v] = before[v]
+			i := slices.IndexFunc(waiting, func(other *siteTask) bool {
+				isFree := keptFor[other] == nil || keptFor[other] == m
+				return isFree && j.mayBeKept(m, other, t)
+			})
+			if i >= 0 {
+				keptFor[waiting[i]] = m
+				continue
+			}
+			j.emptyFor[v] += time.Second
+			j.judgeVacancy(v)
+		}
+	}
+}
+
+func (j *judge) judgeVacancy(v vacancy) {
+	limit := emptyAllowed + slack
+	if j.hasRoomierMachine(v.job, v.machine) {
+		limit += roomierWait
+	}
+	if j.emptyFor[v] > limit {
+		j.find(ruleIdles, "%s has had room for %v for %v", memberName(v.machine.index), v.job, j.emptyFor[v])
+	}
+}
+
+// mayBeKept reports whether a machine may be kept for a large task, and so from a task that fits there.
+func (j *judge) mayBeKept(m *machineState, large, t *siteTask) bool {
+	job := large.job
+	if large == t || !job.allows(m) || job.need == (demand{}) && job.exclusive == "" {
+		return false
+	}
+	used := m.usage()
+	both := used.plus(large).plus(t)
+	takesGPU := job.need.gpus > 0 && t.job.need.gpus > 0 && both.gpus > m.gpus
+	takesMemory := job.need.memory > 0 && t.job.need.memory > 0 && both.memory > m.room()
+	hasMemory := m.fitsMemory(large, used) && used.memory+job.need.memory <= m.memory
+	if hasMemory {
+		return takesGPU || takesMemory || both.slots > m.slots
+	}
+	// A task that waits for memory holds no slot. It holds nothing if other programs and an older
+	// service leave it too little for good.
+	services := m.usageOf(func(other *siteTask) bool { return other.work == endless && other.placed < job.at })
+	isHopeless := m.fitsOffer(large, services) && !m.fitsMemory(large, services)
+	return !isHopeless && (takesGPU || takesMemory)
+}

@@ -1,0 +1,181 @@
+package balance
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// The judge sees what really happens at a Site, and nothing of the dispatcher. Its times are those
+// of hb-limits(7). site_starvation.go and site_idleness.go have two of its rules.
+const (
+	// slack is added to each time, for reports and commits.
+	slack = 10 * time.Second
+	// roomierWait is how long a task waits for a machine on which other programs leave it enough memory.
+	roomierWait = 2 * time.Minute
+	// maxMoves is how often a line may be taken from a machine that is fetching its files.
+	maxMoves = 2
+)
+
+// The rules of the judge.
+const (
+	ruleStarves    = "later tasks do not starve a task"
+	ruleIdles      = "no slot stays empty beside a task that could use it"
+	ruleRoom       = "no task fails for lack of room that another machine has"
+	ruleEnds       = "a list that runs alone ends"
+	ruleLate       = "a list that runs alone ends about as soon as under a plain queue"
+	ruleOvercommit = "a task starts beside others only with its memory"
+	ruleRoomier    = "a task waits for a machine with enough memory"
+	ruleSaysShort  = "a task says whether memory was short"
+	ruleMoves      = "a line moves from a slow link to an idle machine"
+	ruleFewMoves   = "a line moves only a few times"
+)
+
+// A Finding is a rule that was broken.
+type Finding struct{ Rule, Detail string }
+
+type judge struct {
+	*siteWorld
+	findings []Finding
+	waits    map[*jobState]*wait
+	emptyFor map[vacancy]time.Duration
+	// wentFirst has the tasks that started after a wait in which they were overtaken too often.
+	wentFirst map[*siteTask]bool
+	// largest is the most bytes of a line that has started, for each job and machine.
+	largest map[vacancy]uint64
+	// movableFor is for how long an idle machine could have taken a task whose files are overdue.
+	movableFor map[*siteTask]time.Duration
+}
+
+func newJudge(w *siteWorld) *judge {
+	return &judge{
+		siteWorld:  w,
+		waits:      map[*jobState]*wait{},
+		emptyFor:   map[vacancy]time.Duration{},
+		wentFirst:  map[*siteTask]bool{},
+		largest:    map[vacancy]uint64{},
+		movableFor: map[*siteTask]time.Duration{},
+	}
+}
+
+func (j *judge) find(rule, format string, args ...any) {
+	if !slices.ContainsFunc(j.findings, func(f Finding) bool { return f.Rule == rule }) {
+		j.findings = append(j.findings, Finding{rule, fmt.Sprintf("at %.0f s, ", j.elapsed().Seconds()) + fmt.Sprintf(format, args...)})
+	}
+}
+
+// look judges the present state. The run calls it every second.
+func (j *judge) look() {
+	waiting := j.waitingTasks()
+	j.noteBlockers(waiting)
+	j.judgeEmptySlots(waiting)
+	for _, m := range j.machines {
+		for _, t := range m.tasks {
+			j.judgeTransfer(t)
+		}
+	}
+}
+
+// waitingTasks returns, for each job that has waiting tasks, the one with the smallest files.
+func (j *judge) waitingTasks() (waiting []*siteTask) {
+	for _, job := range j.jobs {
+		if job.at > j.elapsed() {
+			break
+		}
+		var smallest *siteTask
+		for _, t := range job.tasks {
+			if t.isWaiting() && (smallest == nil || t.bytes < smallest.bytes) {
+				smallest = t
+			}
+		}
+		if smallest != nil {
+			waiting = append(waiting, smallest)
+		}
+	}
+	return waiting
+}
+
+// starting judges a task that is about to start. saysShort is what its record says of the memory.
+func (j *judge) starting(t *siteTask, saysShort bool) {
+	m := t.machine
+	others := m.usageOf(func(other *siteTask) bool { return other.started > 0 })
+	if !m.fitsMemory(t, others) {
+		j.find(ruleOvercommit, "%v starts on %s beside %d MiB", t.job, memberName(m.index), others.memory/mib)
+	}
+	if waited := j.elapsed() - t.job.at; j.hasRoomierMachine(t.job, m) && waited < roomierWait {
+		j.find(ruleRoomier, "%v starts on %s after %.0f s", t.job, memberName(m.index), waited.Seconds())
+	}
+	if isShort := t.job.need.memory > m.room(); saysShort != isShort {
+		j.find(ruleSaysShort, "%v says %v on %s", t.job, saysShort, memberName(m.index))
+	}
+	j.judgeOvertaking(t)
+	j.noteUse(m)
+	here := vacancy{m, t.job}
+	j.largest[here] = max(j.largest[here], t.bytes)
+}
+
+// failing judges a task that fails on a machine. Tasks fail here only for lack of room.
+func (j *judge) failing(t *siteTask, on *machineState) {
+	for _, m := range j.machines {
+		if m != on && t.job.allows(m) && t.bytes <= m.disk {
+			j.find(ruleRoom, "%d KiB of %v fail on %s, and fit on %s", t.bytes>>10, t.job, memberName(on.index), memberName(m.index))
+		}
+	}
+}
+
+// judgeTransfer judges a line whose files are on their way. Nobody can know a link that no large
+// line has crossed, or how fast a shared link will be.
+func (j *judge) judgeTransfer(t *siteTask) {
+	if t.cancelled > maxMoves {
+		j.find(ruleFewMoves, "a line of %v has moved %d times", t.job, t.cancelled)
+	}
+	isFaster := func(m *machineState) bool {
+		isKnown := m.link != t.machine.link && 2*j.largest[vacancy{m, t.job}] >= t.bytes
+		if !isKnown || len(m.tasks) > 0 || !m.fits(t, usage{}) || j.hasRoomierMachine(t.job, m) {
+			return false
+		}
+		fetching := scaled(time.Second, float64(t.bytes)*float64(m.slots)/j.links[m.link].rate)
+		return j.elapsed()-t.placed > 3*(fetching+m.timeFor(j.longestLine(t.job)))
+	}
+	mayMove := t.transfer != nil && t.job.isList && t.cancelled < maxMoves && len(j.jobs) == 1
+	if !mayMove || !slices.ContainsFunc(j.machines, isFaster) {
+		delete(j.movableFor, t)
+		return
+	}
+	j.movableFor[t] += time.Second
+	if j.movableFor[t] > slack {
+		j.find(ruleMoves, "%d KiB of %v are on their way to %s since %.0f s", t.bytes>>10, t.job, memberName(t.machine.index), t.placed.Seconds())
+	}
+}
+
+func (j *judge) longestLine(job *jobState) *siteTask {
+	longest := job.tasks[0]
+	for _, t := range job.tasks {
+		if t.work > longest.work {
+			longest = t
+		}
+	}
+	return longest
+}
+
+// conclude judges a list that has run alone. Nobody knows the lengths of the lines beforehand, so
+// the margin includes the longest of them on the slowest machine.
+func (j *judge) conclude(s *Site) {
+	if len(j.jobs) > 1 {
+		return
+	}
+	plain, allFit := plainTime(s)
+	if slices.ContainsFunc(j.tasks, func(t *siteTask) bool { return !t.hasEnded }) {
+		if j.elapsed() < longestRun {
+			j.find(ruleEnds, "lines are left")
+		}
+		return
+	}
+	var longest time.Duration
+	for _, m := range j.machines {
+		longest = max(longest, m.timeFor(j.longestLine(j.jobs[0])))
+	}
+	if allFit && j.lastEnd > plain*11/10+longest+slack {
+		j.find(ruleLate, "the list has taken %.0f s instead of %.0f, and its longest line %.0f", j.lastEnd.Seconds(), plain.Seconds(), longest.Seconds())
+	}
+}

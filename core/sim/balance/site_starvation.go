@@ -1,0 +1,123 @@
+package balance
+
+import (
+	"slices"
+	"time"
+)
+
+// This file judges whether later tasks starve a task.
+
+const (
+	// overtakesAllowed is how many tasks may overtake one before it goes first, and patience how long
+	// it must also have waited. With a key, twice as many may.
+	overtakesAllowed = 8
+	patience         = time.Minute
+	// headStart is how much later a longer task of the same job may be submitted, and still start first.
+	headStart = 10 * time.Minute
+)
+
+// A wait is the time for which a job has had waiting tasks, and no start.
+type wait struct {
+	task      *siteTask     // one of those that wait
+	since     time.Duration // the job's submit, or its last start
+	excused   time.Duration // when it last had a reason not to start
+	overtakes int
+	longest   time.Duration // the run time of the longest task that has overtaken it, and will end
+}
+
+// isSameQueue reports whether two jobs are single tasks of one user, which start in their order.
+func isSameQueue(a, b *jobState) bool { return a.user == b.user && !a.isList && !b.isList }
+
+// isBlocker reports whether a waiting task must wait for the end of another that is in its way.
+func (w *wait) isBlocker(t *siteTask) bool {
+	job := w.task.job
+	isOlder := isSameQueue(t.job, job) && t.job.at <= job.at
+	return t.placed <= w.since+time.Second || t.work == endless || isOlder
+}
+
+// noteBlockers excuses the waits of the tasks that find no room beside their blockers.
+func (j *judge) noteBlockers(waiting []*siteTask) {
+	for _, t := range waiting {
+		w := j.waits[t.job]
+		if w == nil {
+			w = &wait{since: j.elapsed()}
+			j.waits[t.job] = w
+		}
+		w.task = t
+		hasRoom := func(m *machineState) bool {
+			mustWait := j.hasRoomierMachine(t.job, m) && j.elapsed()-w.since < roomierWait
+			return m.fits(t, m.usageOf(w.isBlocker)) && !mustWait
+		}
+		holder := j.holderOf(t.job)
+		if holder != nil && w.isBlocker(holder) || !slices.ContainsFunc(j.machines, hasRoom) {
+			w.excused = j.elapsed()
+		}
+	}
+}
+
+// judgeOvertaking judges the start of a task by the waits of all other jobs.
+func (j *judge) judgeOvertaking(t *siteTask) {
+	own := j.waits[t.job]
+	hadWaited := own != nil && j.elapsed()-own.since >= patience
+	j.wentFirst[t] = hadWaited && own.overtakes >= overtakesAllowed
+	delete(j.waits, t.job)
+	for _, job := range j.jobs {
+		w := j.waits[job]
+		switch {
+		case w == nil:
+		case !w.task.isWaiting():
+			delete(j.waits, job)
+		case j.hasPrecedence(t, w), hadWaited && t.job.user == job.user && own.since <= w.since:
+			w.excused = j.elapsed()
+		case job.allows(t.machine) || job.exclusive != "" && job.exclusive == t.job.exclusive:
+			j.overtake(t, w)
+		}
+	}
+}
+
+// hasPrecedence reports whether the order of a user's single tasks lets one start before another
+// that waits. It does if the task is older, or if both fit and hb may expect it to be longer.
+func (j *judge) hasPrecedence(t *siteTask, w *wait) bool {
+	job := w.task.job
+	if !isSameQueue(t.job, job) {
+		return false
+	}
+	others := t.machine.usageOf(func(other *siteTask) bool { return other != t })
+	return t.job.at <= job.at || t.job.at < job.at+headStart && t.machine.fits(w.task, others)
+}
+
+// overtake counts a task that starts while another waits, and judges that wait.
+func (j *judge) overtake(t *siteTask, w *wait) {
+	job := w.task.job
+	if t.work != endless {
+		w.longest = max(w.longest, j.elapsed()-t.placed+t.machine.timeFor(t))
+	}
+	w.overtakes++
+	allowed := overtakesAllowed
+	if job.exclusive != "" {
+		allowed *= 2
+	}
+	if w.overtakes <= allowed {
+		w.excused = j.elapsed()
+	}
+	// The tasks that have overtaken it must end: those that have its memory, its slots, and its key.
+	limit := j.patienceOf(job.user) + 3*w.longest + slack
+	if waited := j.elapsed() - w.excused; waited > limit {
+		j.find(ruleStarves, "%v has had no blocker for %.0f s, and %d tasks of up to %.0f s have overtaken it",
+			job, waited.Seconds(), w.overtakes, w.longest.Seconds())
+	}
+}
+
+// patienceOf returns how long an overtaken task of a user waits. Each running task of that user
+// which may have gone first makes that four times as long.
+func (j *judge) patienceOf(user string) time.Duration {
+	limit := patience
+	for _, m := range j.machines {
+		for _, t := range m.tasks {
+			if t.job.user == user && j.wentFirst[t] && limit < time.Hour {
+				limit *= 4
+			}
+		}
+	}
+	return limit
+}
