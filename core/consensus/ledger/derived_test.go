@@ -42,3 +42,24 @@ func TestNobodyTakesTheLaterIDsOfAnOpenTask(t *testing.T) {
 	b.yes(byRoot(submit(2, everywhere)))
 	b.no(core.CodeBadInput, parkUnder(ElementID(tid(2), 50), spec("x")))
 }
+
+func TestARunNeedsTheIDsOfTheMachinesThatItWaitsFor(t *testing.T) {
+	for level, isRefused := range map[core.Features]bool{core.FeaturesAwaitedIDs - 1: false, core.FeaturesAwaitedIDs: true} {
+		b := newBook(t)
+		b.yes(upAt(1, "web1", uint32(level)))
+		b.yes(upAt(2, "web2", uint32(level)))
+		b.yes(raise(uint32(level)))
+		everywhere := ofRoot("job", "root")
+		everywhere.All = true
+		everywhere.Once = true
+		b.yes(byRoot(setSchedule(schedule("job", everywhere), false)))
+		b.yes(down(Restart, 2, 1))
+		run := tid(1)
+		b.yes(parkUnder(ElementID(run, 2), spec("parked")))
+		o := b.do(byRoot(&wire.Command{Body: &wire.Command_Fire{Fire: &wire.Fire{Name: "job", Task: run[:]}}}))[0]
+		parked, _ := b.Task(ElementID(run, 2))
+		if isSpared := parked.GetSpec().GetName() == "parked"; (o.Verdict != nil) != isRefused || isSpared != isRefused {
+			t.Errorf("level %d: got the verdict %v and %v, want refused = %v", level, o.Verdict, parked, isRefused)
+		}
+	}
+}

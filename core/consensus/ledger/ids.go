@@ -20,6 +20,10 @@ func (s *State) CheckIDs(id core.TaskID, spec *wire.Spec) *wire.Verdict {
 		targets, _ := s.split(spec)
 		elements = uint32(len(targets))
 	}
+	if spec.GetAll() && s.features >= core.FeaturesAwaitedIDs { // a scheduled run may wait for those that are down
+		targets, _ := s.splitAmong(spec, func(*wire.Agreed) bool { return true })
+		elements = max(elements, uint32(len(targets)))
+	}
 	elements = min(elements, MaxItems)
 	hook := spec.GetOnFailure() != ""
 	other := cmp.Or(s.tasks.claimant(id, elements, hook), derivedIDs{s}.claimant(id, elements, hook))
