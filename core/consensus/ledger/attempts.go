@@ -127,6 +127,9 @@ func (s *State) requeue(o *Outcome, c *wire.Requeue) {
 	if why == "" {
 		why = s.directory.NameOf(core.NodeID(open.Node)) + " is gone"
 	}
+	if c.Unstarted && s.features >= core.FeaturesAttemptNotes {
+		t.Attempts[len(t.Attempts)-1].GivenBack = shortened(why)
+	}
 	switch {
 	case e.task.Spec.Exec && !c.Unstarted: // even if it was cancelled, because nothing will end it now
 		s.end(o, e, t, Unknown, why, nil)
@@ -178,7 +181,7 @@ func closed(a *wire.Attempt, outcome string, r *wire.Result) *wire.Attempt {
 	return &wire.Attempt{
 		N: a.N, Fence: a.Fence, Node: a.Node, Instance: a.Instance, GrantedNanos: a.GrantedNanos,
 		Result: r, Outcome: outcome, Why: a.Why, Has: a.Has, Reserve: a.Reserve, Lost: a.Lost, Pool: a.Pool,
-		GraceNanos: a.GraceNanos, TimeLimitNanos: a.TimeLimitNanos, Limits: a.Limits,
+		GraceNanos: a.GraceNanos, TimeLimitNanos: a.TimeLimitNanos, Limits: a.Limits, MemoryShort: a.MemoryShort, GivenBack: a.GivenBack,
 	}
 }
 

@@ -188,6 +188,7 @@ func (s *State) assign(o *Outcome, c *wire.Assign) {
 	if s.features >= core.FeaturesPoolShares {
 		OpenAttempt(t).Pool = m.Row.Pool
 	}
+	OpenAttempt(t).MemoryShort = c.MemoryShort && s.features >= core.FeaturesAttemptNotes
 	recordLimits(t, m.Offer)
 	if len(t.Attempts) > KeepAttempts {
 		t.Attempts = t.Attempts[len(t.Attempts)-KeepAttempts:]

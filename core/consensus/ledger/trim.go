@@ -193,6 +193,7 @@ func trimmed(old *wire.Task) *wire.Task {
 		}
 		a = closed(a, a.Outcome, cut(a.Result, 0))
 		a.Why, a.Has = trimmedNote, nil
+		a.GivenBack = ShortText(a.GivenBack, len(trimmedNote))
 		if i < len(t.Attempts)-1 {
 			a.Result = ShortResult(a.Result, 0)
 		} else {
