@@ -95,6 +95,7 @@ func printTask(c *call.Call, t *api.Task, problems []string) error {
 	if n := len(t.Attempts); n > 0 {
 		add("chosen as", render.Text(t.Attempts[n-1].Why))
 	}
+	add("given back", givenBack(t.Attempts))
 	add("results", elementResultsText(t))
 	if t.Result != nil {
 		add("error", render.Text(t.Result.Error))
@@ -154,6 +155,25 @@ func elementResultsText(t *api.Task) string {
 		text += fmt.Sprintf("; %d without a result to hand over so far", others)
 	}
 	return text
+}
+
+// givenBack says which attempts were given back unstarted, and why the last of them was. It returns "" if none was.
+func givenBack(attempts []api.Attempt) string {
+	count := 0
+	var last api.Attempt
+	for _, a := range attempts {
+		if a.GivenBack != "" {
+			count++
+			last = a
+		}
+	}
+	switch count {
+	case 0:
+		return ""
+	case 1:
+		return fmt.Sprintf("attempt %d, unstarted; %s", last.N, render.Safe(last.GivenBack))
+	}
+	return fmt.Sprintf("%d attempts, unstarted, the last of them attempt %d; %s", count, last.N, render.Safe(last.GivenBack))
 }
 
 func printAttempts(c *call.Call, t *api.Task) error {

@@ -205,6 +205,10 @@ type Attempt struct {
 	Has     []Share    `json:"has"` // what it has reserved on the node
 	// Worker is true if the machine is a worker, and not a member.
 	Worker bool `json:"worker,omitempty"`
+	// GivenBack is the reason if the machine has given the attempt back without starting it.
+	GivenBack string `json:"given_back,omitempty"`
+	// MemoryShort is true if other programs left the machine less memory than the attempt reserves.
+	MemoryShort bool `json:"memory_short,omitempty"`
 }
 
 // Result is what the log stores of a task's output and use of resources.

@@ -128,6 +128,8 @@ type TaskEvent struct {
 	Incomplete bool
 	// Salvaged says with OutputLost that the events before it had the tails of the record.
 	Salvaged bool
+	// FirstStart says with Retried that all earlier attempts were given back without having started.
+	FirstStart bool
 	// Cause classifies the Reason of a task that waits in the queue. Otherwise it is empty.
 	Cause core.Cause
 }

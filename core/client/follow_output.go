@@ -70,7 +70,7 @@ func (r *outputReader) reportLoss(ctx context.Context, task *api.Task) (err erro
 // skipSilent emits OutputLost for an element that runs on a silent machine, so that the output of the other
 // elements is still read. It returns the element's record.
 func (r *outputReader) skipSilent(ctx context.Context) (*api.Task, error) {
-	task, err := r.client.Task(ctx, fmt.Sprintf("%s.%d", r.ID, r.element))
+	task, err := r.client.Task(ctx, r.taskID())
 	if err != nil {
 		return nil, err
 	}
@@ -78,12 +78,16 @@ func (r *outputReader) skipSilent(ctx context.Context) (*api.Task, error) {
 	return task, r.emit(ctx, TaskEvent{Kind: OutputLost, Element: r.element, Task: task, Reason: "its machine is down"})
 }
 
-func (r *outputReader) output(ctx context.Context, follow bool, each func(*api.Output) error) (*api.Task, error) {
-	id := r.ID
+// taskID returns the ID of the task or element whose output is read.
+func (r *outputReader) taskID() string {
 	if r.element > 0 {
-		id = fmt.Sprintf("%s.%d", r.ID, r.element)
+		return fmt.Sprintf("%s.%d", r.ID, r.element)
 	}
-	last, err := r.client.output(ctx, id, follow, r.element > 0 || !r.NoWait, each, func(reason string) error {
+	return r.ID
+}
+
+func (r *outputReader) output(ctx context.Context, follow bool, each func(*api.Output) error) (*api.Task, error) {
+	last, err := r.client.output(ctx, r.taskID(), follow, r.element > 0 || !r.NoWait, each, func(reason string) error {
 		if _, seen := r.stalls.LoadOrStore(reason, true); seen || r.NoReasons {
 			return nil
 		}
@@ -127,5 +131,24 @@ func (r *outputReader) announce(ctx context.Context, attempt uint32, ended *api.
 	if r.attempt = max(before, attempt); attempt <= max(before, 1) {
 		return nil
 	}
-	return r.emit(ctx, TaskEvent{Kind: Retried, Element: r.element, Attempt: attempt, Task: ended})
+	isFirst := before == 0 && r.isFirstStart(ctx, attempt, ended)
+	return r.emit(ctx, TaskEvent{Kind: Retried, Element: r.element, Attempt: attempt, Task: ended, FirstStart: isFirst})
+}
+
+// isFirstStart reports whether a task's record shows that no attempt before the given one has started. If
+// task is nil, it asks for the record.
+func (r *outputReader) isFirstStart(ctx context.Context, attempt uint32, task *api.Task) bool {
+	if task == nil {
+		var err error
+		if task, err = r.client.Task(ctx, r.taskID()); err != nil {
+			return false
+		}
+	}
+	givenBack := uint32(0)
+	for _, a := range task.Attempts {
+		if a.N < attempt && a.GivenBack != "" {
+			givenBack++
+		}
+	}
+	return givenBack == attempt-1
 }

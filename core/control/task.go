@@ -78,8 +78,11 @@ func attemptOf(a *wire.Attempt, who names) Attempt {
 		Node:    who.of(core.NodeID(a.Node)),
 		Outcome: text(a.Outcome),
 		Why:     text(a.Why),
-		Has:     sharesOf(a.Has),
-		Worker:  a.Pool != "",
+
+		GivenBack:   a.GivenBack,
+		MemoryShort: a.MemoryShort,
+		Has:         sharesOf(a.Has),
+		Worker:      a.Pool != "",
 	}
 	if r := a.Result; r != nil {
 		out.Started, out.Ended = wallTime(r.StartedNanos), wallTime(r.EndedNanos)

@@ -70,6 +70,7 @@ type run struct {
 	noOutput   bool
 	noWait     bool
 	hinted     bool // see hintAtExec
+	toldShort  bool // see noteShortMemory
 	idle       *idleTimer
 	printed    []uint32  // the numbers of the attempts that had output
 	incomplete *api.Task // the first task or element whose output is incomplete
@@ -186,7 +187,7 @@ func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (la
 		case e.Kind == client.OutputLost:
 			c.Notef("hb: the end of the output of task %s is missing: %s\nhint: hb task show %[1]s has the last lines", e.Task.ID, render.Safe(e.Reason))
 		case c.IsJSON():
-		case e.Kind == client.Retried && r.isExec(): // no earlier attempt has started
+		case e.Kind == client.Retried && (e.FirstStart || r.isExec()): // no earlier attempt has started
 		case e.Kind == client.Retried && e.Task != nil && e.Task.ReasonCause == core.CauseSkipped:
 		case e.Kind == client.Retried && e.Task != nil && e.Task.Result != nil && e.Task.Result.Error != nil: // it did not start
 		case e.Kind == client.Retried && e.Task != nil:
@@ -203,10 +204,23 @@ func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (la
 		if err := p.event(ctx, e); err != nil {
 			return last, err
 		}
+		r.noteShortMemory(e, note)
 		r.idle.restart()
 		last = e
 	}
 	return last, nil
+}
+
+// noteShortMemory says, once for each run, that a task which has ended was started with too little memory.
+func (r *run) noteShortMemory(e client.TaskEvent, note func(element uint32, format string, args ...any)) {
+	hasEnded := e.Kind == client.Ended || e.Kind == client.ElementEnded
+	if !hasEnded || r.toldShort || r.console.IsJSON() || e.Task == nil || len(e.Task.Attempts) == 0 {
+		return
+	}
+	if last := e.Task.Attempts[len(e.Task.Attempts)-1]; last.MemoryShort && last.GivenBack == "" {
+		r.toldShort = true
+		note(e.Element, "memory was short on %s: other programs left less than the task has reserved", render.Safe(last.Node))
+	}
 }
 
 // hasLastLines reports whether the record of a task has the end of its output.
