@@ -94,7 +94,10 @@ func (s *Sampler) Sample() (core.Load, error) {
 	if left, limit, limited := s.cgroup.MemoryLeft(); limited && left < available {
 		memory, available = limit, max(1, left)
 	}
-	load := core.Load{BusyPermille: others, FreeMemoryMiB: uint32(available >> 20), Stress: max(all, s.pressure.worst())}
+	load := core.Load{BusyPermille: others, Stress: max(all, s.pressure.worst())}
+	if available > 0 || strings.Contains(text, "MemAvailable:") { // 0 would mean that it is unknown
+		load.FreeMemoryMiB = max(1, uint32(available>>20))
+	}
 	if memory > 0 && available > 0 {
 		load.Stress = max(load.Stress, memoryStress(available, memory))
 	}
