@@ -1,6 +1,9 @@
 package core
 
-import "fmt"
+import (
+	"fmt"
+	"time"
+)
 
 // Status is what one member believes of another. The numeric order is the
 // rank by which evidence of one instance and incarnation overrides (SWIM §4.2:
@@ -54,5 +57,15 @@ type Load struct {
 	Granted Fence
 }
 
+// DiskStall is how long a job may find no room for its files on a machine before its attempts fail there.
+const DiskStall = 10 * time.Minute
+
 // MaxSlots is how many slots of a machine the leader uses, however many the machine reports.
 const MaxSlots = 1024
+
+// MemoryHasMoved reports whether the free memory differs from that of an earlier load by more than an
+// eighth. The leader must then hear of it soon, because it chooses machines by that figure.
+func (l Load) MemoryHasMoved(earlier Load) bool {
+	larger := max(l.FreeMemoryMiB, earlier.FreeMemoryMiB)
+	return larger-min(l.FreeMemoryMiB, earlier.FreeMemoryMiB) > larger/8
+}

@@ -307,7 +307,7 @@ func (h *host) tick(life int, at moment) {
 // measure tells the node its machine's load, now and every second.
 func (h *host) measure() {
 	busy := uint16(h.luck.IntN(300))
-	load := core.Load{Stress: busy, BusyPermille: busy, FreeMemoryMiB: 2048 + uint32(h.luck.IntN(2048))}
+	load := core.Load{Stress: busy, BusyPermille: busy, FreeMemoryMiB: 2048 + uint32(h.luck.IntN(2048))/8}
 	load.Slots = uint16(h.w.options.Slots)
 	if h.memory.room > 0 {
 		load.FreeMemoryMiB = max(1, uint32(h.memoryAvailable()>>20))

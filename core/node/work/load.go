@@ -33,7 +33,7 @@ func (s *loadState) due(now core.Instant, load core.Load) bool {
 	last, age := s.reported, now.Sub(s.reportedAt)
 	drift := max(load.Stress, last.Stress) - min(load.Stress, last.Stress)
 	changed := load.Running != last.Running || load.Slots != last.Slots || load.Granted != last.Granted ||
-		load.Slowdown != last.Slowdown || float64(drift)*age.Seconds() >= stressThreshold
+		load.Slowdown != last.Slowdown || load.MemoryHasMoved(last) || float64(drift)*age.Seconds() >= stressThreshold
 	return age >= cluster.LoadInterval || changed && age >= minLoadInterval
 }
 

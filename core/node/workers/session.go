@@ -139,7 +139,7 @@ func (p *Part) update(s *session, h *wire.WorkerHello) {
 	now, last := s.load, s.passed
 	if now.Slots != last.Slots || now.Running != last.Running || now.Granted != last.Granted || now.Slowdown != last.Slowdown ||
 		max(now.Stress, last.Stress)-min(now.Stress, last.Stress) >= stressStep || s.heard.Sub(s.passedAt) >= cluster.LoadInterval ||
-		s.suspected {
+		now.MemoryHasMoved(last) || s.suspected {
 		p.passLoad(s)
 	}
 }
