@@ -71,6 +71,8 @@ type attempt struct {
 	cause    cause
 
 	shortOfMemory bool // a measurement has shown too little memory for it
+	lacksRoom     bool // its files do not fit on the disk
+	roomElsewhere bool // see wire.Grant
 
 	handsOver bool         // its results go to the members before it counts as ended
 	stopBy    core.Instant // if its cause is byStop: when the node will end
@@ -128,6 +130,7 @@ func (m *Machine) granted(now core.Instant, g *wire.Grant, uptime time.Duration)
 	m.killOlder(now, task, g.Attempt)
 	a := &attempt{fence: f, task: task, n: g.Attempt, spec: g.Spec, has: g.Has, reserve: g.Reserve, phase: waiting, process: &wire.Started{Fence: g.Fence}}
 	a.key = g.LocalKey
+	a.roomElsewhere = g.RoomElsewhere
 	m.killRivals(now, a)
 	if a.reboots() {
 		a.boot = m.opt.Boot

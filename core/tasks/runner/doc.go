@@ -92,7 +92,8 @@
 //
 // What a task brings along is fetched as soon as it is granted (Fetch), and it begins when
 // that is here. If it cannot be had now, the attempt is given back; if no member has it any
-// more, the attempt ends, and says so: none ever runs without its files.
+// more, the attempt ends, and says so: none ever runs without its files. A lack of room on the disk ends it
+// only after a while, and only if the leader knows of no other machine that may have room (stalls.go).
 //
 // # What attempts have of this machine
 //

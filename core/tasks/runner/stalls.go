@@ -4,16 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"strings"
-	"time"
 
 	"hb/core"
 	"hb/core/wire"
 )
 
 // This file decides what becomes of an attempt whose files do not fit on the disk.
-
-// maxStall is how long a job may find no room on a machine before its attempts fail there.
-const maxStall = 10 * time.Minute
 
 // stalls holds the jobs whose attempts find no room on this machine, by jobOf.
 type stalls map[string]*stall
@@ -30,26 +26,26 @@ func jobOf(s *wire.Spec) string {
 	return strings.Join([]string{s.GetBy(), s.GetName(), blobs}, "\x00")
 }
 
-// overdue reports whether an attempt's job has found no room for maxStall.
+// overdue reports whether an attempt's job has found no room for core.DiskStall.
 func (s stalls) overdue(now core.Instant, a *attempt) bool {
 	if len(s) == 0 {
 		return false
 	}
 	job := s[jobOf(a.spec)]
-	return job != nil && now.Sub(job.last) < maxStall && now.Sub(job.since) >= maxStall
+	return job != nil && now.Sub(job.last) < core.DiskStall && now.Sub(job.since) >= core.DiskStall
 }
 
 // refuse records that an attempt has found no room, and reports whether it may fail. Each task
 // is given back once first, so that a machine with room gets its chance.
 func (s stalls) refuse(now core.Instant, a *attempt) (mayFail bool) {
-	maps.DeleteFunc(s, func(_ string, job *stall) bool { return now.Sub(job.last) >= maxStall })
+	maps.DeleteFunc(s, func(_ string, job *stall) bool { return now.Sub(job.last) >= core.DiskStall })
 	key := jobOf(a.spec)
 	job := s[key]
 	if job == nil {
 		job = &stall{since: now, refused: map[core.TaskID]bool{}}
 		s[key] = job
 	}
-	mayFail = job.refused[a.task] && now.Sub(job.since) >= maxStall
+	mayFail = job.refused[a.task] && now.Sub(job.since) >= core.DiskStall
 	job.last = now
 	job.refused[a.task] = true
 	return mayFail
@@ -62,14 +58,20 @@ func (s stalls) end(a *attempt) {
 	}
 }
 
-// lackedRoom gives back an attempt whose files do not fit, or fails it if that has lasted too long.
+// lackedRoom gives back an attempt whose files do not fit, or fails it if that has lasted too long and
+// the leader knows of no other machine that may have room.
 func (m *Machine) lackedRoom(now core.Instant, a *attempt, shortage string) {
-	limit := core.FormatDuration(maxStall)
-	if m.stalls.refuse(now, a) {
+	limit := core.FormatDuration(core.DiskStall)
+	if m.stalls.refuse(now, a) && !a.roomElsewhere {
 		a.fetching = false
 		why := fmt.Sprintf("its files have not fit on this member for %s: %s", limit, shortage)
 		m.end(now, a, &wire.Result{Exit: int32(core.CodeTaskLost), Error: why})
 		return
 	}
-	m.withdraw(a, fmt.Sprintf("its files do not fit on this member: %s; it fails after %s without room", shortage, limit))
+	why := "its files do not fit on this member: " + shortage
+	if !a.roomElsewhere {
+		why += "; it fails after " + limit + " without room"
+	}
+	a.lacksRoom = true
+	m.withdraw(a, why)
 }

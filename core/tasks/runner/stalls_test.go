@@ -55,3 +55,18 @@ func TestAJobWithoutRoomFailsAfterTenMinutes(t *testing.T) {
 		}
 	}
 }
+
+func TestATaskDoesNotFailWhileAnotherMachineMayHaveRoom(t *testing.T) {
+	b := newBench(t, 8)
+	for fence := 1; fence < 30; fence++ {
+		g := grantWithFiles(1, fence)
+		g.RoomElsewhere = true
+		if b.failsForRoom(g) {
+			t.Fatalf("it fails after %d minutes, want it given back", fence-1)
+		}
+		b.now = b.now.Add(time.Minute)
+	}
+	if !b.failsForRoom(grantWithFiles(1, 30)) {
+		t.Error("it is given back although no machine has room, want it to fail")
+	}
+}
