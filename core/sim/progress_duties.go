@@ -112,7 +112,7 @@ func (p *progress) demandRuns() {
 	}
 	row := w.rowOf(jobs.pinnedTo)
 	isAway := row.State == directory.Down && p.oracle.hasFailed(jobs.pinnedTo)
-	if isAway && p.hasMachineFor(&wire.Spec{}, false) {
+	if isAway && p.hasMachineFor(&wire.Spec{}, false, false) {
 		limit := jobPeriod + reportTime + shortTaskTime + p.longestLossPause()
 		if row.ExpectedNanos != 0 {
 			limit += bootWait
@@ -148,10 +148,25 @@ func (p *progress) demandTasks() {
 		}
 	}
 	for _, t := range waiting {
-		if p.mayStartAnywhere(t) && p.hasMachineFor(t.Spec, wantMemory > 1) {
-			p.demand("no task waits beside a free machine", t.Spec.Name+" "+core.TaskID(t.Id).String(), bound{calm: p.electionTime() + slotPause + p.extraTime(t)})
+		if !p.mayStartAnywhere(t) {
+			continue
+		}
+		subject := t.Spec.Name + " " + core.TaskID(t.Id).String()
+		limit := p.electionTime() + slotPause + p.extraTime(t)
+		if p.hasMachineFor(t.Spec, wantMemory > 1, p.hasRoomierMachine(t.Spec)) {
+			p.demand("no task waits beside a free machine", subject, bound{calm: limit})
+		} else if p.hasMachineFor(t.Spec, wantMemory > 1, false) {
+			p.demand("the wait for a machine with more memory ends", subject, bound{calm: limit + roomierWait})
 		}
 	}
+}
+
+// roomierWait is how long a task waits for a machine on which other programs leave it enough memory.
+const roomierWait = 2 * time.Minute
+
+// hasRoomierMachine reports whether a task may wait for such a machine.
+func (p *progress) hasRoomierMachine(spec *wire.Spec) bool {
+	return spec.On == "" && slices.ContainsFunc(p.w.hosts, func(h *host) bool { return memoryNeed(spec) <= h.memory.room })
 }
 
 func describeAttempt(t *wire.Task) string {
@@ -235,8 +250,8 @@ func (p *progress) mayStartAnywhere(t *wire.Task) bool {
 }
 
 // hasMachineFor reports whether some machine could start a task now. If memory is contended, a
-// machine may be kept for another task.
-func (p *progress) hasMachineFor(spec *wire.Spec, contended bool) bool {
+// machine may be kept for another task. If the task may wait for more memory, it needs all of its own.
+func (p *progress) hasMachineFor(spec *wire.Spec, contended, mayWait bool) bool {
 	w := p.w
 	need := memoryNeed(spec)
 	anotherIsBusy := false
@@ -251,7 +266,7 @@ func (p *progress) hasMachineFor(spec *wire.Spec, contended bool) bool {
 		m := &p.oracle.machines[i]
 		reserved := h.memoryReserved()
 		fitsBeside := !contended && reserved+need <= h.memory.room
-		hasMemory := need == 0 || reserved == 0 || fitsBeside
+		hasMemory := need == 0 || reserved == 0 && (need <= h.memory.room || !mayWait) || fitsBeside
 		hasSlot := len(w.referee.ledger.OpenOn(w.referee.who[i])) < w.options.Slots
 		isSearching := h.isWorker() && w.now-p.oracle.disturbed < workerSearch
 		isFit := p.oracle.isHealthy(i) && !isSearching && w.now >= m.unfitUntil

@@ -84,7 +84,7 @@ func (p *Part) HandleRefused(from core.NodeID, r *wire.Refused) {
 	if len(r.Task) != len(core.TaskID{}) {
 		return
 	}
-	p.StepDispatcher(dispatch.Refused{Node: from, Task: core.TaskID(r.Task), Fence: core.Fence(r.Fence), Reason: r.Reason})
+	p.StepDispatcher(dispatch.Refused{Node: from, Task: core.TaskID(r.Task), Fence: core.Fence(r.Fence), Reason: r.Reason, NoRoom: r.NoRoom})
 }
 
 // HandleRunning passes a runner's list of its attempts to the dispatcher.

@@ -24,22 +24,50 @@ type age struct {
 	overtaken int          // by tasks that took a key or a member that it could have used
 	since     core.Instant // when the lane last had a turn, or had to let an older one go first
 	lapses    int          // how often keys were reserved for it in vain
+	expiries  int          // how often a reservation of room for it has expired
+	cutoff    core.Instant // when the last one did
+}
+
+// A credit is the wait of a task that has left its lane without having had its turn. The lane to
+// which it comes gets that age.
+type credit struct {
+	age        age
+	since      core.Instant // as in waiting
+	left       core.Instant // when it left the lane
+	shortSince core.Instant // as in lane
+}
+
+// creditOf returns the credit of a task that was just taken out of a lane.
+func creditOf(now core.Instant, l *lane, w *waiting) *credit {
+	return &credit{age: l.age, since: w.since, left: now, shortSince: l.shortSince}
+}
+
+// redeem gives a lane the age of a task that comes to it, unless the lane has had a turn since.
+func (l *lane) redeem(c *credit) {
+	l.shortSince = cmp.Or(l.shortSince, c.shortSince)
+	if l.age.since <= c.left && l.age.overtaken < c.age.overtaken {
+		l.age = c.age
+	}
 }
 
 // countOvertaken counts the start of a task against all lanes that it overtakes.
-func (m *Machine) countOvertaken(now core.Instant, spec *wire.Spec, job *jobShare, came int64, h *host) {
+func (m *Machine) countOvertaken(now core.Instant, spec *wire.Spec, job *jobShare, came int64, order uint64, h *host) {
 	for _, l := range m.queue.order {
 		if l.tasks.len() == 0 || l.age.overtaken >= 2*maxOvertaken {
 			continue
 		}
-		w := l.tasks.first()
+		w := &l.tasks.items[0]
 		steps := time.Duration(spec.Priority - w.spec.Priority)
-		inOrder := l.job == job && steps >= 0 && came < w.came+int64(patience)
+		isEarly := came < w.came+int64(patience)
+		if w.needs != "" { // later tasks may go first only because they are smaller
+			isEarly = came < w.came || came == w.came && order <= w.order
+		}
+		inOrder := l.job == job && steps >= 0 && isEarly
 		if inOrder || now.Sub(w.since) < steps*PriorityWorth {
 			continue
 		}
-		p := placement{waiting: w}
-		if shareKey(spec, w.spec) || p.objection(h) == "" && !m.blocked(w.spec, w.parent) && !m.awaitsTurn(w) {
+		p := placement{waiting: *w}
+		if shareKey(spec, w.spec) || p.objection(h) == "" && !m.blocked(w.spec, w.parent) && !m.awaitsTurn(*w) {
 			l.age.overtaken++
 		}
 	}
@@ -79,19 +107,23 @@ func (m *Machine) promoteOverdue(now core.Instant) {
 			lanes = append(lanes, l)
 		}
 	}
-	slices.SortStableFunc(lanes, func(a, b *lane) int { return cmp.Compare(a.waitsSince(), b.waitsSince()) })
+	slices.SortStableFunc(lanes, longerWaiting)
 	for _, l := range lanes {
 		if !m.open(now, l) || !m.overdue(now, l) || m.yields(now, l) {
 			continue
 		}
 		h, _ := m.pick(now, l.place)
 		if h == nil {
+			m.noteRoomierWait(now, l)
 			continue
 		}
-		// Younger lanes of the user wait anew. Older ones do not, so each has its turn.
+		if h.hasRefused(l.place.parcel()) { // a try there must not use up its turn
+			continue
+		}
+		// Younger lanes of the user wait anew. The others do not, so each has its turn.
 		since, user := l.waitsSince(), l.job.user
 		for _, o := range m.queue.order {
-			if o.job.user == user && o.tasks.len() > 0 && o.waitsSince() >= since {
+			if o.job.user == user && o.tasks.len() > 0 && o.waitsSince() > since {
 				o.age.since = now
 			}
 		}
@@ -103,6 +135,8 @@ func (m *Machine) promoteOverdue(now core.Instant) {
 
 func (l *lane) waitsSince() core.Instant { return max(l.tasks.first().since, l.age.since) }
 
+func longerWaiting(a, b *lane) int { return cmp.Compare(a.waitsSince(), b.waitsSince()) }
+
 // yields reports whether a task of a higher priority can start now, and still goes before the
 // first task of a lane.
 func (m *Machine) yields(now core.Instant, l *lane) bool {
@@ -111,4 +145,11 @@ func (m *Machine) yields(now core.Instant, l *lane) bool {
 		return o.tasks.len() > 0 && now.Sub(w.since) < time.Duration(o.tasks.first().spec.Priority-w.spec.Priority)*PriorityWorth &&
 			!m.blocked(o.tasks.first().spec, o.tasks.first().parent) && !m.lacksRoom(o)
 	})
+}
+
+// lacksRoom says whether the first task of a lane waits for nothing but more than a free slot.
+func (m *Machine) lacksRoom(l *lane) bool {
+	first := l.tasks.first()
+	l.place.waiting, l.place.passed = first, nil
+	return !m.blocked(first.spec, first.parent) && !m.anywhere(l.place)
 }

@@ -54,7 +54,8 @@ func (m *Machine) ahead(now core.Instant, p *placement) *host {
 		return nil
 	}
 	hosts := m.filter(func(h *host) bool {
-		return h.known && h.usable() && !h.row.Evict && h.wide == 0 && h.pool.kept.host != h && p.objection(h) == "" &&
+		return h.known && h.usable() && !h.row.Evict && h.wide == 0 && !slices.ContainsFunc(h.reservations, (*reservation).holdsSlots) &&
+			p.objection(h) == "" &&
 			h.seconds(p.length) <= min(m.room(now, h), aheadShort.Seconds()) && m.mayGetAhead(p, h)
 	})
 	return m.draw(least(hosts, func(h *host) float64 {

@@ -132,10 +132,13 @@ func (p *placement) retryWait(f exclude.FailingMember) time.Duration {
 	return min(time.Duration(others)*waitPerFailure, exclude.MaxWait)
 }
 
-// avoid decides which members a task is kept from now: those that flap or fail its job, and as many
-// of those that had it as leave another to run it soon.
+// avoid decides which members a task is kept from now: those that flap or fail its job, those that
+// lack room for its files or its memory, and as many of those that had it as leave another to run it soon.
 func (m *Machine) avoid(now core.Instant, p *placement) {
-	p.passed, p.failing, p.avoided, p.steadyAt = nil, nil, nil, 0
+	p.forgetAvoided()
+	if now < m.fullUntil && p.parcel().size > 0 {
+		p.disksAt = now
+	}
 	if p.pinned() {
 		return
 	}
@@ -145,6 +148,7 @@ func (m *Machine) avoid(now core.Instant, p *placement) {
 	for i, f := range p.failing {
 		p.failing[i].Paused = f.Paused || f.Held && len(p.tried) > 0 && waited < p.retryWait(f)
 	}
+	m.shunShort(now, p)
 	soon := func(h *host) bool {
 		if p.unstarted && waited < exclude.MaxWait {
 			return h.usable() && p.unfit(h) == "" && !slices.Contains(p.passed, h.id)

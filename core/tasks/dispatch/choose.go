@@ -49,6 +49,7 @@ func (m *Machine) choose(now core.Instant, p *placement, skip func(*host) bool) 
 	hosts = prefer(hosts, func(h *host) bool { return p.failures(h).Failures == 0 })
 	hosts = prefer(hosts, func(h *host) bool { return !slices.Contains(p.spec.Avoid, uint64(h.id)) })
 	hosts = prefer(hosts, func(h *host) bool { return h.known })
+	hosts = m.preferFast(p, hosts)
 	hosts = least(hosts, func(h *host) float64 { return max(1, h.memoryUse(now, p.spec)) })
 	if p.idle {
 		return m.draw(least(hosts, (*host).strain))

@@ -179,7 +179,9 @@ func (y *toy) granted(m *member, g *wire.Grant) {
 	}
 	if m.past[f] || g.Instance != m.instance {
 		m.past[f] = true
-		y.send(func() { y.tell(Refused{core.NodeID(m.id), core.TaskID(g.Task), f, "granted to an earlier run"}) })
+		y.send(func() {
+			y.tell(Refused{Node: core.NodeID(m.id), Task: core.TaskID(g.Task), Fence: f, Reason: "granted to an earlier run"})
+		})
 		return
 	}
 	m.held[f], m.waits[f] = core.TaskID(g.Task), g
@@ -217,7 +219,9 @@ func (y *toy) killed(m *member, k *wire.Kill) {
 			delete(m.held, f)
 			m.past[f] = true
 			y.backs++
-			y.send(func() { y.tell(Refused{core.NodeID(m.id), core.TaskID(k.Task), f, "it waited"}) })
+			y.send(func() {
+				y.tell(Refused{Node: core.NodeID(m.id), Task: core.TaskID(k.Task), Fence: f, Reason: "it waited"})
+			})
 		case !k.Unstarted:
 			y.finish(m, f, &wire.Result{Cancelled: true})
 		}
@@ -227,7 +231,9 @@ func (y *toy) killed(m *member, k *wire.Kill) {
 		m.past[f] = true
 	}
 	if m.up && m.past[f] && len(k.Task) > 0 {
-		y.send(func() { y.tell(Refused{core.NodeID(m.id), core.TaskID(k.Task), f, "never came"}) })
+		y.send(func() {
+			y.tell(Refused{Node: core.NodeID(m.id), Task: core.TaskID(k.Task), Fence: f, Reason: "never came"})
+		})
 	}
 }
 

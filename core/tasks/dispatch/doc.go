@@ -51,11 +51,21 @@
 // Some tasks need more than a slot (--need): memory, pieces, or several processors, which
 // take as many slots as they are worth. They go where all of it is free, by what the ledger
 // has granted and what is planned: the log refuses none for want of room. Small tasks may
-// always leave too little for a big one. Then a member is kept for it (kept.go): it begins there
-// at the latest when all has ended that ran there then.
+// always leave too little for a big one. Then a host is reserved for it (reserve.go), and starts
+// nothing that would delay it (reservation.go).
 //
 // Memory must also be really free, by what the machine reports (memory.go), unless the task would be
-// the only one there that reserves any. An attempt that does not fit after all is asked back.
+// the only one there that reserves any. Even then the task waits for a while if another host will have
+// enough (roomier.go). An attempt that does not fit after all is asked back.
+//
+// # Files
+//
+// The leader measures neither disks nor links, but learns from the attempts. A host that has had no room
+// for a task's files gets only smaller ones for a while (disks.go). A line whose files arrive too slowly
+// moves to an idle host (links.go). Both hosts then take their lines from the small end of the list (smallest.go).
+//
+// core/sim/balance searches generated clusters for tasks that starve and slots that stay empty. After a
+// change of these rules, run scripts/soak placement.
 //
 // # Fair share
 //
@@ -74,7 +84,7 @@
 // A task is overtaken when another takes a key or a member that it could have used, out of
 // the order of rank. After maxOvertaken times, and patience, it is overdue, and goes first
 // regardless of shares (aging.go). If it needs several things at once, a member and then its
-// keys are reserved for it, for one such task at a time.
+// keys are reserved for it.
 //
 // # Alarms
 //
@@ -90,8 +100,8 @@
 // # Order
 //
 // Tasks of one job with the same placement (--on, --where), about the same needs and the same
-// demand stand in one lane: if the first of them fits nowhere no other does. A task whose key is
-// taken moves to a lane for that key. So a step costs
+// demand stand in one lane: if the first of them fits nowhere, hardly another does (but see smallest.go).
+// A task whose key is taken moves to a lane for that key. So a step costs
 // the number of lanes and of tasks it places times the members it weighs, however many
 // wait.
 //

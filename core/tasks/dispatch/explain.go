@@ -75,8 +75,13 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 	if waits = waits && t.Status == ledger.Queued; !waits {
 		t = &wire.Task{Spec: spec}
 	}
-	p := m.placementOf(now, m.waitingOf(now, t))
-	m.avoid(now, p)
+	w := m.waitingOf(now, t)
+	var lane laneKey
+	if l, i := m.queue.find(t); l != nil {
+		w = l.tasks.items[i]
+		lane = l.key
+	}
+	p := m.placementIn(now, lane, w)
 	only := m.only(p)
 	length := p.length
 	if length.Relative {
@@ -108,6 +113,10 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 		e.Waits, e.Cause = m.waits(now, p, t, e.Candidates)
 		if e.Cause != core.CauseBackoff {
 			e.Waits += m.keptFrom(p, t)
+		}
+		if (e.Cause == core.CauseNoSlot || e.Cause == core.CauseNoMemory) && m.awaitsRoomier(p) {
+			e.Waits += m.roomierText(now, p)
+			e.Cause = core.CauseNoMemory
 		}
 		if holder, held := m.opt.Ledger().Holder(t.Spec.Exclusive); held {
 			e.Holder = ledger.Name(holder)
@@ -170,6 +179,9 @@ func (m *Machine) keptFrom(p *placement, t *wire.Task) (text string) {
 	if i := slices.IndexFunc(m.hosts, p.shuns); i >= 0 {
 		text += fmt.Sprintf("; %s was lost again and again", m.hosts[i].name)
 	}
+	if i := slices.IndexFunc(m.hosts, func(h *host) bool { return p.objection(h) == tooLittleDisk }); i >= 0 {
+		text += "; " + cmp.Or(t.Reason, m.hosts[i].name+" "+tooLittleDisk)
+	}
 	if p.unstarted && len(p.passed) > 0 {
 		text += "; it " + t.Reason
 		text += "; it waits up to " + core.FormatDuration(exclude.MaxWait) + " for another member"
@@ -203,8 +215,8 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 	if key, n := m.opt.Ledger().Crowded(t.Spec, nil); key != "" {
 		return fmt.Sprintf("--at-most %s: %d run already", key, n), core.CauseAtMost
 	}
-	if k := m.keyReservation(t.Spec); k != nil && k.task != core.TaskID(t.Id) {
-		return fmt.Sprintf("its key is reserved for task %s, which has waited longer", k.task), core.CauseOther
+	if k := m.keyReservation(t.Spec); k != nil && k.task.id != core.TaskID(t.Id) {
+		return fmt.Sprintf("its key is reserved for task %s, which has waited longer", k.task.id), core.CauseOther
 	}
 	for _, w := range m.queue.aside.items {
 		if w.id == core.TaskID(t.Id) {
@@ -223,14 +235,17 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 	}
 	if short := m.shortOf(p, candidates); short != "" {
 		for _, pool := range m.pools {
-			if pool.kept.task == core.TaskID(t.Id) {
-				short += "; " + pool.kept.host.name + " is kept for it, and begins nothing that would be in its way"
+			for _, r := range pool.reservations {
+				if r.task.id == core.TaskID(t.Id) {
+					short += "; " + r.host.name + " is kept for it, and begins nothing that would be in its way"
+				}
 			}
 		}
 		return short + m.aheadOf(t), m.shortageCause(p)
 	}
 	may, free, slots, last := 0, 0, 0, ""
 	objections := map[string][]string{}
+	var kept []string // the free members that are kept for other tasks
 	only := m.only(p)
 	for i := range candidates {
 		h := m.byID[candidates[i].Node]
@@ -242,16 +257,24 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 		if h.ready() {
 			free++
 		}
+		if h.ready() && m.reservationAgainst(p, h, nil) != nil {
+			kept = append(kept, h.name+" is "+m.crowded(p, h))
+		}
 	}
 	switch {
 	case may == 0 && len(p.failing) > 0:
 		return "the members that may run it pause", core.CauseOther
+	case may == 0 && len(objections[tooLittleDisk]) > 0:
+		again := "it is tried again within " + core.FormatDuration(maxDiskPause)
+		return cmp.Or(t.Reason, hostlist.Some(objections[tooLittleDisk])+" "+tooLittleDisk) + "; " + again, core.CauseBackoff
 	case may == 0:
 		return "no member may run it now: " + objectionsText(objections, p, only), core.CauseNoMember
 	case free == 0 && may == 1:
 		return last + " has no free slot" + m.aheadOf(t), core.CauseNoSlot
 	case free == 0:
 		return fmt.Sprintf("all %d slots of the %d members that may run it are taken", slots, may) + m.aheadOf(t), core.CauseNoSlot
+	case free == len(kept):
+		return kept[0] + m.aheadOf(t), core.CauseOther
 	}
 	return "other tasks go first, or a faster member will soon be free" + m.aheadOf(t), core.CauseOther
 }

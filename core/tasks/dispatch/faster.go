@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/tasks/estimate"
 )
 
 const (
@@ -96,6 +97,7 @@ func (m *Machine) fillRest(now core.Instant, tasks []deferred, emptySince map[*h
 		var h *host
 		p := m.placementOf(now, d.waiting)
 		l := m.queue.laneOf(d.waiting)
+		l.deferred--
 		p.lane = l.key
 		if d.rival.host != nil && !m.blocked(d.spec, d.parent) {
 			m.avoid(now, p)
@@ -151,6 +153,19 @@ func (m *Machine) left(now core.Instant, h *host, g *grant) float64 {
 	return math.Abs(expected - now.Sub(g.since).Seconds())
 }
 
+// knownLeft returns how many seconds a run should still take. It reports false if its length is unknown, or exceeded.
+func (m *Machine) knownLeft(now core.Instant, h *host, g *grant) (float64, bool) {
+	length := m.model.Length(g.key)
+	left := h.seconds(length)
+	if g.begun {
+		left -= now.Sub(g.since).Seconds()
+	}
+	return left, isKnown(length) && left >= 0
+}
+
+// isKnown reports whether a length is an estimate in seconds.
+func isKnown(l estimate.Length) bool { return l.Seconds > 0 && !l.Relative }
+
 // slotTimes returns, sorted, the seconds until each of a host's taken slots should be free.
 func (m *Machine) slotTimes(now core.Instant, h *host) []float64 {
 	if h.frees != nil {
@@ -179,6 +194,7 @@ func appendTimes(frees []float64, left float64, slots int) []float64 {
 // promise counts a task that was just assigned to a host.
 func (h *host) promise(p *plan) {
 	h.plans = append(h.plans, p)
+	h.spare.fill = 0
 	if h.room != nil {
 		*h.room -= p.expected
 	}

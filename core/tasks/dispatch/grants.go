@@ -40,6 +40,8 @@ type grant struct {
 	lacksMemory bool         // its member has said that it waits for memory
 	excused     core.Instant // when it last had a reason not to have started
 	recalled    bool         // its runner was asked to give it back
+	moved       bool         // that was because its files take too long
+	lackedRoom  bool         // its runner has given it back for lack of room on its disk
 	exempt      bool         // from an eviction: hb exec, or a rolling run that needs its member drained
 	abandoned   bool         // it is being taken back without its runner's word
 	sending     bool         // its results are being handed over, and its slots are free
@@ -49,6 +51,8 @@ type grant struct {
 	width       int            // how many slots
 	key         estimate.Key
 	series      exclude.Job
+	parcel      parcel
+	credit      *credit // as in its plan
 
 	// For hb exec:
 	parent    core.TaskID
@@ -72,8 +76,10 @@ func (m *Machine) refresh(now core.Instant, t *wire.Task) {
 	id := core.TaskID(t.Id)
 	m.trackSuspended(t)
 	open := ledger.OpenAttempt(t)
+	var closed *grant
 	if g := m.grants[id]; g != nil && (open == nil || core.Fence(open.Fence) != g.fence) {
 		m.closeGrant(now, g)
+		closed = g
 	}
 	if open != nil {
 		m.follow(now, t, open)
@@ -85,12 +91,25 @@ func (m *Machine) refresh(now core.Instant, t *wire.Task) {
 	if _, planned := m.plans[id]; planned {
 		return // it came back to the queue with a plan under way; that decides
 	}
+	if closed != nil && m.seeksOtherHost(now, closed, t) {
+		m.readyAgain(now, t, closed.credit)
+		return
+	}
 	paused := ledger.StepName(t) == "check" && m.opt.Ledger().Features() >= core.FeaturesTurnState // by core/tasks/rolling
 	if wait := backOff(t, m.opt.Wall()); wait > 0 && !paused && !m.queue.in[ticket{id, t.Order}] {
 		m.later(t, now.Add(wait))
 	} else {
 		m.ready(now, t)
 	}
+}
+
+// seeksOtherHost reports whether a grant was given back only because of its host's link or disk. Its task
+// then needs no back-off, because the host is what has to pause.
+func (m *Machine) seeksOtherHost(now core.Instant, g *grant, t *wire.Task) bool {
+	if !wasGivenBack(t) || t.NotBeforeNanos > m.opt.Wall() {
+		return false
+	}
+	return g.moved || g.lackedRoom && m.mayHaveRoom(now, g.spec, g.parcel, nil)
 }
 
 // closeGrant forgets a grant that is no longer open.
@@ -123,6 +142,7 @@ func (m *Machine) freeSlots(now core.Instant, g *grant) {
 		}
 		h.wide -= g.width - 1
 		h.runs = without(h.runs, g)
+		m.noteFreed(h)
 		h.begin(now)
 	}
 }
@@ -157,6 +177,7 @@ func (m *Machine) follow(now core.Instant, t *wire.Task, open *wire.Attempt) {
 		}
 		if h := m.byID[g.node]; h != nil {
 			g.key, g.series = keyOf(t), m.seriesOf(t)
+			g.parcel = parcelOfTask(t)
 			m.firstRuns[g.key] = cmp.Or(m.firstRuns[g.key], g)
 			g.exempt = h.row.Evict && t.Spec.Turns != nil || t.Spec.Exec
 			g.killed = inherited && (t.Status == ledger.Cancelling || h.row.Evict && !g.exempt) // by an earlier leader
@@ -239,7 +260,7 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 	spec, key := ledger.WithoutLease(t, specOf(t))
 	m.put(Grant{g.node, &wire.Grant{
 		Task: g.task[:], Attempt: open.N, Fence: uint64(g.fence), Spec: ledger.SpecFor(spec, h.row.Row), Instance: open.Instance, Has: open.Has,
-		AgeNanos: int64(now.Sub(g.given)), Reserve: g.reserve, LocalKey: key,
+		AgeNanos: int64(now.Sub(g.given)), Reserve: g.reserve, LocalKey: key, RoomElsewhere: m.mayHaveRoom(now, g.spec, g.parcel, h),
 	}})
 }
 
@@ -388,7 +409,14 @@ func (m *Machine) refused(now core.Instant, ev Refused) {
 		return
 	}
 	why := ev.Reason
+	if g.moved && !ev.NoRoom {
+		why = "its files took longer to arrive than an idle machine needs for the whole line"
+	}
 	if h := m.byID[ev.Node]; h != nil {
+		if ev.NoRoom && g.parcel.size > 0 && !g.lackedRoom {
+			g.lackedRoom = true
+			m.noteNoRoom(now, h, g)
+		}
 		why = h.name + ": " + why
 		m.countRefusal(h, g)
 	}

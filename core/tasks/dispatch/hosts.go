@@ -44,8 +44,13 @@ type host struct {
 	runs      []*grant  // its open grants, as they were made
 	frees     []float64 // see slotTimes; nil: not looked at
 	room      *float64  // see Machine.room; nil: not looked at
+	spare     spare     // see Machine.hasRoomNow
 	pool      *pool
 	nextStray int // see killStrays
+
+	reservations []*reservation
+	isFreed      bool                      // it is in Machine.freed
+	shortages    map[core.TaskID]*shortage // by the list of their parcels
 
 	unfit      bool // it is up, but takes no tasks
 	unfitSince core.Instant
@@ -112,6 +117,7 @@ func (m *Machine) hostFor(now core.Instant, row *wire.Agreed) *host {
 	h := m.byID[id]
 	if h == nil {
 		h = &host{id: id, ledger: m.opt.Ledger, speed: m.model.NewMember(now), pool: m.poolNamed(row.Row.Pool)}
+		h.shortages = map[core.TaskID]*shortage{}
 		at, _ := slices.BinarySearchFunc(m.hosts, id, func(h *host, id core.NodeID) int { return cmp.Compare(h.id, id) })
 		m.hosts = slices.Insert(m.hosts, at, h)
 		m.byID[id] = h

@@ -56,122 +56,6 @@ type Options struct {
 	CountFrom func(core.Instant) core.Instant
 }
 
-// Event is what the node tells the machine.
-type Event interface{ event() }
-
-type (
-	// Tick says only that time has passed; due at Next.
-	Tick struct{}
-
-	// Led says that this node leads now, and that its ledger includes
-	// everything committed before its term. It may be repeated: the machine
-	// then builds its state anew.
-	Led struct{}
-
-	// Deposed says that this node leads no more.
-	Deposed struct{}
-
-	// Applied says what the entry that the ledger has just applied came to.
-	Applied struct{ Outcomes []ledger.Outcome }
-
-	// Heard brings a member's load report. Known is false when the member
-	// answered without one.
-	Heard struct {
-		Node  core.NodeID
-		Load  core.Load
-		Known bool
-	}
-
-	// Held brings the grants that a runner says it has taken and not ended, which
-	// of them it has not started and would give back, and which run, with the Unix
-	// time in nanoseconds since when; 0: it does not know.
-	Held struct {
-		Node            core.NodeID
-		Instance        core.Instance
-		Fences, Waiting []core.Fence
-		Begun           map[core.Fence]int64
-		// ShortOfMemory are those of Fences for which the machine has too little memory left.
-		ShortOfMemory []core.Fence
-		// Memory is nil unless the machine has measured its memory lately.
-		Memory *wire.MemoryRoom
-		// Sending are those of Fences whose processes have ended, and whose results are being
-		// handed over. Ended are other attempts, whose ends the runner is reporting.
-		Sending, Ended []core.Fence
-		// Failed are those of Sending that have not succeeded.
-		Failed []core.Fence
-		// Stopping says that the runner takes no more grants.
-		Stopping bool
-	}
-
-	// Refused says that a runner does not have an attempt, never started it
-	// and never will.
-	Refused struct {
-		Node   core.NodeID
-		Task   core.TaskID
-		Fence  core.Fence
-		Reason string
-	}
-
-	// Dropped says that the log did not take these proposals.
-	Dropped struct{ Commands []*wire.Command }
-
-	// Lost says that this node doubts that the member is there: it gets no new
-	// work until it is Heard again. Its tasks are taken back only once the log
-	// agrees that it is down.
-	Lost struct{ Node core.NodeID }
-
-	// Impaired says why a member that is up gets no new work (core/links/health); an
-	// empty Why that it does again.
-	Impaired struct {
-		Node core.NodeID
-		Why  string
-	}
-)
-
-func (Tick) event()     {}
-func (Led) event()      {}
-func (Deposed) event()  {}
-func (Applied) event()  {}
-func (Heard) event()    {}
-func (Held) event()     {}
-func (Refused) event()  {}
-func (Dropped) event()  {}
-func (Lost) event()     {}
-func (Impaired) event() {}
-
-// Effect is what the machine wants done.
-type Effect interface{ effect() }
-
-type (
-	// Propose puts a command into the log. All of one step belong into one
-	// entry where they fit.
-	Propose struct{ Command *wire.Command }
-
-	// Grant tells a runner to run an attempt.
-	Grant struct {
-		Node  core.NodeID
-		Grant *wire.Grant
-	}
-
-	// Kill tells a runner to end an attempt.
-	Kill struct {
-		Node core.NodeID
-		Kill *wire.Kill
-	}
-
-	// Start reports that a member did not start an attempt in time, or, with OK,
-	// that it has started one since.
-	Start struct {
-		Node core.NodeID
-		OK   bool
-	}
-)
-
-func (Propose) effect() {}
-func (Grant) effect()   {}
-func (Kill) effect()    {}
-func (Start) effect()   {}
-
 // Machine is the dispatcher. It is idle until Led.
 type Machine struct {
 	opt     Options
@@ -194,6 +78,7 @@ type Machine struct {
 	led     core.Instant
 	pools   []*pool          // of the hosts
 	free    []*host          // those with a free slot, while the queue is worked through; else nil
+	fills   uint64           // how often the queue was worked through
 	largest map[thing]uint64 // the most that a host has of each thing; nil: to be looked up
 
 	// due is no later than the first grant or plan that is to be looked at.
@@ -203,6 +88,12 @@ type Machine struct {
 	again  core.Instant // when tasks that wait for a better member are weighed anew
 
 	allSteady core.Instant // the latest host.steady
+	fullUntil core.Instant // until when any host's lack of room on its disk counts
+
+	freed      []*host                      // those on which a task has ended since reserveRoom last ran
+	nextScan   core.Instant                 // see scanEvery
+	nextSearch core.Instant                 // see searchEvery
+	traffic    map[core.TaskID]*listTraffic // by list
 
 	model      *estimate.Model
 	firstRuns  map[estimate.Key]*grant // an early one of the open grants of each job
@@ -228,6 +119,8 @@ type plan struct {
 	urgent  bool // or, with reserve, one for urgent tasks
 	exec    bool // or, with reserve, none at all
 	series  exclude.Job
+	parcel  parcel
+	credit  *credit // nil unless the task brings files
 	// expected is how many seconds it should take there, infinite if nobody knows.
 	expected float64
 }
@@ -256,6 +149,8 @@ func (m *Machine) reset() {
 	m.emptySince = map[*host]core.Instant{}
 	m.returns = newReturns()
 	m.backlog = backlog{}
+	m.freed = nil
+	m.traffic = map[core.TaskID]*listTraffic{}
 }
 
 // Step takes an event and gives what is to be done, in order. The slice is
@@ -373,7 +268,7 @@ func (m *Machine) applied(now core.Instant, o *ledger.Outcome) {
 	for _, row := range o.Members {
 		m.memberChanged(now, row)
 	}
-	m.unplan(now, o.Command.GetAssign())
+	granted := m.unplan(now, o.Command.GetAssign())
 	m.learnFinish(now, o)
 	m.notTaken(o)
 	m.unparkAfter(o)
@@ -388,6 +283,9 @@ func (m *Machine) applied(now core.Instant, o *ledger.Outcome) {
 	if o.Task != nil {
 		// The record of the last outcome in the entry is the one that counts.
 		m.refreshByID(now, o.Task)
+		if g := m.grants[core.TaskID(o.Task.Id)]; g != nil && granted != nil {
+			g.credit = granted.credit
+		}
 	}
 	if o.Command.GetRaiseFeatures() != nil { // below core.FeaturesOwnIDs, one task can hide another for a while
 		m.followAll(now)
@@ -412,6 +310,10 @@ func (m *Machine) refreshByID(now core.Instant, t *wire.Task) {
 func (m *Machine) lookAtDue(now core.Instant) {
 	if now >= m.expiry {
 		m.proposeExpiry(now)
+		m.forgetTraffic()
+		for _, h := range m.hosts {
+			h.forgetShortages(now)
+		}
 	}
 	if now < m.due || len(m.backlog.repeats) > 0 {
 		m.repeatDue(now)
@@ -426,15 +328,18 @@ func (m *Machine) lookAtDue(now core.Instant) {
 	}
 }
 
-// unplan takes away the plan that an Assign was made for: it came back.
-func (m *Machine) unplan(now core.Instant, a *wire.Assign) {
+// unplan takes away the plan that an Assign was made for, because it came back. It returns that plan, or nil.
+func (m *Machine) unplan(now core.Instant, a *wire.Assign) *plan {
 	if a == nil || len(a.Task) != len(core.TaskID{}) {
-		return
+		return nil
 	}
 	id := core.TaskID(a.Task)
-	if p, ok := m.plans[id]; ok && p.attempt == a.Attempt && p.node == core.NodeID(a.Node) {
-		m.dropPlan(now, id)
+	p, ok := m.plans[id]
+	if !ok || p.attempt != a.Attempt || p.node != core.NodeID(a.Node) {
+		return nil
 	}
+	m.dropPlan(now, id)
+	return p
 }
 
 // dropPlan takes a plan away and, if the task still waits, queues it again.

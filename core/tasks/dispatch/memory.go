@@ -115,9 +115,11 @@ func (h *host) hasMemory(need []*wire.Amount, ended []holding) bool {
 
 // memoryShortage says why the host does not have the memory for a task.
 func (h *host) memoryShortage() string {
-	room := &wire.Amount{Name: wire.Memory, Amount: h.memoryRoom()}
-	reserved := &wire.Amount{Name: wire.Memory, Amount: h.memoryReserved()}
-	return fmt.Sprintf("tasks have reserved %s of the %s of memory that other programs leave", reserved.Quantity(), room.Quantity())
+	return fmt.Sprintf("tasks have reserved %s of the %s of memory that other programs leave", memoryText(h.memoryReserved()), memoryText(h.memoryRoom()))
+}
+
+func memoryText(bytes uint64) string {
+	return (&wire.Amount{Name: wire.Memory, Amount: bytes}).Quantity()
 }
 
 // shortageCause returns core.CauseNoMemory if some host would have room for a task but for the memory
@@ -135,30 +137,10 @@ func (m *Machine) shortageCause(p *placement) core.Cause {
 	return core.CauseNoSlot
 }
 
-// lacksOnlyFreeMemory reports whether the first task of a lane would have room but for other programs. By the
-// offers it has its turn already, so room is kept for it without the usual patience.
-func (m *Machine) lacksOnlyFreeMemory(l *lane) bool {
-	first := l.tasks.first()
-	if len(first.spec.Need) == 0 {
-		return false
-	}
-	return m.shortageCause(&placement{waiting: first, on: first.spec.On}) == core.CauseNoMemory
-}
-
-// takesKeptMemory reports whether a task would take memory that the kept task waits for. It does not
-// while the tasks from before the reservation block the kept task anyway, because those may never end.
-func (k *kept) takesKeptMemory(need []*wire.Amount) bool {
-	own := amountOf(need, wire.Memory)
-	wanted := amountOf(k.need, wire.Memory)
-	if own == 0 || wanted == 0 {
-		return false
-	}
-	h := k.host
-	older := h.memory.strays
-	for _, g := range h.runs {
-		if g.given <= k.since {
-			older += amountOf(g.need, wire.Memory)
-		}
-	}
-	return h.memoryFits(wanted, older) && !h.memoryFits(wanted, h.memoryReserved()+own)
+// lacksOnlyFreeMemory reports whether one of the hosts would have room for a task but for other programs.
+func lacksOnlyFreeMemory(spec *wire.Spec, hosts []*host) bool {
+	return slices.ContainsFunc(hosts, func(h *host) bool {
+		need := ledger.NeedOn(spec, h.row.Offer)
+		return !h.hasMemory(need, nil) && h.spares(need, nil)
+	})
 }

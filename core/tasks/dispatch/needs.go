@@ -54,10 +54,8 @@ func (m *Machine) fits(p *placement, h *host) bool {
 		return false
 	}
 	need := ledger.NeedOn(p.spec, h.row.Offer)
-	if h.keptFrom(p) && !m.besideKept(&h.pool.kept, p, need) || m.withholds(h, need) {
-		return false
-	}
-	return len(need) == 0 || h.busy()+h.width(need) <= h.slots() && h.hasRoom(need, nil)
+	hasRoom := len(need) == 0 || h.busy()+h.width(need) <= h.slots() && m.hasRoomNow(h, need)
+	return hasRoom && !m.withholds(h, need) && m.reservationAgainst(p, h, need) == nil
 }
 
 // crowded says why a host that may run a task has no room for it now; empty if it has.
@@ -73,10 +71,11 @@ func (m *Machine) crowded(p *placement, h *host) string {
 		return h.memoryShortage()
 	case m.withholds(h, ledger.NeedOn(p.spec, h.row.Offer)):
 		return fmt.Sprintf("the pool %s has used up its share of the records, and gets such tasks one at a time", h.pool.name)
+	case h.busy()+width <= h.slots() && h.ready():
+		r := m.reservationAgainst(p, h, ledger.NeedOn(p.spec, h.row.Offer))
+		return fmt.Sprintf("kept for task %s, which has waited longer for room", r.task.id)
 	case width > 1:
 		return fmt.Sprintf("%d of %d slots taken, and it takes %d", h.busy(), h.slots(), width)
-	case h.ready():
-		return fmt.Sprintf("kept for task %s, which has waited longer for room", h.pool.kept.task)
 	}
 	return fmt.Sprintf("%d of %d slots taken", h.busy(), h.slots())
 }
@@ -87,13 +86,59 @@ func (h *host) hasRoom(need []*wire.Amount, ended []holding) bool {
 	return h.spares(need, ended) && h.hasMemory(need, ended)
 }
 
+// A spare is how much a task may need of each thing that a host offers.
+type spare struct {
+	fill    uint64   // the value of Machine.fills for which it holds
+	amounts []uint64 // in the order of the offer
+}
+
+// hasRoomNow reports whether a host has what a task needs. Each lane asks that of each host, so the
+// figures are cached while the queue is worked through.
+func (m *Machine) hasRoomNow(h *host, need []*wire.Amount) bool {
+	if m.free == nil {
+		return h.hasRoom(need, nil)
+	}
+	offer := h.row.Offer.GetHas()
+	if h.spare.fill != m.fills {
+		h.spare = spare{fill: m.fills, amounts: h.spare.amounts[:0]}
+		for _, has := range offer {
+			h.spare.amounts = append(h.spare.amounts, h.spareOf(has))
+		}
+	}
+	for _, a := range need {
+		i := slices.IndexFunc(offer, func(has *wire.Amount) bool { return has.Name == a.Name })
+		if i < 0 || a.Amount > h.spare.amounts[i] {
+			return false
+		}
+	}
+	return true
+}
+
+// spareOf returns how much a task may need of something that the host offers.
+func (h *host) spareOf(has *wire.Amount) uint64 {
+	left := has.Amount - min(has.Amount, h.takenOf(has.Name))
+	if has.Name != wire.Memory {
+		return left
+	}
+	if reserved := h.memoryReserved(); reserved > 0 {
+		return min(left, h.memoryRoom()-min(h.memoryRoom(), reserved))
+	}
+	return left
+}
+
+// takenOf returns how much the host's attempts and plans have of something.
+func (h *host) takenOf(name string) uint64 {
+	taken := h.ledger().TakenOf(h.id, name)
+	for _, p := range h.plans {
+		taken += amountOf(p.need, name)
+	}
+	return taken
+}
+
 // spares says whether a host's offer has so much left once these runs and plans have ended.
 func (h *host) spares(need []*wire.Amount, ended []holding) bool {
 	for _, a := range need {
-		taken := h.ledger().TakenOf(h.id, a.Name)
-		for _, p := range h.plans {
-			taken += amountOf(p.need, a.Name)
-		}
+		taken := h.takenOf(a.Name)
 		for _, e := range ended {
 			taken -= amountOf(e.need, a.Name)
 		}
@@ -157,6 +202,14 @@ func (m *Machine) partOf(pool string, a *wire.Amount) float64 {
 	return float64(a.Amount) / float64(max(a.Amount, m.largest[thing{pool, a.Name}]))
 }
 
+// needSize returns the sum of the parts that a task needs of the largest hosts.
+func (m *Machine) needSize(spec *wire.Spec) (sum float64) {
+	for _, a := range spec.Need {
+		sum += m.partOf(spec.Pool, a)
+	}
+	return sum
+}
+
 // needClass is the same for tasks that need about the same.
 func (m *Machine) needClass(spec *wire.Spec) (class string) {
 	for _, a := range spec.GetNeed() {
@@ -186,6 +239,7 @@ func (m *Machine) worthALook(l *lane) bool {
 	if l.key.needs == "" {
 		return true
 	}
-	l.place.waiting, l.place.passed, l.place.failing, l.place.avoided, l.place.steadyAt = l.tasks.first(), nil, nil, nil, 0
+	l.place.waiting = l.tasks.first()
+	l.place.forgetAvoided()
 	return m.anywhere(l.place)
 }

@@ -22,6 +22,11 @@ type placement struct {
 	failing  []exclude.FailingMember // sorted by member
 	avoided  []uint64                // those of Spec.Avoid that it is kept from
 	steadyAt core.Instant            // unless zero, it is kept from the members that flap then
+	disksAt  core.Instant            // unless zero, it is kept from the hosts that lack room for its files then
+	// shunsShort keeps it from the hosts where other programs leave it too little memory.
+	shunsShort bool
+	// isBehind says that it is not the first of its lane, and has no part in the lane's reservations.
+	isBehind bool
 }
 
 func (m *Machine) placementOf(now core.Instant, w waiting) *placement {
@@ -31,6 +36,24 @@ func (m *Machine) placementOf(now core.Instant, w waiting) *placement {
 		p.length = estimate.Unfinished(now.Sub(g.since), m.byID[g.node].speed)
 	}
 	return p
+}
+
+// placementIn returns the placement of a task in a lane, with the hosts that it is kept from now.
+func (m *Machine) placementIn(now core.Instant, lane laneKey, w waiting) *placement {
+	p := m.placementOf(now, w)
+	p.lane = lane
+	m.avoid(now, p)
+	return p
+}
+
+// forgetAvoided lets the task go to all hosts that may run it.
+func (p *placement) forgetAvoided() {
+	p.passed = nil
+	p.failing = nil
+	p.avoided = nil
+	p.steadyAt = 0
+	p.disksAt = 0
+	p.shunsShort = false
 }
 
 // pinned reports whether the task is for one member only.
@@ -44,7 +67,11 @@ func (p *placement) failures(h *host) (s exclude.FailingMember) {
 	return s
 }
 
-const notItsMember = "is not the member of this element"
+const (
+	notItsMember    = "is not the member of this element"
+	tooLittleMemory = "other programs leave too little memory"
+	tooLittleDisk   = "has lately had no room for files of this size"
+)
 
 // objection returns what keeps a task from a host, or "".
 func (p *placement) objection(h *host) string {
@@ -64,7 +91,15 @@ func (p *placement) objection(h *host) string {
 	case slices.Contains(p.passed, h.id):
 		return "had it before, and others have not"
 	}
-	return p.unfit(h)
+	why := p.unfit(h)
+	switch {
+	case why != "":
+	case p.disksAt != 0 && h.pausesFor(p.disksAt, p.parcel()):
+		return tooLittleDisk
+	case p.shunsShort && h.isShortFor(p.spec):
+		return tooLittleMemory
+	}
+	return why
 }
 
 // unfit is objection without regard to failures.

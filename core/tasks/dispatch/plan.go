@@ -15,19 +15,23 @@ func (m *Machine) plan(now core.Instant, place *placement, id core.TaskID, attem
 	p := &plan{node: h.id, attempt: attempt, until: now.Add(ReplanAfter), holds: spec.Exclusive, series: place.series,
 		need: ledger.NeedOn(spec, h.row.Offer), keys: spec.AtMost}
 	p.width = h.width(p.need)
+	p.parcel = place.parcel()
+	isShort := h.isShortFor(spec)
 	p.expected = cmp.Or(h.seconds(place.length), math.Inf(1))
 	job := jobKey{user: userOf(spec)}
 	arrived := m.opt.Wall()
+	order := uint64(math.MaxUint64)
 	if t, ok := m.opt.Ledger().Task(id); ok {
 		job = jobOf(t)
 		arrived = came(t)
+		order = t.Order
 		if t.N > 0 {
 			p.parent = core.TaskID(t.Parent)
 			m.flying[p.parent]++
 		}
 	}
 	p.job = m.queue.shares.job(job)
-	m.countOvertaken(now, spec, p.job, arrived, h)
+	m.countOvertaken(now, spec, p.job, arrived, order, h)
 	m.plans[id] = p
 	h.wide += p.width - 1
 	if size := largeSize(p.need); size > 0 {
@@ -43,9 +47,12 @@ func (m *Machine) plan(now core.Instant, place *placement, id core.TaskID, attem
 	}
 	m.queue.shares.serve(p.job, p.width)
 	m.due = core.Earlier(m.due, p.until)
-	return &wire.Command{Body: &wire.Command_Assign{Assign: &wire.Assign{
-		Task: id[:], Attempt: attempt, Node: uint64(h.id), Instance: uint32(h.instance), Why: why,
-	}}}
+	assign := &wire.Assign{Task: id[:], Attempt: attempt, Node: uint64(h.id), Instance: uint32(h.instance), Why: why}
+	if isShort {
+		assign.Why += "; memory was short: other programs left " + memoryText(h.memoryRoom())
+		assign.MemoryShort = m.opt.Ledger().Features() >= core.FeaturesAttemptNotes
+	}
+	return &wire.Command{Body: &wire.Command_Assign{Assign: assign}}
 }
 
 // planLater is the expected length, in seconds, from which one of many new tasks goes through the queue.

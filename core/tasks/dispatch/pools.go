@@ -26,10 +26,10 @@ const (
 
 // A pool is what the dispatcher knows of the workers of one pool, or of all members.
 type pool struct {
-	name      string
-	kept      kept
-	large     int   // the size of the large needs in its plans and open grants
-	lastLarge int64 // Unix time, in nanoseconds, of the last such plan
+	name         string
+	reservations []*reservation // of its hosts, the oldest first
+	large        int            // the size of the large needs in its plans and open grants
+	lastLarge    int64          // Unix time, in nanoseconds, of the last such plan
 }
 
 // poolNamed returns a pool, and creates it if need be. The members are the pool "".

@@ -54,8 +54,8 @@ func TestPoolThatKeepsItsReservationLeavesTheMembersTheirs(t *testing.T) {
 		d.after(2 * patience)
 	}
 	d.hear(2, 8, 0)
-	if d.poolNamed("spot").kept.task != tid(2) {
-		t.Fatalf("the worker is kept for %v, want task 2", d.poolNamed("spot").kept.task)
+	if got := d.reservationIn("spot").task.id; got != tid(2) {
+		t.Fatalf("the worker is kept for %v, want task 2", got)
 	}
 	for n, need := range []string{"cpus=1", "cpus=8", "cpus=1"} {
 		d.submit(11+n, d.needing(need))
@@ -63,7 +63,7 @@ func TestPoolThatKeepsItsReservationLeavesTheMembersTheirs(t *testing.T) {
 		d.after(2 * patience)
 	}
 	d.hear(1, 8, 0)
-	if got := d.poolNamed("").kept.task; got != tid(12) {
+	if got := d.reservationIn("").task.id; got != tid(12) {
 		t.Errorf("the member is kept for %v, want %v", got, tid(12))
 	}
 }

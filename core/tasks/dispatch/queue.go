@@ -99,14 +99,15 @@ func (k laneKey) compare(o laneKey) int {
 
 // waiting is a task in a lane or in its back-off.
 type waiting struct {
-	id    core.TaskID
-	rank  int64 // see Machine.rank
-	order uint64
-	spec  *wire.Spec
-	until core.Instant // of its back-off
-	since core.Instant // when it came here
-	came  int64        // see came
-	needs string       // see Machine.needClass
+	id       core.TaskID
+	rank     int64 // see Machine.rank
+	order    uint64
+	spec     *wire.Spec
+	until    core.Instant // of its back-off
+	since    core.Instant // when it came here
+	came     int64        // see came
+	needs    string       // see Machine.needClass
+	needSize float64      // see Machine.needSize
 	traits
 	schedule string // that made it
 	origin   string // see wire.Task
@@ -114,6 +115,8 @@ type waiting struct {
 	// keys is set once the task has found one of its keys taken. Until then it shares a lane
 	// with tasks that have other keys, so that there are few lanes however many keys there are.
 	keys string
+	// credit is set on its way to a lane.
+	credit *credit
 
 	// Of an element: its number, its parent and its member.
 	n      uint32
@@ -146,9 +149,15 @@ type lane struct {
 	age   age
 	// bySize says that the heap has the largest lines first; see sortBySize.
 	bySize bool
+	// leastNeed has the least of each thing that its tasks have needed. needsDiffer says that some have needed more.
+	leastNeed   []*wire.Amount
+	needsDiffer bool
+	// shortSince is when one of its tasks first waited for a host with more memory, or 0.
+	shortSince core.Instant
 
-	rank   int64 // of the first task at this look at the queue, with its length
-	passed int   // how many tasks were found to do better by waiting
+	rank     int64 // of the first task at this look at the queue, with its length
+	passed   int   // how many tasks were found to do better by waiting
+	deferred int   // how many of those will return to it at the end of this look
 }
 
 // queue is every task that could be assigned: in its lane, or, while it backs
@@ -213,6 +222,19 @@ func (m *Machine) ready(now core.Instant, t *wire.Task) {
 	}
 }
 
+// readyAgain puts a task into its lane that has found no room for its files, as if it had not left.
+func (m *Machine) readyAgain(now core.Instant, t *wire.Task, c *credit) {
+	w, fresh := m.enter(now, t)
+	if !fresh {
+		return
+	}
+	if c != nil {
+		w.credit = c
+		w.since = c.since
+	}
+	m.move(w)
+}
+
 // later keeps a task aside until its back-off is over.
 func (m *Machine) later(t *wire.Task, until core.Instant) {
 	if w, fresh := m.enter(until, t); fresh {
@@ -229,6 +251,7 @@ func (m *Machine) enter(since core.Instant, t *wire.Task) (w waiting, fresh bool
 	m.queue.in[ticket{id, t.Order}] = true
 	w = m.waitingOf(since, t)
 	w.id, w.rank, w.came, w.needs, w.kind = id, m.rank(t), came(t), m.needClass(t.Spec), m.kindOf(t.Spec, w.key)
+	w.needSize = m.needSize(t.Spec)
 	w.alarm = m.opt.Ledger().Features() >= core.FeaturesAlarms && isAlarm(m.opt.Ledger(), t)
 	return w, true
 }
@@ -247,6 +270,11 @@ func (m *Machine) waitingOf(since core.Instant, t *wire.Task) waiting {
 func (q *queue) push(w waiting) *lane {
 	l := q.laneOf(w)
 	l.mixed = l.mixed || w.key.Job != l.place.key.Job
+	l.noteNeed(w.spec.Need)
+	if w.credit != nil {
+		l.redeem(w.credit)
+		w.credit = nil
+	}
 	l.tasks.push(w)
 	return l
 }
@@ -266,15 +294,34 @@ func (q *queue) laneOf(w waiting) *lane {
 	return l
 }
 
+// find returns the lane in which a task waits, or nil, and the task's index there.
+func (q *queue) find(t *wire.Task) (*lane, int) {
+	if len(t.Id) == 0 {
+		return nil, 0
+	}
+	for _, l := range q.order {
+		if l.key.job.user != userOf(t.Spec) {
+			continue
+		}
+		for i := range l.tasks.items {
+			if l.tasks.items[i].id == core.TaskID(t.Id) {
+				return l, i
+			}
+		}
+	}
+	return nil, 0
+}
+
 func (l *lane) take() waiting { return l.tasks.pop() }
 
-// move puts a task into its lane, which may be another than before. A member that is kept for the task
-// stays kept for it there.
+// move puts a task into its lane, which may be another than before. The task's reservations follow it.
 func (m *Machine) move(w waiting) {
 	l := m.queue.push(w)
 	for _, p := range m.pools {
-		if p.kept.task == w.id {
-			p.kept.place = l.place
+		for _, r := range p.reservations {
+			if r.task.id == w.id {
+				r.lane = l.key
+			}
 		}
 	}
 }
@@ -292,152 +339,4 @@ func (q *queue) next() core.Instant {
 		return core.Never
 	}
 	return q.aside.first().until
-}
-
-// fill assigns what can be: by fair share among jobs, and by rank within one. A task that does better to wait
-// for a member without a free slot lets the next one go ahead.
-func (m *Machine) fill(now core.Instant) {
-	m.again = core.Never
-	if m.windowFull() {
-		return
-	}
-	emptySince := m.emptySince
-	if len(emptySince) > 0 {
-		m.emptySince = map[*host]core.Instant{}
-	}
-	if len(m.queue.order) == 0 || !slices.ContainsFunc(m.hosts, (*host).ready) && !m.shortWaits() {
-		return
-	}
-	for _, p := range m.pools {
-		m.keepNoLonger(now, &p.kept)
-	}
-	m.free = slices.DeleteFunc(append(m.free, m.hosts...), func(h *host) bool { return !h.ready() })
-	m.promoteOverdue(now)
-	var jobs contest
-	for _, l := range slices.Clone(m.queue.order) {
-		if m.live(l) && m.worthALook(l) && m.open(now, l) {
-			l.passed = 0
-			jobs.enter(l)
-		}
-	}
-	var rest []deferred
-	for l := jobs.next(now); l != nil && !m.windowFull(); l = jobs.next(now) {
-		open := &l.job.open
-		// A task that was assigned just now may have taken its key.
-		goesOn := m.blocked(l.place.spec, l.place.parent) || m.serve(now, l, &rest)
-		if !goesOn && len(jobs) > 1 && !slices.ContainsFunc(m.free, (*host).ready) && !m.shortWaits() {
-			break // to ask each of many jobs in its turn would cost their number squared
-		}
-		if goesOn && l.passed < lookahead && m.open(now, l) {
-			open.sink()
-		} else {
-			open.pop()
-		}
-	}
-	jobs.end()
-	m.fillRest(now, rest, emptySince)
-	for _, p := range m.pools {
-		if !m.windowFull() { // or else a task may wait although there is room
-			m.keepRoom(now, p)
-		}
-	}
-	m.free = nil
-	m.forgetEstimates()
-}
-
-// serve assigns the first task of a lane, or takes it out of the way of the next. It reports
-// whether it has done either.
-func (m *Machine) serve(now core.Instant, l *lane, rest *[]deferred) bool {
-	p := l.place
-	h, r := m.pick(now, p)
-	if h == nil && r.host == nil && !m.avoids(p) {
-		return false
-	}
-	if h != nil && p.n > 0 && p.failures(h).Held {
-		m.assign(now, p, m.takeTrial(l), h)
-		return true
-	}
-	switch w := l.take(); {
-	case h != nil:
-		m.assign(now, p, w, h)
-	case r.host == nil && w.apart == "" && (len(w.tried) > 0 || l.key.job.parent.IsZero()):
-		w.apart = fmt.Sprint(w.series, len(w.tried) > 0)
-		m.move(w)
-		m.again = min(m.again, now.Add(lookAgain))
-	default:
-		if l.passed++; r.host != nil {
-			w.deferred = p.deferred
-		} else if len(w.tried) == 0 { // the tasks behind it are kept from the same members
-			l.passed = lookahead
-		}
-		*rest = append(*rest, deferred{w, r, p.length.Seconds})
-	}
-	return true
-}
-
-// open says whether a lane has a task that may start now, and looks at it.
-func (m *Machine) open(now core.Instant, l *lane) bool {
-	m.sortBySize(l)
-	for {
-		if !m.live(l) {
-			return false
-		}
-		if m.postponeAlert(now, l) {
-			continue
-		}
-		if l.key.keys != "" || !m.keyTaken(l.tasks.first().spec) {
-			break
-		}
-		if !m.backlog.spend(1) {
-			return false
-		}
-		w := l.take()
-		w.keys = keysOf(w.spec)
-		m.move(w)
-	}
-	if m.blocked(l.tasks.first().spec, l.tasks.first().parent) || m.awaitsTurn(l.tasks.first()) {
-		return false
-	}
-	l.look(now, m)
-	return true
-}
-
-// assign proposes that a host gets the task that was the first of a lane.
-func (m *Machine) assign(now core.Instant, p *placement, w waiting, h *host) {
-	delete(m.queue.in, w.ticket())
-	t, _ := m.opt.Ledger().Task(w.id)
-	m.put(Propose{m.plan(now, p, w.id, ledger.NextAttempt(t), h, m.reason(p, h))})
-	m.queue.lanes[p.lane].age = age{since: now}
-}
-
-// live drops tasks that wait no more from the head of a lane, and a lane without tasks. It parks those
-// that their schedule holds back. It reports whether a waiting task is now first, which may take several slices.
-func (m *Machine) live(l *lane) bool {
-	for l.tasks.len() > 0 {
-		first := l.tasks.first().ticket()
-		t := ledger.OpenTask(m.opt.Ledger(), first.id)
-		queued := t.GetStatus() == ledger.Queued && t.Order == first.order
-		if queued && m.plans[first.id] == nil {
-			run, closed := m.gateIn(l, t)
-			if !closed {
-				return true
-			}
-			if !m.backlog.spend(1) {
-				return false
-			}
-			m.queue.parked[run] = append(m.queue.parked[run], l.take())
-			continue
-		}
-		if !m.backlog.spend(1) {
-			return false
-		}
-		l.take()
-		delete(m.queue.in, first)
-	}
-	if m.queue.lanes[l.key] == l {
-		delete(m.queue.lanes, l.key)
-		m.queue.shares.add(l.job, 0, -1)
-		m.queue.order = slices.DeleteFunc(m.queue.order, func(o *lane) bool { return o == l })
-	}
-	return false
 }

@@ -52,6 +52,7 @@ func (m *Machine) checkStarts(now core.Instant) {
 			}
 		}
 	}
+	m.moveLateLines(now)
 }
 
 func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
@@ -147,6 +148,9 @@ func (m *Machine) started(h *host, g *grant) {
 		return
 	}
 	g.started, g.abandoned, h.refusals = true, false, 0
+	if g.runs {
+		h.noteRoom(g)
+	}
 	if t, open := m.opt.Ledger().OpenGrant(g.fence); open && g.runs {
 		m.blameStarts(g, t)
 	}

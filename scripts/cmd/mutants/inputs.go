@@ -46,7 +46,7 @@ var inputBugs = []bug{
 		"	if !inTurns(t) || IsFinal(t.Status) {\n",
 		"	if !inTurns(t) {\n",
 	}, {
-		"core/tasks/dispatch/queue.go",
+		"core/tasks/dispatch/fill.go",
 		"m.live(l) && m.worthALook(l) &&",
 		"(l.tasks.len() == 0 || m.worthALook(l)) &&",
 	}}}, combinations},

@@ -48,9 +48,9 @@ var poolBugs = []bug{
 		"current := currentOf[runs[0].Spec.Pool]",
 	}}}, "core/tasks/rolling.TestRunOfAPoolHoldsUpOnlyThatPool"},
 	{mutant{"pool: it holds the only reservation", []change{{
-		"core/tasks/dispatch/kept.go",
-		"\tif pool.kept.place != nil {\n",
-		"\tif m.pools[len(m.pools)-1].kept.place != nil {\n",
+		"core/tasks/dispatch/reserve.go",
+		"\t\tif len(inPool) > 0 {\n",
+		"\t\tif len(inPool) > 0 && len(m.pools[len(m.pools)-1].reservations) == 0 {\n",
 	}}}, "core/tasks/dispatch.TestPoolThatKeepsItsReservationLeavesTheMembersTheirs"},
 	{mutant{"pool: each invented attempt gets an order", []change{{
 		"core/tasks/dispatch/pools.go",

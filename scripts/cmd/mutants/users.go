@@ -18,9 +18,9 @@ var userBugs = []bug{
 		"order < 2 && earlier(l, next) {\n",
 	}}}, "TestNothingStarvesBehindALongList"},
 	{mutant{"a user's wide task gets no member kept", []change{{
-		"core/tasks/dispatch/kept.go",
-		"now.Sub(first.since) < patienceOf(first.spec) &&",
-		"now.Sub(first.since) < 100*patienceOf(first.spec) &&",
+		"core/tasks/dispatch/reserve.go",
+		"now.Sub(first.since) < patienceOf(first.spec)\n",
+		"now.Sub(first.since) < 100*patienceOf(first.spec)\n",
 	}}}, "TestNothingStarvesBehindALongList"},
 	{mutant{"a user with more slots never gets a key", []change{{
 		"core/tasks/dispatch/aging.go",

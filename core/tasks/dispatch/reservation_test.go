@@ -50,6 +50,14 @@ func (d *desk) needing(words string) *wire.Spec {
 	return s
 }
 
+// reservationIn returns the oldest reservation of a pool, or the zero value.
+func (d *desk) reservationIn(pool string) *reservation {
+	if all := d.poolNamed(pool).reservations; len(all) > 0 {
+		return all[0]
+	}
+	return &reservation{}
+}
+
 // busy keeps so many tasks of a kind waiting, each of which runs for a while.
 type busy struct {
 	*desk
@@ -87,14 +95,6 @@ func (b *busy) second() {
 	b.settle()
 }
 
-// newest is when the last that came of those that have begun did.
-func (b *busy) newest() (last int64) {
-	for n := range b.began {
-		last = max(last, b.task(n).SubmittedNanos)
-	}
-	return last
-}
-
 func TestABigTaskBeginsOnceAllHasEndedThatRanWhenAMemberWasKeptForIt(t *testing.T) {
 	for what, kinds := range map[string][2]string{
 		"memory":     {"mem=20G", "mem=8G"},
@@ -109,15 +109,12 @@ func TestABigTaskBeginsOnceAllHasEndedThatRanWhenAMemberWasKeptForIt(t *testing.
 			}
 			d.submit(1, d.needing(kinds[0]))
 			d.settle()
-			overtaken := core.Instant(0)
+			submitted := d.now
 			for d.on(1) == 0 && d.now < core.Instant(10*time.Minute) {
 				small.second()
-				if overtaken == 0 && small.newest() >= d.task(1).SubmittedNanos+int64(patience) {
-					overtaken = d.now
-				}
 			}
-			if waited := d.now.Sub(overtaken); overtaken == 0 || waited > small.lasts+3*time.Second {
-				t.Errorf("overtaken at %v by one that came %v later, it begins at %v", overtaken, patience, d.now)
+			if waited, limit := d.now.Sub(submitted), patience+small.lasts+3*time.Second; waited < patience || waited > limit {
+				t.Errorf("it begins after %v, want from %v to %v", waited, patience, limit)
 			}
 		})
 	}
@@ -131,7 +128,7 @@ func TestWhoIsAskedSaysForWhomAMemberIsKept(t *testing.T) {
 		d.settle()
 	}
 	small := d.needing("mem=8G")
-	for n := 2; n < 100 && d.poolNamed("").kept.place == nil; n++ {
+	for n := 2; n < 100 && d.reservationIn("").host == nil; n++ {
 		if d.submit(n, small); n == 5 { // there is room for four
 			d.submit(1, d.needing("mem=20G"))
 		}
@@ -218,7 +215,7 @@ func BenchmarkATaskThatEndsWhileManyWait(b *testing.B) {
 func checkKeptForOwnLane(t *testing.T, putBack func(*Machine, waiting)) {
 	d := stocked(t, "cpus=8 mem=32G")
 	small := d.needing("mem=8G")
-	for n := 2; n < 100 && d.poolNamed("").kept.place == nil; n++ {
+	for n := 2; n < 100 && d.reservationIn("").host == nil; n++ {
 		if d.submit(n, small); n == 5 { // there is room for four
 			d.submit(1, d.needing("mem=20G"))
 		}
@@ -230,20 +227,21 @@ func checkKeptForOwnLane(t *testing.T, putBack func(*Machine, waiting)) {
 		d.after(time.Second)
 		d.settle()
 	}
-	if d.poolNamed("").kept.place == nil {
+	if d.reservationIn("").host == nil {
 		t.Fatal("no member is kept for it")
 	}
-	before := d.queue.lanes[d.poolNamed("").kept.place.lane]
+	before := d.queue.lanes[d.reservationIn("").lane]
 	w := before.take()
 	if d.live(before) {
 		t.Fatal("there are more like it")
 	}
 	putBack(d.Machine, w)
-	after := d.queue.lanes[d.poolNamed("").kept.place.lane]
-	if after == nil || after == before || d.poolNamed("").kept.host.keptFrom(after.place) {
+	after := d.queue.lanes[d.reservationIn("").lane]
+	h := d.reservationIn("").host
+	if after == nil || after == before || d.reservationAgainst(after.place, h, after.place.spec.Need) != nil {
 		t.Error("the member is kept from the task for which it is kept")
 	}
-	if !d.poolNamed("").kept.host.keptFrom(&placement{waiting: waiting{spec: small}}) {
+	if d.reservationAgainst(&placement{waiting: waiting{spec: small}}, h, small.Need) == nil {
 		t.Error("the member is not kept from another task")
 	}
 }
@@ -271,8 +269,8 @@ func TestAKeptMemberRunsWhatDoesNotNeedTheScarceThing(t *testing.T) {
 	for range 300 {
 		small.second()
 	}
-	if d.poolNamed("").kept.task != tid(1) || d.poolNamed("").kept.left > 0 {
-		t.Fatalf("the member is not kept beyond the expected time: %+v", d.poolNamed("").kept)
+	if r := d.reservationIn(""); r.task.id != tid(1) || !r.isBlocked() {
+		t.Fatalf("the member is not kept beyond the expected time: %+v", r)
 	}
 	d.submit(3, job())
 	d.settle()
@@ -300,7 +298,7 @@ func TestNoKeyIsKeptForARunThatWaitsForAnEarlierOne(t *testing.T) {
 	}
 	l := d.queue.order[later]
 	l.age.overtaken = 2 * maxOvertaken
-	if d.deservesRoom(d.now.Add(time.Hour), l) {
+	if d.deservesRoom(d.now.Add(time.Hour), l, d.hosts) {
 		t.Error("deservesRoom = true for the second run, want false while the first is open")
 	}
 }

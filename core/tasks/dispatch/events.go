@@ -1,0 +1,125 @@
+package dispatch
+
+import (
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+// Event is what the node tells the machine.
+type Event interface{ event() }
+
+type (
+	// Tick says only that time has passed; due at Next.
+	Tick struct{}
+
+	// Led says that this node leads now, and that its ledger includes
+	// everything committed before its term. It may be repeated: the machine
+	// then builds its state anew.
+	Led struct{}
+
+	// Deposed says that this node leads no more.
+	Deposed struct{}
+
+	// Applied says what the entry that the ledger has just applied came to.
+	Applied struct{ Outcomes []ledger.Outcome }
+
+	// Heard brings a member's load report. Known is false when the member
+	// answered without one.
+	Heard struct {
+		Node  core.NodeID
+		Load  core.Load
+		Known bool
+	}
+
+	// Held brings the grants that a runner says it has taken and not ended, which
+	// of them it has not started and would give back, and which run, with the Unix
+	// time in nanoseconds since when; 0: it does not know.
+	Held struct {
+		Node            core.NodeID
+		Instance        core.Instance
+		Fences, Waiting []core.Fence
+		Begun           map[core.Fence]int64
+		// ShortOfMemory are those of Fences for which the machine has too little memory left.
+		ShortOfMemory []core.Fence
+		// Memory is nil unless the machine has measured its memory lately.
+		Memory *wire.MemoryRoom
+		// Sending are those of Fences whose processes have ended, and whose results are being
+		// handed over. Ended are other attempts, whose ends the runner is reporting.
+		Sending, Ended []core.Fence
+		// Failed are those of Sending that have not succeeded.
+		Failed []core.Fence
+		// Stopping says that the runner takes no more grants.
+		Stopping bool
+	}
+
+	// Refused says that a runner does not have an attempt, never started it
+	// and never will.
+	Refused struct {
+		Node   core.NodeID
+		Task   core.TaskID
+		Fence  core.Fence
+		Reason string
+		// NoRoom says that the attempt's files do not fit on the runner's disk.
+		NoRoom bool
+	}
+
+	// Dropped says that the log did not take these proposals.
+	Dropped struct{ Commands []*wire.Command }
+
+	// Lost says that this node doubts that the member is there: it gets no new
+	// work until it is Heard again. Its tasks are taken back only once the log
+	// agrees that it is down.
+	Lost struct{ Node core.NodeID }
+
+	// Impaired says why a member that is up gets no new work (core/links/health); an
+	// empty Why that it does again.
+	Impaired struct {
+		Node core.NodeID
+		Why  string
+	}
+)
+
+func (Tick) event()     {}
+func (Led) event()      {}
+func (Deposed) event()  {}
+func (Applied) event()  {}
+func (Heard) event()    {}
+func (Held) event()     {}
+func (Refused) event()  {}
+func (Dropped) event()  {}
+func (Lost) event()     {}
+func (Impaired) event() {}
+
+// Effect is what the machine wants done.
+type Effect interface{ effect() }
+
+type (
+	// Propose puts a command into the log. All of one step belong into one
+	// entry where they fit.
+	Propose struct{ Command *wire.Command }
+
+	// Grant tells a runner to run an attempt.
+	Grant struct {
+		Node  core.NodeID
+		Grant *wire.Grant
+	}
+
+	// Kill tells a runner to end an attempt.
+	Kill struct {
+		Node core.NodeID
+		Kill *wire.Kill
+	}
+
+	// Start reports that a member did not start an attempt in time, or, with OK,
+	// that it has started one since.
+	Start struct {
+		Node core.NodeID
+		OK   bool
+	}
+)
+
+func (Propose) effect() {}
+func (Grant) effect()   {}
+func (Kill) effect()    {}
+func (Start) effect()   {}

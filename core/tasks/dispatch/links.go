@@ -1,0 +1,144 @@
+package dispatch
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+// This file moves the lines of a list from hosts whose links are slow to hosts that are idle.
+
+const (
+	// maxMoves is how often one leader moves a line.
+	maxMoves = 2
+	// moveMargin is added to the time that the idle host should need.
+	moveMargin = time.Second
+)
+
+// A listTraffic is what the leader has seen of the way in which the files of one list reach the hosts.
+type listTraffic struct {
+	hosts map[*host]intake
+	moves map[core.TaskID]move // by line
+}
+
+// A move says how often a line was asked back, and for which host last.
+type move struct {
+	count int
+	to    *host
+}
+
+// An intake is what one host has shown of that.
+type intake struct {
+	size    float64 // of the largest line that has succeeded there
+	seconds float64 // how much longer that line's attempt took than its command
+	isSlow  bool    // a line was moved from the host, which now gets the smallest lines
+}
+
+// learnIntake learns from a line that has succeeded how long its files took.
+func (m *Machine) learnIntake(now core.Instant, g *grant, r *wire.Result) {
+	list := g.parcel.list
+	if list.IsZero() || g.given == m.led { // an earlier leader has granted it, at an unknown time
+		return
+	}
+	if m.traffic[list] == nil {
+		m.traffic[list] = &listTraffic{hosts: map[*host]intake{}, moves: map[core.TaskID]move{}}
+	}
+	h := m.byID[g.node]
+	in := m.traffic[list].hosts[h]
+	if g.parcel.size >= in.size {
+		ran := time.Duration(max(0, r.EndedNanos-r.StartedNanos))
+		in.size = g.parcel.size
+		in.seconds = max(0, (now.Sub(g.given) - ran).Seconds())
+		m.traffic[list].hosts[h] = in
+	}
+}
+
+// isSlowFor reports whether a line of a list was moved from a host.
+func (m *Machine) isSlowFor(list core.TaskID, h *host) bool {
+	t := m.traffic[list]
+	return t != nil && t.hosts[h].isSlow
+}
+
+// preferFast keeps, of some hosts, the one to which a line is moving, or else those that are not slow for its list.
+func (m *Machine) preferFast(p *placement, hosts []*host) []*host {
+	t := m.traffic[p.parent]
+	if t == nil {
+		return hosts
+	}
+	hosts = prefer(hosts, func(h *host) bool { return h == t.moves[p.id].to })
+	return prefer(hosts, func(h *host) bool { return !t.hosts[h].isSlow })
+}
+
+// moveLateLines asks back the lines that have waited for their files for longer than an idle host needs for a whole line.
+func (m *Machine) moveLateLines(now core.Instant) {
+	if len(m.traffic) == 0 {
+		return
+	}
+	idle := slices.Clone(m.filter((*host).ready))
+	for _, h := range m.hosts {
+		for _, g := range h.runs {
+			isFetching := g.held && !g.started && m.traffic[g.parcel.list] != nil
+			if !isFetching || len(idle) == 0 {
+				continue
+			}
+			// A host gets one line in each round, because it may have room for no more.
+			to := m.moveLine(now, h, g, idle)
+			idle = slices.DeleteFunc(idle, func(h *host) bool { return h == to })
+		}
+	}
+}
+
+// moveLine asks a line back if one of the idle hosts would have done it by now, and returns that host.
+func (m *Machine) moveLine(now core.Instant, from *host, g *grant, idle []*host) *host {
+	traffic := m.traffic[g.parcel.list]
+	t, open := m.opt.Ledger().OpenGrant(g.fence)
+	if !open || g.cancelled || g.spec.On != "" || g.spec.All {
+		return nil
+	}
+	if !g.moved && traffic.moves[g.task].count >= maxMoves {
+		return nil
+	}
+	waited := now.Sub(m.countFrom(g.given)) - moveMargin - m.opt.Overload.Slack()
+	length := m.model.Length(g.key)
+	if waited <= 0 || !isKnown(length) {
+		return nil
+	}
+	w := m.waitingOf(now, t)
+	w.tried = slices.DeleteFunc(w.tried, func(id core.NodeID) bool { return id == from.id })
+	p := m.placementIn(now, laneKey{}, w)
+	var best *host
+	least := waited.Seconds()
+	for _, h := range idle {
+		in := traffic.hosts[h]
+		if h == from || in.size == 0 {
+			continue
+		}
+		// The time for the files counts twice, so that hosts behind one slow link do not move lines back and forth.
+		whole := 2*in.seconds*max(1, g.parcel.size/in.size) + h.seconds(length)
+		if whole < least && !h.mayLackRoom(now, g.parcel) && m.takes(p, h) {
+			best = h
+			least = whole
+		}
+	}
+	if best == nil {
+		return nil
+	}
+	if !g.moved {
+		g.moved = true
+		traffic.moves[g.task] = move{count: traffic.moves[g.task].count + 1, to: best}
+		in := traffic.hosts[from]
+		in.isSlow = true
+		traffic.hosts[from] = in
+	}
+	m.recall(g, t)
+	return best
+}
+
+// forgetTraffic drops what was learned about the lists that have ended.
+func (m *Machine) forgetTraffic() {
+	maps.DeleteFunc(m.traffic, func(list core.TaskID, _ *listTraffic) bool { return ledger.OpenTask(m.opt.Ledger(), list) == nil })
+}

@@ -1,0 +1,181 @@
+package dispatch
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+)
+
+// This file decides which tasks get a reservation, and on which hosts.
+
+// searchEvery is how often all hosts with a free slot are considered for reservations. In between, only
+// those on which a task has just ended are.
+const searchEvery = time.Second
+
+// reserveRoom reviews the reservations and makes new ones. It must precede the placing of tasks, or
+// small ones would take the room that has just come free.
+func (m *Machine) reserveRoom(now core.Instant) {
+	hosts := m.freed
+	if now >= m.nextSearch {
+		hosts = append(hosts, m.free...)
+		m.nextSearch = now.Add(searchEvery)
+	}
+	for _, pool := range m.pools {
+		m.reviewReservations(now, pool)
+		inPool := slices.DeleteFunc(slices.Clone(hosts), func(h *host) bool { return h.pool != pool })
+		if len(inPool) > 0 {
+			m.reserveIn(now, pool, inPool)
+		}
+	}
+	for _, h := range m.freed {
+		h.isFreed = false
+	}
+	m.freed = nil
+}
+
+// noteFreed records that a task has left a host.
+func (m *Machine) noteFreed(h *host) {
+	if !h.isFreed {
+		h.isFreed = true
+		m.freed = append(m.freed, h)
+	}
+}
+
+// reserveIn makes one reservation for each job that has none in a pool, other than one that has long
+// waited for blockers. It is for the job's oldest task that deserves one, and could use one of the given hosts.
+func (m *Machine) reserveIn(now core.Instant, pool *pool, hosts []*host) {
+	served := map[*jobShare]bool{}
+	for _, r := range pool.reservations {
+		if l := m.queue.lanes[r.lane]; l != nil && (!r.isBlocked() || now < r.doubtful) {
+			served[l.job] = true
+		}
+	}
+	var oldest []*lane // one for each job
+	for _, l := range m.queue.order {
+		if l.age.overtaken == 0 || served[l.job] || l.tasks.len() == 0 {
+			continue
+		}
+		i := slices.IndexFunc(oldest, func(other *lane) bool { return other.job == l.job })
+		if i >= 0 && oldest[i].tasks.first().came <= l.tasks.first().came || !m.deservesRoom(now, l, hosts) {
+			continue
+		}
+		if i >= 0 {
+			oldest[i] = l
+		} else {
+			oldest = append(oldest, l)
+		}
+	}
+	slices.SortStableFunc(oldest, longerWaiting)
+	for _, l := range oldest {
+		m.reserve(now, pool, l)
+	}
+}
+
+// deservesRoom reports whether one of the hosts is to be reserved for the first task of a lane. A task that
+// needs more than a slot deserves that when it is overdue, or sooner if no other user who waits
+// has fewer slots. One with keys does when going first has not helped, because a key and a slot,
+// or two keys, were never free at once.
+func (m *Machine) deservesRoom(now core.Instant, l *lane, hosts []*host) bool {
+	first := l.tasks.first()
+	needsKeys := first.spec.Leased() && l.age.overtaken >= 2*maxOvertaken && m.overdue(now, l)
+	if !needsKeys && !m.needsRoom(l) {
+		return false
+	}
+	// By the offers, a task that lacks only free memory has its turn already.
+	isPatient := now.Sub(first.since) < patienceOf(first.spec)
+	if isPatient && l.shortSince == 0 && !lacksOnlyFreeMemory(first.spec, hosts) {
+		return false
+	}
+	if !slices.ContainsFunc(hosts, func(h *host) bool { return m.mayReserve(l, &placement{waiting: first, lane: l.key}, h) }) {
+		return false
+	}
+	if m.awaitsEarlierRun(first.parent) { // it would keep the key from the run that it waits for
+		return false
+	}
+	p := m.placementIn(now, l.key, first)
+	if !slices.ContainsFunc(hosts, func(h *host) bool { return m.mayReserve(l, p, h) }) {
+		return false
+	}
+	if needsKeys {
+		return true
+	}
+	if m.blocked(first.spec, first.parent) || m.anywhere(p) {
+		return false
+	}
+	return m.overdue(now, l) || !m.hasPoorerUser(l)
+}
+
+// hasPoorerUser reports whether a user with fewer slots than that of a lane waits for room.
+func (m *Machine) hasPoorerUser(l *lane) bool {
+	return slices.ContainsFunc(m.queue.order, func(other *lane) bool {
+		isPoorer := other.key.job.user.pool == l.key.job.user.pool && other.job.user.slots < l.job.user.slots
+		return isPoorer && other.tasks.len() > 0 && m.mayRunSomewhere(other)
+	})
+}
+
+// mayReserve reports whether a host can be reserved for the first task of a lane, which p describes.
+func (m *Machine) mayReserve(l *lane, p *placement, h *host) bool {
+	if !h.known || !h.usable() || slices.ContainsFunc(h.reservations, func(r *reservation) bool { return r.lane == l.key }) {
+		return false
+	}
+	need := ledger.NeedOn(p.spec, h.row.Offer)
+	mayWait := h.isOpen(need, l.cutoff()) || h.pool.blockedBesides(nil) == nil && h.isBlockedByOffer(need, l.cutoff())
+	return mayWait && p.objection(h) == "" && m.reservationAgainst(p, h, need) == nil
+}
+
+// cutoff returns the time up to which the granted runs are blockers of the lane's first task.
+func (l *lane) cutoff() core.Instant { return max(l.waitsSince(), l.age.cutoff) }
+
+// reserve reserves the host of a pool on which there should be room soonest for the first task of a lane.
+func (m *Machine) reserve(now core.Instant, pool *pool, l *lane) {
+	p := m.placementIn(now, l.key, l.tasks.first())
+	var best *host
+	soonest := math.Inf(1)
+	for _, h := range m.hosts {
+		if h.pool != pool || !m.mayReserve(l, p, h) {
+			continue
+		}
+		in := m.roomIn(now, h, ledger.NeedOn(p.spec, h.row.Offer))
+		if best == nil || in < soonest {
+			best = h
+			soonest = in
+		}
+	}
+	if best == nil {
+		return
+	}
+	r := &reservation{
+		task:     l.tasks.first(),
+		lane:     l.key,
+		host:     best,
+		need:     ledger.NeedOn(p.spec, best.row.Offer),
+		made:     now,
+		cutoff:   l.cutoff(),
+		expires:  core.Never,
+		doubtful: now.Add(m.holdTime(now, l, best, 0)),
+	}
+	if m.review(now, r) {
+		best.reservations = append(best.reservations, r)
+		pool.reservations = append(pool.reservations, r)
+	}
+}
+
+// mayRunSomewhere reports whether nothing but a lack of room keeps the first task of a lane waiting.
+func (m *Machine) mayRunSomewhere(l *lane) bool {
+	first := l.tasks.first()
+	p := &placement{waiting: first, on: first.spec.On}
+	only := m.only(p)
+	return !m.blocked(first.spec, first.parent) && slices.ContainsFunc(m.hosts, func(h *host) bool { return m.against(p, h, only) == "" })
+}
+
+// needsRoom reports whether the first task of a lane needs more than a slot.
+func (m *Machine) needsRoom(l *lane) bool {
+	spec := l.tasks.first().spec
+	if len(spec.Need) == 0 && len(spec.Argv) > 0 {
+		return false
+	}
+	return slices.ContainsFunc(m.hosts, func(h *host) bool { return len(ledger.NeedOn(spec, h.row.Offer)) > 0 })
+}

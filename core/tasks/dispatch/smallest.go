@@ -1,0 +1,141 @@
+package dispatch
+
+import (
+	"slices"
+	"time"
+
+	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
+)
+
+// The tasks of a lane are only about equal. This file finds the small ones for the hosts that
+// cannot take the first.
+
+const (
+	// hiddenFor is how long a lane's first task may stand in the way of tasks with smaller needs.
+	hiddenFor = 10 * time.Second
+	// scanEvery is how often the lanes are searched for those.
+	scanEvery = time.Second
+)
+
+// fillWithSmallest gives the slots that are still free to the smallest tasks of the lanes whose first does not fit.
+func (m *Machine) fillWithSmallest(now core.Instant) {
+	scansNeeds := now >= m.nextScan
+	if scansNeeds {
+		m.nextScan = now.Add(scanEvery)
+	}
+	for _, l := range slices.Clone(m.queue.order) {
+		for m.hidesSmallerFiles(now, l) && m.serveSmallest(now, l, parcelSize) {
+		}
+		if !l.needsDiffer || l.tasks.len() < 2 {
+			continue
+		}
+		m.again = min(m.again, m.nextScan)
+		for scansNeeds && m.hidesSmallerNeeds(now, l) && m.serveSmallest(now, l, needSize) {
+		}
+	}
+}
+
+// hidesSmallerNeeds reports whether a lane has long had no turn, and a host may have room for one of its tasks.
+func (m *Machine) hidesSmallerNeeds(now core.Instant, l *lane) bool {
+	if l.tasks.len() < 2 || now.Sub(l.waitsSince()) < hiddenFor {
+		return false
+	}
+	return slices.ContainsFunc(m.free, func(h *host) bool { return h.ready() && m.hasRoomNow(h, l.leastNeed) })
+}
+
+// noteNeed records the needs of a task that comes to a lane. All tasks of a lane need the same things.
+func (l *lane) noteNeed(need []*wire.Amount) {
+	if l.leastNeed == nil {
+		l.leastNeed = slices.Clone(need)
+	}
+	for i, a := range need {
+		l.needsDiffer = l.needsDiffer || a.Amount != l.leastNeed[i].Amount
+		if a.Amount < l.leastNeed[i].Amount {
+			l.leastNeed[i] = a
+		}
+	}
+}
+
+// hidesSmallerFiles reports whether a host has a free slot, but no room for the files of a lane's first task.
+func (m *Machine) hidesSmallerFiles(now core.Instant, l *lane) bool {
+	if now >= m.fullUntil || l.tasks.len() == 0 {
+		return false
+	}
+	first := &l.tasks.items[0]
+	parcel := first.parcel()
+	if parcel.size == 0 || !slices.ContainsFunc(m.free, func(h *host) bool { return h.ready() && h.pausesFor(now, parcel) }) {
+		return false
+	}
+	m.again = min(m.again, now.Add(scanEvery)) // the pause will end
+	return true
+}
+
+func parcelSize(w *waiting) float64 { return w.parcel().size }
+
+func needSize(w *waiting) float64 { return w.needSize }
+
+// serveSmallest assigns the smallest task of a lane, and reports whether it has.
+func (m *Machine) serveSmallest(now core.Instant, l *lane, size func(*waiting) float64) bool {
+	if m.windowFull() || !m.open(now, l) {
+		return false
+	}
+	i := m.smallestOf(l, size)
+	p := m.placementIn(now, l.key, l.tasks.items[i])
+	p.isBehind = i > 0
+	fitsNowhere := p.disksAt != 0 && !m.mayHaveRoom(now, p.spec, p.parcel(), nil)
+	if i == 0 && !fitsNowhere {
+		return false
+	}
+	h := m.choose(now, p, nil)
+	if h == nil && fitsNowhere {
+		p.disksAt = 0
+		h = m.choose(now, p, func(h *host) bool { return !h.takesMisfit(now, p.parcel()) })
+	}
+	if h == nil {
+		return false
+	}
+	m.propose(now, p, l.tasks.remove(i), h) // the lane keeps its age, because this was not its turn
+	return true
+}
+
+// serveSmallestOn gives a host the smallest line of an open lane instead of the first, and reports whether it has.
+func (m *Machine) serveSmallestOn(now core.Instant, l *lane, h *host) bool {
+	i := m.smallestOf(l, parcelSize)
+	if i == 0 {
+		return false
+	}
+	p := m.placementIn(now, l.key, l.tasks.items[i])
+	if !m.takes(p, h) {
+		return false
+	}
+	m.assign(now, p, l.tasks.remove(i), h)
+	return true
+}
+
+// smallestOf returns the index of the smallest task of an open lane that may start out of turn. It
+// returns 0 if none is smaller than the first.
+func (m *Machine) smallestOf(l *lane, size func(*waiting) float64) (best int) {
+	items := l.tasks.items
+	least := size(&items[0])
+	for i := 1; i < len(items); i++ {
+		w := &items[i]
+		s := size(w)
+		if (s < least || s == least && best > 0 && before(*w, items[best])) && m.mayStartOutOfTurn(w) {
+			best = i
+			least = s
+		}
+	}
+	return best
+}
+
+// mayStartOutOfTurn reports whether a task still waits, and nothing but its place in its lane holds it back.
+func (m *Machine) mayStartOutOfTurn(w *waiting) bool {
+	t := ledger.OpenTask(m.opt.Ledger(), w.id)
+	if t.GetStatus() != ledger.Queued || t.Order != w.order || m.plans[w.id] != nil {
+		return false
+	}
+	keepsOrder := w.alarm || w.n > 0 && needsOrder(w.spec)
+	return !keepsOrder && !m.isGated(t) && !m.blocked(w.spec, w.parent) && !m.awaitsTurn(*w)
+}
