@@ -11,41 +11,45 @@ import (
 // emptyAllowed is how long a slot may stay empty for a faster machine, or after a lack of room on its disk.
 const emptyAllowed = time.Minute
 
+// sizeError is how much larger a line may be than one that hb counts as equal to it.
+const sizeError = 1.25
+
 // A vacancy is a machine that has room for a task of a job.
 type vacancy struct {
 	machine *machineState
 	job     *jobState
 }
 
-// noteUse records that a task starts on a machine.
+// noteUse records that a task comes to a machine.
 func (j *judge) noteUse(m *machineState) {
 	maps.DeleteFunc(j.emptyFor, func(v vacancy, _ time.Duration) bool { return v.machine == m })
 }
 
-// judgeEmptySlots counts one second for each vacancy. A waiting job can have one machine kept for it,
+// judgeEmptySlots counts one second for each vacancy. A waiting job can have two machines kept for it,
 // and the vacancies there which it excuses do not count.
 func (j *judge) judgeEmptySlots(waiting []*siteTask) {
 	before := j.emptyFor
 	j.emptyFor = map[vacancy]time.Duration{}
-	keptFor := map[*siteTask]*machineState{}
+	keptFor := map[*siteTask][]*machineState{}
 	for _, m := range j.machines {
 		used := m.usage()
 		for _, t := range waiting {
-			if !m.fits(t, used) || j.holderOf(t.job) != nil {
+			hasDisk := used.disk+uint64(sizeError*float64(t.bytes)) <= m.disk
+			if !hasDisk || !m.fits(t, used) || j.holderOf(t.job) != nil {
 				continue
 			}
 			v := vacancy{m, t.job}
 			j.emptyFor[v] = before[v]
 			i := slices.IndexFunc(waiting, func(other *siteTask) bool {
-				isFree := keptFor[other] == nil || keptFor[other] == m
+				isFree := len(keptFor[other]) < 2 || slices.Contains(keptFor[other], m)
 				return isFree && j.mayBeKept(m, other, t)
 			})
-			if i >= 0 {
-				keptFor[waiting[i]] = m
-				continue
+			if i < 0 {
+				j.emptyFor[v] += time.Second
+				j.judgeVacancy(v)
+			} else if large := waiting[i]; !slices.Contains(keptFor[large], m) {
+				keptFor[large] = append(keptFor[large], m)
 			}
-			j.emptyFor[v] += time.Second
-			j.judgeVacancy(v)
 		}
 	}
 }
@@ -67,6 +71,9 @@ func (j *judge) mayBeKept(m *machineState, large, t *siteTask) bool {
 		return false
 	}
 	used := m.usage()
+	if m.fits(large, used) && j.holderOf(job) == nil {
+		return false
+	}
 	both := used.plus(large).plus(t)
 	takesGPU := job.need.gpus > 0 && t.job.need.gpus > 0 && both.gpus > m.gpus
 	takesMemory := job.need.memory > 0 && t.job.need.memory > 0 && both.memory > m.room()

@@ -13,6 +13,8 @@ const (
 	slack = 10 * time.Second
 	// roomierWait is how long a task waits for a machine on which other programs leave it enough memory.
 	roomierWait = 2 * time.Minute
+	// crowdedFor is how long a task waits for a disk that the files of other jobs fill.
+	crowdedFor = time.Hour
 	// maxMoves is how often a line may be taken from a machine that is fetching its files.
 	maxMoves = 2
 )
@@ -39,7 +41,7 @@ type judge struct {
 	findings []Finding
 	waits    map[*jobState]*wait
 	emptyFor map[vacancy]time.Duration
-	// wentFirst has the tasks that started after a wait in which they were overtaken too often.
+	// wentFirst has the tasks that were placed after so long a wait that they may have gone first.
 	wentFirst map[*siteTask]bool
 	// largest is the most bytes of a line that has started, for each job and machine.
 	largest map[vacancy]uint64
@@ -76,7 +78,8 @@ func (j *judge) look() {
 	}
 }
 
-// waitingTasks returns, for each job that has waiting tasks, the one with the smallest files.
+// waitingTasks returns, for each job that has waiting tasks, the one with the smallest files. Of a list
+// with a key, which keeps its order, it returns the first.
 func (j *judge) waitingTasks() (waiting []*siteTask) {
 	for _, job := range j.jobs {
 		if job.at > j.elapsed() {
@@ -84,7 +87,7 @@ func (j *judge) waitingTasks() (waiting []*siteTask) {
 		}
 		var smallest *siteTask
 		for _, t := range job.tasks {
-			if t.isWaiting() && (smallest == nil || t.bytes < smallest.bytes) {
+			if t.isWaiting() && (smallest == nil || t.bytes < smallest.bytes && job.exclusive == "") {
 				smallest = t
 			}
 		}
@@ -95,6 +98,23 @@ func (j *judge) waitingTasks() (waiting []*siteTask) {
 	return waiting
 }
 
+// placed judges a task that has just come to a machine.
+func (j *judge) placed(t *siteTask) {
+	j.judgeOvertaking(t)
+	j.noteUse(t.machine)
+}
+
+// fetchTime returns how long a task's files take to reach a machine if all slots behind its link fetch files, too.
+func (j *judge) fetchTime(t *siteTask, m *machineState) time.Duration {
+	slots := 0
+	for _, other := range j.machines {
+		if other.link == m.link {
+			slots += other.slots
+		}
+	}
+	return scaled(time.Second, float64(t.bytes)*float64(slots)/j.links[m.link].rate)
+}
+
 // starting judges a task that is about to start. saysShort is what its record says of the memory.
 func (j *judge) starting(t *siteTask, saysShort bool) {
 	m := t.machine
@@ -102,14 +122,16 @@ func (j *judge) starting(t *siteTask, saysShort bool) {
 	if !m.fitsMemory(t, others) {
 		j.find(ruleOvercommit, "%v starts on %s beside %d MiB", t.job, memberName(m.index), others.memory/mib)
 	}
-	if waited := j.elapsed() - t.job.at; j.hasRoomierMachine(t.job, m) && waited < roomierWait {
+	isRoomier := func(other *machineState) bool {
+		return t.job.allows(other) && t.job.need.memory <= other.room() && !other.mayBeFull(t)
+	}
+	hasRoomier := t.job.need.memory > m.room() && slices.ContainsFunc(j.machines, isRoomier)
+	if waited := j.elapsed() - t.job.at; hasRoomier && waited < roomierWait {
 		j.find(ruleRoomier, "%v starts on %s after %.0f s", t.job, memberName(m.index), waited.Seconds())
 	}
 	if isShort := t.job.need.memory > m.room(); saysShort != isShort {
 		j.find(ruleSaysShort, "%v says %v on %s", t.job, saysShort, memberName(m.index))
 	}
-	j.judgeOvertaking(t)
-	j.noteUse(m)
 	here := vacancy{m, t.job}
 	j.largest[here] = max(j.largest[here], t.bytes)
 }
@@ -117,7 +139,11 @@ func (j *judge) starting(t *siteTask, saysShort bool) {
 // failing judges a task that fails on a machine. Tasks fail here only for lack of room.
 func (j *judge) failing(t *siteTask, on *machineState) {
 	for _, m := range j.machines {
-		if m != on && t.job.allows(m) && t.bytes <= m.disk {
+		others := usage{}
+		if j.elapsed()-t.job.at > crowdedFor {
+			others = m.usageOf(func(other *siteTask) bool { return other.job != t.job })
+		}
+		if m != on && t.job.allows(m) && others.disk+t.bytes <= m.disk {
 			j.find(ruleRoom, "%d KiB of %v fail on %s, and fit on %s", t.bytes>>10, t.job, memberName(on.index), memberName(m.index))
 		}
 	}
@@ -131,11 +157,10 @@ func (j *judge) judgeTransfer(t *siteTask) {
 	}
 	isFaster := func(m *machineState) bool {
 		isKnown := m.link != t.machine.link && 2*j.largest[vacancy{m, t.job}] >= t.bytes
-		if !isKnown || len(m.tasks) > 0 || !m.fits(t, usage{}) || j.hasRoomierMachine(t.job, m) {
+		if !isKnown || len(m.tasks) > 0 || m.mayBeFull(t) || !m.fits(t, usage{}) || j.hasRoomierMachine(t.job, m) {
 			return false
 		}
-		fetching := scaled(time.Second, float64(t.bytes)*float64(m.slots)/j.links[m.link].rate)
-		return j.elapsed()-t.placed > 3*(fetching+m.timeFor(j.longestLine(t.job)))
+		return j.elapsed()-t.placed > 3*(j.fetchTime(t, m)+m.timeFor(j.longestLine(t.job)))
 	}
 	mayMove := t.transfer != nil && t.job.isList && t.cancelled < maxMoves && len(j.jobs) == 1
 	if !mayMove || !slices.ContainsFunc(j.machines, isFaster) {

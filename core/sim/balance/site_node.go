@@ -46,7 +46,7 @@ func newSiteNode(r *siteRun, m *machineState, has []*wire.Amount) *siteNode {
 // reportLoad reports, each second, the load of the second before if that has changed.
 func (n *siteNode) reportLoad() {
 	r := n.run
-	if n.sample != n.reported || r.now.Sub(n.reportedAt) >= loadEvery {
+	if n.sample.MemoryHasMoved(n.reported) || r.now.Sub(n.reportedAt) >= loadEvery {
 		n.reported = n.sample
 		n.reportedAt = r.now
 		r.tell(dispatch.Heard{Node: n.id, Load: n.reported, Known: true})
@@ -62,10 +62,10 @@ func (n *siteNode) measureLoad() core.Load {
 
 // memoryUsedBy returns how many bytes a task's process uses, which is less than it has reserved.
 func memoryUsedBy(t *siteTask) uint64 {
-	if t == nil || t.started == 0 {
+	if t == nil || t.started == 0 || t.machine == nil {
 		return 0
 	}
-	return t.job.need.memory / 10 * 9
+	return min(t.job.need.memory/10*9, t.machine.room())
 }
 
 func (n *siteNode) freeMemory() uint64 {
@@ -126,7 +126,7 @@ func (n *siteNode) perform(f runner.Effect) {
 	case runner.Refuse:
 		refusal := f.Refused
 		n.run.log(n.machine, refusal.Task, "is given back: "+refusal.Reason)
-		n.tellLeader(dispatch.Refused{Node: n.id, Task: core.TaskID(refusal.Task), Fence: core.Fence(refusal.Fence), Reason: refusal.Reason})
+		n.tellLeader(dispatch.Refused{Node: n.id, Task: core.TaskID(refusal.Task), Fence: core.Fence(refusal.Fence), Reason: refusal.Reason, NoRoom: refusal.NoRoom})
 	case runner.Held:
 		held := dispatch.Held{Node: n.id, Instance: 1, Fences: f.Fences, Waiting: f.Waiting, ShortOfMemory: f.ShortOfMemory, Memory: f.Memory, Ended: f.Ended}
 		held.Begun = map[core.Fence]int64{}
@@ -145,6 +145,7 @@ func (n *siteNode) fetch(f runner.Fetch, waited time.Duration) {
 	case t == nil: // it was given back
 	case n.machine.usage().disk+t.bytes <= n.machine.disk:
 		n.run.world.fetch(t, n.machine, func() { n.step(runner.Fetched{Fence: fence}) })
+		n.run.judge.placed(t)
 	case waited < roomWait && !f.NoWait:
 		n.run.after(roomPoll, func() { n.fetch(f, waited+roomPoll) })
 	default:
@@ -160,6 +161,7 @@ func (n *siteNode) start(s runner.Start) {
 	n.attempts[fence] = t
 	if t.machine == nil {
 		r.world.place(t, n.machine)
+		r.judge.placed(t)
 	}
 	running := n.machine.usageOf(func(other *siteTask) bool { return other.started > 0 })
 	if s.Abreast > 0 && running.slots >= int(s.Abreast) {

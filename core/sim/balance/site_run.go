@@ -28,6 +28,7 @@ type siteRun struct {
 	judge     *judge
 	nodes     []*siteNode
 	finishing map[core.Fence]bool // the attempts whose ends were reported
+	logged    int                 // how many findings the trace has
 	trace     io.Writer           // nil: none
 }
 
@@ -57,6 +58,7 @@ func (s *Site) Run(trace io.Writer) SiteResult {
 			r.next()
 		}
 		r.judge.look()
+		r.logFindings()
 		over = r.isOver()
 	}
 	r.judge.conclude(s)
@@ -121,6 +123,21 @@ func (r *siteRun) log(m *machineState, task []byte, what string) {
 	t := r.world.tasks[i]
 	_, _ = fmt.Fprintf(r.trace, "%9.3f %s: task %d (%s, %d KiB, %.1f s) %s\n", // a trace is only for reading
 		r.elapsed().Seconds(), memberName(m.index), i, t.job.name, t.bytes>>10, t.work.Seconds(), what)
+}
+
+// logFindings traces, after a new finding, why the first queued task of each name waits.
+func (r *siteRun) logFindings() {
+	if r.trace == nil || r.logged == len(r.judge.findings) {
+		return
+	}
+	r.logged = len(r.judge.findings)
+	explained := map[string]bool{}
+	for _, t := range r.ledger.QueuedTasks() {
+		if !explained[t.Spec.Name] {
+			r.log(r.world.machines[0], t.Id, "waits: "+r.machine.Explain(r.now, t.Spec, core.TaskID(t.Id)).Waits)
+		}
+		explained[t.Spec.Name] = true
+	}
 }
 
 // specOf returns what the user submits for a job, whose first task has the given index.

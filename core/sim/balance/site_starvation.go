@@ -20,6 +20,7 @@ const (
 type wait struct {
 	task      *siteTask     // one of those that wait
 	since     time.Duration // the job's submit, or its last start
+	turn      time.Duration // since, or when an older task in its queue last started
 	excused   time.Duration // when it last had a reason not to start
 	overtakes int
 	longest   time.Duration // the run time of the longest task that has overtaken it, and will end
@@ -38,15 +39,17 @@ func (w *wait) isBlocker(t *siteTask) bool {
 // noteBlockers excuses the waits of the tasks that find no room beside their blockers.
 func (j *judge) noteBlockers(waiting []*siteTask) {
 	for _, t := range waiting {
-		w := j.waits[t.job]
-		if w == nil {
-			w = &wait{since: j.elapsed()}
-			j.waits[t.job] = w
+		if j.waits[t.job] == nil {
+			j.waits[t.job] = &wait{since: j.elapsed(), turn: j.elapsed()}
 		}
-		w.task = t
+		j.waits[t.job].task = t
+	}
+	keptSince := j.keptSince(waiting)
+	for _, t := range waiting {
+		w := j.waits[t.job]
 		hasRoom := func(m *machineState) bool {
 			mustWait := j.hasRoomierMachine(t.job, m) && j.elapsed()-w.since < roomierWait
-			return m.fits(t, m.usageOf(w.isBlocker)) && !mustWait
+			return m.fits(t, m.usageOf(w.isBlocker)) && !mustWait && !m.mayBeFull(t) && keptSince[m] > w.turn
 		}
 		holder := j.holderOf(t.job)
 		if holder != nil && w.isBlocker(holder) || !slices.ContainsFunc(j.machines, hasRoom) {
@@ -55,11 +58,29 @@ func (j *judge) noteBlockers(waiting []*siteTask) {
 	}
 }
 
-// judgeOvertaking judges the start of a task by the waits of all other jobs.
+// keptSince returns, for each machine, since when the oldest task waits that needs more than its offer has left.
+// The machine may be kept for that task, which is itself judged.
+func (j *judge) keptSince(waiting []*siteTask) map[*machineState]time.Duration {
+	since := map[*machineState]time.Duration{}
+	for _, m := range j.machines {
+		since[m] = Forever
+		used := m.usage()
+		for _, t := range waiting {
+			w := j.waits[t.job]
+			lacksSlots := t.job.need.cpus > 1 && !m.fitsOffer(t, used)
+			if t.job.allows(m) && (lacksSlots || !m.offers(used.plus(t).demand)) {
+				since[m] = min(since[m], w.since)
+			}
+		}
+	}
+	return since
+}
+
+// judgeOvertaking judges the placing of a task by the waits of all other jobs.
 func (j *judge) judgeOvertaking(t *siteTask) {
 	own := j.waits[t.job]
 	hadWaited := own != nil && j.elapsed()-own.since >= patience
-	j.wentFirst[t] = hadWaited && own.overtakes >= overtakesAllowed
+	j.wentFirst[t] = hadWaited
 	delete(j.waits, t.job)
 	for _, job := range j.jobs {
 		w := j.waits[job]
@@ -67,9 +88,13 @@ func (j *judge) judgeOvertaking(t *siteTask) {
 		case w == nil:
 		case !w.task.isWaiting():
 			delete(j.waits, job)
-		case j.hasPrecedence(t, w), hadWaited && t.job.user == job.user && own.since <= w.since:
+		case j.hasPrecedence(t, w):
+			w.turn = j.elapsed()
 			w.excused = j.elapsed()
-		case job.allows(t.machine) || job.exclusive != "" && job.exclusive == t.job.exclusive:
+			w.overtakes = 0
+		case hadWaited && t.job.user == job.user && own.since <= w.turn: // a user's overdue tasks take turns
+			w.excused = j.elapsed()
+		case job.allows(t.machine) && j.holderOf(job) == nil, job.exclusive != "" && job.exclusive == t.job.exclusive:
 			j.overtake(t, w)
 		}
 	}
@@ -90,7 +115,7 @@ func (j *judge) hasPrecedence(t *siteTask, w *wait) bool {
 func (j *judge) overtake(t *siteTask, w *wait) {
 	job := w.task.job
 	if t.work != endless {
-		w.longest = max(w.longest, j.elapsed()-t.placed+t.machine.timeFor(t))
+		w.longest = max(w.longest, j.fetchTime(t, t.machine)+t.machine.timeFor(t))
 	}
 	w.overtakes++
 	allowed := overtakesAllowed

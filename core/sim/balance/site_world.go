@@ -86,6 +86,9 @@ func (m *machineState) fits(t *siteTask, others usage) bool {
 	return t.job.allows(m) && hasDisk && m.fitsOffer(t, others) && m.fitsMemory(t, others)
 }
 
+// mayBeFull reports whether other files can leave a task too little room. hb reserves no room on disks.
+func (m *machineState) mayBeFull(t *siteTask) bool { return t.bytes > 0 && m.disk < largeDisk }
+
 // timeFor returns how long a task runs on the machine.
 func (m *machineState) timeFor(t *siteTask) time.Duration { return scaled(t.work, 1/m.speed) }
 
