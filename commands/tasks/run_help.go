@@ -98,6 +98,11 @@ declares its other resources in hb.toml: "has = {gpu = 2}" under [node] means
 two GPUs. The task waits until one member has room for all that it needs. The
 task cannot use more memory or processors than it has reserved.
 
+If other programs leave the task too little memory on one member, it waits up
+to two minutes for a member on which they leave enough. After that, or if there
+is no such member, it starts once no other task has reserved memory there, and
+hb says that memory was short.
+
 --at-most limits how many tasks use a shared resource, such as a database. If
 you submit tasks with --at-most db=5, at most five of them run at once in the
 whole cluster. You can choose any name in place of db:

@@ -37,6 +37,8 @@ var guarantees = map[string][]string{
 	"An acknowledged task ends":       {"a result with a stale fence", "a task waits for a member"},
 	"The output of a task":            {"output: the client ignores"},
 	"A task with --need mem":          {"memory: unused"},
+	"A task does not start on a":      {"placement: a task takes the fullest", "placement: the wait for"},
+	"Small tasks do not starve":       {"placement: later tasks", "placement: a large task waits"},
 	"Transfers keep the queue":        {"window: it never"},
 	"A transfer ends only":            {"transfer: a paused reader counts as a stall"},
 	"A task with --once":              {"a task that must not run twice", "a task moves as unstarted"},

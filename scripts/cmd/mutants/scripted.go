@@ -23,7 +23,7 @@ func planted() (all []bug) {
 	for _, m := range slices.Concat(mutants, timeMutants, networkMutants) {
 		all = append(all, bug{mutant: m})
 	}
-	return slices.Concat(all, scriptedBugs, probeBugs, userBugs, execBugs, workerBugs, resultBugs, copyBugs, poolBugs, linkBugs, transferBugs, eventBugs, retentionBugs, fileBugs, leaseBugs, serviceBugs, libraryBugs, daemonBugs, inputBugs, scheduleBugs, voterRules, detectorRules, failoverBugs, aftermathBugs, huntBugs, logRules)
+	return slices.Concat(all, scriptedBugs, probeBugs, userBugs, placementBugs, execBugs, workerBugs, resultBugs, copyBugs, poolBugs, linkBugs, transferBugs, eventBugs, retentionBugs, fileBugs, leaseBugs, serviceBugs, libraryBugs, daemonBugs, inputBugs, scheduleBugs, voterRules, detectorRules, failoverBugs, aftermathBugs, huntBugs, logRules)
 }
 
 // runTest runs one test in the module at dir. It returns "" if the test passes.

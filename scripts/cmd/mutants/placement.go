@@ -1,0 +1,48 @@
+package main
+
+// placementSearch is the test that generates unequal machines and their work.
+const placementSearch = "core/sim/balance/search.TestPlacementKeepsItsRulesAtGeneratedSites"
+
+// placementBugs starve tasks or idle machines.
+var placementBugs = []bug{
+	{mutant{"placement: a task takes the fullest machine", []change{{
+		"core/tasks/dispatch/placement.go",
+		"case p.shunsShort && h.isShortFor(p.spec):",
+		"case false:",
+	}}}, placementSearch},
+	{mutant{"placement: the wait for a roomier machine never ends", []change{{
+		"core/tasks/dispatch/roomier.go",
+		"case l == nil || l.shortSince == 0:",
+		"case true:",
+	}}}, placementSearch},
+	{mutant{"placement: later tasks of its user starve a large task", []change{{
+		"core/tasks/dispatch/aging.go",
+		`if w.needs != "" {`,
+		"if false {",
+	}}}, placementSearch},
+	{mutant{"placement: a large task waits as long as its blocker has run", []change{{
+		"core/tasks/dispatch/reservation.go",
+		"r.left = m.secondsLeft(now, r)",
+		"r.left = max(r.left, m.secondsLeft(now, r))",
+	}}}, placementSearch},
+	{mutant{"placement: a wide task that waits for memory holds slots", []change{{
+		"core/tasks/dispatch/reservation.go",
+		"return h.hasRoom(memory, nil)",
+		"return len(memory) > 0",
+	}}}, placementSearch},
+	{mutant{"placement: a small disk gets only the largest lines", []change{{
+		"core/tasks/dispatch/smallest.go",
+		"if now >= m.fullUntil || l.tasks.len() == 0 {",
+		"if now >= 0 {",
+	}}}, placementSearch},
+	{mutant{"placement: a line fails although another machine has room", []change{{
+		"core/tasks/runner/stalls.go",
+		"m.stalls.refuse(now, a) && !a.roomElsewhere",
+		"m.stalls.refuse(now, a)",
+	}}}, placementSearch},
+	{mutant{"placement: a line stays behind a slow link", []change{{
+		"core/tasks/dispatch/links.go",
+		"if len(m.traffic) == 0 {",
+		"if len(m.traffic) >= 0 {",
+	}}}, placementSearch},
+}
