@@ -175,6 +175,18 @@ func TestFilesArriveInEveryWayDespiteFaults(t *testing.T) {
 	}
 }
 
+func TestASmallDiskTakesLinesOfAListThatWouldNotFitWhole(t *testing.T) {
+	withSites(t, 3, 3, func(t *testing.T, all *sites) {
+		s := &shipment{sites: all}
+		s.asList(6 << 20)
+		small := s.all[2].disk
+		small.mu.Lock()
+		small.spare = 5 << 20
+		small.mu.Unlock()
+		s.deliver()
+	})
+}
+
 func TestAnyMemberNamesTheSourceOfATransfer(t *testing.T) {
 	withSites(t, 3, 3, func(t *testing.T, all *sites) {
 		s := &shipment{sites: all}

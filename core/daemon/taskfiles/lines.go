@@ -24,6 +24,8 @@ const (
 	maxLists = 16
 	// maxWhole is the largest bundle that is fetched whole for the files of one line.
 	maxWhole = 32 << 20
+	// wholeShare is how many times its size the disk must have left for that, or else the lines would lack room.
+	wholeShare = 10
 )
 
 // A lineCache holds the parsed lines of recent tasks.
@@ -158,7 +160,8 @@ func (m *Manager) prepareElement(ctx context.Context, a Attempt) error {
 // of one line.
 func (m *Manager) unpackItem(ctx context.Context, a Attempt, common uint64, item items.Item) error {
 	id := blobs.ID(a.Spec.Files.Id)
-	if a.Spec.Files.Size <= maxWhole && !m.store.Has(id) { // ReadRanges checks what it reads
+	isSmall := a.Spec.Files.Size <= maxWhole
+	if isSmall && !m.store.Has(id) && m.store.Room(wholeShare*int64(a.Spec.Files.Size)) == nil { // ReadRanges checks what it reads
 		if err := m.fetch(ctx, id); err != nil {
 			return err
 		}

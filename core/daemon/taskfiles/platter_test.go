@@ -22,6 +22,7 @@ type platter struct {
 	mu     sync.Mutex
 	chance *rand.Rand
 	full   bool
+	spare  int64           // unless 0, the bytes that are free beyond the log's reserve
 	off    int             // how often the power went
 	dirty  map[uint64]bool // files, by inode, that were written to and not synced
 	rotten map[string]bool // blobs that it has changed by itself
@@ -56,6 +57,9 @@ func (p *platter) disk() blobs.Disk {
 			defer p.mu.Unlock()
 			if p.full {
 				return 1 << 20, 100 << 30, nil
+			}
+			if p.spare > 0 {
+				return 4<<30 + p.spare, 100 << 30, nil
 			}
 			return 90 << 30, 100 << 30, nil
 		},
