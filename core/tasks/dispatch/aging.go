@@ -28,22 +28,22 @@ type age struct {
 	cutoff    core.Instant // when the last one did
 }
 
-// A credit is the wait of a task that has left its lane without having had its turn. The lane to
+// A savedAge is the wait of a task that has left its lane without having had its turn. The lane to
 // which it comes gets that age.
-type credit struct {
+type savedAge struct {
 	age        age
 	since      core.Instant // as in waiting
 	left       core.Instant // when it left the lane
 	shortSince core.Instant // as in lane
 }
 
-// creditOf returns the credit of a task that was just taken out of a lane.
-func creditOf(now core.Instant, l *lane, w *waiting) *credit {
-	return &credit{age: l.age, since: w.since, left: now, shortSince: l.shortSince}
+// saveAge returns the wait of a task that was just taken out of a lane.
+func saveAge(now core.Instant, l *lane, w *waiting) *savedAge {
+	return &savedAge{age: l.age, since: w.since, left: now, shortSince: l.shortSince}
 }
 
-// redeem gives a lane the age of a task that comes to it, unless the lane has had a turn since.
-func (l *lane) redeem(c *credit) {
+// restoreAge gives a lane the age of a task that comes to it, unless the lane has had a turn since.
+func (l *lane) restoreAge(c *savedAge) {
 	l.shortSince = cmp.Or(l.shortSince, c.shortSince)
 	if l.age.since <= c.left && l.age.overtaken < c.age.overtaken {
 		l.age = c.age
@@ -117,7 +117,7 @@ func (m *Machine) promoteOverdue(now core.Instant) {
 			m.noteRoomierWait(now, l)
 			continue
 		}
-		if h.hasRefused(l.place.parcel()) { // a try there must not use up its turn
+		if h.hasRefused(l.place.payload()) { // a try there must not use up its turn
 			continue
 		}
 		// Younger lanes of the user wait anew. The others do not, so each has its turn.

@@ -136,7 +136,7 @@ func (p *placement) retryWait(f exclude.FailingMember) time.Duration {
 // lack room for its files or its memory, and as many of those that had it as leave another to run it soon.
 func (m *Machine) avoid(now core.Instant, p *placement) {
 	p.forgetAvoided()
-	if now < m.fullUntil && p.parcel().size > 0 {
+	if now < m.fullUntil && p.payload().size > 0 {
 		p.disksAt = now
 	}
 	if p.pinned() {
@@ -149,11 +149,14 @@ func (m *Machine) avoid(now core.Instant, p *placement) {
 		p.failing[i].Paused = f.Paused || f.Held && len(p.tried) > 0 && waited < p.retryWait(f)
 	}
 	m.shunShort(now, p)
+	// A task whose files fit nowhere must try each host before it can fail, whether the host pauses or not.
+	fitsNowhere := len(p.tried) > 0 && m.fitsNowhere(now, p)
 	soon := func(h *host) bool {
 		if p.unstarted && waited < exclude.MaxWait {
 			return h.usable() && p.unfit(h) == "" && !slices.Contains(p.passed, h.id)
 		}
-		return h.usable() && p.objection(h) == "" &&
+		why := p.objection(h)
+		return h.usable() && (why == "" || why == tooLittleDisk && fitsNowhere) &&
 			(m.fits(p, h) || m.roomIn(now, h, ledger.NeedOn(p.spec, h.row.Offer))+waited.Seconds() <= elsewhereFor.Seconds())
 	}
 	for p.passed = p.tried; len(p.passed) > 0 && !slices.ContainsFunc(m.hosts, soon); {

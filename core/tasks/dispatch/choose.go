@@ -40,7 +40,7 @@ func (m *Machine) choose(now core.Instant, p *placement, skip func(*host) bool) 
 		if p.target == 0 {
 			h = m.named(p.on)
 		}
-		if h == nil || !m.takes(p, h) {
+		if h == nil || !m.takes(p, h) || skip != nil && skip(h) {
 			return nil
 		}
 		return h

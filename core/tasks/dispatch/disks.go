@@ -24,38 +24,38 @@ const (
 	crowdedFor = time.Hour
 )
 
-// A parcel is the files that a task brings. Only the sizes of one list can be compared, since the leader
+// A payload is the files that a task brings. Only the sizes of one list can be compared, since the leader
 // knows them only relative to its mean. The zero value stands for no files.
-type parcel struct {
+type payload struct {
 	list core.TaskID // of an element; zero for a single task
 	size float64     // of an element over the mean of its list; of a single task in bytes
 }
 
-// parcelOf returns the parcel of a task, or of element n of a list.
-func parcelOf(spec *wire.Spec, list core.TaskID, n uint32) parcel {
+// payloadOf returns the payload of a task, or of element n of a list.
+func payloadOf(spec *wire.Spec, list core.TaskID, n uint32) payload {
 	bytes := spec.GetFiles().GetSize() + spec.GetInput().GetSize()
 	switch {
 	case bytes == 0:
-		return parcel{}
+		return payload{}
 	case n == 0:
-		return parcel{size: float64(bytes)}
+		return payload{size: float64(bytes)}
 	case spec.LineWeight(n) > 0:
-		return parcel{list, spec.LineWeight(n)}
+		return payload{list, spec.LineWeight(n)}
 	}
-	return parcel{list, 1}
+	return payload{list, 1}
 }
 
-func parcelOfTask(t *wire.Task) parcel { return parcelOf(t.Spec, jobOf(t).parent, t.N) }
+func payloadOfTask(t *wire.Task) payload { return payloadOf(t.Spec, jobOf(t).parent, t.N) }
 
-func (w *waiting) parcel() parcel { return parcelOf(w.spec, w.parent, w.n) }
+func (w *waiting) payload() payload { return payloadOf(w.spec, w.parent, w.n) }
 
-// A shortage is what a host's refusals say about its room for the parcels of one list, or of single tasks.
+// A shortage is what a host's refusals say about its room for the payloads of one list, or of single tasks.
 // Each size is infinite if nothing is known, or the host has since taken as much.
 type shortage struct {
 	smallest    float64 // of the refused sizes
 	alone       float64 // the smallest size that it has refused while it ran no other task with files
 	since, last core.Instant
-	// Until the end of the pause, the host gets only parcels that stay below limit together. Then it gets one more at a time.
+	// Until the end of the pause, the host gets only payloads that stay below limit together. Then it gets one more at a time.
 	limit float64
 	pause time.Duration
 	until core.Instant
@@ -63,23 +63,28 @@ type shortage struct {
 
 // noteNoRoom records that a host had no room for the files of a grant.
 func (m *Machine) noteNoRoom(now core.Instant, h *host, g *grant) {
-	s := h.shortages[g.parcel.list]
+	s := h.shortages[g.payload.list]
 	if s == nil {
 		s = &shortage{smallest: math.Inf(1), alone: math.Inf(1)}
-		h.shortages[g.parcel.list] = s
+		h.shortages[g.payload.list] = s
 	}
-	size := g.parcel.size
+	size := g.payload.size
 	total := size
-	isAlone := true
+	isAlone := now.Sub(h.filesFreed) >= time.Second
+	if !isAlone { // the refusal may be older than that end
+		total += h.freedPayload.sizeIn(g.payload.list)
+	}
 	for _, other := range h.runs {
+		if other.payload.size == 0 || other.lackedRoom {
+			continue
+		}
+		isAlone = false
 		// An earlier grant that had no room would have been given back before this one.
-		hasFiles := other.started || other.fence < g.fence && !other.lackedRoom
-		if hasFiles && other.parcel.size > 0 {
-			isAlone = false
-			total += other.parcel.sizeIn(g.parcel.list)
+		if other.started || other.fence < g.fence {
+			total += other.payload.sizeIn(g.payload.list)
 		}
 	}
-	isCrowdedByList := total > size && !g.parcel.list.IsZero() // those lines are sure to run out
+	isCrowdedByList := total > size && !g.payload.list.IsZero() // those lines are sure to run out
 	if math.IsInf(s.smallest, 1) || isCrowdedByList {
 		s.since = now
 	}
@@ -97,36 +102,44 @@ func (m *Machine) noteNoRoom(now core.Instant, h *host, g *grant) {
 	m.fullUntil = now.Add(refusalLife)
 }
 
-// sizeIn returns the parcel's size if it can be compared with those of a list, or else 0.
-func (p parcel) sizeIn(list core.TaskID) float64 {
+// noteFilesFreed records that a grant has left the host.
+func (h *host) noteFilesFreed(now core.Instant, g *grant) {
+	if g.payload.size > 0 && !g.lackedRoom {
+		h.filesFreed = now
+		h.freedPayload = g.payload
+	}
+}
+
+// sizeIn returns the payload's size if it can be compared with those of a list, or else 0.
+func (p payload) sizeIn(list core.TaskID) float64 {
 	if p.list != list {
 		return 0
 	}
 	return p.size
 }
 
-// hasRefused reports whether the host has had no room for a parcel of at most this size, and has taken none since.
-func (h *host) hasRefused(p parcel) bool {
+// hasRefused reports whether the host has had no room for a payload of at most this size, and has taken none since.
+func (h *host) hasRefused(p payload) bool {
 	s := h.shortages[p.list]
 	return s != nil && p.size >= s.smallest
 }
 
 // noteRoom records that a host has had room for the files of a grant. That refutes its refusals up to that size.
 func (h *host) noteRoom(g *grant) {
-	s := h.shortages[g.parcel.list]
-	if s == nil || g.parcel.size == 0 {
+	s := h.shortages[g.payload.list]
+	if s == nil || g.payload.size == 0 {
 		return
 	}
-	total := g.parcel.size
+	total := g.payload.size
 	for _, other := range h.runs {
 		if other != g && other.started {
-			total += other.parcel.sizeIn(g.parcel.list)
+			total += other.payload.sizeIn(g.payload.list)
 		}
 	}
-	if g.parcel.size >= s.alone {
+	if g.payload.size >= s.alone {
 		s.alone = math.Inf(1)
 	}
-	if g.parcel.size >= s.smallest {
+	if g.payload.size >= s.smallest {
 		s.smallest = s.alone
 	}
 	if total >= s.limit {
@@ -135,49 +148,52 @@ func (h *host) noteRoom(g *grant) {
 	}
 }
 
-// mayLackRoom reports whether a parcel would not fit beside those that the host has, by its recent refusals.
-func (h *host) mayLackRoom(now core.Instant, p parcel) bool {
+// mayLackRoom reports whether a payload would not fit beside those that the host has, by its recent refusals.
+func (h *host) mayLackRoom(now core.Instant, p payload) bool {
 	s := h.shortages[p.list]
 	if s == nil || now.Sub(s.last) >= refusalLife {
 		return false
 	}
 	total := p.size
 	for _, g := range h.runs {
-		if size := g.parcel.sizeIn(p.list); size < s.alone { // a larger one is only being tried
+		if size := g.payload.sizeIn(p.list); size < s.alone || !g.isUntried(now) { // otherwise it will be given back
 			total += size
 		}
 	}
 	for _, plan := range h.plans {
-		if size := plan.parcel.sizeIn(p.list); size < s.alone {
+		if size := plan.payload.sizeIn(p.list); size < s.alone {
 			total += size
 		}
 	}
-	return total >= s.limit
+	const rounding = 1e-9 // the limit is the same sum in another order
+	return total*(1+rounding) >= s.limit
 }
 
-// pausesFor reports whether the host may lack room for a parcel, and is not to try it now.
-func (h *host) pausesFor(now core.Instant, p parcel) bool {
+// pausesFor reports whether the host may lack room for a payload, and is not to try it now.
+func (h *host) pausesFor(now core.Instant, p payload) bool {
 	return h.mayLackRoom(now, p) && (now < h.shortages[p.list].until || h.isTrying(now, p.list))
 }
 
-// isTrying reports whether the host has a parcel of a list that it may yet give back.
+// isTrying reports whether the host has a payload of a list that it may yet give back.
 func (h *host) isTrying(now core.Instant, list core.TaskID) bool {
-	isUntried := func(g *grant) bool {
-		isRecent := now.Sub(g.given) < firstDiskPause // an older grant has found room, or it would be back
-		return g.parcel.sizeIn(list) > 0 && !g.started && isRecent
-	}
-	return slices.ContainsFunc(h.runs, isUntried) || slices.ContainsFunc(h.plans, func(p *plan) bool { return p.parcel.sizeIn(list) > 0 })
+	isUntried := func(g *grant) bool { return g.payload.sizeIn(list) > 0 && g.isUntried(now) }
+	return slices.ContainsFunc(h.runs, isUntried) || slices.ContainsFunc(h.plans, func(p *plan) bool { return p.payload.sizeIn(list) > 0 })
 }
 
-// takesMisfit reports whether the host gets a parcel that fits nowhere. A runner fails such a task only if
+// isUntried reports whether a grant may yet be given back for lack of room. An older one has found room.
+func (g *grant) isUntried(now core.Instant) bool {
+	return !g.started && now.Sub(g.given) < firstDiskPause
+}
+
+// takesMisfit reports whether the host gets a payload that fits nowhere. A runner fails such a task only if
 // it keeps getting it. Until the runner begins to do so, each try takes seconds, so it gets one at a time.
-func (h *host) takesMisfit(now core.Instant, p parcel) bool {
+func (h *host) takesMisfit(now core.Instant, p payload) bool {
 	s := h.shortages[p.list]
 	return s == nil || now.Sub(s.since) >= core.DiskStall || !h.isTrying(now, p.list)
 }
 
-// isTooSmallFor reports whether the host has shown that it will have no room for a parcel when its tasks have ended.
-func (h *host) isTooSmallFor(now core.Instant, p parcel) bool {
+// isTooSmallFor reports whether the host has shown that it will have no room for a payload when its tasks have ended.
+func (h *host) isTooSmallFor(now core.Instant, p payload) bool {
 	s := h.shortages[p.list]
 	if s == nil || now.Sub(s.last) >= refusalLife {
 		return false
@@ -185,10 +201,39 @@ func (h *host) isTooSmallFor(now core.Instant, p parcel) bool {
 	return p.size >= s.alone || p.size >= s.smallest && s.last.Sub(s.since) >= crowdedFor
 }
 
-// mayHaveRoom reports whether some host besides the given one, which may be nil, may run a task and have
-// room for its files. It reports false for an element of --all, which has no choice.
-func (m *Machine) mayHaveRoom(now core.Instant, spec *wire.Spec, p parcel, besides *host) bool {
-	if p.size == 0 || spec.All {
+// mayHaveRoom reports whether some host may run a task and have room for its files.
+func (m *Machine) mayHaveRoom(now core.Instant, spec *wire.Spec, p payload) bool {
+	return p.size > 0 && m.anyHostFor(spec, func(h *host) bool { return !h.isTooSmallFor(now, p) })
+}
+
+// fitsNowhere reports whether all hosts that may run a task have lately been too small for its files.
+func (m *Machine) fitsNowhere(now core.Instant, p *placement) bool {
+	return p.disksAt != 0 && !m.mayHaveRoom(now, p.spec, p.payload())
+}
+
+// hasRoomElsewhere reports whether another host than that of a grant may have room for its files. Lines
+// of one size differ by up to a quarter, so a host that has refused only lines of that size must try this one, too.
+func (m *Machine) hasRoomElsewhere(now core.Instant, g *grant, t *wire.Task) bool {
+	if g.payload.size == 0 {
+		return false
+	}
+	tried := triedOf(t)
+	return m.anyHostFor(g.spec, func(h *host) bool {
+		if h.id == g.node {
+			return false
+		}
+		if !h.isTooSmallFor(now, g.payload) {
+			return true
+		}
+		isBorderline := t.N > 0 && g.payload.size == h.shortages[g.payload.list].alone
+		return isBorderline && len(tried) < mostTried && !slices.Contains(tried, h.id)
+	})
+}
+
+// anyHostFor reports whether a host that may run a task matches. It reports false for an element of --all,
+// which has no choice.
+func (m *Machine) anyHostFor(spec *wire.Spec, match func(*host) bool) bool {
+	if spec.All {
 		return false
 	}
 	hosts := m.hosts
@@ -196,7 +241,7 @@ func (m *Machine) mayHaveRoom(now core.Instant, spec *wire.Spec, p parcel, besid
 		hosts = []*host{only}
 	}
 	return slices.ContainsFunc(hosts, func(h *host) bool {
-		return h != besides && h.usable() && !h.isTooSmallFor(now, p) && ledger.Objection(spec, h.row) == ""
+		return h.usable() && match(h) && ledger.Objection(spec, h.row) == ""
 	})
 }
 

@@ -114,8 +114,9 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 		if e.Cause != core.CauseBackoff {
 			e.Waits += m.keptFrom(p, t)
 		}
-		if (e.Cause == core.CauseNoSlot || e.Cause == core.CauseNoMemory) && m.awaitsRoomier(p) {
-			e.Waits += m.roomierText(now, p)
+		lacksRoom := e.Cause == core.CauseNoSlot || e.Cause == core.CauseNoMemory
+		if text := m.roomierText(now, p); lacksRoom && text != "" {
+			e.Waits += text
 			e.Cause = core.CauseNoMemory
 		}
 		if holder, held := m.opt.Ledger().Holder(t.Spec.Exclusive); held {
@@ -264,6 +265,8 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 	switch {
 	case may == 0 && len(p.failing) > 0:
 		return "the members that may run it pause", core.CauseOther
+	case may == 0 && len(objections[unmeasured]) > 0:
+		return hostlist.Some(objections[unmeasured]) + " " + unmeasured, core.CauseOther
 	case may == 0 && len(objections[tooLittleDisk]) > 0:
 		again := "it is tried again within " + core.FormatDuration(maxDiskPause)
 		return cmp.Or(t.Reason, hostlist.Some(objections[tooLittleDisk])+" "+tooLittleDisk) + "; " + again, core.CauseBackoff

@@ -73,20 +73,30 @@ func TestAMemberWithoutRoomGetsTheSmallestLines(t *testing.T) {
 
 func TestOnlyTheLastMemberThatMayHaveRoomMayFailATask(t *testing.T) {
 	d, small, other := sendingDesk(t, asItIs, 900, 900)
-	d.refuseOn(small, true)
-	d.after(firstDiskPause)
-	for _, f := range d.settle() {
-		if g, ok := f.(Grant); ok && g.Node == small && !g.Grant.RoomElsewhere {
-			t.Errorf("got %v, want it to say that the busy member may have room", g)
+	d.opt.Finishing = nil // the other member need not report
+	mayFail := func() bool {
+		line := d.state.OpenOn(small)[0]
+		return !d.hasRoomElsewhere(d.now, d.grants[core.TaskID(line.Id)], line)
+	}
+	for range 20 { // minutes in which the other member is busy
+		d.refuseOn(small, true)
+		d.after(maxDiskPause)
+		d.settle()
+		d.wantLines(small, 2)
+		if mayFail() {
+			t.Fatal("line 2 may fail, want it to wait for the busy member")
 		}
 	}
-	d.wantLines(small, 2)
-	d.refuseOn(other, true)
-	d.refuseOn(small, true)
-	d.after(RetryMost)
-	grants := slices.DeleteFunc(d.settle(), func(f Effect) bool { _, ok := f.(Grant); return !ok })
-	if len(grants) != 2 || slices.ContainsFunc(grants, func(f Effect) bool { return f.(Grant).Grant.RoomElsewhere }) {
-		t.Errorf("when no member has room: %v, want two grants that may fail", grants)
+	for tries := 0; len(d.linesOn(small)) == 0 || !mayFail(); tries++ {
+		if tries == 200 {
+			t.Fatal("no line may fail although no member has room")
+		}
+		for _, node := range []core.NodeID{small, other} {
+			if len(d.linesOn(node)) > 0 {
+				d.refuseOn(node, true)
+			}
+		}
+		d.pass(2 * time.Second)
 	}
 }
 

@@ -79,7 +79,7 @@ func (m *Machine) serve(now core.Instant, l *lane, rest *[]deferred) bool {
 		m.assign(now, p, w, h)
 	case r.host == nil && w.apart == "" && (len(w.tried) > 0 || l.key.job.parent.IsZero()):
 		w.apart = fmt.Sprint(w.series, len(w.tried) > 0)
-		w.credit = creditOf(now, l, &w)
+		w.saved = saveAge(now, l, &w)
 		m.move(w)
 		m.again = min(m.again, now.Add(lookAgain))
 	default:
@@ -113,7 +113,7 @@ func (m *Machine) open(now core.Instant, l *lane) bool {
 		}
 		w := l.take()
 		w.keys = keysOf(w.spec)
-		w.credit = creditOf(now, l, &w)
+		w.saved = saveAge(now, l, &w)
 		m.move(w)
 	}
 	if m.blocked(l.tasks.first().spec, l.tasks.first().parent) || m.awaitsTurn(l.tasks.first()) {
@@ -134,8 +134,8 @@ func (m *Machine) propose(now core.Instant, p *placement, w waiting, h *host) {
 	delete(m.queue.in, w.ticket())
 	t, _ := m.opt.Ledger().Task(w.id)
 	m.put(Propose{m.plan(now, p, w.id, ledger.NextAttempt(t), h, m.reason(p, h))})
-	if p.parcel().size > 0 {
-		m.plans[w.id].credit = creditOf(now, m.queue.lanes[p.lane], &w)
+	if p.payload().size > 0 {
+		m.plans[w.id].saved = saveAge(now, m.queue.lanes[p.lane], &w)
 	}
 }
 

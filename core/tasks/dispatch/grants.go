@@ -51,8 +51,8 @@ type grant struct {
 	width       int            // how many slots
 	key         estimate.Key
 	series      exclude.Job
-	parcel      parcel
-	credit      *credit // as in its plan
+	payload     payload
+	saved       *savedAge // as in its plan
 
 	// For hb exec:
 	parent    core.TaskID
@@ -92,7 +92,7 @@ func (m *Machine) refresh(now core.Instant, t *wire.Task) {
 		return // it came back to the queue with a plan under way; that decides
 	}
 	if closed != nil && m.seeksOtherHost(now, closed, t) {
-		m.readyAgain(now, t, closed.credit)
+		m.readyAgain(now, t, closed.saved)
 		return
 	}
 	paused := ledger.StepName(t) == "check" && m.opt.Ledger().Features() >= core.FeaturesTurnState // by core/tasks/rolling
@@ -109,7 +109,7 @@ func (m *Machine) seeksOtherHost(now core.Instant, g *grant, t *wire.Task) bool 
 	if !wasGivenBack(t) || t.NotBeforeNanos > m.opt.Wall() {
 		return false
 	}
-	return g.moved || g.lackedRoom && m.mayHaveRoom(now, g.spec, g.parcel, nil)
+	return g.moved || g.lackedRoom && m.mayHaveRoom(now, g.spec, g.payload)
 }
 
 // closeGrant forgets a grant that is no longer open.
@@ -143,6 +143,7 @@ func (m *Machine) freeSlots(now core.Instant, g *grant) {
 		h.wide -= g.width - 1
 		h.runs = without(h.runs, g)
 		m.noteFreed(h)
+		h.noteFilesFreed(now, g)
 		h.begin(now)
 	}
 }
@@ -177,7 +178,7 @@ func (m *Machine) follow(now core.Instant, t *wire.Task, open *wire.Attempt) {
 		}
 		if h := m.byID[g.node]; h != nil {
 			g.key, g.series = keyOf(t), m.seriesOf(t)
-			g.parcel = parcelOfTask(t)
+			g.payload = payloadOfTask(t)
 			m.firstRuns[g.key] = cmp.Or(m.firstRuns[g.key], g)
 			g.exempt = h.row.Evict && t.Spec.Turns != nil || t.Spec.Exec
 			g.killed = inherited && (t.Status == ledger.Cancelling || h.row.Evict && !g.exempt) // by an earlier leader
@@ -260,7 +261,7 @@ func (m *Machine) repeat(now core.Instant, g *grant) {
 	spec, key := ledger.WithoutLease(t, specOf(t))
 	m.put(Grant{g.node, &wire.Grant{
 		Task: g.task[:], Attempt: open.N, Fence: uint64(g.fence), Spec: ledger.SpecFor(spec, h.row.Row), Instance: open.Instance, Has: open.Has,
-		AgeNanos: int64(now.Sub(g.given)), Reserve: g.reserve, LocalKey: key, RoomElsewhere: m.mayHaveRoom(now, g.spec, g.parcel, h),
+		AgeNanos: int64(now.Sub(g.given)), Reserve: g.reserve, LocalKey: key, RoomElsewhere: m.hasRoomElsewhere(now, g, t),
 	}})
 }
 
@@ -413,7 +414,7 @@ func (m *Machine) refused(now core.Instant, ev Refused) {
 		why = "its files took longer to arrive than an idle machine needs for the whole line"
 	}
 	if h := m.byID[ev.Node]; h != nil {
-		if ev.NoRoom && g.parcel.size > 0 && !g.lackedRoom {
+		if ev.NoRoom && g.payload.size > 0 && !g.lackedRoom {
 			g.lackedRoom = true
 			m.noteNoRoom(now, h, g)
 		}

@@ -50,7 +50,9 @@ type host struct {
 
 	reservations []*reservation
 	isFreed      bool                      // it is in Machine.freed
-	shortages    map[core.TaskID]*shortage // by the list of their parcels
+	shortages    map[core.TaskID]*shortage // by the list of their payloads
+	filesFreed   core.Instant              // when a grant with files last left it
+	freedPayload payload                   // of that grant
 
 	unfit      bool // it is up, but takes no tasks
 	unfitSince core.Instant

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -15,14 +16,17 @@ import (
 const (
 	// maxMoves is how often one leader moves a line.
 	maxMoves = 2
+	// maxDestinations is how many idle hosts are considered for the lines of one list in a round.
+	maxDestinations = 32
 	// moveMargin is added to the time that the idle host should need.
 	moveMargin = time.Second
 )
 
 // A listTraffic is what the leader has seen of the way in which the files of one list reach the hosts.
 type listTraffic struct {
-	hosts map[*host]intake
-	moves map[core.TaskID]move // by line
+	hosts   map[*host]fetchStats
+	moves   map[core.TaskID]move // by line
+	longest float64              // the seconds of the longest command that has succeeded
 }
 
 // A move says how often a line was asked back, and for which host last.
@@ -31,29 +35,30 @@ type move struct {
 	to    *host
 }
 
-// An intake is what one host has shown of that.
-type intake struct {
+// A fetchStats says how long files have taken to reach one host.
+type fetchStats struct {
 	size    float64 // of the largest line that has succeeded there
 	seconds float64 // how much longer that line's attempt took than its command
 	isSlow  bool    // a line was moved from the host, which now gets the smallest lines
 }
 
-// learnIntake learns from a line that has succeeded how long its files took.
-func (m *Machine) learnIntake(now core.Instant, g *grant, r *wire.Result) {
-	list := g.parcel.list
+// learnFetchTime learns from a line that has succeeded how long its files took.
+func (m *Machine) learnFetchTime(now core.Instant, g *grant, r *wire.Result) {
+	list := g.payload.list
 	if list.IsZero() || g.given == m.led { // an earlier leader has granted it, at an unknown time
 		return
 	}
 	if m.traffic[list] == nil {
-		m.traffic[list] = &listTraffic{hosts: map[*host]intake{}, moves: map[core.TaskID]move{}}
+		m.traffic[list] = &listTraffic{hosts: map[*host]fetchStats{}, moves: map[core.TaskID]move{}}
 	}
+	ran := time.Duration(max(0, r.EndedNanos-r.StartedNanos))
+	m.traffic[list].longest = max(m.traffic[list].longest, ran.Seconds())
 	h := m.byID[g.node]
-	in := m.traffic[list].hosts[h]
-	if g.parcel.size >= in.size {
-		ran := time.Duration(max(0, r.EndedNanos-r.StartedNanos))
-		in.size = g.parcel.size
-		in.seconds = max(0, (now.Sub(g.given) - ran).Seconds())
-		m.traffic[list].hosts[h] = in
+	stats := m.traffic[list].hosts[h]
+	if g.payload.size >= stats.size {
+		stats.size = g.payload.size
+		stats.seconds = max(0, (now.Sub(g.given) - ran).Seconds())
+		m.traffic[list].hosts[h] = stats
 	}
 }
 
@@ -78,25 +83,39 @@ func (m *Machine) moveLateLines(now core.Instant) {
 	if len(m.traffic) == 0 {
 		return
 	}
-	idle := slices.Clone(m.filter((*host).ready))
+	idle := map[core.TaskID][]*host{} // by list
 	for _, h := range m.hosts {
 		for _, g := range h.runs {
-			isFetching := g.held && !g.started && m.traffic[g.parcel.list] != nil
-			if !isFetching || len(idle) == 0 {
+			list := g.payload.list
+			if !g.held || g.started || m.traffic[list] == nil {
 				continue
 			}
+			if _, known := idle[list]; !known {
+				idle[list] = m.fastestIdle(m.traffic[list])
+			}
 			// A host gets one line in each round, because it may have room for no more.
-			to := m.moveLine(now, h, g, idle)
-			idle = slices.DeleteFunc(idle, func(h *host) bool { return h == to })
+			to := m.moveLine(now, h, g, idle[list])
+			idle[list] = slices.DeleteFunc(idle[list], func(h *host) bool { return h == to })
 		}
 	}
 }
 
+// fastestIdle returns the hosts with a free slot that the files of a list have reached fastest.
+func (m *Machine) fastestIdle(t *listTraffic) []*host {
+	hosts := slices.Clone(m.filter(func(h *host) bool { return h.ready() && t.hosts[h].size > 0 }))
+	slices.SortStableFunc(hosts, func(a, b *host) int { return cmp.Compare(t.hosts[a].timeFor(1), t.hosts[b].timeFor(1)) })
+	return hosts[:min(len(hosts), maxDestinations)]
+}
+
+// timeFor returns how many seconds the files of a line should take at most.
+func (s fetchStats) timeFor(size float64) float64 { return s.seconds * max(1, size/s.size) }
+
 // moveLine asks a line back if one of the idle hosts would have done it by now, and returns that host.
 func (m *Machine) moveLine(now core.Instant, from *host, g *grant, idle []*host) *host {
-	traffic := m.traffic[g.parcel.list]
+	traffic := m.traffic[g.payload.list]
 	t, open := m.opt.Ledger().OpenGrant(g.fence)
-	if !open || g.cancelled || g.spec.On != "" || g.spec.All {
+	isPinned := g.spec.On != "" || g.spec.All
+	if len(idle) == 0 || !open || g.cancelled || isPinned {
 		return nil
 	}
 	if !g.moved && traffic.moves[g.task].count >= maxMoves {
@@ -113,13 +132,10 @@ func (m *Machine) moveLine(now core.Instant, from *host, g *grant, idle []*host)
 	var best *host
 	least := waited.Seconds()
 	for _, h := range idle {
-		in := traffic.hosts[h]
-		if h == from || in.size == 0 {
-			continue
-		}
 		// The time for the files counts twice, so that hosts behind one slow link do not move lines back and forth.
-		whole := 2*in.seconds*max(1, g.parcel.size/in.size) + h.seconds(length)
-		if whole < least && !h.mayLackRoom(now, g.parcel) && m.takes(p, h) {
+		// The command takes its time on either host, so a wild estimate must not keep the line where it is.
+		whole := 2*traffic.hosts[h].timeFor(g.payload.size) + min(h.seconds(length), traffic.longest)
+		if h != from && whole < least && !h.mayLackRoom(now, g.payload) && m.takes(p, h) {
 			best = h
 			least = whole
 		}
@@ -130,9 +146,9 @@ func (m *Machine) moveLine(now core.Instant, from *host, g *grant, idle []*host)
 	if !g.moved {
 		g.moved = true
 		traffic.moves[g.task] = move{count: traffic.moves[g.task].count + 1, to: best}
-		in := traffic.hosts[from]
-		in.isSlow = true
-		traffic.hosts[from] = in
+		stats := traffic.hosts[from]
+		stats.isSlow = true
+		traffic.hosts[from] = stats
 	}
 	m.recall(g, t)
 	return best

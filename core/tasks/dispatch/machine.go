@@ -119,8 +119,8 @@ type plan struct {
 	urgent  bool // or, with reserve, one for urgent tasks
 	exec    bool // or, with reserve, none at all
 	series  exclude.Job
-	parcel  parcel
-	credit  *credit // nil unless the task brings files
+	payload payload
+	saved   *savedAge // nil unless the task brings files
 	// expected is how many seconds it should take there, infinite if nobody knows.
 	expected float64
 }
@@ -284,7 +284,7 @@ func (m *Machine) applied(now core.Instant, o *ledger.Outcome) {
 		// The record of the last outcome in the entry is the one that counts.
 		m.refreshByID(now, o.Task)
 		if g := m.grants[core.TaskID(o.Task.Id)]; g != nil && granted != nil {
-			g.credit = granted.credit
+			g.saved = granted.saved
 		}
 	}
 	if o.Command.GetRaiseFeatures() != nil { // below core.FeaturesOwnIDs, one task can hide another for a while

@@ -23,8 +23,7 @@ type placement struct {
 	avoided  []uint64                // those of Spec.Avoid that it is kept from
 	steadyAt core.Instant            // unless zero, it is kept from the members that flap then
 	disksAt  core.Instant            // unless zero, it is kept from the hosts that lack room for its files then
-	// shunsShort keeps it from the hosts where other programs leave it too little memory.
-	shunsShort bool
+	memoryAt core.Instant            // unless zero, it is kept from the hosts that lack its memory then, or have not reported
 	// isBehind says that it is not the first of its lane, and has no part in the lane's reservations.
 	isBehind bool
 }
@@ -53,7 +52,7 @@ func (p *placement) forgetAvoided() {
 	p.avoided = nil
 	p.steadyAt = 0
 	p.disksAt = 0
-	p.shunsShort = false
+	p.memoryAt = 0
 }
 
 // pinned reports whether the task is for one member only.
@@ -70,6 +69,7 @@ func (p *placement) failures(h *host) (s exclude.FailingMember) {
 const (
 	notItsMember    = "is not the member of this element"
 	tooLittleMemory = "other programs leave too little memory"
+	unmeasured      = "has yet to report its free memory"
 	tooLittleDisk   = "has lately had no room for files of this size"
 )
 
@@ -94,9 +94,12 @@ func (p *placement) objection(h *host) string {
 	why := p.unfit(h)
 	switch {
 	case why != "":
-	case p.disksAt != 0 && h.pausesFor(p.disksAt, p.parcel()):
+	case p.disksAt != 0 && h.pausesFor(p.disksAt, p.payload()):
 		return tooLittleDisk
-	case p.shunsShort && h.isShortFor(p.spec):
+	case !p.shunsForMemory(h):
+	case h.isUnmeasured(p.memoryAt):
+		return unmeasured
+	default:
 		return tooLittleMemory
 	}
 	return why

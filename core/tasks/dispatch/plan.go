@@ -15,7 +15,7 @@ func (m *Machine) plan(now core.Instant, place *placement, id core.TaskID, attem
 	p := &plan{node: h.id, attempt: attempt, until: now.Add(ReplanAfter), holds: spec.Exclusive, series: place.series,
 		need: ledger.NeedOn(spec, h.row.Offer), keys: spec.AtMost}
 	p.width = h.width(p.need)
-	p.parcel = place.parcel()
+	p.payload = place.payload()
 	isShort := h.isShortFor(spec)
 	p.expected = cmp.Or(h.seconds(place.length), math.Inf(1))
 	job := jobKey{user: userOf(spec)}

@@ -115,8 +115,8 @@ type waiting struct {
 	// keys is set once the task has found one of its keys taken. Until then it shares a lane
 	// with tasks that have other keys, so that there are few lanes however many keys there are.
 	keys string
-	// credit is set on its way to a lane.
-	credit *credit
+	// saved is set on its way to a lane.
+	saved *savedAge
 
 	// Of an element: its number, its parent and its member.
 	n      uint32
@@ -223,13 +223,13 @@ func (m *Machine) ready(now core.Instant, t *wire.Task) {
 }
 
 // readyAgain puts a task into its lane that has found no room for its files, as if it had not left.
-func (m *Machine) readyAgain(now core.Instant, t *wire.Task, c *credit) {
+func (m *Machine) readyAgain(now core.Instant, t *wire.Task, c *savedAge) {
 	w, fresh := m.enter(now, t)
 	if !fresh {
 		return
 	}
 	if c != nil {
-		w.credit = c
+		w.saved = c
 		w.since = c.since
 	}
 	m.move(w)
@@ -271,9 +271,9 @@ func (q *queue) push(w waiting) *lane {
 	l := q.laneOf(w)
 	l.mixed = l.mixed || w.key.Job != l.place.key.Job
 	l.noteNeed(w.spec.Need)
-	if w.credit != nil {
-		l.redeem(w.credit)
-		w.credit = nil
+	if w.saved != nil {
+		l.restoreAge(w.saved)
+		w.saved = nil
 	}
 	l.tasks.push(w)
 	return l

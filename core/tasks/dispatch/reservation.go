@@ -37,8 +37,8 @@ type reservation struct {
 	cutoff core.Instant
 	// expires is core.Never while the task waits for blockers.
 	expires core.Instant
-	// doubtful is when the blockers have outlasted what was expected, so that the job may reserve a second host.
-	doubtful core.Instant
+	// secondAt is when the blockers have outlasted what was expected, so that the job may reserve a second host.
+	secondAt core.Instant
 	// keysSince is since when the task's keys are reserved, too, because it has room; 0 if they are not.
 	keysSince core.Instant
 
@@ -182,6 +182,9 @@ func (m *Machine) isWanted(now core.Instant, r *reservation) bool {
 		return false
 	}
 	p := m.placementIn(now, r.lane, r.task)
+	if r.host.isTooSmallFor(now, p.payload()) {
+		return false
+	}
 	return r.host.usable() && p.objection(r.host) == "" && m.reservationAgainst(p, r.host, r.need) == nil
 }
 
@@ -192,10 +195,13 @@ func (m *Machine) review(now core.Instant, r *reservation) bool {
 	if l == nil {
 		return true // the task is on its way to another lane
 	}
+	if l.tasks.len() > 0 && l.tasks.first().id != r.task.id { // only the first task could use the room
+		return false
+	}
 	if now >= r.expires {
 		r.cutoff = now
 		r.expires = core.Never
-		r.doubtful = now
+		r.secondAt = now
 		l.age.cutoff = now
 		l.age.expiries = min(l.age.expiries+1, maxExpiries)
 	}

@@ -49,7 +49,7 @@ func (m *Machine) noteFreed(h *host) {
 func (m *Machine) reserveIn(now core.Instant, pool *pool, hosts []*host) {
 	served := map[*jobShare]bool{}
 	for _, r := range pool.reservations {
-		if l := m.queue.lanes[r.lane]; l != nil && (!r.isBlocked() || now < r.doubtful) {
+		if l := m.queue.lanes[r.lane]; l != nil && (!r.isBlocked() || now < r.secondAt) {
 			served[l.job] = true
 		}
 	}
@@ -89,14 +89,14 @@ func (m *Machine) deservesRoom(now core.Instant, l *lane, hosts []*host) bool {
 	if isPatient && l.shortSince == 0 && !lacksOnlyFreeMemory(first.spec, hosts) {
 		return false
 	}
-	if !slices.ContainsFunc(hosts, func(h *host) bool { return m.mayReserve(l, &placement{waiting: first, lane: l.key}, h) }) {
+	if !slices.ContainsFunc(hosts, func(h *host) bool { return m.mayReserve(now, l, &placement{waiting: first, lane: l.key}, h) }) {
 		return false
 	}
 	if m.awaitsEarlierRun(first.parent) { // it would keep the key from the run that it waits for
 		return false
 	}
 	p := m.placementIn(now, l.key, first)
-	if !slices.ContainsFunc(hosts, func(h *host) bool { return m.mayReserve(l, p, h) }) {
+	if !slices.ContainsFunc(hosts, func(h *host) bool { return m.mayReserve(now, l, p, h) }) {
 		return false
 	}
 	if needsKeys {
@@ -117,8 +117,11 @@ func (m *Machine) hasPoorerUser(l *lane) bool {
 }
 
 // mayReserve reports whether a host can be reserved for the first task of a lane, which p describes.
-func (m *Machine) mayReserve(l *lane, p *placement, h *host) bool {
+func (m *Machine) mayReserve(now core.Instant, l *lane, p *placement, h *host) bool {
 	if !h.known || !h.usable() || slices.ContainsFunc(h.reservations, func(r *reservation) bool { return r.lane == l.key }) {
+		return false
+	}
+	if h.isTooSmallFor(now, p.payload()) {
 		return false
 	}
 	need := ledger.NeedOn(p.spec, h.row.Offer)
@@ -135,7 +138,7 @@ func (m *Machine) reserve(now core.Instant, pool *pool, l *lane) {
 	var best *host
 	soonest := math.Inf(1)
 	for _, h := range m.hosts {
-		if h.pool != pool || !m.mayReserve(l, p, h) {
+		if h.pool != pool || !m.mayReserve(now, l, p, h) {
 			continue
 		}
 		in := m.roomIn(now, h, ledger.NeedOn(p.spec, h.row.Offer))
@@ -155,7 +158,7 @@ func (m *Machine) reserve(now core.Instant, pool *pool, l *lane) {
 		made:     now,
 		cutoff:   l.cutoff(),
 		expires:  core.Never,
-		doubtful: now.Add(m.holdTime(now, l, best, 0)),
+		secondAt: now.Add(m.holdTime(now, l, best, 0)),
 	}
 	if m.review(now, r) {
 		best.reservations = append(best.reservations, r)

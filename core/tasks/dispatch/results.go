@@ -26,7 +26,7 @@ func (m *Machine) learnFinish(now core.Instant, o *ledger.Outcome) {
 	result := exclude.Result{Task: g.task, Member: g.node, Spec: g.spec, Started: g.since}
 	if r.Good() {
 		m.forgive(g, o.Task)
-		m.learnIntake(now, g, r)
+		m.learnFetchTime(now, g, r)
 		m.byID[g.node].noteRoom(g)
 	} else {
 		result.Failure = ledger.Ending(r)

@@ -155,6 +155,7 @@ func TestATaskThatBringsItsMemberDownWaitsEverLonger(t *testing.T) {
 
 func TestFreeMemoryOrdersMembersAndExcludesNoneForLong(t *testing.T) {
 	d := newCurrentDesk(t, 1, 1, 1)
+	d.after(time.Second)
 	for i, free := range []uint32{100, 7000, 900} {
 		d.do(Heard{Node: core.NodeID(i + 1), Known: true, Load: core.Load{Slots: 1, FreeMemoryMiB: free, BusyPermille: uint16(free / 10)}})
 	}
@@ -163,7 +164,6 @@ func TestFreeMemoryOrdersMembersAndExcludesNoneForLong(t *testing.T) {
 	if got, want := []uint64{d.place(1, s), d.place(2, s), d.place(3, s)}, []uint64{2, 0, 0}; !slices.Equal(got, want) {
 		t.Errorf("the tasks are on %v, want %v", got, want)
 	}
-	d.after(time.Second)
 	d.after(roomierWait)
 	d.settle()
 	if got, want := []uint64{d.on(1), d.on(2), d.on(3)}, []uint64{2, 3, 1}; !slices.Equal(got, want) {

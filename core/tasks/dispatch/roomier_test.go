@@ -98,3 +98,30 @@ func (d *desk) reportRoomOn(node core.NodeID, gib uint64) {
 	d.do(Held{Node: node, Instance: 1, Memory: &wire.MemoryRoom{TotalBytes: gib << 30}})
 	d.settle()
 }
+
+func TestANewLeaderWaitsForReportsAndContinuesTheWait(t *testing.T) {
+	d := crampedDesk(t)
+	d.opt.Wall = func() int64 { return int64(d.now) }
+	d.wantPlaced(1, d.needing("mem=4G"), 0)
+	d.pass(time.Minute)
+	d.do(Led{})
+	d.settle()
+	d.wantOn(1, 0)
+	d.hasFree(1, 8, 1)
+	d.wantOn(1, 0)
+	d.hasFree(2, 8, 3) // the rest is what its task uses
+	d.pass(time.Minute - time.Second)
+	d.wantOn(1, 0)
+	d.pass(2 * time.Second)
+	d.wantOn(1, 1)
+}
+
+func TestAMemberThatNeverReportsGetsTasksAfterAll(t *testing.T) {
+	d := crampedDesk(t)
+	d.do(Led{})
+	d.wantPlaced(1, d.needing("mem=8G"), 0)
+	d.pass(reportWait)
+	if d.on(1) == 0 {
+		t.Error("the task still waits, want it placed")
+	}
+}

@@ -26,7 +26,7 @@ func (m *Machine) fillWithSmallest(now core.Instant) {
 		m.nextScan = now.Add(scanEvery)
 	}
 	for _, l := range slices.Clone(m.queue.order) {
-		for m.hidesSmallerFiles(now, l) && m.serveSmallest(now, l, parcelSize) {
+		for m.hidesSmallerFiles(now, l) && m.serveSmallest(now, l, payloadSize) {
 		}
 		if !l.needsDiffer || l.tasks.len() < 2 {
 			continue
@@ -64,15 +64,18 @@ func (m *Machine) hidesSmallerFiles(now core.Instant, l *lane) bool {
 		return false
 	}
 	first := &l.tasks.items[0]
-	parcel := first.parcel()
-	if parcel.size == 0 || !slices.ContainsFunc(m.free, func(h *host) bool { return h.ready() && h.pausesFor(now, parcel) }) {
+	payload := first.payload()
+	if payload.size == 0 || first.target != 0 {
+		return false
+	}
+	if !slices.ContainsFunc(m.free, func(h *host) bool { return h.ready() && h.pausesFor(now, payload) }) {
 		return false
 	}
 	m.again = min(m.again, now.Add(scanEvery)) // the pause will end
 	return true
 }
 
-func parcelSize(w *waiting) float64 { return w.parcel().size }
+func payloadSize(w *waiting) float64 { return w.payload().size }
 
 func needSize(w *waiting) float64 { return w.needSize }
 
@@ -84,14 +87,14 @@ func (m *Machine) serveSmallest(now core.Instant, l *lane, size func(*waiting) f
 	i := m.smallestOf(l, size)
 	p := m.placementIn(now, l.key, l.tasks.items[i])
 	p.isBehind = i > 0
-	fitsNowhere := p.disksAt != 0 && !m.mayHaveRoom(now, p.spec, p.parcel(), nil)
+	fitsNowhere := m.fitsNowhere(now, p)
 	if i == 0 && !fitsNowhere {
 		return false
 	}
 	h := m.choose(now, p, nil)
 	if h == nil && fitsNowhere {
 		p.disksAt = 0
-		h = m.choose(now, p, func(h *host) bool { return !h.takesMisfit(now, p.parcel()) })
+		h = m.choose(now, p, func(h *host) bool { return !h.takesMisfit(now, p.payload()) })
 	}
 	if h == nil {
 		return false
@@ -102,7 +105,7 @@ func (m *Machine) serveSmallest(now core.Instant, l *lane, size func(*waiting) f
 
 // serveSmallestOn gives a host the smallest line of an open lane instead of the first, and reports whether it has.
 func (m *Machine) serveSmallestOn(now core.Instant, l *lane, h *host) bool {
-	i := m.smallestOf(l, parcelSize)
+	i := m.smallestOf(l, payloadSize)
 	if i == 0 {
 		return false
 	}

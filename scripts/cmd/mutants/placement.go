@@ -7,13 +7,13 @@ const placementSearch = "core/sim/balance/search.TestPlacementKeepsItsRulesAtGen
 var placementBugs = []bug{
 	{mutant{"placement: a task takes the fullest machine", []change{{
 		"core/tasks/dispatch/placement.go",
-		"case p.shunsShort && h.isShortFor(p.spec):",
-		"case false:",
+		"case !p.shunsForMemory(h):",
+		"case true:",
 	}}}, placementSearch},
 	{mutant{"placement: the wait for a roomier machine never ends", []change{{
 		"core/tasks/dispatch/roomier.go",
-		"case l == nil || l.shortSince == 0:",
-		"case true:",
+		"if l == nil || l.shortSince == 0 {",
+		"if true {",
 	}}}, placementSearch},
 	{mutant{"placement: later tasks of its user starve a large task", []change{{
 		"core/tasks/dispatch/aging.go",
