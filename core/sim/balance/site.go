@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"hb/core/wire"
 )
 
 const (
@@ -144,7 +146,7 @@ func (s *Site) slots() (sum int) {
 func (s *Site) drawListAlone(r *rand.Rand, unit time.Duration) {
 	j := siteJob{at: 3 * time.Second, user: "ann", name: "list", on: anywhere, isList: true, once: r.IntN(8) == 0}
 	if r.IntN(4) == 0 {
-		j.need = s.drawNeed(r, r.IntN(2) == 0)
+		j.need = s.drawNeed(r, r.IntN(2) == 0, "")
 	}
 	j.lines = drawLines(r, s.slots()*(1+r.IntN(12)), unit, r.IntN(8) > 0)
 	s.jobs = append(s.jobs, j)
@@ -154,11 +156,13 @@ func (s *Site) drawListAlone(r *rand.Rand, unit time.Duration) {
 func (s *Site) drawSharedWork(r *rand.Rand, unit time.Duration) {
 	users := []string{"ann", "bob", "cy"}[:oneOf(r, 1, 1, 2, 3)]
 	period := 20 * unit
+	// Half of the sites have only one kind of need and no files, so that their tasks compete more (swarm testing).
+	only := oneOf(r, "", "", "", wire.Memory, wire.Memory, wire.Processors)
 	for n := range 3 + r.IntN(6) {
 		j := siteJob{user: oneOf(r, users...), name: fmt.Sprint("job", n), on: anywhere, once: r.IntN(8) == 0}
 		j.at = 3*time.Second + scaled(period, oneOf(r, 0, 0.1, 1)*r.Float64())
 		length := scaled(unit, logUniform(r, 0.3, 3))
-		sendsFiles := r.IntN(5) == 0
+		sendsFiles := only == "" && r.IntN(5) == 0
 		count := 1
 		switch r.IntN(8) {
 		case 0, 1: // a list
@@ -172,7 +176,7 @@ func (s *Site) drawSharedWork(r *rand.Rand, unit time.Duration) {
 		}
 		isLarge := count == 1 && length < period && r.IntN(4) > 0 || r.IntN(8) == 0
 		if isLarge || r.IntN(3) > 0 {
-			j.need = s.drawNeed(r, isLarge)
+			j.need = s.drawNeed(r, isLarge, only)
 		}
 		s.drawPlace(r, &j)
 		lines := drawLines(r, min(count, 300), length, sendsFiles)
@@ -202,20 +206,22 @@ func (s *Site) addJobs(r *rand.Rand, j siteJob, lines []siteLine, pause time.Dur
 	}
 }
 
-// drawNeed returns a need that the offer of at least one machine covers.
-func (s *Site) drawNeed(r *rand.Rand, isLarge bool) (need demand) {
+// drawNeed returns a need that the offer of at least one machine covers. Unless only is empty, small
+// needs are for that thing alone.
+func (s *Site) drawNeed(r *rand.Rand, isLarge bool, only string) (need demand) {
 	m := oneOf(r, s.machines...)
 	share := logUniform(r, 0.08, 0.3)
 	if isLarge {
 		share = logUniform(r, 0.5, 1.2)
 	}
-	if r.IntN(5) > 0 {
+	isAny := only == "" || isLarge
+	if only == wire.Memory || isAny && r.IntN(5) > 0 {
 		need.memory = min(m.memory, uint64(share*float64(m.room()))/mib*mib)
 	}
-	if r.IntN(3) == 0 {
+	if only == wire.Processors || isAny && r.IntN(3) == 0 {
 		need.cpus = uint64(min(m.slots, int(math.Ceil(share*float64(m.slots)))))
 	}
-	if r.IntN(5) == 0 {
+	if only == "" && r.IntN(5) == 0 {
 		need.gpus = min(m.gpus, uint64(math.Ceil(share*float64(m.gpus))))
 	}
 	return need

@@ -13,6 +13,8 @@ const (
 	slack = 10 * time.Second
 	// roomierWait is how long a task waits for a machine on which other programs leave it enough memory.
 	roomierWait = 2 * time.Minute
+	// memoryError is by how much a machine may have more free memory than it has last reported.
+	memoryError = 8.0 / 7
 	// crowdedFor is how long a task waits for a disk that the files of other jobs fill.
 	crowdedFor = time.Hour
 	// maxMoves is how often a line may be taken from a machine that is fetching its files.
@@ -123,17 +125,22 @@ func (j *judge) starting(t *siteTask, saysShort bool) {
 		j.find(ruleOvercommit, "%v starts on %s beside %d MiB", t.job, memberName(m.index), others.memory/mib)
 	}
 	isRoomier := func(other *machineState) bool {
-		return t.job.allows(other) && t.job.need.memory <= other.room() && !other.mayBeFull(t)
+		return t.job.allows(other) && clearlyFits(t, other) && !other.mayBeFull(t)
 	}
 	hasRoomier := t.job.need.memory > m.room() && slices.ContainsFunc(j.machines, isRoomier)
 	if waited := j.elapsed() - t.job.at; hasRoomier && waited < roomierWait {
 		j.find(ruleRoomier, "%v starts on %s after %.0f s", t.job, memberName(m.index), waited.Seconds())
 	}
-	if isShort := t.job.need.memory > m.room(); saysShort != isShort {
+	if saysShort && clearlyFits(t, m) || !saysShort && t.job.need.memory > m.room() {
 		j.find(ruleSaysShort, "%v says %v on %s", t.job, saysShort, memberName(m.index))
 	}
 	here := vacancy{m, t.job}
 	j.largest[here] = max(j.largest[here], t.bytes)
+}
+
+// clearlyFits reports whether a machine's reports must show that other programs leave a task enough memory.
+func clearlyFits(t *siteTask, m *machineState) bool {
+	return memoryError*float64(t.job.need.memory) <= float64(m.room())
 }
 
 // failing judges a task that fails on a machine. Tasks fail here only for lack of room.
@@ -200,7 +207,23 @@ func (j *judge) conclude(s *Site) {
 	for _, m := range j.machines {
 		longest = max(longest, m.timeFor(j.longestLine(j.jobs[0])))
 	}
-	if allFit && j.lastEnd > plain*11/10+longest+slack {
+	if allFit && j.lastEnd > plain+j.marginOver(plain)+longest+slack {
 		j.find(ruleLate, "the list has taken %.0f s instead of %.0f, and its longest line %.0f", j.lastEnd.Seconds(), plain.Seconds(), longest.Seconds())
 	}
+}
+
+// marginOver returns how much longer than a plain queue a list may take, apart from its longest line. The plain queue
+// knows the room on each disk, which hb learns by trying. If a disk is small, large lines may have to cross a slow link.
+func (j *judge) marginOver(plain time.Duration) time.Duration {
+	hasSmallDisk := slices.ContainsFunc(j.machines, func(m *machineState) bool { return m.disk < largeDisk })
+	if !hasSmallDisk {
+		return plain / 10
+	}
+	var slowest time.Duration
+	for _, m := range j.machines {
+		for _, t := range j.tasks {
+			slowest = max(slowest, j.fetchTime(t, m))
+		}
+	}
+	return plain/4 + slowest
 }

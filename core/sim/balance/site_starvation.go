@@ -122,15 +122,35 @@ func (j *judge) overtake(t *siteTask, w *wait) {
 	if job.exclusive != "" {
 		allowed *= 2
 	}
+	patience := j.patienceOf(job.user)
+	if j.lacksOnlyFreeMemory(w.task) {
+		allowed = 1
+		patience = 0
+	}
 	if w.overtakes <= allowed {
 		w.excused = j.elapsed()
 	}
 	// The tasks that have overtaken it must end: those that have its memory, its slots, and its key.
-	limit := j.patienceOf(job.user) + 3*w.longest + slack
+	limit := patience + 3*w.longest + slack
 	if waited := j.elapsed() - w.excused; waited > limit {
 		j.find(ruleStarves, "%v has had no blocker for %.0f s, and %d tasks of up to %.0f s have overtaken it",
 			job, waited.Seconds(), w.overtakes, w.longest.Seconds())
 	}
+}
+
+// lacksOnlyFreeMemory reports whether a machine is to be kept for a task at once. That is so if it could start
+// on each of its machines but for the memory of other programs, and no other user or large task competes.
+func (j *judge) lacksOnlyFreeMemory(t *siteTask) bool {
+	for job := range j.waits {
+		isLarger := job != t.job && job.need.memory >= t.job.need.memory
+		if job.user != t.job.user || isLarger {
+			return false
+		}
+	}
+	return t.job.exclusive == "" && !slices.ContainsFunc(j.machines, func(m *machineState) bool {
+		used := m.usage()
+		return t.job.allows(m) && (!m.fitsOffer(t, used) || m.fitsMemory(t, used))
+	})
 }
 
 // patienceOf returns how long an overtaken task of a user waits. Each running task of that user
