@@ -32,6 +32,7 @@ func (m *Machine) plan(now core.Instant, place *placement, id core.TaskID, attem
 	}
 	p.job = m.queue.shares.job(job)
 	m.countOvertaken(now, spec, p.job, arrived, order, h)
+	h.notePassing(now, job, arrived)
 	m.plans[id] = p
 	h.wide += p.width - 1
 	if size := largeSize(p.need); size > 0 {

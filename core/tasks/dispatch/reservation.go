@@ -41,6 +41,8 @@ type reservation struct {
 	secondAt core.Instant
 	// keysSince is since when the task's keys are reserved, too, because it has room; 0 if they are not.
 	keysSince core.Instant
+	// passed is when an older task of the same job last started on the host.
+	passed core.Instant
 
 	// The last review has set these.
 	reviewed core.Instant
@@ -80,7 +82,17 @@ func (m *Machine) goesBefore(p *placement, r *reservation) bool {
 	if own == nil || other == nil || other.tasks.len() == 0 {
 		return false
 	}
-	return max(p.since, own.age.since) < other.waitsSince()
+	return max(p.since, own.age.since) < max(other.waitsSince(), r.passed)
+}
+
+// notePassing records that a task of a job starts on a host. While older tasks of a job pass its reservation, that
+// job has its turn, so the reservation must not keep other jobs from theirs.
+func (h *host) notePassing(now core.Instant, job jobKey, came int64) {
+	for _, r := range h.reservations {
+		if r.lane.job == job && came < r.task.came {
+			r.passed = now
+		}
+	}
 }
 
 // delays reports whether a task would delay that of a reservation. It would not if it should end before

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -44,18 +45,21 @@ func (m *Machine) noteFreed(h *host) {
 	}
 }
 
-// reserveIn makes one reservation for each job that has none in a pool, other than one that has long
-// waited for blockers. It is for the job's oldest task that deserves one, and could use one of the given hosts.
+// reserveIn makes a reservation in a pool for each job's oldest task that deserves one, and could use one of the
+// given hosts. A task waits while an older one of its job has a reservation, unless that has long waited for blockers.
 func (m *Machine) reserveIn(now core.Instant, pool *pool, hosts []*host) {
-	served := map[*jobShare]bool{}
+	served := map[*jobShare]int64{} // when the oldest task with such a reservation came
 	for _, r := range pool.reservations {
 		if l := m.queue.lanes[r.lane]; l != nil && (!r.isBlocked() || now < r.secondAt) {
-			served[l.job] = true
+			served[l.job] = min(cmp.Or(served[l.job], math.MaxInt64), r.task.came)
 		}
 	}
 	var oldest []*lane // one for each job
 	for _, l := range m.queue.order {
-		if l.age.overtaken == 0 || served[l.job] || l.tasks.len() == 0 {
+		if l.age.overtaken == 0 || l.tasks.len() == 0 {
+			continue
+		}
+		if came, isServed := served[l.job]; isServed && came <= l.tasks.items[0].came {
 			continue
 		}
 		i := slices.IndexFunc(oldest, func(other *lane) bool { return other.job == l.job })
