@@ -161,21 +161,26 @@ func (s *Site) drawSharedWork(r *rand.Rand, unit time.Duration) {
 	for n := range 3 + r.IntN(6) {
 		j := siteJob{user: oneOf(r, users...), name: fmt.Sprint("job", n), on: anywhere, once: r.IntN(8) == 0}
 		j.at = 3*time.Second + scaled(period, oneOf(r, 0, 0.1, 1)*r.Float64())
+		if n > 0 && r.IntN(2) == 0 { // the same script goes on
+			before := s.jobs[len(s.jobs)-1]
+			j.user = before.user
+			j.at = before.at + scaled(time.Second, r.Float64())
+		}
 		length := scaled(unit, logUniform(r, 0.3, 3))
 		sendsFiles := only == "" && r.IntN(5) == 0
 		count := 1
-		switch r.IntN(8) {
+		switch r.IntN(9) {
 		case 0, 1: // a list
 			j.isList = true
 			count = s.slots() * (2 + r.IntN(30))
 		case 2, 3: // a loop in a shell, or a steady stream
 			count = s.slots() * (2 + r.IntN(20))
-		case 4: // a service, or a very long task
-			length = oneOf(r, endless, scaled(period, logUniform(r, 0.2, 2)))
+		case 4, 5: // a service, or a very long task
+			length = oneOf(r, endless, scaled(period, logUniform(r, 0.2, 1)))
 			sendsFiles = false
 		}
-		isLarge := count == 1 && length < period && r.IntN(4) > 0 || r.IntN(8) == 0
-		if isLarge || r.IntN(3) > 0 {
+		isLarge := count == 1 && length <= 3*unit && r.IntN(4) > 0 || r.IntN(8) == 0
+		if isLarge || r.IntN(3) > 0 || only != "" && r.IntN(2) == 0 {
 			j.need = s.drawNeed(r, isLarge, only)
 		}
 		s.drawPlace(r, &j)

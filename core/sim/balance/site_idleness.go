@@ -35,7 +35,8 @@ func (j *judge) judgeEmptySlots(waiting []*siteTask) {
 		used := m.usage()
 		for _, t := range waiting {
 			hasDisk := used.disk+uint64(sizeError*float64(t.bytes)) <= m.disk
-			if !hasDisk || !m.fits(t, used) || j.holderOf(t.job) != nil {
+			hasLeftSlowLink := t.cancelled > 0 // it waits for a faster one, which ruleFewMoves and the end of its list judge
+			if !hasDisk || hasLeftSlowLink || !m.fits(t, used) || j.holderOf(t.job) != nil {
 				continue
 			}
 			v := vacancy{m, t.job}

@@ -131,7 +131,7 @@ func (j *judge) starting(t *siteTask, saysShort bool) {
 	if waited := j.elapsed() - t.job.at; hasRoomier && waited < roomierWait {
 		j.find(ruleRoomier, "%v starts on %s after %.0f s", t.job, memberName(m.index), waited.Seconds())
 	}
-	if saysShort && clearlyFits(t, m) || !saysShort && t.job.need.memory > m.room() {
+	if saysShort && clearlyFits(t, m) || !saysShort && t.job.need.memory > m.room()+mib { // free memory is reported in whole MiB
 		j.find(ruleSaysShort, "%v says %v on %s", t.job, saysShort, memberName(m.index))
 	}
 	here := vacancy{m, t.job}

@@ -21,7 +21,9 @@ type wait struct {
 	task      *siteTask     // one of those that wait
 	since     time.Duration // the job's submit, or its last start
 	turn      time.Duration // since, or when an older task in its queue last started
+	likeStart time.Duration // since, or when a task of the same name and need last started
 	excused   time.Duration // when it last had a reason not to start
+	isPatient bool          // it has lacked more than free memory at some time
 	overtakes int
 	longest   time.Duration // the run time of the longest task that has overtaken it, and will end
 }
@@ -40,16 +42,17 @@ func (w *wait) isBlocker(t *siteTask) bool {
 func (j *judge) noteBlockers(waiting []*siteTask) {
 	for _, t := range waiting {
 		if j.waits[t.job] == nil {
-			j.waits[t.job] = &wait{since: j.elapsed(), turn: j.elapsed()}
+			j.waits[t.job] = &wait{since: j.elapsed(), turn: j.elapsed(), likeStart: j.elapsed()}
 		}
 		j.waits[t.job].task = t
 	}
-	keptSince := j.keptSince(waiting)
+	oldest := j.oldestLarge(waiting)
 	for _, t := range waiting {
 		w := j.waits[t.job]
 		hasRoom := func(m *machineState) bool {
 			mustWait := j.hasRoomierMachine(t.job, m) && j.elapsed()-w.since < roomierWait
-			return m.fits(t, m.usageOf(w.isBlocker)) && !mustWait && !m.mayBeFull(t) && keptSince[m] > w.turn
+			isKept := oldest[m] != nil && oldest[m] != w && oldest[m].since <= w.turn
+			return m.fits(t, m.usageOf(w.isBlocker)) && !mustWait && !m.mayBeFull(t) && !isKept
 		}
 		holder := j.holderOf(t.job)
 		if holder != nil && w.isBlocker(holder) || !slices.ContainsFunc(j.machines, hasRoom) {
@@ -58,32 +61,35 @@ func (j *judge) noteBlockers(waiting []*siteTask) {
 	}
 }
 
-// keptSince returns, for each machine, since when the oldest task waits that needs more than its offer has left.
+// oldestLarge returns, for each machine, the longest wait of a task that needs more than its offer has left.
 // The machine may be kept for that task, which is itself judged.
-func (j *judge) keptSince(waiting []*siteTask) map[*machineState]time.Duration {
-	since := map[*machineState]time.Duration{}
+func (j *judge) oldestLarge(waiting []*siteTask) map[*machineState]*wait {
+	oldest := map[*machineState]*wait{}
 	for _, m := range j.machines {
-		since[m] = Forever
 		used := m.usage()
 		for _, t := range waiting {
 			w := j.waits[t.job]
 			lacksSlots := t.job.need.cpus > 1 && !m.fitsOffer(t, used)
-			if t.job.allows(m) && (lacksSlots || !m.offers(used.plus(t).demand)) {
-				since[m] = min(since[m], w.since)
+			isLarge := t.job.allows(m) && (lacksSlots || !m.offers(used.plus(t).demand))
+			if isLarge && (oldest[m] == nil || w.since < oldest[m].since) {
+				oldest[m] = w
 			}
 		}
 	}
-	return since
+	return oldest
 }
 
 // judgeOvertaking judges the placing of a task by the waits of all other jobs.
 func (j *judge) judgeOvertaking(t *siteTask) {
 	own := j.waits[t.job]
-	hadWaited := own != nil && j.elapsed()-own.since >= patience
+	hadWaited := own != nil && j.elapsed()-own.likeStart >= patience
 	j.wentFirst[t] = hadWaited
 	delete(j.waits, t.job)
 	for _, job := range j.jobs {
 		w := j.waits[job]
+		if w != nil && job.name == t.job.name && job.need == t.job.need {
+			w.likeStart = j.elapsed()
+		}
 		switch {
 		case w == nil:
 		case !w.task.isWaiting():
@@ -94,6 +100,7 @@ func (j *judge) judgeOvertaking(t *siteTask) {
 			w.overtakes = 0
 		case hadWaited && t.job.user == job.user && own.since <= w.turn: // a user's overdue tasks take turns
 			w.excused = j.elapsed()
+			j.noteLength(t, w)
 		case job.allows(t.machine) && j.holderOf(job) == nil, job.exclusive != "" && job.exclusive == t.job.exclusive:
 			j.overtake(t, w)
 		}
@@ -111,19 +118,25 @@ func (j *judge) hasPrecedence(t *siteTask, w *wait) bool {
 	return t.job.at <= job.at || t.job.at < job.at+headStart && t.machine.fits(w.task, others)
 }
 
-// overtake counts a task that starts while another waits, and judges that wait.
-func (j *judge) overtake(t *siteTask, w *wait) {
-	job := w.task.job
+// noteLength records how long a task runs that starts while another waits.
+func (j *judge) noteLength(t *siteTask, w *wait) {
 	if t.work != endless {
 		w.longest = max(w.longest, j.fetchTime(t, t.machine)+t.machine.timeFor(t))
 	}
+}
+
+// overtake counts a task that starts while another waits, and judges that wait.
+func (j *judge) overtake(t *siteTask, w *wait) {
+	job := w.task.job
+	j.noteLength(t, w)
 	w.overtakes++
 	allowed := overtakesAllowed
 	if job.exclusive != "" {
 		allowed *= 2
 	}
 	patience := j.patienceOf(job.user)
-	if j.lacksOnlyFreeMemory(w.task) {
+	w.isPatient = w.isPatient || !j.lacksOnlyFreeMemory(w.task)
+	if !w.isPatient {
 		allowed = 1
 		patience = 0
 	}

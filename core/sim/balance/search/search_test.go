@@ -34,3 +34,12 @@ func TestPlacementKeepsItsRulesAtGeneratedSites(t *testing.T) {
 		t.Log("to trace a seed: scripts/soak placement 1 SEED")
 	}
 }
+
+// At these sites, a reservation that older tasks of its own job pass is on the member that another job needs.
+func TestAReservationThatItsOwnJobPassesStarvesNoOtherJob(t *testing.T) {
+	for _, seed := range []uint64{41210, 41350} {
+		for _, f := range balance.NewSite(seed).Run(nil).Findings {
+			t.Errorf("seed %d: %s: %s", seed, f.Rule, f.Detail)
+		}
+	}
+}
