@@ -72,10 +72,14 @@ func NewSite(seed uint64) *Site {
 	r := rand.New(rand.NewPCG(seed, 0x517e))
 	s := &Site{Seed: seed}
 	unit := scaled(time.Second, logUniform(r, 1, 120))
-	if r.IntN(3) == 0 {
+	switch {
+	case seed%4 == 3:
+		s.drawCrowdedMachines(r)
+		s.drawJobs(r, unit, []string{"ann"}, wire.Memory, 3+r.IntN(3))
+	case r.IntN(3) == 0:
 		s.drawMachines(r, 2+r.IntN(4))
 		s.drawListAlone(r, unit)
-	} else {
+	default:
 		s.drawMachines(r, oneOf(r, 1, 1, 2, 2, 3, 4))
 		s.drawSharedWork(r, unit)
 	}
@@ -98,6 +102,16 @@ func (s *Site) drawMachines(r *rand.Rand, count int) {
 		m.memory = oneOf[uint64](r, 8, 16, 32, 32) * gib
 		m.others = m.memory / 32 * oneOf[uint64](r, 2, 2, 10, 20, 26, 30)
 		s.machines = append(s.machines, m)
+	}
+}
+
+// drawCrowdedMachines draws machines on which memory runs out before the slots and the offer do.
+func (s *Site) drawCrowdedMachines(r *rand.Rand) {
+	s.drawMachines(r, oneOf(r, 1, 1, 2))
+	for i := range s.machines {
+		m := &s.machines[i]
+		m.slots = oneOf(r, 8, 16)
+		m.others = m.memory / 32 * oneOf[uint64](r, 20, 26)
 	}
 }
 
@@ -155,10 +169,15 @@ func (s *Site) drawListAlone(r *rand.Rand, unit time.Duration) {
 // drawSharedWork draws the lists, loops and single tasks of up to three users.
 func (s *Site) drawSharedWork(r *rand.Rand, unit time.Duration) {
 	users := []string{"ann", "bob", "cy"}[:oneOf(r, 1, 1, 2, 3)]
-	period := 20 * unit
 	// Half of the sites have only one kind of need and no files, so that their tasks compete more (swarm testing).
 	only := oneOf(r, "", "", "", wire.Memory, wire.Memory, wire.Processors)
-	for n := range 3 + r.IntN(6) {
+	s.drawJobs(r, unit, users, only, 3+r.IntN(6))
+}
+
+// drawJobs draws so many jobs of the users. Unless only is empty, their small needs are for that thing alone.
+func (s *Site) drawJobs(r *rand.Rand, unit time.Duration, users []string, only string, jobs int) {
+	period := 20 * unit
+	for n := range jobs {
 		j := siteJob{user: oneOf(r, users...), name: fmt.Sprint("job", n), on: anywhere, once: r.IntN(8) == 0}
 		j.at = 3*time.Second + scaled(period, oneOf(r, 0, 0.1, 1)*r.Float64())
 		if n > 0 && r.IntN(2) == 0 { // the same script goes on

@@ -47,7 +47,7 @@ func (j *judge) judgeEmptySlots(waiting []*siteTask) {
 			})
 			if i < 0 {
 				j.emptyFor[v] += time.Second
-				j.judgeVacancy(v)
+				j.judgeVacancy(v, waiting)
 			} else if large := waiting[i]; !slices.Contains(keptFor[large], m) {
 				keptFor[large] = append(keptFor[large], m)
 			}
@@ -55,9 +55,15 @@ func (j *judge) judgeEmptySlots(waiting []*siteTask) {
 	}
 }
 
-func (j *judge) judgeVacancy(v vacancy) {
+// judgeVacancy allows for the wait for a roomier machine. An older task of the same queue that waits like
+// this will need the vacancy afterwards.
+func (j *judge) judgeVacancy(v vacancy, waiting []*siteTask) {
 	limit := emptyAllowed + slack
-	if j.hasRoomierMachine(v.job, v.machine) {
+	waitsForRoomier := func(t *siteTask) bool {
+		isAhead := t.job == v.job || isSameQueue(t.job, v.job) && t.job.at <= v.job.at
+		return isAhead && j.hasRoomierMachine(t.job, v.machine)
+	}
+	if slices.ContainsFunc(waiting, waitsForRoomier) {
 		limit += roomierWait
 	}
 	if j.emptyFor[v] > limit {

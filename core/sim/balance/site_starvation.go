@@ -101,10 +101,25 @@ func (j *judge) judgeOvertaking(t *siteTask) {
 		case hadWaited && t.job.user == job.user && own.since <= w.turn: // a user's overdue tasks take turns
 			w.excused = j.elapsed()
 			j.noteLength(t, w)
+		case j.hasItsShare(job, t.job):
+			w.excused = j.elapsed()
 		case job.allows(t.machine) && j.holderOf(job) == nil, job.exclusive != "" && job.exclusive == t.job.exclusive:
 			j.overtake(t, w)
 		}
 	}
+}
+
+// hasItsShare reports whether a list that needs only slots has at least as many as another job of its user.
+func (j *judge) hasItsShare(list, other *jobState) bool {
+	if !list.isList || list.user != other.user || list.need != (demand{}) || list.exclusive != "" {
+		return false
+	}
+	lead := 0
+	for _, m := range j.machines {
+		lead += m.usageOf(func(t *siteTask) bool { return t.job == list }).slots
+		lead -= m.usageOf(func(t *siteTask) bool { return t.job == other }).slots
+	}
+	return lead >= 0
 }
 
 // hasPrecedence reports whether the order of a user's single tasks lets one start before another
