@@ -127,11 +127,12 @@ func (j *judge) starting(t *siteTask, saysShort bool) {
 	isRoomier := func(other *machineState) bool {
 		return t.job.allows(other) && clearlyFits(t, other) && !other.mayBeFull(t)
 	}
-	hasRoomier := t.job.need.memory > m.room() && slices.ContainsFunc(j.machines, isRoomier)
+	isShort := t.job.need.memory > m.room()+mib // free memory is reported in whole MiB
+	hasRoomier := isShort && slices.ContainsFunc(j.machines, isRoomier)
 	if waited := j.elapsed() - t.job.at; hasRoomier && waited < roomierWait {
 		j.find(ruleRoomier, "%v starts on %s after %.0f s", t.job, memberName(m.index), waited.Seconds())
 	}
-	if saysShort && clearlyFits(t, m) || !saysShort && t.job.need.memory > m.room()+mib { // free memory is reported in whole MiB
+	if saysShort && clearlyFits(t, m) || !saysShort && isShort {
 		j.find(ruleSaysShort, "%v says %v on %s", t.job, saysShort, memberName(m.index))
 	}
 	here := vacancy{m, t.job}
