@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -19,8 +20,9 @@ type elementOrder map[uint32]*elementTurn
 
 // An elementTurn is the place of one element in an elementOrder.
 type elementTurn struct {
-	first sync.Once     // only the element's first event waits
-	done  chan struct{} // closed after its last event
+	first  sync.Once     // only the element's first event waits
+	done   chan struct{} // closed after its last event
+	isStep bool          // it belongs to a rolling run
 }
 
 // newElementOrder returns the order of a task, or nil if its elements run side by side.
@@ -30,7 +32,7 @@ func newElementOrder(task *api.Task) elementOrder {
 	}
 	order := elementOrder{}
 	for _, e := range task.Elements {
-		order[e.N] = &elementTurn{done: make(chan struct{})}
+		order[e.N] = &elementTurn{done: make(chan struct{}), isStep: e.Step != nil}
 	}
 	return order
 }
@@ -44,16 +46,20 @@ func (o elementOrder) finish(n uint32) {
 
 // await returns when element n of a task may emit its events.
 func (o elementOrder) await(ctx context.Context, task *TaskHandle, n uint32) {
-	previous := o[n-1]
-	if previous == nil {
+	turn := o[n]
+	if turn == nil {
 		return
 	}
-	o[n].first.Do(func() {
+	turn.first.Do(func() {
 		ctx, cancel := context.WithTimeout(ctx, orderPatience)
 		defer cancel()
-		// If the previous element is still open, its machine was postponed, like the leader in a rolling run.
-		record, err := task.client.Task(ctx, fmt.Sprintf("%s.%d", task.ID, n-1))
-		if err != nil || !api.IsFinal(record.Status) {
+		var previous *elementTurn
+		if turn.isStep {
+			previous = o[stepBefore(ctx, task, n)]
+		} else if o[n-1] != nil && hasEnded(ctx, task, n-1) { // otherwise its machine was passed over
+			previous = o[n-1]
+		}
+		if previous == nil {
 			return
 		}
 		select {
@@ -61,4 +67,50 @@ func (o elementOrder) await(ctx context.Context, task *TaskHandle, n uint32) {
 		case <-ctx.Done():
 		}
 	})
+}
+
+// hasEnded reports whether element n of a task is known to have ended.
+func hasEnded(ctx context.Context, task *TaskHandle, n uint32) bool {
+	record, err := task.client.Task(ctx, fmt.Sprintf("%s.%d", task.ID, n))
+	return err == nil && api.IsFinal(record.Status)
+}
+
+// stepBefore returns the number of the element of a rolling run whose events precede those of element n, or 0.
+// The numbers do not give that order, because machines such as the leader are postponed.
+func stepBefore(ctx context.Context, task *TaskHandle, n uint32) uint32 {
+	record, err := task.client.Task(ctx, task.ID)
+	if err != nil {
+		return 0
+	}
+	steps := slices.DeleteFunc(record.Elements, func(e api.Element) bool { return !api.IsFinal(e.Status) && e.N != n })
+	slices.SortStableFunc(steps, byStart)
+	i := slices.IndexFunc(steps, func(e api.Element) bool { return e.N == n })
+	if i < 1 {
+		return 0
+	}
+	return steps[i-1].N
+}
+
+// indexesByStart returns the indexes of elements in the order of byStart. Only some elements are read at once, so
+// none may get its reader before the element for which it waits.
+func indexesByStart(elements []api.Element) []int {
+	indexes := make([]int, len(elements))
+	for i := range indexes {
+		indexes[i] = i
+	}
+	slices.SortStableFunc(indexes, func(i, k int) int { return byStart(elements[i], elements[k]) })
+	return indexes
+}
+
+// byStart orders steps by their starts. Those that never started come last.
+func byStart(a, b api.Element) int {
+	switch {
+	case a.Started != nil && b.Started != nil:
+		return a.Started.Compare(*b.Started)
+	case a.Started != nil:
+		return -1
+	case b.Started != nil:
+		return 1
+	}
+	return 0
 }

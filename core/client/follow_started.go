@@ -17,8 +17,8 @@ func (s *taskStream) asStarted(ctx context.Context, task *api.Task) iter.Seq[int
 		// GiveUpAfter also ends the wait for an element that never starts, which takes a reader.
 		waits := !s.NoWait && s.GiveUpAfter == 0
 		var queued []int
-		for i, e := range task.Elements {
-			if waits && e.Status == api.Queued {
+		for _, i := range indexesByStart(task.Elements) {
+			if waits && task.Elements[i].Status == api.Queued {
 				queued = append(queued, i)
 			} else if !yield(i) {
 				return
