@@ -129,6 +129,19 @@ func TestASmallerNeedOvertakesOneOfItsLaneThatDoesNotFit(t *testing.T) {
 	d.wantOn(3, 1)
 }
 
+func TestLaterTasksDoNotStarveASmallerNeedBehindOneThatDoesNotFit(t *testing.T) {
+	d := databaseDesk(t)
+	d.add(2, d.needing("mem=1G"))
+	stream := listBy("bob", 5000)
+	stream.Need = things(t, "mem=1G")
+	d.add(1<<12, stream)
+	d.add(3, d.needing("mem=5.5G"))
+	d.add(1, d.needing("mem=4.5G"))
+	if took := d.churn(time.Hour, 20*time.Second, 2); took > 2*patience {
+		t.Errorf("the task that fits beside the service has waited %v, want at most %v", took, 2*patience)
+	}
+}
+
 func TestAPlainTaskIsToldForWhomAMemberIsKept(t *testing.T) {
 	d := stocked(t, "cpus=8")
 	d.add(2, job())

@@ -32,17 +32,56 @@ func (m *Machine) fillWithSmallest(now core.Instant) {
 			continue
 		}
 		m.again = min(m.again, m.nextScan)
-		for scansNeeds && m.hidesSmallerNeeds(now, l) && m.serveSmallest(now, l, needSize) {
+		if !scansNeeds || now.Sub(l.waitsSince()) < hiddenFor {
+			continue
+		}
+		for m.hidesSmallerNeeds(l) && m.serveSmallest(now, l, needSize) {
+		}
+		if l.tasks.len() > 1 && !m.isOpenSomewhere(l, l.tasks.first().spec.Need) && m.isOpenSomewhere(l, l.leastNeed) {
+			m.split(now, l)
 		}
 	}
 }
 
-// hidesSmallerNeeds reports whether a lane has long had no turn, and a host may have room for one of its tasks.
-func (m *Machine) hidesSmallerNeeds(now core.Instant, l *lane) bool {
-	if l.tasks.len() < 2 || now.Sub(l.waitsSince()) < hiddenFor {
-		return false
+// isOpenSomewhere reports whether a task of a lane with the given needs would have room beside the lane's blockers.
+func (m *Machine) isOpenSomewhere(l *lane, need []*wire.Amount) bool {
+	p := &placement{waiting: l.tasks.first()}
+	return slices.ContainsFunc(m.hosts, func(h *host) bool { return h.usable() && h.isOpen(need, l.cutoff()) && p.objection(h) == "" })
+}
+
+// split moves the tasks that would have room beside a lane's blockers to a lane of their own. The blockers may
+// never end, and only the first task of a lane has turns, grows overdue and gets reservations.
+func (m *Machine) split(now core.Instant, l *lane) {
+	var stay, leave []waiting
+	isOpen := map[float64]bool{} // by needSize
+	for i, w := range l.tasks.items {
+		if _, known := isOpen[w.needSize]; !known {
+			isOpen[w.needSize] = m.isOpenSomewhere(l, w.spec.Need)
+		}
+		if i > 0 && isOpen[w.needSize] && !w.alarm {
+			leave = append(leave, w)
+		} else {
+			stay = append(stay, w)
+		}
 	}
-	return slices.ContainsFunc(m.free, func(h *host) bool { return h.ready() && m.hasRoomNow(h, l.leastNeed) })
+	saved := saveAge(now, l, &stay[0])
+	l.tasks.items = nil
+	l.leastNeed = nil
+	l.needsDiffer = false
+	for _, w := range stay {
+		l.noteNeed(w.spec.Need)
+		l.tasks.push(w)
+	}
+	for _, w := range leave {
+		w.needs += "<"
+		w.saved = saved
+		m.move(w)
+	}
+}
+
+// hidesSmallerNeeds reports whether a host may have room for a task behind the first of a lane.
+func (m *Machine) hidesSmallerNeeds(l *lane) bool {
+	return l.tasks.len() > 1 && slices.ContainsFunc(m.free, func(h *host) bool { return h.ready() && m.hasRoomNow(h, l.leastNeed) })
 }
 
 // noteNeed records the needs of a task that comes to a lane. All tasks of a lane need the same things.
