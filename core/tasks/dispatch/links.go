@@ -39,6 +39,7 @@ type move struct {
 type fetchStats struct {
 	size    float64 // of the largest line that has succeeded there
 	seconds float64 // how much longer that line's attempt took than its command
+	least   float64 // the least of those seconds among all lines, which is taken for the cost of no files
 	isSlow  bool    // a line was moved from the host, which now gets the smallest lines
 }
 
@@ -55,11 +56,15 @@ func (m *Machine) learnFetchTime(now core.Instant, g *grant, r *wire.Result) {
 	m.traffic[list].longest = max(m.traffic[list].longest, ran.Seconds())
 	h := m.byID[g.node]
 	stats := m.traffic[list].hosts[h]
+	seconds := max(0, (now.Sub(g.given) - ran).Seconds())
+	if stats.size == 0 || seconds < stats.least {
+		stats.least = seconds
+	}
 	if g.payload.size >= stats.size {
 		stats.size = g.payload.size
-		stats.seconds = max(0, (now.Sub(g.given) - ran).Seconds())
-		m.traffic[list].hosts[h] = stats
+		stats.seconds = seconds
 	}
+	m.traffic[list].hosts[h] = stats
 }
 
 // isSlowFor reports whether a line of a list was moved from a host.
@@ -108,7 +113,10 @@ func (m *Machine) fastestIdle(t *listTraffic) []*host {
 }
 
 // timeFor returns how many seconds the files of a line should take at most.
-func (s fetchStats) timeFor(size float64) float64 { return s.seconds * max(1, size/s.size) }
+func (s fetchStats) timeFor(size float64) float64 {
+	part := size / s.size
+	return s.seconds*part + s.least*max(0, 1-part)
+}
 
 // moveLine asks a line back if one of the idle hosts would have done it by now, and returns that host.
 func (m *Machine) moveLine(now core.Instant, from *host, g *grant, idle []*host) *host {
