@@ -12,9 +12,13 @@ import (
 
 // This file decides which tasks get a reservation, and on which hosts.
 
-// searchEvery is how often all hosts with a free slot are considered for reservations. In between, only
-// those on which a task has just ended are.
-const searchEvery = time.Second
+const (
+	// searchEvery is how often all hosts with a free slot are considered for reservations. In between, only
+	// those on which a task has just ended are.
+	searchEvery = time.Second
+	// secondMargin is added to twice the expected wait for room. After that, a second host may be reserved.
+	secondMargin = 10 * time.Second
+)
 
 // reserveRoom reviews the reservations and makes new ones. It must precede the placing of tasks, or
 // small ones would take the room that has just come free.
@@ -162,7 +166,7 @@ func (m *Machine) reserve(now core.Instant, pool *pool, l *lane) {
 		made:     now,
 		cutoff:   l.cutoff(),
 		expires:  core.Never,
-		secondAt: now.Add(m.holdTime(now, l, best, 0)),
+		secondAt: now.Add(min(m.holdTime(now, l, best, 0), 2*inTime(soonest)+secondMargin)),
 	}
 	if m.review(now, r) {
 		best.reservations = append(best.reservations, r)
