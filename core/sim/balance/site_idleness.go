@@ -88,9 +88,11 @@ func (j *judge) mayBeKept(m *machineState, large, t *siteTask) bool {
 	if hasMemory {
 		return takesGPU || takesMemory || both.slots > m.slots
 	}
-	// A task that waits for memory holds no slot. It holds nothing if other programs and an older
-	// service leave it too little for good.
-	services := m.usageOf(func(other *siteTask) bool { return other.work == endless && other.placed < job.at })
-	isHopeless := m.fitsOffer(large, services) && !m.fitsMemory(large, services)
-	return !isHopeless && (takesGPU || takesMemory)
+	return !m.isHopelessFor(large) && (takesGPU || takesMemory) // a task that waits for memory holds no slot
+}
+
+// isHopelessFor reports whether other programs and older services leave a task too little memory for good.
+func (m *machineState) isHopelessFor(t *siteTask) bool {
+	services := m.usageOf(func(other *siteTask) bool { return other.work == endless && other.placed < t.job.at })
+	return m.fitsOffer(t, services) && !m.fitsMemory(t, services)
 }

@@ -21,7 +21,7 @@ type wait struct {
 	task      *siteTask     // one of those that wait
 	since     time.Duration // the job's submit, or its last start
 	turn      time.Duration // since, or when an older task in its queue last started
-	likeStart time.Duration // since, or when a task of the same name and need last started
+	likeStart time.Duration // since, or when an older task of the same name and need last started
 	excused   time.Duration // when it last had a reason not to start
 	isPatient bool          // it has lacked more than free memory at some time
 	overtakes int
@@ -52,6 +52,7 @@ func (j *judge) noteBlockers(waiting []*siteTask) {
 		hasRoom := func(m *machineState) bool {
 			mustWait := j.hasRoomierMachine(t.job, m) && j.elapsed()-w.since < roomierWait
 			isKept := oldest[m] != nil && oldest[m] != w && oldest[m].since <= w.turn
+			isKept = isKept || slices.ContainsFunc(waiting, func(other *siteTask) bool { return j.owesMemory(m, other, t) })
 			return m.fits(t, m.usageOf(w.isBlocker)) && !mustWait && !m.mayBeFull(t) && !isKept
 		}
 		holder := j.holderOf(t.job)
@@ -59,6 +60,16 @@ func (j *judge) noteBlockers(waiting []*siteTask) {
 			w.excused = j.elapsed()
 		}
 	}
+}
+
+// owesMemory reports whether a machine may keep its memory from a task for a larger one that has waited longer.
+func (j *judge) owesMemory(m *machineState, older, t *siteTask) bool {
+	isAhead := j.waits[older.job].since <= j.waits[t.job].turn
+	if isSameQueue(older.job, t.job) {
+		isAhead = older.job.at < t.job.at
+	}
+	isLarger := t.job.need.memory > 0 && older.job.need.memory > t.job.need.memory
+	return isAhead && isLarger && older.job.allows(m) && !m.fitsMemory(older, m.usage()) && !m.isHopelessFor(older)
 }
 
 // oldestLarge returns, for each machine, the longest wait of a task that needs more than its offer has left.
@@ -82,12 +93,12 @@ func (j *judge) oldestLarge(waiting []*siteTask) map[*machineState]*wait {
 // judgeOvertaking judges the placing of a task by the waits of all other jobs.
 func (j *judge) judgeOvertaking(t *siteTask) {
 	own := j.waits[t.job]
-	hadWaited := own != nil && j.elapsed()-own.likeStart >= patience
+	hadWaited := own != nil && j.elapsed()-own.likeStart >= patience-time.Second // a wait is noticed up to a second late
 	j.wentFirst[t] = hadWaited
 	delete(j.waits, t.job)
 	for _, job := range j.jobs {
 		w := j.waits[job]
-		if w != nil && job.name == t.job.name && job.need == t.job.need {
+		if w != nil && job.name == t.job.name && job.need == t.job.need && t.job.at <= job.at {
 			w.likeStart = j.elapsed()
 		}
 		switch {
@@ -105,6 +116,8 @@ func (j *judge) judgeOvertaking(t *siteTask) {
 			w.excused = j.elapsed()
 		case job.allows(t.machine) && j.holderOf(job) == nil, job.exclusive != "" && job.exclusive == t.job.exclusive:
 			j.overtake(t, w)
+		case job.allows(t.machine): // it will be in the way when the key is free
+			j.noteLength(t, w)
 		}
 	}
 }
