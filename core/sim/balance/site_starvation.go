@@ -47,13 +47,13 @@ func (j *judge) noteBlockers(waiting []*siteTask) {
 		j.waits[t.job].task = t
 	}
 	oldest := j.oldestLarge(waiting)
+	short := j.shortOfMemory(waiting)
 	for _, t := range waiting {
 		w := j.waits[t.job]
 		hasRoom := func(m *machineState) bool {
 			mustWait := j.hasRoomierMachine(t.job, m) && j.elapsed()-w.since < roomierWait
 			isKept := oldest[m] != nil && oldest[m] != w && oldest[m].since <= w.turn
-			isKept = isKept || slices.ContainsFunc(waiting, func(other *siteTask) bool { return j.owesMemory(m, other, t) })
-			return m.fits(t, m.usageOf(w.isBlocker)) && !mustWait && !m.mayBeFull(t) && !isKept
+			return m.fits(t, m.usageOf(w.isBlocker)) && !mustWait && !m.mayBeFull(t) && !isKept && !j.owesMemory(t, short[m])
 		}
 		holder := j.holderOf(t.job)
 		if holder != nil && w.isBlocker(holder) || !slices.ContainsFunc(j.machines, hasRoom) {
@@ -62,14 +62,32 @@ func (j *judge) noteBlockers(waiting []*siteTask) {
 	}
 }
 
-// owesMemory reports whether a machine may keep its memory from a task for a larger one that has waited longer.
-func (j *judge) owesMemory(m *machineState, older, t *siteTask) bool {
-	isAhead := j.waits[older.job].since <= j.waits[t.job].turn
-	if isSameQueue(older.job, t.job) {
-		isAhead = older.job.at < t.job.at
+// shortOfMemory returns, for each machine, the waiting tasks that lack memory there, but not for good.
+func (j *judge) shortOfMemory(waiting []*siteTask) map[*machineState][]*siteTask {
+	short := map[*machineState][]*siteTask{}
+	for _, m := range j.machines {
+		used := m.usage()
+		for _, t := range waiting {
+			if t.job.allows(m) && !m.fitsMemory(t, used) && !m.isHopelessFor(t) {
+				short[m] = append(short[m], t)
+			}
+		}
 	}
-	isLarger := t.job.need.memory > 0 && older.job.need.memory > t.job.need.memory
-	return isAhead && isLarger && older.job.allows(m) && !m.fitsMemory(older, m.usage()) && !m.isHopelessFor(older)
+	return short
+}
+
+// owesMemory reports whether a machine may keep its memory from a task, because one of those that
+// lack memory there is larger and has waited longer.
+func (j *judge) owesMemory(t *siteTask, short []*siteTask) bool {
+	return t.job.need.memory > 0 && slices.ContainsFunc(short, func(other *siteTask) bool {
+		switch {
+		case other.job.need.memory <= t.job.need.memory:
+			return false
+		case isSameQueue(other.job, t.job):
+			return other.job.at < t.job.at
+		}
+		return j.waits[other.job].since <= j.waits[t.job].turn
+	})
 }
 
 // oldestLarge returns, for each machine, the longest wait of a task that needs more than its offer has left.
