@@ -41,6 +41,13 @@ func (m *Machine) fillWithSmallest(now core.Instant) {
 			m.split(now, l)
 		}
 	}
+	if now >= m.fullUntil {
+		return
+	}
+	for _, l := range slices.Clone(m.queue.order) { // last, because these tries would keep the slots from work that fits
+		for m.hidesSmallerFiles(now, l) && m.serveMisfit(now, l) {
+		}
+	}
 }
 
 // isOpenSomewhere reports whether a task of a lane with the given needs would have room beside the lane's blockers.
@@ -118,27 +125,40 @@ func payloadSize(w *waiting) float64 { return w.payload().size }
 
 func needSize(w *waiting) float64 { return w.needSize }
 
-// serveSmallest assigns the smallest task of a lane, and reports whether it has.
+// serveSmallest assigns the smallest task behind the first of a lane, and reports whether it has.
 func (m *Machine) serveSmallest(now core.Instant, l *lane, size func(*waiting) float64) bool {
-	if m.windowFull() || !m.open(now, l) {
+	p, i := m.placeSmallest(now, l, size)
+	return i > 0 && m.proposeOutOfTurn(now, p, i, m.choose(now, p, nil))
+}
+
+// serveMisfit assigns the smallest task of a lane if its files fit nowhere, and reports whether it has.
+func (m *Machine) serveMisfit(now core.Instant, l *lane) bool {
+	p, i := m.placeSmallest(now, l, payloadSize)
+	if p == nil || !m.fitsNowhere(now, p) {
 		return false
+	}
+	p.disksAt = 0
+	return m.proposeOutOfTurn(now, p, i, m.choose(now, p, func(h *host) bool { return !h.takesMisfit(now, p.payload()) }))
+}
+
+// placeSmallest returns the placement and the index of the smallest task of a lane. It returns nil and 0
+// if the lane can start nothing.
+func (m *Machine) placeSmallest(now core.Instant, l *lane, size func(*waiting) float64) (*placement, int) {
+	if m.windowFull() || !m.open(now, l) {
+		return nil, 0
 	}
 	i := m.smallestOf(l, size)
 	p := m.placementIn(now, l.key, l.tasks.items[i])
 	p.isBehind = i > 0
-	fitsNowhere := m.fitsNowhere(now, p)
-	if i == 0 && !fitsNowhere {
-		return false
-	}
-	h := m.choose(now, p, nil)
-	if h == nil && fitsNowhere {
-		p.disksAt = 0
-		h = m.choose(now, p, func(h *host) bool { return !h.takesMisfit(now, p.payload()) })
-	}
+	return p, i
+}
+
+// proposeOutOfTurn gives a host the task at an index of its lane, which keeps its age. It reports false if the host is nil.
+func (m *Machine) proposeOutOfTurn(now core.Instant, p *placement, i int, h *host) bool {
 	if h == nil {
 		return false
 	}
-	m.propose(now, p, l.tasks.remove(i), h) // the lane keeps its age, because this was not its turn
+	m.propose(now, p, m.queue.lanes[p.lane].tasks.remove(i), h)
 	return true
 }
 
