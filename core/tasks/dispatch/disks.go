@@ -55,6 +55,8 @@ type shortage struct {
 	smallest    float64 // of the refused sizes
 	alone       float64 // the smallest size that it has refused while it ran no other task with files
 	since, last core.Instant
+	// misfits has the tasks of the size alone that it has refused like that. Their real sizes differ by up to a quarter.
+	misfits map[core.TaskID]bool
 	// Until the end of the pause, the host gets only payloads that stay below limit together. Then it gets one more at a time.
 	limit float64
 	pause time.Duration
@@ -88,17 +90,23 @@ func (m *Machine) noteNoRoom(now core.Instant, h *host, g *grant) {
 	if math.IsInf(s.smallest, 1) || isCrowdedByList {
 		s.since = now
 	}
-	if isAlone {
-		s.alone = min(s.alone, size)
+	if isAlone && size < s.alone {
+		s.alone = size
+		s.misfits = map[core.TaskID]bool{}
+	}
+	if isAlone && size == s.alone {
+		s.misfits[g.task] = true
 	}
 	if now >= s.until {
 		s.pause = min(max(2*s.pause, firstDiskPause), maxDiskPause)
 		s.limit = total
 	}
+	if total <= s.limit { // a larger payload says nothing about the limit, so it must not prolong the pause
+		s.until = now.Add(s.pause)
+	}
 	s.limit = min(s.limit, total)
 	s.smallest = min(s.smallest, size)
 	s.last = now
-	s.until = now.Add(s.pause)
 	m.fullUntil = now.Add(refusalLife)
 }
 
@@ -212,7 +220,8 @@ func (m *Machine) fitsNowhere(now core.Instant, p *placement) bool {
 }
 
 // hasRoomElsewhere reports whether another host than that of a grant may have room for its files. Lines
-// of one size differ by up to a quarter, so a host that has refused only lines of that size must try this one, too.
+// of one size differ by up to a quarter, so a host that has refused only lines of that size must try this one, too,
+// while it runs no other task with files.
 func (m *Machine) hasRoomElsewhere(now core.Instant, g *grant, t *wire.Task) bool {
 	if g.payload.size == 0 {
 		return false
@@ -225,8 +234,9 @@ func (m *Machine) hasRoomElsewhere(now core.Instant, g *grant, t *wire.Task) boo
 		if !h.isTooSmallFor(now, g.payload) {
 			return true
 		}
-		isBorderline := t.N > 0 && g.payload.size == h.shortages[g.payload.list].alone
-		return isBorderline && len(tried) < mostTried && !slices.Contains(tried, h.id)
+		s := h.shortages[g.payload.list]
+		isBorderline := t.N > 0 && g.payload.size == s.alone && !s.misfits[g.task]
+		return isBorderline && len(tried) < mostTried && (!slices.Contains(tried, h.id) || s.last.Sub(s.since) < crowdedFor)
 	})
 }
 
