@@ -18,7 +18,7 @@ const allocateTime = 10 * time.Second
 func (m *Machine) pick(now core.Instant, p *placement) (*host, rival) {
 	m.avoid(now, p)
 	h, r := m.choose(now, p, nil), rival{}
-	if p.pinned() || p.idle {
+	if p.pinned() || p.idle || m.hasMoved(p) { // the rival could be the host that a line has just left
 		return h, r
 	}
 	if h != nil {

@@ -73,6 +73,12 @@ func (m *Machine) isSlowFor(list core.TaskID, h *host) bool {
 	return t != nil && t.hosts[h].isSlow
 }
 
+// hasMoved reports whether a line was asked back from a host with a slow link.
+func (m *Machine) hasMoved(p *placement) bool {
+	t := m.traffic[p.parent]
+	return t != nil && t.moves[p.id].count > 0
+}
+
 // preferFast keeps, of some hosts, the one to which a line is moving, or else those that are not slow for its list.
 func (m *Machine) preferFast(p *placement, hosts []*host) []*host {
 	t := m.traffic[p.parent]
