@@ -67,6 +67,9 @@ func (m *Machine) reservationAgainst(p *placement, h *host, need []*wire.Amount)
 // goesBefore reports whether a task may ignore a reservation. The priorities decide for as long as they
 // are worth, and then the longer wait does.
 func (m *Machine) goesBefore(p *placement, r *reservation) bool {
+	if r.host.isTooSmallFor(r.reviewed, p.payload()) { // it would only be given back, again and again
+		return false
+	}
 	headStart := time.Duration(p.spec.Priority-r.task.spec.Priority) * PriorityWorth
 	if r.reviewed.Sub(r.task.since) < headStart {
 		return true
