@@ -45,6 +45,8 @@ type judge struct {
 	emptyFor map[vacancy]time.Duration
 	// wentFirst has the tasks that were placed after so long a wait that they may have gone first.
 	wentFirst map[*siteTask]bool
+	// lastPlaced has the task of each job that last came to a machine.
+	lastPlaced map[*jobState]*siteTask
 	// largest is the most bytes of a line that has started, for each job and machine.
 	largest map[vacancy]uint64
 	// movableFor is for how long an idle machine could have taken a task whose files are overdue.
@@ -57,6 +59,7 @@ func newJudge(w *siteWorld) *judge {
 		waits:      map[*jobState]*wait{},
 		emptyFor:   map[vacancy]time.Duration{},
 		wentFirst:  map[*siteTask]bool{},
+		lastPlaced: map[*jobState]*siteTask{},
 		largest:    map[vacancy]uint64{},
 		movableFor: map[*siteTask]time.Duration{},
 	}
@@ -214,17 +217,21 @@ func (j *judge) conclude(s *Site) {
 }
 
 // marginOver returns how much longer than a plain queue a list may take, apart from its longest line. The plain queue
-// knows the room on each disk, which hb learns by trying. If a disk is small, large lines may have to cross a slow link.
+// knows the room on each disk, which hb learns by trying. Nobody knows the links, so the largest line may get the slowest.
 func (j *judge) marginOver(plain time.Duration) time.Duration {
 	hasSmallDisk := slices.ContainsFunc(j.machines, func(m *machineState) bool { return m.disk < largeDisk })
-	if !hasSmallDisk {
-		return plain / 10
-	}
 	var slowest time.Duration
 	for _, m := range j.machines {
 		for _, t := range j.tasks {
-			slowest = max(slowest, j.fetchTime(t, m))
+			transfer := scaled(time.Second, float64(t.bytes)/j.links[m.link].rate)
+			if hasSmallDisk {
+				transfer = j.fetchTime(t, m)
+			}
+			slowest = max(slowest, transfer)
 		}
 	}
-	return plain/4 + slowest
+	if hasSmallDisk {
+		return plain/4 + slowest
+	}
+	return plain/10 + slowest
 }

@@ -43,6 +43,9 @@ func (j *judge) noteBlockers(waiting []*siteTask) {
 	for _, t := range waiting {
 		if j.waits[t.job] == nil {
 			j.waits[t.job] = &wait{since: j.elapsed(), turn: j.elapsed(), likeStart: j.elapsed()}
+			if own := j.lastPlaced[t.job]; own != nil && own.machine != nil { // its list may wait for the room of that line
+				j.noteLength(own, j.waits[t.job])
+			}
 		}
 		j.waits[t.job].task = t
 	}
@@ -114,6 +117,7 @@ func (j *judge) judgeOvertaking(t *siteTask) {
 	hadWaited := own != nil && j.elapsed()-own.likeStart >= patience-time.Second // a wait is noticed up to a second late
 	j.wentFirst[t] = hadWaited
 	delete(j.waits, t.job)
+	j.lastPlaced[t.job] = t
 	for _, job := range j.jobs {
 		w := j.waits[job]
 		if w != nil && job.name == t.job.name && job.need == t.job.need && t.job.at <= job.at {
@@ -127,6 +131,9 @@ func (j *judge) judgeOvertaking(t *siteTask) {
 			w.turn = j.elapsed()
 			w.excused = j.elapsed()
 			w.overtakes = 0
+			if t.job.at > job.at {
+				j.noteLength(t, w)
+			}
 		case hadWaited && t.job.user == job.user && own.since <= w.turn: // a user's overdue tasks take turns
 			w.excused = j.elapsed()
 			j.noteLength(t, w)
