@@ -29,10 +29,10 @@ type listTraffic struct {
 	longest float64              // the seconds of the longest command that has succeeded
 }
 
-// A move says how often a line was asked back, and for which host last.
+// A move says from which hosts a line was asked back, and for which host last.
 type move struct {
-	count int
-	to    *host
+	from []core.NodeID
+	to   *host
 }
 
 // A fetchStats says how long files have taken to reach one host.
@@ -76,7 +76,7 @@ func (m *Machine) isSlowFor(list core.TaskID, h *host) bool {
 // hasMoved reports whether a line was asked back from a host with a slow link.
 func (m *Machine) hasMoved(p *placement) bool {
 	t := m.traffic[p.parent]
-	return t != nil && t.moves[p.id].count > 0
+	return t != nil && len(t.moves[p.id].from) > 0
 }
 
 // preferFast keeps, of some hosts, the one to which a line is moving, or else those that are not slow for its list.
@@ -132,7 +132,8 @@ func (m *Machine) moveLine(now core.Instant, from *host, g *grant, idle []*host)
 	if len(idle) == 0 || !open || g.cancelled || isPinned {
 		return nil
 	}
-	if !g.moved && traffic.moves[g.task].count >= maxMoves {
+	left := traffic.moves[g.task].from
+	if !g.moved && len(left) >= maxMoves {
 		return nil
 	}
 	waited := now.Sub(m.countFrom(g.given)) - moveMargin - m.opt.Overload.Slack()
@@ -141,7 +142,7 @@ func (m *Machine) moveLine(now core.Instant, from *host, g *grant, idle []*host)
 		return nil
 	}
 	w := m.waitingOf(now, t)
-	w.tried = slices.DeleteFunc(w.tried, func(id core.NodeID) bool { return id == from.id })
+	w.tried = slices.DeleteFunc(w.tried, func(id core.NodeID) bool { return id == from.id || slices.Contains(left, id) })
 	p := m.placementIn(now, laneKey{}, w)
 	var best *host
 	least := waited.Seconds()
@@ -159,7 +160,7 @@ func (m *Machine) moveLine(now core.Instant, from *host, g *grant, idle []*host)
 	}
 	if !g.moved {
 		g.moved = true
-		traffic.moves[g.task] = move{count: traffic.moves[g.task].count + 1, to: best}
+		traffic.moves[g.task] = move{from: append(left, from.id), to: best}
 		stats := traffic.hosts[from]
 		stats.isSlow = true
 		traffic.hosts[from] = stats
