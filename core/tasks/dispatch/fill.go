@@ -38,8 +38,9 @@ func (m *Machine) fill(now core.Instant) {
 	var rest []deferred
 	for l := jobs.next(now); l != nil && !m.windowFull(); l = jobs.next(now) {
 		open := &l.job.open
+		isStale := l.place.id != l.tasks.first().id // a task has come from another lane, and is now the first
 		// A task that was assigned just now may have taken its key.
-		goesOn := m.blocked(l.place.spec, l.place.parent) || m.serve(now, l, &rest)
+		goesOn := isStale || m.blocked(l.place.spec, l.place.parent) || m.serve(now, l, &rest)
 		if !goesOn && len(jobs) > 1 && !slices.ContainsFunc(m.free, (*host).ready) && !m.shortWaits() {
 			break // to ask each of many jobs in its turn would cost their number squared
 		}
