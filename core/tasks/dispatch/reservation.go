@@ -37,7 +37,7 @@ type reservation struct {
 	cutoff core.Instant
 	// expires is core.Never while the task waits for blockers.
 	expires core.Instant
-	// secondAt is when the blockers have outlasted what was expected, so that the job may reserve a second host.
+	// secondAt is when the runs in the way have outlasted what was expected, so that the job may reserve a second host.
 	secondAt core.Instant
 	// keysSince is since when the task's keys are reserved, too, because it has room; 0 if they are not.
 	keysSince core.Instant

@@ -50,11 +50,11 @@ func (m *Machine) noteFreed(h *host) {
 }
 
 // reserveIn makes a reservation in a pool for each job's oldest task that deserves one, and could use one of the
-// given hosts. A task waits while an older one of its job has a reservation, unless that has long waited for blockers.
+// given hosts. A task waits while an older one of its job has a reservation, unless that has taken too long.
 func (m *Machine) reserveIn(now core.Instant, pool *pool, hosts []*host) {
 	served := map[*jobShare]int64{} // when the oldest task with such a reservation came
 	for _, r := range pool.reservations {
-		if l := m.queue.lanes[r.lane]; l != nil && (!r.isBlocked() || now < r.secondAt) {
+		if l := m.queue.lanes[r.lane]; l != nil && !r.allowsSecond(now) {
 			served[l.job] = min(cmp.Or(served[l.job], math.MaxInt64), r.task.came)
 		}
 	}
@@ -80,6 +80,13 @@ func (m *Machine) reserveIn(now core.Instant, pool *pool, hosts []*host) {
 	for _, l := range oldest {
 		m.reserve(now, pool, l)
 	}
+}
+
+// allowsSecond reports whether a reservation has taken so long that its job may make another. Of a job's two
+// reservations, only one that waits for blockers does, so a job keeps at most two hosts.
+func (r *reservation) allowsSecond(now core.Instant) bool {
+	isSibling := func(other *reservation) bool { return other != r && other.lane.job == r.lane.job }
+	return now >= r.secondAt && (r.isBlocked() || !slices.ContainsFunc(r.host.pool.reservations, isSibling))
 }
 
 // deservesRoom reports whether one of the hosts is to be reserved for the first task of a lane. A task that
