@@ -114,7 +114,7 @@ func (m *Machine) promoteOverdue(now core.Instant) {
 		}
 		h, _ := m.pick(now, l.place)
 		if h == nil {
-			m.noteRoomierWait(now, l)
+			m.noteRoomierWait(now, l, l.place)
 			continue
 		}
 		if h.hasRefused(l.place.payload()) { // a try there must not use up its turn

@@ -99,7 +99,7 @@ func (m *Machine) assignReserve(now core.Instant, l *lane) bool {
 	hosts = prefer(hosts, func(h *host) bool { return now >= h.steady })
 	h := m.draw(prefer(hosts, func(h *host) bool { return !slices.Contains(p.tried, h.id) }))
 	if h == nil {
-		m.noteRoomierWait(now, l)
+		m.noteRoomierWait(now, l, l.place)
 		if len(p.failing) > 0 || p.steadyAt != 0 {
 			m.again = min(m.again, now.Add(lookAgain))
 		}

@@ -63,7 +63,7 @@ func (m *Machine) serve(now core.Instant, l *lane, rest *[]deferred) bool {
 	p := l.place
 	h, r := m.pick(now, p)
 	if h == nil {
-		m.noteRoomierWait(now, l)
+		m.noteRoomierWait(now, l, p)
 	}
 	if h == nil && r.host == nil && !m.avoids(p) {
 		return false

@@ -112,6 +112,7 @@ func (m *Machine) deservesRoom(now core.Instant, l *lane, hosts []*host) bool {
 	}
 	p := m.placementIn(now, l.key, first)
 	if !slices.ContainsFunc(hosts, func(h *host) bool { return m.mayReserve(now, l, p, h) }) {
+		m.noteRoomierWait(now, l, p) // it can reserve a host that is short of memory only after that wait
 		return false
 	}
 	if needsKeys {

@@ -109,14 +109,14 @@ func (m *Machine) awaitsRoomier(p *placement) bool {
 
 // noteRoomierWait starts the wait of a lane whose first task has found no host, if it awaits a roomier one.
 // An overdue task does so even if small tasks never leave it room on the host that is short.
-func (m *Machine) noteRoomierWait(now core.Instant, l *lane) {
-	if l.place.memoryAt == 0 || !m.overdue(now, l) && !m.awaitsRoomier(l.place) {
+func (m *Machine) noteRoomierWait(now core.Instant, l *lane, p *placement) {
+	if p.memoryAt == 0 || !m.overdue(now, l) && !m.awaitsRoomier(p) {
 		return
 	}
 	if l.shortSince == 0 {
 		l.shortSince = now
 	}
-	m.again = min(m.again, m.roomierDeadline(now, l.place))
+	m.again = min(m.again, m.roomierDeadline(now, p))
 	for _, h := range m.hosts {
 		if h.isUnmeasured(now) {
 			m.again = min(m.again, h.arrived.Add(reportWait))
