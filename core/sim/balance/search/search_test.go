@@ -35,11 +35,29 @@ func TestPlacementKeepsItsRulesAtGeneratedSites(t *testing.T) {
 	}
 }
 
-// At these sites, a reservation that older tasks of its own job pass is on the member that another job needs.
-func TestAReservationThatItsOwnJobPassesStarvesNoOtherJob(t *testing.T) {
-	for _, seed := range []uint64{41210, 41350} {
-		for _, f := range balance.NewSite(seed).Run(nil).Findings {
-			t.Errorf("seed %d: %s: %s", seed, f.Rule, f.Detail)
-		}
+func TestSitesThatHaveShownAFault(t *testing.T) {
+	tests := []struct {
+		name  string
+		seeds []uint64
+	}{
+		{"a reservation that its own job passes starves no other job", []uint64{41210, 41350}},
+		{"small tasks have turns behind one that cannot fit", []uint64{100554}},
+		{"small lines move from a slow link", []uint64{202336, 204412, 205801}},
+		{"a second member is reserved", []uint64{203784, 233107, 233759}},
+		{"files that fit nowhere keep no slot from others", []uint64{213244, 226160, 227156}},
+		{"a line tries each empty disk", []uint64{220506, 222006, 228578, 229104, 229970}},
+		{"a moved line does not wait for the member that it has left", []uint64{227394}},
+		{"a task is not placed by the needs of another", []uint64{236764}},
+		{"a line moves back from a slower link", []uint64{238236}},
+		{"the wait for a roomier member begins beside a list with a key", []uint64{239367}},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			for _, seed := range test.seeds {
+				for _, f := range balance.NewSite(seed).Run(nil).Findings {
+					t.Errorf("seed %d: %s: %s", seed, f.Rule, f.Detail)
+				}
+			}
+		})
 	}
 }
