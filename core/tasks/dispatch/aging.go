@@ -22,7 +22,8 @@ const (
 // An age says how long the first task of a lane has been passed over.
 type age struct {
 	overtaken int          // by tasks that took a key or a member that it could have used
-	since     core.Instant // when the lane last had a turn, or had to let an older one go first
+	turn      core.Instant // when the lane last had a turn
+	since     core.Instant // turn, or when it last had to let an older lane go first
 	lapses    int          // how often keys were reserved for it in vain
 	expiries  int          // how often a reservation of room for it has expired
 	cutoff    core.Instant // when the last one did

@@ -127,7 +127,7 @@ func (m *Machine) open(now core.Instant, l *lane) bool {
 // assign proposes that a host gets the task that was the first of a lane.
 func (m *Machine) assign(now core.Instant, p *placement, w waiting, h *host) {
 	m.propose(now, p, w, h)
-	m.queue.lanes[p.lane].age = age{since: now}
+	m.queue.lanes[p.lane].age = age{turn: now, since: now}
 }
 
 // propose proposes that a host gets a task that was taken out of its lane.

@@ -85,7 +85,7 @@ func (m *Machine) goesBefore(p *placement, r *reservation) bool {
 	if own == nil || other == nil || other.tasks.len() == 0 {
 		return false
 	}
-	return max(p.since, own.age.since) < max(other.waitsSince(), r.passed)
+	return max(p.since, own.age.turn) < max(other.waitsSince(), r.passed)
 }
 
 // notePassing records that a task of a job starts on a host. While older tasks of a job pass its reservation, that
@@ -349,7 +349,7 @@ func (m *Machine) reserveKeys(now core.Instant, r *reservation, l *lane) bool {
 		m.again = core.Earlier(m.again, end)
 		return true
 	}
-	l.age = age{since: now, lapses: min(l.age.lapses+1, 2*maxBackoff)}
+	l.age = age{turn: now, since: now, lapses: min(l.age.lapses+1, 2*maxBackoff)}
 	return false
 }
 
