@@ -223,7 +223,7 @@ func (m *Machine) review(now core.Instant, r *reservation) bool {
 	switch {
 	case h.isOpen(r.need, r.cutoff):
 		if r.isBlocked() {
-			r.expires = now.Add(m.holdTime(now, l, h, r.cutoff))
+			r.expires = now.Add(m.holdTime(now, h, r.cutoff, l.age.expiries))
 		}
 		m.again = min(m.again, r.expires)
 	case h.isBlockedByOffer(r.need, r.cutoff) && h.pool.blockedBesides(r) == nil:
@@ -275,15 +275,16 @@ func (g *grant) slots() int {
 	return g.width
 }
 
-// holdTime returns how long a lane's reservation waits for those runs of a host that were granted after a time.
-func (m *Machine) holdTime(now core.Instant, l *lane, h *host, after core.Instant) time.Duration {
+// holdTime returns how long a reservation waits for those runs of a host that were granted after a time,
+// when so many earlier ones of its lane have expired.
+func (m *Machine) holdTime(now core.Instant, h *host, after core.Instant, expiries int) time.Duration {
 	longest := 0.0
 	for _, g := range h.runs {
 		if left, known := m.knownLeft(now, h, g); known && g.given > after {
 			longest = math.Max(longest, left)
 		}
 	}
-	return firstHold<<(2*l.age.expiries) + 2*inTime(longest)
+	return firstHold<<(2*expiries) + 2*inTime(longest)
 }
 
 // isOpen reports whether a task would have room on the host if only its blockers ran there.

@@ -174,7 +174,7 @@ func (m *Machine) reserve(now core.Instant, pool *pool, l *lane) {
 		made:     now,
 		cutoff:   l.cutoff(),
 		expires:  core.Never,
-		secondAt: now.Add(min(m.holdTime(now, l, best, 0), 2*inTime(soonest)+secondMargin)),
+		secondAt: now.Add(min(m.holdTime(now, best, 0, 0), 2*inTime(soonest)+secondMargin)),
 	}
 	if m.review(now, r) {
 		best.reservations = append(best.reservations, r)

@@ -44,7 +44,7 @@ func TestSitesThatHaveShownAFault(t *testing.T) {
 		{"a task that has let another go first still passes a later reservation", []uint64{250601}},
 		{"small tasks have turns behind one that cannot fit", []uint64{100554}},
 		{"small lines move from a slow link", []uint64{202336, 204412, 205801}},
-		{"a second member is reserved", []uint64{203784, 233107, 233759}},
+		{"a second member is reserved", []uint64{203784, 233107, 233759, 255678}},
 		{"files that fit nowhere keep no slot from others", []uint64{213244, 226160, 227156}},
 		{"a line tries each empty disk", []uint64{220506, 222006, 228578, 229104, 229970}},
 		{"a moved line does not wait for the member that it has left", []uint64{227394}},
