@@ -222,8 +222,21 @@ func (c *Client) doOnce(ctx context.Context, method, path string, body []byte) (
 	return nil, core.Faultf(core.CodeInternal, "the node answered HTTP %s", resp.Status)
 }
 
+// closedIdle is the text of an error that net/http does not export. The node has closed a connection before
+// the request was written to it. net/http then repeats a GET, but no POST.
+const closedIdle = "http: server closed idle connection"
+
 // exchange sends a request for a path, in which everything that needs it is escaped.
 func (c *Client) exchange(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
+	resp, err := c.roundTrip(ctx, method, path, body)
+	if err != nil && err.Error() == closedIdle {
+		c.transport.CloseIdleConnections()
+		return c.roundTrip(ctx, method, path, body)
+	}
+	return resp, err
+}
+
+func (c *Client) roundTrip(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, method, "http://hb"+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
