@@ -158,7 +158,11 @@ func (m *Machine) proposeOutOfTurn(now core.Instant, p *placement, i int, h *hos
 	if h == nil {
 		return false
 	}
-	m.propose(now, p, m.queue.lanes[p.lane].tasks.remove(i), h)
+	l := m.queue.lanes[p.lane]
+	m.propose(now, p, l.tasks.remove(i), h)
+	if p.n > 0 { // or all lines of the list would pass later reservations
+		l.age.turn = now
+	}
 	return true
 }
 
