@@ -63,6 +63,9 @@ func (m *Machine) reserveIn(now core.Instant, pool *pool, hosts []*host) {
 		if l.age.overtaken == 0 || l.tasks.len() == 0 {
 			continue
 		}
+		if first := l.tasks.first(); l.shortSince == 0 && lacksOnlyFreeMemory(first.spec, hosts) {
+			m.noteRoomierWait(now, l, m.placementIn(now, l.key, first)) // only after that can it reserve a host that is short
+		}
 		if came, isServed := served[l.job]; isServed && came <= l.tasks.items[0].came {
 			continue
 		}
@@ -112,7 +115,6 @@ func (m *Machine) deservesRoom(now core.Instant, l *lane, hosts []*host) bool {
 	}
 	p := m.placementIn(now, l.key, first)
 	if !slices.ContainsFunc(hosts, func(h *host) bool { return m.mayReserve(now, l, p, h) }) {
-		m.noteRoomierWait(now, l, p) // it can reserve a host that is short of memory only after that wait
 		return false
 	}
 	if needsKeys {

@@ -107,10 +107,14 @@ func (m *Machine) awaitsRoomier(p *placement) bool {
 	})
 }
 
-// noteRoomierWait starts the wait of a lane whose first task has found no host, if it awaits a roomier one.
-// An overdue task does so even if small tasks never leave it room on the host that is short.
+// noteRoomierWait starts the wait of a lane whose first task has found no host, if it awaits a roomier one. A task that
+// is overdue, or was overtaken while it lacks only free memory, does so even if small tasks never leave the short host.
 func (m *Machine) noteRoomierWait(now core.Instant, l *lane, p *placement) {
-	if p.memoryAt == 0 || !m.overdue(now, l) && !m.awaitsRoomier(p) {
+	if p.memoryAt == 0 {
+		return
+	}
+	isPassedOver := m.overdue(now, l) || l.age.overtaken > 0 && lacksOnlyFreeMemory(p.spec, m.hosts)
+	if !isPassedOver && !m.awaitsRoomier(p) {
 		return
 	}
 	if l.shortSince == 0 {

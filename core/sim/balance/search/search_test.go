@@ -42,6 +42,7 @@ func TestSitesThatHaveShownAFault(t *testing.T) {
 	}{
 		{"a reservation that its own job passes starves no other job", []uint64{41210, 41350}},
 		{"a task that has let another go first still passes a later reservation", []uint64{250601}},
+		{"the small lines of a list pass a later reservation only once", []uint64{271338}},
 		{"small tasks have turns behind one that cannot fit", []uint64{100554}},
 		{"small lines move from a slow link", []uint64{202336, 204412, 205801}},
 		{"a second member is reserved", []uint64{203784, 233107, 233759, 255678}},
@@ -50,7 +51,7 @@ func TestSitesThatHaveShownAFault(t *testing.T) {
 		{"a moved line does not wait for the member that it has left", []uint64{227394}},
 		{"a task is not placed by the needs of another", []uint64{236764}},
 		{"a line moves back from a slower link", []uint64{238236}},
-		{"the wait for a roomier member begins beside a list with a key", []uint64{239367}},
+		{"the wait for a roomier member begins beside a list with a key", []uint64{239367, 276027}},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
