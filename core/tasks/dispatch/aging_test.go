@@ -179,7 +179,7 @@ func TestAKeyThatIsNeverFreedLetsTheReservationOfAnotherLapse(t *testing.T) {
 	reserved := time.Duration(0)
 	for range time.Hour / (5 * time.Second) {
 		tr.step()
-		if d.reservationIn("").keysSince != 0 {
+		if d.reservationIn("").keysUntil != 0 {
 			reserved += 5 * time.Second
 		}
 	}

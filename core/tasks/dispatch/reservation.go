@@ -39,8 +39,8 @@ type reservation struct {
 	expires core.Instant
 	// secondAt is when the runs in the way have outlasted what was expected, so that the job may reserve a second host.
 	secondAt core.Instant
-	// keysSince is since when the task's keys are reserved, too, because it has room; 0 if they are not.
-	keysSince core.Instant
+	// keysUntil is until when the task's keys are reserved, too, because it has room; 0 if they are not.
+	keysUntil core.Instant
 	// passed is when an older task of the same job last started on the host.
 	passed core.Instant
 
@@ -342,12 +342,12 @@ func (p *pool) blockedBesides(r *reservation) *reservation {
 // end, so it reports false after a while, which is twice as long each time.
 func (m *Machine) reserveKeys(now core.Instant, r *reservation, l *lane) bool {
 	if !m.fits(&placement{waiting: r.task, lane: r.lane}, r.host) {
-		r.keysSince = 0
+		r.keysUntil = 0
 		return true
 	}
-	r.keysSince = cmp.Or(r.keysSince, now)
-	if end := max(r.keysSince.Add(patience<<l.age.lapses), m.keyDue(r.task.spec)); now < end {
-		m.again = core.Earlier(m.again, end)
+	r.keysUntil = max(cmp.Or(r.keysUntil, now.Add(patience<<l.age.lapses)), m.keyDue(r.task.spec))
+	if now < r.keysUntil {
+		m.again = core.Earlier(m.again, r.keysUntil)
 		return true
 	}
 	l.age = age{turn: now, since: now, lapses: min(l.age.lapses+1, 2*maxBackoff)}
@@ -374,7 +374,7 @@ func (m *Machine) keyReservation(spec *wire.Spec) (other *reservation) {
 	for _, p := range m.pools {
 		for _, r := range p.reservations {
 			switch {
-			case r.keysSince == 0:
+			case r.keysUntil == 0:
 			case r.task.spec == spec:
 				return nil
 			case shareKey(spec, r.task.spec):
