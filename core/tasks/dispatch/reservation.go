@@ -350,7 +350,8 @@ func (m *Machine) reserveKeys(now core.Instant, r *reservation, l *lane) bool {
 		m.again = core.Earlier(m.again, r.keysUntil)
 		return true
 	}
-	l.age = age{turn: now, since: now, lapses: min(l.age.lapses+1, 2*maxBackoff)}
+	// It may try again once another task has overtaken it, which shows that the holder did end.
+	l.age = age{overtaken: 2*maxOvertaken - 1, turn: now, since: now, lapses: min(l.age.lapses+1, 2*maxBackoff)}
 	return false
 }
 

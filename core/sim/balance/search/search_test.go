@@ -44,6 +44,7 @@ func TestSitesThatHaveShownAFault(t *testing.T) {
 		{"a task that has let another go first still passes a later reservation", []uint64{250601}},
 		{"the small lines of a list pass a later reservation only once", []uint64{271338}},
 		{"a key stays reserved when its holder ends", []uint64{300133}},
+		{"a key is reserved again if its holder was only slow", []uint64{306925}},
 		{"small tasks have turns behind one that cannot fit", []uint64{100554}},
 		{"small lines move from a slow link", []uint64{202336, 204412, 205801}},
 		{"a second member is reserved", []uint64{203784, 233107, 233759, 255678}},
