@@ -39,8 +39,8 @@ func (m *Machine) fill(now core.Instant) {
 	for l := jobs.next(now); l != nil && !m.windowFull(); l = jobs.next(now) {
 		open := &l.job.open
 		isStale := l.place.id != l.tasks.first().id // a task has come from another lane, and is now the first
-		// A task that was assigned just now may have taken its key.
-		goesOn := isStale || m.blocked(l.place.spec, l.place.parent) || m.serve(now, l, &rest)
+		// A task that was assigned just now may have taken its key or its room.
+		goesOn := isStale || m.blocked(l.place.spec, l.place.parent) || m.mayFindRoom(l) && m.serve(now, l, &rest)
 		if !goesOn && len(jobs) > 1 && !slices.ContainsFunc(m.free, (*host).ready) && !m.shortWaits() {
 			break // to ask each of many jobs in its turn would cost their number squared
 		}
@@ -55,6 +55,12 @@ func (m *Machine) fill(now core.Instant) {
 	m.fillWithSmallest(now)
 	m.free = nil
 	m.forgetEstimates()
+}
+
+// mayFindRoom reports whether a host with a free slot has room for the first task of an open lane. It
+// costs less than a choice among all hosts.
+func (m *Machine) mayFindRoom(l *lane) bool {
+	return l.key.needs == "" || slices.ContainsFunc(m.free, func(h *host) bool { return m.fits(l.place, h) })
 }
 
 // serve assigns the first task of a lane, or takes it out of the way of the next. It reports
@@ -144,7 +150,7 @@ func (m *Machine) propose(now core.Instant, p *placement, w waiting, h *host) {
 // that their schedule holds back. It reports whether a waiting task is now first, which may take several slices.
 func (m *Machine) live(l *lane) bool {
 	for l.tasks.len() > 0 {
-		first := l.tasks.first().ticket()
+		first := l.tasks.items[0].ticket()
 		t := ledger.OpenTask(m.opt.Ledger(), first.id)
 		queued := t.GetStatus() == ledger.Queued && t.Order == first.order
 		if queued && m.plans[first.id] == nil {

@@ -29,12 +29,18 @@ type placement struct {
 }
 
 func (m *Machine) placementOf(now core.Instant, w waiting) *placement {
-	w.deferred = min(w.deferred, now)
-	p := &placement{waiting: w, on: w.spec.On, idle: w.spec.Prefer == ledger.PreferIdle, length: m.model.Length(w.key)}
+	p := new(placement)
+	m.setPlacement(now, p, &w)
+	return p
+}
+
+// setPlacement makes p the placement of a task.
+func (m *Machine) setPlacement(now core.Instant, p *placement, w *waiting) {
+	*p = placement{waiting: *w, on: w.spec.On, idle: w.spec.Prefer == ledger.PreferIdle, length: m.model.Length(w.key)}
+	p.deferred = min(p.deferred, now)
 	if g := m.firstRuns[w.key]; g != nil && p.length.Seconds == 0 {
 		p.length = estimate.Unfinished(now.Sub(g.since), m.byID[g.node].speed)
 	}
-	return p
 }
 
 // placementIn returns the placement of a task in a lane, with the hosts that it is kept from now.

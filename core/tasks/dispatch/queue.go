@@ -179,7 +179,7 @@ type ticket struct {
 	order uint64
 }
 
-func (w waiting) ticket() ticket { return ticket{w.id, w.order} }
+func (w *waiting) ticket() ticket { return ticket{w.id, w.order} }
 
 func newQueue() queue {
 	sooner := func(a, b waiting) bool {
@@ -192,8 +192,8 @@ func newQueue() queue {
 
 // look weighs the first task of a lane as things are now.
 func (l *lane) look(now core.Instant, m *Machine) {
-	w := l.tasks.first()
-	*l.place = *m.placementOf(now, w)
+	w := &l.tasks.items[0]
+	m.setPlacement(now, l.place, w)
 	l.place.lane, l.rank = l.key, w.rank
 	switch {
 	case w.spec.Weight > 0:

@@ -149,6 +149,7 @@ func (r *reservation) holdsSlots() bool {
 // should be room.
 func (m *Machine) takenWhenDue(r *reservation) (slots int, taken []*wire.Amount) {
 	h := r.host
+	taken = make([]*wire.Amount, 0, 2*(len(h.runs)+len(h.plans)))
 	for _, g := range h.runs {
 		if left, known := m.knownLeft(r.reviewed, h, g); !known || left > r.left {
 			slots += g.slots()

@@ -63,8 +63,8 @@ func (m *Machine) reserveIn(now core.Instant, pool *pool, hosts []*host) {
 		if l.age.overtaken == 0 || l.tasks.len() == 0 {
 			continue
 		}
-		if first := l.tasks.first(); l.shortSince == 0 && lacksOnlyFreeMemory(first.spec, hosts) {
-			m.noteRoomierWait(now, l, m.placementIn(now, l.key, first)) // only after that can it reserve a host that is short
+		if first := &l.tasks.items[0]; l.shortSince == 0 && lacksOnlyFreeMemory(first.spec, hosts) {
+			m.noteRoomierWait(now, l, m.placementIn(now, l.key, *first)) // only after that can it reserve a host that is short
 		}
 		if came, isServed := served[l.job]; isServed && came <= l.tasks.items[0].came {
 			continue
