@@ -36,6 +36,9 @@ func TestPlacementKeepsItsRulesAtGeneratedSites(t *testing.T) {
 }
 
 func TestSitesThatHaveShownAFault(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED by -short: the sites that have shown a fault are NOT tested in this run")
+	}
 	tests := []struct {
 		name  string
 		seeds []uint64
