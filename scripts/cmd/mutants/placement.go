@@ -29,7 +29,7 @@ var placementBugs = []bug{
 		"core/tasks/dispatch/reservation.go",
 		"return h.hasRoom(memory, nil)",
 		"return len(memory) > 0",
-	}}}, placementSearch},
+	}}}, "core/tasks/dispatch.TestAWideTaskThatWaitsForMemoryHoldsNoSlot"}, // the search needs about 900 sites for it
 	{mutant{"placement: a small disk gets only the largest lines", []change{{
 		"core/tasks/dispatch/smallest.go",
 		"if now >= m.fullUntil || l.tasks.len() == 0 {",
