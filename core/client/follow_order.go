@@ -91,8 +91,8 @@ func stepBefore(ctx context.Context, task *TaskHandle, n uint32) uint32 {
 	return steps[i-1].N
 }
 
-// indexesByStart returns the indexes of elements in the order of byStart. Only some elements are read at once, so
-// none may get its reader before the element for which it waits.
+// indexesByStart returns the indexes of elements, sorted with byStart. Readers must be started in this order:
+// their number is limited, and each waits for the element that started before its own.
 func indexesByStart(elements []api.Element) []int {
 	indexes := make([]int, len(elements))
 	for i := range indexes {

@@ -55,7 +55,7 @@ type shortage struct {
 	smallest    float64 // of the refused sizes
 	alone       float64 // the smallest size that it has refused while it ran no other task with files
 	since, last core.Instant
-	// misfits has the tasks of the size alone that it has refused like that. Their real sizes differ by up to a quarter.
+	// misfits holds the tasks of size s.alone that the host has refused while it ran no other task with files.
 	misfits map[core.TaskID]bool
 	// Until the end of the pause, the host gets only payloads that stay below limit together. Then it gets one more at a time.
 	limit float64
@@ -219,9 +219,9 @@ func (m *Machine) fitsNowhere(now core.Instant, p *placement) bool {
 	return p.disksAt != 0 && !m.mayHaveRoom(now, p.spec, p.payload())
 }
 
-// hasRoomElsewhere reports whether another host than that of a grant may have room for its files. Lines
-// of one size differ by up to a quarter, so a host that has refused only lines of that size must try this one, too,
-// while it runs no other task with files.
+// hasRoomElsewhere reports whether another host than that of a grant may have room for its files. The leader
+// knows a line's size only to within a quarter. So a host that has refused other lines of the same
+// nominal size counts as having room until it has refused this line while running no other task with files.
 func (m *Machine) hasRoomElsewhere(now core.Instant, g *grant, t *wire.Task) bool {
 	if g.payload.size == 0 {
 		return false

@@ -34,7 +34,7 @@ func (m *Machine) placementOf(now core.Instant, w waiting) *placement {
 	return p
 }
 
-// setPlacement makes p the placement of a task.
+// setPlacement is like placementOf, but overwrites p instead of allocating.
 func (m *Machine) setPlacement(now core.Instant, p *placement, w *waiting) {
 	*p = placement{waiting: *w, on: w.spec.On, idle: w.spec.Prefer == ledger.PreferIdle, length: m.model.Length(w.key)}
 	p.deferred = min(p.deferred, now)

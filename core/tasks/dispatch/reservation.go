@@ -277,7 +277,7 @@ func (g *grant) slots() int {
 }
 
 // holdTime returns how long a reservation waits for those runs of a host that were granted after a time,
-// when so many earlier ones of its lane have expired.
+// given the number of its lane's earlier reservations that have expired.
 func (m *Machine) holdTime(now core.Instant, h *host, after core.Instant, expiries int) time.Duration {
 	longest := 0.0
 	for _, g := range h.runs {

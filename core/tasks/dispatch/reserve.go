@@ -64,7 +64,7 @@ func (m *Machine) reserveIn(now core.Instant, pool *pool, hosts []*host) {
 			continue
 		}
 		if first := &l.tasks.items[0]; l.shortSince == 0 && lacksOnlyFreeMemory(first.spec, hosts) {
-			m.noteRoomierWait(now, l, m.placementIn(now, l.key, *first)) // only after that can it reserve a host that is short
+			m.noteRoomierWait(now, l, m.placementIn(now, l.key, *first)) // it can reserve a host with too little memory only after this wait
 		}
 		if came, isServed := served[l.job]; isServed && came <= l.tasks.items[0].came {
 			continue
@@ -85,8 +85,8 @@ func (m *Machine) reserveIn(now core.Instant, pool *pool, hosts []*host) {
 	}
 }
 
-// allowsSecond reports whether a reservation has taken so long that its job may make another. Of a job's two
-// reservations, only one that waits for blockers does, so a job keeps at most two hosts.
+// allowsSecond reports whether r has lasted so long that its job may reserve another host. To limit a job
+// to two hosts, it reports false if the job has another reservation and r does not wait for blockers.
 func (r *reservation) allowsSecond(now core.Instant) bool {
 	isSibling := func(other *reservation) bool { return other != r && other.lane.job == r.lane.job }
 	return now >= r.secondAt && (r.isBlocked() || !slices.ContainsFunc(r.host.pool.reservations, isSibling))

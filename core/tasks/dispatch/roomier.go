@@ -107,8 +107,9 @@ func (m *Machine) awaitsRoomier(p *placement) bool {
 	})
 }
 
-// noteRoomierWait starts the wait of a lane whose first task has found no host, if it awaits a roomier one. A task that
-// is overdue, or was overtaken while it lacks only free memory, does so even if small tasks never leave the short host.
+// noteRoomierWait starts the timer after which l's first task, described by p, accepts a host with too little memory.
+// The timer starts when such a host could run the task. Small tasks may keep that host busy for ever, so
+// it also starts when the task is overdue, or has been overtaken while it lacks only free memory.
 func (m *Machine) noteRoomierWait(now core.Instant, l *lane, p *placement) {
 	if p.memoryAt == 0 {
 		return

@@ -153,14 +153,15 @@ func (m *Machine) placeSmallest(now core.Instant, l *lane, size func(*waiting) f
 	return p, i
 }
 
-// proposeOutOfTurn gives a host the task at an index of its lane, which keeps its age. It reports false if the host is nil.
+// proposeOutOfTurn assigns the task at index i of p's lane to h. The lane's first task keeps its waiting time.
+// It does nothing and reports false if h is nil.
 func (m *Machine) proposeOutOfTurn(now core.Instant, p *placement, i int, h *host) bool {
 	if h == nil {
 		return false
 	}
 	l := m.queue.lanes[p.lane]
 	m.propose(now, p, l.tasks.remove(i), h)
-	if p.n > 0 { // or all lines of the list would pass later reservations
+	if p.n > 0 { // otherwise every line of the list would count as older than a later reservation
 		l.age.turn = now
 	}
 	return true
