@@ -51,10 +51,13 @@ func Size(items []Item) (int64, error) {
 // BufferSize is a good size for a buffer behind Pack, which writes three times for a small file.
 const BufferSize = 64 << 10
 
+// copyBuffer is the size of the buffer into which files are read.
+const copyBuffer = 128 << 10
+
 // Pack writes items as a bundle. A file that changes while it is read is a fault: what
 // has been written by then is no whole bundle, and Unpack refuses it.
 func Pack(w io.Writer, items []Item) error {
-	p := packer{w: w, buffer: make([]byte, 128<<10)}
+	p := packer{w: w, buffer: make([]byte, copyBuffer)}
 	return p.all(items)
 }
 
@@ -68,14 +71,31 @@ type packer struct {
 
 	warning string // see checkSlash
 
+	// These fields serve a Layout.
+	limited  bool       // the items were measured before
+	limit    int64      // if limited, no entry may end behind this position
+	entryEnd int64      // the position at which the last entry ends, once it is whole
+	current  string     // the path of the file that is packed now
+	records  bool       // files is filled in
+	files    []fileSize // the entries so far
+
 	Item // that is packed now
 }
 
 type inode struct{ device, number uint64 }
 
 func (p *packer) all(items []Item) error {
+	if err := p.entries(items); err != nil {
+		return err
+	}
+	return p.write(make([]byte, End))
+}
+
+// entries writes a bundle without its end.
+func (p *packer) entries(items []Item) error {
 	p.items, p.linked = map[string]bool{}, map[inode]string{}
 	for _, item := range items {
+		p.current = item.Path
 		name := path.Clean(item.Name)
 		if !filepath.IsLocal(item.Name) {
 			return core.Faultf(core.CodeUsage, "%s cannot arrive as %q, which is not a name below the directory", item.Path, item.Name)
@@ -92,7 +112,7 @@ func (p *packer) all(items []Item) error {
 			return err
 		}
 	}
-	return p.write(make([]byte, 2*blockSize))
+	return nil
 }
 
 func twice(name string) error {
@@ -107,9 +127,18 @@ func (p *packer) item(item Item) error {
 	if item.In != nil {
 		in = item.In
 	}
+	p.current = item.Path
 	info, err := in.Stat(item.Path)
 	if errors.Is(err, fs.ErrPermission) {
 		return p.skipUnreadable(item.Path, err)
+	}
+	if errors.Is(err, fs.ErrNotExist) && p.limited {
+		return vanished("read", item.Path, err)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		if target, err := in.Readlink(item.Path); err == nil {
+			return core.Faultf(core.CodeIO, "cannot read %s: it is a link to %s, which does not exist", item.Path, target)
+		}
 	}
 	if err != nil {
 		return failed("read", item.Path, err)
@@ -157,6 +186,7 @@ func (p *packer) refuse(err error) error {
 
 // add packs what is at a path below a directory. Shown is how the user knows it.
 func (p *packer) add(in source, at, shown, name string, info fs.FileInfo) error {
+	p.record(shown, info)
 	h := &tar.Header{Name: name, Mode: int64(info.Mode().Perm()), ModTime: info.ModTime()}
 	if info.Mode()&fs.ModeSticky != 0 {
 		h.Mode |= syscall.S_ISVTX
@@ -200,6 +230,19 @@ func (p *packer) add(in source, at, shown, name string, info fs.FileInfo) error 
 	return p.skip(shown, fault)
 }
 
+// record notes the file that is packed next.
+func (p *packer) record(shown string, info fs.FileInfo) {
+	p.current = shown
+	if !p.records {
+		return
+	}
+	file := fileSize{path: shown}
+	if info.Mode().IsRegular() {
+		file.size = info.Size()
+	}
+	p.files = append(p.files, file)
+}
+
 const excludeHint = "--exclude PATTERN leaves files out"
 
 func kind(mode fs.FileMode) string {
@@ -237,6 +280,7 @@ func (p *packer) directory(in source, at, shown string, h *tar.Header) error {
 		if p.In != nil {
 			root, filtered = p.Path, shown
 		}
+		p.current = shown
 		info, err := dir.Lstat(base)
 		switch takes, below := p.Filter.Takes(root, filtered); {
 		case !takes && errors.Is(err, fs.ErrNotExist):
@@ -317,7 +361,7 @@ func (p *packer) file(in source, at, shown string, h *tar.Header, info fs.FileIn
 	}
 	switch {
 	case errors.Is(err, io.EOF) || err == nil && !same(f, info):
-		return core.Faultf(core.CodeBadInput, "%s changed while hb read it", shown).WithHint("try again when no program writes to it")
+		return changeError{core.Faultf(core.CodeBadInput, "%s changed while hb read it", shown).WithHint("try again when no program writes to it")}
 	case isRead(err):
 		return failed("read", shown, err)
 	}
@@ -339,7 +383,7 @@ func isRead(err error) bool {
 // vanished is the fault of a file that was there a moment ago.
 func vanished(doing, shown string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
-		return core.Faultf(core.CodeBadInput, "%s disappeared while hb read it", shown).WithHint("try again when no program changes these files")
+		return changeError{core.Faultf(core.CodeBadInput, "%s disappeared while hb read it", shown).WithHint("try again when no program changes these files")}
 	}
 	return failed(doing, shown, err)
 }
@@ -353,12 +397,21 @@ func (p *packer) header(h *tar.Header) error {
 }
 
 // encode returns the bytes of a header and its PAX records. They are valid until the next call.
+// It returns errResized if the entry would exceed the limit.
 func (p *packer) encode(h *tar.Header) ([]byte, error) {
 	h.Format = tar.FormatPAX
 	b := &p.encoded
 	b.Reset()
-	err := tar.NewWriter(b).WriteHeader(h)
-	return append(b.Bytes(), make([]byte, padding(int64(b.Len())))...), err // a global header comes unpadded
+	if err := tar.NewWriter(b).WriteHeader(h); err != nil {
+		return nil, err
+	}
+	header := append(b.Bytes(), make([]byte, padding(int64(b.Len())))...) // a global header comes unpadded
+	end := p.size + int64(len(header)) + h.Size + padding(h.Size)
+	if p.limited && end > p.limit {
+		return nil, errResized
+	}
+	p.entryEnd = end
+	return header, nil
 }
 
 // contents writes parts of a file, and fills the last block.

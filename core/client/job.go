@@ -41,6 +41,10 @@ type Job struct {
 	Lines [][]byte
 	// LineFiles is nil, or has for each line the files that only its element gets.
 	LineFiles [][]File
+	// LineChanged, unless nil, lets an upload succeed although some of LineFiles change meanwhile.
+	// It is called for each such line, with the changed files. That line fails without running, also
+	// in a retry. If LineChanged is nil, the upload fails instead.
+	LineChanged func(line uint32, paths []string)
 	// Checkout sends files as git stores them: without times, and with no permission but
 	// whether they are executable.
 	Checkout bool
@@ -49,9 +53,10 @@ type Job struct {
 	// Progress, unless nil, is called before each transfer, with its size or -1.
 	Progress func(size int64) Progress
 
-	prepared bool
-	sent     time.Time // when Upload began
-	script   []byte    // the text of Script, if it travels as a file
+	prepared  bool
+	sent      time.Time // when Upload began
+	script    []byte    // the text of Script, if it travels as a file
+	lineSizes []int64   // see LineSizes
 }
 
 // File is a file or directory to send: Path is its local path, and Name its path in the
@@ -219,3 +224,7 @@ func (j *Job) Line(n uint32) items.Item {
 	}
 	return items.Item{N: n, Line: j.Lines[n-1]}
 }
+
+// LineSizes returns how many bytes Upload has sent for each line alone, or nil if the lines have no
+// files of their own.
+func (j *Job) LineSizes() []int64 { return j.lineSizes }

@@ -1,18 +1,14 @@
 package client
 
 import (
-	"bufio"
-	"cmp"
 	"context"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
 	"hb/core"
 	"hb/core/api"
-	"hb/core/bundle"
 	"hb/core/items"
 )
 
@@ -77,62 +73,6 @@ func (j *Job) prepareUntil(ctx context.Context) error {
 	case <-ctx.Done():
 		return ended(ctx)
 	}
-}
-
-// uploadFiles sends one blob: a bundle of the common files, and then one for each line. It
-// returns the lines with the positions of their bundles, so that a member gets no others.
-func (c *Client) uploadFiles(ctx context.Context, job *Job, common []File) (*items.List, error) {
-	var list items.List
-	var bundles [][]File
-	var total int64
-	add := func(files []File) (int64, error) {
-		files = slices.Clone(files)
-		for i := range files {
-			f := &files[i]
-			f.Name, f.Checkout = cmp.Or(f.Name, filepath.Base(f.Path)), f.Checkout || job.Checkout
-		}
-		size, err := bundle.Size(files)
-		bundles, total = append(bundles, files), total+size
-		return size, err
-	}
-	if len(common) > 0 {
-		size, err := add(common)
-		if err != nil {
-			return nil, err
-		}
-		if list.Common = uint64(size); job.LineFiles != nil {
-			list.Common -= bundle.End
-		}
-	}
-	for n := range job.Lines {
-		line := job.Line(uint32(n + 1))
-		if job.LineFiles != nil {
-			line.From = uint64(total)
-			size, err := add(job.LineFiles[n])
-			if err != nil {
-				return nil, err
-			}
-			line.Size = uint64(size)
-		}
-		list.Add(line)
-	}
-	if len(bundles) == 0 {
-		if job.OwnDirectory {
-			job.Spec.Files = &api.Blob{}
-		}
-		return &list, nil
-	}
-	var err error
-	job.Spec.Files, err = c.transfer(ctx, job, total, func(w io.Writer) error {
-		out := bufio.NewWriterSize(w, bundle.BufferSize)
-		for _, files := range bundles {
-			if err := bundle.Pack(out, files); err != nil {
-				return err
-			}
-		}
-		return out.Flush()
-	})
-	return &list, err
 }
 
 // transfer is Keep with the job's Progress.
