@@ -11678,6 +11678,7 @@ type Spec struct {
 	Exec            bool     `protobuf:"varint,1970,opt,name=exec,proto3" json:"exec,omitempty"`                                                // it follows the rules of hb exec; since feature level 11
 	Required        []uint64 `protobuf:"fixed64,1979,rep,packed,name=required,proto3" json:"required,omitempty"`                                // those of among that --on names singly; no part of what is run; since feature level 13
 	LineWeights     []byte   `protobuf:"bytes,2600,opt,name=line_weights,json=lineWeights,proto3" json:"line_weights,omitempty"`                // a byte for each element, see WeighLines; no part of what is run; since feature level 14
+	Repetition      bool     `protobuf:"varint,2700,opt,name=repetition,proto3" json:"repetition,omitempty"`                                    // it repeats elements whose results are lost, so its success fires no event; since feature level 15
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -12116,6 +12117,13 @@ func (x *Spec) GetLineWeights() []byte {
 		return x.LineWeights
 	}
 	return nil
+}
+
+func (x *Spec) GetRepetition() bool {
+	if x != nil {
+		return x.Repetition
+	}
+	return false
 }
 
 // ResultIndex lists the sections of an archive of results (core/daemon/handover/archive), in their order.
@@ -13237,6 +13245,7 @@ type Result struct {
 	GraceNanos      int64                  `protobuf:"varint,1750,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"`                // the grace that it got, if that was cut short, as by a stop of its node; since feature level 10
 	Copies          uint32                 `protobuf:"varint,1600,opt,name=copies,proto3" json:"copies,omitempty"`                                          // how many members got its output and files; since feature level 10
 	NotCopied       string                 `protobuf:"bytes,1601,opt,name=not_copied,json=notCopied,proto3" json:"not_copied,omitempty"`                    // why none did, although they should have; since feature level 10
+	FilesDigest     uint64                 `protobuf:"fixed64,2700,opt,name=files_digest,json=filesDigest,proto3" json:"files_digest,omitempty"`            // of what it has written into its directory, see runnerd.DigestFiles; 0: unknown; since feature level 15
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -13444,6 +13453,13 @@ func (x *Result) GetNotCopied() string {
 		return x.NotCopied
 	}
 	return ""
+}
+
+func (x *Result) GetFilesDigest() uint64 {
+	if x != nil {
+		return x.FilesDigest
+	}
+	return 0
 }
 
 // Record is one line of a log on disk: of the write-ahead log, or of the
@@ -18444,7 +18460,7 @@ const file_hb_proto_rawDesc = "" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x1c\n" +
 	"\tabsent_at\x18\xb6\a \x01(\x04R\babsentAt\x12\x11\n" +
 	"\x03met\x18\xb7\a \x03(\fR\x03met\x12\x1b\n" +
-	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\xc0\f\n" +
+	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\xe1\f\n" +
 	"\x04Spec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04argv\x18\x02 \x03(\tR\x04argv\x12\x10\n" +
@@ -18517,7 +18533,10 @@ const file_hb_proto_rawDesc = "" +
 	"\treplicate\x18\xc0\f \x01(\bR\treplicate\x12\x13\n" +
 	"\x04exec\x18\xb2\x0f \x01(\bR\x04exec\x12\x1b\n" +
 	"\brequired\x18\xbb\x0f \x03(\x06R\brequired\x12\"\n" +
-	"\fline_weights\x18\xa8\x14 \x01(\fR\vlineWeightsJ\x04\b4\x105J\x04\b5\x106\"y\n" +
+	"\fline_weights\x18\xa8\x14 \x01(\fR\vlineWeights\x12\x1f\n" +
+	"\n" +
+	"repetition\x18\x8c\x15 \x01(\bR\n" +
+	"repetitionJ\x04\b4\x105J\x04\b5\x106\"y\n" +
 	"\vResultIndex\x12)\n" +
 	"\x06output\x18\x01 \x03(\v2\x11.hb.OutputSectionR\x06output\x12%\n" +
 	"\x05files\x18\x02 \x03(\v2\x0f.hb.FileSectionR\x05files\x12\x18\n" +
@@ -18596,7 +18615,7 @@ const file_hb_proto_rawDesc = "" +
 	"doubtNanos\" \n" +
 	"\n" +
 	"DeleteTask\x12\x12\n" +
-	"\x04task\x18\x01 \x01(\fR\x04task\"\xa3\x06\n" +
+	"\x04task\x18\x01 \x01(\fR\x04task\"\xc7\x06\n" +
 	"\x06Result\x12\x12\n" +
 	"\x04exit\x18\x01 \x01(\x05R\x04exit\x12\x16\n" +
 	"\x06signal\x18\x02 \x01(\x05R\x06signal\x12\x1b\n" +
@@ -18629,7 +18648,8 @@ const file_hb_proto_rawDesc = "" +
 	"graceNanos\x12\x17\n" +
 	"\x06copies\x18\xc0\f \x01(\rR\x06copies\x12\x1e\n" +
 	"\n" +
-	"not_copied\x18\xc1\f \x01(\tR\tnotCopied\"\xfa\x01\n" +
+	"not_copied\x18\xc1\f \x01(\tR\tnotCopied\x12\"\n" +
+	"\ffiles_digest\x18\x8c\x15 \x01(\x06R\vfilesDigest\"\xfa\x01\n" +
 	"\x06Record\x12\x16\n" +
 	"\x05entry\x18\x01 \x01(\fH\x00R\x05entry\x12\x1f\n" +
 	"\n" +
