@@ -2,6 +2,7 @@ package control
 
 import (
 	"net/url"
+	"strconv"
 
 	"hb/core"
 	"hb/core/api"
@@ -43,11 +44,14 @@ type FileQuery struct {
 	Path string // empty: all of it
 	bundle.Filter
 	Skip bool // as in bundle.Results
+	// Digest is the FilesDigest of the attempt's result, or 0. The node that has the record sets it.
+	Digest uint64
 }
 
 // ParseFileQuery reads the query of GET /v1/tasks/{id}/files, which members also send each other.
 func ParseFileQuery(v url.Values) FileQuery {
-	return FileQuery{v.Get("path"), bundle.Filter{Pattern: v.Get("match"), Exclude: v["exclude"]}, v.Get("skip") == "true"}
+	digest, _ := strconv.ParseUint(v.Get("digest"), 16, 64) // older members send none
+	return FileQuery{v.Get("path"), bundle.Filter{Pattern: v.Get("match"), Exclude: v["exclude"]}, v.Get("skip") == "true", digest}
 }
 
 // Encode returns the query that ParseFileQuery reads.
@@ -55,6 +59,9 @@ func (q FileQuery) Encode() string {
 	v := url.Values{"path": {q.Path}, "match": {q.Pattern}, "exclude": q.Exclude}
 	if q.Skip {
 		v.Set("skip", "true")
+	}
+	if q.Digest != 0 {
+		v.Set("digest", strconv.FormatUint(q.Digest, 16))
 	}
 	return v.Encode()
 }

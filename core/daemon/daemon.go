@@ -192,7 +192,7 @@ func (d *daemon) carry(f node.Effect) {
 	case node.FetchFiles:
 		d.tasks.FetchFiles(f)
 	case node.SendResults:
-		d.handover.Send(f.Grant)
+		d.handover.Send(f.Grant, f.Digest)
 	case node.AbortResults:
 		d.handover.Abort(f.Fence)
 	case node.ReadCopy:

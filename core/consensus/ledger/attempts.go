@@ -231,12 +231,16 @@ func cut(r *wire.Result, most int) *wire.Result {
 		Truncated: truncated, CpuNanos: r.CpuNanos, MaxRssBytes: r.MaxRssBytes, OutputLost: r.OutputLost, Unlimited: r.Unlimited,
 		EndedChildren: r.EndedChildren, OutOfMemory: r.OutOfMemory, Unstarted: r.Unstarted, MemoryExhausted: r.MemoryExhausted,
 		CpuComplete: r.CpuComplete, MemoryComplete: r.MemoryComplete, GraceNanos: r.GraceNanos,
-		Copies: r.Copies, NotCopied: r.NotCopied, OutputBytes: r.OutputBytes,
+		Copies: r.Copies, NotCopied: r.NotCopied, OutputBytes: r.OutputBytes, FilesDigest: r.FilesDigest,
 	}
 }
 
 // Tellable is what the log takes of a result: the rest only once all members know it.
 func (s *State) Tellable(r *wire.Result) *wire.Result {
+	if r.GetFilesDigest() != 0 && s.features < core.FeaturesFilesDigest {
+		r = proto.CloneOf(r)
+		r.FilesDigest = 0
+	}
 	if r.GetOutputBytes() != 0 && s.features < core.FeaturesOutputBytes {
 		r = proto.CloneOf(r)
 		r.OutputBytes = 0

@@ -47,6 +47,7 @@ func TestTheLevelsOfResults(t *testing.T) {
 		{6, &wire.Result{OutOfMemory: true}},
 		{8, &wire.Result{Unstarted: true, MemoryExhausted: true}},
 		{13, &wire.Result{OutputBytes: 1}},
+		{15, &wire.Result{FilesDigest: 1}},
 		{9, &wire.Result{CpuComplete: true, MemoryComplete: true}},
 		{10, &wire.Result{GraceNanos: 1}},
 		{10, &wire.Result{Copies: 1, NotCopied: "full"}},

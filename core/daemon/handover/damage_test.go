@@ -3,6 +3,7 @@ package handover
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -95,7 +96,7 @@ func TestADrainDoesNotRelyOnADamagedOriginal(t *testing.T) {
 		f.setDown(true, f.members[2])
 		origin.free.Store(0)
 		g, path := f.replicated(origin)
-		origin.Send(g)
+		origin.Send(g, 0)
 		servicetest.AwaitEvent[node.ResultsSent](t, origin.events)
 		if sole := f.drain(holder, holder); sole.Count != 0 {
 			t.Errorf("beside a whole original: got %+v, want nothing", sole)
@@ -107,6 +108,19 @@ func TestADrainDoesNotRelyOnADamagedOriginal(t *testing.T) {
 		f.writeFile(path, nil)
 		if sole := f.drain(holder, holder); sole.Count != 1 {
 			t.Errorf("beside an emptied original: got %+v, want the task", sole)
+		}
+	})
+}
+
+func TestFilesThatAPowerFailureHasDamagedAreNotHandedOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		g := f.leave(1, map[string][]byte{"a": []byte("whole")}, "a")
+		digest := runnerd.DigestFiles(f.worker.dataDir, 1)
+		f.leave(1, map[string][]byte{"a": nil})
+		f.worker.Send(g, digest)
+		if result := f.awaitSent(g).Result; result.Copies > 0 || !strings.Contains(result.NotCopied, "damaged") {
+			t.Errorf("got %v, want no copies of the damaged files", result)
 		}
 	})
 }
@@ -132,7 +146,7 @@ func TestADrainDoesNotRelyOnAnOriginalWithoutAChecksum(t *testing.T) {
 		holder := f.members[1]
 		f.setDown(true, f.members[2])
 		g, path := f.replicated(origin)
-		origin.Send(g)
+		origin.Send(g, 0)
 		servicetest.AwaitEvent[node.ResultsSent](t, origin.events)
 		origin.mark(1, &plan{Fence: 1, Task: g.Task, Paths: []string{"a"}}) // as hb 0.8 wrote it
 		f.writeFile(path, nil)

@@ -42,7 +42,7 @@ func (l *packList) noteUnreadable(err error) {
 }
 
 // listResults returns the output of an attempt, and the paths that a fetch will ask for. It fails if
-// the output is damaged, or if less is left than was handed over.
+// the output or the files are damaged, or if less is left than was handed over.
 func (s *Service) listResults(p *plan) (list *packList, err error) {
 	list = &packList{fence: core.Fence(p.Fence)}
 	for _, word := range p.Paths {
@@ -50,6 +50,9 @@ func (s *Service) listResults(p *plan) (list *packList, err error) {
 	}
 	for _, pattern := range p.Exclude {
 		list.exclude = append(list.exclude, glob.Normalize(pattern))
+	}
+	if len(p.Paths) > 0 && s.files.IsDamaged(list.fence, p.Digest) {
+		return list, taskfiles.ErrDamaged
 	}
 	list.spool, err = runnerd.SpoolFiles(s.dataDir, list.fence)
 	if err == nil && s.hasShrunk(list, p) {

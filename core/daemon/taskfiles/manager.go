@@ -68,6 +68,7 @@ type Manager struct {
 	interrupted atomic.Pointer[time.Time]
 
 	lastFetch atomic.Pointer[time.Time] // when this machine was last sending files of an attempt
+	started   time.Time
 	deletions deletions
 	addresses addressBook
 
@@ -79,6 +80,7 @@ type Manager struct {
 // New returns a Manager. The caller serves its Routes and calls Run.
 func New(o Options) *Manager {
 	m := &Manager{o: o, store: o.Store, workers: workerClient(o.DialWorker), changed: make(chan struct{}, 1)}
+	m.started = time.Now()
 	m.addr.Store(&o.Addr)
 	m.interrupted.Store(new(time.Now()))
 	m.Fetcher = blobs.NewFetcher(o.Store, func() netip.AddrPort { return *m.addr.Load() }, o.Dial)

@@ -40,6 +40,7 @@ func (m *Manager) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (
 		return nil, notBelow(q.Path)
 	}
 	last := attempts[len(attempts)-1]
+	q.Digest = last.Result.GetFilesDigest()
 	return m.openResults(ctx, core.NodeID(last.Node), core.Fence(last.Fence), q)
 }
 
@@ -50,6 +51,8 @@ func notBelow(path string) error {
 var (
 	// ErrGone means that the directory of an attempt was deleted.
 	ErrGone = core.Faultf(core.CodeUnheard, "the files of the task are no longer kept").WithHint("members keep them until the task expires, if their disks have room; hb status there says what was deleted early").WithCause(core.CauseOther)
+	// ErrDamaged means that it differs from what the attempt has left.
+	ErrDamaged = core.Faultf(core.CodeUnheard, "the files of the task are damaged, probably because their machine lost power before they had reached its disk").WithCause(core.CauseOther)
 	// ErrAbsent means that it lacks the file.
 	ErrAbsent = core.Faultf(core.CodeUnheard, "the task has left no such file").WithHint("hb fetch ID . copies all that it has left").WithCause(core.CauseNoSuchFile)
 )
@@ -57,6 +60,9 @@ var (
 // absentAnswer stands for ErrAbsent between machines. It is a constant of the protocol, which all versions
 // of hb compare, and no user sees it.
 const absentAnswer = "the task has left no such file"
+
+// damagedAnswer likewise stands for ErrDamaged.
+const damagedAnswer = "the files of the task are damaged"
 
 // openResults opens the files that an attempt has left on a member.
 func (m *Manager) openResults(ctx context.Context, at core.NodeID, fence core.Fence, q control.FileQuery) (io.ReadCloser, error) {
@@ -94,6 +100,8 @@ func (m *Manager) openResults(ctx context.Context, at core.NodeID, fence core.Fe
 	case answer.StatusCode != http.StatusNotFound:
 	case string(bytes.TrimSpace(why)) == absentAnswer:
 		return nil, ErrAbsent
+	case string(bytes.TrimSpace(why)) == damagedAnswer:
+		return nil, ErrDamaged
 	default:
 		return nil, ErrGone
 	}
@@ -150,6 +158,9 @@ func (m *Manager) findResults(fence core.Fence, q control.FileQuery) (_ []bundle
 			_ = root.Close()
 		}
 	}()
+	if m.IsDamaged(fence, q.Digest) {
+		return nil, ErrDamaged
+	}
 	if _, err := root.Stat(path); err != nil && !errors.Is(err, fs.ErrPermission) {
 		return nil, ErrAbsent
 	}
@@ -167,6 +178,23 @@ func (m *Manager) findResults(fence core.Fence, q control.FileQuery) (_ []bundle
 		}
 	}
 	return items, nil
+}
+
+// IsDamaged reports whether the files of an attempt no longer have the digest of its result, which
+// is 0 if it is unknown. It trusts the files of an attempt that has ended while this node ran.
+func (m *Manager) IsDamaged(fence core.Fence, digest uint64) bool {
+	if digest == 0 {
+		return false
+	}
+	dir, err := os.Lstat(runnerd.WorkDir(m.o.DataDir, fence))
+	if err != nil {
+		return false // they are gone
+	}
+	if age := time.Since(dir.ModTime()); age >= 0 && age < time.Since(m.started) {
+		return false
+	}
+	now := runnerd.DigestFiles(m.o.DataDir, fence)
+	return now != 0 && now != digest
 }
 
 // openWorkDir opens the directory of an attempt. A task that runs as the node's user may have closed
@@ -223,6 +251,8 @@ func (m *Manager) serveResults(w http.ResponseWriter, r *http.Request) {
 		switch err {
 		case ErrAbsent:
 			http.Error(w, absentAnswer, http.StatusNotFound)
+		case ErrDamaged:
+			http.Error(w, damagedAnswer, http.StatusNotFound)
 		case ErrGone:
 			http.Error(w, err.Error(), http.StatusNotFound)
 		default:

@@ -146,6 +146,9 @@ func (a *attempt) run() {
 	} else if hasDir && !a.exec.KeepChildren {
 		a.inputs.share(a.dataDir, a.fence)
 	}
+	if hasDir && !a.exec.KeepChildren && !result.Unstarted {
+		result.FilesDigest = DigestFiles(a.dataDir, a.fence)
+	}
 	printed := !a.spool.empty()
 	failed := result.Exit != 0 || result.Signal != 0
 	a.useDisk(func() {

@@ -1,0 +1,38 @@
+package runnerd
+
+import (
+	"bytes"
+	"os"
+	"testing"
+	"time"
+)
+
+func TestADigestShowsWhatAPowerFailureDoes(t *testing.T) {
+	result := bytes.Repeat([]byte("result"), digestTail)
+	for what, tt := range map[string]struct {
+		change  func(dir string) error
+		differs bool
+	}{
+		"an empty result":   {func(dir string) error { return os.Truncate(dir+"/out/result", 0) }, true},
+		"a cut result":      {func(dir string) error { return os.Truncate(dir+"/out/result", 4096) }, true},
+		"a zeroed result":   {func(dir string) error { return os.WriteFile(dir+"/out/result", make([]byte, len(result)), 0o644) }, true},
+		"a missing result":  {func(dir string) error { return os.RemoveAll(dir + "/out") }, true},
+		"an empty input":    {func(dir string) error { return os.Truncate(dir+"/input", 0) }, true},
+		"an input's time":   {func(dir string) error { return os.Chtimes(dir+"/input", time.Time{}, time.Unix(1, 0)) }, false},
+		"the result's time": {func(dir string) error { return os.Chtimes(dir+"/out/result", time.Time{}, time.Unix(1, 0)) }, false},
+	} {
+		t.Run(what, func(t *testing.T) {
+			data := t.TempDir()
+			from := t.TempDir()
+			check(t, os.WriteFile(from+"/input", []byte("input"), 0o644))
+			dir := unpacked(t, data, 1, from)
+			check(t, os.Mkdir(dir+"/out", 0o755), os.WriteFile(dir+"/out/result", result, 0o644))
+			before := DigestFiles(data, 1)
+			check(t, tt.change(dir))
+			after := DigestFiles(data, 1)
+			if before == 0 || after == 0 || (before != after) != tt.differs {
+				t.Errorf("the digests are %x and %x; want them to differ: %v", before, after, tt.differs)
+			}
+		})
+	}
+}
