@@ -39,6 +39,9 @@ type RetryBody struct {
 	Failed bool   `json:"failed"` // only those of its elements that have
 	// Elements are run again too, whatever their result; the others are not.
 	Elements []uint32 `json:"elements,omitempty"`
+	// Repetition says that Elements have succeeded, but that their results are lost. The new task avoids
+	// their machines, and its success fires no event. It needs hb 0.12 on all members.
+	Repetition bool `json:"repetition,omitempty"`
 	// Change replaces options of the task. Only its owner and administrators may give it.
 	Change *RetryChange `json:"change,omitempty"`
 }

@@ -123,6 +123,8 @@ type Progress struct {
 	Total  uint32 `json:"total"`
 	Done   uint32 `json:"done"`   // have ended, apart from those that were given up before they ran
 	Failed uint32 `json:"failed"` // of Done
+	// Unequal says that the lines have files of different sizes, so the counts do not tell how much work is left.
+	Unequal bool `json:"unequal,omitempty"`
 }
 
 // MemberFailures says how the attempts of a task's elements have ended on one member, and on

@@ -33,6 +33,9 @@ func (s server) onlyFailed(ctx context.Context, t *wire.Task, want api.RetryBody
 			return nil, core.Faultf(core.CodeUnheard, "task %v has no element %d", id, n)
 		}
 	}
+	if want.Repetition && spec.Array == 0 {
+		return nil, core.Faultf(core.CodeUsage, "repetition is only for the elements of a list or an array")
+	}
 	if spec.Array == 0 && !spec.All {
 		if hasSucceeded(t) || mayRun(t) {
 			return nil, nothingFailed(t, hasSucceeded(t))
@@ -78,7 +81,24 @@ func (s server) onlyFailed(ctx context.Context, t *wire.Task, want api.RetryBody
 	if want.Failed {
 		spec.Avoid = s.toAvoid(ctx, t, v.Tasks)
 	}
+	if want.Repetition {
+		spec.Repetition = true
+		spec.Avoid = lastMachines(again)
+	}
 	return spec, onlyItems(ctx, s.backend, spec, again, begun)
+}
+
+// lastMachines returns the machines on which elements have last run, as many as a task can avoid.
+func lastMachines(elements []*wire.Task) []uint64 {
+	var ids []uint64
+	for _, e := range elements {
+		if n := len(e.Attempts); n > 0 {
+			ids = append(ids, e.Attempts[n-1].Node)
+		}
+	}
+	slices.Sort(ids)
+	ids = slices.Compact(ids)
+	return ids[:min(len(ids), ledger.MaxAvoided)]
 }
 
 // nothingFailed says of a task why none of it is run again.

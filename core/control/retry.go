@@ -30,6 +30,9 @@ func (s server) retry(r *http.Request) (any, error) {
 			return nil, core.Faultf(core.CodeUsage, "%v", err)
 		}
 	}
+	if want.Repetition && (want.Failed || len(want.Elements) == 0) {
+		return nil, core.Faultf(core.CodeUsage, "repetition needs elements, and excludes failed")
+	}
 	if err := s.mayRetry(r.Context(), id); err != nil {
 		return nil, err
 	}

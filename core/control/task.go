@@ -98,7 +98,12 @@ func progressOf(t *wire.Task) *api.Progress {
 	if t.Elements == 0 {
 		return nil
 	}
-	return &api.Progress{Total: max(t.Elements, t.GetSpec().GetArray()), Done: t.Done - t.Skipped - t.Withdrawn, Failed: t.Failed - t.Withdrawn}
+	return &api.Progress{
+		Total:   max(t.Elements, t.GetSpec().GetArray()),
+		Done:    t.Done - t.Skipped - t.Withdrawn,
+		Failed:  t.Failed - t.Withdrawn,
+		Unequal: len(t.GetSpec().GetLineWeights()) > 0,
+	}
 }
 
 // tailTruncated reports whether the tails of a result may lack some output. The result does not

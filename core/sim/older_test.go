@@ -100,6 +100,7 @@ func newSpecs() map[protoreflect.Name]*wire.Spec {
 		"closed":            {Closed: true},
 		"retry_delay_nanos": {RetryDelayNanos: 1},
 		"replicate":         {Replicate: true},
+		"repetition":        {Repetition: true},
 	}
 }
 

@@ -153,6 +153,9 @@ func (s *State) answerEnd(o *Outcome, t *wire.Task) {
 	if t.N > 0 || len(s.schedules) == 0 || s.features < core.FeaturesTaskEvents {
 		return
 	}
+	if t.Spec.GetRepetition() && t.Status == Succeeded { // the task that it repeats has told how the job has fared
+		return
+	}
 	o.origin, o.byNonAdmin = t.Origin, t.ByNonAdmin
 	before, _ := s.Schedule(t.Schedule)
 	recovered := alerts{s}.showsRecovery(t)

@@ -72,6 +72,27 @@ func TestASchedulesTaskFollowsTheEndOfAnother(t *testing.T) {
 	b.wantCounts("page", 1, 0)
 }
 
+func TestARepetitionFiresItsFailureButNotItsSuccess(t *testing.T) {
+	b := chained(t)
+	b.onEvent("load", "succeeded:extract")
+	b.onEvent("page", "failing:extract")
+	b.onEvent("calm", "recovered:extract")
+	repetition := spec("extract")
+	repetition.Repetition = true
+	b.yes(submit(1, repetition))
+	b.runs(b.task(1), exit(3))
+	b.wantCounts("page", 1, 0)
+	b.runs(b.lastOf("page"), exit(0))
+	b.yes(submit(2, repetition))
+	b.runs(b.task(2), exit(0))
+	b.wantCounts("load", 0, 0)
+	b.wantCounts("calm", 0, 0)
+	b.yes(submit(3, spec("extract")))
+	b.runs(b.task(3), exit(0))
+	b.wantCounts("load", 1, 0)
+	b.wantCounts("calm", 1, 0)
+}
+
 func TestAScheduleDoesNotLeadToItself(t *testing.T) {
 	b := chained(t)
 	b.onEvent("ping", "succeeded:pong,start")

@@ -62,7 +62,7 @@ func TestAnOlderWorkerGetsWhatItNeedNotObeyWithoutIt(t *testing.T) {
 func TestTheTableSeesEachOptionThatIsSet(t *testing.T) {
 	all := &wire.Spec{
 		Exec: true, User: "alice", Signal: "USR1", Environment: &wire.Blob{}, Replicate: true,
-		RetryDelayNanos: 1, Required: []uint64{1}, Avoid: []uint64{1}, Closed: true, LineWeights: []byte{1},
+		RetryDelayNanos: 1, Required: []uint64{1}, Avoid: []uint64{1}, Closed: true, LineWeights: []byte{1}, Repetition: true,
 	}
 	for _, cleared := range newerOptions(nil) {
 		spec := proto.CloneOf(all)

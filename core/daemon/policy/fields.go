@@ -102,7 +102,7 @@ func ruleFor(field protoreflect.Name) fieldRule {
 	case "on", "where", "pool", "among", "required", "avoid", "prefer", "need", "weight", "line_weights", "priority", "urgent", "no_queue",
 		"key", "exclusive", "at_most", "after", "after_ended", "at_nanos",
 		"array", "all", "parallel", "max_failures", "skip_down",
-		"rerun", "retries", "retry_delay_nanos", "on_failure",
+		"rerun", "retries", "retry_delay_nanos", "repetition", "on_failure",
 		"keep_nanos", "no_truncate", "fetch", "replicate":
 		return fieldRule{accept: submittedKinds}
 	}

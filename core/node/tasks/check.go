@@ -120,6 +120,8 @@ func (p *Part) checkFeatures(spec *wire.Spec) *core.Fault {
 		return cluster.Unsupported("how to run a task on some of all members")
 	case spec.GetPool() != "" && level < core.FeaturesWorkers:
 		return cluster.Unsupported("pools of workers")
+	case spec.GetRepetition() && level < core.FeaturesRepetitions:
+		return cluster.Unsupported("how to repeat elements whose results are lost")
 	}
 	return nil
 }

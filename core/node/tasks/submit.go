@@ -54,8 +54,28 @@ func (p *Part) handleSubmit(id uint64, q Submit) {
 			return
 		}
 		q.Spec = p.view.Ledger().AtMostOnce(spec)
+		if f := p.checkRepetition(q); f != nil {
+			p.clients.Reply(id, f)
+			return
+		}
 		p.proposeSubmit(id, q)
 	})
+}
+
+// checkRepetition refuses a new repetition that must not run twice, or that no machine could run
+// now apart from those which have lost the results.
+func (p *Part) checkRepetition(q Submit) *core.Fault {
+	state := p.view.Ledger()
+	_, known := state.Task(q.Task)
+	switch {
+	case known || !q.Spec.GetRepetition():
+		return nil
+	case q.Spec.Once:
+		return core.Faultf(core.CodeNo, "the task must not run twice")
+	case !ledger.HasAlternative(state, q.Spec):
+		return core.Faultf(core.CodeNo, "no other machine that may run the task is up")
+	}
+	return nil
 }
 
 // checkIDs refuses a new task that would share an ID with another, as long as the log does not.
@@ -103,7 +123,7 @@ func (p *Part) warnings(spec *wire.Spec) []string {
 		return nil
 	}
 	warnings := ledger.Shortened(p.view.Ledger(), spec)
-	if len(spec.Avoid) > 0 {
+	if len(spec.Avoid) > 0 && !spec.Repetition {
 		warnings = append(warnings, p.describeAvoided(spec))
 	}
 	return warnings
@@ -237,6 +257,7 @@ func RetrySpec(t *wire.Task) (*wire.Spec, *core.Fault) {
 	}
 	spec := proto.CloneOf(t.Spec)
 	spec.Key, spec.Avoid = "", nil
+	spec.Repetition = false
 	spec.After, spec.AfterEnded, spec.AtNanos = nil, nil, 0
 	return spec, nil
 }
