@@ -121,9 +121,10 @@ func (a *arrival) hardLink() (done bool, err error) {
 // that has to stay.
 func (a *arrival) commit() error {
 	base, shown := path.Base(a.name), a.shown(a.name)
-	at, me := place{a.dir.device, a.dir.inode, base}, author{a.result.Task, a.source}
-	earlier, unlock := a.lock(at)
+	at, me := place{a.dir.device, a.dir.inode, base}, author{cmp.Or(a.result.Repeats, a.result.Task), a.source}
+	written, unlock := a.lock(at)
 	defer unlock()
+	earlier := written.author
 	old, err := a.dir.Lstat(base)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return unwritable(shown, err)
@@ -137,7 +138,9 @@ func (a *arrival) commit() error {
 		return core.Faultf(core.CodeBadInput, "%s is not fetched: %s already has %s of task %s", a.source, shown, earlier.path, earlier.task).
 			WithHint("--fetch PATH:TO gives each result a place of its own")
 	default:
-		todo, why = a.conflict(old).decide()
+		c := a.conflict(old)
+		c.localOwn = a.isOwn(old, written)
+		todo, why = c.decide()
 	}
 	if todo == keep && !same && a.Force {
 		todo, why = backUp, "--force"
@@ -159,7 +162,7 @@ func (a *arrival) commit() error {
 		err = a.replace(old, todo, why)
 	}
 	if err == nil {
-		a.record(at, cmp.Or(earlier, me))
+		a.record(at, version{cmp.Or(earlier, me), a.entry.Modified})
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		a.here[a.name] = a.file != nil
@@ -187,11 +190,31 @@ func (a *arrival) conflict(old fs.FileInfo) conflict {
 	}
 }
 
+// isOwn reports whether hb itself has written old for the same work, and nobody has changed it since.
+// Either this session has written it, or an earlier one has marked it as incomplete.
+func (a *arrival) isOwn(old fs.FileInfo, written version) bool {
+	if written.author != (author{}) {
+		return old.ModTime().Equal(written.modified)
+	}
+	if !old.Mode().IsRegular() || replace.IsPlanted(a.dir.Root, old) {
+		return false
+	}
+	return replace.HasMark(a.dir.Root, path.Base(a.name), a.incompleteMark())
+}
+
+// incompleteMark returns the mark for a file of a task that has not succeeded. A retry of the task has the same.
+func (a *arrival) incompleteMark() string {
+	return "incomplete result of the task submitted at " + a.result.Submitted.UTC().Format(time.RFC3339Nano)
+}
+
 // fileClockLag is how far the kernel's clock for files may be behind the real one.
 const fileClockLag = 10 * time.Millisecond
 
 func (a *arrival) replace(old fs.FileInfo, todo action, why string) error {
 	_ = platform.SetFileTime(a.file.File, a.entry.Modified) // some file systems keep no such time
+	if a.result.Partial {
+		_ = a.file.Mark(a.incompleteMark()) // without the mark, a retry makes a backup
+	}
 	options := replace.Options{Group: a.group}
 	if todo == backUp {
 		options.Backup = replace.NumberedBackup

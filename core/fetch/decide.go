@@ -19,6 +19,7 @@ type conflict struct {
 	localModified time.Time
 	localTouched  bool // the file here has changed since the task was submitted
 	localMoved    bool // it may have come here since then, with a directory or link
+	localOwn      bool // hb has written it for an earlier run of the same work, and it is unchanged
 }
 
 // action is what happens to the file here.
@@ -48,6 +49,8 @@ func (c conflict) decide() (action, string) {
 		return keep, "it is newer than the copy that the task seems to have been sent"
 	case c.partial && newer:
 		return keep, newerThanPartial
+	case c.localOwn:
+		return overwrite, ""
 	case c.partial:
 		return backUp, "the new one may be incomplete"
 	case c.origin == bundle.Unchanged, c.origin == bundle.Unknown && c.old:

@@ -22,6 +22,7 @@ type Source func(ctx context.Context, task, path string, filter bundle.Filter) (
 // Result describes the task, or the element, whose files are fetched.
 type Result struct {
 	Task      string // ID or ID.N
+	Repeats   string // the element whose lost results it has made anew, or ""
 	Partial   bool   // it has not succeeded
 	HasInputs bool   // files were sent with it
 	// Submitted is when the task, or the one that it retries, was submitted; Started when its last
@@ -45,7 +46,7 @@ type Session struct {
 	Notify func(string)
 
 	mu      sync.Mutex // guards written and named, and is held during Notify
-	written map[place]author
+	written map[place]version
 	named   map[dirEntry]time.Time // see namedAt
 	seed    maphash.Seed
 	locks   [16 * maxBatch]sync.Mutex // by place: held while a file is compared and replaced
@@ -63,6 +64,12 @@ type place struct {
 
 // author identifies the result that was written to a place.
 type author struct{ task, path string }
+
+// A version is what a session has written to a place.
+type version struct {
+	author
+	modified time.Time
+}
 
 // Incomplete says that some files of a target have not arrived, while the others have.
 type Incomplete struct{ Faults []error }
@@ -134,10 +141,10 @@ func (s *Session) notify(format string, args ...any) {
 }
 
 // lock locks a place until unlock is called, and returns the result written there, if any.
-func (s *Session) lock(p place) (earlier author, unlock func()) {
+func (s *Session) lock(p place) (earlier version, unlock func()) {
 	s.mu.Lock()
 	if s.written == nil {
-		s.written, s.seed = map[place]author{}, maphash.MakeSeed()
+		s.written, s.seed = map[place]version{}, maphash.MakeSeed()
 	}
 	lock := &s.locks[maphash.Comparable(s.seed, p)%uint64(len(s.locks))]
 	s.mu.Unlock()
@@ -147,8 +154,8 @@ func (s *Session) lock(p place) (earlier author, unlock func()) {
 	return s.written[p], lock.Unlock
 }
 
-func (s *Session) record(p place, a author) {
+func (s *Session) record(p place, v version) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.written[p] = a
+	s.written[p] = v
 }

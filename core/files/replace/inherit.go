@@ -101,7 +101,7 @@ func (f *File) copyAttributes() (lost []string, err error) {
 	for _, name := range names {
 		switch name {
 		case accessACL: // last: it may take away the right to set the others
-		case "security.ima", "security.evm": // hashes of the old contents
+		case "security.ima", "security.evm", markAttribute: // they describe the old contents
 		case "security.capability": // like setuid, a privilege of the old program
 			lost = append(lost, "its capabilities")
 		default:
