@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"net/url"
 	"os"
 	"slices"
@@ -35,6 +36,8 @@ type DownloadOptions struct {
 	// Alone says that a task ID.N is fetched like a task without elements, into no directory of
 	// its own.
 	Alone bool
+	// SkipCancelled leaves the results of cancelled elements on their members, because they may be cut off.
+	SkipCancelled bool
 	// Patience is how long a member that is down is waited for.
 	Patience time.Duration
 	// Stdout gets the results that the plan prints.
@@ -43,6 +46,9 @@ type DownloadOptions struct {
 	// each symbolic link that was skipped because it leads out of the plan's destinations, and
 	// one when the wait for a member begins.
 	Notify func(string)
+	// Absent, unless nil, is called as soon as a part that has succeeded turns out to lack a result.
+	// It is called by one goroutine at a time.
+	Absent func(MissingResult)
 	// Progress, unless nil, wraps each stream that is read.
 	Progress func(io.Reader) io.Reader
 }
@@ -55,13 +61,30 @@ type Download struct {
 	running sync.WaitGroup
 	until   time.Time // of the patience; zero: no member has been waited for yet
 
-	mu     sync.Mutex
-	report DownloadReport
-	late   []pending // their members are down
+	mu       sync.Mutex
+	outcomes map[resultKey]outcome
+	skipped  int       // the results of cancelled elements
+	late     []pending // their members are down
+}
+
+// A resultKey identifies a result by the first ID of its part, and by the index of its rule in the plan.
+type resultKey struct {
+	id   string
+	rule int
+}
+
+func keyOf(p Part, rule int) resultKey { return resultKey{cmp.Or(p.Repeats, p.ID), rule} }
+
+// An outcome says whether a result has arrived. Err is nil if it has.
+type outcome struct {
+	MissingResult
+	key     resultKey
+	printed bool // all or some of it has gone to Stdout, and cannot be taken back
 }
 
 type pending struct {
 	part   Part
+	rule   int
 	result fetch.Result
 	target fetch.Target
 }
@@ -69,6 +92,10 @@ type pending struct {
 // DownloadReport counts results: one for each rule of the plan and each element.
 type DownloadReport struct {
 	Total, Fetched int
+	// Skipped is how many of Total belong to cancelled elements, with SkipCancelled.
+	Skipped int
+	// Lost are the elements that have succeeded, and whose results a repetition could replace.
+	Lost []Part
 	// Partial are the parts that have not succeeded, and of which something was fetched.
 	Partial []Part
 	// Missing says why the others have not arrived, or not whole, in the order of the elements.
@@ -95,7 +122,7 @@ func (m MissingResult) Lost() bool {
 
 // NewDownload starts a download to which the caller adds the elements of a task as they end.
 func (c *Client) NewDownload(o DownloadOptions) *Download {
-	d := &Download{options: o, slots: make(chan struct{}, downloadsAtOnce)}
+	d := &Download{options: o, slots: make(chan struct{}, downloadsAtOnce), outcomes: map[resultKey]outcome{}}
 	d.session.Exclude, d.session.Stdout, d.session.Force, d.session.Notify = o.Plan.Exclude, cmp.Or(o.Stdout, io.Discard), o.Force, o.Notify
 	d.session.Source = func(ctx context.Context, task, path string, filter bundle.Filter) (io.ReadCloser, error) {
 		words := url.Values{"skip": {"true"}, "exclude": filter.Exclude}
@@ -120,9 +147,18 @@ func (c *Client) NewDownload(o DownloadOptions) *Download {
 // Download fetches the results of a task, or of all its elements, as Client.Task has returned it.
 // An error says that nothing was fetched; the report says what else is missing.
 func (c *Client) Download(ctx context.Context, task *api.Task, o DownloadOptions) (DownloadReport, error) {
-	parts, err := partsOf(task, o)
+	d, err := c.StartDownload(ctx, task, o)
 	if err != nil {
 		return DownloadReport{}, err
+	}
+	return d.Wait(ctx), nil
+}
+
+// StartDownload is like Download, but leaves the call of Wait to the caller.
+func (c *Client) StartDownload(ctx context.Context, task *api.Task, o DownloadOptions) (*Download, error) {
+	parts, err := partsOf(task, o)
+	if err != nil {
+		return nil, err
 	}
 	if o.Sent.IsZero() {
 		o.Sent = sentAt(task)
@@ -132,7 +168,7 @@ func (c *Client) Download(ctx context.Context, task *api.Task, o DownloadOptions
 		d.Add(ctx, p)
 		d.Print(ctx, p, nil)
 	}
-	return d.Wait(ctx), nil
+	return d, nil
 }
 
 func isDir(path string) bool {
@@ -142,10 +178,14 @@ func isDir(path string) bool {
 
 // Add fetches the results of a part that go to files, in the background.
 func (d *Download) Add(ctx context.Context, p Part) {
+	if d.skips(p) {
+		d.skipped += len(d.options.Plan.Rules)
+		return
+	}
 	targets, err := d.options.Plan.Targets(p.Element, isDir)
 	if err = cmp.Or(p.fault, err); err != nil {
-		for _, rule := range d.options.Plan.Rules {
-			d.count(p, rule.Path, err)
+		for i, rule := range d.options.Plan.Rules {
+			d.count(p, i, fetch.Target{Path: rule.Path}, err)
 		}
 		return
 	}
@@ -153,53 +193,68 @@ func (d *Download) Add(ctx context.Context, p Part) {
 	d.slots <- struct{}{}
 	d.running.Go(func() {
 		defer func() { <-d.slots }()
-		for _, t := range targets {
+		for i, t := range targets {
 			if t.Printed() {
 				continue
 			}
 			if err := d.fetch(ctx, result, t); isCode(err, core.CodeBusy) && d.options.Patience > 0 {
 				d.mu.Lock()
-				d.late = append(d.late, pending{p, result, t})
+				d.late = append(d.late, pending{p, i, result, t})
 				d.mu.Unlock()
 			} else {
-				d.count(p, t.Path, err)
+				d.count(p, i, t, err)
 			}
 		}
 	})
 }
 
+// skips reports whether the results of a part stay on its member.
+func (d *Download) skips(p Part) bool {
+	return d.options.SkipCancelled && p.N > 0 && p.Status == api.Cancelled
+}
+
 // Print fetches the results of a part that are printed, and returns when they are. The part must
-// also be given to Add. Before, unless nil, is called before each.
+// also be given to Add. Before, unless nil, is called before each. A repetition prints only what the
+// element that it repeats has not printed.
 func (d *Download) Print(ctx context.Context, p Part, before func()) {
+	if p.fault != nil || d.skips(p) {
+		return
+	}
 	targets, _ := d.options.Plan.Targets(p.Element, isDir) // Add reports the error
-	for _, t := range targets {
-		if t.Printed() && p.fault == nil {
-			if before != nil {
-				before()
-			}
-			d.count(p, t.Path, d.fetchPatiently(ctx, d.resultOf(p, targets), t))
+	for i, t := range targets {
+		if !t.Printed() || p.Repeats != "" && d.wasPrinted(keyOf(p, i)) {
+			continue
 		}
+		if before != nil {
+			before()
+		}
+		d.count(p, i, t, d.fetchPatiently(ctx, d.resultOf(p, targets), t))
 	}
 }
 
-// Wait returns when all results have arrived or are given up.
+func (d *Download) wasPrinted(key resultKey) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.outcomes[key].printed
+}
+
+// Wait returns when all results have arrived or are given up. The caller may then add more parts,
+// and wait again. Each report covers all parts.
 func (d *Download) Wait(ctx context.Context) DownloadReport {
 	d.running.Wait()
 	d.until = time.Time{}
 	for _, late := range d.late {
-		d.count(late.part, late.target.Path, d.fetchPatiently(ctx, late.result, late.target))
+		d.count(late.part, late.rule, late.target, d.fetchPatiently(ctx, late.result, late.target))
 	}
-	r := d.report
-	slices.SortStableFunc(r.Missing, func(a, b MissingResult) int { return cmp.Compare(a.Part.N, b.Part.N) })
-	slices.SortFunc(r.Partial, func(a, b Part) int { return cmp.Compare(a.N, b.N) })
-	r.Partial = slices.CompactFunc(r.Partial, func(a, b Part) bool { return a.N == b.N })
-	return r
+	d.late = nil
+	d.until = time.Time{}
+	return d.report()
 }
 
 // resultOf describes a part with the given targets to the session.
 func (d *Download) resultOf(p Part, targets []fetch.Target) fetch.Result {
 	return fetch.Result{
-		Task: p.ID, Partial: p.Status != api.Succeeded, HasInputs: p.HasInputs,
+		Task: p.ID, Repeats: p.Repeats, Partial: p.Status != api.Succeeded, HasInputs: p.HasInputs,
 		Submitted: d.options.Sent, Started: p.Started, Targets: targets,
 	}
 }
@@ -235,23 +290,47 @@ func (d *Download) fetchPatiently(ctx context.Context, result fetch.Result, t fe
 	}
 }
 
-func (d *Download) count(p Part, path string, err error) {
+// count records the outcome of one result of a part.
+func (d *Download) count(p Part, rule int, t fetch.Target, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.report.Total++
-	reasons := []error{err}
-	incomplete, some := errors.AsType[*fetch.Incomplete](err)
-	if some {
-		reasons = incomplete.Faults
+	o := outcome{MissingResult: MissingResult{p, t.Path, err}, key: keyOf(p, rule)}
+	o.printed = t.Printed() && (err == nil || errors.As(err, new(*fetch.Incomplete)))
+	d.outcomes[o.key] = o
+	if d.options.Absent != nil && p.Status == api.Succeeded && o.Absent() {
+		d.options.Absent(o.MissingResult)
 	}
-	if (err == nil || some) && p.Status != api.Succeeded {
-		d.report.Partial = append(d.report.Partial, p)
+}
+
+// report sums up the outcomes.
+func (d *Download) report() DownloadReport {
+	r := DownloadReport{Total: len(d.outcomes) + d.skipped, Skipped: d.skipped}
+	inOrder := func(a, b outcome) int {
+		return cmp.Or(cmp.Compare(a.Part.N, b.Part.N), cmp.Compare(a.key.id, b.key.id), cmp.Compare(a.key.rule, b.key.rule))
 	}
-	if err == nil {
-		d.report.Fetched++
-		return
+	for _, o := range slices.SortedFunc(maps.Values(d.outcomes), inOrder) {
+		reasons := []error{o.Err}
+		incomplete, some := errors.AsType[*fetch.Incomplete](o.Err)
+		if some {
+			reasons = incomplete.Faults
+		}
+		if (o.Err == nil || some) && o.Part.Status != api.Succeeded {
+			r.Partial = append(r.Partial, o.Part)
+		}
+		if o.Err == nil {
+			r.Fetched++
+			continue
+		}
+		for _, reason := range reasons {
+			missing := MissingResult{o.Part, o.Path, reason}
+			r.Missing = append(r.Missing, missing)
+			if missing.Lost() && o.Part.N > 0 && !o.printed {
+				r.Lost = append(r.Lost, o.Part)
+			}
+		}
 	}
-	for _, reason := range reasons {
-		d.report.Missing = append(d.report.Missing, MissingResult{p, path, reason})
-	}
+	sameElement := func(a, b Part) bool { return a.N == b.N }
+	r.Partial = slices.CompactFunc(r.Partial, sameElement)
+	r.Lost = slices.CompactFunc(r.Lost, sameElement)
+	return r
 }

@@ -23,6 +23,9 @@ type Part struct {
 	Started   time.Time // of its last attempt, or an earlier time after the submit
 	HasInputs bool      // files were sent with it
 	Element   fetch.Element
+	// Repeats is the ID of an element whose lost results this part has made anew, or "". In a Download,
+	// its results take the place of that element's. N and Element stay those of that element.
+	Repeats string
 
 	fault error // why it is not fetched
 }
