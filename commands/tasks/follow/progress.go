@@ -20,6 +20,8 @@ type progress struct {
 	done, failed, total int
 	running             time.Time // since when the rate is measured
 	doneBefore          int       // at that time
+	estimate            *estimate // nil unless the lines have sizes that differ, and are known here
+	unequal             bool      // they differ, but are not known here
 }
 
 func newProgress(c *console.Console, total int) *progress {
@@ -36,7 +38,7 @@ func (p *progress) Write(b []byte) (int, error) {
 
 // startTicker draws the bar every second, after calling refresh unless that is nil. stop erases it.
 func (p *progress) startTicker(refresh func()) (stop func()) {
-	if !p.bar.Visible() {
+	if !p.bar.Visible() && refresh == nil {
 		return func() {}
 	}
 	quit := make(chan struct{})
@@ -70,9 +72,20 @@ func (p *progress) show() {
 	if p.failed > 0 {
 		text += fmt.Sprintf(", %d failed", p.failed)
 	}
-	if n := p.done - p.doneBefore; n > 0 && !p.running.IsZero() {
-		left := time.Duration(float64(time.Since(p.running)) / float64(n) * float64(p.total-p.done))
+	if left, ok := p.timeLeft(); ok {
 		text += ", " + render.Duration(left) + " left"
 	}
 	p.bar.Show(float64(p.done)/float64(p.total), text)
+}
+
+// timeLeft estimates the remaining time. It reports false if hb cannot tell.
+func (p *progress) timeLeft() (time.Duration, bool) {
+	ended := p.done - p.doneBefore
+	switch {
+	case ended <= 0 || p.running.IsZero() || p.unequal:
+		return 0, false
+	case p.estimate != nil:
+		return p.estimate.left()
+	}
+	return time.Duration(float64(time.Since(p.running)) / float64(ended) * float64(p.total-p.done)), true
 }

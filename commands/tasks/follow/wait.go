@@ -21,6 +21,9 @@ func Wait(ctx context.Context, c *console.Console, cl *client.Client, id string)
 	notes.Stderr = p
 	polling, cancel := context.WithCancel(ctx)
 	stop := p.startTicker(func() {
+		if !p.bar.Visible() {
+			return
+		}
 		page, err := cl.TaskPage(polling, client.TaskQuery{IDPrefix: id, Newest: 1})
 		if err != nil || len(page.Tasks) == 0 {
 			return
@@ -33,6 +36,7 @@ func Wait(ctx context.Context, c *console.Console, cl *client.Client, id string)
 		p.mutex.Lock()
 		defer p.mutex.Unlock()
 		p.done, p.failed, p.total = int(now.Done), int(now.Failed), int(now.Total)
+		p.unequal = now.Unequal
 		if p.running.IsZero() && p.done > 0 {
 			p.running, p.doneBefore = time.Now(), p.done
 		}
