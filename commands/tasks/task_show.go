@@ -222,11 +222,17 @@ func printElements(c *call.Call, t *api.Task) error {
 		table.Header, table.Drop = append(table.Header, "STEP", "STARTED", "ENDED"), []string{"ENDED", "STARTED"}
 		elements = slices.SortedStableFunc(slices.Values(elements), compareStarts)
 	}
-	well, crowd := 0, c.Console().Crowded(len(t.Elements))
+	isSummary := c.Command.Name == "cancel" && len(elements) > console.ManyRows
+	well, crowd := 0, isSummary || c.Console().Crowded(len(t.Elements))
 	unrun := 0
+	failed := 0
 	for _, e := range elements {
-		if len(elements) > console.ManyRows && e.Status == api.Cancelled && e.Node == nil && (crowd || c.Command.Name == "cancel") {
+		if crowd && e.Status == api.Cancelled && e.Node == nil {
 			unrun++
+			continue
+		}
+		if isSummary && api.IsFinal(e.Status) && e.Status != api.Succeeded {
+			failed++
 			continue
 		}
 		if crowd && e.Status == "succeeded" {
@@ -250,6 +256,11 @@ func printElements(c *call.Call, t *api.Task) error {
 	}
 	if crowd {
 		if _, err := fmt.Fprintf(c.Stdout, "\n%d of %d elements succeeded\n", well, max(len(t.Elements), int(t.Array))); err != nil {
+			return err
+		}
+	}
+	if failed > 0 {
+		if _, err := fmt.Fprintf(c.Stdout, "%d did not; hb task show lists them\n", failed); err != nil {
 			return err
 		}
 	}

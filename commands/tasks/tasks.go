@@ -78,7 +78,8 @@ submitted with --signal, hb sends that signal instead of SIGTERM, and only to
 the main process.
 
 To wait for the end of the task, use hb task wait. If the task had already
-ended without being cancelled, hb task cancel exits 1.
+ended without being cancelled, hb task cancel exits 1. For a task with more than
+50 elements, hb counts those that have ended instead of listing them.
 
 Instead of an ID you can give the name of a schedule, or of a task of your own.
 It must match exactly one open task. Otherwise hb cancels nothing for that name.
