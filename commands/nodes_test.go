@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"golang.org/x/sys/unix"
 
 	"hb/commands/apptest"
 	"hb/netutil/nettest"
@@ -32,6 +33,9 @@ func TestRealScripts(t *testing.T) {
 		Condition: func(name string) (bool, error) {
 			if name == "users" {
 				return canBeSeveralUsers(), nil
+			}
+			if name == "xattrs" {
+				return unix.Setxattr(t.TempDir(), "user.probe", nil, 0) == nil, nil
 			}
 			if name != "machines" {
 				return false, fmt.Errorf("there is no condition %s", name)

@@ -9,6 +9,10 @@ Normally the machine that ran the task must be up. But if the task ran on a
 worker or had --replicate, members have a copy of its --fetch files. You can
 fetch these files even while that machine is down.
 
+If a machine loses power just after a task has ended, the task's files may not
+have reached its disk. hb then says that they are damaged, and copies none. What
+is left of them is in the directory "work" of that machine's data directory.
+
 You may fetch a task's files if you submitted the task (on any machine), if it
 ran as your user, or if you are an administrator. Other users get exit code 77.
 
@@ -62,6 +66,10 @@ changed the file since you submitted the task. It also makes one if the task did
 not succeed, because the task's version may be incomplete. A backup is called
 NAME.~1~, or NAME.~2~ if that name is taken, and so on. hb tells you about each
 backup.
+
+A retry replaces such an incomplete file without a backup, unless you have
+changed it. hb recognizes the file by the extended attribute user.hb.mark, so on
+a file system without such attributes it makes the backup.
 
 If one fetch would write two different files to the same path, hb keeps the
 first, and reports an error for the second.

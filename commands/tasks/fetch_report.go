@@ -32,19 +32,23 @@ type fetchReporter struct {
 
 func (r *fetchReporter) note(text string) { r.console.Notef("hb: %s", render.Safe(text)) }
 
-// download fetches the results of a task with a progress bar, and reports on them.
-func (r *fetchReporter) download(ctx context.Context, cl *client.Client, task *api.Task, o client.DownloadOptions) error {
+// download fetches the results of a task with a progress bar, and reports on them. It calls wait
+// to wait for them.
+func (r *fetchReporter) download(ctx context.Context, cl *client.Client, task *api.Task, o client.DownloadOptions, wait func(*client.Download) client.DownloadReport) error {
 	bar := r.console.NewTransfer("fetched", 0)
 	o.Progress = bar.Reader
 	o.Notify = func(text string) {
 		bar.End()
 		r.note(text)
 	}
-	report, err := cl.Download(ctx, task, o)
-	if bar.End(); err != nil {
+	defer bar.End()
+	d, err := cl.StartDownload(ctx, task, o)
+	if err != nil {
 		return err
 	}
 	r.id, r.noDirectory = task.ID, task.Files == nil
+	report := wait(d)
+	bar.End()
 	return r.conclude(ctx, report, len(task.Elements) > 0)
 }
 
@@ -73,6 +77,9 @@ func (r *fetchReporter) conclude(ctx context.Context, report client.DownloadRepo
 	}
 	if failed > 0 {
 		summary += fmt.Sprintf("; %d missing from lines that failed", failed)
+	}
+	if report.Skipped > 0 {
+		summary += "; the files of cancelled runs may be incomplete, and stay on their members"
 	}
 	if elements && len(report.Partial) > 0 {
 		summary += "; those of " + labelsOf(report.Partial) + " may be incomplete: their tasks have not succeeded"

@@ -1,14 +1,17 @@
 package tasks
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
 
 	"hb/commands/call"
 	"hb/commands/console"
+	"hb/commands/render"
 	"hb/commands/tasks/follow"
 	"hb/core"
 	"hb/core/api"
@@ -29,16 +32,29 @@ type runFetcher struct {
 	options client.DownloadOptions
 	lines   *client.Download
 
-	mu    sync.Mutex
-	notes []string // that wait for the progress bar to make way
-	noBar bool     // notes are printed at once
+	keepOrder bool      // the lines are printed in their order
+	deadline  time.Time // of --timeout, or zero
+
+	mu         sync.Mutex
+	notes      []string              // that wait for the progress bar to make way
+	noBar      bool                  // notes are printed at once
+	absent     *client.MissingResult // the first result that a successful line lacks
+	toldAbsent bool
 }
 
-func newRunFetcher(c *console.Console, cl *client.Client, job *client.Job) *runFetcher {
-	return &runFetcher{
-		fetchReporter: fetchReporter{console: c, words: planFlags(job.Fetch)}, client: cl, job: job,
-		options: client.DownloadOptions{Plan: job.Fetch, Sent: *job.Spec.Fetch.Sent, Stdout: c.Verbatim()},
+// newRunFetcher returns the fetcher for a job whose wait begins now.
+func newRunFetcher(c *call.Call, cl *client.Client, job *client.Job, keepOrder bool) *runFetcher {
+	f := &runFetcher{
+		fetchReporter: fetchReporter{console: c.Console(), words: planFlags(job.Fetch)},
+		client:        cl,
+		job:           job,
+		keepOrder:     keepOrder,
 	}
+	f.options = client.DownloadOptions{Plan: job.Fetch, Sent: *job.Spec.Fetch.Sent, Stdout: f.console.Verbatim(), SkipCancelled: !job.Spec.All}
+	wait, cancel := c.WaitContext()
+	defer cancel()
+	f.deadline, _ = wait.Deadline()
+	return f
 }
 
 // Submitted implements follow.Fetcher.
@@ -57,6 +73,11 @@ func (f *runFetcher) Submitted(id string) {
 		} else {
 			f.notes = append(f.notes, text)
 		}
+	}
+	o.Absent = func(m client.MissingResult) {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.absent = cmp.Or(f.absent, &m)
 	}
 	f.lines = f.client.NewDownload(o)
 }
@@ -88,19 +109,50 @@ func (f *runFetcher) printNotes(clearBar func()) {
 	f.notes = nil
 }
 
+// Tick implements follow.Fetcher. It names the first absent result, so that the user can stop a long
+// list with a mistyped --fetch.
+func (f *runFetcher) Tick(clearBar func()) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.absent == nil || f.toldAbsent {
+		return
+	}
+	f.toldAbsent = true
+	clearBar()
+	line := follow.LineLabel(f.job, f.absent.Part.N)
+	f.console.Warn(fmt.Sprintf("the line %s has succeeded without writing %s", line, render.ValidUTF8([]byte(f.absent.Path))),
+		"the list continues; if --fetch has the wrong path, stop it with ^C")
+}
+
 // Finish implements follow.Fetcher.
-func (f *runFetcher) Finish(ctx context.Context) error {
+func (f *runFetcher) Finish(ctx context.Context, task *api.Task) error {
 	f.mu.Lock()
 	f.noBar = true
 	f.mu.Unlock()
 	f.printNotes(func() {})
-	report := f.lines.Wait(ctx)
+	report := f.waitAndRepeat(ctx, task, f.lines)
 	if ctx.Err() != nil {
-		f.note("not all files were fetched; when the task has ended: " + fetchLine(f.id, f.words))
-		return nil
+		return f.stopped(ctx, task, report)
 	}
 	report.Total = len(f.job.Lines) * len(f.job.Fetch.Rules) // some may never have started
 	return f.conclude(ctx, report, true)
+}
+
+// stopped reports that a signal or the timeout has ended the copies. If the task has not ended, the
+// error of its wait says so.
+func (f *runFetcher) stopped(ctx context.Context, task *api.Task, report client.DownloadReport) error {
+	if task == nil {
+		f.note("not all files were fetched; when the task has ended: " + fetchLine(f.id, f.words))
+		return nil
+	}
+	if len(report.Missing) == 0 {
+		return nil
+	}
+	why := "a signal has stopped hb"
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		why = "--timeout is over"
+	}
+	return core.Faultf(core.CodeTaskLost, "not all files were fetched, because %s", why).WithHint("%s", fetchLine(f.id, f.words))
 }
 
 // Hint implements follow.Fetcher.
@@ -128,7 +180,11 @@ func (f *runFetcher) after(c *call.Call, end error) error {
 			f.note("nothing was fetched, because the command did not start")
 			return nil
 		}
-		return f.download(ctx, f.client, task, f.options)
+		wait := func(d *client.Download) client.DownloadReport { return f.waitAndRepeat(ctx, task, d) }
+		if errors.As(end, new(console.Interrupted)) {
+			wait = func(d *client.Download) client.DownloadReport { return d.Wait(ctx) }
+		}
+		return f.download(ctx, f.client, task, f.options, wait)
 	})
 	switch {
 	case failed == nil:

@@ -148,7 +148,8 @@ argument: write sh -c 'COMMAND' sh {} and use "$1" in COMMAND. hb replaces every
 command into a file and run it with --script.
 
 Empty lines are skipped, and get no number. A file can have up to 100,000 lines.
-If the file is empty, hb runs nothing, prints no ID and exits 0.
+If the file is empty, hb runs nothing, prints no ID and exits 0. Unlike xargs,
+hb reads its input to the end before it starts the first command.
 
 If each line sends its own files, the lines with large files start first, on the
 fastest members. Lines of about equal size keep their order. All lines start in
@@ -163,6 +164,15 @@ If one command fails, the others still run. To stop after some failures, use
 --max-failures. hb exits with the highest exit code of all the commands.
 "hb task retry --failed ID" repeats the commands that have failed. Afterwards,
 get their files with hb fetch.
+
+If a line's own file changes while hb sends it, hb names the file, and that line
+fails without running, also in a retry. The other lines run. If a file that all
+lines share changes, hb refuses the whole list. So does hb submit without --wait
+if any file changes.
+
+On a terminal, hb shows how much time is left. If the lines' files differ in
+size, hb learns from the ended lines how much the size matters. It shows no time
+while it cannot tell.
 
 SENDING FILES
 
@@ -215,11 +225,28 @@ If PATH contains a placeholder, as in --fetch {}.gz, hb makes no numbered
 directories. Each element's file then needs a path of its own, or hb reports an
 error.
 
-If the member that has the files is down, hb waits half a minute for it, and
-then gives up. Once the member is back, you can copy the files with hb fetch. To
-guard against such an outage, give --replicate: other members then get a copy of
-the --fetch files. "hb help fetch" explains when hb replaces your existing
-files.
+With --each or --array, hb does not copy the files of a cancelled element,
+because they may be cut off. hb fetch still gets them. "hb help fetch" also
+explains when hb replaces your existing files.
+
+IF RESULTS ARE LOST
+
+If the member that has the files is down, hb waits half a minute for it. With
+--each or --array, hb then runs the elements again whose files have not arrived,
+as a new task with the same options. It says so, and exits 0 if all files then
+arrive. The new task's output is not printed, and its success fires no event for
+schedules. ^C cancels it. If its files are lost as well, hb tries twice more.
+
+hb repeats nothing in these cases:
+
+    the task has --key or --all, or must not run twice, as with --once
+    the task was cancelled, or has reached --max-failures
+    no other machine that may run the task is up
+    --fetch PATH:- prints the files in order, with --keep-order or --array
+
+hb then exits 125, as it does for a single task. Once the member is back, you
+can copy the files with hb fetch. To guard against such an outage, give
+--replicate: other members then get a copy of the --fetch files.
 
 EXIT CODES
 

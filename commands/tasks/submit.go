@@ -150,7 +150,7 @@ func submitWith(c *call.Call, o *taskopt.Options) (err error) {
 	case len(o.Fetch) == 0:
 		return runJob(c, cl, job, o.Follow)
 	}
-	fetcher := newRunFetcher(c.Console(), cl, job)
+	fetcher := newRunFetcher(c, cl, job, o.Follow.KeepOrder)
 	o.Follow.Fetcher = fetcher
 	return fetcher.after(c, runJob(c, cl, job, o.Follow))
 }

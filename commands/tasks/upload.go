@@ -34,6 +34,9 @@ func upload(c *call.Call, cl *client.Client, job *client.Job, wait bool) error {
 		bar, size = c.Console().NewTransfer("sent", n), n
 		return bar
 	}
+	if wait { // hb submit could not tell by its exit code that a line will fail
+		job.LineChanged = func(line uint32, paths []string) { noteChanged(c.Console(), job, line, paths) }
+	}
 	return c.Interruptible(func(ctx context.Context) error {
 		err := cl.Upload(ctx, job)
 		fault, ok := errors.AsType[*core.Fault](err)
@@ -45,6 +48,17 @@ func upload(c *call.Call, cl *client.Client, job *client.Job, wait bool) error {
 		}
 		return err
 	})
+}
+
+// noteChanged names the files of a line that have changed during the upload.
+func noteChanged(c *console.Console, job *client.Job, line uint32, paths []string) {
+	for _, path := range paths[:min(len(paths), maxNamed)] {
+		name := render.Safe(render.ValidUTF8([]byte(path)))
+		c.Notef("hb: %s changed while hb sent it, so the line %s will not run", name, render.Safe(follow.LineLabel(job, line)))
+	}
+	if len(paths) > maxNamed {
+		c.Notef("hb: %s of that line changed, too", render.Plural(len(paths)-maxNamed, "more file"))
+	}
 }
 
 // copyContext is Call.CopyContext with a progress bar, which ends with the context.

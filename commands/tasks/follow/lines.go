@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core/api"
+	"hb/core/bundle"
 	"hb/core/client"
 	"hb/core/linux/proc/program"
 )
@@ -24,6 +26,7 @@ type linePrinter struct {
 
 	started   int
 	cannotRun int // of those, the lines whose command could not be executed
+	voided    int // of those, the lines whose files have changed while hb sent them
 	remarks   remarks
 	repeated  bool // some line had more than one attempt
 	notFound  bool // the command of some line does not exist
@@ -35,14 +38,19 @@ type linePrinter struct {
 func (r *run) followLines(ctx context.Context, task *client.TaskHandle) error {
 	c := r.console
 	p := &linePrinter{c: c, id: task.ID, job: r.job, fetcher: r.Fetcher, progress: newProgress(c, len(r.job.Lines))}
-	stop := p.startTicker(nil)
+	p.estimate = newEstimate(r.job.LineSizes())
+	var tick func()
+	if r.Fetcher != nil {
+		tick = p.tickFetcher
+	}
+	stop := p.startTicker(tick)
 	beside, notes := *r, *c
 	notes.Stderr, beside.console = p, &notes
 	end, err := beside.print(ctx, task, p)
 	stop()
 	var unfetched error
 	if r.Fetcher != nil {
-		unfetched = r.Fetcher.Finish(ctx)
+		unfetched = r.finishFetching(ctx, end.Task)
 	}
 	if err != nil {
 		return waitError(ctx, task.ID, err)
@@ -60,6 +68,31 @@ func (r *run) followLines(ctx context.Context, task *client.TaskHandle) error {
 		console.Report(c.Stderr, unfetched, c.Quiet)
 	}
 	return result
+}
+
+// finishFetching waits for the files of a list. The task is nil if hb has not seen it end. A ^C that
+// comes after that end stops the copies; after an earlier one, the files of the ended lines still come.
+func (r *run) finishFetching(ctx context.Context, task *api.Task) error {
+	select {
+	case <-r.interrupt:
+		task = nil
+	default:
+	}
+	if task == nil {
+		return r.Fetcher.Finish(ctx, nil)
+	}
+	r.stopCancel()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go cancelOn(ctx, r.interrupt, func() { cancel(console.ErrInterrupted) })
+	return r.Fetcher.Finish(ctx, task)
+}
+
+// tickFetcher lets the fetcher print its notes.
+func (p *linePrinter) tickFetcher() {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	p.fetcher.Tick(p.bar.Clear)
 }
 
 // LineLabel returns the line of element n for use in a message, or n if it is not known.
@@ -124,8 +157,18 @@ func (p *linePrinter) ended(ctx context.Context, e *api.EndedElement) error {
 		p.notFound = p.notFound || program.IsNotFound(*e.Error)
 		p.failures.closedDir = p.failures.closedDir || program.IsClosedDirectory(*e.Error)
 	}
-	if p.running.IsZero() && e.Started != nil && e.Ended != nil {
-		p.running = time.Now().Add(-e.Ended.Sub(*e.Started))
+	if isVoided(e) {
+		p.voided++
+	}
+	var took time.Duration
+	if e.Started != nil && e.Ended != nil {
+		took = e.Ended.Sub(*e.Started)
+	}
+	if p.running.IsZero() && took > 0 {
+		p.running = time.Now().Add(-took)
+	}
+	if p.estimate != nil {
+		p.estimate.add(e.N, took, time.Since(p.running))
 	}
 	if p.fetcher != nil {
 		p.fetcher.Ended(ctx, e, p.bar.Clear)
@@ -149,9 +192,17 @@ func (p *linePrinter) ended(ctx context.Context, e *api.EndedElement) error {
 	if e.Error != nil {
 		failure = "cannot run: " + *e.Error
 	}
+	if isVoided(e) {
+		failure = "cannot run: " + bundle.VoidReason
+	}
 	p.bar.Clear()
 	p.c.Notef("%s: %s", render.Safe(p.label(e.N)), render.Safe(failure))
 	return nil
+}
+
+// isVoided reports whether a line has not run because its files changed while hb sent them.
+func isVoided(e *api.EndedElement) bool {
+	return e.Error != nil && strings.HasSuffix(*e.Error, bundle.VoidReason)
 }
 
 // summarize says what has failed, and how to run that again.
@@ -166,6 +217,10 @@ func (p *linePrinter) summarize(task *api.Task) {
 	hint, _ := p.failures.retryLine(task)
 	if p.fetcher != nil {
 		hint = p.fetcher.Hint(hint)
+	}
+	if p.voided == p.failed && p.started == len(p.job.Lines) {
+		p.c.Warn(render.Text(task.Reason), "when no program writes to the files, repeat the original command for those lines")
+		return
 	}
 	if mistake := listStartHint(task, p.job, p.notFound, p.cannotRun == p.started); mistake != "" {
 		hint = mistake

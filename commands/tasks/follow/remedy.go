@@ -88,9 +88,22 @@ func NoteSentFiles(c *console.Console, t *api.Task) {
 // stoppedByFailures reports whether a task has left elements out, and has a limit on failures. Without
 // one, they were cancelled singly.
 func stoppedByFailures(t *api.Task) bool {
-	hasLimit := t.MaxFailures > 0 || t.MaxFailures == 0 && t.Parallel > 0 && t.Items == nil
 	leftOut := t.Progress != nil && t.Progress.Done < t.Progress.Total
-	return hasLimit && leftOut && t.Status == api.Failed
+	return failureLimit(t) > 0 && leftOut && t.Status == api.Failed
+}
+
+// failureLimit returns the number of failures after which a task starts no more elements, or 0 if there is none.
+func failureLimit(t *api.Task) uint32 {
+	if t.MaxFailures == 0 && t.Parallel > 0 && t.Items == nil {
+		return 1
+	}
+	return uint32(max(t.MaxFailures, 0))
+}
+
+// ReachedMaxFailures reports whether so many elements of a task have failed that no more may start.
+func ReachedMaxFailures(t *api.Task) bool {
+	limit := failureLimit(t)
+	return limit > 0 && t.Progress != nil && t.Progress.Failed >= limit
 }
 
 // canRaiseMemory reports whether --need may give a task more memory. A named task that has asked for

@@ -42,8 +42,11 @@ type Fetcher interface {
 	Submitted(id string)
 	// Ended is called for each line, in the order of printing. It calls clearBar before it prints.
 	Ended(ctx context.Context, line *api.EndedElement, clearBar func())
-	// Finish waits for all copies, and returns an error if files are missing.
-	Finish(ctx context.Context) error
+	// Tick is called about once a second while lines run, to print what cannot wait for the next line.
+	Tick(clearBar func())
+	// Finish waits for all copies, and returns an error if files are missing. The task is nil unless it
+	// has ended without an interrupt. At a later ^C, ctx ends with the cause console.ErrInterrupted.
+	Finish(ctx context.Context, task *api.Task) error
 	// Hint extends a command that retries the failed lines by one that gets their files.
 	Hint(retry string) string
 }
@@ -67,6 +70,7 @@ type run struct {
 	job        *client.Job   // nil if the task was submitted earlier
 	interrupt  chan struct{} // closed at the first ^C
 	cancelled  chan bool     // receives whether the node has accepted the cancellation
+	stopCancel func()        // after it, ^C no longer cancels the task
 	noOutput   bool
 	noWait     bool
 	hinted     bool // see hintAtExec
@@ -124,7 +128,8 @@ func (r *run) submitAndFollow(ctx context.Context) error {
 
 // follow prints a task that was just submitted, and returns its exit code as an error.
 func (r *run) follow(ctx context.Context, task *client.TaskHandle) (err error) {
-	defer r.cancelOnInterrupt(ctx, task)()
+	r.stopCancel = r.cancelOnInterrupt(ctx, task)
+	defer r.stopCancel()
 	switch {
 	case task.IsLocal():
 		return r.followSteps(ctx, task)
