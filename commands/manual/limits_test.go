@@ -66,6 +66,9 @@ func (c constants) Import(path string) (*types.Package, error) {
 
 // importPath returns the path of core, or of the package of that name in it or in one of its folders.
 func importPath(name string) string {
+	if strings.HasPrefix(name, "commands/") {
+		return "hb/" + name
+	}
 	for _, folder := range []string{"*", "consensus/ledger"} {
 		if found, _ := filepath.Glob("../../core/" + folder + "/" + name); len(found) == 1 {
 			return "hb" + strings.TrimPrefix(found[0], "../..")
