@@ -1,11 +1,9 @@
 package cluster
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -73,7 +71,7 @@ func (c *cloud) boot(name string) {
 		c.t.Fatal(err)
 	}
 	if c.started%2 == 1 { // its line is slower than its tasks
-		c.lan.ip("netns", "exec", n.Netns, "tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", "800kbit", "burst", "16k", "latency", "100ms")
+		c.lan.limit(c.at(n), "800kbit")
 	}
 	n.Instead = c.argv("TMPDIR="+disk, "SEED="+c.gate.Addr, "NOTICE_URL=file://"+c.dir+"/notices/"+name, "FINISH=2s", "spot-worker")
 	c.start(n)
@@ -88,14 +86,9 @@ func (c *cloud) cutPower(n *node) {
 		return
 	}
 	c.lan.plug(slices.Index(c.nodes, n), false)
-	pids, err := exec.Command("ip", "netns", "pids", n.Netns).Output()
-	for word := range strings.FieldsSeq(string(pids)) {
-		if pid, _ := strconv.Atoi(word); pid > 0 {
-			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
-		}
-	}
+	c.lan.signalAll(c.at(n), syscall.SIGKILL)
 	c.kill(n)
-	if err := errors.Join(err, os.Remove(filepath.Join(c.dir, "machines", n.Name))); err != nil {
+	if err := os.Remove(filepath.Join(c.dir, "machines", n.Name)); err != nil {
 		c.t.Fatal(err)
 	}
 	c.running = slices.DeleteFunc(c.running, func(other *node) bool { return other == n })

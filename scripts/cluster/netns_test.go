@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"hb/scripts/nodes"
@@ -74,6 +75,37 @@ func (l *lan) plug(i int, on bool) {
 	l.t.Helper()
 	state := map[bool]string{true: "up", false: "down"}[on]
 	l.ip("-n", l.name, "link", "set", fmt.Sprintf("p%d", i), state)
+}
+
+// limit restricts what a host sends to a rate of tc(8), such as "10mbit".
+func (l *lan) limit(i int, rate string) {
+	l.t.Helper()
+	l.ip("netns", "exec", l.host(i), "tc", "qdisc", "replace", "dev", "eth0", "root", "tbf", "rate", rate, "burst", "16k", "latency", "100ms")
+}
+
+// signalAll sends a signal to all processes of a host, including those that are forked meanwhile.
+func (l *lan) signalAll(i int, sig syscall.Signal) {
+	l.t.Helper()
+	signalled := map[int]bool{}
+	for range 100 {
+		pids, err := exec.Command("ip", "netns", "pids", l.host(i)).Output()
+		if err != nil {
+			l.t.Fatalf("listing the processes of %s: %v", l.host(i), err)
+		}
+		before := len(signalled)
+		for word := range strings.FieldsSeq(string(pids)) {
+			pid, err := strconv.Atoi(word)
+			if err == nil && pid > 0 && !signalled[pid] {
+				signalled[pid] = true
+				_ = syscall.Kill(pid, sig) // The process may have ended.
+			}
+		}
+		// Processes that continue may go on forking, and their children were never stopped.
+		if len(signalled) == before || sig == syscall.SIGCONT {
+			return
+		}
+	}
+	l.t.Fatalf("%s still starts processes after the signal %q", l.host(i), sig)
 }
 
 // lanCluster makes nodes on hosts of one bridge that are members of one cluster,
