@@ -18,7 +18,9 @@ import (
 	"hb/scripts/nodes"
 )
 
-// binary is the hb under test: the one that HB_UNDER_TEST names, else built by TestMain.
+var givenBinary = flag.String("hb", "", "test the program at this absolute `path` instead of building this tree")
+
+// binary is the hb under test: the one that -hb or HB_UNDER_TEST names, else built by TestMain.
 func binary(t testing.TB) string {
 	t.Helper()
 	path := os.Getenv("HB_UNDER_TEST")
@@ -38,6 +40,14 @@ func TestMain(m *testing.M) {
 	if len(os.Args) == 5 && os.Args[1] == asTask {
 		os.Exit(beTask(os.Args[2], os.Args[3], os.Args[4]))
 	}
+	flag.Parse()
+	if *givenBinary != "" {
+		if !filepath.IsAbs(*givenBinary) {
+			fmt.Fprintf(os.Stderr, "-hb needs an absolute path, not %s\n", *givenBinary)
+			os.Exit(2)
+		}
+		os.Setenv("HB_UNDER_TEST", *givenBinary)
+	}
 	dir, err := os.MkdirTemp("", "hb-cluster-")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -51,7 +61,6 @@ func TestMain(m *testing.M) {
 		}
 		os.Setenv("HB_UNDER_TEST", path)
 	}
-	flag.Parse()
 	if err := flag.Set("test.parallel", "8"); err != nil { // they wait, they hardly work
 		panic(err)
 	}
