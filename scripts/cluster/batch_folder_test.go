@@ -1,0 +1,174 @@
+package cluster
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// goSources returns the paths of the files in the source tree of the Go installation.
+func goSources(t *testing.T) []string {
+	root, err := exec.Command("go", "env", "GOROOT").Output()
+	if err != nil {
+		t.Fatalf("go env GOROOT: %v", err)
+	}
+	var paths []string
+	// The final slash makes the walk follow src if src is a symbolic link.
+	err = filepath.WalkDir(strings.TrimSpace(string(root))+"/src/", func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.Type().IsRegular() {
+			paths = append(paths, path)
+		}
+		return err
+	})
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("found %d files in the source tree of Go: %v", len(paths), err)
+	}
+	return paths
+}
+
+// A batchFolder is the folder in which a batch runs, with the right answer.
+type batchFolder struct {
+	dir        string // holds the inputs, and receives the results
+	local      string // holds copies of the inputs, and the results of a local gzip
+	inputSize  int64
+	resultSize int64
+}
+
+// newBatchFolder fills a folder with 40 logs that the seed draws from the sources. Five logs have 1 to 4 MiB,
+// ten have some hundred KiB, one is empty, and each of the others is a single source file.
+func newBatchFolder(t *testing.T, sources []string, seed uint64) *batchFolder {
+	f := &batchFolder{dir: t.TempDir(), local: t.TempDir()}
+	random := rand.New(rand.NewPCG(seed, 2))
+	gzip := exec.Command("gzip", "--keep")
+	gzip.Dir = f.local
+	for _, i := range random.Perm(40) {
+		size := 1
+		switch {
+		case i < 5:
+			size = 1<<20 + random.IntN(3<<20)
+		case i < 15:
+			size = 100<<10 + random.IntN(400<<10)
+		case i == 15:
+			size = 0
+		}
+		var data []byte
+		for len(data) < size {
+			source, err := os.ReadFile(sources[random.IntN(len(sources))])
+			if err != nil {
+				t.Fatal(err)
+			}
+			data = append(data, source...)
+		}
+		name := fmt.Sprintf("app%02d.log", len(gzip.Args)-1)
+		// The output of gzip contains the time of its input.
+		modified := time.Unix(1_600_000_000+random.Int64N(100_000_000), 0)
+		for _, dir := range []string{f.dir, f.local} {
+			writeWithTime(t, filepath.Join(dir, name), data, modified)
+		}
+		gzip.Args = append(gzip.Args, name)
+		f.inputSize += int64(len(data))
+	}
+	if out, err := gzip.CombinedOutput(); err != nil {
+		t.Fatalf("the local gzip: %v: %s", err, out)
+	}
+	f.resultSize = resultBytes(f.local)
+	return f
+}
+
+func writeWithTime(t *testing.T, path string, data []byte, modified time.Time) {
+	if err := os.WriteFile(path, data, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Chtimes(path, modified, modified); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// resultBytes returns the size of all files in dir but the inputs. It includes results that are still arriving.
+func resultBytes(dir string) int64 {
+	var sum int64
+	entries, _ := os.ReadDir(dir) // The final comparison reports a folder that cannot be read.
+	for _, entry := range entries {
+		info, err := entry.Info()
+		if err == nil && filepath.Ext(entry.Name()) != ".log" {
+			sum += info.Size()
+		}
+	}
+	return sum
+}
+
+// differences describes each way in which the folder differs from that of the local run.
+func (f *batchFolder) differences() []string {
+	got, gotErr := os.ReadDir(f.dir)
+	want, wantErr := os.ReadDir(f.local)
+	if err := errors.Join(gotErr, wantErr); err != nil {
+		return []string{err.Error()}
+	}
+	var found []string
+	for _, entry := range want {
+		if err := f.compare(entry.Name()); err != nil {
+			found = append(found, err.Error())
+		}
+	}
+	for _, entry := range got {
+		if !slices.ContainsFunc(want, func(wanted fs.DirEntry) bool { return wanted.Name() == entry.Name() }) {
+			found = append(found, entry.Name()+" is left over")
+		}
+	}
+	return found
+}
+
+// compare checks the bytes of a file against the local run. An input must also have kept its mode and time.
+func (f *batchFolder) compare(name string) error {
+	path := filepath.Join(f.dir, name)
+	localPath := filepath.Join(f.local, name)
+	info, err := os.Lstat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s is missing", name)
+	}
+	localInfo, localErr := os.Lstat(localPath)
+	got, gotErr := os.ReadFile(path)
+	want, wantErr := os.ReadFile(localPath)
+	if err := errors.Join(err, localErr, gotErr, wantErr); err != nil {
+		return err
+	}
+	if !bytes.Equal(got, want) {
+		at := 0
+		for at < min(len(got), len(want)) && got[at] == want[at] {
+			at++
+		}
+		return fmt.Errorf("%s differs at offset %d: got %.16x of %d bytes, want %.16x of %d", name, at, got[at:], len(got), want[at:], len(want))
+	}
+	unchanged := info.Mode() == localInfo.Mode() && info.ModTime().Equal(localInfo.ModTime())
+	if filepath.Ext(name) == ".log" && !unchanged {
+		return fmt.Errorf("%s has the mode %v and the time %v, want %v and %v", name, info.Mode(), info.ModTime(), localInfo.Mode(), localInfo.ModTime())
+	}
+	return nil
+}
+
+func TestABatchFolderReportsEachDifference(t *testing.T) {
+	f := &batchFolder{dir: t.TempDir(), local: t.TempDir()}
+	then := time.Unix(1_600_000_000, 0)
+	for _, name := range []string{"a.log", "a.log.gz", "b.log", "b.log.gz", "c.log.gz"} {
+		writeWithTime(t, filepath.Join(f.local, name), []byte("right"), then)
+	}
+	for _, name := range []string{"a.log", "a.log.gz", "a.log.gz~"} {
+		writeWithTime(t, filepath.Join(f.dir, name), []byte("right"), then)
+	}
+	writeWithTime(t, filepath.Join(f.dir, "b.log"), []byte("right"), then.Add(time.Second))
+	writeWithTime(t, filepath.Join(f.dir, "b.log.gz"), []byte("wrong"), then)
+	got := f.differences()
+	want := []string{"b.log has the mode", "b.log.gz differs at offset 0", "c.log.gz is missing", "a.log.gz~ is left over"}
+	if !slices.EqualFunc(got, want, strings.HasPrefix) {
+		t.Errorf("the differences are %q, want them to begin with %q", got, want)
+	}
+}
