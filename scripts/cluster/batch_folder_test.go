@@ -48,16 +48,14 @@ type batchFolder struct {
 func newBatchFolder(t *testing.T, sources []string, seed uint64) *batchFolder {
 	f := &batchFolder{dir: t.TempDir(), local: t.TempDir()}
 	random := rand.New(rand.NewPCG(seed, 2))
-	gzip := exec.Command("gzip", "--keep")
-	gzip.Dir = f.local
-	for _, i := range random.Perm(40) {
+	for line, rank := range random.Perm(40) {
 		size := 1
 		switch {
-		case i < 5:
+		case rank < 5:
 			size = 1<<20 + random.IntN(3<<20)
-		case i < 15:
+		case rank < 15:
 			size = 100<<10 + random.IntN(400<<10)
-		case i == 15:
+		case rank == 15:
 			size = 0
 		}
 		var data []byte
@@ -68,17 +66,17 @@ func newBatchFolder(t *testing.T, sources []string, seed uint64) *batchFolder {
 			}
 			data = append(data, source...)
 		}
-		name := fmt.Sprintf("app%02d.log", len(gzip.Args)-1)
+		name := fmt.Sprintf("app%02d.log", line+1)
 		// The output of gzip contains the time of its input.
 		modified := time.Unix(1_600_000_000+random.Int64N(100_000_000), 0)
 		for _, dir := range []string{f.dir, f.local} {
 			writeWithTime(t, filepath.Join(dir, name), data, modified)
 		}
-		gzip.Args = append(gzip.Args, name)
+		// Each file needs a process of its own, because what gzip has compressed before can change its output.
+		if out, err := exec.Command("gzip", "--keep", filepath.Join(f.local, name)).CombinedOutput(); err != nil {
+			t.Fatalf("the local gzip of %s: %v: %s", name, err, out)
+		}
 		f.inputSize += int64(len(data))
-	}
-	if out, err := gzip.CombinedOutput(); err != nil {
-		t.Fatalf("the local gzip: %v: %s", err, out)
 	}
 	f.resultSize = resultBytes(f.local)
 	return f
