@@ -138,6 +138,7 @@ func (c *batchCluster) strike() {
 		c.powerOff(c.lan, c.nodes[host])
 		c.lan.signalAll(host, syscall.SIGKILL)
 		if c.disk != nil {
+			// The disk loses all that was not synced.
 			c.disk.cut()
 		}
 	case batchFreeze:
@@ -155,7 +156,7 @@ func (c *batchCluster) restore() {
 		// The old namespace would still deliver what the sockets of the dead processes have buffered.
 		c.lan.ip("-n", c.lan.host(host), "link", "del", "eth0")
 		c.lan.ip("netns", "del", c.lan.host(host))
-		c.lan.more(host)
+		c.lan.create(host)
 		c.lan.limit(host, c.plan.rate)
 		c.disk.remount()
 		c.start(c.nodes[host])

@@ -51,14 +51,21 @@ func newLAN(t testing.TB, count int) *lan {
 func (l *lan) more(i int) string {
 	l.t.Helper()
 	host := l.host(i)
-	l.ip("netns", "add", host)
 	l.t.Cleanup(func() { exec.Command("ip", "netns", "del", host).Run() })
+	l.create(i)
+	return host
+}
+
+// create makes the namespace of a host, and connects it to the bridge.
+func (l *lan) create(i int) {
+	l.t.Helper()
+	host := l.host(i)
+	l.ip("netns", "add", host)
 	l.ip("-n", l.name, "link", "add", fmt.Sprintf("p%d", i), "type", "veth", "peer", "name", "eth0", "netns", host)
 	l.ip("-n", l.name, "link", "set", fmt.Sprintf("p%d", i), "master", "br0", "up")
 	l.ip("-n", host, "addr", "add", fmt.Sprintf("10.77.0.%d/24", i+1), "brd", "+", "dev", "eth0")
 	l.ip("-n", host, "link", "set", "lo", "up")
 	l.ip("-n", host, "link", "set", "eth0", "up")
-	return host
 }
 
 func (l *lan) host(i int) string { return fmt.Sprintf("%s-%d", l.name, i) }
