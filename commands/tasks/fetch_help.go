@@ -67,9 +67,9 @@ not succeed, because the task's version may be incomplete. A backup is called
 NAME.~1~, or NAME.~2~ if that name is taken, and so on. hb tells you about each
 backup.
 
-A retry replaces such an incomplete file without a backup, unless you have
-changed it. hb recognizes the file by the extended attribute user.hb.mark, so on
-a file system without such attributes it makes the backup.
+If a retry succeeds, its file replaces such an incomplete one without a backup,
+unless you have changed that. hb recognizes the incomplete file by the extended
+attribute user.hb.mark. On a file system without these, hb makes the backup.
 
 If one fetch would write two different files to the same path, hb keeps the
 first, and reports an error for the second.

@@ -49,12 +49,12 @@ func (c conflict) decide() (action, string) {
 		return keep, "it is newer than the copy that the task seems to have been sent"
 	case c.partial && newer:
 		return keep, newerThanPartial
-	case c.localOwn:
-		return overwrite, ""
 	case c.partial:
 		return backUp, "the new one may be incomplete"
 	case c.origin == bundle.Unchanged, c.origin == bundle.Unknown && c.old:
 		return backUp, "the new one is a copy of what was sent"
+	case c.localOwn:
+		return overwrite, ""
 	case c.localTouched, c.origin == bundle.Changed && c.samePath && !c.localModified.Equal(c.sent):
 		return backUp, "it has changed here since the task was submitted"
 	case c.localMoved:
