@@ -127,6 +127,9 @@ func submitWith(c *call.Call, o *taskopt.Options) (err error) {
 	if err := checkFailureLine(c, cl, o.OnFailure); err != nil {
 		return err
 	}
+	if o.Wait { // otherwise the exit code could not tell that a line will fail
+		o.Follow.Voided = allowChanges(c.Console(), job)
+	}
 	if err := upload(c, cl, job, o.Wait); err != nil {
 		return err
 	}

@@ -34,9 +34,6 @@ func upload(c *call.Call, cl *client.Client, job *client.Job, wait bool) error {
 		bar, size = c.Console().NewTransfer("sent", n), n
 		return bar
 	}
-	if wait { // hb submit could not tell by its exit code that a line will fail
-		job.LineChanged = func(line uint32, paths []string) { noteChanged(c.Console(), job, line, paths) }
-	}
 	return c.Interruptible(func(ctx context.Context) error {
 		err := cl.Upload(ctx, job)
 		fault, ok := errors.AsType[*core.Fault](err)
@@ -48,6 +45,17 @@ func upload(c *call.Call, cl *client.Client, job *client.Job, wait bool) error {
 		}
 		return err
 	})
+}
+
+// allowChanges lets the upload of a job succeed although the files of some lines change. It returns
+// a set, to which the upload adds those lines.
+func allowChanges(c *console.Console, job *client.Job) map[uint32]bool {
+	voided := map[uint32]bool{}
+	job.LineChanged = func(line uint32, paths []string) {
+		voided[line] = true
+		noteChanged(c, job, line, paths)
+	}
+	return voided
 }
 
 // noteChanged names the files of a line that have changed during the upload.

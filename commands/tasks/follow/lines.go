@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"hb/commands/console"
@@ -22,11 +21,11 @@ type linePrinter struct {
 	job      *client.Job   // nil if the lines are not known
 	elements []api.Element // of the task's record, which tell the lines if job is nil
 	fetcher  Fetcher
-	kept     keptOutput // of the current line, for JSON
+	voided   map[uint32]bool // as in Options
+	kept     keptOutput      // of the current line, for JSON
 
 	started   int
 	cannotRun int // of those, the lines whose command could not be executed
-	voided    int // of those, the lines whose files have changed while hb sent them
 	remarks   remarks
 	repeated  bool // some line had more than one attempt
 	notFound  bool // the command of some line does not exist
@@ -37,7 +36,7 @@ type linePrinter struct {
 
 func (r *run) followLines(ctx context.Context, task *client.TaskHandle) error {
 	c := r.console
-	p := &linePrinter{c: c, id: task.ID, job: r.job, fetcher: r.Fetcher, progress: newProgress(c, len(r.job.Lines))}
+	p := &linePrinter{c: c, id: task.ID, job: r.job, fetcher: r.Fetcher, voided: r.Voided, progress: newProgress(c, len(r.job.Lines))}
 	p.estimate = newEstimate(r.job.LineSizes())
 	var tick func()
 	if r.Fetcher != nil {
@@ -157,9 +156,6 @@ func (p *linePrinter) ended(ctx context.Context, e *api.EndedElement) error {
 		p.notFound = p.notFound || program.IsNotFound(*e.Error)
 		p.failures.closedDir = p.failures.closedDir || program.IsClosedDirectory(*e.Error)
 	}
-	if isVoided(e) {
-		p.voided++
-	}
 	var took time.Duration
 	if e.Started != nil && e.Ended != nil {
 		took = e.Ended.Sub(*e.Started)
@@ -192,17 +188,12 @@ func (p *linePrinter) ended(ctx context.Context, e *api.EndedElement) error {
 	if e.Error != nil {
 		failure = "cannot run: " + *e.Error
 	}
-	if isVoided(e) {
+	if p.voided[e.N] && e.Error != nil {
 		failure = "cannot run: " + bundle.VoidReason
 	}
 	p.bar.Clear()
 	p.c.Notef("%s: %s", render.Safe(p.label(e.N)), render.Safe(failure))
 	return nil
-}
-
-// isVoided reports whether a line has not run because its files changed while hb sent them.
-func isVoided(e *api.EndedElement) bool {
-	return e.Error != nil && strings.HasSuffix(*e.Error, bundle.VoidReason)
 }
 
 // summarize says what has failed, and how to run that again.
@@ -218,7 +209,7 @@ func (p *linePrinter) summarize(task *api.Task) {
 	if p.fetcher != nil {
 		hint = p.fetcher.Hint(hint)
 	}
-	if p.voided == p.failed && p.started == len(p.job.Lines) {
+	if len(p.voided) == p.failed && p.started == len(p.job.Lines) {
 		p.c.Warn(render.Text(task.Reason), "when no program writes to the files, repeat the original command for those lines")
 		return
 	}
