@@ -70,6 +70,9 @@ func (w *world) drawTaskRequest() *wire.Command {
 		if fault != nil {
 			return nil
 		}
+		if spec.Array > 0 && t.Schedule == "" && w.state.Features() >= core.FeaturesRepetitions {
+			spec.Repetition = !spec.Once
+		}
 		return w.submit(spec, t.Schedule)
 	}
 	spec := w.Spec()
