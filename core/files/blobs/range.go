@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"net/netip"
 	"os"
+	"slices"
 	"sync"
 )
 
@@ -49,6 +50,8 @@ type cut struct {
 	shared   bool
 }
 
+func (c cut) size() int64 { return int64(c.to - c.from) }
+
 func cutsOf(all sums, ranges []Range) (cuts []cut, err error) {
 	for _, r := range ranges {
 		end := r.From + r.Size
@@ -69,6 +72,7 @@ func cutsOf(all sums, ranges []Range) (cuts []cut, err error) {
 type rangeReader struct {
 	cuts  []cut
 	piece func(i int, buf []byte) ([]byte, error) // reads the piece of a cut
+	pass  func()                                  // unless nil, is called in place of piece for a cut that is skipped
 	close func() error
 	buf   *[PieceSize]byte
 	next  int
@@ -97,6 +101,22 @@ func (r *rangeReader) Read(b []byte) (int, error) {
 	return n, nil
 }
 
+// Skip passes over n bytes. It neither reads nor checks the pieces that lie wholly within them.
+func (r *rangeReader) Skip(n int64) error {
+	buffered := min(n, int64(len(r.rest)))
+	r.rest = r.rest[buffered:]
+	n -= buffered
+	for r.next < len(r.cuts) && n >= r.cuts[r.next].size() {
+		n -= r.cuts[r.next].size()
+		r.next++
+		if r.pass != nil {
+			r.pass()
+		}
+	}
+	_, err := io.CopyN(io.Discard, r, n)
+	return err
+}
+
 // Close implements io.Closer.
 func (r *rangeReader) Close() error {
 	buffers.Put(r.buf)
@@ -123,7 +143,9 @@ func (f *Fetcher) fetchRanges(ctx context.Context, id ID, sources []netip.AddrPo
 	if err != nil {
 		return nil, errors.Join(err, end())
 	}
-	return newRangeReader(p.cuts, p.piece, end), nil
+	r := newRangeReader(p.cuts, p.piece, end)
+	r.pass = p.pass
+	return r, nil
 }
 
 // A prefetcher downloads pieces into an excerpt, a few runs ahead of one reader.
@@ -132,6 +154,7 @@ type prefetcher struct {
 	ctx     context.Context
 	cuts    []cut
 	ahead   []*cachedPiece // those of the next cuts
+	passed  []*cachedPiece // those that were ahead when their cuts were skipped
 	runs    sync.WaitGroup
 }
 
@@ -159,6 +182,15 @@ func (p *prefetcher) piece(i int, buf []byte) ([]byte, error) {
 	return b, err
 }
 
+// pass skips the next cut. A run may be writing its piece, whose slot must not be freed before that has ended.
+func (p *prefetcher) pass() {
+	if len(p.ahead) == 0 {
+		return
+	}
+	p.passed = append(p.passed, p.ahead[0])
+	p.ahead = p.ahead[1:]
+}
+
 // readAhead starts runs for the first of the remaining cuts, two for each connection.
 func (p *prefetcher) readAhead(rest []cut) {
 	length := p.excerpt.download.runLength(len(rest) + fromOne - 1)
@@ -179,7 +211,7 @@ func (p *prefetcher) readAhead(rest []cut) {
 // close waits for the runs, whose context must have ended.
 func (p *prefetcher) close() {
 	p.runs.Wait()
-	for _, cached := range p.ahead {
+	for _, cached := range slices.Concat(p.passed, p.ahead) {
 		p.excerpt.cache.release(cached)
 	}
 }

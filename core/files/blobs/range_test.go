@@ -131,3 +131,39 @@ func TestKeptPiecesLeaveASmallDiskToTheTasks(t *testing.T) {
 		}
 	})
 }
+
+func TestReadersSkipAndReadOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 40*PieceSize + 9
+		l := newLab(t, 2)
+		blob := someBytes(3, size)
+		id := mustPut(t, l.members[0].store, blob)
+		sources := []netip.AddrPort{l.members[0].at}
+		halves := []Range{{Size: size / 2, Shared: true}, {From: size / 2, Size: size - size/2}}
+		for name, open := range map[string]func() (io.ReadCloser, error){
+			"whole":     func() (io.ReadCloser, error) { return l.members[0].store.Read(id) },
+			"ranges":    func() (io.ReadCloser, error) { return l.members[0].ReadRanges(t.Context(), id, nil, halves...) },
+			"elsewhere": func() (io.ReadCloser, error) { return l.members[1].ReadRanges(t.Context(), id, sources, halves...) },
+		} {
+			for _, step := range []int{0, 7, PieceSize - 5, PieceSize, 3*PieceSize + 1, 30 * PieceSize} {
+				r, err := open()
+				if err != nil {
+					t.Fatal(err)
+				}
+				skip := r.(interface{ Skip(int64) error }).Skip
+				got := make([]byte, PieceSize/3)
+				at := 0
+				for ; at+step+len(got) <= size; at += step + len(got) {
+					errSkip := skip(int64(step))
+					_, errRead := io.ReadFull(r, got)
+					if errSkip != nil || errRead != nil || !bytes.HasPrefix(blob[at+step:], got) {
+						t.Fatalf("%s: got %v, %v or other bytes after skipping %d from %d", name, errSkip, errRead, step, at)
+					}
+				}
+				if err := errors.Join(skip(int64(size-at+1)), r.Close()); !errors.Is(err, io.EOF) {
+					t.Errorf("%s: skipping beyond the end gave %v, want EOF", name, err)
+				}
+			}
+		}
+	})
+}

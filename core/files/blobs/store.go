@@ -273,6 +273,19 @@ func (r *Reader) Read(b []byte) (int, error) {
 	return n, nil
 }
 
+// Skip passes over n bytes. It neither reads nor checks the pieces that lie wholly within them.
+func (r *Reader) Skip(n int64) error {
+	buffered := min(n, int64(len(r.rest)))
+	r.rest = r.rest[buffered:]
+	n -= buffered
+	for n >= PieceSize && r.next+1 < pieces(r.sums.size) { // the last piece may be shorter
+		n -= PieceSize
+		r.next++
+	}
+	_, err := io.CopyN(io.Discard, r, n)
+	return err
+}
+
 // Close closes it.
 func (r *Reader) Close() error { return r.file.Close() }
 
