@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bufio"
 	"cmp"
+	"errors"
 	"io"
 	"io/fs"
 	"maps"
@@ -38,13 +39,21 @@ type Unpacker struct {
 	Reserve func(bytes int64) error
 	// Sent, unless nil, records each file and link.
 	Sent *Manifest
+	// Spares, unless nil, may have copies of regular files, which then need neither room nor writing.
+	Spares Spares
 }
 
 // Unpack is like the function Unpack.
 func (o Unpacker) Unpack(r io.Reader, into *os.Root) error {
 	u := unpacker{Unpacker: o, into: into, made: map[string]directory{".": {}}}
 	defer u.leave()
-	if err := Walk(r, u.entry); err != nil {
+	offset, err := u.replay()
+	if err != nil {
+		return err
+	}
+	in := newStream(r)
+	_ = in.skip(offset) // the stream remembers the error
+	if err := walkStream(in, u.entry, nil); err != nil {
 		return err
 	}
 	return u.finish()
@@ -72,8 +81,7 @@ func Contents(w io.Writer, r io.Reader) error {
 }
 
 // eachHeader calls a function for all that an archive has, and reads it to its end.
-func eachHeader(r io.Reader, entry func(h *tar.Header, contents io.Reader) error) error {
-	in := &stream{from: bufio.NewReaderSize(r, 64<<10)}
+func eachHeader(in *stream, entry func(h *tar.Header, contents io.Reader) error) error {
 	archive := tar.NewReader(in)
 	for {
 		h, err := archive.Next()
@@ -106,20 +114,49 @@ var errCut = core.Faultf(core.CodeBadInput, "the archive ends too early")
 // stream remembers how it ended, which archive/tar does not always tell: to it, an archive
 // that is cut off between two files is a whole one.
 type stream struct {
-	from  *bufio.Reader
-	ended bool
-	err   error // what kept it from its end
+	from   *bufio.Reader
+	source io.Reader // what from reads
+	offset int64
+	ended  bool
+	err    error // what kept it from its end
+}
+
+func newStream(r io.Reader) *stream { return &stream{from: bufio.NewReaderSize(r, 64<<10), source: r} }
+
+// Seek lets archive/tar pass over contents that nobody has read. It only moves forward.
+func (s *stream) Seek(n int64, whence int) (int64, error) {
+	if whence != io.SeekCurrent || n < 0 {
+		return -1, errors.ErrUnsupported
+	}
+	err := s.skip(n)
+	return s.offset, err
+}
+
+func (s *stream) skip(n int64) error {
+	buffered, _ := s.from.Discard(int(min(n, int64(s.from.Buffered())))) // it reads nothing
+	s.offset += n
+	if n == int64(buffered) {
+		return nil
+	}
+	err := Skip(s.source, n-int64(buffered))
+	s.note(err)
+	return err
 }
 
 // Read passes on.
 func (s *stream) Read(b []byte) (int, error) {
 	n, err := s.from.Read(b)
+	s.note(err)
+	s.offset += int64(n)
+	return n, err
+}
+
+func (s *stream) note(err error) {
 	if err == io.EOF {
 		s.ended = true
 	} else if err != nil {
 		s.err = err
 	}
-	return n, err
 }
 
 type unpacker struct {
@@ -131,6 +168,7 @@ type unpacker struct {
 	// dir is the directory of the last regular file, or nil, and dirName its name.
 	dir     *os.Root
 	dirName string
+	dirFile *os.File // the same directory, if there are Spares
 }
 
 type directory struct {
@@ -145,26 +183,61 @@ func (u *unpacker) entry(e *Entry) error {
 	if e.Skipped != "" {
 		return core.Faultf(core.CodeBadInput, "%s", e.Skipped)
 	}
-	if u.Reserve != nil {
-		if err := u.Reserve(e.Size()); err != nil {
-			return err
-		}
+	unpack := u.other
+	if e.hasContents() {
+		unpack = u.file
+	}
+	if err := unpack(e); err != nil {
+		return err
+	}
+	if u.Spares != nil {
+		u.Spares.Read(e.withoutContents())
+	}
+	return nil
+}
+
+// other unpacks a directory or link.
+func (u *unpacker) other(e *Entry) error {
+	if err := u.reserve(e); err != nil {
+		return err
 	}
 	if err := u.parents(path.Dir(e.Name)); err != nil {
 		return err
 	}
-	if e.Mode.IsRegular() && e.SameAs == "" {
-		return u.file(e)
-	}
-	if err := u.make(e); err != nil || u.Sent == nil || e.Mode.IsDir() {
+	if err := u.make(e); err != nil || e.Mode.IsDir() {
 		return err
 	}
-	info, err := u.into.Lstat(e.Name)
+	return u.recordAt(e, u.into, e.Name)
+}
+
+func (u *unpacker) reserve(e *Entry) error {
+	if u.Reserve == nil {
+		return nil
+	}
+	return u.Reserve(e.Size())
+}
+
+// recordAt is record for an entry that lies at name in dir.
+func (u *unpacker) recordAt(e *Entry, dir *os.Root, name string) error {
+	if u.Sent == nil && u.Spares == nil {
+		return nil
+	}
+	info, err := dir.Lstat(name)
 	if err != nil {
 		return failed("read", e.Name, err)
 	}
-	u.Sent.add(e.Name, info)
+	u.record(e, info)
 	return nil
+}
+
+// record tells Sent and Spares about a file or link.
+func (u *unpacker) record(e *Entry, info fs.FileInfo) {
+	if u.Sent != nil {
+		u.Sent.add(e.Name, info)
+	}
+	if u.Spares != nil {
+		u.Spares.Placed(e, info)
+	}
 }
 
 // make creates a directory or link.
@@ -232,10 +305,14 @@ func (u *unpacker) directory(name string, d directory) error {
 
 // enter makes u.dir the named directory.
 func (u *unpacker) enter(name string) (err error) {
-	if u.dir == nil || u.dirName != name {
-		u.leave()
-		u.dirName = name
-		u.dir, err = u.into.OpenRoot(name)
+	if u.dir != nil && u.dirName == name {
+		return nil
+	}
+	u.leave()
+	u.dirName = name
+	u.dir, err = u.into.OpenRoot(name)
+	if err == nil && u.Spares != nil {
+		u.dirFile, err = u.dir.Open(".")
 	}
 	return err
 }
@@ -244,12 +321,18 @@ func (u *unpacker) leave() {
 	if u.dir != nil {
 		_ = u.dir.Close() // it is only a handle
 	}
+	if u.dirFile != nil {
+		_ = u.dirFile.Close()
+	}
 }
 
 // file creates a regular file. It looks up the name once, and does the rest by the descriptor.
 func (u *unpacker) file(e *Entry) error {
-	if err := u.enter(path.Dir(e.Name)); err != nil {
-		return failed("make", e.Name, err)
+	if taken, err := u.take(e); taken || err != nil {
+		return err
+	}
+	if err := u.reserve(e); err != nil {
+		return err
 	}
 	f, err := u.dir.OpenFile(path.Base(e.Name), os.O_WRONLY|platform.CreateNew, 0o600)
 	if err != nil {
@@ -276,9 +359,7 @@ func (u *unpacker) file(e *Entry) error {
 	if err := cmp.Or(err, f.Close()); err != nil {
 		return failed("write", e.Name, err)
 	}
-	if u.Sent != nil {
-		u.Sent.add(e.Name, info)
-	}
+	u.record(e, info)
 	return nil
 }
 

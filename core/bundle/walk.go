@@ -26,7 +26,9 @@ type Entry struct {
 	SameAs   string // of a hard link: the name of an earlier entry
 	Origin   Origin
 	Sent     time.Time // of a Changed file: the time of modification that it was sent with
+	End      int64     // the offset in the stream at which the next entry begins
 
+	size     int64
 	header   *tar.Header
 	contents io.Reader
 	buffer   *[]byte // shared by the entries of a bundle
@@ -41,8 +43,12 @@ func Walk(r io.Reader, visit func(*Entry) error) error {
 
 // walk is like Walk, but also calls visitPlace for each place, unless that is nil.
 func walk(r io.Reader, visit func(*Entry) error, visitPlace func(place) error) error {
+	return walkStream(newStream(r), visit, visitPlace)
+}
+
+func walkStream(in *stream, visit func(*Entry) error, visitPlace func(place) error) error {
 	var buffer []byte
-	return eachHeader(r, func(h *tar.Header, contents io.Reader) error {
+	return eachHeader(in, func(h *tar.Header, contents io.Reader) error {
 		if h.Typeflag == tar.TypeXGlobalHeader {
 			if why, skipped := strings.CutPrefix(h.PAXRecords[commentKey], skippedComment); skipped && why != "" {
 				return visit(&Entry{Skipped: why})
@@ -84,12 +90,24 @@ func walk(r io.Reader, visit func(*Entry) error, visitPlace func(place) error) e
 		default:
 			return core.Faultf(core.CodeBadInput, "%s is %s: only files, directories and links are unpacked", e.Name, kind(e.Mode))
 		}
+		e.size = h.Size
+		e.End = in.offset
+		if e.hasContents() {
+			e.End += h.Size + padding(h.Size)
+		}
 		return visit(e)
 	})
 }
 
 // Size is how many bytes of a regular file are in the bundle, which excludes its holes.
-func (e *Entry) Size() int64 { return e.header.Size }
+func (e *Entry) Size() int64 { return e.size }
+
+func (e *Entry) hasContents() bool { return e.Mode.IsRegular() && e.SameAs == "" }
+
+// withoutContents returns a copy of e that may be kept.
+func (e *Entry) withoutContents() Entry {
+	return Entry{Name: e.Name, Mode: e.Mode, Modified: e.Modified, Link: e.Link, SameAs: e.SameAs, End: e.End, size: e.size}
+}
 
 // A File is what Save writes to, such as an *os.File.
 type File interface {
