@@ -63,6 +63,7 @@
 //	deletions                        those that workers have missed      core/daemon/taskfiles
 //	results/                         copies of other machines' results   core/daemon/handover
 //	spool/, work/                    attempts' output and directories    core/tasks/runnerd
+//	work/spares/                     sent files for the next element     core/files/spares
 //	scripts/                         scripts of running attempts         core/tasks/runnerd
 //	tasks.sock, tasks.lock           of the runner process               core/tasks/runnerd
 //	runner.sock, runner.lock         of an earlier version's runner      core/tasks/runnerd

@@ -34,6 +34,9 @@ func (e *Executor) StartAttempt(start node.StartAttempt) {
 	} else if spec.GetExec() {
 		e.env.Log(false, fmt.Sprintf("task %v (%q) of the administrator %s starts with hb exec", core.TaskID(start.Grant.Task), spec.Name, spec.By))
 	}
+	if exec.KeepChildren {
+		e.files.leave(core.Fence(exec.Fence))
+	}
 	e.live.set(core.Fence(exec.Fence), 0)
 	e.session.send(&wire.ToRunner_Exec{Exec: exec})
 }

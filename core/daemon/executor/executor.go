@@ -112,10 +112,11 @@ func (e *Executor) Order(order node.RunnerOrder) {
 	case *wire.ToRunner_Drop:
 		fence := core.Fence(o.Drop)
 		e.drop(fence, 0)
-		e.files.cancel(fence)
-		e.session.send(o)
+		current := e.session
+		e.files.cancel(fence, func() { current.send(o) })
 	case *wire.ToRunner_Release:
 		e.drop(core.Fence(o.Release), 0) // its files were lost, and it never began
+		e.files.leave(core.Fence(o.Release))
 		e.session.send(o)
 	default:
 		e.session.send(o)
@@ -172,8 +173,10 @@ func (e *Executor) Observe(ev node.Event) {
 		e.drop(core.Fence(a.Unbegun), 0)
 	case *wire.FromRunner_Gone:
 		e.drop(core.Fence(a.Gone), 0)
+		e.files.leave(core.Fence(a.Gone))
 	case *wire.FromRunner_Ended:
 		e.drop(core.Fence(a.Ended.Fence), time.Duration(a.Ended.Result.GetCpuNanos()))
+		e.files.ended(core.Fence(a.Ended.Fence))
 		if r := a.Ended.Result; len(r.GetStdoutTail())+len(r.GetStderrTail()) > 0 {
 			select {
 			case e.printed <- struct{}{}:

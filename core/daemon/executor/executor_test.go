@@ -7,6 +7,7 @@ import (
 
 	"hb/core"
 	"hb/core/daemon/service/servicetest"
+	"hb/core/daemon/taskfiles"
 	"hb/core/linux/proc"
 	"hb/core/node"
 	"hb/core/tasks/runnerd"
@@ -26,7 +27,7 @@ func TestMain(m *testing.M) {
 
 func TestAdoptedAndWaitingAttemptsAreLive(t *testing.T) {
 	env, _ := servicetest.NewEnv(t, nil)
-	e := New(env, Options{Runner: runnerd.Options{DataDir: t.TempDir()}})
+	e := New(env, Options{Runner: runnerd.Options{DataDir: t.TempDir()}, Files: taskfiles.New(taskfiles.Options{})})
 	check := func(wantKnown bool, want ...core.Fence) {
 		t.Helper()
 		got, known := e.LiveFences()

@@ -31,11 +31,11 @@ type attemptFiles struct {
 	preparing sync.Map // the context.CancelFunc of each attempt that is being prepared, by core.Fence
 }
 
-// fetch prepares an attempt for the account that it runs as, unless forget cancels that.
+// fetch prepares an attempt for the account that it runs as, unless cancel ends that.
 func (f *attemptFiles) fetch(order node.FetchFiles, as policy.Account) {
 	g := order.Grant
 	fence := core.Fence(g.Fence)
-	attempt := taskfiles.Attempt{Fence: fence, Spec: g.Spec, User: func() *wire.RunnerUser {
+	attempt := taskfiles.Attempt{Fence: fence, Spec: g.Spec, Slots: order.Slots, User: func() *wire.RunnerUser {
 		if as.Pending != nil {
 			return as.Pending().User
 		}
@@ -48,8 +48,7 @@ func (f *attemptFiles) fetch(order node.FetchFiles, as policy.Account) {
 		began := time.Now()
 		got, pause := f.withRoom(ctx, order, func(ctx context.Context) error { return f.Prepare(ctx, attempt) })
 		if got.Why != "" { // some of the files are of no use, and the disk may be full
-			_ = runnerd.RemoveWorkDir(f.dataDir, fence)
-			f.ReleaseLine(fence)
+			f.discard(fence)
 		}
 		if got.Why != "" && !got.Lost {
 			select {
@@ -58,12 +57,18 @@ func (f *attemptFiles) fetch(order node.FetchFiles, as policy.Account) {
 			}
 		}
 		if _, wanted := f.preparing.LoadAndDelete(fence); !wanted || ctx.Err() != nil {
-			_ = runnerd.RemoveWorkDir(f.dataDir, fence)
-			f.ReleaseLine(fence)
+			f.discard(fence)
 			return
 		}
 		f.env.Tell(got)
 	})
+}
+
+// discard deletes what was prepared for an attempt that will not start.
+func (f *attemptFiles) discard(fence core.Fence) {
+	f.Spares.Recall(fence)
+	_ = runnerd.RemoveWorkDir(f.dataDir, fence) // or else it expires
+	f.ReleaseLine(fence)
 }
 
 // outcome returns the event for the result of Prepare.
@@ -83,13 +88,28 @@ func outcome(fence core.Fence, err error) node.FilesFetched {
 	return got
 }
 
-// cancel cancels the preparation of an attempt that was given back.
-func (f *attemptFiles) cancel(fence core.Fence) {
+// cancel cancels the preparation of an attempt that was given back. It calls drop once the shared
+// files have been taken out of the attempt's directory, and does not wait for that.
+func (f *attemptFiles) cancel(fence core.Fence, drop func()) {
 	if cancel, ok := f.preparing.LoadAndDelete(fence); ok {
 		cancel.(context.CancelFunc)()
 	}
 	f.ReleaseLine(fence)
+	if !f.Spares.Has(fence) {
+		drop()
+		return
+	}
+	f.env.Go(func() {
+		f.Spares.Recall(fence)
+		drop()
+	})
 }
+
+// ended passes on the files of an attempt whose processes have ended. It does not block.
+func (f *attemptFiles) ended(fence core.Fence) { f.Spares.End(f.env.Context, fence, f.env.Go) }
+
+// leave lets an attempt keep its files, which a process may go on using. It does not block.
+func (f *attemptFiles) leave(fence core.Fence) { f.Spares.Forget(fence, f.env.Go) }
 
 // roomRetry is how long an attempt first waits for old results to give way. It tries again
 // until giveBackAfter.

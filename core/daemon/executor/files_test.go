@@ -26,7 +26,7 @@ func TestAttemptWithoutFilesIsGivenBackAfterAPause(t *testing.T) {
 			f.fetch(node.FetchFiles{Grant: g}, policy.Account{})
 		}
 		synctest.Wait()
-		f.cancel(2) // the leader wants it back
+		f.cancel(2, func() {}) // the leader wants it back
 		if got := (<-told).(node.FilesFetched); got.Fence != 1 || got.Why == "" || got.Lost || time.Since(began) != giveBackAfter {
 			t.Errorf("after %v it says %+v", time.Since(began), got)
 		}

@@ -28,6 +28,7 @@ func (k *Keeper) serveDelete(w http.ResponseWriter, r *http.Request) {
 		return found
 	}
 	live, known := k.live()
+	k.clearSpares()
 	err := k.sweeper.Delete(listed)
 	if err == nil && (!known || slices.ContainsFunc(live, listed)) {
 		err = errors.New("an attempt may still be running")

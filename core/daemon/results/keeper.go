@@ -17,6 +17,7 @@ import (
 	"hb/core/daemon/service"
 	"hb/core/daemon/taskfiles"
 	"hb/core/files/space"
+	"hb/core/files/spares"
 	"hb/core/node"
 	"hb/core/node/tasks"
 	"hb/core/tasks/runnerd"
@@ -56,10 +57,14 @@ func Open(env service.Env, o Options) *Keeper {
 	k.records.Reclaimed = k.reportEviction
 	k.sweeper = retention.New(retention.Options{
 		Disk: outputDisk{runnerd.OutputOf(k.dir), k.dir, o.LiveFences, nil}, Records: k.records, Keep: o.Keep, Now: time.Now, Log: env.Log,
-		View: func() (tasks.RetentionView, error) { return k.view(env.Context) },
+		View:        func() (tasks.RetentionView, error) { return k.view(env.Context) },
+		ClearSpares: k.clearSpares,
 	})
 	return k
 }
+
+// clearSpares deletes the copies of sent files that wait for the next element, and reports whether there were any.
+func (k *Keeper) clearSpares() bool { return spares.Clear(runnerd.SparesDir(k.dir)) }
 
 // Claim sets the owner of the history. Cluster is empty if it is not known yet.
 func (k *Keeper) Claim(self core.NodeID, cluster []byte) {
@@ -96,6 +101,7 @@ func (k *Keeper) Archive(f node.Archive) {
 	k.records.Add(ledger.Moved(f))
 	if len(f.Deleted) > 0 {
 		k.sweeper.Soon()
+		k.env.Go(func() { k.clearSpares() })
 	}
 }
 

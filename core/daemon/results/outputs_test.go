@@ -105,3 +105,28 @@ func TestLiveAttemptsKeepTheirDirectories(t *testing.T) {
 	live = nil
 	check()
 }
+
+func TestSparesGoBeforeOutput(t *testing.T) {
+	for name, free := range map[string]func(*retention.Sweeper) error{
+		"sweep":     func(s *retention.Sweeper) error { return s.Sweep(false) },
+		"make room": func(s *retention.Sweeper) error { return s.MakeRoom(0, 1) },
+	} {
+		dir := t.TempDir()
+		root, err := runnerd.MakeWorkDir(dir, 1, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		old := time.Now().Add(-2 * time.Hour)
+		if err := errors.Join(root.Close(), os.Chtimes(runnerd.WorkDir(dir, 1), old, old)); err != nil {
+			t.Fatal(err)
+		}
+		s := testSweeper(dir, func() ([]core.Fence, bool) { return nil, true }, 24*time.Hour, largeDisk(100, 6))
+		s.ClearSpares = func() bool {
+			s.Disk = fixedDisk{s.Disk.(fixedDisk).outputDisk, largeDisk(100, 50)}
+			return true
+		}
+		if err := free(s); err != nil || !runnerd.HasLeft(dir, 1) {
+			t.Errorf("%s: got %v, and the output is kept: %v; want it kept", name, err, runnerd.HasLeft(dir, 1))
+		}
+	}
+}

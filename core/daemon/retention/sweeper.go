@@ -62,6 +62,9 @@ type Options struct {
 	View     func() (tasks.RetentionView, error)
 	Now      func() time.Time
 	Log      func(warn bool, text string)
+	// ClearSpares, unless nil, deletes files that only save work, and reports whether there were any.
+	// They go before any output is evicted.
+	ClearSpares func() bool
 }
 
 // A Sweeper enforces the retention of one member. It is safe for concurrent use.
@@ -140,6 +143,12 @@ func (s *Sweeper) MakeRoom(bytes, inodes int64) error {
 	if !s.policy.due(began, lack) {
 		return nil
 	}
+	spared, err := s.freeSpares(lack)
+	if err != nil {
+		return err
+	}
+	bytes -= spared.Bytes
+	inodes -= spared.Inodes
 	var freed space.Amount
 	for _, margin := range []bool{true, false} {
 		u, err := s.Disk.Usage()
@@ -156,6 +165,18 @@ func (s *Sweeper) MakeRoom(bytes, inodes int64) error {
 	}
 	return nil
 }
+
+// freeSpares deletes the spares if anything would have to be evicted, and returns what that has freed.
+func (s *Sweeper) freeSpares(lack space.Amount) (space.Amount, error) {
+	before, err := s.Disk.Usage()
+	if err != nil || goal(before, lack, true) == (space.Amount{}) || !s.clearSpares() {
+		return space.Amount{}, err
+	}
+	after, err := s.Disk.Usage()
+	return space.Amount{Bytes: max(0, after.Free.Bytes-before.Free.Bytes), Inodes: max(0, after.Free.Inodes-before.Free.Inodes)}, err
+}
+
+func (s *Sweeper) clearSpares() bool { return s.ClearSpares != nil && s.ClearSpares() }
 
 // Delete deletes the outputs of the ended attempts that match, whatever their expiry.
 func (s *Sweeper) Delete(match func(core.Fence) bool) error {
@@ -227,6 +248,14 @@ func (s *Sweeper) sweepOutput(records int64, evict space.Amount, margin bool) (f
 	}
 	used := total(outputs)
 	room := used.room(u, records)
+	isOver := used.Own.Bytes > max(0, room.Bytes-records) || used.Own.Inodes > room.Inodes
+	if isOver && s.clearSpares() {
+		u, err = s.Disk.Usage()
+		if err != nil {
+			return freed, err
+		}
+		room = used.room(u, records)
+	}
 	sweep := history.Sweep{
 		Outputs: outputs, Records: view.Records, Applied: view.Applied, Last: history.LastRunsOf(view.Schedules),
 		Now: view.Now, Keep: s.Keep, Bytes: max(0, room.Bytes-records), Inodes: room.Inodes, KeepLast: margin,

@@ -9,6 +9,7 @@
 //	copier.go     the driver of a copies.Machine
 //	replicate.go  what it does for blobs
 //	prepare.go    the directory of an attempt; lines.go the line of an element
+//	spares.go     when the copies that wait for the next element are deleted
 //	environment.go  the variables of --all-env
 //	results.go    what an attempt has left; drain.go waits for those who fetch it
 //	delete.go     how workers learn of deleted tasks
@@ -43,5 +44,6 @@
 //
 // A node without a copy unpacks while it stores, and does not sync. Input is checked but not
 // unpacked. If earlier blobs may save an eighth of a transfer, they and the new one are read once
-// more to compare them.
+// more to compare them. An element of an array or a list neither reads nor writes the shared files
+// for which package spares has copies.
 package taskfiles

@@ -151,6 +151,7 @@ func TestAWorkerThatStopsDeletesItsVariables(t *testing.T) {
 			close(none)
 			return none
 		},
+		Spawn: func(f func()) { f() },
 	})
 	stays := map[string]bool{api.EnvironmentHeader + "TOKEN=x\x00": false, "other input": true}
 	ids := map[string]blobs.ID{}

@@ -172,7 +172,7 @@ func (m *Manager) unpackItem(ctx context.Context, a Attempt, common uint64, item
 	}
 	switch {
 	case item.Size == 0 && common == 0:
-		return m.unpack(a, nil, 0)
+		return m.unpack(ctx, a, source{})
 	case item.Size == 0: // the common files end the archive
 		common += bundle.End
 	}
@@ -183,7 +183,7 @@ func (m *Manager) unpackItem(ctx context.Context, a Attempt, common uint64, item
 			return err
 		}
 		defer func() { _ = r.Close() }() // it was only read
-		return m.unpack(a, contextReader{ctx, r}, common+item.Size)
+		return m.unpack(ctx, a, source{r: r, size: common + item.Size, shared: common})
 	})
 }
 

@@ -94,7 +94,7 @@ func TestTheFilesOfALineAreTheirUsers(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = w.Close()
-	if err := m.unpack(Attempt{Fence: 9, User: func() *wire.RunnerUser { return as }}, r, 0); err != nil {
+	if err := m.unpack(t.Context(), Attempt{Fence: 9, User: func() *wire.RunnerUser { return as }}, source{r: r}); err != nil {
 		t.Fatal(err)
 	}
 	for _, path := range []string{".", "sub", "sub/in"} {

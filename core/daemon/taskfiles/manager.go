@@ -16,8 +16,10 @@ import (
 	"hb/core/files/blobs"
 	"hb/core/files/copies"
 	"hb/core/files/space"
+	"hb/core/files/spares"
 	"hb/core/node"
 	"hb/core/node/tasks"
+	"hb/core/tasks/runnerd"
 )
 
 const (
@@ -53,6 +55,7 @@ type Options struct {
 // A Manager holds a member's files of tasks. It is safe for concurrent use.
 type Manager struct {
 	Fetcher *blobs.Fetcher
+	Spares  *spares.Pool
 
 	o       Options
 	store   *blobs.Store
@@ -85,6 +88,7 @@ func New(o Options) *Manager {
 	m.interrupted.Store(new(time.Now()))
 	m.Fetcher = blobs.NewFetcher(o.Store, func() netip.AddrPort { return *m.addr.Load() }, o.Dial)
 	m.Fetcher.IsDown = m.isDownAt
+	m.Spares = spares.New(runnerd.SparesDir(o.DataDir))
 	if !o.Worker {
 		m.copier = m.NewCopier(copies.Options{Kind: copies.Blobs}, blobMover{m, make(chan struct{}, maxSearches)})
 	}
@@ -121,6 +125,7 @@ func ask[T any](ctx context.Context, m *Manager, q node.Request) (answer T, err 
 func (m *Manager) Run() {
 	defer m.Fetcher.Close()
 	defer m.workers.CloseIdleConnections()
+	m.o.Spawn(m.expireSpares)
 	if m.o.Worker {
 		defer m.dropEnvironments()
 	} else {
@@ -227,11 +232,12 @@ func (m *Manager) clean() error {
 	return errors.Join(failed, err)
 }
 
-// makeRoom deletes unused blobs if the disk has no room for so many more bytes.
+// makeRoom deletes spares and unused blobs if the disk has no room for so many more bytes.
 func (m *Manager) makeRoom(bytes int64) error {
 	if m.store.Room(bytes) == nil {
 		return nil
 	}
+	m.clearSpares()
 	m.Fetcher.DropRanges()
 	if err := m.clean(); err != nil {
 		return err

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"os"
 
 	"hb/core"
 	"hb/core/bundle"
 	"hb/core/files/blobs"
 	"hb/core/files/space"
+	"hb/core/files/spares"
 	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )
@@ -19,6 +21,7 @@ import (
 type Attempt struct {
 	Fence core.Fence
 	Spec  *wire.Spec
+	Slots int // see runner.Fetch
 	// User returns the owner of its files, or nil for this process's user. It may block.
 	User func() *wire.RunnerUser
 }
@@ -26,11 +29,18 @@ type Attempt struct {
 // Prepare fetches the files, input and line of an attempt, and unpacks the files in its directory.
 func (m *Manager) Prepare(ctx context.Context, a Attempt) error {
 	err := m.prepare(ctx, a)
-	_, isShort := errors.AsType[*space.Shortage](err)
-	if isShort || errors.Is(err, core.CodeError(core.CodeBusy)) {
+	if lacksRoom(err) && m.clearSpares() {
+		err = m.prepare(ctx, a)
+	}
+	if lacksRoom(err) {
 		m.Fetcher.DropRanges() // for the next try
 	}
 	return err
+}
+
+func lacksRoom(err error) bool {
+	_, isShort := errors.AsType[*space.Shortage](err)
+	return isShort || errors.Is(err, core.CodeError(core.CodeBusy))
 }
 
 func (m *Manager) prepare(ctx context.Context, a Attempt) error {
@@ -54,12 +64,16 @@ func (m *Manager) prepareWhole(ctx context.Context, a Attempt) error {
 		return nil
 	}
 	if len(files.Id) == 0 {
-		return m.unpack(a, nil, 0)
+		return m.unpack(ctx, a, source{})
+	}
+	var shared uint64
+	if elementOf(a.Spec) > 0 && !a.Spec.All {
+		shared = files.Size
 	}
 	id := blobs.ID(files.Id)
 	unpack := func(r io.ReadCloser) error {
 		defer func() { _ = r.Close() }() // it was only read
-		return m.unpack(a, contextReader{ctx, r}, files.Size)
+		return m.unpack(ctx, a, source{r: r, size: files.Size, shared: shared})
 	}
 	if !m.store.Has(id) {
 		return m.withSources(ctx, id, func(sources []netip.AddrPort) error { return unpack(m.Fetcher.Follow(ctx, id, sources)) })
@@ -95,37 +109,64 @@ func (m *Manager) withSources(ctx context.Context, id blobs.ID, get func(sources
 	return m.search(ctx, c, id, get)
 }
 
-// unpack creates the directory of an attempt from a bundle of the given size, or empty if r is
-// nil. It leaves the log's reserve of blocks and inodes free.
-func (m *Manager) unpack(a Attempt, r io.Reader, size uint64) error {
+// A source is the bundle of one attempt. The zero value stands for no files.
+type source struct {
+	r    io.Reader
+	size uint64
+	// shared is how many of its first bytes the other elements of the task get, too.
+	shared uint64
+}
+
+// unpack creates the directory of an attempt.
+func (m *Manager) unpack(ctx context.Context, a Attempt, from source) error {
 	var owner *bundle.Owner
 	if user := a.User(); user != nil {
 		owner = &bundle.Owner{UID: int(user.Uid), GID: int(user.Gid)}
 	}
+	loan, err := m.Spares.Begin(ctx, spares.Attempt{
+		Fence:  a.Fence,
+		Dir:    runnerd.WorkDir(m.o.DataDir, a.Fence),
+		User:   fmt.Sprintf("%q %v", a.Spec.GetBy(), owner),
+		Bundle: string(a.Spec.GetFiles().GetId()),
+		Shared: int64(min(from.shared, blobs.MaxSize)),
+		Slots:  a.Slots,
+	})
+	if err != nil {
+		return err
+	}
+	err = m.fill(ctx, a.Fence, owner, from, loan)
+	loan.Finish()
+	if err == nil && owner != nil { // last, so that the user cannot interfere with the unpacking
+		err = os.Lchown(runnerd.WorkDir(m.o.DataDir, a.Fence), owner.UID, owner.GID)
+	}
+	if err != nil {
+		m.Spares.Recall(a.Fence)
+	}
+	return err
+}
+
+// fill makes the directory of an attempt, with its files. It leaves the log's reserve of blocks and inodes free.
+func (m *Manager) fill(ctx context.Context, fence core.Fence, owner *bundle.Owner, from source, loan *spares.Loan) error {
 	room := m.budget.Begin(m.o.DataDir)
 	defer room.Release()
 	reserve := func(bytes int64) error { return room.Next(space.Amount{Bytes: bytes, Inodes: 1}) }
-	if err := reserve(int64(min(size, blobs.MaxSize))); err != nil {
+	if err := reserve(max(0, int64(min(from.size, blobs.MaxSize))-loan.SpareBytes())); err != nil {
 		return err
 	}
-	root, err := runnerd.MakeWorkDir(m.o.DataDir, a.Fence, owner != nil)
+	root, err := runnerd.MakeWorkDir(m.o.DataDir, fence, owner != nil)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = root.Close() }() // it is only a handle
-	if r != nil {
-		var sent bundle.Manifest
-		if err := (bundle.Unpacker{Owner: owner, Reserve: reserve, Sent: &sent}).Unpack(r, root); err != nil {
-			return err
-		}
-		if err := runnerd.WriteManifest(m.o.DataDir, a.Fence, &sent); err != nil {
-			return err
-		}
+	if from.r == nil {
+		return nil
 	}
-	if owner != nil { // last, so that the user cannot interfere with the unpacking
-		return root.Chown(".", owner.UID, owner.GID)
+	var sent bundle.Manifest
+	unpacker := bundle.Unpacker{Owner: owner, Reserve: reserve, Sent: &sent, Spares: loan}
+	if err := unpacker.Unpack(contextReader{ctx, from.r}, root); err != nil {
+		return err
 	}
-	return nil
+	return runnerd.WriteManifest(m.o.DataDir, fence, &sent)
 }
 
 // A contextReader stops reading when its context ends.
@@ -140,6 +181,14 @@ func (c contextReader) Read(b []byte) (int, error) {
 		return 0, err
 	}
 	return c.r.Read(b)
+}
+
+// Skip implements bundle.Skipper.
+func (c contextReader) Skip(n int64) error {
+	if err := c.ctx.Err(); err != nil {
+		return err
+	}
+	return bundle.Skip(c.r, n)
 }
 
 // SetPaths sets the directory and the input file of a prepared attempt.

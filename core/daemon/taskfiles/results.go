@@ -146,6 +146,7 @@ func (m *Manager) findResults(fence core.Fence, q control.FileQuery) (_ []bundle
 	if !filepath.IsLocal(path) {
 		return nil, notBelow(path)
 	}
+	m.Spares.Wait(fence)
 	root, err := openWorkDir(runnerd.WorkDir(m.o.DataDir, fence))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, ErrGone

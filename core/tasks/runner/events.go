@@ -138,6 +138,8 @@ type (
 		Grant *wire.Grant
 		// NoWait tells the driver to report a full disk at once, instead of waiting for room.
 		NoWait bool
+		// Slots is how many attempts run at once. It is 0 if this one needs no slot.
+		Slots int
 	}
 
 	// SendResults wants the output of an attempt, and the files that the grant's Spec.fetch

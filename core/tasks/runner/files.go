@@ -14,7 +14,7 @@ func brings(spec *wire.Spec) bool {
 func (m *Machine) fetch(now core.Instant, a *attempt) {
 	if brings(a.spec) {
 		a.fetching = true
-		m.put(Fetch{Grant: a.grant(a.spec), NoWait: m.stalls.overdue(now, a)})
+		m.put(Fetch{Grant: a.grant(a.spec), NoWait: m.stalls.overdue(now, a), Slots: a.slots() * m.opt.Slots})
 	}
 }
 

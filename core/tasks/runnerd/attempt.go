@@ -49,7 +49,6 @@ type surroundings struct {
 	nothing int // to read
 	clean   cleanThread
 	disk    diskGuard
-	inputs  sharedInputs
 	lookups lookups
 	private privateMounts
 	oom     oomPolicy
@@ -143,8 +142,6 @@ func (a *attempt) run() {
 	}
 	if err := a.sealWorkDir(); err != nil {
 		a.note(result, "hb: this task's directory stays open to its user: "+linux.Errno(err).Error()+"\n")
-	} else if hasDir && !a.exec.KeepChildren {
-		a.inputs.share(a.dataDir, a.fence)
 	}
 	if hasDir && !a.exec.KeepChildren && !result.Unstarted {
 		result.FilesDigest = DigestFiles(a.dataDir, a.fence)

@@ -30,7 +30,7 @@
 //	read.go     how the daemon reads output
 //	login.go    the home directory, limits and leftover processes of hb exec
 //	work.go     the directories of attempts that bring files, or leave some
-//	inputs.go   what was sent into them, kept once if it is unchanged
+//	inputs.go   the list of what was sent into them
 //	digest.go   whether what an attempt has written there has survived a power failure
 //	runaway.go  stops an attempt that fills the disk
 //	clear.go    how long both are kept

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hb/core/files/space"
+	"hb/core/files/spares"
 	"hb/core/wire"
 )
 
@@ -25,7 +26,7 @@ const (
 )
 
 // diskGuard stops the attempt that has written the most into its directory when the free blocks
-// or inodes fall below space.Usage.Floor, so that the log keeps room.
+// or inodes fall below space.Usage.Floor, so that the log keeps room. It first deletes the spares.
 type diskGuard struct {
 	usage func(dir string) (space.Usage, error) // nil: space.Of
 
@@ -79,7 +80,7 @@ func (g *diskGuard) check(dir string, watched map[*attempt]time.Time, stopping b
 		}
 		return max(minDiskPause, time.Duration(min(seconds, maxDiskPause.Seconds())*float64(time.Second)))
 	}
-	if stopping {
+	if stopping || spares.Clear(SparesDir(dir)) {
 		return minDiskPause
 	}
 	began := time.Now()

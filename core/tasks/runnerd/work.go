@@ -18,6 +18,9 @@ func workDir(dataDir string) string { return filepath.Join(dataDir, "work") }
 // WorkDir is the directory of an attempt.
 func WorkDir(dataDir string, f core.Fence) string { return filepath.Join(workDir(dataDir), f.String()) }
 
+// SparesDir is the directory of the copies that wait for the next element; see package spares.
+func SparesDir(dataDir string) string { return filepath.Join(workDir(dataDir), "spares") }
+
 // MakeWorkDir makes the directory of an attempt, empty and of this process's user. With
 // given, it can be given to another, who finds the way to it.
 func MakeWorkDir(dataDir string, f core.Fence, given bool) (*os.Root, error) {

@@ -1,0 +1,230 @@
+package spares
+
+import (
+	"context"
+	"errors"
+	"hash/maphash"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"hb/core/files/replace"
+)
+
+// maxVariants is how many files that differ only in their contents can be kept once at a time.
+// A reproducible build gives all its files one time of modification.
+const maxVariants = 4
+
+// A variant is one of the files that agree in all but their contents.
+type variant struct {
+	user, name string
+	attributes
+	n int
+}
+
+// A holder is an ended attempt whose directory has a kept copy.
+type holder struct {
+	dir    string
+	serial uint64 // of the copy
+}
+
+// holders has the holder of each variant. The zero value is ready to use.
+type holders struct {
+	mu     sync.Mutex
+	seed   maphash.Seed
+	byHash map[uint64]holder
+}
+
+// swap makes next the holder of v if there is none, or if former is the holder. It returns the
+// holder after that.
+func (h *holders) swap(v variant, former, next holder) holder {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.byHash == nil || len(h.byHash) >= maxFiles {
+		h.byHash = map[uint64]holder{}
+		h.seed = maphash.MakeSeed()
+	}
+	hash := maphash.Comparable(h.seed, v)
+	if known, ok := h.byHash[hash]; ok && known != former {
+		return known
+	}
+	h.byHash[hash] = next
+	return next
+}
+
+// A keeper replaces the unchanged files of one ended attempt by links to kept copies.
+type keeper struct {
+	*Loan
+	own, other directory
+	hasPoolDir bool
+}
+
+// keep links the unchanged files of the attempt. A file that cannot be linked stays as it is.
+func (l *Loan) keep(ctx context.Context) {
+	// The runner takes the directory from the attempt's user. If that has failed, the user can still change it.
+	info, err := os.Lstat(l.attempt.Dir)
+	if err != nil || int(stampOf(info).uid) != os.Geteuid() {
+		return
+	}
+	k := keeper{Loan: l, own: directory{root: l.attempt.Dir}}
+	defer k.own.close()
+	defer k.other.close()
+	for _, f := range l.files {
+		if ctx.Err() != nil {
+			return
+		}
+		k.keepFile(f)
+	}
+}
+
+// keepFile replaces a file by a link to an equal file of another attempt. If there is no such file,
+// it becomes the kept copy.
+//
+// After linking, this attempt becomes the holder, because its directory expires last. Doing that
+// before the link would let another attempt link to this one's private copy and keep it on the disk.
+func (k *keeper) keepFile(f *file) {
+	open, err := k.own.open(f.name)
+	if err != nil {
+		return
+	}
+	defer func() { _ = open.Close() }() // it was only read
+	info, err := open.Stat()
+	if err != nil || !k.looksUnchanged(f, stampOf(info)) || isOpenElsewhere(open) {
+		return
+	}
+	v := variant{user: k.attempt.User, name: f.name, attributes: stampOf(info).attributes}
+	self := holder{k.attempt.Dir, k.pool.serial.Add(1)}
+	h := k.pool.holders.swap(v, self, self)
+	for h != self {
+		err := k.linkIfEqual(f, open, v.attributes, h)
+		switch {
+		case err == nil:
+			k.pool.holders.swap(v, h, holder{self.dir, h.serial})
+			return
+		case errors.Is(err, errDifferent) && v.n+1 < maxVariants:
+			v.n++
+			h = k.pool.holders.swap(v, self, self)
+		default:
+			h = k.pool.holders.swap(v, h, self)
+		}
+	}
+}
+
+// looksUnchanged reports whether a file has the size, the time and the names that it was sent with.
+func (k *keeper) looksUnchanged(f *file, now stamp) bool {
+	if now.size != f.size || now.modified != f.modified || now.links != uint64(1+len(f.links)) {
+		return false
+	}
+	for _, name := range f.links {
+		info, err := k.own.top.Lstat(name)
+		if err != nil || stampOf(info) != now {
+			return false
+		}
+	}
+	return true
+}
+
+var errDifferent = errors.New("the files differ")
+
+// linkIfEqual replaces an open file by a link to a holder's copy, and makes a spare of it if it is untouched.
+func (k *keeper) linkIfEqual(f *file, open *os.File, want attributes, h holder) error {
+	kept, err := k.borrow(f.name, h)
+	if err != nil {
+		return err
+	}
+	isReusable, err := k.compare(f, open, want, kept, h.serial)
+	if err != nil {
+		return errors.Join(os.Remove(kept), err)
+	}
+	err = k.replaceLinks(f, kept)
+	if err == nil && isReusable {
+		err = k.exchange(f, open, kept)
+	} else if err == nil {
+		err = k.own.moveIn(kept, f.name)
+	}
+	f.copy = nil
+	if err != nil {
+		return errors.Join(err, os.Remove(kept))
+	}
+	return nil
+}
+
+// exchange replaces an open file by the one at the path kept, and makes a spare of it.
+func (k *keeper) exchange(f *file, open *os.File, kept string) error {
+	if k.own.exchange(kept, f.name) == nil {
+		k.addSpare(f, open, kept)
+		return nil
+	}
+	spare := k.pool.newPath() // not every file system can exchange names
+	if err := k.own.linkOut(f.name, spare); err != nil {
+		return err
+	}
+	err := k.own.moveIn(kept, f.name)
+	k.addSpare(f, open, spare) // it counts the links
+	return err
+}
+
+// borrow links a holder's file into the Pool's directory, where nobody can exchange it, and returns that path.
+func (k *keeper) borrow(name string, h holder) (string, error) {
+	if !k.hasPoolDir {
+		if err := k.pool.makeDir(); err != nil {
+			return "", err
+		}
+		k.hasPoolDir = true
+	}
+	if k.other.root != h.dir {
+		k.other.close()
+		k.other.root = h.dir
+	}
+	at := k.pool.newPath()
+	return at, k.other.linkOut(name, at)
+}
+
+// compare returns errDifferent unless an open file equals the kept copy at a path. It reports
+// whether the file may become a spare. An untouched copy is read only once for each kept copy.
+func (k *keeper) compare(f *file, open *os.File, want attributes, kept string, serial uint64) (isReusable bool, err error) {
+	info, err := os.Lstat(kept)
+	if err != nil {
+		return false, err
+	}
+	if stampOf(info).attributes != want {
+		return false, errDifferent
+	}
+	c := f.copy
+	isKnown := c != nil && c.equalTo == serial
+	if !isKnown && !isEqual(open, kept) {
+		return false, errDifferent
+	}
+	if c != nil && c.isUntouched(&k.pool.watcher, open) {
+		c.equalTo = serial
+		return true, nil
+	}
+	f.copy = nil
+	if isKnown && !isEqual(open, kept) {
+		return false, errDifferent
+	}
+	return false, nil
+}
+
+func isEqual(open *os.File, path string) bool {
+	dir, err := os.OpenRoot(filepath.Dir(path))
+	if err != nil {
+		return false
+	}
+	defer func() { _ = dir.Close() }() // it is only a handle
+	return replace.Equal(open, dir, filepath.Base(path))
+}
+
+// replaceLinks gives the other names of a file to the one at the path kept.
+func (k *keeper) replaceLinks(f *file, kept string) error {
+	for _, name := range f.links {
+		another := k.pool.newPath()
+		if err := os.Link(kept, another); err != nil {
+			return err
+		}
+		if err := k.own.moveIn(another, name); err != nil {
+			return errors.Join(err, os.Remove(another))
+		}
+	}
+	return nil
+}
