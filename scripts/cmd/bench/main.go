@@ -115,6 +115,7 @@ func figures() []figure {
 		{name: "uneven", measure: (*bench).unevenLink, long: true},
 		{name: "sizes", measure: (*bench).unequalFiles, long: true},
 		{name: "lines", measure: (*bench).listToWorker, long: true},
+		{name: "spares", measure: (*bench).sharedFiles, long: true},
 		{name: "files20", measure: (*bench).slowLinks, long: true},
 		{name: "simulator", measure: (*bench).simulator},
 		{name: "credentials", measure: (*bench).credentials, long: true},
@@ -159,7 +160,7 @@ func main() {
 	idler := flag.String("idler", "", "internal: be a node whose tasks are nothing, as this `JSON` says")
 	kind := flag.String("appender", "", "internal: be a log of this `KIND` in the directory named, as told on standard input")
 	flag.StringVar(&b.serf, "serf", os.Getenv("SERF"), "put as many agents of serf, this `PROGRAM`, beside the crowd (default: $SERF)")
-	part := flag.String("part", ".", "take only the parts ("+partNames()+") of the crowd's table, the workloads of balance, or the scenes of busy, thin, uneven and sizes, that match this `REGEXP`")
+	part := flag.String("part", ".", "take only the parts ("+partNames()+") of the crowd's table, the workloads of balance, or the scenes of busy, thin, uneven, sizes and spares, that match this `REGEXP`")
 	flag.StringVar(&b.plot, "plot", "", "draw the figure balance into this SVG `FILE`")
 	flag.Usage = tellUsage
 	flag.Parse()

@@ -91,19 +91,28 @@ type spawnWay struct {
 // taken is the processor time of a node and of its runner process, its only child,
 // without that of the tasks.
 func taken(i *instance) time.Duration {
+	var sum time.Duration
+	for _, pid := range i.withChildren() {
+		used, _ := usage(pid)
+		sum += used
+	}
+	return sum
+}
+
+// withChildren returns the IDs of the node's process and of its children, such as the runner.
+func (i *instance) withChildren() []int {
 	pid := i.process.Process.Pid
-	sum, _ := usage(pid)
+	all := []int{pid}
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
 	for _, thread := range threads {
 		children, _ := os.ReadFile(thread)
 		for _, child := range strings.Fields(string(children)) {
 			if n, err := strconv.Atoi(child); err == nil {
-				used, _ := usage(n)
-				sum += used
+				all = append(all, n)
 			}
 		}
 	}
-	return sum
+	return all
 }
 
 // middle is the median of a few rates.
