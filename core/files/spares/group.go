@@ -5,6 +5,7 @@ import (
 	"context"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"hb/core/bundle"
@@ -21,12 +22,16 @@ const (
 
 type groupKey struct{ user, bundle string }
 
-// A group has the elements that may use each other's copies. Pool.mu guards it.
+// A group has the elements that may use each other's copies.
 //
 // The leader gives a member dozens of short elements ahead of time. If all of them were unpacked at
 // once, each would need a copy.
 type group struct {
-	key       groupKey
+	key groupKey
+	// equalTo has, by the name of a shared file, the serial number of a kept copy with its contents.
+	equalTo sync.Map
+
+	// Pool.mu guards these.
 	idle      []set   // the most recently used last
 	waiting   []*Loan // sorted by fence, which is the order in which attempts start
 	out       int     // the Loans that were admitted and not released

@@ -26,8 +26,6 @@ type fileCopy struct {
 	watch  int    // 0 if it has none
 	sum    uint64
 	hasSum bool
-	// equalTo is the serial number of a kept copy that was found to have the same contents.
-	equalTo uint64
 }
 
 // attributes are what two files must agree in, apart from their contents, to become one.

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"sync"
 
+	"golang.org/x/sys/unix"
+
 	"hb/core/files/replace"
 )
 
@@ -35,9 +37,18 @@ type holders struct {
 	byHash map[uint64]holder
 }
 
-// swap makes next the holder of v if there is none, or if former is the holder. It returns the
-// holder after that.
-func (h *holders) swap(v variant, former, next holder) holder {
+// get returns the holder of v, or the zero value.
+func (h *holders) get(v variant) holder {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.byHash == nil {
+		return holder{}
+	}
+	return h.byHash[maphash.Comparable(h.seed, v)]
+}
+
+// swap makes next the holder of v if there is none, or if former is the holder. It reports whether it did.
+func (h *holders) swap(v variant, former, next holder) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.byHash == nil || len(h.byHash) >= maxFiles {
@@ -46,10 +57,10 @@ func (h *holders) swap(v variant, former, next holder) holder {
 	}
 	hash := maphash.Comparable(h.seed, v)
 	if known, ok := h.byHash[hash]; ok && known != former {
-		return known
+		return false
 	}
 	h.byHash[hash] = next
-	return next
+	return true
 }
 
 // A keeper replaces the unchanged files of one ended attempt by links to kept copies.
@@ -77,11 +88,7 @@ func (l *Loan) keep(ctx context.Context) {
 	}
 }
 
-// keepFile replaces a file by a link to an equal file of another attempt. If there is no such file,
-// it becomes the kept copy.
-//
-// After linking, this attempt becomes the holder, because its directory expires last. Doing that
-// before the link would let another attempt link to this one's private copy and keep it on the disk.
+// keepFile links a file that the attempt has left unchanged, and that no process has open.
 func (k *keeper) keepFile(f *file) {
 	open, err := k.own.open(f.name)
 	if err != nil {
@@ -89,25 +96,61 @@ func (k *keeper) keepFile(f *file) {
 	}
 	defer func() { _ = open.Close() }() // it was only read
 	info, err := open.Stat()
-	if err != nil || !k.looksUnchanged(f, stampOf(info)) || isOpenElsewhere(open) {
+	if err != nil || !k.looksUnchanged(f, stampOf(info)) {
 		return
 	}
-	v := variant{user: k.attempt.User, name: f.name, attributes: stampOf(info).attributes}
-	self := holder{k.attempt.Dir, k.pool.serial.Add(1)}
-	h := k.pool.holders.swap(v, self, self)
-	for h != self {
+	if f.copy != nil && !f.copy.isUntouched(&k.pool.watcher, open) {
+		f.copy = nil
+	}
+	if f.copy == nil && isOpenElsewhere(open) {
+		return
+	}
+	k.link(f, open, variant{user: k.attempt.User, name: f.name, attributes: stampOf(info).attributes})
+}
+
+// link replaces an open file by a link to an equal file of another attempt. If there is no such
+// file, it becomes the kept copy. The caller holds a lease on it unless f.copy is nil.
+//
+// After linking, this attempt becomes the holder, because its directory expires last. Doing that
+// before the link would let another attempt link to this one's private copy and keep it on the disk.
+func (k *keeper) link(f *file, open *os.File, v variant) {
+	var unusable holder
+	for {
+		h := k.pool.holders.get(v)
+		if h == (holder{}) || h == unusable {
+			if k.hold(f, open, v, h) {
+				return
+			}
+			continue
+		}
 		err := k.linkIfEqual(f, open, v.attributes, h)
 		switch {
 		case err == nil:
-			k.pool.holders.swap(v, h, holder{self.dir, h.serial})
+			k.pool.holders.swap(v, h, holder{k.attempt.Dir, h.serial})
 			return
 		case errors.Is(err, errDifferent) && v.n+1 < maxVariants:
 			v.n++
-			h = k.pool.holders.swap(v, self, self)
 		default:
-			h = k.pool.holders.swap(v, h, self)
+			unusable = h
 		}
 	}
+}
+
+// hold makes an open file the kept copy in place of former's. It reports false if another attempt was first.
+func (k *keeper) hold(f *file, open *os.File, v variant, former holder) bool {
+	self := holder{k.attempt.Dir, k.pool.serial.Add(1)}
+	isUntouched := f.copy != nil
+	if isUntouched {
+		f.copy = nil
+		_ = setLease(open, unix.F_UNLCK) // a fetch could not open the kept copy
+	}
+	if !k.pool.holders.swap(v, former, self) {
+		return false
+	}
+	if isUntouched {
+		k.group.equalTo.Store(f.name, self.serial)
+	}
+	return true
 }
 
 // looksUnchanged reports whether a file has the size, the time and the names that it was sent with.
@@ -132,36 +175,14 @@ func (k *keeper) linkIfEqual(f *file, open *os.File, want attributes, h holder) 
 	if err != nil {
 		return err
 	}
-	isReusable, err := k.compare(f, open, want, kept, h.serial)
-	if err != nil {
-		return errors.Join(os.Remove(kept), err)
+	err = k.compare(f, open, want, kept, h.serial)
+	if err == nil {
+		err = k.replace(f, open, kept)
 	}
-	err = k.replaceLinks(f, kept)
-	if err == nil && isReusable {
-		err = k.exchange(f, open, kept)
-	} else if err == nil {
-		err = k.own.moveIn(kept, f.name)
-	}
-	f.copy = nil
 	if err != nil {
 		return errors.Join(err, os.Remove(kept))
 	}
 	return nil
-}
-
-// exchange replaces an open file by the one at the path kept, and makes a spare of it.
-func (k *keeper) exchange(f *file, open *os.File, kept string) error {
-	if k.own.exchange(kept, f.name) == nil {
-		k.addSpare(f, open, kept)
-		return nil
-	}
-	spare := k.pool.newPath() // not every file system can exchange names
-	if err := k.own.linkOut(f.name, spare); err != nil {
-		return err
-	}
-	err := k.own.moveIn(kept, f.name)
-	k.addSpare(f, open, spare) // it counts the links
-	return err
 }
 
 // borrow links a holder's file into the Pool's directory, where nobody can exchange it, and returns that path.
@@ -180,30 +201,28 @@ func (k *keeper) borrow(name string, h holder) (string, error) {
 	return at, k.other.linkOut(name, at)
 }
 
-// compare returns errDifferent unless an open file equals the kept copy at a path. It reports
-// whether the file may become a spare. An untouched copy is read only once for each kept copy.
-func (k *keeper) compare(f *file, open *os.File, want attributes, kept string, serial uint64) (isReusable bool, err error) {
+// compare returns errDifferent unless an open file equals the kept copy at a path. Of the untouched
+// copies of a shared file, at most one is read.
+func (k *keeper) compare(f *file, open *os.File, want attributes, kept string, serial uint64) error {
 	info, err := os.Lstat(kept)
 	if err != nil {
-		return false, err
+		return err
 	}
 	if stampOf(info).attributes != want {
-		return false, errDifferent
+		return errDifferent
 	}
-	c := f.copy
-	isKnown := c != nil && c.equalTo == serial
-	if !isKnown && !isEqual(open, kept) {
-		return false, errDifferent
+	if f.copy != nil {
+		if known, _ := k.group.equalTo.Load(f.name); known == serial {
+			return nil
+		}
 	}
-	if c != nil && c.isUntouched(&k.pool.watcher, open) {
-		c.equalTo = serial
-		return true, nil
+	if !isEqual(open, kept) {
+		return errDifferent
 	}
-	f.copy = nil
-	if isKnown && !isEqual(open, kept) {
-		return false, errDifferent
+	if f.copy != nil {
+		k.group.equalTo.Store(f.name, serial)
 	}
-	return false, nil
+	return nil
 }
 
 func isEqual(open *os.File, path string) bool {
@@ -215,8 +234,8 @@ func isEqual(open *os.File, path string) bool {
 	return replace.Equal(open, dir, filepath.Base(path))
 }
 
-// replaceLinks gives the other names of a file to the one at the path kept.
-func (k *keeper) replaceLinks(f *file, kept string) error {
+// replace gives all names of an open file to the one at the path kept, which loses that path.
+func (k *keeper) replace(f *file, open *os.File, kept string) error {
 	for _, name := range f.links {
 		another := k.pool.newPath()
 		if err := os.Link(kept, another); err != nil {
@@ -226,5 +245,25 @@ func (k *keeper) replaceLinks(f *file, kept string) error {
 			return errors.Join(err, os.Remove(another))
 		}
 	}
+	if f.copy != nil {
+		return k.exchange(f, open, kept)
+	}
+	return k.own.moveIn(kept, f.name)
+}
+
+// exchange replaces an open file by the one at the path kept, and makes a spare of it.
+func (k *keeper) exchange(f *file, open *os.File, kept string) error {
+	if k.own.exchange(kept, f.name) == nil {
+		k.addSpare(f, open, kept)
+		return nil
+	}
+	spare := k.pool.newPath() // not every file system can exchange names
+	if err := k.own.linkOut(f.name, spare); err != nil {
+		return err
+	}
+	if err := k.own.moveIn(kept, f.name); err != nil {
+		return errors.Join(err, os.Remove(spare))
+	}
+	k.addSpare(f, open, spare)
 	return nil
 }
