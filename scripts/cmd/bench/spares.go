@@ -24,7 +24,8 @@ type sharedScene struct {
 	name   string
 	submit string // a command up to its --send of the shared files, for $LINES lines
 	shared string
-	full   bool // it also has goals for the processor time, and for ten times the lines
+	job    string // the command of each line
+	full   bool   // it also has goals for the processor time, and for ten times the lines
 }
 
 // A listCost is what all nodes and runners have spent on a list.
@@ -44,11 +45,12 @@ func (b *bench) sharedFiles(ctx context.Context) (rows []row, err error) {
 		return nil, err
 	}
 	for _, scene := range []sharedScene{
-		{name: "a file of 20 MiB", submit: withOwn, shared: "model", full: true},
-		{name: "a folder of 200 files", submit: withOwn, shared: "folder"},
-		{name: "a list without files of its own", submit: `seq $LINES | "$HB" run --each -`, shared: "model"},
-		{name: "an array", submit: `"$HB" run --array 1-$LINES`, shared: "model"},
-		{name: "a tiny file", submit: withOwn, shared: "tiny"},
+		{name: "the README's batch", submit: withOwn + " --fetch {}.gz", shared: "model", job: "gzip {}", full: true},
+		{name: "a file of 20 MiB", submit: withOwn, shared: "model", job: "true"},
+		{name: "a folder of 200 files", submit: withOwn, shared: "folder", job: "true"},
+		{name: "a list without files of its own", submit: `seq $LINES | "$HB" run --each -`, shared: "model", job: "true"},
+		{name: "an array", submit: `"$HB" run --array 1-$LINES`, shared: "model", job: "true"},
+		{name: "a tiny file", submit: withOwn, shared: "tiny", job: "true"},
 	} {
 		if !b.parts.MatchString(scene.name) {
 			continue
@@ -89,11 +91,11 @@ func (b *bench) playShared(ctx context.Context, dir string, scene sharedScene) (
 }
 
 func (b *bench) compareShared(ctx context.Context, dir string, scene sharedScene, lines int) (with, without listCost, err error) {
-	without, err = b.costOfList(ctx, dir, scene.submit+" -- true", lines)
+	without, err = b.costOfList(ctx, dir, scene.submit+" -- "+scene.job, lines)
 	if err != nil {
 		return with, without, err
 	}
-	with, err = b.costOfList(ctx, dir, scene.submit+" --send "+scene.shared+" -- true", lines)
+	with, err = b.costOfList(ctx, dir, scene.submit+" --send "+scene.shared+" -- "+scene.job, lines)
 	return with, without, err
 }
 
@@ -118,6 +120,10 @@ func (b *bench) costOfList(ctx context.Context, dir, command string, lines int) 
 	}
 	took := time.Since(began)
 	after, err := spentBy(nodes)
+	if err != nil {
+		return cost, err
+	}
+	_, err = shell.run(ctx, dir, "rm -f *.gz")
 	return listCost{after.written - before.written, after.cpu - before.cpu, took}, err
 }
 
