@@ -1,16 +1,22 @@
 package executor
 
 import (
+	"bytes"
+	"errors"
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"hb/core/bundle"
+	"hb/core/consensus/ledger"
 	"hb/core/daemon/policy"
 	"hb/core/daemon/service/servicetest"
 	"hb/core/daemon/taskfiles"
 	"hb/core/files/blobs"
 	"hb/core/node"
 	"hb/core/node/status"
+	"hb/core/tasks/runnerd"
 	"hb/core/wire"
 )
 
@@ -34,4 +40,31 @@ func TestAttemptWithoutFilesIsGivenBackAfterAPause(t *testing.T) {
 			t.Errorf("of what was taken back it says %+v", <-told)
 		}
 	})
+}
+
+func TestSharedFilesAreTakenBackBeforeTheRunnerDropsThem(t *testing.T) {
+	env, told := servicetest.NewEnv(t, nil)
+	dir := t.TempDir()
+	store := blobs.Open(dir + "/blobs")
+	f := &attemptFiles{env: env, dataDir: dir, Manager: taskfiles.New(taskfiles.Options{DataDir: dir, Store: store})}
+	var packed bytes.Buffer
+	errWrite := os.WriteFile(dir+"/model", []byte("sent"), 0o644)
+	errPack := bundle.Pack(&packed, []bundle.Item{{Path: dir + "/model", Name: "model"}})
+	id, size, errPut := store.Put(&packed, -1)
+	if err := errors.Join(errWrite, errPack, errPut); err != nil {
+		t.Fatal(err)
+	}
+	spec := &wire.Spec{Files: &wire.Blob{Id: id[:], Size: uint64(size)}, Env: []string{ledger.EnvArrayIndex + "=1"}}
+	f.fetch(node.FetchFiles{Grant: &wire.Grant{Fence: 1, Spec: spec}}, policy.Account{})
+	if got := (<-told).(node.FilesFetched); got.Why != "" {
+		t.Fatal(got.Why)
+	}
+	spares := make(chan int, 1)
+	f.cancel(1, func() {
+		entries, _ := os.ReadDir(runnerd.SparesDir(dir))
+		spares <- len(entries)
+	})
+	if got := <-spares; got != 1 {
+		t.Errorf("got %d spares when the directory is dropped, want 1", got)
+	}
 }
