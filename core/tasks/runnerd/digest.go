@@ -12,9 +12,13 @@ import (
 	"hb/core"
 )
 
-// digestTail is how many bytes at the end of each file count for a digest. The end is what reaches
-// the disk last, and a limit keeps large results from being read twice.
-const digestTail = 1 << 20
+// These limits keep large results from being read twice.
+const (
+	// digestTail is how many bytes at the end of each file count for a digest. The end reaches the disk last.
+	digestTail = 1 << 20
+	// digestTotal is how many bytes count in all. Of further files, only the names and sizes do.
+	digestTotal = 64 << 20
+)
 
 // DigestFiles returns a digest of the files that an attempt has created or resized in its directory:
 // their names, their sizes and their last bytes. It returns 0 if it cannot read them all.
@@ -30,6 +34,7 @@ func DigestFiles(dataDir string, f core.Fence) uint64 {
 	defer func() { _ = root.Close() }() // it was only read
 	sent := ReadManifest(dataDir, f)
 	digest := xxhash.New()
+	left := int64(digestTotal)
 	err = fs.WalkDir(root.FS(), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.Type().IsRegular() {
 			return err
@@ -38,7 +43,9 @@ func DigestFiles(dataDir string, f core.Fence) uint64 {
 		if err != nil || sent.HasSize(name, info.Size()) {
 			return err
 		}
-		return digestFile(digest, root, name, info.Size())
+		tail := min(info.Size(), digestTail, left)
+		left -= tail
+		return digestFile(digest, root, name, info.Size(), tail)
 	})
 	if err != nil {
 		return 0
@@ -46,9 +53,9 @@ func DigestFiles(dataDir string, f core.Fence) uint64 {
 	return digest.Sum64()
 }
 
-// digestFile writes the name, the size and the last digestTail bytes of a file to w.
-func digestFile(w io.Writer, root *os.Root, name string, size int64) error {
-	if _, err := fmt.Fprintf(w, "%q %d\n", name, size); err != nil || size == 0 {
+// digestFile writes the name, the size and the last tail bytes of a file to w.
+func digestFile(w io.Writer, root *os.Root, name string, size, tail int64) error {
+	if _, err := fmt.Fprintf(w, "%q %d\n", name, size); err != nil || tail == 0 {
 		return err
 	}
 	file, err := root.OpenFile(name, os.O_RDONLY|syscall.O_LARGEFILE|syscall.O_NONBLOCK, 0)
@@ -56,7 +63,6 @@ func digestFile(w io.Writer, root *os.Root, name string, size int64) error {
 		return err
 	}
 	defer func() { _ = file.Close() }() // it was only read
-	length := min(size, digestTail)
-	_, err = io.CopyN(w, io.NewSectionReader(file, size-length, length), length)
+	_, err = io.CopyN(w, io.NewSectionReader(file, size-tail, tail), tail)
 	return err
 }
