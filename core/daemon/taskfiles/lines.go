@@ -205,15 +205,16 @@ func (m *Manager) FillLine(fence core.Fence, spec *wire.Spec) (*wire.Spec, error
 		return nil, err
 	}
 	out := proto.CloneOf(spec)
+	out.Env = append(out.Env, ledger.EnvArrayIndex+"="+strconv.FormatUint(uint64(item.N), 10))
+	if item.Line == nil { // it repeats an element of an array, whose command has no placeholders
+		return out, nil
+	}
 	fill := item.Replacer()
 	for _, words := range [][]string{out.Argv, out.Args} {
 		for n, word := range words {
 			words[n] = fill.Replace(word)
 		}
 	}
-	out.Env = append(out.Env, ledger.EnvArrayIndex+"="+strconv.FormatUint(uint64(item.N), 10))
-	if item.Line != nil {
-		out.Env = append(out.Env, ledger.EnvArrayItem+"="+string(item.Line))
-	}
+	out.Env = append(out.Env, ledger.EnvArrayItem+"="+string(item.Line))
 	return out, nil
 }

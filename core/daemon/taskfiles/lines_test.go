@@ -44,6 +44,11 @@ func TestALineGetsIntoTheWordsAndTheEnvironmentOfItsElement(t *testing.T) {
 	if _, is := m.lines.assigned.Load(core.Fence(5)); is {
 		t.Error("an attempt that has begun keeps its line")
 	}
+	m.lines.assigned.Store(core.Fence(7), items.Item{N: 3})
+	array := &wire.Spec{Argv: []string{"echo ${#}"}, Items: spec.Items}
+	if got, err := m.FillLine(7, array); err != nil || got.Argv[0] != array.Argv[0] {
+		t.Errorf("the retry of an array: got %v, %v; want the command unchanged", got, err)
+	}
 	plain := &wire.Spec{Argv: []string{"{}"}}
 	if got, err := m.FillLine(6, plain); got != plain || err != nil {
 		t.Errorf("a task without lines: got %v, %v; want it unchanged", got, err)
