@@ -144,7 +144,7 @@ func (a *attempt) run() {
 		a.note(result, "hb: this task's directory stays open to its user: "+linux.Errno(err).Error()+"\n")
 	}
 	if hasDir && !a.exec.KeepChildren && !result.Unstarted {
-		result.FilesDigest = DigestFiles(a.dataDir, a.fence)
+		result.FilesDigest = secureFiles(a.dataDir, a.fence)
 	}
 	printed := !a.spool.empty()
 	failed := result.Exit != 0 || result.Signal != 0

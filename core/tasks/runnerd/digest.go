@@ -1,6 +1,7 @@
 package runnerd
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -8,61 +9,118 @@ import (
 	"syscall"
 
 	"github.com/cespare/xxhash/v2"
+	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/bundle"
 )
 
-// These limits keep large results from being read twice.
+// A power failure can damage files that have not reached the disk, even after their attempt has
+// succeeded. Syncing them would make each task wait for the disk. So the log gets a digest of them,
+// which shows any damage, and only the files that the digest does not cover are synced.
+
 const (
-	// digestTail is how many bytes at the end of each file count for a digest. The end reaches the disk last.
-	digestTail = 1 << 20
-	// digestTotal is how many bytes count in all. Of further files, only the names and sizes do.
-	digestTotal = 64 << 20
+	// maxDigested is how many bytes of an attempt's files a digest covers. More than that has mostly
+	// reached the disk already, and would have to be read from there.
+	maxDigested = 4 << 30
+	// maxSingleSyncs is the number of files above which one sync of the file system is cheaper.
+	maxSingleSyncs = 16
 )
 
-// DigestFiles returns a digest of the files that an attempt has created or resized in its directory:
-// their names, their sizes and their last bytes. It returns 0 if it cannot read them all.
-// Times do not count, because a copy of the data directory may not keep them.
-//
-// hb does not sync these files, because each task would then wait for the disk. The log has their
-// digest instead, which shows after a power failure whether they have reached the disk.
+// DigestFiles returns a digest of the files that an attempt has created or resized in its directory,
+// or 0 if it cannot read them all. Times do not count, because a copy of the data directory may not keep them.
 func DigestFiles(dataDir string, f core.Fence) uint64 {
-	root, err := os.OpenRoot(WorkDir(dataDir, f))
-	if err != nil {
-		return 0
-	}
-	defer func() { _ = root.Close() }() // it was only read
-	sent := ReadManifest(dataDir, f)
-	digest := xxhash.New()
-	left := int64(digestTotal)
-	err = fs.WalkDir(root.FS(), ".", func(name string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.Type().IsRegular() {
-			return err
-		}
-		info, err := entry.Info()
-		if err != nil || sent.HasSize(name, info.Size()) {
-			return err
-		}
-		tail := min(info.Size(), digestTail, left)
-		left -= tail
-		return digestFile(digest, root, name, info.Size(), tail)
-	})
-	if err != nil {
-		return 0
-	}
-	return digest.Sum64()
+	digest, _ := digestFiles(dataDir, f)
+	return digest
 }
 
-// digestFile writes the name, the size and the last tail bytes of a file to w.
-func digestFile(w io.Writer, root *os.Root, name string, size, tail int64) error {
-	if _, err := fmt.Fprintf(w, "%q %d\n", name, size); err != nil || tail == 0 {
+// secureFiles returns DigestFiles for an attempt that has just ended, and syncs what that does not cover.
+func secureFiles(dataDir string, f core.Fence) uint64 {
+	digest, uncovered := digestFiles(dataDir, f)
+	if len(uncovered) > 0 {
+		_ = syncFiles(WorkDir(dataDir, f), uncovered) // the task's own writes have succeeded
+	}
+	return digest
+}
+
+// digestFiles is like DigestFiles, but also returns the written files whose contents the digest lacks.
+func digestFiles(dataDir string, f core.Fence) (digest uint64, uncovered []string) {
+	root, err := os.OpenRoot(WorkDir(dataDir, f))
+	if err != nil {
+		return 0, nil
+	}
+	defer func() { _ = root.Close() }() // it was only read
+	d := digester{root: root, sent: ReadManifest(dataDir, f), hash: xxhash.New(), left: maxDigested}
+	if err := fs.WalkDir(root.FS(), ".", d.visit); err != nil {
+		return 0, d.uncovered
+	}
+	return d.hash.Sum64(), d.uncovered
+}
+
+// A digester reads the directory of one attempt.
+type digester struct {
+	root      *os.Root
+	sent      *bundle.Manifest // nil if nothing was sent
+	hash      *xxhash.Digest
+	left      int64 // how many more bytes it may read
+	uncovered []string
+}
+
+// visit implements fs.WalkDirFunc.
+func (d *digester) visit(name string, entry fs.DirEntry, err error) error {
+	if err != nil || !entry.Type().IsRegular() {
 		return err
 	}
-	file, err := root.OpenFile(name, os.O_RDONLY|syscall.O_LARGEFILE|syscall.O_NONBLOCK, 0)
+	info, err := entry.Info()
 	if err != nil {
 		return err
 	}
-	defer func() { _ = file.Close() }() // it was only read
-	_, err = io.CopyN(w, io.NewSectionReader(file, size-tail, tail), tail)
-	return err
+	if d.sent.HasSize(name, info.Size()) {
+		if !d.sent.Unchanged(name, info) {
+			d.uncovered = append(d.uncovered, name)
+		}
+		return nil
+	}
+	_, _ = fmt.Fprintf(d.hash, "%q %d\n", name, info.Size()) // a hash never fails
+	if info.Size() > d.left {
+		d.uncovered = append(d.uncovered, name)
+		return nil
+	}
+	d.left -= info.Size()
+	file, err := openResult(d.root, name)
+	if err != nil {
+		return err
+	}
+	_, err = io.CopyN(d.hash, file, info.Size())
+	return errors.Join(err, file.Close())
+}
+
+// openResult opens a file for reading, without blocking if it has become a pipe.
+func openResult(root *os.Root, name string) (*os.File, error) {
+	return root.OpenFile(name, os.O_RDONLY|syscall.O_LARGEFILE|syscall.O_NONBLOCK, 0)
+}
+
+// syncFiles syncs the named files below a directory.
+func syncFiles(dir string, names []string) error {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = root.Close() }() // it was only read
+	if len(names) > maxSingleSyncs {
+		top, err := root.Open(".")
+		if err != nil {
+			return err
+		}
+		return errors.Join(unix.Syncfs(int(top.Fd())), top.Close())
+	}
+	var errs []error
+	for _, name := range names {
+		file, err := openResult(root, name)
+		if err == nil {
+			err = errors.Join(file.Sync(), file.Close())
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
 }

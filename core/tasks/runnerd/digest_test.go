@@ -3,19 +3,23 @@ package runnerd
 import (
 	"bytes"
 	"os"
+	"slices"
 	"testing"
 	"time"
 )
 
 func TestADigestShowsWhatAPowerFailureDoes(t *testing.T) {
-	result := bytes.Repeat([]byte("result"), digestTail)
+	result := bytes.Repeat([]byte("result"), 1<<20)
 	for what, tt := range map[string]struct {
 		change  func(dir string) error
 		differs bool
 	}{
-		"an empty result":   {func(dir string) error { return os.Truncate(dir+"/out/result", 0) }, true},
-		"a cut result":      {func(dir string) error { return os.Truncate(dir+"/out/result", 4096) }, true},
-		"a zeroed result":   {func(dir string) error { return os.WriteFile(dir+"/out/result", make([]byte, len(result)), 0o644) }, true},
+		"an empty result": {func(dir string) error { return os.Truncate(dir+"/out/result", 0) }, true},
+		"a cut result":    {func(dir string) error { return os.Truncate(dir+"/out/result", 4096) }, true},
+		"a zeroed result": {func(dir string) error { return os.WriteFile(dir+"/out/result", make([]byte, len(result)), 0o644) }, true},
+		"a hole in it": {func(dir string) error {
+			return os.WriteFile(dir+"/out/result", slices.Concat(result[:4096], make([]byte, 4096), result[8192:]), 0o644)
+		}, true},
 		"a missing result":  {func(dir string) error { return os.RemoveAll(dir + "/out") }, true},
 		"an empty input":    {func(dir string) error { return os.Truncate(dir+"/input", 0) }, true},
 		"an input's time":   {func(dir string) error { return os.Chtimes(dir+"/input", time.Time{}, time.Unix(1, 0)) }, false},
@@ -35,4 +39,22 @@ func TestADigestShowsWhatAPowerFailureDoes(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestWhatADigestDoesNotCoverIsSynced(t *testing.T) {
+	data := t.TempDir()
+	from := t.TempDir()
+	for _, name := range []string{"/kept", "/patched"} {
+		check(t, os.WriteFile(from+name, []byte("sent"), 0o644), os.Chtimes(from+name, time.Time{}, time.Unix(1, 0)))
+	}
+	dir := unpacked(t, data, 1, from)
+	for _, name := range []string{"/patched", "/small", "/huge"} {
+		check(t, os.WriteFile(dir+name, []byte("mine"), 0o644))
+	}
+	check(t, os.Truncate(dir+"/huge", maxDigested+1))
+	digest, uncovered := digestFiles(data, 1)
+	if want := []string{"huge", "patched"}; digest == 0 || !slices.Equal(uncovered, want) {
+		t.Errorf("got the digest %x without %q, want one without %q", digest, uncovered, want)
+	}
+	check(t, syncFiles(dir, uncovered))
 }
