@@ -128,7 +128,10 @@ func submitWith(c *call.Call, o *taskopt.Options) (err error) {
 		return err
 	}
 	if o.Wait { // otherwise the exit code could not tell that a line will fail
-		o.Follow.Voided = allowChanges(c.Console(), job)
+		job.LineChanged = func(line uint32, paths []string) {
+			o.Follow.Voided++
+			noteChanged(c.Console(), job, line, paths)
+		}
 	}
 	if err := upload(c, cl, job, o.Wait); err != nil {
 		return err

@@ -3,6 +3,7 @@ package tasks
 import (
 	"context"
 	"errors"
+	"os"
 	"slices"
 
 	"hb/commands/call"
@@ -47,22 +48,15 @@ func upload(c *call.Call, cl *client.Client, job *client.Job, wait bool) error {
 	})
 }
 
-// allowChanges lets the upload of a job succeed although the files of some lines change. It returns
-// a set, to which the upload adds those lines.
-func allowChanges(c *console.Console, job *client.Job) map[uint32]bool {
-	voided := map[uint32]bool{}
-	job.LineChanged = func(line uint32, paths []string) {
-		voided[line] = true
-		noteChanged(c, job, line, paths)
-	}
-	return voided
-}
-
 // noteChanged names the files of a line that have changed during the upload.
 func noteChanged(c *console.Console, job *client.Job, line uint32, paths []string) {
 	for _, path := range paths[:min(len(paths), maxNamed)] {
 		name := render.Safe(render.ValidUTF8([]byte(path)))
-		c.Notef("hb: %s changed while hb sent it, so the line %s will not run", name, render.Safe(follow.LineLabel(job, line)))
+		what := "changed"
+		if _, err := os.Lstat(path); err != nil {
+			what = "disappeared"
+		}
+		c.Notef("hb: %s %s while hb sent it, so the line %s will not run", name, what, render.Safe(follow.LineLabel(job, line)))
 	}
 	if len(paths) > maxNamed {
 		c.Notef("hb: %s of that line changed, too", render.Plural(len(paths)-maxNamed, "more file"))

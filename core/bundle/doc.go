@@ -54,7 +54,11 @@ func LeadsOut(name, target string) bool {
 }
 
 // failed is the fault of a disk that does not do what it is asked for with a file.
+// A name that is taken is the bundle's fault, which another try would not cure.
 func failed(doing, name string, err error) error {
+	if errors.Is(err, fs.ErrExist) {
+		return core.Faultf(core.CodeBadInput, "two files would get the same name, %s", name)
+	}
 	return core.Faultf(core.CodeIO, "cannot %s %s: %v", doing, name, cause(err))
 }
 

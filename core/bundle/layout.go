@@ -11,9 +11,11 @@ import (
 	"hb/core"
 )
 
-// VoidReason is the error with which Unpack refuses a bundle that Layout.PackOrVoid has voided.
-// It names no file, because all users can read why a task has failed.
-const VoidReason = "a file changed while hb sent it"
+// voidNote is the note in a voided bundle. It names no file, because all users can read why a task has failed.
+const voidNote = "a file changed while hb sent it"
+
+// ErrVoided is the error with which Unpack refuses a bundle that Layout.PackOrVoid has voided.
+var ErrVoided = core.Faultf(core.CodeBadInput, voidNote)
 
 // A Layout is the result of a first pass over some items. It lets a caller announce the size
 // of a bundle, and the positions of further bundles behind it, before it reads any contents.
@@ -157,14 +159,14 @@ func differences(before, after []fileSize) []string {
 	return slices.Sorted(maps.Keys(paths))
 }
 
-// void completes the entry that ends at entryEnd, and writes a note with VoidReason in the room for
+// void completes the entry that ends at entryEnd, and writes voidNote in the room for
 // the bundle's end. Instead of zeros, which would end the archive, bytes follow that no tar accepts.
 func (l *Layout) void(out *countingWriter, entryEnd int64) error {
 	if err := out.fill(0, entryEnd); err != nil {
 		return err
 	}
 	p := packer{w: out}
-	note := map[string]string{commentKey: skippedComment + VoidReason}
+	note := map[string]string{commentKey: skippedComment + voidNote}
 	if err := p.header(&tar.Header{Typeflag: tar.TypeXGlobalHeader, PAXRecords: note}); err != nil {
 		return err
 	}

@@ -11,8 +11,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"hb/core"
 )
 
 // A changingWriter calls change once, before it takes more than at bytes.
@@ -100,7 +98,9 @@ func TestABundleArrivesWholeOrIsVoided(t *testing.T) {
 			if !slices.Equal(changed, []string{tree.victim}) {
 				t.Errorf("changed = %q, want %s", changed, tree.victim)
 			}
-			fault(t, err, core.CodeBadInput, VoidReason)
+			if !errors.Is(err, ErrVoided) {
+				t.Errorf("Unpack returned %v, want ErrVoided", err)
+			}
 		})
 	}
 	if voided < seeds/5 || voided > seeds*4/5 {

@@ -180,6 +180,9 @@ func (u *unpacker) entry(e *Entry) error {
 	if e.Warning != "" {
 		return nil
 	}
+	if e.Skipped == voidNote {
+		return ErrVoided
+	}
 	if e.Skipped != "" {
 		return core.Faultf(core.CodeBadInput, "%s", e.Skipped)
 	}

@@ -9,7 +9,6 @@ import (
 	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core/api"
-	"hb/core/bundle"
 	"hb/core/client"
 	"hb/core/linux/proc/program"
 )
@@ -21,8 +20,8 @@ type linePrinter struct {
 	job      *client.Job   // nil if the lines are not known
 	elements []api.Element // of the task's record, which tell the lines if job is nil
 	fetcher  Fetcher
-	voided   map[uint32]bool // as in Options
-	kept     keptOutput      // of the current line, for JSON
+	voided   int        // see Options
+	kept     keptOutput // of the current line, for JSON
 
 	started   int
 	cannotRun int // of those, the lines whose command could not be executed
@@ -188,9 +187,6 @@ func (p *linePrinter) ended(ctx context.Context, e *api.EndedElement) error {
 	if e.Error != nil {
 		failure = "cannot run: " + *e.Error
 	}
-	if p.voided[e.N] && e.Error != nil {
-		failure = "cannot run: " + bundle.VoidReason
-	}
 	p.bar.Clear()
 	p.c.Notef("%s: %s", render.Safe(p.label(e.N)), render.Safe(failure))
 	return nil
@@ -209,8 +205,8 @@ func (p *linePrinter) summarize(task *api.Task) {
 	if p.fetcher != nil {
 		hint = p.fetcher.Hint(hint)
 	}
-	if len(p.voided) == p.failed && p.started == len(p.job.Lines) {
-		p.c.Warn(render.Text(task.Reason), "when no program writes to the files, repeat the original command for those lines")
+	if p.voided == p.failed && p.started == len(p.job.Lines) {
+		p.c.Warn(render.Text(task.Reason), "when no program changes the files, repeat the original command for those lines")
 		return
 	}
 	if mistake := listStartHint(task, p.job, p.notFound, p.cannotRun == p.started); mistake != "" {

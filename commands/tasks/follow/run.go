@@ -34,8 +34,8 @@ type Options struct {
 	LastAttempt bool
 	Turns       *api.Turns // unless nil, the run is a rolling one; its Spec is ignored
 	Fetcher     Fetcher    // nil if no files are fetched
-	// Voided has the numbers of the lines that cannot run, because their files changed while hb sent them.
-	Voided map[uint32]bool
+	// Voided is how many lines cannot run, because their files changed while hb sent them.
+	Voided int
 }
 
 // Fetcher copies the files of lines while other lines still run.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/bundle"
 	"hb/core/daemon/policy"
 	"hb/core/daemon/service"
 	"hb/core/daemon/taskfiles"
@@ -80,6 +81,9 @@ func outcome(fence core.Fence, err error) node.FilesFetched {
 	case err == nil:
 	case errors.As(err, &absent) && absent.Sure:
 		got.Why, got.Lost = "its files are lost: no member has them any more", true
+	case errors.Is(err, bundle.ErrVoided):
+		got.Why = bundle.ErrVoided.Message
+		got.Lost = true
 	case errors.As(err, &fault) && fault.Code == core.CodeBadInput:
 		got.Why, got.Lost = "its files cannot be unpacked on this member: "+fault.Message, true
 	default:
