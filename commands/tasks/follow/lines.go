@@ -20,7 +20,7 @@ type linePrinter struct {
 	job      *client.Job   // nil if the lines are not known
 	elements []api.Element // of the task's record, which tell the lines if job is nil
 	fetcher  Fetcher
-	voided   int        // see Options
+	voided   int        // as Options.Voided
 	kept     keptOutput // of the current line, for JSON
 
 	started   int
@@ -48,7 +48,7 @@ func (r *run) followLines(ctx context.Context, task *client.TaskHandle) error {
 	stop()
 	var unfetched error
 	if r.Fetcher != nil {
-		unfetched = r.finishFetching(ctx, end.Task)
+		unfetched = r.finishFetching(ctx, end)
 	}
 	if err != nil {
 		return waitError(ctx, task.ID, err)
@@ -68,22 +68,22 @@ func (r *run) followLines(ctx context.Context, task *client.TaskHandle) error {
 	return result
 }
 
-// finishFetching waits for the files of a list. The task is nil if hb has not seen it end. A ^C that
-// comes after that end stops the copies; after an earlier one, the files of the ended lines still come.
-func (r *run) finishFetching(ctx context.Context, task *api.Task) error {
+// finishFetching waits for the files of a list, given its last event. A ^C after the end of the list
+// stops the copies. After an earlier ^C, the files of the lines that have ended still come.
+func (r *run) finishFetching(ctx context.Context, last client.TaskEvent) error {
 	select {
 	case <-r.interrupt:
-		task = nil
+		return r.Fetcher.Finish(ctx, nil)
 	default:
 	}
-	if task == nil {
+	if last.Kind != client.Ended {
 		return r.Fetcher.Finish(ctx, nil)
 	}
 	r.stopCancel()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go cancelOn(ctx, r.interrupt, func() { cancel(console.ErrInterrupted) })
-	return r.Fetcher.Finish(ctx, task)
+	return r.Fetcher.Finish(ctx, last.Task)
 }
 
 // tickFetcher lets the fetcher print its notes.
@@ -205,7 +205,7 @@ func (p *linePrinter) summarize(task *api.Task) {
 	if p.fetcher != nil {
 		hint = p.fetcher.Hint(hint)
 	}
-	if p.voided == p.failed && p.started == len(p.job.Lines) {
+	if p.voided > 0 && p.voided == p.failed && p.started == len(p.job.Lines) {
 		p.c.Warn(render.Text(task.Reason), "when no program changes the files, repeat the original command for those lines")
 		return
 	}
