@@ -144,7 +144,11 @@ func (a *attempt) run() {
 		a.note(result, "hb: this task's directory stays open to its user: "+linux.Errno(err).Error()+"\n")
 	}
 	if hasDir && !a.exec.KeepChildren && !result.Unstarted {
-		result.FilesDigest = secureFiles(a.dataDir, a.fence)
+		digest, err := secureFiles(a.dataDir, a.fence)
+		result.FilesDigest = digest
+		if err != nil {
+			a.note(result, "hb: this task's files may not have reached the disk: "+linux.Errno(err).Error()+"\n")
+		}
 	}
 	printed := !a.spool.empty()
 	failed := result.Exit != 0 || result.Signal != 0

@@ -35,12 +35,13 @@ func DigestFiles(dataDir string, f core.Fence) uint64 {
 }
 
 // secureFiles returns DigestFiles for an attempt that has just ended, and syncs what that does not cover.
-func secureFiles(dataDir string, f core.Fence) uint64 {
+// The error is that of the sync. The digest is valid in either case.
+func secureFiles(dataDir string, f core.Fence) (uint64, error) {
 	digest, uncovered := digestFiles(dataDir, f)
-	if len(uncovered) > 0 {
-		_ = syncFiles(WorkDir(dataDir, f), uncovered) // the task's own writes have succeeded
+	if len(uncovered) == 0 {
+		return digest, nil
 	}
-	return digest
+	return digest, syncFiles(WorkDir(dataDir, f), uncovered)
 }
 
 // digestFiles is like DigestFiles, but also returns the written files whose contents the digest lacks.
@@ -100,7 +101,7 @@ func openResult(root *os.Root, name string) (*os.File, error) {
 	return root.OpenFile(name, os.O_RDONLY|syscall.O_LARGEFILE|syscall.O_NONBLOCK, 0)
 }
 
-// syncFiles syncs the named files below a directory.
+// syncFiles syncs the named files below a directory. It skips those that this process may not read.
 func syncFiles(dir string, names []string) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -120,7 +121,9 @@ func syncFiles(dir string, names []string) error {
 		if err == nil {
 			err = errors.Join(file.Sync(), file.Close())
 		}
-		errs = append(errs, err)
+		if !errors.Is(err, fs.ErrPermission) {
+			errs = append(errs, err)
+		}
 	}
 	return errors.Join(errs...)
 }

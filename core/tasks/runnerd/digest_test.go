@@ -57,4 +57,7 @@ func TestWhatADigestDoesNotCoverIsSynced(t *testing.T) {
 		t.Errorf("got the digest %x without %q, want one without %q", digest, uncovered, want)
 	}
 	check(t, syncFiles(dir, uncovered))
+	if err := syncFiles(dir, []string{"absent", "patched"}); err == nil {
+		t.Error("syncFiles has hidden that it could not sync a file")
+	}
 }
