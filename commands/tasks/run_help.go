@@ -167,12 +167,12 @@ get their files with hb fetch.
 
 If a line's own file changes while hb sends it, hb names the file, and that line
 fails without running, also in a retry. The other lines run. If a file that all
-lines share changes, hb refuses the whole list. So does hb submit without --wait
-if any file changes.
+lines share changes, hb refuses the whole list. hb submit without --wait refuses
+the whole list if any file changes.
 
-On a terminal, hb shows how much time is left. If the lines' files differ in
-size, hb learns from the ended lines how much the size matters. It shows no time
-while it cannot tell.
+On a terminal, hb estimates how much longer the list will take. If the lines'
+files differ in size, hb learns from the ended lines how much the size matters.
+It shows no estimate while it cannot tell.
 
 SENDING FILES
 

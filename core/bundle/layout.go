@@ -103,7 +103,7 @@ func (l *Layout) newPacker(w io.Writer) *packer {
 	return &packer{w: w, buffer: make([]byte, min(l.Size, copyBuffer)), limited: true, limit: l.Size - End, records: true}
 }
 
-// packEntries writes the bundle without its end.
+// packEntries writes the entries of the bundle, but not the blocks that mark its end.
 func (l *Layout) packEntries(p *packer) error {
 	if l.changed != nil {
 		return l.changed

@@ -12,11 +12,11 @@ type Spares interface {
 	// Outline returns the first entries of the bundle, as far as they are known. Unpack reads
 	// nothing of those before the first file that Take lacks.
 	Outline() []Entry
-	// Read is told each entry that was read from the bundle and unpacked. It has no contents.
+	// Read is called for each entry that was read from the bundle and unpacked. The entry has no contents.
 	Read(e Entry)
 	// Take moves a copy of a regular file into dir, its parent, and reports whether it had one.
 	Take(e *Entry, dir *os.File) bool
-	// Placed is told each file and link that has been unpacked or taken.
+	// Placed is called for each file and link that has been unpacked or taken.
 	Placed(e *Entry, info fs.FileInfo)
 }
 

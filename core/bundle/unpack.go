@@ -220,7 +220,7 @@ func (u *unpacker) reserve(e *Entry) error {
 	return u.Reserve(e.Size())
 }
 
-// recordAt is record for an entry that lies at name in dir.
+// recordAt is like record, but first reads the state of the entry, which has the given name in dir.
 func (u *unpacker) recordAt(e *Entry, dir *os.Root, name string) error {
 	if u.Sent == nil && u.Spares == nil {
 		return nil

@@ -67,7 +67,8 @@ type Download struct {
 	late     []pending // their members are down
 }
 
-// A resultKey identifies a result by the first ID of its part, and by the index of its rule in the plan.
+// A resultKey identifies a result by the ID of its element, and by the index of its rule in the plan.
+// A repetition has the key of the element that it repeats.
 type resultKey struct {
 	id   string
 	rule int

@@ -101,7 +101,7 @@ func (c *fileCopy) hasStamp(f *os.File) bool {
 	return err == nil && stampOf(info) == c.stamp
 }
 
-// isIntactSpare reports whether the spare is still there, with its stamp, and nobody has it open.
+// isIntactSpare reports whether the spare still exists, has an unchanged inode, and is open in no process.
 func (c *fileCopy) isIntactSpare() bool {
 	f, err := openAt(unix.AT_FDCWD, c.path)
 	if err != nil {

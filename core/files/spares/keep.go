@@ -108,8 +108,8 @@ func (k *keeper) keepFile(f *file) {
 	k.link(f, open, variant{user: k.attempt.User, name: f.name, attributes: stampOf(info).attributes})
 }
 
-// link replaces an open file by a link to an equal file of another attempt. If there is no such
-// file, it becomes the kept copy. The caller holds a lease on it unless f.copy is nil.
+// link replaces an open file by a hard link to an equal file of another attempt. If no attempt has
+// one, the open file becomes the kept copy. Unless f.copy is nil, the caller holds a lease on the open file.
 //
 // After linking, this attempt becomes the holder, because its directory expires last. Doing that
 // before the link would let another attempt link to this one's private copy and keep it on the disk.

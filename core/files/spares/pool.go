@@ -118,7 +118,7 @@ func (p *Pool) claim(f core.Fence) (l *Loan, first bool) {
 	return l, true
 }
 
-// release ends a claimed Loan, and passes its spares on.
+// release ends a Loan that the caller has claimed, and makes its spares available to other elements.
 func (p *Pool) release(l *Loan) {
 	for _, f := range l.files {
 		if f.copy != nil {

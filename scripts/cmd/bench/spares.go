@@ -99,7 +99,7 @@ func (b *bench) compareShared(ctx context.Context, dir string, scene sharedScene
 	return with, without, err
 }
 
-// costOfList runs a command on a new cluster of three members.
+// costOfList runs a list on a new cluster of three members, and returns what the nodes and runners have spent on it.
 func (b *bench) costOfList(ctx context.Context, dir, command string, lines int) (cost listCost, err error) {
 	nodes, end, err := b.clusterOf(3, func(i *instance) { i.flags = []string{"--slots", fmt.Sprint(listSlots)} })
 	if err != nil {
