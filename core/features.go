@@ -211,5 +211,6 @@ const (
 	FeaturesAttemptNotes Features = 15 // an attempt says why it was given back unstarted, and that memory was short at its start
 	FeaturesAwaitedIDs   Features = 15 // a task for all machines needs free IDs for the machines that are down, too
 	FeaturesRepetitions  Features = 15 // a task may repeat elements whose results are lost, and its success fires no event
+	FeaturesJobProblems  Features = 15 // a job has one set of problems, from which its alerts and views follow
 	FeaturesFilesDigest  Features = 15 // a result has a digest of the attempt's files, which a power failure may damage
 )
