@@ -8804,9 +8804,11 @@ type Schedule struct {
 	Owed              []*OwedAlert      `protobuf:"bytes,2090,rep,name=owed,proto3" json:"owed,omitempty"`                                                         // its alerts that have not been sent (core/consensus/incident); since feature level 12
 	FailingOn         []uint64          `protobuf:"fixed64,2091,rep,packed,name=failing_on,json=failingOn,proto3" json:"failing_on,omitempty"`                     // with --all, the machines on which it has not succeeded since it failed; likewise
 	// Since feature level 13:
-	FailedOrder   uint64 `protobuf:"varint,2200,opt,name=failed_order,json=failedOrder,proto3" json:"failed_order,omitempty"`    // the order of the newest run that has failed since its last recovery
-	SkippedNanos  int64  `protobuf:"varint,2201,opt,name=skipped_nanos,json=skippedNanos,proto3" json:"skipped_nanos,omitempty"` // when it last skipped or missed a run
-	SkippedWhy    string `protobuf:"bytes,2202,opt,name=skipped_why,json=skippedWhy,proto3" json:"skipped_why,omitempty"`
+	FailedOrder  uint64 `protobuf:"varint,2200,opt,name=failed_order,json=failedOrder,proto3" json:"failed_order,omitempty"`    // the order of the newest run that has failed since its last recovery
+	SkippedNanos int64  `protobuf:"varint,2201,opt,name=skipped_nanos,json=skippedNanos,proto3" json:"skipped_nanos,omitempty"` // when it last skipped or missed a run
+	SkippedWhy   string `protobuf:"bytes,2202,opt,name=skipped_why,json=skippedWhy,proto3" json:"skipped_why,omitempty"`
+	// Since feature level 15, in the place of overdue, failing, failing_by_non_admin, failing_on and failed_order.
+	State         *JobState `protobuf:"bytes,2800,opt,name=state,proto3" json:"state,omitempty"` // absent: it has had no problem since its last recovery
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9149,6 +9151,289 @@ func (x *Schedule) GetSkippedWhy() string {
 	return ""
 }
 
+func (x *Schedule) GetState() *JobState {
+	if x != nil {
+		return x.State
+	}
+	return nil
+}
+
+// JobState is the problems of a job (core/consensus/jobstate). It has none if an edit has ended the last one.
+type JobState struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Problems      []*JobProblem          `protobuf:"bytes,1,rep,name=problems,proto3" json:"problems,omitempty"`                           // by kind, and the newest first
+	FailedOrder   uint64                 `protobuf:"varint,2,opt,name=failed_order,json=failedOrder,proto3" json:"failed_order,omitempty"` // of the newest run that has failed
+	ByNonAdmin    bool                   `protobuf:"varint,3,opt,name=by_non_admin,json=byNonAdmin,proto3" json:"by_non_admin,omitempty"`  // an ordinary user had a hand in each problem since the last recovery
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobState) Reset() {
+	*x = JobState{}
+	mi := &file_hb_proto_msgTypes[96]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobState) ProtoMessage() {}
+
+func (x *JobState) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[96]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobState.ProtoReflect.Descriptor instead.
+func (*JobState) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{96}
+}
+
+func (x *JobState) GetProblems() []*JobProblem {
+	if x != nil {
+		return x.Problems
+	}
+	return nil
+}
+
+func (x *JobState) GetFailedOrder() uint64 {
+	if x != nil {
+		return x.FailedOrder
+	}
+	return 0
+}
+
+func (x *JobState) GetByNonAdmin() bool {
+	if x != nil {
+		return x.ByNonAdmin
+	}
+	return false
+}
+
+// JobProblem is the problems of one kind that one run has caused.
+type JobProblem struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`                  // failed, away or overdue
+	Machines      []uint64               `protobuf:"fixed64,2,rep,packed,name=machines,proto3" json:"machines,omitempty"` // sorted; 0: the job as a whole
+	Cause         *JobCause              `protobuf:"bytes,3,opt,name=cause,proto3" json:"cause,omitempty"`                // absent for overdue
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobProblem) Reset() {
+	*x = JobProblem{}
+	mi := &file_hb_proto_msgTypes[97]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobProblem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobProblem) ProtoMessage() {}
+
+func (x *JobProblem) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[97]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobProblem.ProtoReflect.Descriptor instead.
+func (*JobProblem) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{97}
+}
+
+func (x *JobProblem) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *JobProblem) GetMachines() []uint64 {
+	if x != nil {
+		return x.Machines
+	}
+	return nil
+}
+
+func (x *JobProblem) GetCause() *JobCause {
+	if x != nil {
+		return x.Cause
+	}
+	return nil
+}
+
+// JobCause is the run that has last shown a problem.
+type JobCause struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Task          []byte                 `protobuf:"bytes,1,opt,name=task,proto3" json:"task,omitempty"`     // empty if a problem from before level 15 does not say
+	Status        string                 `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"` // as it was reported, if the run is still open
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Exit          int32                  `protobuf:"varint,4,opt,name=exit,proto3" json:"exit,omitempty"`
+	EndedNanos    int64                  `protobuf:"varint,5,opt,name=ended_nanos,json=endedNanos,proto3" json:"ended_nanos,omitempty"` // 0: the run is still open
+	RanOn         uint64                 `protobuf:"fixed64,6,opt,name=ran_on,json=ranOn,proto3" json:"ran_on,omitempty"`               // the machine of a run without elements
+	Missed        bool                   `protobuf:"varint,7,opt,name=missed,proto3" json:"missed,omitempty"`                           // the run could not start, so no record has its ID
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *JobCause) Reset() {
+	*x = JobCause{}
+	mi := &file_hb_proto_msgTypes[98]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobCause) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobCause) ProtoMessage() {}
+
+func (x *JobCause) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[98]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobCause.ProtoReflect.Descriptor instead.
+func (*JobCause) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{98}
+}
+
+func (x *JobCause) GetTask() []byte {
+	if x != nil {
+		return x.Task
+	}
+	return nil
+}
+
+func (x *JobCause) GetStatus() string {
+	if x != nil {
+		return x.Status
+	}
+	return ""
+}
+
+func (x *JobCause) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *JobCause) GetExit() int32 {
+	if x != nil {
+		return x.Exit
+	}
+	return 0
+}
+
+func (x *JobCause) GetEndedNanos() int64 {
+	if x != nil {
+		return x.EndedNanos
+	}
+	return 0
+}
+
+func (x *JobCause) GetRanOn() uint64 {
+	if x != nil {
+		return x.RanOn
+	}
+	return 0
+}
+
+func (x *JobCause) GetMissed() bool {
+	if x != nil {
+		return x.Missed
+	}
+	return false
+}
+
+// TaskJob is the state of the tasks with one name that belong to no schedule.
+type TaskJob struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Owner         string                 `protobuf:"bytes,2,opt,name=owner,proto3" json:"owner,omitempty"` // empty without owners_only
+	State         *JobState              `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TaskJob) Reset() {
+	*x = TaskJob{}
+	mi := &file_hb_proto_msgTypes[99]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TaskJob) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TaskJob) ProtoMessage() {}
+
+func (x *TaskJob) ProtoReflect() protoreflect.Message {
+	mi := &file_hb_proto_msgTypes[99]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TaskJob.ProtoReflect.Descriptor instead.
+func (*TaskJob) Descriptor() ([]byte, []int) {
+	return file_hb_proto_rawDescGZIP(), []int{99}
+}
+
+func (x *TaskJob) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *TaskJob) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *TaskJob) GetState() *JobState {
+	if x != nil {
+		return x.State
+	}
+	return nil
+}
+
 // An alert about a job whose task has not succeeded yet.
 type OwedAlert struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -9166,7 +9451,7 @@ type OwedAlert struct {
 
 func (x *OwedAlert) Reset() {
 	*x = OwedAlert{}
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9178,7 +9463,7 @@ func (x *OwedAlert) String() string {
 func (*OwedAlert) ProtoMessage() {}
 
 func (x *OwedAlert) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[96]
+	mi := &file_hb_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9191,7 +9476,7 @@ func (x *OwedAlert) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwedAlert.ProtoReflect.Descriptor instead.
 func (*OwedAlert) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{96}
+	return file_hb_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *OwedAlert) GetJob() uint64 {
@@ -9267,7 +9552,7 @@ type AlertCause struct {
 
 func (x *AlertCause) Reset() {
 	*x = AlertCause{}
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9279,7 +9564,7 @@ func (x *AlertCause) String() string {
 func (*AlertCause) ProtoMessage() {}
 
 func (x *AlertCause) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[97]
+	mi := &file_hb_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9292,7 +9577,7 @@ func (x *AlertCause) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlertCause.ProtoReflect.Descriptor instead.
 func (*AlertCause) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{97}
+	return file_hb_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *AlertCause) GetSubject() string {
@@ -9366,7 +9651,7 @@ type WantLock struct {
 
 func (x *WantLock) Reset() {
 	*x = WantLock{}
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9378,7 +9663,7 @@ func (x *WantLock) String() string {
 func (*WantLock) ProtoMessage() {}
 
 func (x *WantLock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[98]
+	mi := &file_hb_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9391,7 +9676,7 @@ func (x *WantLock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WantLock.ProtoReflect.Descriptor instead.
 func (*WantLock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{98}
+	return file_hb_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *WantLock) GetName() string {
@@ -9441,7 +9726,7 @@ type IncidentReport struct {
 
 func (x *IncidentReport) Reset() {
 	*x = IncidentReport{}
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9453,7 +9738,7 @@ func (x *IncidentReport) String() string {
 func (*IncidentReport) ProtoMessage() {}
 
 func (x *IncidentReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[99]
+	mi := &file_hb_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9466,7 +9751,7 @@ func (x *IncidentReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IncidentReport.ProtoReflect.Descriptor instead.
 func (*IncidentReport) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{99}
+	return file_hb_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *IncidentReport) GetJob() uint64 {
@@ -9506,7 +9791,7 @@ type LastEnd struct {
 
 func (x *LastEnd) Reset() {
 	*x = LastEnd{}
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9518,7 +9803,7 @@ func (x *LastEnd) String() string {
 func (*LastEnd) ProtoMessage() {}
 
 func (x *LastEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[100]
+	mi := &file_hb_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9531,7 +9816,7 @@ func (x *LastEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LastEnd.ProtoReflect.Descriptor instead.
 func (*LastEnd) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{100}
+	return file_hb_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *LastEnd) GetTask() []byte {
@@ -9598,7 +9883,7 @@ type CreateToken struct {
 
 func (x *CreateToken) Reset() {
 	*x = CreateToken{}
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9610,7 +9895,7 @@ func (x *CreateToken) String() string {
 func (*CreateToken) ProtoMessage() {}
 
 func (x *CreateToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[101]
+	mi := &file_hb_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9623,7 +9908,7 @@ func (x *CreateToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateToken.ProtoReflect.Descriptor instead.
 func (*CreateToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{101}
+	return file_hb_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *CreateToken) GetId() []byte {
@@ -9678,7 +9963,7 @@ type RevokeToken struct {
 
 func (x *RevokeToken) Reset() {
 	*x = RevokeToken{}
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9690,7 +9975,7 @@ func (x *RevokeToken) String() string {
 func (*RevokeToken) ProtoMessage() {}
 
 func (x *RevokeToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[102]
+	mi := &file_hb_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9703,7 +9988,7 @@ func (x *RevokeToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeToken.ProtoReflect.Descriptor instead.
 func (*RevokeToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{102}
+	return file_hb_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *RevokeToken) GetId() []byte {
@@ -9732,7 +10017,7 @@ type Admit struct {
 
 func (x *Admit) Reset() {
 	*x = Admit{}
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9744,7 +10029,7 @@ func (x *Admit) String() string {
 func (*Admit) ProtoMessage() {}
 
 func (x *Admit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[103]
+	mi := &file_hb_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9757,7 +10042,7 @@ func (x *Admit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Admit.ProtoReflect.Descriptor instead.
 func (*Admit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{103}
+	return file_hb_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Admit) GetToken() []byte {
@@ -9836,7 +10121,7 @@ type Certify struct {
 
 func (x *Certify) Reset() {
 	*x = Certify{}
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9848,7 +10133,7 @@ func (x *Certify) String() string {
 func (*Certify) ProtoMessage() {}
 
 func (x *Certify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[104]
+	mi := &file_hb_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9861,7 +10146,7 @@ func (x *Certify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Certify.ProtoReflect.Descriptor instead.
 func (*Certify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{104}
+	return file_hb_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Certify) GetNode() uint64 {
@@ -9904,7 +10189,7 @@ type Recertify struct {
 
 func (x *Recertify) Reset() {
 	*x = Recertify{}
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9916,7 +10201,7 @@ func (x *Recertify) String() string {
 func (*Recertify) ProtoMessage() {}
 
 func (x *Recertify) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[105]
+	mi := &file_hb_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9929,7 +10214,7 @@ func (x *Recertify) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recertify.ProtoReflect.Descriptor instead.
 func (*Recertify) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{105}
+	return file_hb_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Recertify) GetNode() uint64 {
@@ -9959,7 +10244,7 @@ type Entrust struct {
 
 func (x *Entrust) Reset() {
 	*x = Entrust{}
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9971,7 +10256,7 @@ func (x *Entrust) String() string {
 func (*Entrust) ProtoMessage() {}
 
 func (x *Entrust) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[106]
+	mi := &file_hb_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9984,7 +10269,7 @@ func (x *Entrust) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Entrust.ProtoReflect.Descriptor instead.
 func (*Entrust) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{106}
+	return file_hb_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Entrust) GetNode() uint64 {
@@ -10029,7 +10314,7 @@ type RotateKey struct {
 
 func (x *RotateKey) Reset() {
 	*x = RotateKey{}
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10041,7 +10326,7 @@ func (x *RotateKey) String() string {
 func (*RotateKey) ProtoMessage() {}
 
 func (x *RotateKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[107]
+	mi := &file_hb_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10054,7 +10339,7 @@ func (x *RotateKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKey.ProtoReflect.Descriptor instead.
 func (*RotateKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{107}
+	return file_hb_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *RotateKey) GetGeneration() uint32 {
@@ -10096,7 +10381,7 @@ type WrapKey struct {
 
 func (x *WrapKey) Reset() {
 	*x = WrapKey{}
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10108,7 +10393,7 @@ func (x *WrapKey) String() string {
 func (*WrapKey) ProtoMessage() {}
 
 func (x *WrapKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[108]
+	mi := &file_hb_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10121,7 +10406,7 @@ func (x *WrapKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrapKey.ProtoReflect.Descriptor instead.
 func (*WrapKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{108}
+	return file_hb_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *WrapKey) GetGeneration() uint32 {
@@ -10150,7 +10435,7 @@ type WrappedKey struct {
 
 func (x *WrappedKey) Reset() {
 	*x = WrappedKey{}
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10162,7 +10447,7 @@ func (x *WrappedKey) String() string {
 func (*WrappedKey) ProtoMessage() {}
 
 func (x *WrappedKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[109]
+	mi := &file_hb_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10175,7 +10460,7 @@ func (x *WrappedKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WrappedKey.ProtoReflect.Descriptor instead.
 func (*WrappedKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{109}
+	return file_hb_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *WrappedKey) GetNode() uint64 {
@@ -10214,7 +10499,7 @@ type DatagramKey struct {
 
 func (x *DatagramKey) Reset() {
 	*x = DatagramKey{}
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10226,7 +10511,7 @@ func (x *DatagramKey) String() string {
 func (*DatagramKey) ProtoMessage() {}
 
 func (x *DatagramKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[110]
+	mi := &file_hb_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10239,7 +10524,7 @@ func (x *DatagramKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DatagramKey.ProtoReflect.Descriptor instead.
 func (*DatagramKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{110}
+	return file_hb_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *DatagramKey) GetGeneration() uint32 {
@@ -10302,7 +10587,7 @@ type JoinToken struct {
 
 func (x *JoinToken) Reset() {
 	*x = JoinToken{}
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10314,7 +10599,7 @@ func (x *JoinToken) String() string {
 func (*JoinToken) ProtoMessage() {}
 
 func (x *JoinToken) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[111]
+	mi := &file_hb_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10327,7 +10612,7 @@ func (x *JoinToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinToken.ProtoReflect.Descriptor instead.
 func (*JoinToken) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{111}
+	return file_hb_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *JoinToken) GetId() []byte {
@@ -10416,7 +10701,7 @@ type Credential struct {
 
 func (x *Credential) Reset() {
 	*x = Credential{}
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10428,7 +10713,7 @@ func (x *Credential) String() string {
 func (*Credential) ProtoMessage() {}
 
 func (x *Credential) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[112]
+	mi := &file_hb_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10441,7 +10726,7 @@ func (x *Credential) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Credential.ProtoReflect.Descriptor instead.
 func (*Credential) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{112}
+	return file_hb_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Credential) GetNode() uint64 {
@@ -10557,7 +10842,7 @@ type Endorsement struct {
 
 func (x *Endorsement) Reset() {
 	*x = Endorsement{}
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10569,7 +10854,7 @@ func (x *Endorsement) String() string {
 func (*Endorsement) ProtoMessage() {}
 
 func (x *Endorsement) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[113]
+	mi := &file_hb_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10582,7 +10867,7 @@ func (x *Endorsement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Endorsement.ProtoReflect.Descriptor instead.
 func (*Endorsement) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{113}
+	return file_hb_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *Endorsement) GetBy() uint64 {
@@ -10630,7 +10915,7 @@ type Note struct {
 
 func (x *Note) Reset() {
 	*x = Note{}
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10642,7 +10927,7 @@ func (x *Note) String() string {
 func (*Note) ProtoMessage() {}
 
 func (x *Note) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[114]
+	mi := &file_hb_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10655,7 +10940,7 @@ func (x *Note) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Note.ProtoReflect.Descriptor instead.
 func (*Note) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{114}
+	return file_hb_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *Note) GetText() []byte {
@@ -10688,7 +10973,7 @@ type StateMachine struct {
 
 func (x *StateMachine) Reset() {
 	*x = StateMachine{}
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10700,7 +10985,7 @@ func (x *StateMachine) String() string {
 func (*StateMachine) ProtoMessage() {}
 
 func (x *StateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[115]
+	mi := &file_hb_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10713,7 +10998,7 @@ func (x *StateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateMachine.ProtoReflect.Descriptor instead.
 func (*StateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{115}
+	return file_hb_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *StateMachine) GetName() string {
@@ -10820,7 +11105,7 @@ type ReplicaFailure struct {
 
 func (x *ReplicaFailure) Reset() {
 	*x = ReplicaFailure{}
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10832,7 +11117,7 @@ func (x *ReplicaFailure) String() string {
 func (*ReplicaFailure) ProtoMessage() {}
 
 func (x *ReplicaFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[116]
+	mi := &file_hb_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10845,7 +11130,7 @@ func (x *ReplicaFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaFailure.ProtoReflect.Descriptor instead.
 func (*ReplicaFailure) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{116}
+	return file_hb_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *ReplicaFailure) GetText() string {
@@ -10890,7 +11175,7 @@ type Batch struct {
 
 func (x *Batch) Reset() {
 	*x = Batch{}
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10902,7 +11187,7 @@ func (x *Batch) String() string {
 func (*Batch) ProtoMessage() {}
 
 func (x *Batch) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[117]
+	mi := &file_hb_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10915,7 +11200,7 @@ func (x *Batch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Batch.ProtoReflect.Descriptor instead.
 func (*Batch) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{117}
+	return file_hb_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *Batch) GetWriter() uint64 {
@@ -10970,7 +11255,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10982,7 +11267,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[118]
+	mi := &file_hb_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10995,7 +11280,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{118}
+	return file_hb_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Checkpoint) GetWriter() uint64 {
@@ -11071,7 +11356,7 @@ type ChangeStateMachine struct {
 
 func (x *ChangeStateMachine) Reset() {
 	*x = ChangeStateMachine{}
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11083,7 +11368,7 @@ func (x *ChangeStateMachine) String() string {
 func (*ChangeStateMachine) ProtoMessage() {}
 
 func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[119]
+	mi := &file_hb_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11096,7 +11381,7 @@ func (x *ChangeStateMachine) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeStateMachine.ProtoReflect.Descriptor instead.
 func (*ChangeStateMachine) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{119}
+	return file_hb_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *ChangeStateMachine) GetName() string {
@@ -11200,7 +11485,7 @@ type Offer struct {
 
 func (x *Offer) Reset() {
 	*x = Offer{}
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11212,7 +11497,7 @@ func (x *Offer) String() string {
 func (*Offer) ProtoMessage() {}
 
 func (x *Offer) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[120]
+	mi := &file_hb_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11225,7 +11510,7 @@ func (x *Offer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Offer.ProtoReflect.Descriptor instead.
 func (*Offer) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{120}
+	return file_hb_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Offer) GetNode() uint64 {
@@ -11331,7 +11616,7 @@ type Unable struct {
 
 func (x *Unable) Reset() {
 	*x = Unable{}
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11343,7 +11628,7 @@ func (x *Unable) String() string {
 func (*Unable) ProtoMessage() {}
 
 func (x *Unable) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[121]
+	mi := &file_hb_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11356,7 +11641,7 @@ func (x *Unable) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unable.ProtoReflect.Descriptor instead.
 func (*Unable) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{121}
+	return file_hb_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Unable) GetWhy() string {
@@ -11405,7 +11690,7 @@ type Definition struct {
 
 func (x *Definition) Reset() {
 	*x = Definition{}
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11417,7 +11702,7 @@ func (x *Definition) String() string {
 func (*Definition) ProtoMessage() {}
 
 func (x *Definition) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[122]
+	mi := &file_hb_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11430,7 +11715,7 @@ func (x *Definition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definition.ProtoReflect.Descriptor instead.
 func (*Definition) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{122}
+	return file_hb_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Definition) GetName() string {
@@ -11546,7 +11831,7 @@ type Submit struct {
 
 func (x *Submit) Reset() {
 	*x = Submit{}
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11558,7 +11843,7 @@ func (x *Submit) String() string {
 func (*Submit) ProtoMessage() {}
 
 func (x *Submit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[123]
+	mi := &file_hb_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11571,7 +11856,7 @@ func (x *Submit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submit.ProtoReflect.Descriptor instead.
 func (*Submit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{123}
+	return file_hb_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Submit) GetTask() []byte {
@@ -11685,7 +11970,7 @@ type Spec struct {
 
 func (x *Spec) Reset() {
 	*x = Spec{}
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11697,7 +11982,7 @@ func (x *Spec) String() string {
 func (*Spec) ProtoMessage() {}
 
 func (x *Spec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[124]
+	mi := &file_hb_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11710,7 +11995,7 @@ func (x *Spec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Spec.ProtoReflect.Descriptor instead.
 func (*Spec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{124}
+	return file_hb_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *Spec) GetName() string {
@@ -12138,7 +12423,7 @@ type ResultIndex struct {
 
 func (x *ResultIndex) Reset() {
 	*x = ResultIndex{}
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12150,7 +12435,7 @@ func (x *ResultIndex) String() string {
 func (*ResultIndex) ProtoMessage() {}
 
 func (x *ResultIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[125]
+	mi := &file_hb_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12163,7 +12448,7 @@ func (x *ResultIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultIndex.ProtoReflect.Descriptor instead.
 func (*ResultIndex) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{125}
+	return file_hb_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *ResultIndex) GetOutput() []*OutputSection {
@@ -12199,7 +12484,7 @@ type OutputSection struct {
 
 func (x *OutputSection) Reset() {
 	*x = OutputSection{}
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12211,7 +12496,7 @@ func (x *OutputSection) String() string {
 func (*OutputSection) ProtoMessage() {}
 
 func (x *OutputSection) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[126]
+	mi := &file_hb_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12224,7 +12509,7 @@ func (x *OutputSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputSection.ProtoReflect.Descriptor instead.
 func (*OutputSection) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{126}
+	return file_hb_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *OutputSection) GetSize() uint64 {
@@ -12260,7 +12545,7 @@ type FileSection struct {
 
 func (x *FileSection) Reset() {
 	*x = FileSection{}
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12272,7 +12557,7 @@ func (x *FileSection) String() string {
 func (*FileSection) ProtoMessage() {}
 
 func (x *FileSection) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[127]
+	mi := &file_hb_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12285,7 +12570,7 @@ func (x *FileSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileSection.ProtoReflect.Descriptor instead.
 func (*FileSection) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{127}
+	return file_hb_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *FileSection) GetSize() uint64 {
@@ -12322,7 +12607,7 @@ type FetchPlan struct {
 
 func (x *FetchPlan) Reset() {
 	*x = FetchPlan{}
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12334,7 +12619,7 @@ func (x *FetchPlan) String() string {
 func (*FetchPlan) ProtoMessage() {}
 
 func (x *FetchPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[128]
+	mi := &file_hb_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12347,7 +12632,7 @@ func (x *FetchPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchPlan.ProtoReflect.Descriptor instead.
 func (*FetchPlan) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{128}
+	return file_hb_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *FetchPlan) GetPaths() []string {
@@ -12392,7 +12677,7 @@ type Turns struct {
 
 func (x *Turns) Reset() {
 	*x = Turns{}
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12404,7 +12689,7 @@ func (x *Turns) String() string {
 func (*Turns) ProtoMessage() {}
 
 func (x *Turns) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[129]
+	mi := &file_hb_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12417,7 +12702,7 @@ func (x *Turns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Turns.ProtoReflect.Descriptor instead.
 func (*Turns) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{129}
+	return file_hb_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Turns) GetBare() bool {
@@ -12460,7 +12745,7 @@ type Amount struct {
 
 func (x *Amount) Reset() {
 	*x = Amount{}
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12472,7 +12757,7 @@ func (x *Amount) String() string {
 func (*Amount) ProtoMessage() {}
 
 func (x *Amount) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[130]
+	mi := &file_hb_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12485,7 +12770,7 @@ func (x *Amount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amount.ProtoReflect.Descriptor instead.
 func (*Amount) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{130}
+	return file_hb_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Amount) GetName() string {
@@ -12515,7 +12800,7 @@ type Share struct {
 
 func (x *Share) Reset() {
 	*x = Share{}
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12527,7 +12812,7 @@ func (x *Share) String() string {
 func (*Share) ProtoMessage() {}
 
 func (x *Share) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[131]
+	mi := &file_hb_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12540,7 +12825,7 @@ func (x *Share) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Share.ProtoReflect.Descriptor instead.
 func (*Share) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{131}
+	return file_hb_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Share) GetName() string {
@@ -12578,7 +12863,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12590,7 +12875,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[132]
+	mi := &file_hb_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12603,7 +12888,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{132}
+	return file_hb_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Place) GetTo() string {
@@ -12653,7 +12938,7 @@ type Blob struct {
 
 func (x *Blob) Reset() {
 	*x = Blob{}
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12665,7 +12950,7 @@ func (x *Blob) String() string {
 func (*Blob) ProtoMessage() {}
 
 func (x *Blob) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[133]
+	mi := &file_hb_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12678,7 +12963,7 @@ func (x *Blob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Blob.ProtoReflect.Descriptor instead.
 func (*Blob) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{133}
+	return file_hb_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Blob) GetId() []byte {
@@ -12711,7 +12996,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12723,7 +13008,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[134]
+	mi := &file_hb_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12736,7 +13021,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{134}
+	return file_hb_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Assign) GetTask() []byte {
@@ -12800,7 +13085,7 @@ type Finish struct {
 
 func (x *Finish) Reset() {
 	*x = Finish{}
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12812,7 +13097,7 @@ func (x *Finish) String() string {
 func (*Finish) ProtoMessage() {}
 
 func (x *Finish) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[135]
+	mi := &file_hb_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12825,7 +13110,7 @@ func (x *Finish) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finish.ProtoReflect.Descriptor instead.
 func (*Finish) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{135}
+	return file_hb_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Finish) GetTask() []byte {
@@ -12865,7 +13150,7 @@ type Requeue struct {
 
 func (x *Requeue) Reset() {
 	*x = Requeue{}
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12877,7 +13162,7 @@ func (x *Requeue) String() string {
 func (*Requeue) ProtoMessage() {}
 
 func (x *Requeue) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[136]
+	mi := &file_hb_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12890,7 +13175,7 @@ func (x *Requeue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Requeue.ProtoReflect.Descriptor instead.
 func (*Requeue) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{136}
+	return file_hb_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *Requeue) GetTask() []byte {
@@ -12946,7 +13231,7 @@ type ResumeAttempt struct {
 
 func (x *ResumeAttempt) Reset() {
 	*x = ResumeAttempt{}
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -12958,7 +13243,7 @@ func (x *ResumeAttempt) String() string {
 func (*ResumeAttempt) ProtoMessage() {}
 
 func (x *ResumeAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[137]
+	mi := &file_hb_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -12971,7 +13256,7 @@ func (x *ResumeAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeAttempt.ProtoReflect.Descriptor instead.
 func (*ResumeAttempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{137}
+	return file_hb_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *ResumeAttempt) GetTask() []byte {
@@ -13002,7 +13287,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13014,7 +13299,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[138]
+	mi := &file_hb_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13027,7 +13312,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{138}
+	return file_hb_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Drain) GetNode() uint64 {
@@ -13076,7 +13361,7 @@ type Cancel struct {
 
 func (x *Cancel) Reset() {
 	*x = Cancel{}
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13088,7 +13373,7 @@ func (x *Cancel) String() string {
 func (*Cancel) ProtoMessage() {}
 
 func (x *Cancel) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[139]
+	mi := &file_hb_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13101,7 +13386,7 @@ func (x *Cancel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancel.ProtoReflect.Descriptor instead.
 func (*Cancel) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{139}
+	return file_hb_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Cancel) GetTask() []byte {
@@ -13130,7 +13415,7 @@ type Expire struct {
 
 func (x *Expire) Reset() {
 	*x = Expire{}
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13142,7 +13427,7 @@ func (x *Expire) String() string {
 func (*Expire) ProtoMessage() {}
 
 func (x *Expire) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[140]
+	mi := &file_hb_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13155,7 +13440,7 @@ func (x *Expire) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expire.ProtoReflect.Descriptor instead.
 func (*Expire) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{140}
+	return file_hb_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Expire) GetTasks() [][]byte {
@@ -13182,7 +13467,7 @@ type DeleteTask struct {
 
 func (x *DeleteTask) Reset() {
 	*x = DeleteTask{}
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13194,7 +13479,7 @@ func (x *DeleteTask) String() string {
 func (*DeleteTask) ProtoMessage() {}
 
 func (x *DeleteTask) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[141]
+	mi := &file_hb_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13207,7 +13492,7 @@ func (x *DeleteTask) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTask.ProtoReflect.Descriptor instead.
 func (*DeleteTask) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{141}
+	return file_hb_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *DeleteTask) GetTask() []byte {
@@ -13252,7 +13537,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13264,7 +13549,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[142]
+	mi := &file_hb_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13277,7 +13562,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{142}
+	return file_hb_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *Result) GetExit() int32 {
@@ -13482,7 +13767,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13494,7 +13779,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[143]
+	mi := &file_hb_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13507,7 +13792,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{143}
+	return file_hb_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *Record) GetBody() isRecord_Body {
@@ -13637,7 +13922,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13649,7 +13934,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[144]
+	mi := &file_hb_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13662,7 +13947,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{144}
+	return file_hb_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -13690,7 +13975,7 @@ type Intent struct {
 
 func (x *Intent) Reset() {
 	*x = Intent{}
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13702,7 +13987,7 @@ func (x *Intent) String() string {
 func (*Intent) ProtoMessage() {}
 
 func (x *Intent) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[145]
+	mi := &file_hb_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13715,7 +14000,7 @@ func (x *Intent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Intent.ProtoReflect.Descriptor instead.
 func (*Intent) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{145}
+	return file_hb_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *Intent) GetGrant() *Grant {
@@ -13747,7 +14032,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13759,7 +14044,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[146]
+	mi := &file_hb_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13772,7 +14057,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{146}
+	return file_hb_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *Started) GetFence() uint64 {
@@ -13837,7 +14122,7 @@ type Identity struct {
 
 func (x *Identity) Reset() {
 	*x = Identity{}
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13849,7 +14134,7 @@ func (x *Identity) String() string {
 func (*Identity) ProtoMessage() {}
 
 func (x *Identity) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[147]
+	mi := &file_hb_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -13862,7 +14147,7 @@ func (x *Identity) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Identity.ProtoReflect.Descriptor instead.
 func (*Identity) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{147}
+	return file_hb_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *Identity) GetFormat() uint32 {
@@ -13958,6 +14243,7 @@ type Ledger struct {
 	Epoch          uint64                 `protobuf:"fixed64,72,opt,name=epoch,proto3" json:"epoch,omitempty"`                                         // 0: of the founding
 	Features       uint32                 `protobuf:"varint,190,opt,name=features,proto3" json:"features,omitempty"`                                   // core.Features of the cluster
 	Schedules      []*Schedule            `protobuf:"bytes,150,rep,name=schedules,proto3" json:"schedules,omitempty"`                                  // by name
+	TaskJobs       []*TaskJob             `protobuf:"bytes,2800,rep,name=task_jobs,json=taskJobs,proto3" json:"task_jobs,omitempty"`                   // the least recently changed first; since feature level 15
 	Authority      []byte                 `protobuf:"bytes,200,opt,name=authority,proto3" json:"authority,omitempty"`                                  // the certificate of the cluster's own CA (DER); empty: there is none
 	Tokens         []*JoinToken           `protobuf:"bytes,201,rep,name=tokens,proto3" json:"tokens,omitempty"`                                        // in the order of their making
 	Credentials    []*Credential          `protobuf:"bytes,202,rep,name=credentials,proto3" json:"credentials,omitempty"`                              // by node
@@ -13985,7 +14271,7 @@ type Ledger struct {
 
 func (x *Ledger) Reset() {
 	*x = Ledger{}
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -13997,7 +14283,7 @@ func (x *Ledger) String() string {
 func (*Ledger) ProtoMessage() {}
 
 func (x *Ledger) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[148]
+	mi := &file_hb_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14010,7 +14296,7 @@ func (x *Ledger) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ledger.ProtoReflect.Descriptor instead.
 func (*Ledger) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{148}
+	return file_hb_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *Ledger) GetFormat() uint32 {
@@ -14100,6 +14386,13 @@ func (x *Ledger) GetFeatures() uint32 {
 func (x *Ledger) GetSchedules() []*Schedule {
 	if x != nil {
 		return x.Schedules
+	}
+	return nil
+}
+
+func (x *Ledger) GetTaskJobs() []*TaskJob {
+	if x != nil {
+		return x.TaskJobs
 	}
 	return nil
 }
@@ -14253,7 +14546,7 @@ type HeldKey struct {
 
 func (x *HeldKey) Reset() {
 	*x = HeldKey{}
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14265,7 +14558,7 @@ func (x *HeldKey) String() string {
 func (*HeldKey) ProtoMessage() {}
 
 func (x *HeldKey) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[149]
+	mi := &file_hb_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14278,7 +14571,7 @@ func (x *HeldKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldKey.ProtoReflect.Descriptor instead.
 func (*HeldKey) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{149}
+	return file_hb_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *HeldKey) GetName() []byte {
@@ -14345,7 +14638,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14357,7 +14650,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[150]
+	mi := &file_hb_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14370,7 +14663,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{150}
+	return file_hb_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *Lock) GetName() string {
@@ -14426,7 +14719,7 @@ type Succession struct {
 
 func (x *Succession) Reset() {
 	*x = Succession{}
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14438,7 +14731,7 @@ func (x *Succession) String() string {
 func (*Succession) ProtoMessage() {}
 
 func (x *Succession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[151]
+	mi := &file_hb_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14451,7 +14744,7 @@ func (x *Succession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Succession.ProtoReflect.Descriptor instead.
 func (*Succession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{151}
+	return file_hb_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *Succession) GetLast() uint64 {
@@ -14486,7 +14779,7 @@ type LockSession struct {
 
 func (x *LockSession) Reset() {
 	*x = LockSession{}
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14498,7 +14791,7 @@ func (x *LockSession) String() string {
 func (*LockSession) ProtoMessage() {}
 
 func (x *LockSession) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[152]
+	mi := &file_hb_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14511,7 +14804,7 @@ func (x *LockSession) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockSession.ProtoReflect.Descriptor instead.
 func (*LockSession) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{152}
+	return file_hb_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *LockSession) GetSession() []byte {
@@ -14593,7 +14886,7 @@ type Tombstone struct {
 
 func (x *Tombstone) Reset() {
 	*x = Tombstone{}
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14605,7 +14898,7 @@ func (x *Tombstone) String() string {
 func (*Tombstone) ProtoMessage() {}
 
 func (x *Tombstone) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[153]
+	mi := &file_hb_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14618,7 +14911,7 @@ func (x *Tombstone) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tombstone.ProtoReflect.Descriptor instead.
 func (*Tombstone) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{153}
+	return file_hb_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *Tombstone) GetNode() uint64 {
@@ -14700,7 +14993,7 @@ type Agreed struct {
 
 func (x *Agreed) Reset() {
 	*x = Agreed{}
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14712,7 +15005,7 @@ func (x *Agreed) String() string {
 func (*Agreed) ProtoMessage() {}
 
 func (x *Agreed) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[154]
+	mi := &file_hb_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14725,7 +15018,7 @@ func (x *Agreed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreed.ProtoReflect.Descriptor instead.
 func (*Agreed) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{154}
+	return file_hb_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *Agreed) GetRow() *Row {
@@ -14889,7 +15182,7 @@ type ResultSet struct {
 
 func (x *ResultSet) Reset() {
 	*x = ResultSet{}
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14901,7 +15194,7 @@ func (x *ResultSet) String() string {
 func (*ResultSet) ProtoMessage() {}
 
 func (x *ResultSet) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[155]
+	mi := &file_hb_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14914,7 +15207,7 @@ func (x *ResultSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultSet.ProtoReflect.Descriptor instead.
 func (*ResultSet) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{155}
+	return file_hb_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *ResultSet) GetCount() uint32 {
@@ -14965,7 +15258,7 @@ type CopyReport struct {
 
 func (x *CopyReport) Reset() {
 	*x = CopyReport{}
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -14977,7 +15270,7 @@ func (x *CopyReport) String() string {
 func (*CopyReport) ProtoMessage() {}
 
 func (x *CopyReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[156]
+	mi := &file_hb_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -14990,7 +15283,7 @@ func (x *CopyReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CopyReport.ProtoReflect.Descriptor instead.
 func (*CopyReport) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{156}
+	return file_hb_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *CopyReport) GetNode() uint64 {
@@ -15033,7 +15326,7 @@ type UncopiedChange struct {
 
 func (x *UncopiedChange) Reset() {
 	*x = UncopiedChange{}
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15045,7 +15338,7 @@ func (x *UncopiedChange) String() string {
 func (*UncopiedChange) ProtoMessage() {}
 
 func (x *UncopiedChange) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[157]
+	mi := &file_hb_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15058,7 +15351,7 @@ func (x *UncopiedChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UncopiedChange.ProtoReflect.Descriptor instead.
 func (*UncopiedChange) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{157}
+	return file_hb_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *UncopiedChange) GetNode() uint64 {
@@ -15095,7 +15388,7 @@ type Uncopied struct {
 
 func (x *Uncopied) Reset() {
 	*x = Uncopied{}
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15107,7 +15400,7 @@ func (x *Uncopied) String() string {
 func (*Uncopied) ProtoMessage() {}
 
 func (x *Uncopied) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[158]
+	mi := &file_hb_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15120,7 +15413,7 @@ func (x *Uncopied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Uncopied.ProtoReflect.Descriptor instead.
 func (*Uncopied) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{158}
+	return file_hb_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *Uncopied) GetTasks() uint32 {
@@ -15162,7 +15455,7 @@ type Losses struct {
 
 func (x *Losses) Reset() {
 	*x = Losses{}
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15174,7 +15467,7 @@ func (x *Losses) String() string {
 func (*Losses) ProtoMessage() {}
 
 func (x *Losses) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[159]
+	mi := &file_hb_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15187,7 +15480,7 @@ func (x *Losses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Losses.ProtoReflect.Descriptor instead.
 func (*Losses) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{159}
+	return file_hb_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *Losses) GetCount() uint32 {
@@ -15217,7 +15510,7 @@ type TurnState struct {
 
 func (x *TurnState) Reset() {
 	*x = TurnState{}
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15229,7 +15522,7 @@ func (x *TurnState) String() string {
 func (*TurnState) ProtoMessage() {}
 
 func (x *TurnState) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[160]
+	mi := &file_hb_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15242,7 +15535,7 @@ func (x *TurnState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TurnState.ProtoReflect.Descriptor instead.
 func (*TurnState) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{160}
+	return file_hb_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *TurnState) GetKeepDrained() bool {
@@ -15316,7 +15609,8 @@ type Task struct {
 	Pinned            bool     `protobuf:"varint,2200,opt,name=pinned,proto3" json:"pinned,omitempty"`                                                          // a scheduled run, or its element, that no other machine may take over
 	GivenUpNanos      int64    `protobuf:"varint,2201,opt,name=given_up_nanos,json=givenUpNanos,proto3" json:"given_up_nanos,omitempty"`                        // when a drain or a move last ended the wait for its silent machine
 	ReportedOn        []uint64 `protobuf:"fixed64,2202,rep,packed,name=reported_on,json=reportedOn,proto3" json:"reported_on,omitempty"`                        // of a run: where it was reported as failing before its end, as in IncidentReport
-	FailureReportedOn []uint64 `protobuf:"fixed64,2450,rep,packed,name=failure_reported_on,json=failureReportedOn,proto3" json:"failure_reported_on,omitempty"` // those of reported_on that were not merely silent; since feature level 14
+	FailureReportedOn []uint64 `protobuf:"fixed64,2450,rep,packed,name=failure_reported_on,json=failureReportedOn,proto3" json:"failure_reported_on,omitempty"` // those of reported_on where its command has failed; at level 14, all but the silent ones
+	Alarmed           bool     `protobuf:"varint,2800,opt,name=alarmed,proto3" json:"alarmed,omitempty"`                                                        // of a run: failed:NAME and its hook have fired before its end; since feature level 15
 	WaitReported      bool     `protobuf:"varint,2203,opt,name=wait_reported,json=waitReported,proto3" json:"wait_reported,omitempty"`                          // of a run: its wait for a machine was reported
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -15324,7 +15618,7 @@ type Task struct {
 
 func (x *Task) Reset() {
 	*x = Task{}
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15336,7 +15630,7 @@ func (x *Task) String() string {
 func (*Task) ProtoMessage() {}
 
 func (x *Task) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[161]
+	mi := &file_hb_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15349,7 +15643,7 @@ func (x *Task) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Task.ProtoReflect.Descriptor instead.
 func (*Task) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{161}
+	return file_hb_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *Task) GetId() []byte {
@@ -15625,6 +15919,13 @@ func (x *Task) GetFailureReportedOn() []uint64 {
 	return nil
 }
 
+func (x *Task) GetAlarmed() bool {
+	if x != nil {
+		return x.Alarmed
+	}
+	return false
+}
+
 func (x *Task) GetWaitReported() bool {
 	if x != nil {
 		return x.WaitReported
@@ -15648,7 +15949,7 @@ type Circumstances struct {
 
 func (x *Circumstances) Reset() {
 	*x = Circumstances{}
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15660,7 +15961,7 @@ func (x *Circumstances) String() string {
 func (*Circumstances) ProtoMessage() {}
 
 func (x *Circumstances) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[162]
+	mi := &file_hb_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15673,7 +15974,7 @@ func (x *Circumstances) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Circumstances.ProtoReflect.Descriptor instead.
 func (*Circumstances) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{162}
+	return file_hb_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *Circumstances) GetVersion() string {
@@ -15732,7 +16033,7 @@ type Missing struct {
 
 func (x *Missing) Reset() {
 	*x = Missing{}
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15744,7 +16045,7 @@ func (x *Missing) String() string {
 func (*Missing) ProtoMessage() {}
 
 func (x *Missing) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[163]
+	mi := &file_hb_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15757,7 +16058,7 @@ func (x *Missing) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Missing.ProtoReflect.Descriptor instead.
 func (*Missing) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{163}
+	return file_hb_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *Missing) GetNode() uint64 {
@@ -15823,7 +16124,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -15835,7 +16136,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[164]
+	mi := &file_hb_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -15848,7 +16149,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{164}
+	return file_hb_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *Attempt) GetN() uint32 {
@@ -16004,7 +16305,7 @@ type ToRunner struct {
 
 func (x *ToRunner) Reset() {
 	*x = ToRunner{}
-	mi := &file_hb_proto_msgTypes[165]
+	mi := &file_hb_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16016,7 +16317,7 @@ func (x *ToRunner) String() string {
 func (*ToRunner) ProtoMessage() {}
 
 func (x *ToRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[165]
+	mi := &file_hb_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16029,7 +16330,7 @@ func (x *ToRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ToRunner.ProtoReflect.Descriptor instead.
 func (*ToRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{165}
+	return file_hb_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *ToRunner) GetBody() isToRunner_Body {
@@ -16246,7 +16547,7 @@ type FromRunner struct {
 
 func (x *FromRunner) Reset() {
 	*x = FromRunner{}
-	mi := &file_hb_proto_msgTypes[166]
+	mi := &file_hb_proto_msgTypes[170]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16258,7 +16559,7 @@ func (x *FromRunner) String() string {
 func (*FromRunner) ProtoMessage() {}
 
 func (x *FromRunner) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[166]
+	mi := &file_hb_proto_msgTypes[170]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16271,7 +16572,7 @@ func (x *FromRunner) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FromRunner.ProtoReflect.Descriptor instead.
 func (*FromRunner) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{166}
+	return file_hb_proto_rawDescGZIP(), []int{170}
 }
 
 func (x *FromRunner) GetBody() isFromRunner_Body {
@@ -16431,7 +16732,7 @@ type MemoryQuery struct {
 
 func (x *MemoryQuery) Reset() {
 	*x = MemoryQuery{}
-	mi := &file_hb_proto_msgTypes[167]
+	mi := &file_hb_proto_msgTypes[171]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16443,7 +16744,7 @@ func (x *MemoryQuery) String() string {
 func (*MemoryQuery) ProtoMessage() {}
 
 func (x *MemoryQuery) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[167]
+	mi := &file_hb_proto_msgTypes[171]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16456,7 +16757,7 @@ func (x *MemoryQuery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryQuery.ProtoReflect.Descriptor instead.
 func (*MemoryQuery) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{167}
+	return file_hb_proto_rawDescGZIP(), []int{171}
 }
 
 func (x *MemoryQuery) GetFences() []uint64 {
@@ -16485,7 +16786,7 @@ type MemoryReport struct {
 
 func (x *MemoryReport) Reset() {
 	*x = MemoryReport{}
-	mi := &file_hb_proto_msgTypes[168]
+	mi := &file_hb_proto_msgTypes[172]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16497,7 +16798,7 @@ func (x *MemoryReport) String() string {
 func (*MemoryReport) ProtoMessage() {}
 
 func (x *MemoryReport) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[168]
+	mi := &file_hb_proto_msgTypes[172]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16510,7 +16811,7 @@ func (x *MemoryReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryReport.ProtoReflect.Descriptor instead.
 func (*MemoryReport) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{168}
+	return file_hb_proto_rawDescGZIP(), []int{172}
 }
 
 func (x *MemoryReport) GetAvailableBytes() uint64 {
@@ -16547,7 +16848,7 @@ type RunnerHello struct {
 
 func (x *RunnerHello) Reset() {
 	*x = RunnerHello{}
-	mi := &file_hb_proto_msgTypes[169]
+	mi := &file_hb_proto_msgTypes[173]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16559,7 +16860,7 @@ func (x *RunnerHello) String() string {
 func (*RunnerHello) ProtoMessage() {}
 
 func (x *RunnerHello) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[169]
+	mi := &file_hb_proto_msgTypes[173]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16572,7 +16873,7 @@ func (x *RunnerHello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerHello.ProtoReflect.Descriptor instead.
 func (*RunnerHello) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{169}
+	return file_hb_proto_rawDescGZIP(), []int{173}
 }
 
 func (x *RunnerHello) GetVersion() uint32 {
@@ -16622,7 +16923,7 @@ type RunnerAdopt struct {
 
 func (x *RunnerAdopt) Reset() {
 	*x = RunnerAdopt{}
-	mi := &file_hb_proto_msgTypes[170]
+	mi := &file_hb_proto_msgTypes[174]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16634,7 +16935,7 @@ func (x *RunnerAdopt) String() string {
 func (*RunnerAdopt) ProtoMessage() {}
 
 func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[170]
+	mi := &file_hb_proto_msgTypes[174]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16647,7 +16948,7 @@ func (x *RunnerAdopt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerAdopt.ProtoReflect.Descriptor instead.
 func (*RunnerAdopt) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{170}
+	return file_hb_proto_rawDescGZIP(), []int{174}
 }
 
 func (x *RunnerAdopt) GetAttempts() []*Started {
@@ -16697,7 +16998,7 @@ type RunnerExec struct {
 
 func (x *RunnerExec) Reset() {
 	*x = RunnerExec{}
-	mi := &file_hb_proto_msgTypes[171]
+	mi := &file_hb_proto_msgTypes[175]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16709,7 +17010,7 @@ func (x *RunnerExec) String() string {
 func (*RunnerExec) ProtoMessage() {}
 
 func (x *RunnerExec) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[171]
+	mi := &file_hb_proto_msgTypes[175]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16722,7 +17023,7 @@ func (x *RunnerExec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerExec.ProtoReflect.Descriptor instead.
 func (*RunnerExec) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{171}
+	return file_hb_proto_rawDescGZIP(), []int{175}
 }
 
 func (x *RunnerExec) GetFence() uint64 {
@@ -16912,7 +17213,7 @@ type RunnerRlimit struct {
 
 func (x *RunnerRlimit) Reset() {
 	*x = RunnerRlimit{}
-	mi := &file_hb_proto_msgTypes[172]
+	mi := &file_hb_proto_msgTypes[176]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16924,7 +17225,7 @@ func (x *RunnerRlimit) String() string {
 func (*RunnerRlimit) ProtoMessage() {}
 
 func (x *RunnerRlimit) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[172]
+	mi := &file_hb_proto_msgTypes[176]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16937,7 +17238,7 @@ func (x *RunnerRlimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRlimit.ProtoReflect.Descriptor instead.
 func (*RunnerRlimit) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{172}
+	return file_hb_proto_rawDescGZIP(), []int{176}
 }
 
 func (x *RunnerRlimit) GetResource() int32 {
@@ -16973,7 +17274,7 @@ type RunnerUser struct {
 
 func (x *RunnerUser) Reset() {
 	*x = RunnerUser{}
-	mi := &file_hb_proto_msgTypes[173]
+	mi := &file_hb_proto_msgTypes[177]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -16985,7 +17286,7 @@ func (x *RunnerUser) String() string {
 func (*RunnerUser) ProtoMessage() {}
 
 func (x *RunnerUser) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[173]
+	mi := &file_hb_proto_msgTypes[177]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -16998,7 +17299,7 @@ func (x *RunnerUser) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerUser.ProtoReflect.Descriptor instead.
 func (*RunnerUser) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{173}
+	return file_hb_proto_rawDescGZIP(), []int{177}
 }
 
 func (x *RunnerUser) GetUid() uint32 {
@@ -17035,7 +17336,7 @@ type RunnerLimits struct {
 
 func (x *RunnerLimits) Reset() {
 	*x = RunnerLimits{}
-	mi := &file_hb_proto_msgTypes[174]
+	mi := &file_hb_proto_msgTypes[178]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17047,7 +17348,7 @@ func (x *RunnerLimits) String() string {
 func (*RunnerLimits) ProtoMessage() {}
 
 func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[174]
+	mi := &file_hb_proto_msgTypes[178]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17060,7 +17361,7 @@ func (x *RunnerLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerLimits.ProtoReflect.Descriptor instead.
 func (*RunnerLimits) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{174}
+	return file_hb_proto_rawDescGZIP(), []int{178}
 }
 
 func (x *RunnerLimits) GetMemoryBytes() int64 {
@@ -17101,7 +17402,7 @@ type RunnerRenew struct {
 
 func (x *RunnerRenew) Reset() {
 	*x = RunnerRenew{}
-	mi := &file_hb_proto_msgTypes[175]
+	mi := &file_hb_proto_msgTypes[179]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17113,7 +17414,7 @@ func (x *RunnerRenew) String() string {
 func (*RunnerRenew) ProtoMessage() {}
 
 func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[175]
+	mi := &file_hb_proto_msgTypes[179]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17126,7 +17427,7 @@ func (x *RunnerRenew) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRenew.ProtoReflect.Descriptor instead.
 func (*RunnerRenew) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{175}
+	return file_hb_proto_rawDescGZIP(), []int{179}
 }
 
 func (x *RunnerRenew) GetFence() uint64 {
@@ -17155,7 +17456,7 @@ type RunnerTerminate struct {
 
 func (x *RunnerTerminate) Reset() {
 	*x = RunnerTerminate{}
-	mi := &file_hb_proto_msgTypes[176]
+	mi := &file_hb_proto_msgTypes[180]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17167,7 +17468,7 @@ func (x *RunnerTerminate) String() string {
 func (*RunnerTerminate) ProtoMessage() {}
 
 func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[176]
+	mi := &file_hb_proto_msgTypes[180]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17180,7 +17481,7 @@ func (x *RunnerTerminate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerTerminate.ProtoReflect.Descriptor instead.
 func (*RunnerTerminate) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{176}
+	return file_hb_proto_rawDescGZIP(), []int{180}
 }
 
 func (x *RunnerTerminate) GetFence() uint64 {
@@ -17217,7 +17518,7 @@ type RunnerRead struct {
 
 func (x *RunnerRead) Reset() {
 	*x = RunnerRead{}
-	mi := &file_hb_proto_msgTypes[177]
+	mi := &file_hb_proto_msgTypes[181]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17229,7 +17530,7 @@ func (x *RunnerRead) String() string {
 func (*RunnerRead) ProtoMessage() {}
 
 func (x *RunnerRead) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[177]
+	mi := &file_hb_proto_msgTypes[181]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17242,7 +17543,7 @@ func (x *RunnerRead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerRead.ProtoReflect.Descriptor instead.
 func (*RunnerRead) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{177}
+	return file_hb_proto_rawDescGZIP(), []int{181}
 }
 
 func (x *RunnerRead) GetTicket() uint64 {
@@ -17294,7 +17595,7 @@ type RunnerOutput struct {
 
 func (x *RunnerOutput) Reset() {
 	*x = RunnerOutput{}
-	mi := &file_hb_proto_msgTypes[178]
+	mi := &file_hb_proto_msgTypes[182]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17306,7 +17607,7 @@ func (x *RunnerOutput) String() string {
 func (*RunnerOutput) ProtoMessage() {}
 
 func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[178]
+	mi := &file_hb_proto_msgTypes[182]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17319,7 +17620,7 @@ func (x *RunnerOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerOutput.ProtoReflect.Descriptor instead.
 func (*RunnerOutput) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{178}
+	return file_hb_proto_rawDescGZIP(), []int{182}
 }
 
 func (x *RunnerOutput) GetTicket() uint64 {
@@ -17374,7 +17675,7 @@ type RunnerNote struct {
 
 func (x *RunnerNote) Reset() {
 	*x = RunnerNote{}
-	mi := &file_hb_proto_msgTypes[179]
+	mi := &file_hb_proto_msgTypes[183]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -17386,7 +17687,7 @@ func (x *RunnerNote) String() string {
 func (*RunnerNote) ProtoMessage() {}
 
 func (x *RunnerNote) ProtoReflect() protoreflect.Message {
-	mi := &file_hb_proto_msgTypes[179]
+	mi := &file_hb_proto_msgTypes[183]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -17399,7 +17700,7 @@ func (x *RunnerNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RunnerNote.ProtoReflect.Descriptor instead.
 func (*RunnerNote) Descriptor() ([]byte, []int) {
-	return file_hb_proto_rawDescGZIP(), []int{179}
+	return file_hb_proto_rawDescGZIP(), []int{183}
 }
 
 func (x *RunnerNote) GetWarn() bool {
@@ -18170,8 +18471,7 @@ const file_hb_proto_rawDesc = "" +
 	"\aUnpause\"9\n" +
 	"\aRelease\x12\x18\n" +
 	"\aoutages\x18\x01 \x01(\bR\aoutages\x12\x14\n" +
-	"\x05unfit\x18\x02 \x03(\x06R\x05unfit\"\xe9\n" +
-	"\n" +
+	"\x05unfit\x18\x02 \x03(\x06R\x05unfit\"\x8e\v\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x12\n" +
@@ -18222,7 +18522,31 @@ const file_hb_proto_rawDesc = "" +
 	"\ffailed_order\x18\x98\x11 \x01(\x04R\vfailedOrder\x12$\n" +
 	"\rskipped_nanos\x18\x99\x11 \x01(\x03R\fskippedNanos\x12 \n" +
 	"\vskipped_why\x18\x9a\x11 \x01(\tR\n" +
-	"skippedWhyJ\x04\b(\x10/\"\xec\x01\n" +
+	"skippedWhy\x12#\n" +
+	"\x05state\x18\xf0\x15 \x01(\v2\f.hb.JobStateR\x05stateJ\x04\b(\x10/\"{\n" +
+	"\bJobState\x12*\n" +
+	"\bproblems\x18\x01 \x03(\v2\x0e.hb.JobProblemR\bproblems\x12!\n" +
+	"\ffailed_order\x18\x02 \x01(\x04R\vfailedOrder\x12 \n" +
+	"\fby_non_admin\x18\x03 \x01(\bR\n" +
+	"byNonAdmin\"`\n" +
+	"\n" +
+	"JobProblem\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1a\n" +
+	"\bmachines\x18\x02 \x03(\x06R\bmachines\x12\"\n" +
+	"\x05cause\x18\x03 \x01(\v2\f.hb.JobCauseR\x05cause\"\xb2\x01\n" +
+	"\bJobCause\x12\x12\n" +
+	"\x04task\x18\x01 \x01(\fR\x04task\x12\x16\n" +
+	"\x06status\x18\x02 \x01(\tR\x06status\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x12\n" +
+	"\x04exit\x18\x04 \x01(\x05R\x04exit\x12\x1f\n" +
+	"\vended_nanos\x18\x05 \x01(\x03R\n" +
+	"endedNanos\x12\x15\n" +
+	"\x06ran_on\x18\x06 \x01(\x06R\x05ranOn\x12\x16\n" +
+	"\x06missed\x18\a \x01(\bR\x06missed\"W\n" +
+	"\aTaskJob\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
+	"\x05owner\x18\x02 \x01(\tR\x05owner\x12\"\n" +
+	"\x05state\x18\x03 \x01(\v2\f.hb.JobStateR\x05state\"\xec\x01\n" +
 	"\tOwedAlert\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\x06R\x03job\x12\x1a\n" +
 	"\bmachines\x18\x02 \x03(\x06R\bmachines\x12\x12\n" +
@@ -18690,7 +19014,7 @@ const file_hb_proto_rawDesc = "" +
 	" \x01(\v2\x0f.hb.WorkerStateR\x06worker\x1a7\n" +
 	"\tTagsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x95\t\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc0\t\n" +
 	"\x06Ledger\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\rR\x06format\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\fR\acluster\x12!\n" +
@@ -18708,7 +19032,8 @@ const file_hb_proto_rawDesc = "" +
 	"tombstones\x12\x14\n" +
 	"\x05epoch\x18H \x01(\x06R\x05epoch\x12\x1b\n" +
 	"\bfeatures\x18\xbe\x01 \x01(\rR\bfeatures\x12+\n" +
-	"\tschedules\x18\x96\x01 \x03(\v2\f.hb.ScheduleR\tschedules\x12\x1d\n" +
+	"\tschedules\x18\x96\x01 \x03(\v2\f.hb.ScheduleR\tschedules\x12)\n" +
+	"\ttask_jobs\x18\xf0\x15 \x03(\v2\v.hb.TaskJobR\btaskJobs\x12\x1d\n" +
 	"\tauthority\x18\xc8\x01 \x01(\fR\tauthority\x12&\n" +
 	"\x06tokens\x18\xc9\x01 \x03(\v2\r.hb.JoinTokenR\x06tokens\x121\n" +
 	"\vcredentials\x18\xca\x01 \x03(\v2\x0e.hb.CredentialR\vcredentials\x125\n" +
@@ -18831,7 +19156,7 @@ const file_hb_proto_rawDesc = "" +
 	"\fkeep_drained\x18\x01 \x01(\bR\vkeepDrained\x12\x1c\n" +
 	"\trebooting\x18\x02 \x01(\bR\trebooting\x12!\n" +
 	"\fcheck_paused\x18\x03 \x01(\bR\vcheckPaused\x12*\n" +
-	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\xb2\t\n" +
+	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\xcd\t\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x16\n" +
@@ -18878,7 +19203,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x0egiven_up_nanos\x18\x99\x11 \x01(\x03R\fgivenUpNanos\x12 \n" +
 	"\vreported_on\x18\x9a\x11 \x03(\x06R\n" +
 	"reportedOn\x12/\n" +
-	"\x13failure_reported_on\x18\x92\x13 \x03(\x06R\x11failureReportedOn\x12$\n" +
+	"\x13failure_reported_on\x18\x92\x13 \x03(\x06R\x11failureReportedOn\x12\x19\n" +
+	"\aalarmed\x18\xf0\x15 \x01(\bR\aalarmed\x12$\n" +
 	"\rwait_reported\x18\x9b\x11 \x01(\bR\fwaitReportedJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"\xcb\x01\n" +
 	"\rCircumstances\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x12\x1e\n" +
@@ -19053,7 +19379,7 @@ func file_hb_proto_rawDescGZIP() []byte {
 	return file_hb_proto_rawDescData
 }
 
-var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 184)
+var file_hb_proto_msgTypes = make([]protoimpl.MessageInfo, 188)
 var file_hb_proto_goTypes = []any{
 	(*Envelope)(nil),           // 0: hb.Envelope
 	(*KeyAsk)(nil),             // 1: hb.KeyAsk
@@ -19151,97 +19477,101 @@ var file_hb_proto_goTypes = []any{
 	(*Unpause)(nil),            // 93: hb.Unpause
 	(*Release)(nil),            // 94: hb.Release
 	(*Schedule)(nil),           // 95: hb.Schedule
-	(*OwedAlert)(nil),          // 96: hb.OwedAlert
-	(*AlertCause)(nil),         // 97: hb.AlertCause
-	(*WantLock)(nil),           // 98: hb.WantLock
-	(*IncidentReport)(nil),     // 99: hb.IncidentReport
-	(*LastEnd)(nil),            // 100: hb.LastEnd
-	(*CreateToken)(nil),        // 101: hb.CreateToken
-	(*RevokeToken)(nil),        // 102: hb.RevokeToken
-	(*Admit)(nil),              // 103: hb.Admit
-	(*Certify)(nil),            // 104: hb.Certify
-	(*Recertify)(nil),          // 105: hb.Recertify
-	(*Entrust)(nil),            // 106: hb.Entrust
-	(*RotateKey)(nil),          // 107: hb.RotateKey
-	(*WrapKey)(nil),            // 108: hb.WrapKey
-	(*WrappedKey)(nil),         // 109: hb.WrappedKey
-	(*DatagramKey)(nil),        // 110: hb.DatagramKey
-	(*JoinToken)(nil),          // 111: hb.JoinToken
-	(*Credential)(nil),         // 112: hb.Credential
-	(*Endorsement)(nil),        // 113: hb.Endorsement
-	(*Note)(nil),               // 114: hb.Note
-	(*StateMachine)(nil),       // 115: hb.StateMachine
-	(*ReplicaFailure)(nil),     // 116: hb.ReplicaFailure
-	(*Batch)(nil),              // 117: hb.Batch
-	(*Checkpoint)(nil),         // 118: hb.Checkpoint
-	(*ChangeStateMachine)(nil), // 119: hb.ChangeStateMachine
-	(*Offer)(nil),              // 120: hb.Offer
-	(*Unable)(nil),             // 121: hb.Unable
-	(*Definition)(nil),         // 122: hb.Definition
-	(*Submit)(nil),             // 123: hb.Submit
-	(*Spec)(nil),               // 124: hb.Spec
-	(*ResultIndex)(nil),        // 125: hb.ResultIndex
-	(*OutputSection)(nil),      // 126: hb.OutputSection
-	(*FileSection)(nil),        // 127: hb.FileSection
-	(*FetchPlan)(nil),          // 128: hb.FetchPlan
-	(*Turns)(nil),              // 129: hb.Turns
-	(*Amount)(nil),             // 130: hb.Amount
-	(*Share)(nil),              // 131: hb.Share
-	(*Place)(nil),              // 132: hb.Place
-	(*Blob)(nil),               // 133: hb.Blob
-	(*Assign)(nil),             // 134: hb.Assign
-	(*Finish)(nil),             // 135: hb.Finish
-	(*Requeue)(nil),            // 136: hb.Requeue
-	(*ResumeAttempt)(nil),      // 137: hb.ResumeAttempt
-	(*Drain)(nil),              // 138: hb.Drain
-	(*Cancel)(nil),             // 139: hb.Cancel
-	(*Expire)(nil),             // 140: hb.Expire
-	(*DeleteTask)(nil),         // 141: hb.DeleteTask
-	(*Result)(nil),             // 142: hb.Result
-	(*Record)(nil),             // 143: hb.Record
-	(*Mark)(nil),               // 144: hb.Mark
-	(*Intent)(nil),             // 145: hb.Intent
-	(*Started)(nil),            // 146: hb.Started
-	(*Identity)(nil),           // 147: hb.Identity
-	(*Ledger)(nil),             // 148: hb.Ledger
-	(*HeldKey)(nil),            // 149: hb.HeldKey
-	(*Lock)(nil),               // 150: hb.Lock
-	(*Succession)(nil),         // 151: hb.Succession
-	(*LockSession)(nil),        // 152: hb.LockSession
-	(*Tombstone)(nil),          // 153: hb.Tombstone
-	(*Agreed)(nil),             // 154: hb.Agreed
-	(*ResultSet)(nil),          // 155: hb.ResultSet
-	(*CopyReport)(nil),         // 156: hb.CopyReport
-	(*UncopiedChange)(nil),     // 157: hb.UncopiedChange
-	(*Uncopied)(nil),           // 158: hb.Uncopied
-	(*Losses)(nil),             // 159: hb.Losses
-	(*TurnState)(nil),          // 160: hb.TurnState
-	(*Task)(nil),               // 161: hb.Task
-	(*Circumstances)(nil),      // 162: hb.Circumstances
-	(*Missing)(nil),            // 163: hb.Missing
-	(*Attempt)(nil),            // 164: hb.Attempt
-	(*ToRunner)(nil),           // 165: hb.ToRunner
-	(*FromRunner)(nil),         // 166: hb.FromRunner
-	(*MemoryQuery)(nil),        // 167: hb.MemoryQuery
-	(*MemoryReport)(nil),       // 168: hb.MemoryReport
-	(*RunnerHello)(nil),        // 169: hb.RunnerHello
-	(*RunnerAdopt)(nil),        // 170: hb.RunnerAdopt
-	(*RunnerExec)(nil),         // 171: hb.RunnerExec
-	(*RunnerRlimit)(nil),       // 172: hb.RunnerRlimit
-	(*RunnerUser)(nil),         // 173: hb.RunnerUser
-	(*RunnerLimits)(nil),       // 174: hb.RunnerLimits
-	(*RunnerRenew)(nil),        // 175: hb.RunnerRenew
-	(*RunnerTerminate)(nil),    // 176: hb.RunnerTerminate
-	(*RunnerRead)(nil),         // 177: hb.RunnerRead
-	(*RunnerOutput)(nil),       // 178: hb.RunnerOutput
-	(*RunnerNote)(nil),         // 179: hb.RunnerNote
-	nil,                        // 180: hb.Row.TagsEntry
-	nil,                        // 181: hb.WorkerProfile.TagsEntry
-	nil,                        // 182: hb.MemberSettings.TagsEntry
-	nil,                        // 183: hb.Identity.TagsEntry
+	(*JobState)(nil),           // 96: hb.JobState
+	(*JobProblem)(nil),         // 97: hb.JobProblem
+	(*JobCause)(nil),           // 98: hb.JobCause
+	(*TaskJob)(nil),            // 99: hb.TaskJob
+	(*OwedAlert)(nil),          // 100: hb.OwedAlert
+	(*AlertCause)(nil),         // 101: hb.AlertCause
+	(*WantLock)(nil),           // 102: hb.WantLock
+	(*IncidentReport)(nil),     // 103: hb.IncidentReport
+	(*LastEnd)(nil),            // 104: hb.LastEnd
+	(*CreateToken)(nil),        // 105: hb.CreateToken
+	(*RevokeToken)(nil),        // 106: hb.RevokeToken
+	(*Admit)(nil),              // 107: hb.Admit
+	(*Certify)(nil),            // 108: hb.Certify
+	(*Recertify)(nil),          // 109: hb.Recertify
+	(*Entrust)(nil),            // 110: hb.Entrust
+	(*RotateKey)(nil),          // 111: hb.RotateKey
+	(*WrapKey)(nil),            // 112: hb.WrapKey
+	(*WrappedKey)(nil),         // 113: hb.WrappedKey
+	(*DatagramKey)(nil),        // 114: hb.DatagramKey
+	(*JoinToken)(nil),          // 115: hb.JoinToken
+	(*Credential)(nil),         // 116: hb.Credential
+	(*Endorsement)(nil),        // 117: hb.Endorsement
+	(*Note)(nil),               // 118: hb.Note
+	(*StateMachine)(nil),       // 119: hb.StateMachine
+	(*ReplicaFailure)(nil),     // 120: hb.ReplicaFailure
+	(*Batch)(nil),              // 121: hb.Batch
+	(*Checkpoint)(nil),         // 122: hb.Checkpoint
+	(*ChangeStateMachine)(nil), // 123: hb.ChangeStateMachine
+	(*Offer)(nil),              // 124: hb.Offer
+	(*Unable)(nil),             // 125: hb.Unable
+	(*Definition)(nil),         // 126: hb.Definition
+	(*Submit)(nil),             // 127: hb.Submit
+	(*Spec)(nil),               // 128: hb.Spec
+	(*ResultIndex)(nil),        // 129: hb.ResultIndex
+	(*OutputSection)(nil),      // 130: hb.OutputSection
+	(*FileSection)(nil),        // 131: hb.FileSection
+	(*FetchPlan)(nil),          // 132: hb.FetchPlan
+	(*Turns)(nil),              // 133: hb.Turns
+	(*Amount)(nil),             // 134: hb.Amount
+	(*Share)(nil),              // 135: hb.Share
+	(*Place)(nil),              // 136: hb.Place
+	(*Blob)(nil),               // 137: hb.Blob
+	(*Assign)(nil),             // 138: hb.Assign
+	(*Finish)(nil),             // 139: hb.Finish
+	(*Requeue)(nil),            // 140: hb.Requeue
+	(*ResumeAttempt)(nil),      // 141: hb.ResumeAttempt
+	(*Drain)(nil),              // 142: hb.Drain
+	(*Cancel)(nil),             // 143: hb.Cancel
+	(*Expire)(nil),             // 144: hb.Expire
+	(*DeleteTask)(nil),         // 145: hb.DeleteTask
+	(*Result)(nil),             // 146: hb.Result
+	(*Record)(nil),             // 147: hb.Record
+	(*Mark)(nil),               // 148: hb.Mark
+	(*Intent)(nil),             // 149: hb.Intent
+	(*Started)(nil),            // 150: hb.Started
+	(*Identity)(nil),           // 151: hb.Identity
+	(*Ledger)(nil),             // 152: hb.Ledger
+	(*HeldKey)(nil),            // 153: hb.HeldKey
+	(*Lock)(nil),               // 154: hb.Lock
+	(*Succession)(nil),         // 155: hb.Succession
+	(*LockSession)(nil),        // 156: hb.LockSession
+	(*Tombstone)(nil),          // 157: hb.Tombstone
+	(*Agreed)(nil),             // 158: hb.Agreed
+	(*ResultSet)(nil),          // 159: hb.ResultSet
+	(*CopyReport)(nil),         // 160: hb.CopyReport
+	(*UncopiedChange)(nil),     // 161: hb.UncopiedChange
+	(*Uncopied)(nil),           // 162: hb.Uncopied
+	(*Losses)(nil),             // 163: hb.Losses
+	(*TurnState)(nil),          // 164: hb.TurnState
+	(*Task)(nil),               // 165: hb.Task
+	(*Circumstances)(nil),      // 166: hb.Circumstances
+	(*Missing)(nil),            // 167: hb.Missing
+	(*Attempt)(nil),            // 168: hb.Attempt
+	(*ToRunner)(nil),           // 169: hb.ToRunner
+	(*FromRunner)(nil),         // 170: hb.FromRunner
+	(*MemoryQuery)(nil),        // 171: hb.MemoryQuery
+	(*MemoryReport)(nil),       // 172: hb.MemoryReport
+	(*RunnerHello)(nil),        // 173: hb.RunnerHello
+	(*RunnerAdopt)(nil),        // 174: hb.RunnerAdopt
+	(*RunnerExec)(nil),         // 175: hb.RunnerExec
+	(*RunnerRlimit)(nil),       // 176: hb.RunnerRlimit
+	(*RunnerUser)(nil),         // 177: hb.RunnerUser
+	(*RunnerLimits)(nil),       // 178: hb.RunnerLimits
+	(*RunnerRenew)(nil),        // 179: hb.RunnerRenew
+	(*RunnerTerminate)(nil),    // 180: hb.RunnerTerminate
+	(*RunnerRead)(nil),         // 181: hb.RunnerRead
+	(*RunnerOutput)(nil),       // 182: hb.RunnerOutput
+	(*RunnerNote)(nil),         // 183: hb.RunnerNote
+	nil,                        // 184: hb.Row.TagsEntry
+	nil,                        // 185: hb.WorkerProfile.TagsEntry
+	nil,                        // 186: hb.MemberSettings.TagsEntry
+	nil,                        // 187: hb.Identity.TagsEntry
 }
 var file_hb_proto_depIdxs = []int32{
-	113, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
+	117, // 0: hb.Envelope.endorsements:type_name -> hb.Endorsement
 	62,  // 1: hb.Envelope.secrets:type_name -> hb.TaskSecret
 	8,   // 2: hb.Envelope.join:type_name -> hb.Join
 	9,   // 3: hb.Envelope.welcome:type_name -> hb.Welcome
@@ -19291,7 +19621,7 @@ var file_hb_proto_depIdxs = []int32{
 	2,   // 47: hb.Welcome.key:type_name -> hb.KeyGiven
 	15,  // 48: hb.Welcome.log:type_name -> hb.Page
 	12,  // 49: hb.Rows.rows:type_name -> hb.Row
-	180, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
+	184, // 50: hb.Row.tags:type_name -> hb.Row.TagsEntry
 	54,  // 51: hb.Row.copy:type_name -> hb.WorkerCopy
 	22,  // 52: hb.Page.digest:type_name -> hb.Digest
 	67,  // 53: hb.Propose.command:type_name -> hb.Command
@@ -19305,22 +19635,22 @@ var file_hb_proto_depIdxs = []int32{
 	28,  // 61: hb.MeshView.counts:type_name -> hb.LinkCounts
 	29,  // 62: hb.LinkCounts.out:type_name -> hb.LinkDirection
 	29,  // 63: hb.LinkCounts.back:type_name -> hb.LinkDirection
-	124, // 64: hb.Grant.spec:type_name -> hb.Spec
-	131, // 65: hb.Grant.has:type_name -> hb.Share
+	128, // 64: hb.Grant.spec:type_name -> hb.Spec
+	135, // 65: hb.Grant.has:type_name -> hb.Share
 	32,  // 66: hb.Grant.local_key:type_name -> hb.LocalKey
 	35,  // 67: hb.Running.memory:type_name -> hb.MemoryRoom
-	124, // 68: hb.Explain.spec:type_name -> hb.Spec
+	128, // 68: hb.Explain.spec:type_name -> hb.Spec
 	41,  // 69: hb.Explained.candidates:type_name -> hb.Candidate
 	40,  // 70: hb.Explained.problems:type_name -> hb.TaskProblem
-	142, // 71: hb.Done.result:type_name -> hb.Result
+	146, // 71: hb.Done.result:type_name -> hb.Result
 	55,  // 72: hb.WorkerHello.load:type_name -> hb.WorkerLoad
 	53,  // 73: hb.WorkerHello.profile:type_name -> hb.WorkerProfile
 	52,  // 74: hb.AwaitedWorkers.workers:type_name -> hb.AwaitedWorker
-	181, // 75: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
-	120, // 76: hb.WorkerProfile.offer:type_name -> hb.Offer
+	185, // 75: hb.WorkerProfile.tags:type_name -> hb.WorkerProfile.TagsEntry
+	124, // 76: hb.WorkerProfile.offer:type_name -> hb.Offer
 	57,  // 77: hb.WorkerStatus.leader:type_name -> hb.Contact
 	57,  // 78: hb.WorkerStatus.members:type_name -> hb.Contact
-	138, // 79: hb.WorkerAsk.drain:type_name -> hb.Drain
+	142, // 79: hb.WorkerAsk.drain:type_name -> hb.Drain
 	72,  // 80: hb.WorkerAnswer.refused:type_name -> hb.Verdict
 	70,  // 81: hb.WorkerAnswer.values:type_name -> hb.Value
 	57,  // 82: hb.WorkerCall.member:type_name -> hb.Contact
@@ -19334,14 +19664,14 @@ var file_hb_proto_depIdxs = []int32{
 	67,  // 90: hb.Entry.commands:type_name -> hb.Command
 	73,  // 91: hb.Command.member_up:type_name -> hb.MemberUp
 	78,  // 92: hb.Command.member_down:type_name -> hb.MemberDown
-	123, // 93: hb.Command.submit:type_name -> hb.Submit
-	134, // 94: hb.Command.assign:type_name -> hb.Assign
-	135, // 95: hb.Command.finish:type_name -> hb.Finish
-	139, // 96: hb.Command.cancel:type_name -> hb.Cancel
-	114, // 97: hb.Command.note:type_name -> hb.Note
-	136, // 98: hb.Command.requeue:type_name -> hb.Requeue
-	140, // 99: hb.Command.expire:type_name -> hb.Expire
-	138, // 100: hb.Command.drain:type_name -> hb.Drain
+	127, // 93: hb.Command.submit:type_name -> hb.Submit
+	138, // 94: hb.Command.assign:type_name -> hb.Assign
+	139, // 95: hb.Command.finish:type_name -> hb.Finish
+	143, // 96: hb.Command.cancel:type_name -> hb.Cancel
+	118, // 97: hb.Command.note:type_name -> hb.Note
+	140, // 98: hb.Command.requeue:type_name -> hb.Requeue
+	144, // 99: hb.Command.expire:type_name -> hb.Expire
+	142, // 100: hb.Command.drain:type_name -> hb.Drain
 	79,  // 101: hb.Command.set_voters:type_name -> hb.SetVoters
 	80,  // 102: hb.Command.set_vote:type_name -> hb.SetVote
 	82,  // 103: hb.Command.forget:type_name -> hb.Forget
@@ -19351,148 +19681,153 @@ var file_hb_proto_depIdxs = []int32{
 	91,  // 107: hb.Command.pause_schedule:type_name -> hb.PauseSchedule
 	92,  // 108: hb.Command.fire:type_name -> hb.Fire
 	94,  // 109: hb.Command.release:type_name -> hb.Release
-	120, // 110: hb.Command.offer:type_name -> hb.Offer
-	101, // 111: hb.Command.create_token:type_name -> hb.CreateToken
-	102, // 112: hb.Command.revoke_token:type_name -> hb.RevokeToken
-	103, // 113: hb.Command.admit:type_name -> hb.Admit
-	104, // 114: hb.Command.certify:type_name -> hb.Certify
-	105, // 115: hb.Command.recertify:type_name -> hb.Recertify
-	106, // 116: hb.Command.entrust:type_name -> hb.Entrust
-	107, // 117: hb.Command.rotate_key:type_name -> hb.RotateKey
-	108, // 118: hb.Command.wrap_key:type_name -> hb.WrapKey
+	124, // 110: hb.Command.offer:type_name -> hb.Offer
+	105, // 111: hb.Command.create_token:type_name -> hb.CreateToken
+	106, // 112: hb.Command.revoke_token:type_name -> hb.RevokeToken
+	107, // 113: hb.Command.admit:type_name -> hb.Admit
+	108, // 114: hb.Command.certify:type_name -> hb.Certify
+	109, // 115: hb.Command.recertify:type_name -> hb.Recertify
+	110, // 116: hb.Command.entrust:type_name -> hb.Entrust
+	111, // 117: hb.Command.rotate_key:type_name -> hb.RotateKey
+	112, // 118: hb.Command.wrap_key:type_name -> hb.WrapKey
 	83,  // 119: hb.Command.acquire_lock:type_name -> hb.AcquireLock
 	87,  // 120: hb.Command.release_lock:type_name -> hb.ReleaseLock
 	85,  // 121: hb.Command.set_lock_ready:type_name -> hb.SetLockReady
 	86,  // 122: hb.Command.move_lock:type_name -> hb.MoveLock
-	98,  // 123: hb.Command.want_lock:type_name -> hb.WantLock
+	102, // 123: hb.Command.want_lock:type_name -> hb.WantLock
 	71,  // 124: hb.Command.set_value:type_name -> hb.SetValue
 	68,  // 125: hb.Command.deed:type_name -> hb.Deed
 	75,  // 126: hb.Command.move_address:type_name -> hb.AddressMove
-	156, // 127: hb.Command.report_copies:type_name -> hb.CopyReport
+	160, // 127: hb.Command.report_copies:type_name -> hb.CopyReport
 	93,  // 128: hb.Command.unpause:type_name -> hb.Unpause
 	7,   // 129: hb.Command.set_health:type_name -> hb.Health
 	51,  // 130: hb.Command.await_workers:type_name -> hb.AwaitedWorkers
-	141, // 131: hb.Command.delete_task:type_name -> hb.DeleteTask
+	145, // 131: hb.Command.delete_task:type_name -> hb.DeleteTask
 	90,  // 132: hb.Command.change_schedules:type_name -> hb.ChangeSchedules
-	119, // 133: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
-	137, // 134: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
+	123, // 133: hb.Command.change_state_machine:type_name -> hb.ChangeStateMachine
+	141, // 134: hb.Command.resume_attempt:type_name -> hb.ResumeAttempt
 	12,  // 135: hb.MemberUp.rows:type_name -> hb.Row
 	68,  // 136: hb.VoteMoves.moves:type_name -> hb.Deed
-	182, // 137: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
+	186, // 137: hb.MemberSettings.tags:type_name -> hb.MemberSettings.TagsEntry
 	84,  // 138: hb.AcquireLock.service:type_name -> hb.LockService
 	95,  // 139: hb.SetSchedule.schedule:type_name -> hb.Schedule
 	88,  // 140: hb.ChangeSchedules.set:type_name -> hb.SetSchedule
-	124, // 141: hb.Schedule.spec:type_name -> hb.Spec
-	100, // 142: hb.Schedule.ended:type_name -> hb.LastEnd
-	100, // 143: hb.Schedule.runs:type_name -> hb.LastEnd
-	99,  // 144: hb.Schedule.reports:type_name -> hb.IncidentReport
-	96,  // 145: hb.Schedule.owed:type_name -> hb.OwedAlert
-	97,  // 146: hb.OwedAlert.cause:type_name -> hb.AlertCause
-	49,  // 147: hb.CreateToken.worker:type_name -> hb.WorkerRights
-	113, // 148: hb.Entrust.endorsements:type_name -> hb.Endorsement
-	109, // 149: hb.RotateKey.wraps:type_name -> hb.WrappedKey
-	109, // 150: hb.WrapKey.wraps:type_name -> hb.WrappedKey
-	109, // 151: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
-	49,  // 152: hb.JoinToken.worker:type_name -> hb.WorkerRights
-	77,  // 153: hb.Credential.inherited:type_name -> hb.MemberSettings
-	113, // 154: hb.Credential.endorsements:type_name -> hb.Endorsement
-	49,  // 155: hb.Credential.worker:type_name -> hb.WorkerRights
-	118, // 156: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
-	117, // 157: hb.StateMachine.batches:type_name -> hb.Batch
-	117, // 158: hb.StateMachine.writers:type_name -> hb.Batch
-	118, // 159: hb.StateMachine.upload:type_name -> hb.Checkpoint
-	116, // 160: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
-	116, // 161: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
-	117, // 162: hb.ChangeStateMachine.batch:type_name -> hb.Batch
-	118, // 163: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
-	116, // 164: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
-	122, // 165: hb.Offer.tasks:type_name -> hb.Definition
-	121, // 166: hb.Offer.unable:type_name -> hb.Unable
-	130, // 167: hb.Offer.has:type_name -> hb.Amount
-	130, // 168: hb.Definition.need:type_name -> hb.Amount
-	124, // 169: hb.Submit.spec:type_name -> hb.Spec
-	133, // 170: hb.Spec.files:type_name -> hb.Blob
-	133, // 171: hb.Spec.input:type_name -> hb.Blob
-	132, // 172: hb.Spec.place:type_name -> hb.Place
-	130, // 173: hb.Spec.need:type_name -> hb.Amount
-	130, // 174: hb.Spec.at_most:type_name -> hb.Amount
-	133, // 175: hb.Spec.items:type_name -> hb.Blob
-	129, // 176: hb.Spec.turns:type_name -> hb.Turns
-	128, // 177: hb.Spec.fetch:type_name -> hb.FetchPlan
-	133, // 178: hb.Spec.environment:type_name -> hb.Blob
-	126, // 179: hb.ResultIndex.output:type_name -> hb.OutputSection
-	127, // 180: hb.ResultIndex.files:type_name -> hb.FileSection
-	142, // 181: hb.Finish.result:type_name -> hb.Result
-	145, // 182: hb.Record.intent:type_name -> hb.Intent
-	146, // 183: hb.Record.started:type_name -> hb.Started
-	45,  // 184: hb.Record.ended:type_name -> hb.Done
-	144, // 185: hb.Record.mark:type_name -> hb.Mark
-	31,  // 186: hb.Intent.grant:type_name -> hb.Grant
-	183, // 187: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
-	63,  // 188: hb.Identity.worker:type_name -> hb.WorkerState
-	154, // 189: hb.Ledger.members:type_name -> hb.Agreed
-	161, // 190: hb.Ledger.tasks:type_name -> hb.Task
-	153, // 191: hb.Ledger.tombstones:type_name -> hb.Tombstone
-	95,  // 192: hb.Ledger.schedules:type_name -> hb.Schedule
-	111, // 193: hb.Ledger.tokens:type_name -> hb.JoinToken
-	112, // 194: hb.Ledger.credentials:type_name -> hb.Credential
-	110, // 195: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
-	150, // 196: hb.Ledger.locks:type_name -> hb.Lock
-	70,  // 197: hb.Ledger.values:type_name -> hb.Value
-	69,  // 198: hb.Ledger.acts:type_name -> hb.Act
-	7,   // 199: hb.Ledger.health:type_name -> hb.Health
-	51,  // 200: hb.Ledger.awaited_workers:type_name -> hb.AwaitedWorkers
-	149, // 201: hb.Ledger.held_keys:type_name -> hb.HeldKey
-	115, // 202: hb.Ledger.state_machines:type_name -> hb.StateMachine
-	152, // 203: hb.Lock.sessions:type_name -> hb.LockSession
-	151, // 204: hb.Lock.succession:type_name -> hb.Succession
-	86,  // 205: hb.Lock.move:type_name -> hb.MoveLock
-	84,  // 206: hb.LockSession.service:type_name -> hb.LockService
-	77,  // 207: hb.Tombstone.settings:type_name -> hb.MemberSettings
-	12,  // 208: hb.Agreed.row:type_name -> hb.Row
-	120, // 209: hb.Agreed.offer:type_name -> hb.Offer
-	160, // 210: hb.Agreed.turn_state:type_name -> hb.TurnState
-	74,  // 211: hb.Agreed.absence:type_name -> hb.Absence
-	75,  // 212: hb.Agreed.move:type_name -> hb.AddressMove
-	159, // 213: hb.Agreed.losses:type_name -> hb.Losses
-	158, // 214: hb.Agreed.uncopied:type_name -> hb.Uncopied
-	155, // 215: hb.Agreed.few_copies:type_name -> hb.ResultSet
-	155, // 216: hb.Agreed.lost_results:type_name -> hb.ResultSet
-	155, // 217: hb.CopyReport.few_copies:type_name -> hb.ResultSet
-	155, // 218: hb.CopyReport.lost_results:type_name -> hb.ResultSet
-	157, // 219: hb.CopyReport.uncopied:type_name -> hb.UncopiedChange
-	158, // 220: hb.UncopiedChange.from:type_name -> hb.Uncopied
-	158, // 221: hb.UncopiedChange.to:type_name -> hb.Uncopied
-	124, // 222: hb.Task.spec:type_name -> hb.Spec
-	164, // 223: hb.Task.attempts:type_name -> hb.Attempt
-	142, // 224: hb.Task.result:type_name -> hb.Result
-	163, // 225: hb.Task.missing:type_name -> hb.Missing
-	162, // 226: hb.Task.circumstances:type_name -> hb.Circumstances
-	142, // 227: hb.Attempt.result:type_name -> hb.Result
-	131, // 228: hb.Attempt.has:type_name -> hb.Share
-	130, // 229: hb.Attempt.limits:type_name -> hb.Amount
-	169, // 230: hb.ToRunner.hello:type_name -> hb.RunnerHello
-	170, // 231: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
-	171, // 232: hb.ToRunner.exec:type_name -> hb.RunnerExec
-	175, // 233: hb.ToRunner.renew:type_name -> hb.RunnerRenew
-	176, // 234: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
-	177, // 235: hb.ToRunner.read:type_name -> hb.RunnerRead
-	167, // 236: hb.ToRunner.measure:type_name -> hb.MemoryQuery
-	169, // 237: hb.FromRunner.hello:type_name -> hb.RunnerHello
-	146, // 238: hb.FromRunner.started:type_name -> hb.Started
-	45,  // 239: hb.FromRunner.ended:type_name -> hb.Done
-	178, // 240: hb.FromRunner.output:type_name -> hb.RunnerOutput
-	179, // 241: hb.FromRunner.note:type_name -> hb.RunnerNote
-	168, // 242: hb.FromRunner.memory:type_name -> hb.MemoryReport
-	146, // 243: hb.RunnerAdopt.attempts:type_name -> hb.Started
-	173, // 244: hb.RunnerExec.user:type_name -> hb.RunnerUser
-	174, // 245: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
-	172, // 246: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
-	247, // [247:247] is the sub-list for method output_type
-	247, // [247:247] is the sub-list for method input_type
-	247, // [247:247] is the sub-list for extension type_name
-	247, // [247:247] is the sub-list for extension extendee
-	0,   // [0:247] is the sub-list for field type_name
+	128, // 141: hb.Schedule.spec:type_name -> hb.Spec
+	104, // 142: hb.Schedule.ended:type_name -> hb.LastEnd
+	104, // 143: hb.Schedule.runs:type_name -> hb.LastEnd
+	103, // 144: hb.Schedule.reports:type_name -> hb.IncidentReport
+	100, // 145: hb.Schedule.owed:type_name -> hb.OwedAlert
+	96,  // 146: hb.Schedule.state:type_name -> hb.JobState
+	97,  // 147: hb.JobState.problems:type_name -> hb.JobProblem
+	98,  // 148: hb.JobProblem.cause:type_name -> hb.JobCause
+	96,  // 149: hb.TaskJob.state:type_name -> hb.JobState
+	101, // 150: hb.OwedAlert.cause:type_name -> hb.AlertCause
+	49,  // 151: hb.CreateToken.worker:type_name -> hb.WorkerRights
+	117, // 152: hb.Entrust.endorsements:type_name -> hb.Endorsement
+	113, // 153: hb.RotateKey.wraps:type_name -> hb.WrappedKey
+	113, // 154: hb.WrapKey.wraps:type_name -> hb.WrappedKey
+	113, // 155: hb.DatagramKey.wraps:type_name -> hb.WrappedKey
+	49,  // 156: hb.JoinToken.worker:type_name -> hb.WorkerRights
+	77,  // 157: hb.Credential.inherited:type_name -> hb.MemberSettings
+	117, // 158: hb.Credential.endorsements:type_name -> hb.Endorsement
+	49,  // 159: hb.Credential.worker:type_name -> hb.WorkerRights
+	122, // 160: hb.StateMachine.checkpoint:type_name -> hb.Checkpoint
+	121, // 161: hb.StateMachine.batches:type_name -> hb.Batch
+	121, // 162: hb.StateMachine.writers:type_name -> hb.Batch
+	122, // 163: hb.StateMachine.upload:type_name -> hb.Checkpoint
+	120, // 164: hb.StateMachine.checkpoint_failure:type_name -> hb.ReplicaFailure
+	120, // 165: hb.StateMachine.replica_failure:type_name -> hb.ReplicaFailure
+	121, // 166: hb.ChangeStateMachine.batch:type_name -> hb.Batch
+	122, // 167: hb.ChangeStateMachine.checkpoint:type_name -> hb.Checkpoint
+	120, // 168: hb.ChangeStateMachine.failure:type_name -> hb.ReplicaFailure
+	126, // 169: hb.Offer.tasks:type_name -> hb.Definition
+	125, // 170: hb.Offer.unable:type_name -> hb.Unable
+	134, // 171: hb.Offer.has:type_name -> hb.Amount
+	134, // 172: hb.Definition.need:type_name -> hb.Amount
+	128, // 173: hb.Submit.spec:type_name -> hb.Spec
+	137, // 174: hb.Spec.files:type_name -> hb.Blob
+	137, // 175: hb.Spec.input:type_name -> hb.Blob
+	136, // 176: hb.Spec.place:type_name -> hb.Place
+	134, // 177: hb.Spec.need:type_name -> hb.Amount
+	134, // 178: hb.Spec.at_most:type_name -> hb.Amount
+	137, // 179: hb.Spec.items:type_name -> hb.Blob
+	133, // 180: hb.Spec.turns:type_name -> hb.Turns
+	132, // 181: hb.Spec.fetch:type_name -> hb.FetchPlan
+	137, // 182: hb.Spec.environment:type_name -> hb.Blob
+	130, // 183: hb.ResultIndex.output:type_name -> hb.OutputSection
+	131, // 184: hb.ResultIndex.files:type_name -> hb.FileSection
+	146, // 185: hb.Finish.result:type_name -> hb.Result
+	149, // 186: hb.Record.intent:type_name -> hb.Intent
+	150, // 187: hb.Record.started:type_name -> hb.Started
+	45,  // 188: hb.Record.ended:type_name -> hb.Done
+	148, // 189: hb.Record.mark:type_name -> hb.Mark
+	31,  // 190: hb.Intent.grant:type_name -> hb.Grant
+	187, // 191: hb.Identity.tags:type_name -> hb.Identity.TagsEntry
+	63,  // 192: hb.Identity.worker:type_name -> hb.WorkerState
+	158, // 193: hb.Ledger.members:type_name -> hb.Agreed
+	165, // 194: hb.Ledger.tasks:type_name -> hb.Task
+	157, // 195: hb.Ledger.tombstones:type_name -> hb.Tombstone
+	95,  // 196: hb.Ledger.schedules:type_name -> hb.Schedule
+	99,  // 197: hb.Ledger.task_jobs:type_name -> hb.TaskJob
+	115, // 198: hb.Ledger.tokens:type_name -> hb.JoinToken
+	116, // 199: hb.Ledger.credentials:type_name -> hb.Credential
+	114, // 200: hb.Ledger.datagram_keys:type_name -> hb.DatagramKey
+	154, // 201: hb.Ledger.locks:type_name -> hb.Lock
+	70,  // 202: hb.Ledger.values:type_name -> hb.Value
+	69,  // 203: hb.Ledger.acts:type_name -> hb.Act
+	7,   // 204: hb.Ledger.health:type_name -> hb.Health
+	51,  // 205: hb.Ledger.awaited_workers:type_name -> hb.AwaitedWorkers
+	153, // 206: hb.Ledger.held_keys:type_name -> hb.HeldKey
+	119, // 207: hb.Ledger.state_machines:type_name -> hb.StateMachine
+	156, // 208: hb.Lock.sessions:type_name -> hb.LockSession
+	155, // 209: hb.Lock.succession:type_name -> hb.Succession
+	86,  // 210: hb.Lock.move:type_name -> hb.MoveLock
+	84,  // 211: hb.LockSession.service:type_name -> hb.LockService
+	77,  // 212: hb.Tombstone.settings:type_name -> hb.MemberSettings
+	12,  // 213: hb.Agreed.row:type_name -> hb.Row
+	124, // 214: hb.Agreed.offer:type_name -> hb.Offer
+	164, // 215: hb.Agreed.turn_state:type_name -> hb.TurnState
+	74,  // 216: hb.Agreed.absence:type_name -> hb.Absence
+	75,  // 217: hb.Agreed.move:type_name -> hb.AddressMove
+	163, // 218: hb.Agreed.losses:type_name -> hb.Losses
+	162, // 219: hb.Agreed.uncopied:type_name -> hb.Uncopied
+	159, // 220: hb.Agreed.few_copies:type_name -> hb.ResultSet
+	159, // 221: hb.Agreed.lost_results:type_name -> hb.ResultSet
+	159, // 222: hb.CopyReport.few_copies:type_name -> hb.ResultSet
+	159, // 223: hb.CopyReport.lost_results:type_name -> hb.ResultSet
+	161, // 224: hb.CopyReport.uncopied:type_name -> hb.UncopiedChange
+	162, // 225: hb.UncopiedChange.from:type_name -> hb.Uncopied
+	162, // 226: hb.UncopiedChange.to:type_name -> hb.Uncopied
+	128, // 227: hb.Task.spec:type_name -> hb.Spec
+	168, // 228: hb.Task.attempts:type_name -> hb.Attempt
+	146, // 229: hb.Task.result:type_name -> hb.Result
+	167, // 230: hb.Task.missing:type_name -> hb.Missing
+	166, // 231: hb.Task.circumstances:type_name -> hb.Circumstances
+	146, // 232: hb.Attempt.result:type_name -> hb.Result
+	135, // 233: hb.Attempt.has:type_name -> hb.Share
+	134, // 234: hb.Attempt.limits:type_name -> hb.Amount
+	173, // 235: hb.ToRunner.hello:type_name -> hb.RunnerHello
+	174, // 236: hb.ToRunner.adopt:type_name -> hb.RunnerAdopt
+	175, // 237: hb.ToRunner.exec:type_name -> hb.RunnerExec
+	179, // 238: hb.ToRunner.renew:type_name -> hb.RunnerRenew
+	180, // 239: hb.ToRunner.terminate:type_name -> hb.RunnerTerminate
+	181, // 240: hb.ToRunner.read:type_name -> hb.RunnerRead
+	171, // 241: hb.ToRunner.measure:type_name -> hb.MemoryQuery
+	173, // 242: hb.FromRunner.hello:type_name -> hb.RunnerHello
+	150, // 243: hb.FromRunner.started:type_name -> hb.Started
+	45,  // 244: hb.FromRunner.ended:type_name -> hb.Done
+	182, // 245: hb.FromRunner.output:type_name -> hb.RunnerOutput
+	183, // 246: hb.FromRunner.note:type_name -> hb.RunnerNote
+	172, // 247: hb.FromRunner.memory:type_name -> hb.MemoryReport
+	150, // 248: hb.RunnerAdopt.attempts:type_name -> hb.Started
+	177, // 249: hb.RunnerExec.user:type_name -> hb.RunnerUser
+	178, // 250: hb.RunnerExec.limits:type_name -> hb.RunnerLimits
+	176, // 251: hb.RunnerExec.rlimits:type_name -> hb.RunnerRlimit
+	252, // [252:252] is the sub-list for method output_type
+	252, // [252:252] is the sub-list for method input_type
+	252, // [252:252] is the sub-list for extension type_name
+	252, // [252:252] is the sub-list for extension extendee
+	0,   // [0:252] is the sub-list for field type_name
 }
 
 func init() { file_hb_proto_init() }
@@ -19589,13 +19924,13 @@ func file_hb_proto_init() {
 		(*Command_ChangeStateMachine)(nil),
 		(*Command_ResumeAttempt)(nil),
 	}
-	file_hb_proto_msgTypes[119].OneofWrappers = []any{
+	file_hb_proto_msgTypes[123].OneofWrappers = []any{
 		(*ChangeStateMachine_Batch)(nil),
 		(*ChangeStateMachine_Checkpoint)(nil),
 		(*ChangeStateMachine_Delete)(nil),
 		(*ChangeStateMachine_Failure)(nil),
 	}
-	file_hb_proto_msgTypes[143].OneofWrappers = []any{
+	file_hb_proto_msgTypes[147].OneofWrappers = []any{
 		(*Record_Entry)(nil),
 		(*Record_HardState)(nil),
 		(*Record_Intent)(nil),
@@ -19604,7 +19939,7 @@ func file_hb_proto_init() {
 		(*Record_Forgotten)(nil),
 		(*Record_Mark)(nil),
 	}
-	file_hb_proto_msgTypes[165].OneofWrappers = []any{
+	file_hb_proto_msgTypes[169].OneofWrappers = []any{
 		(*ToRunner_Hello)(nil),
 		(*ToRunner_Adopt)(nil),
 		(*ToRunner_Exec)(nil),
@@ -19618,7 +19953,7 @@ func file_hb_proto_init() {
 		(*ToRunner_Recall)(nil),
 		(*ToRunner_Measure)(nil),
 	}
-	file_hb_proto_msgTypes[166].OneofWrappers = []any{
+	file_hb_proto_msgTypes[170].OneofWrappers = []any{
 		(*FromRunner_Hello)(nil),
 		(*FromRunner_Started)(nil),
 		(*FromRunner_Ended)(nil),
@@ -19635,7 +19970,7 @@ func file_hb_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_hb_proto_rawDesc), len(file_hb_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   184,
+			NumMessages:   188,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
