@@ -5,7 +5,8 @@
 //	placement  which members are the safest voters
 //	ledger     what the log means: members, tasks, schedules, locks, values
 //	fsm        the part of the ledger that programs use for their own state machines
-//	incident   the part of the ledger that says which failures an alert has reported
+//	jobstate   the part of the ledger that says what is wrong with a job
+//	incident   the part of the ledger that says what an alert has told, and still owes
 //	store      the write-ahead log and snapshots on disk
 //	history    the records of ended tasks, and events, on disk
 //	events     what a node has seen happen, and where it has gaps

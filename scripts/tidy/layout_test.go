@@ -50,7 +50,7 @@ func allowedSideways() []sideways {
 		{detectors, detect + " " + detect + "/heartbeat", "they are schemes for the heartbeat machine"},
 		{detect + "/kinds", detect + " " + detect + "/swim " + detectors, "it lists them"},
 		{"membership", member + " " + detect + " membership/spread", "it composes them, so that experiments can run it without a node"},
-		{"consensus/ledger", "consensus/fsm consensus/incident " + tables, "these are parts of its state"},
+		{"consensus/ledger", "consensus/fsm consensus/incident consensus/jobstate " + tables, "these are parts of its state"},
 		{"consensus/ledger " + tables, "consensus/ledger/subject", "it has what they pass to each other"},
 		{"consensus/ledger/authority", "consensus/ledger/valuetable", "a token lists keys of values"},
 		{"consensus/replog", "consensus/placement", "it carries out the moves of votes"},
