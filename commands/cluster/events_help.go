@@ -40,6 +40,7 @@ KINDS OF EVENTS
     schedule-overdue  a schedule has not succeeded within its --overdue-after
     schedule-recovered
                       a schedule that had failed or was overdue has succeeded
+    schedule-removed  a schedule was removed while it was failing or overdue
     value-set, value-unset
     lock-acquired, lock-released
                       a service has got its lock, or has given it up, and why

@@ -34,7 +34,7 @@ func MemberEventKinds() []string {
 // and values.
 func StoredEventKinds() []string {
 	return append(MemberEventKinds(), "leader", "voters", ledger.VoteMoved, ledger.AddressMoved, "health", locktable.EventAcquired, locktable.EventReleased, locktable.EventLost, locktable.EventBlocked,
-		ledger.ScheduleFailed, ledger.ScheduleOverdue, ledger.ScheduleRecovered, ledger.Administered, "gap")
+		ledger.ScheduleFailed, ledger.ScheduleOverdue, ledger.ScheduleRecovered, ledger.ScheduleRemoved, ledger.Administered, "gap")
 }
 
 // ClusterEventKinds returns the kinds of events that hb top shows.

@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
-	"hb/core/consensus/incident"
 	"hb/core/wire"
 )
 
@@ -47,7 +46,7 @@ func (s *State) markMissed(o *Outcome, c *wire.Fire) {
 	sc = proto.CloneOf(sc)
 	noteSkip(s, sc, why)
 	s.keepSchedule(sc)
-	s.miss(o, sc.Name, c.AtNanos, nil, why)
+	s.miss(o, sc.Name, absentRun{at: c.AtNanos, why: why})
 }
 
 // stillWaits reports whether the last task of a schedule still waits to start, other than for its delay,
@@ -64,41 +63,44 @@ func (r Runs) stillWaits(sc *wire.Schedule) bool {
 // lastResultAt returns when a task of a schedule last ended, or when it was set if that is later.
 func lastResultAt(sc *wire.Schedule) int64 { return max(sc.SetNanos, sc.Ended.GetNanos()) }
 
-// miss reports a run that could not start as a failure. Until a task of the schedule has ended, further
-// misses fire only the alerts that have not reported the incident, so one outage raises one alarm. The
-// alarms get a task ID as always, but no record has it.
-func (s *State) miss(o *Outcome, name string, at int64, chain []string, why string) {
+// An absentRun is a run of a schedule that could not start.
+type absentRun struct {
+	at      int64 // when it was due
+	why     string
+	chain   []string // the schedules that led to it
+	dropped bool     // it will never start, so the success of an older run is no recovery
+}
+
+// miss reports a run that could not start as a failure.
+func (s *State) miss(o *Outcome, name string, run absentRun) {
 	if s.features < core.FeaturesAlarms {
 		return
 	}
-	old, _ := s.Schedule(name)
-	sc := proto.CloneOf(old)
+	sc, _ := s.Schedule(name)
 	before := o.byNonAdmin
-	defer func() { o.byNonAdmin = before }()
 	o.byNonAdmin = before || provenance{s}.userCausedMiss(sc)
-	provenance{s}.noteFailure(sc, o.byNonAdmin || !ByAdmin(sc.Spec))
-	sc.MissedNanos, sc.Failing = at, true
-	s.keepSchedule(sc)
-	alerts{s}.jobDue(incident.JobOf(name, ""))
-	again := old.Failing && lastResultAt(old) <= old.MissedNanos && old.MissedNanos <= s.wall
-	if again && (!alerts{s}.owes() || isAlertSchedule(sc)) { // alerts that cannot start would fire each other
-		return
+	if s.keepsProblems() {
+		jobs{s}.missed(o, sc, run)
+	} else {
+		oldRules(s).miss(o, sc, run.at, run.chain, run.why)
 	}
+	o.byNonAdmin = before
+}
+
+// missedLast reports whether a schedule has missed a run since a task of it last ended.
+func (s *State) missedLast(sc *wire.Schedule) bool {
+	return lastResultAt(sc) <= sc.MissedNanos && sc.MissedNanos <= s.wall
+}
+
+// missedRun returns the record that alarms receive for a run that could not start. It has an ID like any
+// other, but is never stored.
+func (s *State) missedRun(o *Outcome, sc *wire.Schedule, chain []string, why string) *wire.Task {
 	o.made++
-	id := scheduledID(s.wall/1e6, fmt.Sprintf("%s\x00missed\x00%d\x00%d", name, o.Fence, o.made))
+	id := scheduledID(s.wall/1e6, fmt.Sprintf("%s\x00missed\x00%d\x00%d", sc.Name, o.Fence, o.made))
 	id = derivedIDs{s}.forRun(id, sc.Spec)
-	t := &wire.Task{
-		Id: id[:], Spec: sc.Spec, Schedule: name, Status: Failed, Reason: notStarted + ": " + why,
+	return &wire.Task{
+		Id: id[:], Spec: sc.Spec, Schedule: sc.Name, Status: Failed, Reason: notStarted + ": " + why,
 		Order: madeByEvent + o.made, Chain: s.chain(chain, sc), By: sc.By, Origin: o.origin,
 		ByNonAdmin: s.byNonAdmin(sc.Spec, o.byNonAdmin),
 	}
-	if !old.Failing {
-		o.Events = append(o.Events, Event{ScheduleFailed, name, endDetail(t)})
-	}
-	if again {
-		alerts{s}.failed(o, t)
-		return
-	}
-	s.afterFailure(o, t)
-	s.answerFailure(o, t)
 }

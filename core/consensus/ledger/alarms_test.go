@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/jobstate"
 	"hb/core/wire"
 )
 
@@ -32,8 +33,8 @@ func (b *book) wantAlarms(n int) {
 			got[t.Spec.Name]++
 		}
 	}
-	if sc, _ := b.Schedule("backup"); got["page"] != n || got["hook"] != n || got["sh"] != 0 || sc.Failing != (n > 0) {
-		b.Fatalf("alarms %v, failing = %t, want %d of each", got, sc.Failing, n)
+	if sc, _ := b.Schedule("backup"); got["page"] != n || got["hook"] != n || got["sh"] != 0 || jobstate.IsFailing(StateOf(sc)) != (n > 0) {
+		b.Fatalf("alarms %v, failing = %t, want %d of each", got, jobstate.IsFailing(StateOf(sc)), n)
 	}
 }
 
@@ -148,8 +149,8 @@ func TestARetryCountsOnlyForItsOwnersSchedule(t *testing.T) {
 		c := submit(byte(2+i), &wire.Spec{Name: "sh", Argv: []string{"sh"}, By: user})
 		c.GetSubmit().Schedule = "backup"
 		b.runs(b.yes(c).Task, exit(0))
-		if sc, _ := b.Schedule("backup"); sc.Failing != (user == "bob") {
-			t.Errorf("after a retry of %q, failing = %t", user, sc.Failing)
+		if sc, _ := b.Schedule("backup"); jobstate.IsFailing(StateOf(sc)) != (user == "bob") {
+			t.Errorf("after a retry of %q, failing = %t", user, jobstate.IsFailing(StateOf(sc)))
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/incident"
+	"hb/core/consensus/jobstate"
 	"hb/core/wire"
 )
 
@@ -33,11 +35,10 @@ func accountOf(sc *wire.Schedule) incident.Account { return sc.GetReports() }
 
 func (ev jobEvent) job() incident.Job { return incident.JobOf(ev.schedule, ev.task) }
 
-// alerts fires the schedules for failing:NAME and recovered:NAME, and keeps their accounts. The account
-// of the latter lists the jobs whose failure was reported, and whose recovery it has yet to report.
+// alerts tells the schedules for failing:NAME, overdue:NAME and recovered:NAME about the states of jobs, and
+// keeps their accounts. An account says only what its schedule has told. That of a schedule for recovered:NAME
+// lists the jobs whose failure was reported, and whose recovery it has yet to report.
 type alerts struct{ state *State }
-
-func (a alerts) enabled() bool { return a.state.features >= core.FeaturesAlertAccounts }
 
 // setAccount replaces the account of the schedule at an index.
 func (a alerts) setAccount(i int, account incident.Account) {
@@ -55,141 +56,175 @@ func heeds(sc *wire.Schedule, t *wire.Task) bool {
 	return !ignored && !separated(sc.Spec, t.Spec)
 }
 
-// ended closes the incidents that a task's end has shown to be over. If the task is an alert that
-// has not succeeded, its incidents count as unreported again.
-// Recovered is the result of showsRecovery.
-func (a alerts) ended(o *Outcome, t *wire.Task, recovered bool) {
+// tell brings all alerts in line with next, the state of the job of t after some news.
+func (a alerts) tell(o *Outcome, t *wire.Task, news jobstate.News, old, next *wire.JobState) {
+	fails := len(news.Failed)+len(news.Away) > 0
+	// The failure of a command is news even where the job was known to be away.
+	worse := map[uint64]bool{}
+	for _, machine := range jobstate.Machines(old, jobstate.Away) {
+		_, worse[machine] = slices.BinarySearch(news.Failed, machine)
+	}
+	for i, sc := range a.state.schedules {
+		if len(sc.Reports)+len(sc.Owed) == 0 {
+			continue
+		}
+		if WaitsForFailing(sc) && len(worse) > 0 && !separated(sc.Spec, t.Spec) {
+			a.retract(i, jobOf(t), func(machine uint64) bool { return worse[machine] })
+		}
+		if heeds(sc, t) {
+			a.retractUntrue(i, t, next, fails || news.Overdue)
+			a.cancelStale(o, i)
+		}
+	}
+	switch {
+	case fails:
+		a.tellFailing(o, t, news, next)
+	case news.Succeeded && next == nil:
+		a.tellRecovered(o, t, old)
+	}
+}
+
+// retractUntrue removes from the schedule at an index what the state of the job of t contradicts.
+func (a alerts) retractUntrue(i int, t *wire.Task, state *wire.JobState, hasNewProblem bool) {
+	job := jobOf(t)
+	if t.Final != 0 {
+		a.setOutbox(i, outboxOf(a.state.schedules[i]).JobDue(job))
+	}
+	switch kind := eventKind(a.state.schedules[i]); {
+	case kind == JobFailing:
+		failing := jobstate.Machines(state, jobstate.Failed, jobstate.Away)
+		a.retract(i, job, func(machine uint64) bool {
+			_, fails := slices.BinarySearch(failing, machine)
+			return !fails
+		})
+	case kind == JobOverdue && !jobstate.IsOverdue(state), kind == JobRecovered && hasNewProblem:
+		a.setOutbox(i, outboxOf(a.state.schedules[i]).DropJob(job))
+	}
+}
+
+// retract removes what the schedule at an index has told, or still owes, about some machines of a job.
+func (a alerts) retract(i int, job incident.Job, isOver func(machine uint64) bool) {
+	sc := a.state.schedules[i]
+	over := map[uint64]bool{}
+	for _, machine := range accountOf(sc).Machines(job) {
+		over[machine] = isOver(machine)
+	}
+	if len(over) > 0 {
+		a.setAccount(i, accountOf(sc).CloseOn(job, over))
+	}
+	a.setOutbox(i, outboxOf(sc).Drop(func(of incident.Job, machine uint64) bool { return of == job && isOver(machine) }))
+}
+
+// forget removes all that the alerts have told, or still owe, about a job.
+func (a alerts) forget(job incident.Job) {
+	for i := range a.state.schedules {
+		a.retract(i, job, func(uint64) bool { return true })
+	}
+}
+
+// dropOverdue drops the unsent alerts which say that a job is overdue.
+func (a alerts) dropOverdue(job incident.Job) {
+	for i, sc := range a.state.schedules {
+		if eventKind(sc) == JobOverdue {
+			a.setOutbox(i, outboxOf(sc).DropJob(job))
+		}
+	}
+}
+
+// tellFailing fires each schedule for failing:NAME that has not told all failures in the state of a job. After a new
+// problem, these are all of them. Otherwise they are those that are new, or whose alert was cancelled or lost.
+func (a alerts) tellFailing(o *Outcome, t *wire.Task, news jobstate.News, state *wire.JobState) {
 	s := a.state
-	if i, known := s.findSchedule(t.Schedule); known {
-		sc := s.schedules[i]
-		a.setOutbox(i, outboxOf(sc).Ended(t.Id, a.resultOf(sc, t), s.wall))
-		a.keepLastWord(i, outboxOf(sc).SentBy(t.Id), t)
-		if t.Status != Succeeded {
-			a.withdrawOldReports(i, t)
-			a.setAccount(i, accountOf(s.schedules[i]).Withdraw(t.Id))
-		}
-	}
-	a.releaseCorrections(t)
-	job := incident.JobOf(t.Schedule, t.Spec.Name)
-	for i, sc := range s.schedules {
-		if len(sc.Reports)+len(sc.Owed) == 0 || !heeds(sc, t) {
-			continue
-		}
-		outbox := outboxOf(sc).JobDue(job)
-		switch {
-		case eventKind(sc) == JobOverdue && succeededEverywhere(t):
-			outbox = outbox.DropJob(job)
-		case !hasIncident(sc, job):
-		case recovered && !isPartial(t):
-			a.setAccount(i, accountOf(sc).CloseJob(job))
-			outbox = outbox.DropJob(job)
-		default:
-			_, succeeded := a.machines(t)
-			a.setAccount(i, accountOf(sc).CloseOn(job, succeeded))
-			outbox = outbox.Drop(func(of incident.Job, machine uint64) bool { return of == job && succeeded[machine] })
-		}
-		a.setRemaining(i, outbox)
-		a.cancelStale(o, i)
-	}
-}
-
-// hasIncident reports whether a schedule for failing:NAME has reported an open incident of a job, or owes that.
-func hasIncident(sc *wire.Schedule, job incident.Job) bool {
-	return WaitsForFailing(sc) && (accountOf(sc).Has(job) || outboxOf(sc).Waiting(job) != nil)
-}
-
-// succeededEverywhere reports whether the end of a task shows that its job works everywhere.
-func succeededEverywhere(t *wire.Task) bool { return t.Status == Succeeded && !skippedBusy(t) }
-
-// isPartial reports whether a named task says nothing about the other machines on which the same
-// name may have failed with --all.
-func isPartial(t *wire.Task) bool { return t.Schedule == "" && (!t.Spec.All || t.Spec.On != "") }
-
-// isOpen reports whether an alert with the same owner as sc has an open incident of a job.
-func (a alerts) isOpen(sc *wire.Schedule, job incident.Job) bool {
-	return slices.ContainsFunc(a.state.schedules, func(alert *wire.Schedule) bool {
-		return hasIncident(alert, job) && alert.Spec.By == sc.Spec.By && Closed(alert.Spec) == Closed(sc.Spec)
-	})
-}
-
-// machines returns where a task that has ended has failed, and where it has succeeded. It omits the
-// failures that were reported before the end, and the successes that are older than a failure.
-func (a alerts) machines(t *wire.Task) (failed []uint64, succeeded map[uint64]bool) {
-	succeeded = map[uint64]bool{incident.WholeJob: t.Status == Succeeded}
-	if n := len(t.Attempts); n > 0 && t.Status == Succeeded {
-		succeeded[t.Attempts[n-1].Node] = true
-	}
-	if t.Spec.All {
-		for _, e := range a.state.Elements(core.TaskID(t.Id)) {
-			succeeded[e.Target] = e.Status == Succeeded // of several steps, the last decides
-			if IsFinal(e.Status) && isFailure(e, a.state.features) || e.Status == Cancelled && e.Failures > 0 {
-				failed = append(failed, e.Target)
-			}
-			if e.Status == Succeeded {
-				succeeded[incident.WholeJob] = true
-			}
-		}
-	}
-	for _, m := range t.Missing {
-		if m.Why == whySilent || !t.Spec.SkipDown && !isBusy(m) {
-			failed = append(failed, m.Node)
-		}
-	}
-	if len(failed) == 0 && t.Status != Succeeded {
-		failed, succeeded[incident.WholeJob] = []uint64{incident.WholeJob}, false
-	}
-	if a.precedesFailure(t) {
-		clear(succeeded)
-	}
-	news := a.realFailures(t)
-	failed = slices.DeleteFunc(failed, func(id uint64) bool { return slices.Contains(t.ReportedOn, id) && !news[id] })
-	slices.Sort(failed)
-	return slices.Compact(failed), succeeded
-}
-
-// failed fires each schedule for failing:NAME that has not reported all incidents of a failed run.
-func (a alerts) failed(o *Outcome, t *wire.Task) {
-	s, ev := a.state, endEvent(JobFailing, t)
-	_, scheduled := s.Schedule(t.Schedule)
-	removed := t.Schedule != "" && !scheduled
-	a.dropRecovered(o, t)
+	ev := endEvent(JobFailing, t)
+	job := ev.job()
+	failing := jobstate.Machines(state, jobstate.Failed, jobstate.Away)
 	for i, sc := range s.schedules { // a record may be replaced meanwhile, and none is added
-		if a.ignoresNews(sc) || !s.waitsForJob(sc, ev) {
+		if !s.waitsForJob(sc, ev) {
 			continue
 		}
-		a.withdrawSilence(i, t)
-		sc = s.schedules[i]
-		failed, _ := a.machines(t)
-		fresh := accountOf(sc).Unreported(ev.job(), failed)
-		var alert []byte
-		switch {
-		case len(fresh) == 0:
-		case outboxOf(sc).Covers(ev.job(), fresh): // the alert keeps its pauses, however often the job fails
-			fresh = nil
-		case isReported(sc, ev) && len(fresh) == 1: // before the upgrade, which recorded no machines
-			s.forgetReport(i, ev)
-		default:
-			fresh = incident.Union(fresh, outboxOf(sc).Waiting(ev.job()).GetMachines())
-			alert = a.fire(o, i, t, fresh)
-			if alert == nil {
-				if !removed && outboxOf(s.schedules[i]).Waiting(ev.job()) != nil {
-					a.expectRecovery(t, sc)
-				}
-				continue
+		untold := accountOf(sc).Unreported(job, failing)
+		if Closed(sc.Spec) { // an ordinary user may have caused the earlier failures
+			untold = except(untold, except(untold, slices.Concat(news.Failed, news.Away)))
+		}
+		// An unsent alert keeps its pauses, however often the job fails.
+		if len(untold) > 0 && !outboxOf(sc).Covers(job, untold) {
+			untold = incident.Union(untold, outboxOf(sc).Waiting(job).GetMachines())
+			cause := t
+			if !Closed(sc.Spec) {
+				cause = asRun(t, jobstate.CauseOn(state, untold))
 			}
-			s.forgetReport(i, ev)
+			if task := a.fire(o, i, cause, untold); task != nil {
+				a.setAccount(i, accountOf(s.schedules[i]).Report(job, untold, task))
+			}
 		}
-		if removed {
+		if now := s.schedules[i]; accountOf(now).Has(job) || outboxOf(now).Waiting(job) != nil {
+			a.expectRecovery(t, sc)
+		}
+	}
+}
+
+// asRun returns the record that an alert about the job of t describes: t, unless the cause is an earlier run.
+func asRun(t *wire.Task, cause *wire.JobCause) *wire.Task {
+	if len(cause.GetTask()) == 0 || bytes.Equal(cause.Task, t.Id) {
+		return t
+	}
+	run := revise(t)
+	run.Id = cause.Task
+	run.Status = cause.Status
+	run.Reason = cause.Reason
+	run.Attempts = []*wire.Attempt{{Node: cause.RanOn}}
+	return run
+}
+
+// tellOverdue fires the schedules for overdue:NAME.
+func (a alerts) tellOverdue(o *Outcome, job *wire.Schedule, detail string) {
+	ev := jobEvent{Event: Event{JobOverdue, job.Name, detail}, schedule: job.Name, spec: job.Spec}
+	for i, sc := range a.state.schedules { // a record may be replaced meanwhile, and none is added
+		if !a.ignoresNews(sc) && a.state.waitsForJob(sc, ev) {
+			a.send(o, i, newAlert(o, ev), ev)
+		}
+	}
+}
+
+// tellRecovered fires the schedules for recovered:NAME after a run that has left its job without a problem.
+// Old is the state that the job had until then.
+func (a alerts) tellRecovered(o *Outcome, t *wire.Task, old *wire.JobState) {
+	s := a.state
+	tainted := o.byNonAdmin
+	o.byNonAdmin = tainted || old.GetByNonAdmin()
+	for i, sc := range s.schedules { // a record may be replaced meanwhile, and none is added
+		if eventKind(sc) != JobRecovered || !a.awaitsRecovery(sc, t, old) {
 			continue
 		}
-		if len(fresh) > 0 {
-			a.setAccount(i, accountOf(s.schedules[i]).Report(ev.job(), fresh, alert))
+		ev := endEvent(JobRecovered, t)
+		// Recoveries alone cannot go round in a circle, and that of one channel often proves that of another.
+		ev.chain = slices.DeleteFunc(slices.Clone(ev.chain), func(name string) bool { return name == sc.Name && t.Schedule != name })
+		if !accountOf(sc).Has(ev.job()) {
+			ev.task = "" // the state of a schedule is known only by the schedule's name
 		}
-		a.expectRecovery(t, sc)
+		if !s.waitsForJob(sc, ev) {
+			continue
+		}
+		task := a.send(o, i, newAlert(o, ev), ev)
+		if task != nil || outboxOf(s.schedules[i]).Waiting(ev.job()) != nil {
+			a.setAccount(i, accountOf(s.schedules[i]).CloseJob(ev.job()))
+		}
 	}
-	if removed {
-		a.dropJob(ev.job())
+	o.byNonAdmin = tainted
+}
+
+// awaitsRecovery reports whether the success t is news for sc, a schedule for recovered:NAME. It always is if a
+// failure was reported. It also is if a schedule has had a problem, but the star leaves out the failures of alerts.
+func (a alerts) awaitsRecovery(sc *wire.Schedule, t *wire.Task, old *wire.JobState) bool {
+	if len(sc.Reports) > 0 && accountOf(sc).Has(jobOf(t)) {
+		return true
 	}
+	job, scheduled := a.state.Schedule(t.Schedule)
+	if old == nil || !scheduled {
+		return false
+	}
+	_, names, _ := strings.Cut(sc.Event, ":")
+	return !isAlertSchedule(job) || jobstate.IsOverdue(old) || listHas(names, job.Name)
 }
 
 // fire makes the alert for a failed run's incidents on some machines, and returns its ID, or nil.
@@ -233,7 +268,7 @@ func (a alerts) sendFailing(o *Outcome, i int, alert *wire.OwedAlert, ev jobEven
 // expectRecovery enters the job of a failed run, which the schedule reporter has reported, in the
 // accounts of the schedules for recovered:NAME.
 func (a alerts) expectRecovery(t *wire.Task, reporter *wire.Schedule) {
-	ev := endEvent(JobRecovered, t)
+	ev := jobEvent{Event: Event{Kind: JobRecovered}, schedule: t.Schedule, task: t.Spec.Name, spec: t.Spec}
 	for i, sc := range a.state.schedules {
 		if !a.state.waitsForJob(sc, ev) || accountOf(sc).Has(ev.job()) {
 			continue
@@ -241,100 +276,5 @@ func (a alerts) expectRecovery(t *wire.Task, reporter *wire.Schedule) {
 		if heeds(sc, t) && (ByAdmin(reporter.Spec) || !Closed(sc.Spec)) {
 			a.setAccount(i, accountOf(sc).Report(ev.job(), []uint64{incident.WholeJob}, nil))
 		}
-	}
-}
-
-// succeeded fires the schedules for recovered:NAME after a run that shows that its job works. Before is
-// the record that the run's schedule had until then, or nil.
-func (a alerts) succeeded(o *Outcome, t *wire.Task, before *wire.Schedule) {
-	s := a.state
-	recovered := before.GetFailing() || before.GetOverdue()
-	tainted := o.byNonAdmin
-	defer func() { o.byNonAdmin = tainted }()
-	for i, sc := range s.schedules { // a record may be replaced meanwhile, and none is added
-		if a.ignoresNews(sc) || eventKind(sc) != JobRecovered {
-			continue
-		}
-		ev := endEvent(JobRecovered, t)
-		expected := accountOf(sc).Has(ev.job()) || a.hasOldReport(sc, t)
-		if expected && isPartial(t) && a.isOpen(sc, ev.job()) {
-			continue
-		}
-		if !expected {
-			ev.task = "" // the state of a schedule is known only by the schedule's name
-		}
-		if !expected && !recovered || !s.waitsForJob(sc, ev) {
-			continue
-		}
-		_, names, _ := strings.Cut(sc.Event, ":")
-		unasked := a.owes() && isAlertSchedule(before) && !listHas(names, t.Schedule)
-		if unasked && !expected && !before.Overdue { // nobody was told that this alert had failed
-			continue
-		}
-		o.byNonAdmin = tainted || before.GetFailingByNonAdmin() && !before.GetOverdue()
-		task := a.send(o, i, newAlert(o, ev), ev)
-		if task != nil || outboxOf(s.schedules[i]).Waiting(ev.job()) != nil {
-			a.setAccount(i, accountOf(s.schedules[i]).CloseJob(ev.job()))
-		}
-	}
-}
-
-// closeJob ends the incidents of a job that was removed.
-func (a alerts) closeJob(job incident.Job) {
-	for i, sc := range a.state.schedules {
-		a.setAccount(i, accountOf(sc).CloseJob(job))
-	}
-	a.dropJob(job)
-}
-
-// overdue fires the schedules for overdue:NAME.
-func (a alerts) overdue(o *Outcome, job *wire.Schedule, detail string) {
-	a.dropRecovered(o, &wire.Task{Schedule: job.Name, Spec: job.Spec})
-	ev := jobEvent{Event: Event{JobOverdue, job.Name, detail}, schedule: job.Name, spec: job.Spec}
-	for i, sc := range a.state.schedules { // a record may be replaced meanwhile, and none is added
-		if !a.ignoresNews(sc) && a.state.waitsForJob(sc, ev) {
-			a.send(o, i, newAlert(o, ev), ev)
-		}
-	}
-}
-
-// closeUndefined ends the incidents of the named tasks in a member's earlier offer that no member
-// defines any more.
-func (a alerts) closeUndefined(earlier *wire.Agreed) {
-	if earlier.GetRow().GetPool() != "" {
-		return
-	}
-	for _, d := range earlier.GetOffer().GetTasks() {
-		if !defines(a.state.Directory(), d.Name) {
-			a.closeJob(incident.JobOf("", d.Name))
-		}
-	}
-}
-
-// closeDeparted ends the incidents on the machines that a command has removed.
-func (a alerts) closeDeparted(o *Outcome) {
-	for _, m := range o.Members {
-		if !a.isGone(m.Row.Id) {
-			continue
-		}
-		for i, sc := range a.state.schedules {
-			a.setAccount(i, accountOf(sc).CloseMachine(m.Row.Id))
-			a.setRemaining(i, outboxOf(sc).Drop(func(_ incident.Job, machine uint64) bool { return machine == m.Row.Id }))
-		}
-	}
-}
-
-// answerFailure makes the tasks of the schedules that wait for a failed run.
-func (s *State) answerFailure(o *Outcome, t *wire.Task) {
-	if (alerts{s}).wasReported(t) {
-		return
-	}
-	if (alerts{s}).firesFailed(t) {
-		s.answerJob(o, endEvent(EndFailed, t))
-	}
-	if a := (alerts{s}); a.enabled() {
-		a.failed(o, t)
-	} else {
-		s.answerJob(o, endEvent(JobFailing, t))
 	}
 }

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -70,8 +71,18 @@ func (g Outages) earlyNotice(run *entry, now int64) *wire.Task {
 	return notice
 }
 
+// unreported returns the sorted machines on which a run has a failure that has not been reported.
+func (g Outages) unreported(t *wire.Task) []uint64 {
+	if !g.Of.keepsProblems() {
+		failed, _ := oldRules(g.Of).machines(t)
+		return failed
+	}
+	news := jobs{g.Of}.newsOf(t)
+	return incident.Union(news.Failed, news.Away)
+}
+
 // firstUnreportedFailure describes the oldest failure in an open run with --all that has not been reported,
-// and returns its time. It returns "" if there is none.
+// and returns its time. It describes the failure of a command if there is one, and returns "" if there is nothing.
 func (g Outages) firstUnreportedFailure(run *entry) (why string, since int64) {
 	a := alerts{g.Of}
 	t := run.task
@@ -81,7 +92,7 @@ func (g Outages) firstUnreportedFailure(run *entry) (why string, since int64) {
 	if sc, known := g.Of.Schedule(t.Schedule); !known || IsAlarmSchedule(sc) {
 		return "", 0
 	}
-	failed, _ := a.machines(t)
+	failed := g.unreported(t)
 	consider := func(machine uint64, at int64, reason string) {
 		_, unreported := slices.BinarySearch(failed, machine)
 		oldest := why == "" || at < since
@@ -93,73 +104,16 @@ func (g Outages) firstUnreportedFailure(run *entry) (why string, since int64) {
 	for _, m := range t.Missing {
 		consider(m.Node, max(t.SubmittedNanos, m.SinceNanos), m.Name+" was not reached: "+plain(m.Why))
 	}
+	var ofCommand string
 	for _, e := range g.Of.Elements(run.id()) {
-		if IsFinal(e.Status) && e.Status != Succeeded {
-			consider(e.Target, e.EndedNanos, g.Of.directory.NameOf(core.NodeID(e.Target))+": "+e.Reason)
+		if !IsFinal(e.Status) || e.Status == Succeeded {
+			continue
+		}
+		reason := g.Of.directory.NameOf(core.NodeID(e.Target)) + ": " + e.Reason
+		consider(e.Target, e.EndedNanos, reason)
+		if _, unreported := slices.BinarySearch(failed, e.Target); unreported && hasFailedPart(e) && g.Of.keepsProblems() {
+			ofCommand = cmp.Or(ofCommand, reason)
 		}
 	}
-	return why, since
-}
-
-// withoutSilent returns those of the machines that an earlyNotice reports for more than their silence.
-func (a alerts) withoutSilent(notice *wire.Task, machines []uint64) []uint64 {
-	if !a.tellsRealFailures() || !notice.Spec.All {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(machines), func(id uint64) bool {
-		return slices.ContainsFunc(notice.Missing, func(m *wire.Missing) bool { return m.Node == id && m.Why == whySilent })
-	})
-}
-
-// realFailures returns the machines on which the command of a run is known to have failed, and for which
-// no more than a silence was reported. It is empty unless the run was reported before its end.
-func (a alerts) realFailures(t *wire.Task) map[uint64]bool {
-	if len(t.ReportedOn) == 0 || !a.tellsRealFailures() {
-		return nil
-	}
-	if t.Status == Unknown && !t.Spec.All { // a silenceNotice, or a run that was lost
-		return nil
-	}
-	machines := map[uint64]bool{}
-	for _, part := range append(a.state.Elements(core.TaskID(t.Id)), t) {
-		if a.hasFailedCommand(part) && !slices.Contains(t.FailureReportedOn, part.Target) {
-			machines[part.Target] = true // without --all, that is incident.WholeJob
-		}
-	}
-	return machines
-}
-
-// hasFailedCommand reports whether a task or an element has failed with a result from its machine.
-func (a alerts) hasFailedCommand(t *wire.Task) bool {
-	if len(t.Attempts) == 0 || !IsFinal(t.Status) {
-		return false
-	}
-	hasResult := t.Attempts[len(t.Attempts)-1].Outcome == Ended && t.Status != Unknown
-	return hasResult && isFailure(t, a.state.features)
-}
-
-// firesFailed reports whether a failure of a run fires failed:NAME. That event comes at most twice for a run:
-// for a silence, and then for the first real failure.
-func (a alerts) firesFailed(t *wire.Task) bool {
-	if len(t.ReportedOn) == 0 {
-		return true
-	}
-	return len(t.FailureReportedOn) == 0 && len(a.realFailures(t)) > 0
-}
-
-// withdrawSilence forgets what the schedule at an index has reported, or still owes, about silent machines on
-// which a run has now really failed. That failure then counts as a new incident.
-func (a alerts) withdrawSilence(i int, t *wire.Task) {
-	sc := a.state.schedules[i]
-	failed := a.realFailures(t)
-	if len(failed) == 0 || !heeds(sc, t) {
-		return
-	}
-	outdated := map[uint64]bool{}
-	for _, id := range t.ReportedOn {
-		outdated[id] = failed[id]
-	}
-	job := incident.JobOf(t.Schedule, t.Spec.Name)
-	a.setAccount(i, accountOf(sc).CloseOn(job, outdated))
-	a.setOutbox(i, outboxOf(sc).Drop(func(of incident.Job, machine uint64) bool { return of == job && outdated[machine] }))
+	return cmp.Or(ofCommand, why), since
 }

@@ -89,9 +89,9 @@ func (a alerts) stillTrue(sc *wire.Schedule, run *wire.Task) *wire.OwedAlert {
 	var holds bool
 	switch eventKind(sc) {
 	case JobRecovered:
-		holds = !subject.GetFailing() && !subject.GetOverdue() && !accountOf(sc).Has(job)
+		holds = StateOf(subject) == nil && !accountOf(sc).Has(job)
 	case JobOverdue:
-		holds = subject.GetOverdue()
+		holds = IsOverdue(subject)
 	default:
 		alert.Machines = accountOf(sc).Machines(job)
 		holds = len(alert.Machines) > 0

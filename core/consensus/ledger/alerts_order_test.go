@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/jobstate"
 	"hb/core/wire"
 )
 
@@ -119,7 +120,7 @@ func TestTheLastAlertIsTheTrueOne(t *testing.T) {
 		b.runs(b.lastOf(JobFailing), exit(1))
 		b.runByHand("job", 2, exit(0))
 		sc, _ := b.Schedule(JobFailing)
-		return !sc.Failing
+		return !jobstate.IsFailing(StateOf(sc))
 	})
 }
 

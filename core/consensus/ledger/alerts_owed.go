@@ -48,58 +48,6 @@ func (a alerts) setOutbox(i int, outbox incident.Outbox) {
 	a.state.schedules[i] = sc
 }
 
-// setRemaining is setOutbox after false alerts were dropped. A schedule that is left with nothing to send
-// ceases to be failing, because no further run would end that state.
-func (a alerts) setRemaining(i int, outbox incident.Outbox) {
-	old := a.state.schedules[i]
-	a.setOutbox(i, outbox)
-	settled := outboxOf(old).HasTrue() && !outbox.HasTrue()
-	if settled && old.Failing && a.followsState() {
-		sc := proto.CloneOf(a.state.schedules[i])
-		clearFailing(sc)
-		a.state.schedules[i] = sc
-		a.retractFailure(old)
-	}
-}
-
-// retractFailure closes the incidents of an alert schedule that has ceased to be failing without a run, and
-// announces its recovery to those who expect one. Old is its record with the alerts that were dropped.
-func (a alerts) retractFailure(old *wire.Schedule) {
-	s := a.state
-	isAboutJob := func(alert *wire.OwedAlert) bool {
-		subject, _ := s.Schedule(alert.Cause.Schedule)
-		return !incident.IsStale(alert) && !isAlertSchedule(subject)
-	}
-	// Without the second condition, two broken channels would report on each other without end.
-	if !a.tellsRealFailures() || !slices.ContainsFunc(old.Owed, isAboutJob) {
-		return
-	}
-	job := incident.JobOf(old.Name, "")
-	cause := &wire.AlertCause{
-		Subject:    old.Name,
-		Detail:     "the alerts that it could not send are no longer true; it has not run since",
-		Schedule:   old.Name,
-		TaskName:   old.Spec.Name,
-		Chain:      []string{old.Name},
-		ByNonAdmin: old.FailingByNonAdmin || !ByAdmin(old.Spec),
-	}
-	if len(old.Task) > 0 {
-		cause.Subject = core.TaskID(old.Task).String()
-	}
-	a.dropJob(job)
-	for i, sc := range s.schedules {
-		expected := eventKind(sc) == JobRecovered && accountOf(sc).Has(job)
-		a.setAccount(i, accountOf(sc).CloseJob(job))
-		if !expected || !maySend(sc, cause) {
-			continue
-		}
-		alert := &wire.OwedAlert{Job: uint64(job), Machines: []uint64{incident.WholeJob}, Cause: cause}
-		if next := outboxOf(sc).Hold(alert, s.wall); a.hasRoom(outboxOf(sc), next) {
-			a.setOutbox(i, next)
-		}
-	}
-}
-
 // newAlert returns the alert about an event of a job as a whole.
 func newAlert(o *Outcome, ev jobEvent) *wire.OwedAlert {
 	return &wire.OwedAlert{
@@ -283,23 +231,6 @@ func (a alerts) jobDue(job incident.Job) {
 	}
 }
 
-// dropJob drops all alerts about a job.
-func (a alerts) dropJob(job incident.Job) {
-	for i, sc := range a.state.schedules {
-		a.setRemaining(i, outboxOf(sc).DropJob(job))
-	}
-}
-
-// dropRecovered drops the alerts which say that the job of a task has recovered.
-func (a alerts) dropRecovered(o *Outcome, t *wire.Task) {
-	for i, sc := range a.state.schedules {
-		if len(sc.Owed) > 0 && eventKind(sc) == JobRecovered && heeds(sc, t) {
-			a.setRemaining(i, outboxOf(sc).DropJob(incident.JobOf(t.Schedule, t.Spec.Name)))
-			a.cancelStale(o, i)
-		}
-	}
-}
-
 // cancelStale cancels the queued tasks of a schedule's stale alerts. A first attempt is spared for
 // a while, so that a short incident is reported, too, unless no machine can run it.
 func (a alerts) cancelStale(o *Outcome, i int) {
@@ -330,15 +261,11 @@ func (a alerts) hasMachine(spec *wire.Spec) bool {
 	return false
 }
 
-// replaced gives the new definition of a schedule, which is not stored yet, the alerts of the old one that it
-// still waits for. If the schedule has ceased to be overdue, it drops the alerts that say so.
-func (a alerts) replaced(sc, old *wire.Schedule) {
-	if old.Overdue && !sc.Overdue {
-		for i, other := range a.state.schedules {
-			if eventKind(other) == JobOverdue {
-				a.setRemaining(i, outboxOf(other).DropJob(incident.JobOf(sc.Name, "")))
-			}
-		}
+// inherit gives the new definition of a schedule, which is not stored yet, the account of the old one, and
+// those of its alerts that it still waits for.
+func (a alerts) inherit(sc, old *wire.Schedule) {
+	if eventKind(sc) == eventKind(old) {
+		sc.Reports = old.Reports
 	}
 	kind, names, _ := strings.Cut(sc.Event, ":")
 	if kind != eventKind(old) || !SameOwner(sc.Spec, old.Spec) {
@@ -353,6 +280,22 @@ func (a alerts) replaced(sc, old *wire.Schedule) {
 	if a.followsState() { // the new definition may fix what made the alert fail
 		sc.Owed = outboxOf(sc).Hasten(a.state.wall)
 	}
+}
+
+// settle records the end of a task in the outbox and the account of its schedule, if it is an alert. What it
+// has failed to send counts as unreported again.
+func (a alerts) settle(t *wire.Task) {
+	s := a.state
+	if i, known := s.findSchedule(t.Schedule); known {
+		sc := s.schedules[i]
+		a.setOutbox(i, outboxOf(sc).Ended(t.Id, a.resultOf(sc, t), s.wall))
+		a.keepLastWord(i, outboxOf(sc).SentBy(t.Id), t)
+		if t.Status != Succeeded {
+			oldRules(s).withdrawOldReports(i, t)
+			a.setAccount(i, accountOf(s.schedules[i]).Withdraw(t.Id))
+		}
+	}
+	a.releaseCorrections(t)
 }
 
 // sameChannel reports whether an alert schedule would report on another one that sends in the same way.

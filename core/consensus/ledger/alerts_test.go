@@ -94,9 +94,8 @@ func TestAnIncidentFromBeforeTheUpgradeIsNotReportedAgain(t *testing.T) {
 	b.wantCounts("alert", 2, 0)
 }
 
-func TestForgettingAMachineClosesItsIncidents(t *testing.T) {
-	b := chained(t)
-	b.yes(up(database()))
+func TestForgettingAMachineClosesItsIncidentsAtLevel14(t *testing.T) {
+	b := bookAt(t, 14)
 	b.downDatabase()
 	b.onEvent("alert", "failing:*")
 	job := spec("sh")

@@ -45,7 +45,7 @@ func (s *State) Apply(index uint64, e *wire.Entry) []Outcome {
 // amend completes the records that a command has changed, before anything reacts to them.
 func (s *State) amend(o *Outcome) {
 	// The incidents of a departed machine close before the ends of its tasks reach the alerts.
-	alerts{s}.closeDeparted(o)
+	oldRules(s).closeDeparted(o)
 	// Only now is it certain that a failed task is queued again.
 	s.delayRetry(o)
 	Runs{s}.reviewRequeued(o)
@@ -90,7 +90,7 @@ func (s *State) apply(o *Outcome) {
 	case *wire.Command_Offer:
 		earlier := s.directory.Find(core.NodeID(b.Offer.GetNode()))
 		s.offer(o, b.Offer)
-		alerts{s}.closeUndefined(earlier)
+		jobs{s}.forgetUndefined(earlier)
 	case *wire.Command_MoveAddress:
 		o.Verdict = moveAddress(s, o, b.MoveAddress)
 	case *wire.Command_ReportCopies:

@@ -41,11 +41,11 @@ func TestAScheduleSkipsOnlyTheBusyMachineAndStillBecomesOverdue(t *testing.T) {
 	}
 	b.no(core.CodeNo, fireByHand("backup", 9))
 	b.yes(&wire.Command{Body: &wire.Command_Fire{Fire: &wire.Fire{Name: "backup", Overdue: true}}})
-	if sc := b.wantCounts("backup", 3, 2); sc.BusyOn != "web2" || !sc.Overdue {
+	if sc := b.wantCounts("backup", 3, 2); sc.BusyOn != "web2" || !IsOverdue(sc) {
 		t.Errorf("got %v, want it overdue and busy on web2", sc)
 	}
 	b.yes(finishOf(hung, fence, exit(0)))
-	if sc, _ := b.Schedule("backup"); sc.BusyOn != "" || sc.Overdue {
+	if sc, _ := b.Schedule("backup"); sc.BusyOn != "" || IsOverdue(sc) {
 		t.Errorf("got %v, want it neither overdue nor busy", sc)
 	}
 	b.due(time.Hour)

@@ -48,7 +48,7 @@ func (s *State) Version() *Version {
 			Format: Format, Cluster: s.cluster[:], ClusterName: s.name,
 			Applied: s.applied, WallNanos: s.wall, ExpiredMillis: s.expired,
 			Epoch: uint64(s.epoch), Features: uint32(s.features),
-			Schedules: s.Schedules(), Carried: s.lastCarried(),
+			Schedules: s.Schedules(), TaskJobs: s.taskJobs, Carried: s.lastCarried(),
 			Digest: s.digests.sum, Paused: s.paused, Acts: s.acts,
 			Archived: s.archive.index, ArchivedSubmit: s.archive.submit, ArchivedMillis: s.archive.millis,
 			HeldKeys: slices.Clone(s.archive.keys.list), Abandoned: s.archive.abandoned,
@@ -288,6 +288,10 @@ func (s *State) load(l *wire.Ledger) error {
 			return fmt.Errorf("schedule %q is there twice", sc.Name)
 		}
 		s.keepSchedule(sc)
+	}
+	s.taskJobs = l.TaskJobs
+	if err := s.taskJobs.Check(); err != nil {
+		return err
 	}
 	if err := s.locks.Load(l); err != nil {
 		return err

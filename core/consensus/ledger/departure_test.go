@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/jobstate"
 	"hb/core/consensus/ledger/authority"
 	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
@@ -65,7 +66,7 @@ func TestWorkThatWaitsForAMachineEndsHoweverItGoes(t *testing.T) {
 				b.wantStatus(n, Failed, "not reached: w has left the cluster")
 			}
 			b.wantStatus(2, Failed, "7 of 7 did not succeed")
-			if sc := b.wantCounts("s", 0, 1); !sc.Failing {
+			if sc := b.wantCounts("s", 0, 1); !jobstate.IsFailing(StateOf(sc)) {
 				t.Errorf("the schedule is not failing: %v", sc)
 			}
 		})

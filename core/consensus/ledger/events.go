@@ -157,20 +157,10 @@ func (s *State) answerEnd(o *Outcome, t *wire.Task) {
 		return
 	}
 	o.origin, o.byNonAdmin = t.Origin, t.ByNonAdmin
-	before, _ := s.Schedule(t.Schedule)
-	recovered := alerts{s}.showsRecovery(t)
-	s.noteRun(o, t, recovered)
-	alerts{s}.ended(o, t, recovered)
-	if t.Status == Succeeded {
-		if recovered {
-			alerts{s}.succeeded(o, t, before)
-			s.closeIncident(endEvent(EndSucceeded, t), provenance{s}.enabled() && isTainted(t))
-		}
-		s.answerJob(o, endEvent(EndSucceeded, t))
-	} else if isFailure(t, s.features) && isRepetition(before, t) {
-		alerts{s}.failed(o, t)
-	} else if isFailure(t, s.features) {
-		s.answerFailure(o, t)
+	if s.keepsProblems() {
+		jobs{s}.ended(o, t)
+	} else {
+		oldRules(s).answerEnd(o, t)
 	}
 	o.origin, o.byNonAdmin = "", false
 }
@@ -239,10 +229,10 @@ func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []str
 	}
 	stranded := Outages{s}.lacksMachine(sc)
 	if missed {
-		alerts{s}.noteFailedOrder(sc, uint64(o.Fence))
-		defer s.miss(o, sc.Name, s.wall, chain, why)
+		oldRules(s).noteFailedOrder(sc, uint64(o.Fence))
+		defer s.miss(o, sc.Name, absentRun{at: s.wall, why: why, chain: chain, dropped: true})
 	} else if stranded {
-		defer s.miss(o, sc.Name, s.wall, chain, "no member that may run it is up")
+		defer s.miss(o, sc.Name, absentRun{at: s.wall, why: "no member that may run it is up", chain: chain})
 	}
 	if why != "" {
 		s.skip(o, sc, why)

@@ -40,7 +40,7 @@ func (s *State) afterFailure(o *Outcome, t *wire.Task) {
 	if command == "" || t.N > 0 || !isFailure(t, s.features) {
 		return
 	}
-	if len(t.ReportedOn) > 0 { // the hook was made before the run ended
+	if t.Alarmed || len(t.ReportedOn) > 0 && !s.keepsProblems() { // the hook was made before the run ended
 		return
 	}
 	id := FollowUpID(core.TaskID(t.Id))

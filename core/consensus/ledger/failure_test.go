@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"hb/core"
+	"hb/core/consensus/jobstate"
 	"hb/core/wire"
 )
 
@@ -94,7 +95,7 @@ func TestAScheduleForAllOfNoMembersIsMissed(t *testing.T) {
 	b.yes(fireAt(sc, b.now))
 	b.wantCounts("prune", 0, 0)
 	b.wantCounts("page", 1, 0)
-	if sc := b.wantCounts("backup", 0, 1); !sc.Failing {
+	if sc := b.wantCounts("backup", 0, 1); !jobstate.IsFailing(StateOf(sc)) {
 		t.Errorf("the schedule is not failing: %v", sc)
 	}
 	b.no(core.CodeNo, fireByHand("backup", 1))

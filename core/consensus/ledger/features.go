@@ -34,6 +34,10 @@ func (s *State) raiseTo(level core.Features) {
 	if s.features < core.FeaturesJobState && level >= core.FeaturesJobState {
 		s.seedJobState()
 	}
+	if !s.keepsProblems() && level >= core.FeaturesJobProblems {
+		s.features = level
+		oldRules(s).migrate()
+	}
 	s.features = max(s.features, level)
 }
 

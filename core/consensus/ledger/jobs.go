@@ -1,23 +1,20 @@
 package ledger
 
 import (
-	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/incident"
+	"hb/core/consensus/jobstate"
 	"hb/core/wire"
 )
 
-// This file keeps the present state of each schedule: its last runs, and whether it is failing
-// or overdue. The state changes only with a log entry, so each change is one event for the
-// whole cluster.
-
-// KeepRuns is how many ended runs a schedule remembers.
-const KeepRuns = 20
+// This file keeps the state of each job. jobs_news.go says what a run shows, package jobstate what that
+// changes, and alerts.go who is told. The state changes only with a log entry, so each change is one event
+// for the whole cluster.
 
 // Events of a schedule that another schedule can wait for, as overdue:NAME and recovered:NAME.
 const (
@@ -34,15 +31,8 @@ const (
 	ScheduleFailed    = "schedule-failed" // only the first failure after a success
 	ScheduleOverdue   = "schedule-overdue"
 	ScheduleRecovered = "schedule-recovered"
+	ScheduleRemoved   = "schedule-removed" // only if it was failing or overdue
 )
-
-// OverdueAt returns the Unix time, in nanoseconds, from which a schedule is overdue unless it
-// succeeds before. It returns false if the schedule states no such time.
-func OverdueAt(sc *wire.Schedule) (int64, bool) {
-	since := max(sc.SucceededNanos, sc.WatchedNanos)
-	at := since + sc.OverdueAfterNanos
-	return at, sc.OverdueAfterNanos > 0 && at > since
-}
 
 // NeedsJobState reports whether a definition uses something of core.FeaturesJobState.
 func NeedsJobState(sc *wire.Schedule) bool {
@@ -57,156 +47,231 @@ func watchesState(sc *wire.Schedule) bool {
 	return sc.OverdueAfterNanos != 0 || kind == JobOverdue || kind == JobRecovered
 }
 
-// inheritState gives a new definition the state of the one that it replaces, if any. A
-// replacement does not restart the time within which the schedule must succeed.
-func inheritState(sc, old *wire.Schedule, wall int64) {
-	sc.Runs, sc.SucceededNanos, sc.Failing = old.GetRuns(), old.GetSucceededNanos(), old.GetFailing()
-	sc.FailingByNonAdmin = old.GetFailingByNonAdmin()
-	sc.FailingOn = old.GetFailingOn()
-	sc.FailedOrder = old.GetFailedOrder()
-	sc.SkippedNanos = old.GetSkippedNanos()
-	sc.SkippedWhy = old.GetSkippedWhy()
-	if eventKind(sc) == eventKind(old) {
-		sc.Reports = old.GetReports()
+// keepsProblems reports whether jobs have a set of problems. If not, the rules of oldAlerts apply.
+func (s *State) keepsProblems() bool { return s.features >= core.FeaturesJobProblems }
+
+// StateOf returns the state of a schedule, which may be nil, at any feature level.
+func StateOf(sc *wire.Schedule) *wire.JobState {
+	if state := sc.GetState(); state != nil {
+		return state
 	}
-	if WaitsForFailing(sc) {
-		sc.Incidents = old.GetIncidents()
-	}
-	if sc.OverdueAfterNanos == 0 {
-		return
-	}
-	sc.WatchedNanos = cmp.Or(old.GetWatchedNanos(), wall)
-	at, _ := OverdueAt(sc)
-	sc.Overdue = old.GetOverdue() && at <= wall
-	sc.Failing = sc.Failing || old.GetOverdue() && !sc.Overdue // the next success is still a recovery
+	return stateFromFlags(sc)
 }
 
-// seedJobState derives the state of each schedule from its last end, which is all that a cluster
-// below core.FeaturesJobState keeps. A job that failed before an upgrade thus recovers after it.
-func (s *State) seedJobState() {
-	for _, sc := range s.Schedules() {
-		if sc.Ended == nil || sc.Ended.Status == Cancelled {
+// jobs changes the states of jobs, and fires the events that follow.
+type jobs struct{ state *State }
+
+// ended records the end of a task, and makes the tasks of the schedules that wait for it.
+func (j jobs) ended(o *Outcome, t *wire.Task) {
+	s := j.state
+	sc, scheduled := s.Schedule(t.Schedule)
+	news := j.newsOf(t)
+	firesFailed := isFailure(t, s.features) && !isRepetition(sc, t) && isAlarming(t, news)
+	if scheduled {
+		s.keepSchedule(s.withRun(sc, t))
+	}
+	alerts{s}.settle(t)
+	j.change(o, t, news)
+	if firesFailed {
+		s.answerJob(o, endEvent(EndFailed, t))
+	}
+	if t.Status == Succeeded {
+		j.recoverChannel(o, t, news)
+		s.answerJob(o, endEvent(EndSucceeded, t))
+	}
+}
+
+// isAlarming reports whether a failed run fires failed:NAME. That event comes at most twice for a run: for a
+// silence, and then for the first failure of its command.
+func isAlarming(t *wire.Task, news jobstate.News) bool {
+	return !t.Alarmed || len(t.FailureReportedOn) == 0 && len(news.Failed) > 0
+}
+
+// reportEarly records the problems that the earlyNotice of an open run shows. A machine that was merely not
+// reached fires neither failed:NAME nor the hook, which must remain for a failure of the command.
+func (j jobs) reportEarly(o *Outcome, run *entry, notice *wire.Task) {
+	s := j.state
+	news := j.newsOf(notice)
+	isSilent := notice.Status == Unknown || slices.ContainsFunc(notice.Missing, func(m *wire.Missing) bool { return m.Why == whySilent })
+	alarms := (isSilent || len(news.Failed) > 0) && isAlarming(notice, news)
+	t := revise(run.task)
+	t.ReportedOn = incident.Union(t.ReportedOn, slices.Concat(news.Failed, news.Away))
+	t.FailureReportedOn = incident.Union(t.FailureReportedOn, news.Failed)
+	t.Alarmed = t.Alarmed || alarms
+	s.tasks.set(run, t)
+	j.change(o, notice, news)
+	if alarms {
+		s.afterFailure(o, notice)
+		s.answerJob(o, endEvent(EndFailed, notice))
+	}
+}
+
+// missed records a run that could not start. Until a task of the schedule has ended, only the first such run
+// fires failed:NAME and the hook, so one outage raises one alarm.
+func (j jobs) missed(o *Outcome, old *wire.Schedule, run absentRun) {
+	s := j.state
+	sc := proto.CloneOf(old)
+	sc.MissedNanos = run.at
+	s.keepSchedule(sc)
+	alerts{s}.jobDue(incident.JobOf(sc.Name, ""))
+	again := jobstate.IsFailing(old.State) && s.missedLast(old)
+	if again && isAlertSchedule(sc) { // alerts that cannot start would fire each other
+		return
+	}
+	t := s.missedRun(o, sc, run.chain, run.why)
+	news := jobstate.News{Cause: causeOf(t), Away: []uint64{jobstate.WholeJob}, ByNonAdmin: o.byNonAdmin || !ByAdmin(sc.Spec)}
+	news.Cause.Missed = true
+	news.Cause.EndedNanos = s.wall
+	if run.dropped {
+		news.Order = uint64(o.Fence)
+	}
+	j.change(o, t, news)
+	if !again {
+		s.afterFailure(o, t)
+		s.answerJob(o, endEvent(EndFailed, t))
+	}
+}
+
+// recoverChannel lets the success of an alert count for the other alerts of its owner that send in the same way.
+// They may have nothing left to send, so that no run of their own would end their problems.
+func (j jobs) recoverChannel(o *Outcome, t *wire.Task, news jobstate.News) {
+	s := j.state
+	own, _ := s.Schedule(t.Schedule)
+	if !isAlertSchedule(own) || hasOtherCommand(t, own) {
+		return
+	}
+	news.InTime = false
+	for _, sc := range s.schedules { // a record may be replaced meanwhile, and none is added
+		if sc.Name == own.Name || !jobstate.IsFailing(sc.State) || !belongsTo(t, sc.Spec) || !(alerts{s}).sameChannel(sc, own.Name) {
 			continue
 		}
-		sc = proto.CloneOf(sc)
-		if sc.Failing = sc.Ended.Status != Succeeded; !sc.Failing {
-			sc.SucceededNanos = sc.Ended.Nanos
-		}
-		s.keepSchedule(sc)
+		proof := revise(t)
+		proof.Schedule = sc.Name
+		proof.Reason = own.Name + " has sent an alert in the same way"
+		j.change(o, proof, news)
 	}
 }
 
-// markOverdue records that a schedule has not succeeded in time. A paused one is overdue like
-// any other: a forgotten pause is one of the reasons why a job does not run.
-func (s *State) markOverdue(o *Outcome, c *wire.Fire) {
-	sc := s.knownSchedule(o, c.Name)
-	if sc == nil {
-		return
+// change applies news to the state of the job of t, and tells the alerts. The record t is that of the
+// run which has brought the news, or stands in for one.
+func (j jobs) change(o *Outcome, t *wire.Task, news jobstate.News) {
+	s := j.state
+	old := j.load(t)
+	next := jobstate.Apply(old, news)
+	j.store(t, old, next)
+	if _, scheduled := s.Schedule(t.Schedule); scheduled {
+		addStateEvents(o, t, old, next)
 	}
-	if at, watched := OverdueAt(sc); !watched || sc.Overdue || s.wall < at {
-		o.Verdict = refuse(core.CodeNo, "schedule %q has not become overdue", sc.Name)
-		return
+	alerts{s}.tell(o, t, news, old, next)
+	if _, scheduled := s.Schedule(t.Schedule); !scheduled && t.Schedule != "" {
+		alerts{s}.forget(jobOf(t)) // the failure of a removed schedule is tried once
 	}
-	sc = proto.CloneOf(sc)
-	sc.Overdue = true
-	s.keepSchedule(sc)
-	detail := "no success for " + core.FormatDuration(time.Duration(sc.OverdueAfterNanos))
-	if why := overdueReason(s, sc); why != "" {
-		detail += ": " + why
-	}
-	o.Events = append(o.Events, Event{ScheduleOverdue, sc.Name, detail})
-	alerts{s}.overdue(o, sc, detail)
 }
 
-// overdueReason returns why a schedule has not succeeded, as far as the ledger shows it.
-func overdueReason(s *State, sc *wire.Schedule) string {
-	last := s.lookup(sc.Task)
+// addStateEvents adds the events for a change in the state of a schedule.
+func addStateEvents(o *Outcome, t *wire.Task, old, next *wire.JobState) {
+	o.InTime = o.InTime || jobstate.IsOverdue(old) && !jobstate.IsOverdue(next)
 	switch {
-	case sc.Paused:
-		return "it is paused"
-	case Runs{s}.onlyWaits(last):
-		return "its last run waits for its --jitter or --retry-delay"
-	case sc.BusyOn != "":
-		return "it is still busy on " + sc.BusyOn
-	case last != nil && !IsFinal(last.status()):
-		return "its last task is " + last.status()
-	case sc.Failing:
-		return "its last run failed"
+	case old != nil && next == nil:
+		o.Events = append(o.Events, Event{ScheduleRecovered, t.Schedule, "task " + core.TaskID(t.Id).String()})
+	case jobstate.IsFailing(old) || !jobstate.IsFailing(next):
+	case next.Problems[0].Cause.Missed:
+		o.Events = append(o.Events, Event{ScheduleFailed, t.Schedule, endDetail(t)})
+	default:
+		o.Events = append(o.Events, Event{ScheduleFailed, t.Schedule, endDetail(t) + ", task " + core.TaskID(t.Id).String()})
 	}
-	return ""
 }
 
-// noteRun adds an ended task to the runs of its schedule, and reports a change of state.
-// Recovered is the result of showsRecovery.
-func (s *State) noteRun(o *Outcome, t *wire.Task, recovered bool) {
-	old, known := s.Schedule(t.Schedule)
-	if !known || s.features < core.FeaturesJobState {
+func jobOf(t *wire.Task) incident.Job { return incident.JobOf(t.Schedule, t.Spec.Name) }
+
+// ownerOf returns whose tasks form one job with a task of the same name. Without owners_only, all do.
+func ownerOf(spec *wire.Spec) string {
+	switch {
+	case !spec.OwnersOnly:
+		return ""
+	case ByAdmin(spec):
+		return "root"
+	}
+	return spec.By
+}
+
+// load returns the state of the job of t.
+func (j jobs) load(t *wire.Task) *wire.JobState {
+	if t.Schedule == "" {
+		return j.state.taskJobs.Get(t.Spec.Name, ownerOf(t.Spec))
+	}
+	sc, _ := j.state.Schedule(t.Schedule)
+	return sc.GetState()
+}
+
+// store replaces the state of the job of t. A job without a schedule gets a state only if an alert waits for it.
+func (j jobs) store(t *wire.Task, old, next *wire.JobState) {
+	s := j.state
+	if old == nil && next == nil {
 		return
 	}
-	sc := proto.CloneOf(old)
-	sc.Runs = append(sc.Runs[max(0, len(sc.Runs)+1-KeepRuns):], s.runOf(t))
-	if slices.Equal(sc.BusyRun, t.Id) {
-		sc.BusyRun, sc.BusyOn = nil, ""
+	if sc, scheduled := s.Schedule(t.Schedule); scheduled {
+		sc = proto.CloneOf(sc)
+		sc.State = next
+		s.keepSchedule(sc)
+		return
 	}
-	if succeededEverywhere(t) {
-		sc.SucceededNanos = s.wall
-		sc.Overdue = false
-		o.InTime = o.InTime || old.Overdue
-	}
-	if recovered {
-		clearFailing(sc)
-	} else {
-		sc.FailingOn = alerts{s}.failingOn(sc, t)
-	}
-	a := alerts{s}
-	moot := a.followsState() && Runs{s}.isStaleAlert(t)
-	if isFailure(t, s.features) && !moot && !a.wasReported(t) {
-		a.markFailing(o, sc, t)
-	}
-	s.keepSchedule(sc)
-	if recovered && (old.Failing || old.Overdue) {
-		o.Events = append(o.Events, Event{ScheduleRecovered, sc.Name, "task " + core.TaskID(t.Id).String()})
+	ev := endEvent(JobFailing, t)
+	waits := func(sc *wire.Schedule) bool { return s.waitsForJob(sc, ev) }
+	if t.Schedule == "" && (old != nil || slices.ContainsFunc(s.schedules, waits)) {
+		s.taskJobs = s.taskJobs.Put(t.Spec.Name, ownerOf(t.Spec), next)
 	}
 }
 
-// clearFailing records in sc, the next record of a schedule, that it fails nowhere.
-func clearFailing(sc *wire.Schedule) {
-	sc.Failing = false
-	sc.FailingByNonAdmin = false
-	sc.FailingOn = nil
-	sc.FailedOrder = 0
-}
-
-// markFailing records a failed run in sc, the next record of its schedule.
-func (a alerts) markFailing(o *Outcome, sc *wire.Schedule, t *wire.Task) {
-	if !sc.Failing {
-		o.Events = append(o.Events, Event{ScheduleFailed, sc.Name, endDetail(t) + ", task " + core.TaskID(t.Id).String()})
+// replaced gives a new definition, which is not stored yet, the history of the one that it replaces. An edit
+// fires nothing. It does not restart the time within which the schedule must succeed, but it may lengthen that.
+func (j jobs) replaced(sc, old *wire.Schedule) {
+	s := j.state
+	sc.Runs = old.Runs
+	sc.SucceededNanos = old.SucceededNanos
+	sc.SkippedNanos = old.SkippedNanos
+	sc.SkippedWhy = old.SkippedWhy
+	sc.State = old.State
+	if !s.keepsProblems() {
+		oldRules(s).replaced(sc, old)
+	} else if at, watched := OverdueAt(sc); IsOverdue(old) && (!watched || at > s.wall) {
+		sc.State = jobstate.Apply(old.State, jobstate.News{InTime: true})
+		alerts{s}.dropOverdue(incident.JobOf(sc.Name, ""))
 	}
-	provenance(a).noteFailure(sc, isTainted(t))
-	sc.Failing = true
-	a.noteFailedOrder(sc, orderOf(t, sc))
+	alerts{s}.inherit(sc, old)
 }
 
-// runOf returns what a schedule remembers of an ended task.
-func (s *State) runOf(t *wire.Task) *wire.LastEnd {
-	run := &wire.LastEnd{Task: t.Id, Status: t.Status, Exit: cmp.Or(t.Result.GetExit(), t.Worst), Nanos: t.EndedNanos, Reason: s.unreachedReason(t)}
-	if t.Elements > 0 {
-		run.TookNanos = max(0, t.EndedNanos-t.SubmittedNanos)
-	} else if n := len(t.Attempts); n > 0 {
-		run.Member = s.directory.NameOf(core.NodeID(t.Attempts[n-1].Node))
-		run.TookNanos = max(0, t.Result.GetEndedNanos()-t.Result.GetStartedNanos())
+// removed forgets a schedule that is being removed. No alert says that it has recovered, because it may still be broken.
+func (j jobs) removed(o *Outcome, sc *wire.Schedule) {
+	s := j.state
+	job := incident.JobOf(sc.Name, "")
+	if !s.keepsProblems() {
+		s.closeIncident(jobEvent{schedule: sc.Name, spec: sc.Spec}, false)
+		oldRules(s).closeJob(job)
+		return
 	}
-	return run
-}
-
-// unreachedReason returns the reason of a run for all members that has failed although none of its
-// commands has, or "".
-func (s *State) unreachedReason(t *wire.Task) string {
-	if t.Status != Failed || !t.Spec.All || t.Failed > 0 || s.features < core.FeaturesChanges {
-		return ""
+	alerts{s}.forget(job)
+	if jobstate.IsFailing(sc.State) {
+		o.Events = append(o.Events, Event{ScheduleRemoved, sc.Name, "it was failing; no alert will say that it has recovered"})
+	} else if IsOverdue(sc) {
+		o.Events = append(o.Events, Event{ScheduleRemoved, sc.Name, "it was overdue; no alert will say that it has recovered"})
 	}
-	return shortened(t.Reason)
 }
 
-// endDetail returns how a task has ended, like "failed: exit 3".
-func endDetail(t *wire.Task) string { return strings.TrimSuffix(t.Status+": "+t.Reason, ": ") }
+// forgetUndefined forgets the named tasks in a member's earlier offer that no member defines any more.
+func (j jobs) forgetUndefined(earlier *wire.Agreed) {
+	s := j.state
+	if earlier.GetRow().GetPool() != "" {
+		return
+	}
+	for _, d := range earlier.GetOffer().GetTasks() {
+		switch job := incident.JobOf("", d.Name); {
+		case defines(s.Directory(), d.Name):
+		case s.keepsProblems():
+			s.taskJobs = s.taskJobs.Delete(d.Name)
+			alerts{s}.forget(job)
+		default:
+			oldRules(s).closeJob(job)
+		}
+	}
+}

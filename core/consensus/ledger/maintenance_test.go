@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/consensus/jobstate"
 	"hb/core/wire"
 )
 
@@ -136,7 +137,7 @@ func TestARealFailureReopensAnIncident(t *testing.T) {
 		b.wantAlarmsMade(oneFailure + " recovered")
 		b.yes(finish(1, fence, exit(3)))
 		job, _ := b.Schedule("job")
-		return job.Failing && eventVariable(b.lastOf(JobFailing).Spec, EnvEventDetail) == "failed: exit 3"
+		return jobstate.IsFailing(StateOf(job)) && eventVariable(b.lastOf(JobFailing).Spec, EnvEventDetail) == "failed: exit 3"
 	})
 }
 

@@ -5,9 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
-	"hb/core/consensus/incident"
 	"hb/core/consensus/ledger/directory"
 	"hb/core/text/hostlist"
 	"hb/core/wire"
@@ -45,7 +42,7 @@ func (g Outages) silenceNotice(run *entry, now int64) *wire.Task {
 	if notice.Spec.All {
 		notice.Missing = slices.Concat(notice.Missing, silent)
 	}
-	if (alerts{g.Of}).wasReported(notice) {
+	if len(g.unreported(notice)) == 0 {
 		return nil
 	}
 	return notice
@@ -54,39 +51,20 @@ func (g Outages) silenceNotice(run *entry, now int64) *wire.Task {
 // whySilent marks the silent machines among the missing ones of a silenceNotice.
 const whySilent = "silent"
 
-// wasReported reports whether all failures of a run were reported before its end.
-func (a alerts) wasReported(t *wire.Task) bool {
-	if len(t.ReportedOn) == 0 {
-		return false
-	}
-	failed, _ := a.machines(t)
-	return len(failed) == 0
-}
-
-// reportEarly fires the alarms of an open run that has failed in part, or whose machines have been silent for long.
+// reportEarly reports an open run that has failed in part, or whose machines have been silent for long.
 func (g Outages) reportEarly(o *Outcome, run *entry) {
 	s := g.Of
 	notice := g.earlyNotice(run, s.wall)
 	if notice == nil {
 		return
 	}
-	failed, _ := alerts{s}.machines(notice)
-	t := revise(run.task)
-	t.ReportedOn = incident.Union(t.ReportedOn, failed)
-	t.FailureReportedOn = incident.Union(t.FailureReportedOn, alerts{s}.withoutSilent(notice, failed))
-	s.tasks.set(run, t)
-	if old, known := s.Schedule(t.Schedule); known {
-		sc := proto.CloneOf(old)
-		if t.Spec.All {
-			sc.FailingOn = incident.Union(sc.FailingOn, failed)
-		}
-		alerts{s}.markFailing(o, sc, notice)
-		s.keepSchedule(sc)
+	o.origin = notice.Origin
+	o.byNonAdmin = notice.ByNonAdmin
+	if s.keepsProblems() {
+		jobs{s}.reportEarly(o, run, notice)
+	} else {
+		oldRules(s).reportEarly(o, run, notice)
 	}
-	o.origin = t.Origin
-	o.byNonAdmin = t.ByNonAdmin
-	s.afterFailure(o, notice)
-	s.answerFailure(o, notice)
 	o.origin = ""
 	o.byNonAdmin = false
 }
@@ -140,7 +118,8 @@ func (g Outages) reportWait(o *Outcome, run *entry, unfit []uint64) {
 	g.Of.tasks.set(run, t)
 	o.origin = t.Origin
 	o.byNonAdmin = t.ByNonAdmin
-	g.Of.miss(o, t.Schedule, g.Of.wall, t.Chain[:max(0, len(t.Chain)-1)], why) // miss adds this schedule to the chain
+	chain := t.Chain[:max(0, len(t.Chain)-1)] // miss adds this schedule again
+	g.Of.miss(o, t.Schedule, absentRun{at: g.Of.wall, why: why, chain: chain})
 	o.origin = ""
 	o.byNonAdmin = false
 	g.endMoved(o, run)

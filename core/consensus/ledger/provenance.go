@@ -53,13 +53,6 @@ func (p provenance) userCausedMiss(sc *wire.Schedule) bool {
 	return sc.ResumedBy != "" || p.enabled() && blocked
 }
 
-// noteFailure records in sc, before it is marked as failing, whether all failures since its last
-// success were tainted. Its recovery is then tainted, too.
-func (p provenance) noteFailure(sc *wire.Schedule, tainted bool) {
-	onlyTainted := !sc.Failing || sc.FailingByNonAdmin
-	sc.FailingByNonAdmin = p.enabled() && tainted && onlyTainted
-}
-
 // admitCancel taints an administrator's task that an ordinary user cancels. It refuses the command
 // instead if that would start or cancel a task with --user.
 func (p provenance) admitCancel(c *wire.Command, e *entry) *wire.Verdict {

@@ -12,6 +12,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/incident"
+	"hb/core/consensus/jobstate"
 	"hb/core/wire"
 )
 
@@ -169,9 +170,11 @@ func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
 			want.LastNanos = min(old.LastNanos, s.wall)
 		}
 	}
-	inheritState(want, old, s.wall)
+	if want.OverdueAfterNanos != 0 {
+		want.WatchedNanos = cmp.Or(old.GetWatchedNanos(), s.wall)
+	}
 	if known {
-		alerts{s}.replaced(want, old)
+		jobs{s}.replaced(want, old)
 	}
 	s.keepSchedule(want)
 }
@@ -276,6 +279,9 @@ func checkSchedule(sc *wire.Schedule) error {
 	if slices.ContainsFunc(sc.Owed, func(alert *wire.OwedAlert) bool { return alert.Cause == nil }) {
 		return fmt.Errorf("schedule %q owes an alert without a cause", sc.Name)
 	}
+	if err := jobstate.Check(sc.State); err != nil {
+		return fmt.Errorf("schedule %q: %w", sc.Name, err)
+	}
 	if sc.Order == 0 || len(sc.Task) != 0 && len(sc.Task) != len(core.TaskID{}) {
 		return fmt.Errorf("schedule %q has the place %d and the last task %x", sc.Name, sc.Order, sc.Task)
 	}
@@ -364,7 +370,7 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 		if why == noMemberMatches || missed && s.hasDeparted(sc.Spec.On) {
 			reason = why
 		}
-		s.miss(o, sc.Name, c.AtNanos, nil, reason)
+		s.miss(o, sc.Name, absentRun{at: c.AtNanos, why: reason, dropped: missed})
 		sc, _ = s.Schedule(sc.Name)
 	}
 	id := c.Task
@@ -378,7 +384,7 @@ func (s *State) fire(o *Outcome, c *wire.Fire) {
 		}
 	}
 	if missed {
-		alerts{s}.noteFailedOrder(sc, uint64(o.Fence))
+		oldRules(s).noteFailedOrder(sc, uint64(o.Fence))
 	}
 	if !byHand && mayHaveRun(sc, c.AtNanos) && (derivedIDs{s}).hasRun(sc, c.AtNanos) {
 		why = "it has run for this time already, when a clock was ahead"

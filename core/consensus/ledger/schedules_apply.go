@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"hb/core"
-	"hb/core/consensus/incident"
 	"hb/core/wire"
 )
 
@@ -60,8 +59,7 @@ func removeSchedule(s *State, o *Outcome) {
 		return
 	}
 	i, _ := s.findSchedule(name)
-	s.closeIncident(jobEvent{schedule: name, spec: s.schedules[i].Spec}, false)
-	alerts{s}.closeJob(incident.JobOf(name, ""))
+	jobs{s}.removed(o, s.schedules[i])
 	s.schedules = slices.Delete(s.schedules, i, i+1)
 }
 

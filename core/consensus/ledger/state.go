@@ -11,6 +11,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/fsm"
+	"hb/core/consensus/jobstate"
 	"hb/core/consensus/ledger/authority"
 	"hb/core/consensus/ledger/directory"
 	"hb/core/consensus/ledger/locktable"
@@ -94,6 +95,7 @@ type State struct {
 	machines  fsm.Set
 
 	schedules []*wire.Schedule // by name
+	taskJobs  jobstate.Table   // the jobs that are no schedules
 	carried   []uint64         // see lastCarried
 	acts      []*wire.Act      // oldest first
 

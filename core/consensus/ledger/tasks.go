@@ -365,6 +365,6 @@ func revise(t *wire.Task) *wire.Task {
 		KeepNanos: t.KeepNanos, Origin: t.Origin,
 		NotBeforeNanos: t.NotBeforeNanos, CutShort: t.CutShort, ByNonAdmin: t.ByNonAdmin, Circumstances: t.Circumstances,
 		Pinned: t.Pinned, GivenUpNanos: t.GivenUpNanos, ReportedOn: t.ReportedOn, WaitReported: t.WaitReported,
-		FailureReportedOn: t.FailureReportedOn,
+		FailureReportedOn: t.FailureReportedOn, Alarmed: t.Alarmed,
 	}
 }

@@ -53,7 +53,7 @@ func (c coverage) missing() (names []string) {
 // scheduleState names the fields of a schedule that the ledger sets, and no command.
 const scheduleState = `paused order set_nanos last_nanos task fired_nanos fired skipped ended by rewound_nanos earlier_rewinds
 	watched_nanos succeeded_nanos overdue failing skipped_since runs missed_nanos incidents reports paused_nanos resumed_by busy_on busy_run failing_by_non_admin
-	edited_by owed failing_on failed_order skipped_nanos skipped_why`
+	edited_by owed failing_on failed_order skipped_nanos skipped_why state`
 
 // fieldsOf returns the fields of a message, and with deep those of all messages within it.
 func fieldsOf(m protoreflect.MessageDescriptor, deep bool) (names []protoreflect.FullName) {

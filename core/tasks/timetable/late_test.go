@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"hb/core/consensus/jobstate"
 	"hb/core/consensus/ledger"
 	"hb/core/wire"
 )
@@ -131,8 +132,8 @@ func TestTheLedgerLearnsOfATimeThatIsTooLate(t *testing.T) {
 		c.away(x.away)
 		c.deaf = false
 		c.pass(fireAgain)
-		if sc, _ := c.state.Schedule("x"); sc.Failing != x.missed {
-			t.Errorf("%+v: failing = %t", x, sc.Failing)
+		if sc, _ := c.state.Schedule("x"); jobstate.IsFailing(ledger.StateOf(sc)) != x.missed {
+			t.Errorf("%+v: failing = %t", x, jobstate.IsFailing(ledger.StateOf(sc)))
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 // again. The ledger judges by the clock of the entry, and takes only the first such proposal.
 func (m *Machine) watch(now core.Instant, sc *wire.Schedule) core.Instant {
 	at, watched := ledger.OverdueAt(sc)
-	if !watched || sc.Overdue {
+	if !watched || ledger.IsOverdue(sc) {
 		delete(m.overdue, sc.Name)
 		return core.Never
 	}

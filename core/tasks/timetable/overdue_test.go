@@ -16,8 +16,8 @@ func TestAScheduleThatIsNeverDueBecomesOverdue(t *testing.T) {
 	}}}})
 	want := func(overdue bool, when string) {
 		t.Helper()
-		if sc, _ := c.state.Schedule("x"); sc.Overdue != overdue {
-			t.Fatalf("%s: overdue is %v", when, sc.Overdue)
+		if sc, _ := c.state.Schedule("x"); ledger.IsOverdue(sc) != overdue {
+			t.Fatalf("%s: overdue is %v", when, ledger.IsOverdue(sc))
 		}
 	}
 	c.pass(time.Hour - time.Second)

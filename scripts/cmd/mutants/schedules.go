@@ -26,9 +26,9 @@ var scheduleBugs = []bug{
 		"return named == nil &&",
 	}}}, scheduleModel},
 	{mutant{"schedule: a drain counts as a recovery", []change{{
-		"core/consensus/ledger/alerts_recovery.go",
-		"return fails && !a.isGone",
-		"return fails && a.isGone",
+		"core/consensus/ledger/level14_jobs.go",
+		"return fails && !a.state.isGone",
+		"return fails && a.state.isGone",
 	}}}, "core/consensus/ledger.TestTheLevelsOfAlerts"},
 	{mutant{"schedule: a replaced command is retried", []change{{
 		"core/consensus/ledger/runs_stale.go",

@@ -12,8 +12,8 @@ import (
 )
 
 // Below core.FeaturesAlertAccounts, a schedule for failing:NAME remembers only the names that it has
-// reported. Older logs and mixed clusters need these rules. Afterwards, alerts.go takes each such
-// report over at the job's next failure.
+// reported. Older logs and mixed clusters need these rules. Do not change or extend them.
+// Up to level 14, level14_alerts.go takes each such report over at the job's next failure.
 
 // maxIncidents is how many failing jobs a schedule remembers. One that it has forgotten is
 // reported again.
@@ -68,10 +68,10 @@ func (s *State) forgetReport(i int, ev jobEvent) {
 
 // withdrawOldReports handles a failed alert of the schedule at an index. If the alert is from before
 // the upgrade, nobody knows its job, so all reports of that time count as not given.
-func (a alerts) withdrawOldReports(i int, alert *wire.Task) {
+func (a oldAlerts) withdrawOldReports(i int, alert *wire.Task) {
 	old := a.state.schedules[i]
 	isNew := slices.ContainsFunc(alert.Spec.Env, func(kv string) bool { return strings.HasPrefix(kv, EnvEventNodes+"=") })
-	if !a.enabled() || isNew || !WaitsForFailing(old) || isByHand(alert) {
+	if !a.enabled() || a.state.keepsProblems() || isNew || !WaitsForFailing(old) || isByHand(alert) {
 		return
 	}
 	sc := proto.CloneOf(old)
@@ -82,7 +82,7 @@ func (a alerts) withdrawOldReports(i int, alert *wire.Task) {
 
 // hasOldReport reports whether an alert with the same owner as sc has reported a failure of a named
 // task before the upgrade.
-func (a alerts) hasOldReport(sc *wire.Schedule, t *wire.Task) bool {
+func (a oldAlerts) hasOldReport(sc *wire.Schedule, t *wire.Task) bool {
 	if _, shared := a.state.Schedule(t.Spec.Name); shared || !a.enabled() || t.Schedule != "" {
 		return false // a schedule remembers by itself that it has failed
 	}
