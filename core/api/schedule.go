@@ -73,7 +73,7 @@ type Schedule struct {
 	Runs []ScheduleRun `json:"runs"`
 	// Succeeded is when its last successful task ended.
 	Succeeded *time.Time `json:"succeeded"`
-	// Failing is true if a task has failed and none has succeeded since.
+	// Failing is true if it has a problem of the kind ProblemFailed or ProblemAway.
 	Failing bool `json:"failing"`
 	// OverdueAfter is after how many seconds without a success it is overdue; null: never.
 	OverdueAfter *float64 `json:"overdue_after"`
@@ -102,6 +102,26 @@ type Schedule struct {
 	// FailedRun is its newest run with All that has not ended, but has failed on the machines FailedOn.
 	FailedRun string   `json:"failed_run,omitempty"`
 	FailedOn  []string `json:"failed_on,omitempty"`
+	// Problems is what is wrong with it, by kind and then the newest first. Nodes before hb 0.12 omit it.
+	Problems []ScheduleProblem `json:"problems,omitempty"`
+}
+
+// The kinds of a ScheduleProblem, in the order of their importance.
+const (
+	ProblemFailed  = "failed"  // the command has failed
+	ProblemAway    = "away"    // a run did not start, was interrupted, or is on a silent machine
+	ProblemOverdue = "overdue" // the schedule has not succeeded in time
+)
+
+// ScheduleProblem is the problems of one kind that one run has caused.
+type ScheduleProblem struct {
+	Kind   string     `json:"kind"`
+	Nodes  []string   `json:"nodes,omitempty"`  // only with All, unless the whole run has the problem
+	Task   string     `json:"task,omitempty"`   // the run, if it was made
+	Status string     `json:"status,omitempty"` // how it has ended, or was reported
+	Exit   int        `json:"exit,omitempty"`
+	Reason string     `json:"reason,omitempty"` // only of ProblemAway
+	At     *time.Time `json:"at,omitempty"`     // when it ended or was missed; nil while it is open
 }
 
 // ScheduleRun is an ended task of a schedule.

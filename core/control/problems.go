@@ -132,7 +132,7 @@ func (l local) Schedules(ctx context.Context) (*Schedules, error) {
 		if max(sc.FiredNanos, sc.SetNanos) > now.UnixNano() { // only schedule-future needs the due times
 			show = shownSchedule
 		}
-		out.Schedules = append(out.Schedules, withDelayed(show(sc, now), v))
+		out.Schedules = append(out.Schedules, withDetails(show(sc, now), sc, v))
 	}
 	return out, err
 }

@@ -218,7 +218,7 @@ func scheduleRequest(r *http.Request, c *wire.Command) tasks.ChangeSchedule {
 
 func (s server) schedules(r *http.Request) (*longList, error) {
 	v, err := one[tasks.SchedulesView](r.Context(), s, tasks.ListSchedules{})
-	show := func(sc *wire.Schedule) Schedule { return withDelayed(scheduleFor(r.Context(), sc), v) }
+	show := func(sc *wire.Schedule) Schedule { return withDetails(scheduleFor(r.Context(), sc), sc, v) }
 	return listOf(&Schedules{Schema: "hb.schedules/1", Schedules: []Schedule{}}, "schedules", v.Schedules, show), err
 }
 
@@ -234,31 +234,7 @@ func (s server) oneSchedule(ctx context.Context, name string) (any, error) {
 	if len(v.Schedules) != 1 {
 		return nil, core.Faultf(core.CodeInternal, "the node answered with %d schedules", len(v.Schedules))
 	}
-	return withDelayed(scheduleFor(ctx, v.Schedules[0]), v), nil
-}
-
-// withDelayed adds to a schedule its runs that wait for a delay, a retry or a machine.
-func withDelayed(sc Schedule, v tasks.SchedulesView) Schedule {
-	for _, id := range v.Delayed[sc.Name] {
-		sc.Delayed = append(sc.Delayed, id.String())
-	}
-	for _, id := range v.Retrying[sc.Name] {
-		sc.Retrying = append(sc.Retrying, id.String())
-	}
-	for _, id := range v.Stranded[sc.Name] {
-		sc.Stranded = append(sc.Stranded, id.String())
-	}
-	for _, id := range v.Silent[sc.Name] {
-		sc.Silent = append(sc.Silent, id.String())
-	}
-	if failed, found := v.Failed[sc.Name]; found {
-		sc.FailedRun = failed.Run.String()
-		sc.FailedOn = failed.Machines
-	}
-	if outlasts, known := v.Outlasts[sc.Name]; known {
-		sc.OutlastsOutage = &outlasts
-	}
-	return sc
+	return withDetails(scheduleFor(ctx, v.Schedules[0]), v.Schedules[0], v), nil
 }
 
 func (s server) pauseSchedule(r *http.Request) (any, error)  { return s.setPause(r, true) }
@@ -329,28 +305,4 @@ func scheduleWithoutNext(sc *wire.Schedule, now time.Time) Schedule {
 		out.Zone = "UTC"
 	}
 	return out
-}
-
-// showState adds a schedule's last runs and its present state.
-func showState(out *api.Schedule, sc *wire.Schedule, now time.Time) {
-	out.Runs = make([]api.ScheduleRun, len(sc.Runs))
-	for i, r := range sc.Runs {
-		out.Runs[i] = scheduleRunOf(r)
-	}
-	at, watched := ledger.OverdueAt(sc)
-	out.Succeeded, out.Failing, out.SkippedSince = wallTime(lastSuccess(sc)), isFailing(sc), sc.SkippedSince
-	out.LastSkipped = wallTime(sc.SkippedNanos)
-	out.SkipReason = sc.SkippedWhy
-	if sc.BusyOn != "" {
-		out.BusyOn, out.BusyRun = sc.BusyOn, taskID(sc.BusyRun)
-	}
-	out.OverdueAfter = known(time.Duration(sc.OverdueAfterNanos).Seconds(), sc.OverdueAfterNanos != 0)
-	out.Overdue = sc.Overdue || watched && at <= now.UnixNano()
-}
-
-func scheduleRunOf(r *wire.LastEnd) api.ScheduleRun {
-	return api.ScheduleRun{
-		Task: taskID(r.Task), Status: r.Status, Exit: int(r.Exit), At: wallTime(r.Nanos), Node: text(r.Member), Took: time.Duration(r.TookNanos).Seconds(),
-		Reason: r.Reason,
-	}
 }

@@ -58,21 +58,3 @@ func scheduleMetrics(schedules []*wire.Schedule, now time.Time) []metric.Family 
 	families[len(families)-1].Kind = "counter"
 	return families
 }
-
-// isFailing reports whether a schedule's last result is a failure. The last end stands in where
-// no task has ended since the cluster reached core.FeaturesJobState.
-func isFailing(sc *wire.Schedule) bool {
-	if len(sc.Runs) > 0 {
-		return sc.Failing
-	}
-	status := sc.Ended.GetStatus()
-	return sc.Failing || status != "" && status != ledger.Succeeded && status != ledger.Cancelled
-}
-
-// lastSuccess returns when a schedule's last successful task ended, or 0.
-func lastSuccess(sc *wire.Schedule) int64 {
-	if sc.SucceededNanos == 0 && sc.Ended.GetStatus() == ledger.Succeeded {
-		return sc.Ended.Nanos
-	}
-	return sc.SucceededNanos
-}

@@ -63,7 +63,7 @@ type problem struct {
 // Judge returns the problems that the facts show, the most severe first.
 func Judge(f *Facts) *api.Problems {
 	j := &judge{Facts: f, explained: map[string]bool{}}
-	for _, rule := range []func(){j.processor, j.leader, j.disk, j.commits, j.members, j.links, j.cluster, j.tokens, j.config, j.waiting, j.schedules, j.services} {
+	for _, rule := range []func(){j.processor, j.leader, j.disk, j.commits, j.members, j.links, j.cluster, j.tokens, j.config, j.failedCommands, j.waiting, j.schedules, j.services} {
 		rule()
 	}
 	order := []api.Severity{api.Critical, api.Warning, api.Note}

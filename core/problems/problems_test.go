@@ -285,7 +285,7 @@ func TestTheMostSevereComesFirst(t *testing.T) {
 func TestAScheduleThatOverlapsStillCountsAsFailed(t *testing.T) {
 	f := healthy()
 	f.Schedules = []api.Schedule{{Task: new("t2"), SkippedSince: 1, Failing: true}}
-	if got := Judge(f).All(); len(got) != 2 || got[1].Code != "schedule-failed" {
+	if got := Judge(f).All(); len(got) != 2 || got[0].Code != "schedule-failed" {
 		t.Error(got)
 	}
 }

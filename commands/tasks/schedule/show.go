@@ -13,6 +13,7 @@ import (
 	"hb/commands/tasks/taskopt"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 )
 
@@ -61,6 +62,9 @@ func (c *Command) scheduleFacts(sc *api.Schedule) [][2]string {
 		add("resumed by", sc.ResumedBy+", so its runs fire no schedule with --user until an administrator resumes or replaces it")
 	}
 	if c.Form != "plain" {
+		for _, p := range sc.Problems {
+			add("problem", problemText(p))
+		}
 		add("delayed runs", listRuns(sc.Delayed))
 		add("no machine", listRuns(sc.Stranded))
 		add("machine silent", listRuns(sc.Silent))
@@ -155,6 +159,29 @@ func stateOf(sc *api.Schedule) string {
 		state += ", overdue"
 	}
 	return strings.TrimPrefix(state, ", ")
+}
+
+// problemText describes a failure of a schedule, or returns "" for another problem.
+func problemText(p api.ScheduleProblem) string {
+	var text string
+	switch p.Kind {
+	case api.ProblemFailed:
+		text = "the command has failed"
+	case api.ProblemAway:
+		text = "no result"
+	default:
+		return ""
+	}
+	if len(p.Nodes) > 0 {
+		text += " on " + hostlist.Some(p.Nodes)
+	}
+	if p.Task != "" {
+		text += " in task " + p.Task
+	}
+	if p.Reason != "" {
+		text += " (" + p.Reason + ")"
+	}
+	return text
 }
 
 // outageText says whether the runs of a schedule outlast an outage, or returns "" if the node does not say.

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"hb/core"
+	"hb/core/consensus/jobstate"
 	"hb/core/consensus/ledger"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
@@ -32,6 +33,7 @@ type SchedulesView struct {
 	Silent    map[string][]core.TaskID // by schedule, the runs that may go on at machines which are down
 	Outlasts  map[string]bool          // by schedule, whether its runs outlast an outage of their machine
 	Failed    map[string]PartlyFailed  // by schedule
+	Names     map[uint64]string        // of the machines on which schedules have problems
 }
 
 // PartlyFailed is an open run with --all that has failed on some machines.
@@ -41,7 +43,7 @@ type PartlyFailed struct {
 }
 
 func (p *Part) viewOf(schedules ...*wire.Schedule) SchedulesView {
-	v := SchedulesView{Schedules: schedules, Outlasts: map[string]bool{}, Failed: map[string]PartlyFailed{}}
+	v := SchedulesView{Schedules: schedules, Outlasts: map[string]bool{}, Failed: map[string]PartlyFailed{}, Names: map[uint64]string{}}
 	runs := ledger.Runs{Of: p.view.Ledger()}
 	for _, sc := range schedules {
 		v.Delayed = withRuns(v.Delayed, sc.GetName(), runs.Delayed(sc))
@@ -52,6 +54,9 @@ func (p *Part) viewOf(schedules ...*wire.Schedule) SchedulesView {
 		v.Outlasts[sc.GetName()] = sc != nil && ledger.Outages(runs).Outlasts(sc)
 		if run, machines := ledger.Outages(runs).PartlyFailed(sc); machines != nil {
 			v.Failed[sc.Name] = PartlyFailed{Run: run, Machines: machines}
+		}
+		for _, id := range jobstate.Machines(ledger.StateOf(sc), jobstate.Failed, jobstate.Away) {
+			v.Names[id] = runs.Of.Directory().NameOf(core.NodeID(id))
 		}
 	}
 	return v
