@@ -73,7 +73,7 @@ var indexParts = []struct {
 	pages []string
 }{
 	{"Get started", []string{"hb-tutorial.7", "hb-concepts.7"}},
-	{"Run your work", []string{"hb-jobs.7", "hb-batch.7", "hb-workers.7"}},
+	{"Run your work", []string{"hb-jobs.7", "hb-alerts.7", "hb-batch.7", "hb-workers.7"}},
 	{"Operate a cluster", []string{"hb-operations.7", "hb-problems.7", "hb-security.7", "hb.toml.5"}},
 	{"Decide whether hb fits", []string{"hb-guarantees.7", "hb-limits.7", "hb-benchmarks.7", "hb-design.7"}},
 	{"Write programs", []string{"hb-library.7", "hb-api.7"}},

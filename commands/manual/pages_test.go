@@ -81,7 +81,7 @@ const apiWords = "# LOCAL API\nThe node's socket speaks HTTP/1.1, and answers wi
 	"You may read them only if you submitted the task, if it ran as your user, or if you are an administrator.\n"
 
 // guides are the pages that are written by hand, as Markdown.
-var guides = []string{"hb-batch.7", "hb-benchmarks.7", "hb-concepts.7", "hb-design.7", "hb-guarantees.7", "hb-jobs.7", "hb-library.7", "hb-operations.7", "hb-security.7", "hb-tutorial.7", "hb-workers.7"}
+var guides = []string{"hb-alerts.7", "hb-batch.7", "hb-benchmarks.7", "hb-concepts.7", "hb-design.7", "hb-guarantees.7", "hb-jobs.7", "hb-library.7", "hb-operations.7", "hb-security.7", "hb-tutorial.7", "hb-workers.7"}
 
 // manFiles returns the files of the manual by name: each page as roff and as Markdown, and the index.
 var manFiles = sync.OnceValue(func() map[string][]byte {
@@ -136,7 +136,7 @@ func hbPage(app *cli.App) string {
 		}
 	})
 	b.WriteString("# FLAGS\n" + flagList(app.Flags) + durationWords + exitStatus() + "\n" + environmentWords + "\n" + fileWords + "\n" + viaWords + "\n" + apiWords)
-	b.WriteString("\n# SEE ALSO\n**hb-tutorial**(7), **hb-concepts**(7), **hb-operations**(7), **hb-problems**(7), **hb-jobs**(7), **hb-batch**(7), **hb-workers**(7), **hb-design**(7), **hb-guarantees**(7), **hb-security**(7), **hb-limits**(7), **hb-benchmarks**(7), **hb-library**(7), **hb-api**(7), **hb.toml**(5)\n")
+	b.WriteString("\n# SEE ALSO\n**hb-tutorial**(7), **hb-concepts**(7), **hb-operations**(7), **hb-problems**(7), **hb-jobs**(7), **hb-alerts**(7), **hb-batch**(7), **hb-workers**(7), **hb-design**(7), **hb-guarantees**(7), **hb-security**(7), **hb-limits**(7), **hb-benchmarks**(7), **hb-library**(7), **hb-api**(7), **hb.toml**(5)\n")
 	return b.String()
 }
 

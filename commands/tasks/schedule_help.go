@@ -98,24 +98,18 @@ occurs:
 
 When a task ends, it fires succeeded:NAME or failed:NAME. NAME is the name of
 the task, or of the schedule that submitted it. A task also fires failed:NAME if
-it times out or its result is unknown, but not if you cancel it. hb-jobs(7)
-lists the other kinds of failure, such as a missed run.
+it times out, its result is unknown or it cannot start, but not if you cancel
+it.
 
-failing:NAME fires at the first failure of a job, and then not again until that
-job has succeeded. Use it for alerts. hb-jobs(7) has recipes for mail, and for
-webhooks such as Slack. Each schedule is a job of its own, and so are the tasks
-of one name that no schedule has submitted. With --all, the event also fires
-when the job begins to fail on a further machine.
+Use the next three events for alerts. failing:NAME fires when a job gets a new
+problem: its command fails, or a run has no result. With --all, that counts for
+each machine. Each schedule is a job of its own, and so are the tasks of one
+name that no schedule has submitted. overdue:NAME fires once when the schedule
+NAME has not succeeded within its --overdue-after time, even if it is paused.
+recovered:NAME fires when a success has ended the job's last problem.
 
-overdue:NAME fires once when the schedule NAME has not succeeded within its
---overdue-after time. It fires even if the schedule is paused. recovered:NAME
-fires when a schedule that was overdue or failing succeeds again. With --all,
-the whole run must succeed. It also fires when any other job succeeds for which
-failing:NAME has fired. A run that skips a machine on which the job has failed
-is no recovery. Nor is a run that is older than a failed one.
-
-If the task for one of these three events fails, hb submits it again later. See
-"When an alert cannot be sent" in hb-jobs(7).
+If the task for one of these three events fails, hb submits it again later.
+hb-alerts(7) has all rules, and hb-jobs(7) has recipes for mail and Slack.
 
 You can list several names. For example, succeeded:a,b starts one run when job a
 succeeds, and another run when job b succeeds. hb-jobs(7) shows how to wait for
