@@ -47,6 +47,10 @@ func (b build) drawLogs(seeds int) (string, error) {
 		logs := filepath.Join(b.source, "logs.gob.gz")
 		_, err := output("go", "test", "-C", b.source, "-trimpath", "-buildvcs=false", "-vet=off", "-timeout=0", "./core/sim/combine",
 			"-run", "^TestRecordedLogsReplay$", "-record", logs, "-logs", strconv.Itoa(seeds))
+		if _, missing := os.Stat(logs); err != nil && missing == nil {
+			fmt.Printf("the commit has faults of its own in these logs, which must replay alike, too:\n%v\n", err)
+			return logs, nil
+		}
 		return logs, err
 	}
 	fmt.Println("the commit cannot record logs, so both replay", firstLogs)
