@@ -85,7 +85,8 @@ func firstFailure(s *api.Schedule) api.ScheduleProblem {
 // failure reports a failure of a schedule.
 func (j *judge) failure(s *api.Schedule, f api.ScheduleProblem) {
 	p := j.addSchedule(s, "schedule-failed", "has failed")
-	isOpen := f.Task != "" && f.At == nil
+	hasEnded := f.At != nil || s.Ended != nil && s.Ended.Task == f.Task
+	isOpen := f.Task != "" && !hasEnded
 	switch {
 	case s.FailedRun != "" && (f.Kind == api.ProblemAway || f.Task == "" || f.Task == s.FailedRun && isOpen):
 		p.because("task %s has failed on %s, and has not ended on all machines", s.FailedRun, hostlist.Some(s.FailedOn))
