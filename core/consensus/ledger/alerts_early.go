@@ -28,12 +28,17 @@ func MayHaveFailedPart(t *wire.Task) bool {
 	return t.Spec.All && incomplete
 }
 
-// hasPartlyFailedRun reports whether MayHaveFailedPart holds for a run of a schedule.
-func (g Outages) hasPartlyFailedRun(sc *wire.Schedule) bool {
+// hasPartlyFailedRun reports whether MayHaveFailedPart holds for any open run.
+func (g Outages) hasPartlyFailedRun() bool {
 	if !(alerts{g.Of}).tellsRealFailures() {
 		return false
 	}
-	return slices.ContainsFunc(Runs(g).open(sc.Name), func(run *entry) bool { return MayHaveFailedPart(run.task) })
+	for name := range g.Of.tasks.runs { // in any order
+		if slices.ContainsFunc(Runs(g).open(name), func(run *entry) bool { return MayHaveFailedPart(run.task) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // PartlyFailed returns the newest open run of a schedule that was reported as failed on some machines, and
@@ -89,7 +94,7 @@ func (g Outages) firstUnreportedFailure(run *entry) (why string, since int64) {
 	if !a.tellsRealFailures() || !MayHaveFailedPart(t) {
 		return "", 0
 	}
-	if sc, known := g.Of.Schedule(t.Schedule); !known || IsAlarmSchedule(sc) {
+	if sc, known := g.Of.Schedule(t.Schedule); IsAlarmSchedule(sc) || !known && !g.Of.keepsProblems() {
 		return "", 0
 	}
 	failed := g.unreported(t)

@@ -349,3 +349,13 @@ func TestTheRiseToLevel15SendsNothingAndKeepsEachProblem(t *testing.T) {
 		})
 	}
 }
+
+func TestTheOpenRunOfARemovedScheduleReportsItsFailedCommand(t *testing.T) {
+	beginsAt(t, 15, "early", func(b *book) bool {
+		b.watchJob(onMachine(""))
+		b.endsOn(1, exit(3))
+		b.yes(dropSchedule("job"))
+		b.reviewAfter(10 * time.Second)
+		return Outages{b.State}.Possible() && b.alarmsMade() == oneFailure
+	})
+}

@@ -140,7 +140,7 @@ func (g Outages) Possible() bool {
 	isMissed := func(id core.NodeID) bool { return s.directory.Find(id).ExpectedNanos != 0 && isDown(id) }
 	anyDown := slices.ContainsFunc(s.directory.MemberIDs(), isDown) || slices.ContainsFunc(s.directory.WorkerIDs(), isMissed)
 	anyAway := anyDown || len(g.Unavailable()) > 0
-	return anyAway || slices.ContainsFunc(s.schedules, g.hasPartlyFailedRun)
+	return anyAway || g.hasPartlyFailedRun()
 }
 
 // Due reports whether a Release with Outages and these unfit members has work at a Unix time, in nanoseconds.
