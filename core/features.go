@@ -213,4 +213,5 @@ const (
 	FeaturesRepetitions  Features = 15 // a task may repeat elements whose results are lost, and its success fires no event
 	FeaturesJobProblems  Features = 15 // a job has one set of problems, from which its alerts and views follow
 	FeaturesFilesDigest  Features = 15 // a result has a digest of the attempt's files, which a power failure may damage
+	FeaturesStayedDown   Features = 15 // a start of the cluster waits for no machine that was down while the cluster still worked
 )
