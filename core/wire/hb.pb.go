@@ -14987,6 +14987,7 @@ type Agreed struct {
 	FewCopies     *ResultSet             `protobuf:"bytes,1940,opt,name=few_copies,json=fewCopies,proto3" json:"few_copies,omitempty"`              // the results there that have too few copies; since feature level 11
 	LostResults   *ResultSet             `protobuf:"bytes,1941,opt,name=lost_results,json=lostResults,proto3" json:"lost_results,omitempty"`        // of the whole cluster, if it has made the last audit; since feature level 11
 	ExpectedNanos int64                  `protobuf:"varint,2450,opt,name=expected_nanos,json=expectedNanos,proto3" json:"expected_nanos,omitempty"` // when the cluster started without this member; since feature level 14
+	StayedDown    bool                   `protobuf:"varint,2810,opt,name=stayed_down,json=stayedDown,proto3" json:"stayed_down,omitempty"`          // the cluster has worked on without this member, which is down; since feature level 15
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -15166,6 +15167,13 @@ func (x *Agreed) GetExpectedNanos() int64 {
 		return x.ExpectedNanos
 	}
 	return 0
+}
+
+func (x *Agreed) GetStayedDown() bool {
+	if x != nil {
+		return x.StayedDown
+	}
+	return false
 }
 
 // ResultSet describes results that lack copies.
@@ -19097,7 +19105,7 @@ const file_hb_proto_rawDesc = "" +
 	"\bsettings\x18\x05 \x01(\v2\x12.hb.MemberSettingsR\bsettings\x12\x13\n" +
 	"\x04pool\x18\xf8\n" +
 	" \x01(\tR\x04pool\x12\x15\n" +
-	"\x05token\x18\x84\f \x01(\fR\x05token\"\xa8\x05\n" +
+	"\x05token\x18\x84\f \x01(\fR\x05token\"\xca\x05\n" +
 	"\x06Agreed\x12\x19\n" +
 	"\x03row\x18\x01 \x01(\v2\a.hb.RowR\x03row\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x16\n" +
@@ -19124,7 +19132,9 @@ const file_hb_proto_rawDesc = "" +
 	"\n" +
 	"few_copies\x18\x94\x0f \x01(\v2\r.hb.ResultSetR\tfewCopies\x121\n" +
 	"\flost_results\x18\x95\x0f \x01(\v2\r.hb.ResultSetR\vlostResults\x12&\n" +
-	"\x0eexpected_nanos\x18\x92\x13 \x01(\x03R\rexpectedNanos\"~\n" +
+	"\x0eexpected_nanos\x18\x92\x13 \x01(\x03R\rexpectedNanos\x12 \n" +
+	"\vstayed_down\x18\xfa\x15 \x01(\bR\n" +
+	"stayedDown\"~\n" +
 	"\tResultSet\x12\x14\n" +
 	"\x05count\x18\x01 \x01(\rR\x05count\x12\x14\n" +
 	"\x05tasks\x18\x02 \x03(\tR\x05tasks\x12\x1f\n" +
