@@ -14,12 +14,59 @@ import (
 // After a start of the whole cluster, the first leader is elected while other machines are still booting.
 // The ledger then expects all members for a while, and scheduled runs wait for them as for an announced restart.
 // Workers are expected, too, except for ephemeral ones, which seldom return.
+//
+// A machine that was down while the cluster still worked is not expected. The log of an idle cluster does not show
+// how long the cluster has worked, so the leader has such machines marked with a Release of their own.
 
 // bootWait is how long members are expected. If five machines boot a minute apart, the last one
 // comes two minutes after the majority.
 const bootWait = 150 * time.Second
 
-// expectMembers marks all members as expected if a leader is about to enter its own restart in the directory.
+// settleTime is how long the cluster must work without losing a further machine until those that are down count as
+// having stayed down. Machines that fail in quicker succession may be part of a power cut or a shutdown of all.
+const settleTime = 10 * time.Second
+
+// isExpectable reports whether a start of the cluster would wait for a machine.
+func (g Outages) isExpectable(m *wire.Agreed) bool {
+	if m.State == directory.Left || m.Reason == reasonRecovered || m.StayedDown {
+		return false
+	}
+	return !directory.IsWorker(m) || !g.Of.authority.Ephemeral(core.NodeID(m.Row.Id))
+}
+
+// isNewlyDown reports whether a machine is down, and has yet to be marked as having stayed down.
+func (g Outages) isNewlyDown(m *wire.Agreed) bool {
+	return g.Of.features >= core.FeaturesStayedDown && m.State == directory.Down && g.isExpectable(m)
+}
+
+// stayedDown returns the machines that are newly down, if the last of them has been so for settleTime at a Unix time.
+// That time begins anew at a start of the cluster.
+func (g Outages) stayedDown(now int64) []*wire.Agreed {
+	var machines []*wire.Agreed
+	for _, id := range slices.Concat(g.Of.directory.MemberIDs(), g.Of.directory.WorkerIDs()) {
+		m := g.Of.directory.Find(id)
+		if !g.isNewlyDown(m) {
+			continue
+		}
+		if now < g.after(max(m.SinceNanos, m.ExpectedNanos), settleTime) {
+			return nil
+		}
+		machines = append(machines, m)
+	}
+	return machines
+}
+
+// markStayedDown keeps later starts of the cluster from waiting for the machines that have stayed down.
+// The return of a machine clears its mark.
+func (g Outages) markStayedDown() {
+	for _, m := range g.stayedDown(g.Of.wall) {
+		m = proto.CloneOf(m)
+		m.StayedDown = true
+		g.Of.setMember(m)
+	}
+}
+
+// expectMembers marks machines as expected if a leader is about to enter its own restart in the directory.
 // In a running cluster, an earlier leader would have done that. The return of a member clears its mark.
 func (g Outages) expectMembers(o *Outcome, c *wire.MemberUp) {
 	s := g.Of
@@ -31,10 +78,9 @@ func (g Outages) expectMembers(o *Outcome, c *wire.MemberUp) {
 	if len(s.schedules) == 0 || !slices.ContainsFunc(c.GetRows(), restarted) {
 		return
 	}
-	workers := slices.DeleteFunc(slices.Clone(s.directory.WorkerIDs()), s.authority.Ephemeral)
-	for _, id := range slices.Concat(s.directory.MemberIDs(), workers) {
+	for _, id := range slices.Concat(s.directory.MemberIDs(), s.directory.WorkerIDs()) {
 		m := s.directory.Find(id)
-		if m.State == directory.Left || m.Reason == reasonRecovered {
+		if !g.isExpectable(m) {
 			continue
 		}
 		if s.wall < g.bootEnd(m) { // a leader that keeps restarting must not extend the wait

@@ -132,6 +132,7 @@ func (s *State) memberDown(o *Outcome, c *wire.MemberDown) {
 		m := &wire.Agreed{Row: old.Row, State: directory.Down, Reason: c.Reason, SinceNanos: s.wall, Index: s.applied}
 		if late {
 			m.SinceNanos = old.SinceNanos
+			m.StayedDown = old.StayedDown
 		}
 		m.Drained, m.Evict, m.Vote, m.Offer, m.Turn = old.Drained, old.Evict, old.Vote, old.Offer, old.Turn
 		m.TurnState, m.Outages = old.TurnState, outagesAfter(old, s.wall, s.features)
@@ -176,7 +177,7 @@ func (s *State) drain(o *Outcome, c *wire.Drain) {
 	m := &wire.Agreed{
 		Row: old.Row, State: old.State, Reason: old.Reason, SinceNanos: old.SinceNanos, Index: s.applied, Outages: old.Outages,
 		Drained: c.On, Evict: c.Evict, Offer: old.Offer, Turn: c.Turn, TurnState: s.turnStateAfter(old, c), Absence: old.Absence, Move: old.Move,
-		Losses: old.Losses, ExpectedNanos: old.ExpectedNanos,
+		Losses: old.Losses, ExpectedNanos: old.ExpectedNanos, StayedDown: old.StayedDown,
 	}
 	o.addLockChanges(s.locks.ExpectBack(s.context(o), c))
 	if c.On && len(c.Turn) == 0 {

@@ -137,7 +137,10 @@ func (g Outages) Possible() bool {
 		return false
 	}
 	isDown := func(id core.NodeID) bool { return s.directory.Find(id).State == directory.Down }
-	isMissed := func(id core.NodeID) bool { return s.directory.Find(id).ExpectedNanos != 0 && isDown(id) }
+	isMissed := func(id core.NodeID) bool {
+		m := s.directory.Find(id)
+		return m.State == directory.Down && m.ExpectedNanos != 0 || g.isNewlyDown(m)
+	}
 	anyDown := slices.ContainsFunc(s.directory.MemberIDs(), isDown) || slices.ContainsFunc(s.directory.WorkerIDs(), isMissed)
 	anyAway := anyDown || len(g.Unavailable()) > 0
 	return anyAway || g.hasPartlyFailedRun()
@@ -145,6 +148,9 @@ func (g Outages) Possible() bool {
 
 // Due reports whether a Release with Outages and these unfit members has work at a Unix time, in nanoseconds.
 func (g Outages) Due(now int64, unfit []uint64) bool {
+	if len(g.stayedDown(now)) > 0 {
+		return true
+	}
 	return slices.ContainsFunc(g.openRuns(), func(run *entry) bool {
 		return len(g.expiredParts(run, now)) > 0 || g.earlyNotice(run, now) != nil || g.unreportedWait(run, now, unfit) != ""
 	})
@@ -152,6 +158,7 @@ func (g Outages) Due(now int64, unfit []uint64) bool {
 
 // review carries out a Release with Outages.
 func (g Outages) review(o *Outcome, unfit []uint64) {
+	g.markStayedDown()
 	for _, run := range g.openRuns() {
 		if o.made >= maxMade/2 { // leave this command's budget for alarms; the next Release continues
 			return
