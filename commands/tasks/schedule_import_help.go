@@ -33,13 +33,29 @@ A job may run on any suitable member. To choose the machines, give --on or
 
 No job starts on a machine that is cut off or has a full disk, or while the
 cluster has no majority. So leave in cron the jobs that repair their own machine
-or watch hb. A job that has started outlasts an outage of up to an hour.
+or watch hb. A job that has started outlasts an outage of up to an hour, unless
+it gets an exclusive key, as described next.
+
+LINES WITH A LOCK
 
 A lock such as that of flock holds on one machine only. So if a whole line runs
 under an exclusive lock that does not wait, as with flock -n, its schedule gets
-overlap = "skip". Such a job outlasts an outage only with --on or --all. hb does
-not see the locks that a script takes. If a script has one, or if several jobs
-share a lock, give --on.
+overlap = "skip" and an exclusive key. hb ends such a run if its machine is cut
+off, or the cluster has no majority, for about ten seconds. The next run starts
+only after that. Lines of one crontab that lock the same file share their key,
+and wait for each other.
+
+With --on NODE or --all, the schedule gets no key, and its runs outlast an
+outage. If the line exits with 0 when the lock is held, as with flock -n -E 0,
+it then keeps overlap = "allow", and the lock itself turns further runs away.
+--on @leader does not count here, because the leader can change.
+
+Give --on NODE if such a line keeps a program running, if jobs of several
+crontabs share a lock, or if a script takes a lock, which hb does not see.
+
+A run that hangs under a lock stops its job for good, and no alert says so. To
+hear of it, add time-limit to the schedule. With overlap = "skip", overdue-after
+works, too.
 
 JOBS WITH A USER
 

@@ -102,7 +102,9 @@ func (conv *conversion) add(e *cron.Entry) {
 		s.text("task", name)
 		conv.addTask(e, name, user, env)
 	}
-	s.text("overlap", conv.overlapFor(e))
+	overlap, key := conv.convertLock(e)
+	s.text("overlap", overlap)
+	s.text("exclusive", key)
 	s.text("catch-up", "skip")
 	s.flag("no-queue", true)
 	s.text("on", conv.on)

@@ -8,5 +8,6 @@
 //	edit.go, edit_text.go   changing one schedule in an editor
 //	import.go, convert.go   turning a crontab into such a file
 //	names.go, script.go, differences.go   an imported job's name, its script, and how it differs from cron
+//	locks.go, locks_convert.go   the local lock of an imported job, and what stands in for it
 //	warn.go      warnings about schedules that may not do what was meant
 package schedule

@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"path"
 	"regexp"
 	"slices"
@@ -8,7 +9,6 @@ import (
 	"strings"
 	"sync"
 
-	"hb/core/consensus/ledger"
 	"hb/core/text/cron"
 )
 
@@ -68,26 +68,13 @@ var preparations = []string{"cd", "test", "[", "export", "umask", "ulimit", "set
 // loggers are programs that only record the output of a job.
 var loggers = []string{"logger", "systemd-cat", "tee", "ts"}
 
-// overlapFor returns the overlap of an entry's schedule, and notes what becomes of its lock.
-func (conv *conversion) overlapFor(e *cron.Entry) string {
-	words := expandVariables(e, splitShell(e.Command))
-	program := findLock(strings.Join(words, " "))
-	if program == "" {
-		return ledger.OverlapAllow
-	}
-	conv.noteAt(e, "the lock of %s holds on one machine only, so it does not keep out a job on another machine", program)
-	anyMachine := conv.on == "" && !conv.all
-	if !isUnderTryLock(words) {
-		if anyMachine {
-			conv.noteAt(e, `its runs can overlap on different machines; import it with --on NODE, or set overlap to "skip" or "queue"`)
-		}
-		return ledger.OverlapAllow
-	}
-	conv.noteAt(e, `it gets overlap = "skip", because %s does not wait for the previous run`, program)
-	if anyMachine || conv.on == ledger.OnLeader {
-		conv.noteAt(e, "if its machine is cut off for over ten seconds, hb can end the run; with --on NODE, the run outlasts that")
-	}
-	return ledger.OverlapSkip
+// A tryLock is an exclusive lock that does not wait, under which a line does all its work.
+type tryLock struct {
+	file       string   // as the line names it, or "" if it does not
+	descriptor string   // the number of the open file, if that is locked instead
+	dirs       []string // the directories to which the line changes first
+	exitsZero  bool     // the line succeeds if the lock is held
+	piped      bool     // the line ends with a pipe to a logger, which hides the exit code unless pipefail is set
 }
 
 // findLock returns the program with which a command line takes a local lock, or "".
@@ -124,26 +111,48 @@ func isOperator(word string) bool { return strings.Trim(word, ";&|()") == "" }
 
 func unquote(word string) string { return strings.Trim(word, `'"`) }
 
-// isUnderTryLock reports whether all work of a command line happens under an exclusive lock that does not wait.
-func isUnderTryLock(words []string) bool {
+// lockOfLine returns the tryLock of a command line, or nil if it has none.
+func lockOfLine(words []string) *tryLock {
 	end := slices.IndexFunc(words, isOperator)
 	switch {
 	case end < 0:
-		return isTryLock(words)
+		return lockOfCommand(words)
 	case end == 0:
-		return isLockedSubshell(words)
+		return lockOfSubshell(words)
 	case end == 1 && words[0] == "exec": // it only opens a file, as in exec 9>FILE
 		rest := words[end+1:]
-		return exitsUnlessLocked(rest) || runsIfLocked(rest) || isUnderTryLock(rest)
+		return cmp.Or(lockOrExit(rest), lockAndRun(rest), lockOfLine(rest))
 	case words[0] == "cd" && slices.ContainsFunc(words[:end], varies) && !namesAbsoluteLock(words):
-		return false // each directory has a lock of its own
+		return nil // each directory has a lock of its own
 	case slices.Contains(preparations, words[0]):
-		continues := words[end] == "&&" || words[end] == ";"
-		return continues && isUnderTryLock(words[end+1:])
+		return lockAfter(words[:end], words[end:])
 	case words[0] == "if":
-		return isLockedBranch(words)
+		return lockOfBranch(words)
+	case !doesNoWork(words[end:]):
+		return nil
 	}
-	return doesNoWork(words[end:]) && isTryLock(words[:end])
+	lock := lockOfCommand(words[:end])
+	if lock != nil {
+		lock.exitsZero = lock.exitsZero || slices.Contains(words[end:], "||")
+		lock.piped = lock.piped || words[end] == "|"
+	}
+	return lock
+}
+
+// lockAfter returns the tryLock of the rest of a line, from the operator on that follows a preparation.
+func lockAfter(preparation, rest []string) *tryLock {
+	if rest[0] != "&&" && rest[0] != ";" {
+		return nil
+	}
+	lock := lockOfLine(rest[1:])
+	if lock != nil && preparation[0] == "cd" {
+		dir := "~"
+		if len(preparation) > 1 {
+			dir = preparation[len(preparation)-1]
+		}
+		lock.dirs = slices.Insert(lock.dirs, 0, dir)
+	}
+	return lock
 }
 
 // varies reports whether a word can differ from run to run.
@@ -162,14 +171,14 @@ func namesAbsoluteLock(words []string) bool {
 	return false
 }
 
-// isLockedBranch recognizes the form if TEST; then flock -n FILE COMMAND; fi.
-func isLockedBranch(words []string) bool {
+// lockOfBranch recognizes the form if TEST; then flock -n FILE COMMAND; fi.
+func lockOfBranch(words []string) *tryLock {
 	then := slices.Index(words, "then")
 	last := len(words) - 1
 	if then < 0 || words[last] != "fi" {
-		return false
+		return nil
 	}
-	return isUnderTryLock(slices.Concat(words[1:then], words[then+1:last]))
+	return lockOfLine(slices.Concat(words[1:then], words[then+1:last]))
 }
 
 // doesNoWork reports whether the rest of a line, from an operator on, only logs the output or ignores a failure.
@@ -182,68 +191,92 @@ func doesNoWork(rest []string) bool {
 	return slices.Contains([]string{";", "|| true", "|| :", "|| exit 0"}, strings.Join(rest, " "))
 }
 
-// isLockedSubshell recognizes the forms ( flock -n 9 || exit; COMMANDS ) 9>FILE and ( flock -n 9 && COMMAND ) 9>FILE.
-func isLockedSubshell(words []string) bool {
+// lockOfSubshell recognizes the forms ( flock -n 9 || exit; COMMANDS ) 9>FILE and ( flock -n 9 && COMMAND ) 9>FILE.
+func lockOfSubshell(words []string) *tryLock {
 	if words[0] != "(" || slices.Index(words, ")") != len(words)-1 {
-		return false
+		return nil
 	}
-	return exitsUnlessLocked(words[1:]) || runsIfLocked(words[1:len(words)-1])
+	return cmp.Or(lockOrExit(words[1:]), lockAndRun(words[1:len(words)-1]))
 }
 
-// runsIfLocked reports whether commands have the form flock -n 9 && A && B.
-func runsIfLocked(words []string) bool {
+// lockAndRun recognizes the form flock -n 9 && A && B.
+func lockAndRun(words []string) *tryLock {
 	end := slices.IndexFunc(words, isOperator)
 	breaksChain := func(word string) bool { return isOperator(word) && word != "&&" && word != "|" }
 	if end <= 0 || words[end] != "&&" || slices.ContainsFunc(words, breaksChain) {
-		return false
+		return nil
 	}
-	return locksDescriptor(words[:end])
+	return lockOfDescriptor(words[:end])
 }
 
-// exitsUnlessLocked reports whether commands begin like flock -n 9 || exit.
-func exitsUnlessLocked(words []string) bool {
+// lockOrExit recognizes commands that begin like flock -n 9 || exit.
+func lockOrExit(words []string) *tryLock {
 	end := slices.IndexFunc(words, isOperator)
 	if end <= 0 || end == len(words)-1 {
-		return false
+		return nil
 	}
 	if words[end] != "||" || words[end+1] != "exit" {
-		return false
+		return nil
 	}
-	return locksDescriptor(words[:end])
+	lock := lockOfDescriptor(words[:end])
+	if lock != nil && end+2 < len(words) {
+		lock.exitsZero = isZero(words[end+2])
+	}
+	return lock
 }
 
-// locksDescriptor is isTryLock for a command that locks an open file, like flock -n 9.
-func locksDescriptor(words []string) bool {
-	_, err := strconv.Atoi(words[len(words)-1])
-	return err == nil && isTryLock(words)
+// lockOfDescriptor is lockOfCommand for a command that locks an open file, like flock -n 9.
+func lockOfDescriptor(words []string) *tryLock {
+	descriptor := words[len(words)-1]
+	if _, err := strconv.Atoi(descriptor); err != nil {
+		return nil
+	}
+	lock := lockOfCommand(words)
+	if lock == nil || lock.exitsZero { // with -E 0, the line goes on without the lock
+		return nil
+	}
+	return &tryLock{descriptor: descriptor}
 }
 
-// isTryLock reports whether a simple command takes an exclusive lock, and gives up if the lock is held.
-func isTryLock(words []string) bool {
+// lockOfCommand returns the tryLock of a simple command, or nil if it has none.
+func lockOfCommand(words []string) *tryLock {
 	words = skipWrappers(words)
 	if len(words) < 2 {
-		return false
+		return nil
 	}
 	args := words[1:]
 	switch path.Base(unquote(words[0])) {
 	case "flock":
-		return isTryFlock(args)
+		return lockOfFlock(args)
 	case "run-one":
-		return true
+		return &tryLock{}
 	case "lckdo":
-		return !strings.HasPrefix(args[0], "-")
+		if !strings.HasPrefix(args[0], "-") {
+			return &tryLock{file: args[0]}
+		}
 	case "setlock":
-		return isTrySetlock(args)
+		return lockOfSetlock(args)
 	case "with-lock-ex":
-		return args[0] == "-q" || args[0] == "-f"
+		if len(args) > 1 && (args[0] == "-q" || args[0] == "-f") {
+			return &tryLock{file: args[1], exitsZero: args[0] == "-q"}
+		}
 	case "chpst":
-		return args[0] == "-L"
+		if len(args) > 1 && args[0] == "-L" {
+			return &tryLock{file: args[1]}
+		}
 	case "sh", "bash", "dash", "ksh", "zsh":
-		return strings.HasPrefix(args[0], "-") && isUnderTryLock(commandOption(args))
+		if strings.HasPrefix(args[0], "-") {
+			return lockOfLine(commandOption(args))
+		}
 	case "su":
-		return isUnderTryLock(commandOption(args))
+		lock := lockOfLine(commandOption(args))
+		if lock != nil && !path.IsAbs(unquote(lock.file)) {
+			lock.file = "" // it may be in the other user's home directory
+			lock.descriptor = ""
+		}
+		return lock
 	}
-	return false
+	return nil
 }
 
 // skipWrappers returns a simple command without the wrappers and assignments at its start.
@@ -274,41 +307,56 @@ func commandOption(args []string) []string {
 	return nil
 }
 
-// isTrySetlock is isTryLock for the arguments of setlock(8). The last of -n and -N counts.
-func isTrySetlock(args []string) bool {
+// lockOfSetlock is lockOfCommand for the arguments of setlock(8). The last of -n and -N counts, as does that of -x and -X.
+func lockOfSetlock(args []string) *tryLock {
 	options := ""
 	for len(args) > 0 && strings.HasPrefix(args[0], "-") {
 		options += args[0]
 		args = args[1:]
 	}
-	return strings.LastIndex(options, "n") > strings.LastIndex(options, "N")
+	if len(args) == 0 || strings.LastIndex(options, "n") <= strings.LastIndex(options, "N") {
+		return nil
+	}
+	return &tryLock{file: args[0], exitsZero: strings.LastIndex(options, "x") > strings.LastIndex(options, "X")}
 }
 
-// isTryFlock is isTryLock for the arguments of flock(1).
-func isTryFlock(args []string) bool {
+// lockOfFlock is lockOfCommand for the arguments of flock(1).
+func lockOfFlock(args []string) *tryLock {
 	exclusive := true
 	waits := true
+	exitsZero := false
 	for len(args) > 1 && strings.HasPrefix(args[0], "-") {
 		var option, value string
 		option, value, args = cutFlockOption(args)
 		switch option {
-		case "-n", "--nb", "--nonblock", "--nonblocking":
+		case "-n", "--nb", "--nonblocking":
 			waits = false
 		case "-w", "--wait", "--timeout":
-			if seconds, err := strconv.ParseFloat(unquote(value), 64); err == nil && seconds == 0 {
-				waits = false
-			}
+			waits = waits && !isZero(value)
+		case "-E", "--conflict-exit-code":
+			exitsZero = isZero(value)
 		case "-s", "--shared", "-u", "--unlock":
 			exclusive = false
 		case "-x", "-e", "--exclusive":
 			exclusive = true
 		}
 	}
-	if len(args) == 0 || waits {
-		return false
+	if len(args) == 0 || waits || !exclusive {
+		return nil
 	}
-	return exclusive && !varies(args[0]) // a name that varies gives each run a lock of its own
+	if varies(args[0]) { // each run has a lock of its own
+		return nil
+	}
+	return &tryLock{file: args[0], exitsZero: exitsZero}
 }
+
+func isZero(word string) bool {
+	n, err := strconv.ParseFloat(unquote(word), 64)
+	return err == nil && n == 0
+}
+
+// longFlockOptions are the long options of flock(1) that matter here. flock also accepts their abbreviations.
+var longFlockOptions = []string{"--conflict-exit-code", "--exclusive", "--nonblocking", "--shared", "--timeout", "--unlock", "--wait"}
 
 // cutFlockOption splits the first option off two or more arguments of flock(1).
 func cutFlockOption(args []string) (option, value string, rest []string) {
@@ -317,6 +365,11 @@ func cutFlockOption(args []string) (option, value string, rest []string) {
 	if short {
 		value = option[2:]
 		option = option[:2]
+	}
+	for _, long := range longFlockOptions {
+		if len(option) > 2 && strings.HasPrefix(long, option) {
+			option = long
+		}
 	}
 	takesValue := slices.Contains([]string{"-w", "--wait", "--timeout", "-E", "--conflict-exit-code"}, option)
 	switch {
