@@ -74,6 +74,7 @@ func (c *Command) Apply(path string, dryRun bool) error {
 			c.warnOfLongJitter(&change.Schedule)
 		}
 		c.warnOfNewOwner(&change)
+		c.warnOfLostPause(file, &change)
 		c.warnOfDuplicates(&change, staying)
 	}
 	slices.Sort(conditions)

@@ -212,6 +212,16 @@ func (c *Command) warnOfNewOwner(change *api.ScheduleChange) {
 		"to keep its owner, make the change as "+change.FormerOwner)
 }
 
+// warnOfLostPause warns if a file removes a paused schedule, and names no successor that would inherit the pause.
+func (c *Command) warnOfLostPause(f *File, change *api.ScheduleChange) {
+	name := change.Schedule.Name
+	if change.Change != removed || !change.Schedule.Paused || f.successors[name] != "" {
+		return
+	}
+	c.Warn(fmt.Sprintf("this file removes %s, which is paused; if its job is in the file under a new name, that schedule is not paused", name),
+		"to pause it: hb schedule pause NAME")
+}
+
 // warnOfDuplicates warns if a schedule looks like another import of one that stays.
 func (c *Command) warnOfDuplicates(change *api.ScheduleChange, staying []api.Schedule) {
 	var names []string
