@@ -26,6 +26,9 @@ const bootWait = 150 * time.Second
 // having stayed down. Machines that fail in quicker succession may be part of a power cut or a shutdown of all.
 const settleTime = 10 * time.Second
 
+// workerSettleTime replaces settleTime for a worker that has fallen silent, which is put down later than a member.
+const workerSettleTime = 5 * time.Second
+
 // isExpectable reports whether a start of the cluster would wait for a machine.
 func (g Outages) isExpectable(m *wire.Agreed) bool {
 	if m.State == directory.Left || m.Reason == reasonRecovered || m.StayedDown {
@@ -48,7 +51,11 @@ func (g Outages) stayedDown(now int64) []*wire.Agreed {
 		if !g.isNewlyDown(m) {
 			continue
 		}
-		if now < g.after(max(m.SinceNanos, m.ExpectedNanos), settleTime) {
+		wait := settleTime
+		if directory.IsWorker(m) && m.Reason == Crash {
+			wait = workerSettleTime
+		}
+		if now < g.after(max(m.SinceNanos, m.ExpectedNanos), wait) {
 			return nil
 		}
 		machines = append(machines, m)

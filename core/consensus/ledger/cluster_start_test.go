@@ -86,7 +86,11 @@ func (s *startScene) loseSome() {
 		s.yes(down(reason, id, s.instances[id]))
 		s.up = s.up[1:]
 		s.off = append(s.off, id)
-		s.work(0, 2*time.Second, 7*time.Second)
+		if id == 3 && reason == Crash { // it has taken five seconds longer to notice that
+			s.work(0, 2*time.Second)
+		} else {
+			s.work(0, 2*time.Second, 7*time.Second)
+		}
 	}
 }
 
@@ -149,6 +153,17 @@ func TestNoRunWaitsForAMachineThatDiedBeforeTheStop(t *testing.T) {
 			b.jobIsDue()
 			return len(Runs{b.State}.open("job")) == 0
 		})
+	}
+}
+
+func TestTheSilenceOfAWorkerCountsTowardsStayingDown(t *testing.T) {
+	for reason, want := range map[string]bool{Crash: true, Shutdown: false} {
+		s := newStartScene(t, 0)
+		s.yes(down(reason, 3, 1))
+		s.workFor(7 * time.Second)
+		if got := s.directory.Find(3).StayedDown; got != want {
+			t.Errorf("%s: the worker has stayed down: %t, want %t", reason, got, want)
+		}
 	}
 }
 
