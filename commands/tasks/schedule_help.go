@@ -68,9 +68,9 @@ schedule run does not wait.
 
 By default, a run is skipped while the one before it has not ended. With --all
 and without --parallel, only the machines that are still busy are skipped, and
-hb status names them. Such a run can succeed, but it neither resets
---overdue-after nor counts as a recovery. hb schedule run refuses to start a run
-while any machine that is up is busy.
+hb status names them. Such a run can succeed, but it does not reset
+--overdue-after, and a failure on a skipped machine still counts. hb schedule
+run refuses to start a run while any machine that is up is busy.
 
 With --overlap queue, a run waits until the one before it has ended, even while
 that one waits for its jitter or a retry. The elements within a run (from

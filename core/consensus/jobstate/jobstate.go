@@ -4,8 +4,8 @@
 // failure of a command says more than an absence. [Apply] is the only function that changes a set, and
 // hb-alerts(7) has its rules as a table.
 //
-// A nil state is that of a job which works. A state without problems is that of a job whose last problem was ended
-// by an edit, so that its next success is still a recovery. No function changes its arguments.
+// A nil state is that of a job which works. A state without problems is that of a job whose last problem has ended
+// without a successful run, as by an edit, so that its next success is still a recovery. No function changes its arguments.
 package jobstate
 
 import (
@@ -42,7 +42,7 @@ type News struct {
 	// These are set once the run has ended.
 	Worked    map[uint64]bool           // the machines on which it has succeeded
 	Selects   func(machine uint64) bool // whether the job must still succeed on a machine
-	Succeeded bool                      // it has succeeded as a whole, and has skipped no busy machine
+	Succeeded bool                      // it has succeeded as a whole
 	SkipsDown bool                      // it has --skip-down
 
 	Overdue bool // the time for a success is over
@@ -63,15 +63,11 @@ func Apply(old *wire.JobState, n News) *wire.JobState {
 		next.FailedOrder = max(next.FailedOrder, n.Order)
 		next.ByNonAdmin = n.ByNonAdmin && (old == nil || old.ByNonAdmin)
 	}
-	recovers := n.Succeeded && isNewest
-	if IsFailing(old) && !IsFailing(next) && !recovers { // only a recovery ends the last failure
-		next.Problems = without(old.Problems, func(kind string, _ uint64) bool { return kind == Overdue && n.InTime })
-	}
 	if n.Overdue && !IsOverdue(next) {
 		next.Problems = append(next.Problems, &wire.JobProblem{Kind: Overdue, Machines: []uint64{WholeJob}})
 		next.ByNonAdmin = false
 	}
-	if recovers && len(next.Problems) == 0 {
+	if n.Succeeded && len(next.Problems) == 0 {
 		return nil
 	}
 	for i, p := range next.Problems { // a run that was reported early may have ended now

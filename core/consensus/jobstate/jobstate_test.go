@@ -68,7 +68,7 @@ func TestApply(t *testing.T) {
 		{"--skip-down ends only absences", []News{away(1, 2), failed(1, 3), skipsDown}, "failed[3]"},
 		{"a former machine does not count", []News{failed(1, 2), without2}, "works"},
 		{"a partial success ends a problem", []News{failed(1, 1, 2), worked(2, 1)}, "failed[2]"},
-		{"but not the last one", []News{failed(1, 1), worked(2, 1)}, "failed[1]"},
+		{"but is no recovery", []News{failed(1, 1), worked(2, 1)}, ""},
 		{"an edit is no recovery", []News{{Overdue: true}, {InTime: true}}, ""},
 		{"but the next success is", []News{{Overdue: true}, {InTime: true}, succeeded(1)}, "works"},
 	} {
@@ -102,8 +102,8 @@ func TestApplyKeepsAStateSoundAndItsArgumentUnchanged(t *testing.T) {
 		n.InTime = n.Succeeded
 		before := proto.CloneOf(s)
 		next := Apply(s, n)
-		endsFailure := IsFailing(s) && !IsFailing(next) || s != nil && next == nil
-		if err := Check(next); err != nil || !proto.Equal(s, before) || fails && !IsFailing(next) || endsFailure && !n.Succeeded {
+		recovers := s != nil && next == nil
+		if err := Check(next); err != nil || !proto.Equal(s, before) || fails && !IsFailing(next) || recovers && !n.Succeeded {
 			t.Fatalf("%+v has turned %v into %v (%v)", n, before, next, err)
 		}
 		s = next

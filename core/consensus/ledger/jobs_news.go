@@ -35,10 +35,10 @@ func (j jobs) newsOf(t *wire.Task) jobstate.News {
 	if t.Final == 0 {
 		return news
 	}
-	news.Succeeded = succeededEverywhere(t)
-	news.InTime = news.Succeeded
+	news.Succeeded = t.Status == Succeeded
+	news.InTime = succeededEverywhere(t)
 	news.SkipsDown = t.Spec.SkipDown
-	if j.load(t) != nil {
+	if j.load(t) != nil || isAlertSchedule(sc) { // otherwise there is no problem to end
 		news.Cause = causeOf(t)
 		news.Worked = j.successes(t)
 		news.Selects = func(machine uint64) bool {

@@ -253,6 +253,26 @@ func TestAChannelRecoversOnlyByAMessage(t *testing.T) {
 	b.wantMails("recovered chat-recovered: succeeded", "recovered chat-failing: succeeded: chat-recovered has sent an alert in the same way")
 }
 
+func TestAnAlertThatNeverFailedShowsThatItsChannelWorks(t *testing.T) {
+	b := mailed(t, core.FeaturesNow, onMachine("web2"))
+	b.addChannel("chat")
+	b.endsOnWeb2(1, exit(3))
+	b.deliver("chat")
+	b.endsOnWeb2(2, exit(0))
+	b.wantMails(mailRecovered, "recovered chat-failing: succeeded: chat-recovered has sent an alert in the same way")
+}
+
+func TestAJobRecoversByRunsThatEachSkipABusyMachine(t *testing.T) {
+	beginsAt(t, 15, "recovered", func(at *book) bool {
+		b := mailed(t, at.Features(), onMachine(""))
+		b.endsOn(1, exit(3))
+		b.reviewAfter(time.Minute)
+		b.deliver()
+		b.runs(b.Elements(core.TaskID(b.jobIsDue().Id))[0], exit(0))
+		return slices.Equal(b.deliver(), []string{mailRecovered})
+	})
+}
+
 func TestTwoChannelsThatReturnTogetherTellEachOther(t *testing.T) {
 	b := mailed(t, core.FeaturesNow, onMachine("web2"))
 	b.addChannel("chat")
