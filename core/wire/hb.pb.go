@@ -9158,7 +9158,7 @@ func (x *Schedule) GetState() *JobState {
 	return nil
 }
 
-// JobState is the problems of a job (core/consensus/jobstate). It has none if an edit has ended the last one.
+// JobState is the problems of a job (core/consensus/jobstate). It has none if the last one has ended without a success.
 type JobState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Problems      []*JobProblem          `protobuf:"bytes,1,rep,name=problems,proto3" json:"problems,omitempty"`                           // by kind, and the newest first
