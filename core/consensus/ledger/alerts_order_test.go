@@ -114,7 +114,7 @@ func TestTheLastAlertIsTheTrueOne(t *testing.T) {
 		b.yes(finishOf(slow, fence, exit(0)))
 		return early == 1 && b.timesFired(JobRecovered) == 2
 	})
-	beginsAt(t, 13, "a dropped one is no failure", func(b *book) bool {
+	holdsBetween(t, 13, 14, "a dropped one is no failure", func(b *book) bool {
 		b.watchJob(onMachine("web1"))
 		b.runByHand("job", 1, exit(1))
 		b.runs(b.lastOf(JobFailing), exit(1))

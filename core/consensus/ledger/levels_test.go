@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,11 +16,16 @@ import (
 // These tests cover the comparisons with a level that the logs of the releases do not reach; see
 // "scripts/soak mutants level:". The levels are numbers, because the releases have fixed them.
 
-// beginsAt checks that a rule holds in a cluster at a level, and not at the level before.
+// beginsAt checks that a rule holds in a cluster at a level and at the newest one, and not at the level before.
 func beginsAt(t *testing.T, level core.Features, rule string, holds func(b *book) bool) {
+	holdsBetween(t, level, core.FeaturesNow, rule, holds)
+}
+
+// holdsBetween is beginsAt for a rule that a level after last has replaced.
+func holdsBetween(t *testing.T, level, last core.Features, rule string, holds func(b *book) bool) {
 	t.Run(rule, func(t *testing.T) {
-		for _, at := range []core.Features{level - 1, level} {
-			if got, want := holds(bookAt(t, at)), at == level; got != want {
+		for _, at := range slices.Compact([]core.Features{level - 1, level, last}) {
+			if got, want := holds(bookAt(t, at)), at >= level; got != want {
 				t.Errorf("it holds at level %d: %t, want %t", at, got, want)
 			}
 		}

@@ -161,7 +161,7 @@ func TestAFailedPartIsReportedOnceAndEarly(t *testing.T) {
 }
 
 func TestTheFailureOfAnAlertIsTakenBack(t *testing.T) {
-	beginsAt(t, 14, "recovered", func(b *book) bool {
+	holdsBetween(t, 14, 14, "recovered", func(b *book) bool {
 		b.onEvent(JobFailing, "failing:alert")
 		b.onEvent(JobRecovered, "recovered:alert")
 		b.alerted(JobFailing, spec("chat"))

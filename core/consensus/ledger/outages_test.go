@@ -171,8 +171,9 @@ func TestASilentMachineHoldsUpNoOther(t *testing.T) {
 }
 
 func TestARunWaitsAMinuteForARestart(t *testing.T) {
-	for _, machine := range []string{"web2", ""} {
-		beginsAt(t, 13, "on "+machine, func(b *book) bool {
+	// From level 14 on, a run with --all reports the machine that was shut down before that minute is over.
+	for machine, last := range map[string]core.Features{"web2": core.FeaturesNow, "": 13} {
+		holdsBetween(t, 13, last, "on "+machine, func(b *book) bool {
 			b.watchJob(onMachine(machine, imported))
 			b.yes(down(Shutdown, 1, 1))
 			b.yes(down(Restart, 2, 1))

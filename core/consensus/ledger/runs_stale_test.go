@@ -11,7 +11,7 @@ func TestTheLevelsOfStaleRetries(t *testing.T) {
 	replace := setSchedule(schedule("job", withRetry("v2")), true)
 	apply := &wire.Command{Body: &wire.Command_ChangeSchedules{ChangeSchedules: &wire.ChangeSchedules{Set: []*wire.SetSchedule{replace.GetSetSchedule()}}}}
 	for _, change := range []*wire.Command{replace, apply} {
-		beginsAt(t, 12, "a new command cancels a delayed retry", func(b *book) bool {
+		holdsBetween(t, 12, 12, "a new command cancels a delayed retry", func(b *book) bool {
 			b.scheduled(schedule("job", withRetry("v1")))
 			b.runByHand("job", 1, exit(1))
 			b.yes(change)
@@ -56,7 +56,7 @@ func TestOnlyANewCommandCancelsAndOnlyRetries(t *testing.T) {
 func TestARetryThatWaitsForAMachineIsCancelledToo(t *testing.T) {
 	replace := setSchedule(schedule("job", withRetry("v2")), true)
 	for _, change := range []*wire.Command{replace, dropSchedule("job")} {
-		beginsAt(t, 12, "a retry is cancelled after its delay", func(b *book) bool {
+		holdsBetween(t, 12, 12, "a retry is cancelled after its delay", func(b *book) bool {
 			b.scheduled(schedule("job", withRetry("v1")))
 			b.runByHand("job", 1, exit(1))
 			b.later(2 * time.Hour)
