@@ -100,12 +100,13 @@ func (j *judge) failure(s *api.Schedule, f api.ScheduleProblem) {
 	case f.Task != "":
 		p.Since = f.At
 		p.because("%s", endText(f))
-		run := s.Name
-		if s.Ended != nil && s.Ended.Task != f.Task {
-			run = f.Task
-			if len(f.Nodes) > 0 {
-				p.Cause += "; no success on " + hostlist.Some(f.Nodes) + " since"
-			}
+		isLastEnd := s.Ended == nil || s.Ended.Task == f.Task
+		if !isLastEnd && len(f.Nodes) > 0 {
+			p.Cause += "; it has not recovered on " + hostlist.Some(f.Nodes)
+		}
+		run := f.Task
+		if isLastEnd && (s.Task == nil || *s.Task == f.Task) { // the name stands for the newest run
+			run = s.Name
 		}
 		p.fix("see its output: hb logs %s", run)
 		if s.Spec.All {

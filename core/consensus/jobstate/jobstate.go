@@ -10,7 +10,9 @@ package jobstate
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"hb/core"
@@ -38,6 +40,8 @@ type News struct {
 
 	// Failed and Away are the sorted machines on which the run has a problem of that kind.
 	Failed, Away []uint64
+	// Absence describes the machines without a result, if Cause is about others.
+	Absence *wire.JobCause
 
 	// These are set once the run has ended.
 	Worked    map[uint64]bool           // the machines on which it has succeeded
@@ -49,81 +53,110 @@ type News struct {
 	InTime  bool // it is not over any more
 }
 
+// A problem is that of one machine. A state stores those of one run together.
+type problem struct {
+	kind    string
+	machine uint64
+	order   uint64
+	cause   *wire.JobCause
+}
+
 // Apply returns the state of a job after some news. The job has recovered if old is not nil, and the result is.
 func Apply(old *wire.JobState, n News) *wire.JobState {
 	fails := len(n.Failed)+len(n.Away) > 0
 	if old == nil && !fails && !n.Overdue {
 		return nil
 	}
-	isNewest := n.Order >= old.GetFailedOrder()
-	next := &wire.JobState{FailedOrder: old.GetFailedOrder(), ByNonAdmin: old.GetByNonAdmin()}
-	next.Problems = without(old.GetProblems(), func(kind string, machine uint64) bool { return n.ends(kind, machine, isNewest) })
+	failures := map[uint64]problem{}
+	for _, p := range old.GetProblems() {
+		for _, machine := range p.Machines {
+			if one := (problem{p.Kind, machine, p.Order, p.Cause}); p.Kind != Overdue && !n.ends(one) {
+				failures[machine] = n.updated(one)
+			}
+		}
+	}
+	n.addTo(failures)
+	next := &wire.JobState{Problems: group(failures), ByNonAdmin: old.GetByNonAdmin()}
 	if fails {
-		next.Problems = add(next.Problems, n)
-		next.FailedOrder = max(next.FailedOrder, n.Order)
 		next.ByNonAdmin = n.ByNonAdmin && (old == nil || old.ByNonAdmin)
 	}
-	if n.Overdue && !IsOverdue(next) {
+	if n.Overdue || IsOverdue(old) && !n.InTime {
 		next.Problems = append(next.Problems, &wire.JobProblem{Kind: Overdue, Machines: []uint64{WholeJob}})
 		next.ByNonAdmin = false
 	}
 	if n.Succeeded && len(next.Problems) == 0 {
 		return nil
 	}
-	for i, p := range next.Problems { // a run that was reported early may have ended now
-		if n.Cause != nil && bytes.Equal(p.Cause.GetTask(), n.Cause.Task) && p.Kind != Overdue && n.Cause.EndedNanos != 0 {
-			next.Problems[i] = &wire.JobProblem{Kind: p.Kind, Machines: p.Machines, Cause: n.Cause}
-		}
-	}
 	return next
 }
 
-// ends reports whether the news ends a problem. IsNewest is false if a newer run has failed.
-func (n News) ends(kind string, machine uint64, isNewest bool) bool {
+// ends reports whether the news ends a failure.
+func (n News) ends(p problem) bool {
 	switch {
-	case kind == Overdue:
-		return n.InTime
-	case machine != WholeJob && n.Selects != nil && !n.Selects(machine):
+	case p.machine != WholeJob && n.Selects != nil && !n.Selects(p.machine):
 		return true
-	case !isNewest:
+	case n.Order < p.order:
 		return false
 	}
-	return n.Worked[machine] || kind == Away && n.Succeeded && n.SkipsDown
+	return n.Worked[p.machine] || p.kind == Away && n.Succeeded && n.SkipsDown
 }
 
-// add returns the problems with the failures in some news. An absence adds nothing where the command is known to fail.
-func add(problems []*wire.JobProblem, n News) []*wire.JobProblem {
-	problems = put(problems, Failed, n.Failed, n.Cause)
-	failed := Machines(&wire.JobState{Problems: problems}, Failed)
-	away := slices.DeleteFunc(slices.Clone(n.Away), func(machine uint64) bool {
-		return has(failed, machine) || machine == WholeJob && len(failed) > 0
-	})
-	return put(problems, Away, away, n.Cause)
-}
-
-// put returns the problems with a new one in the place of the failures on its machines.
-func put(problems []*wire.JobProblem, kind string, machines []uint64, cause *wire.JobCause) []*wire.JobProblem {
-	if len(machines) == 0 {
-		return problems
+// causeOf returns the cause for the problems of a kind.
+func (n News) causeOf(kind string) *wire.JobCause {
+	if kind == Away && n.Absence != nil {
+		return n.Absence
 	}
-	problems = without(problems, func(kind string, machine uint64) bool { return kind != Overdue && has(machines, machine) })
-	problems = slices.Insert(problems, 0, &wire.JobProblem{Kind: kind, Machines: machines, Cause: cause})
-	slices.SortStableFunc(problems, func(a, b *wire.JobProblem) int { return slices.Index(kinds, a.Kind) - slices.Index(kinds, b.Kind) })
-	return problems
+	return n.Cause
 }
 
-// without returns a new list of the problems that do not match. It shares the unchanged ones.
-func without(problems []*wire.JobProblem, matches func(kind string, machine uint64) bool) []*wire.JobProblem {
-	var kept []*wire.JobProblem
-	for _, p := range problems {
-		left := slices.DeleteFunc(slices.Clone(p.Machines), func(machine uint64) bool { return matches(p.Kind, machine) })
-		if len(left) == len(p.Machines) {
-			kept = append(kept, p)
-		} else if len(left) > 0 {
-			kept = append(kept, &wire.JobProblem{Kind: p.Kind, Machines: left, Cause: p.Cause})
+// updated returns a failure with the end of its run, if that was reported while it was open.
+func (n News) updated(p problem) problem {
+	if n.Cause.GetEndedNanos() != 0 && bytes.Equal(p.cause.Task, n.Cause.Task) {
+		p.cause = n.causeOf(p.kind)
+	}
+	return p
+}
+
+// addTo adds the failures in the news to those of a job. An absence is no new problem where the command is
+// known to fail, but the success of an older run then no longer ends that failure.
+func (n News) addTo(failures map[uint64]problem) {
+	for _, machine := range n.Failed {
+		failures[machine] = problem{Failed, machine, max(n.Order, failures[machine].order), n.Cause}
+	}
+	for _, machine := range n.Away {
+		covered := []uint64{machine}
+		if machine == WholeJob {
+			covered = slices.Collect(maps.Keys(failures)) // in any order
+		}
+		isNew := true
+		for _, other := range covered {
+			if p := failures[other]; p.kind == Failed {
+				p.order = max(p.order, n.Order)
+				failures[other] = p
+				isNew = false
+			}
+		}
+		if isNew {
+			failures[machine] = problem{Away, machine, max(n.Order, failures[machine].order), n.causeOf(Away)}
 		}
 	}
-	return kept
+}
+
+// group returns failures as a state stores them.
+func group(failures map[uint64]problem) []*wire.JobProblem {
+	compareRuns := func(a, b problem) int {
+		return cmp.Or(slices.Index(kinds, a.kind)-slices.Index(kinds, b.kind), cmp.Compare(b.order, a.order), bytes.Compare(b.cause.Task, a.cause.Task))
+	}
+	sorted := slices.SortedFunc(maps.Values(failures), func(a, b problem) int { return cmp.Or(compareRuns(a, b), cmp.Compare(a.machine, b.machine)) })
+	var problems []*wire.JobProblem
+	for i, p := range sorted {
+		if i == 0 || compareRuns(sorted[i-1], p) != 0 {
+			problems = append(problems, &wire.JobProblem{Kind: p.kind, Order: p.order, Cause: p.cause})
+		}
+		last := problems[len(problems)-1]
+		last.Machines = append(last.Machines, p.machine)
+	}
+	return problems
 }
 
 func has(sorted []uint64, machine uint64) bool {

@@ -163,9 +163,10 @@ func (a alerts) tellFailing(o *Outcome, t *wire.Task, news jobstate.News, state 
 	}
 }
 
-// asRun returns the record that an alert about the job of t describes: t, unless the cause is an earlier run.
+// asRun returns the record that an alert about the job of t describes: t, unless the cause is an earlier run,
+// or a failure before t was cancelled.
 func asRun(t *wire.Task, cause *wire.JobCause) *wire.Task {
-	if len(cause.GetTask()) == 0 || bytes.Equal(cause.Task, t.Id) {
+	if len(cause.GetTask()) == 0 || bytes.Equal(cause.Task, t.Id) && cause.Status == t.Status {
 		return t
 	}
 	run := revise(t)

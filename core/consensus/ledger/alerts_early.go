@@ -65,14 +65,20 @@ func (g Outages) earlyNotice(run *entry, now int64) *wire.Task {
 	case why == "":
 		return notice
 	case notice != nil:
+		notice.Status = Failed
 		notice.Reason = why + "; " + notice.Reason
+		return notice
 	case now < g.after(since, gatherFailures):
 		return nil
-	default:
-		notice = revise(run.task)
-		notice.Reason = why + "; the run has not ended on all machines"
 	}
+	return partNotice(run, why)
+}
+
+// partNotice returns the record that alarms receive for an open run that has failed in part.
+func partNotice(run *entry, why string) *wire.Task {
+	notice := revise(run.task)
 	notice.Status = Failed
+	notice.Reason = why + "; the run has not ended on all machines"
 	return notice
 }
 

@@ -64,6 +64,7 @@ type jobs struct{ state *State }
 // ended records the end of a task, and makes the tasks of the schedules that wait for it.
 func (j jobs) ended(o *Outcome, t *wire.Task) {
 	s := j.state
+	j.reportOvertaken(o, t)
 	sc, scheduled := s.Schedule(t.Schedule)
 	news := j.newsOf(t)
 	firesFailed := isFailure(t, s.features) && !isRepetition(sc, t) && isAlarming(t, news)
@@ -75,9 +76,38 @@ func (j jobs) ended(o *Outcome, t *wire.Task) {
 	if firesFailed {
 		s.answerJob(o, endEvent(EndFailed, t))
 	}
+	if t.Status == Cancelled && !isFailure(t, s.features) {
+		j.alarmCancelled(o, t, news)
+	}
 	if t.Status == Succeeded {
 		j.recoverChannel(o, t, news)
 		s.answerJob(o, endEvent(EndSucceeded, t))
+	}
+}
+
+// reportOvertaken reports the failed parts of older open runs on the machines where the run t has succeeded.
+// Reported at their usual time, they would come after that success, and seem to be new.
+func (j jobs) reportOvertaken(o *Outcome, t *wire.Task) {
+	g := Outages{j.state}
+	var older []*entry
+	for _, run := range Runs(g).open(t.Schedule) {
+		if !t.Spec.All || run.task.Order >= t.Order {
+			break
+		}
+		if MayHaveFailedPart(run.task) {
+			older = append(older, run)
+		}
+	}
+	if len(older) == 0 {
+		return
+	}
+	worked := j.successes(t)
+	for _, run := range older {
+		why, _ := g.firstUnreportedFailure(run)
+		notice := partNotice(run, why)
+		if why != "" && slices.ContainsFunc(g.unreported(notice), func(machine uint64) bool { return worked[machine] }) {
+			g.report(o, run, notice)
+		}
 	}
 }
 
@@ -85,6 +115,21 @@ func (j jobs) ended(o *Outcome, t *wire.Task) {
 // silence, and then for the first failure of its command.
 func isAlarming(t *wire.Task, news jobstate.News) bool {
 	return !t.Alarmed || len(t.FailureReportedOn) == 0 && len(news.Failed) > 0
+}
+
+// alarmCancelled fires failed:NAME and the hook for a run that had failed in part when a person cancelled it.
+func (j jobs) alarmCancelled(o *Outcome, t *wire.Task, news jobstate.News) {
+	if len(news.Failed)+len(t.ReportedOn) == 0 || !isAlarming(t, news) {
+		return
+	}
+	notice := revise(t)
+	notice.Status = Failed
+	notice.Reason = "it had not reached all machines" + thenCancelled
+	if len(news.Failed) > 0 {
+		notice.Reason = news.Cause.Reason
+	}
+	j.state.afterFailure(o, notice)
+	j.state.answerJob(o, endEvent(EndFailed, notice))
 }
 
 // reportEarly records the problems that the earlyNotice of an open run shows. A machine that was merely not

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -27,7 +28,10 @@ func (j jobs) newsOf(t *wire.Task) jobstate.News {
 	}
 	if isFailure(t, s.features) {
 		news.Cause = causeOf(t)
+		news.Absence = j.absenceIn(t)
 		news.Failed, news.Away = j.failures(t)
+	} else if t.Status == Cancelled && t.Spec.All && sc != nil {
+		news.Cause, news.Failed = j.failuresBeforeCancel(t)
 	}
 	if (Runs{s}).isStaleAlert(t) { // that it has not arrived does no harm, and says nothing about its channel
 		news.Away = nil
@@ -39,7 +43,7 @@ func (j jobs) newsOf(t *wire.Task) jobstate.News {
 	news.InTime = succeededEverywhere(t)
 	news.SkipsDown = t.Spec.SkipDown
 	if j.load(t) != nil || isAlertSchedule(sc) { // otherwise there is no problem to end
-		news.Cause = causeOf(t)
+		news.Cause = cmp.Or(news.Cause, causeOf(t))
 		news.Worked = j.successes(t)
 		news.Selects = func(machine uint64) bool {
 			return !s.isGone(machine) && (!news.Succeeded || j.selects(t, sc, machine))
@@ -57,6 +61,58 @@ func causeOf(t *wire.Task) *wire.JobCause {
 	return cause
 }
 
+// absenceIn describes the first machine without a result in a run with --all whose reason is about its failed
+// elements. It returns nil for other runs.
+func (j jobs) absenceIn(t *wire.Task) *wire.JobCause {
+	s := j.state
+	if !t.Spec.All || t.Failed == 0 {
+		return nil
+	}
+	cause := causeOf(t)
+	cause.Exit = 0
+	for _, e := range s.Elements(core.TaskID(t.Id)) {
+		if isAbsentPart(e, s.features) {
+			cause.Reason = shortened(s.directory.NameOf(core.NodeID(e.Target)) + ": " + e.Reason)
+			return cause
+		}
+	}
+	if at := slices.IndexFunc(t.Missing, func(m *wire.Missing) bool { return isMissed(t, m) }); at >= 0 {
+		cause.Reason = shortened(t.Missing[at].Name + " was not reached: " + plain(t.Missing[at].Why))
+		return cause
+	}
+	return nil
+}
+
+const thenCancelled = "; the run was then cancelled"
+
+// failuresBeforeCancel returns the unreported machines on which the command had failed when a person cancelled
+// a run with --all. The cancellation itself is no failure.
+func (j jobs) failuresBeforeCancel(t *wire.Task) (cause *wire.JobCause, failed []uint64) {
+	for _, e := range j.state.Elements(core.TaskID(t.Id)) {
+		if !hasFailedPart(e) || e.Status == Cancelled {
+			continue
+		}
+		failed = append(failed, e.Target)
+		if cause == nil {
+			cause = causeOf(t)
+			cause.Status = Failed
+			cause.Reason = shortened(j.state.directory.NameOf(core.NodeID(e.Target)) + ": " + e.Reason + thenCancelled)
+			cause.Exit = ExitOf(e)
+		}
+	}
+	return cause, except(failed, t.FailureReportedOn)
+}
+
+// isAbsentPart reports whether an element has ended without a result of its command.
+func isAbsentPart(e *wire.Task, level core.Features) bool {
+	return IsFinal(e.Status) && isFailure(e, level) && !hasFailedPart(e)
+}
+
+// isMissed reports whether a machine that a run lacks is a problem.
+func isMissed(t *wire.Task, m *wire.Missing) bool {
+	return m.Why == whySilent || !t.Spec.SkipDown && !isBusy(m)
+}
+
 // hasFailedPart reports whether the command of an element has failed, and will not be tried again.
 func hasFailedPart(e *wire.Task) bool {
 	return e.Failures > 0 && IsFinal(e.Status) && e.Status != Succeeded
@@ -71,7 +127,7 @@ func (j jobs) failures(t *wire.Task) (failed, away []uint64) {
 		case t.Status == Unknown && !t.Spec.All: // a silenceNotice; the failures of an array count at its end
 		case hasFailedPart(e):
 			failed = append(failed, e.Target)
-		case IsFinal(e.Status) && isFailure(e, s.features):
+		case isAbsentPart(e, s.features):
 			away = append(away, e.Target)
 		}
 	}
@@ -79,7 +135,7 @@ func (j jobs) failures(t *wire.Task) (failed, away []uint64) {
 		failed = append(failed, jobstate.WholeJob)
 	}
 	for _, m := range t.Missing {
-		if m.Why == whySilent || !t.Spec.SkipDown && !isBusy(m) {
+		if isMissed(t, m) {
 			away = append(away, m.Node)
 		}
 	}

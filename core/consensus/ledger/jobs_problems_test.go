@@ -379,3 +379,79 @@ func TestTheOpenRunOfARemovedScheduleReportsItsFailedCommand(t *testing.T) {
 		return Outages{b.State}.Possible() && b.alarmsMade() == oneFailure
 	})
 }
+
+func TestASlowMachineRecoversWhileAnotherKeepsFailing(t *testing.T) {
+	b := mailed(t, core.FeaturesNow, onMachine(""))
+	b.endsOn(1, exit(0), exit(3))
+	b.endsOn(2, exit(3))
+	b.runs(b.Elements(core.TaskID(b.jobIsDue().Id))[0], exit(3))
+	b.run(2, 2, 2, exit(0))
+	job, _ := b.Schedule("job")
+	if got := jobstate.Machines(job.State, jobstate.Failed); !slices.Equal(got, []uint64{1}) {
+		t.Errorf("the job fails on %v, want only machine 1", got)
+	}
+}
+
+func TestAFailureIsNotReportedAfterTheSuccessThatFollowsIt(t *testing.T) {
+	b := mailed(t, core.FeaturesNow, onMachine(""))
+	b.endsOn(1, exit(3))
+	b.runs(b.Elements(core.TaskID(b.jobIsDue().Id))[0], exit(0))
+	b.run(1, 2, 2, exit(0))
+	b.wantMails("failing job: failed: web1: exit 3; the run has not ended on all machines; it has begun to fail on web1", mailRecovered)
+	if job, _ := b.Schedule("job"); job.State != nil {
+		t.Errorf("the job has the state %v, want none", job.State)
+	}
+}
+
+func TestACancellationHidesNoFailedCommand(t *testing.T) {
+	for code, want := range map[int32][]string{0: nil, 3: {"failing job: failed: web1: exit 3; the run was then cancelled; it has begun to fail on web1"}} {
+		b := mailed(t, core.FeaturesNow, onMachine(""))
+		b.endsOn(1, exit(code))
+		b.yes(cancel(1))
+		b.wantMails(want...)
+	}
+}
+
+func TestAnAbsenceHasItsOwnReasonBesideAFailedCommand(t *testing.T) {
+	b := mailed(t, core.FeaturesNow, onMachine(""))
+	b.yes(down(Crash, 2, 1))
+	b.endsOn(1, exit(3))
+	job, _ := b.Schedule("job")
+	if cause := jobstate.CauseOn(job.State, []uint64{2}); cause.GetReason() != "web2 was not reached: down" || cause.GetExit() != 0 {
+		t.Errorf("the cause on web2 is %v, want that it was not reached", cause)
+	}
+}
+
+func TestACancelledRunThatHadFailedInPartStillFiresItsAlarms(t *testing.T) {
+	for name, part := range map[string]func(*book){
+		"not reached": func(b *book) {
+			b.yes(down(Crash, 2, 1))
+			b.yes(fireByHand("job", 1))
+			b.reviewAfter(time.Minute)
+		},
+		"failed": func(b *book) { b.endsOn(1, exit(3)) },
+		"reported": func(b *book) {
+			b.endsOn(1, exit(3))
+			b.reviewAfter(time.Minute)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := chained(t)
+			b.watchJob(onMachine(""))
+			part(b)
+			b.yes(cancel(1))
+			b.wantAlarmsMade(oneFailure)
+		})
+	}
+}
+
+func TestTheRiseToLevel15TellsAnAbsenceFromAFailedCommand(t *testing.T) {
+	b := mailed(t, 14, onMachine(""))
+	b.yes(down(Crash, 2, 1))
+	b.endsOn(1, exit(3))
+	b.deliver()
+	b.web2Returns()
+	b.yes(raise(15))
+	b.endsOn(2, exit(3), exit(3))
+	b.wantMails("failing job: failed: 2 of 2 did not succeed; it has begun to fail on web2")
+}

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"hb/core"
 	"hb/core/consensus/incident"
 	"hb/core/consensus/jobstate"
 	"hb/core/wire"
@@ -66,10 +67,8 @@ func (a oldAlerts) migrate() {
 	for _, old := range s.Schedules() {
 		sc := proto.CloneOf(old)
 		sc.State = stateFromFlags(old)
-		if old.Failing && old.Spec.All && len(old.FailingOn) == 0 { // below level 12, only the alerts know the machines
-			if machines := a.toldMachines(incident.JobOf(sc.Name, ""), nil); len(machines) > 0 {
-				sc.State = withOldFailure(stateFromFlags(&wire.Schedule{Overdue: old.Overdue}), old, machines)
-			}
+		if old.Failing && old.Spec.All {
+			sc.State = cmp.Or(a.stateByMachine(old), sc.State)
 		}
 		clearFailing(sc)
 		sc.Overdue = false
@@ -88,6 +87,43 @@ func (a oldAlerts) migrate() {
 			}
 		}
 	}
+}
+
+// stateByMachine returns the state of a failing schedule with --all, or nil if its machines are unknown. A machine
+// counts as away if the runs whose records are left show absences there, and no failed command.
+func (a oldAlerts) stateByMachine(sc *wire.Schedule) *wire.JobState {
+	machines := sc.FailingOn
+	if len(machines) == 0 { // below level 12, only the alerts know them
+		machines = a.toldMachines(incident.JobOf(sc.Name, ""), nil)
+	}
+	if len(machines) == 0 {
+		return nil
+	}
+	j := jobs{a.state}
+	var failed, absent []uint64
+	var absence *wire.JobCause
+	for _, end := range sc.Runs {
+		t, known := a.state.Task(core.TaskID(end.Task))
+		if !known || !isFailure(t, a.state.features) {
+			continue
+		}
+		run := revise(t)
+		run.ReportedOn = nil
+		run.FailureReportedOn = nil
+		here, away := j.failures(run)
+		failed = incident.Union(failed, here)
+		if len(away) > 0 {
+			absent = incident.Union(absent, away)
+			absence = cmp.Or(j.absenceIn(run), causeOf(run))
+		}
+	}
+	state := stateFromFlags(&wire.Schedule{Overdue: sc.Overdue})
+	others := except(machines, except(absent, failed))
+	if len(others) > 0 {
+		state = withOldFailure(state, sc, others)
+	}
+	away := jobstate.News{Away: except(machines, others), Cause: absence, Order: sc.FailedOrder, ByNonAdmin: sc.FailingByNonAdmin}
+	return jobstate.Apply(state, away)
 }
 
 // toldMachines returns the machines that alerts have told, or still owe, about a job. If owner is not nil, it

@@ -53,11 +53,15 @@ const whySilent = "silent"
 
 // reportEarly reports an open run that has failed in part, or whose machines have been silent for long.
 func (g Outages) reportEarly(o *Outcome, run *entry) {
-	s := g.Of
-	notice := g.earlyNotice(run, s.wall)
-	if notice == nil {
-		return
+	if notice := g.earlyNotice(run, g.Of.wall); notice != nil {
+		g.report(o, run, notice)
 	}
+}
+
+// report fires the alarms for the notice about an open run.
+func (g Outages) report(o *Outcome, run *entry, notice *wire.Task) {
+	s := g.Of
+	origin, byNonAdmin := o.origin, o.byNonAdmin
 	o.origin = notice.Origin
 	o.byNonAdmin = notice.ByNonAdmin
 	if s.keepsProblems() {
@@ -65,8 +69,8 @@ func (g Outages) reportEarly(o *Outcome, run *entry) {
 	} else {
 		oldRules(s).reportEarly(o, run, notice)
 	}
-	o.origin = ""
-	o.byNonAdmin = false
+	o.origin = origin
+	o.byNonAdmin = byNonAdmin
 }
 
 // unreportedWait returns the reason to report a run that waits only for machines which have been away for a

@@ -138,13 +138,12 @@ func (m *model) end(now int64, t *wire.Task) {
 	if t.Schedule == "" {
 		job.task = t.Spec.Name
 	}
+	m.overtake(t, job)
 	told := m.toldEarly[string(t.Id)] && len(m.untoldFailures(t)) == 0
 	fails := t.Status == "failed" && !told
-	if fails && t.Schedule != "" {
-		m.lastFailed[job] = max(m.lastFailed[job], t.Order)
-	}
+	m.noteParts(t, job)
 	switch {
-	case t.Status == "succeeded" && t.Order < m.lastFailed[job]:
+	case t.Status == "succeeded" && len(m.lastFailed[job]) > 0:
 		m.refute(job, lateAlert) // it is in time, but a newer run has failed
 	case t.Status == "succeeded" && m.failing[job]:
 		m.closeJob(job)
@@ -157,6 +156,50 @@ func (m *model) end(now int64, t *wire.Task) {
 	m.report(t, secondAlert, job)
 	if t.Schedule != "" && m.overlap[t.Schedule] == "" {
 		m.closeJob(job)
+	}
+}
+
+// parts returns the ended elements of a run with --all, or else the run itself.
+func (m *model) parts(t *wire.Task) (parts []*wire.Task) {
+	for _, part := range m.records { // in any order
+		if counts := string(part.Parent) == string(t.Id) || part == t && !t.Spec.All; counts && part.Final != 0 {
+			parts = append(parts, part)
+		}
+	}
+	return parts
+}
+
+// noteParts records where a run of a schedule has newly failed and, once it has ended, where it has succeeded.
+func (m *model) noteParts(t *wire.Task, job modelJob) {
+	if t.Schedule == "" {
+		return
+	}
+	if m.lastFailed[job] == nil {
+		m.lastFailed[job] = map[uint64]uint64{}
+	}
+	orders := m.lastFailed[job]
+	fails := t.Status == "failed" || t.Final == 0
+	for _, part := range m.parts(t) {
+		switch {
+		case part.Status == "succeeded":
+			if t.Final != 0 && t.Order >= orders[part.Target] {
+				delete(orders, part.Target)
+			}
+		case fails && part.Failures > 0 && !m.toldEarly[string(part.Id)]:
+			orders[part.Target] = max(orders[part.Target], t.Order)
+		}
+	}
+}
+
+// overtake expects the alerts about older open runs that have failed on a machine where t has succeeded.
+func (m *model) overtake(t *wire.Task, job modelJob) {
+	hasWorked := func(failed *wire.Task) bool {
+		return slices.ContainsFunc(m.parts(t), func(part *wire.Task) bool { return part.Target == failed.Target && part.Status == "succeeded" })
+	}
+	for _, id := range m.open[t.Schedule] {
+		if run := m.records[id]; run.Final == 0 && run.Order < t.Order && slices.ContainsFunc(m.untoldFailures(run), hasWorked) {
+			m.tellEarly(run, job)
+		}
 	}
 }
 
@@ -174,24 +217,29 @@ func (m *model) untoldFailures(run *wire.Task) (parts []*wire.Task) {
 // review expects the alerts about open runs of which a part has failed ten seconds ago or earlier.
 func (m *model) review(now int64) {
 	isDue := func(part *wire.Task) bool { return time.Duration(now-part.EndedNanos) >= 10*time.Second }
-	for _, name := range slices.Sorted(maps.Keys(m.overlap)) {
+	for _, name := range slices.Sorted(maps.Keys(m.open)) {
 		job := modelJob{schedule: name}
 		for _, id := range m.open[name] {
-			run := m.records[id]
-			parts := m.untoldFailures(run)
-			if !slices.ContainsFunc(parts, isDue) {
-				continue
-			}
-			m.seen["early"]++
-			m.failing[job] = true
-			m.lastFailed[job] = max(m.lastFailed[job], run.Order)
-			m.refute(job, allClear)
-			m.report(run, firstAlert, job)
-			m.report(run, secondAlert, job)
-			for _, t := range append(parts, run) {
-				m.toldEarly[string(t.Id)] = true
+			if run := m.records[id]; slices.ContainsFunc(m.untoldFailures(run), isDue) {
+				m.tellEarly(run, job)
 			}
 		}
+	}
+}
+
+// tellEarly expects the alerts about the failed parts of an open run.
+func (m *model) tellEarly(run *wire.Task, job modelJob) {
+	m.seen["early"]++
+	m.failing[job] = true
+	m.noteParts(run, job)
+	m.refute(job, allClear)
+	m.report(run, firstAlert, job)
+	m.report(run, secondAlert, job)
+	for _, t := range append(m.untoldFailures(run), run) {
+		m.toldEarly[string(t.Id)] = true
+	}
+	if m.overlap[run.Schedule] == "" {
+		m.closeJob(job)
 	}
 }
 
@@ -199,13 +247,12 @@ func (m *model) review(now int64) {
 func (m *model) report(t *wire.Task, alert string, job modelJob) {
 	begun := false
 	fails := t.Status == "failed" || t.Final == 0
-	for _, part := range m.records { // in any order
-		counts := string(part.Parent) == string(t.Id) || part == t && !t.Spec.All
+	for _, part := range m.parts(t) {
 		f := fact{alert, job, part.Target}
 		switch {
-		case !counts || part.Final == 0 || m.toldEarly[string(part.Id)]:
+		case m.toldEarly[string(part.Id)]:
 		case part.Status == "succeeded":
-			if t.Final != 0 && t.Order >= m.lastFailed[job] {
+			if t.Final != 0 && t.Order >= m.lastFailed[job][part.Target] {
 				delete(m.facts, f)
 			}
 		case fails && part.Failures > 0 && m.facts[f] == nil:

@@ -17,19 +17,19 @@ type model struct {
 	byHand   map[string]bool       // by ID
 
 	facts      map[fact]*message
-	failing    map[modelJob]bool   // or overdue
-	lastFailed map[modelJob]uint64 // the order of the newest run that has failed
-	toldEarly  map[string]bool     // by ID, the parts and runs whose failure was reported before the run ended
-	jobOf      map[string]modelJob // by the subject of an event
-	made       []*wire.Task        // the present command's alerts that are not explained yet
-	seen       map[string]int      // how often each rule had something to check
+	failing    map[modelJob]bool              // or overdue
+	lastFailed map[modelJob]map[uint64]uint64 // by machine, the order of the newest run that has failed, until a success
+	toldEarly  map[string]bool                // by ID, the parts and runs whose failure was reported before the run ended
+	jobOf      map[string]modelJob            // by the subject of an event
+	made       []*wire.Task                   // the present command's alerts that are not explained yet
+	seen       map[string]int                 // how often each rule had something to check
 }
 
 func newModel(seen map[string]int) *model {
 	return &model{
 		overlap: map[string]string{}, pausedAt: map[string]int64{}, records: map[string]*wire.Task{}, open: map[string][]string{},
 		byHand: map[string]bool{}, facts: map[fact]*message{}, jobOf: map[string]modelJob{}, failing: map[modelJob]bool{}, seen: seen,
-		lastFailed: map[modelJob]uint64{}, toldEarly: map[string]bool{},
+		lastFailed: map[modelJob]map[uint64]uint64{}, toldEarly: map[string]bool{},
 	}
 }
 
