@@ -9161,9 +9161,8 @@ func (x *Schedule) GetState() *JobState {
 // JobState is the problems of a job (core/consensus/jobstate). It has none if the last one has ended without a success.
 type JobState struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Problems      []*JobProblem          `protobuf:"bytes,1,rep,name=problems,proto3" json:"problems,omitempty"`                           // by kind, and the newest first
-	FailedOrder   uint64                 `protobuf:"varint,2,opt,name=failed_order,json=failedOrder,proto3" json:"failed_order,omitempty"` // of the newest run that has failed
-	ByNonAdmin    bool                   `protobuf:"varint,3,opt,name=by_non_admin,json=byNonAdmin,proto3" json:"by_non_admin,omitempty"`  // an ordinary user had a hand in each problem since the last recovery
+	Problems      []*JobProblem          `protobuf:"bytes,1,rep,name=problems,proto3" json:"problems,omitempty"`                          // by kind, and the newest first
+	ByNonAdmin    bool                   `protobuf:"varint,2,opt,name=by_non_admin,json=byNonAdmin,proto3" json:"by_non_admin,omitempty"` // an ordinary user had a hand in each problem since the last recovery
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9205,13 +9204,6 @@ func (x *JobState) GetProblems() []*JobProblem {
 	return nil
 }
 
-func (x *JobState) GetFailedOrder() uint64 {
-	if x != nil {
-		return x.FailedOrder
-	}
-	return 0
-}
-
 func (x *JobState) GetByNonAdmin() bool {
 	if x != nil {
 		return x.ByNonAdmin
@@ -9225,6 +9217,7 @@ type JobProblem struct {
 	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`                  // failed, away or overdue
 	Machines      []uint64               `protobuf:"fixed64,2,rep,packed,name=machines,proto3" json:"machines,omitempty"` // sorted; 0: the job as a whole
 	Cause         *JobCause              `protobuf:"bytes,3,opt,name=cause,proto3" json:"cause,omitempty"`                // absent for overdue
+	Order         uint64                 `protobuf:"varint,4,opt,name=order,proto3" json:"order,omitempty"`               // of the newest run that has failed there; only a run from then on ends it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9278,6 +9271,13 @@ func (x *JobProblem) GetCause() *JobCause {
 		return x.Cause
 	}
 	return nil
+}
+
+func (x *JobProblem) GetOrder() uint64 {
+	if x != nil {
+		return x.Order
+	}
+	return 0
 }
 
 // JobCause is the run that has last shown a problem.
@@ -18531,17 +18531,17 @@ const file_hb_proto_rawDesc = "" +
 	"\rskipped_nanos\x18\x99\x11 \x01(\x03R\fskippedNanos\x12 \n" +
 	"\vskipped_why\x18\x9a\x11 \x01(\tR\n" +
 	"skippedWhy\x12#\n" +
-	"\x05state\x18\xf0\x15 \x01(\v2\f.hb.JobStateR\x05stateJ\x04\b(\x10/\"{\n" +
+	"\x05state\x18\xf0\x15 \x01(\v2\f.hb.JobStateR\x05stateJ\x04\b(\x10/\"X\n" +
 	"\bJobState\x12*\n" +
-	"\bproblems\x18\x01 \x03(\v2\x0e.hb.JobProblemR\bproblems\x12!\n" +
-	"\ffailed_order\x18\x02 \x01(\x04R\vfailedOrder\x12 \n" +
-	"\fby_non_admin\x18\x03 \x01(\bR\n" +
-	"byNonAdmin\"`\n" +
+	"\bproblems\x18\x01 \x03(\v2\x0e.hb.JobProblemR\bproblems\x12 \n" +
+	"\fby_non_admin\x18\x02 \x01(\bR\n" +
+	"byNonAdmin\"v\n" +
 	"\n" +
 	"JobProblem\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1a\n" +
 	"\bmachines\x18\x02 \x03(\x06R\bmachines\x12\"\n" +
-	"\x05cause\x18\x03 \x01(\v2\f.hb.JobCauseR\x05cause\"\xb2\x01\n" +
+	"\x05cause\x18\x03 \x01(\v2\f.hb.JobCauseR\x05cause\x12\x14\n" +
+	"\x05order\x18\x04 \x01(\x04R\x05order\"\xb2\x01\n" +
 	"\bJobCause\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x16\n" +
 	"\x06status\x18\x02 \x01(\tR\x06status\x12\x16\n" +
