@@ -70,7 +70,7 @@ func (conv *conversion) keyFor(e *cron.Entry, lock *tryLock, program string) str
 }
 
 // path returns the file that an entry of a user locks, or "" if the crontab does not tell. A home directory that the
-// crontab does not set appears as /~USER.
+// crontab does not set appears as /~USER, unless it is root's.
 func (lock *tryLock) path(e *cron.Entry, user string) string {
 	file := lock.file
 	if lock.descriptor != "" {
@@ -87,6 +87,8 @@ func (lock *tryLock) path(e *cron.Entry, user string) string {
 		switch {
 		case set:
 			return value
+		case name == "HOME" && user == "root":
+			return "/root"
 		case name == "HOME":
 			return "/~" + user
 		case name == "LOGNAME":
@@ -107,6 +109,11 @@ func (lock *tryLock) path(e *cron.Entry, user string) string {
 	}
 	if strings.ContainsAny(resolved, "$`") {
 		return ""
+	}
+	for _, link := range [][2]string{{"/var/lock/", "/run/lock/"}, {"/var/run/", "/run/"}} { // all common distributions have these
+		if rest, found := strings.CutPrefix(resolved, link[0]); found {
+			return link[1] + rest
+		}
 	}
 	return resolved
 }
