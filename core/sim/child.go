@@ -114,6 +114,9 @@ func (c *children) finish(k *child, exit, signal int32) {
 	k.write(2, k.program.err)
 	k.alive, k.end, k.code, k.signal = false, h.w.now, exit, signal
 	h.w.trace.note(h, "process %d ends, exit %d signal %d", k.started.Pid, exit, signal)
+	if h.w.referee.onExit != nil {
+		h.w.referee.onExit(k)
+	}
 	c.feed(k)
 	if k.runner != c.runner {
 		return

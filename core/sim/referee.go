@@ -41,6 +41,8 @@ type referee struct {
 	onOutcome func(*ledger.Outcome)
 	// onStart, if set, sees each process that starts.
 	onStart func(*child)
+	// onExit, if set, sees each process that ends while its host has power.
+	onExit func(*child)
 	// onProposal, if set, sees each encoded proposal that a node sends to another.
 	onProposal func(from *host, proposal []byte)
 

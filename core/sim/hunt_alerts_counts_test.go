@@ -1,0 +1,182 @@
+package sim
+
+import (
+	"slices"
+
+	"hb/core/consensus/ledger"
+)
+
+// This file bounds the number of messages by the number of real changes.
+
+// A tally is the moment from which the messages about a job on a channel are counted. The channel had
+// caught up then, so what an earlier fault would have allowed is not carried over.
+type tally struct {
+	since moment
+	truth jobTruth
+}
+
+type tallyKey struct{ job, channel *jobRecord }
+
+func (a *alertJudge) restartTally(j, channel *jobRecord, truth jobTruth) {
+	for c := range a.complaints {
+		if c.job == j {
+			return
+		}
+	}
+	a.tallies[tallyKey{j, channel}] = tally{a.w.now, truth}
+}
+
+// judgeCounts compares the messages of each kind with the changes that can explain them.
+func (a *alertJudge) judgeCounts(j, channel *jobRecord) {
+	h := a.history
+	start, isKnown := a.tallies[tallyKey{j, channel}]
+	if !isKnown {
+		start = tally{j.added, jobTruth{works: true}}
+	}
+	period := span{max(j.added, start.since-messageTime), a.w.now}
+	var messages []*message
+	repeats := 0
+	for _, m := range j.messages[channel.name] {
+		if m.at > start.since {
+			messages = append(messages, m)
+		}
+		if a.mayBeRepeated(m, period) {
+			repeats++
+		}
+	}
+	limit := func(invariant, kind string, host, changes int) {
+		n := 0
+		for _, m := range messages {
+			if m.kind == kind && a.isAbout(m, j, host) {
+				n++
+			}
+		}
+		if n > 0 {
+			a.require(n <= changes+repeats, invariant, j, "%s has said %s %d times since %.3f (host %d); want at most %d, and %d for lost or late alerts",
+				channel.name, kind, n, start.since.Seconds(), host+1, changes, repeats)
+		}
+	}
+	if j.isChannel {
+		limit("a broken channel is told once", "failing", wholeJob, h.countFailures(j, wholeJob, period))
+		limit("a channel recovers only by sending", "recovered", wholeJob, h.countRecoveries(j, start.truth, period))
+		return
+	}
+	for host := wholeJob; host < len(a.w.hosts); host++ {
+		limit("each failing has a new cause", "failing", host, h.countFailures(j, host, period))
+	}
+	limit("each overdue has a new cause", "overdue", wholeJob, j.countDeadlines(start.truth, period))
+	limit("each recovered follows a problem and a success", "recovered", wholeJob, h.countRecoveries(j, start.truth, period))
+}
+
+// isAbout reports whether a message counts for a machine. Only failures of a job with --all do.
+func (a *alertJudge) isAbout(m *message, j *jobRecord, host int) bool {
+	hadAll := slices.ContainsFunc(j.versions, func(v jobVersion) bool { return v.all })
+	if !hadAll || m.kind != "failing" || len(m.nodes) == 0 {
+		return host == wholeJob
+	}
+	return host != wholeJob && slices.Contains(m.nodes, a.w.hosts[host].name)
+}
+
+// mayBeRepeated reports whether a message can be the reason for a further one in a period. hb repeats an alert
+// whose result it has not got, and sends the true message again after an older one that was late.
+func (a *alertJudge) mayBeRepeated(m *message, period span) bool {
+	k := m.process
+	t := a.w.Task(k.Task)
+	ended := a.w.now
+	if ledger.IsFinal(t.Status) {
+		ended = moment(t.EndedNanos) - epoch
+	}
+	isRecorded := t.Status == ledger.Succeeded && lastAttempt(t).GetFence() == uint64(k.Fence)
+	if !isRecorded {
+		return a.history.faults.struck(k.host, period.begin-faultEcho) || ended > period.begin
+	}
+	return ended > period.begin && ended-submittedAt(t) > messageTime
+}
+
+// A stretch is the time from one success of a job to the next, or to the present.
+type stretch struct {
+	span
+	results []jobResult // that are no successes
+	isOver  bool
+}
+
+// stretches divides the life of a job at its successful runs, and at its successes on a host. It
+// returns the stretches that reach into a period, with the results of that host.
+func (j *jobRecord) stretches(host int, period span) (all []stretch) {
+	s := stretch{span: span{j.added, period.end}}
+	for _, r := range j.results {
+		switch {
+		case r.kind == succeeded && (r.isRun() || r.host == host):
+			s.end = r.at
+			s.isOver = true
+			all = append(all, s)
+			s = stretch{span: span{r.at, period.end}}
+		case r.kind != succeeded && (host == wholeJob || r.host == host):
+			s.results = append(s.results, r)
+		}
+	}
+	return slices.DeleteFunc(append(all, s), func(s stretch) bool { return s.end < period.begin })
+}
+
+// countFailures returns how often a job may have begun to fail on a host in a period. Between two successes
+// it may be away once, and then fail once. An edit that adds or removes --all begins the count anew.
+func (h *jobHistory) countFailures(j *jobRecord, host int, period span) (n int) {
+	for _, s := range j.stretches(host, period) {
+		beforeFailure := span{max(s.begin, period.begin), s.end}
+		first := slices.IndexFunc(s.results, func(r jobResult) bool { return r.kind == failed && r.submitted >= j.added })
+		if first >= 0 {
+			beforeFailure.end = s.results[first].at
+		}
+		if beforeFailure.end < beforeFailure.begin {
+			continue
+		}
+		if first >= 0 {
+			n++
+		}
+		isUpset := func(r jobResult) bool {
+			return r.at >= beforeFailure.begin && r.at <= beforeFailure.end && (r.kind == upset && r.host != wholeJob || r.submitted < j.added)
+		}
+		if h.mayBeAway(j, beforeFailure) || slices.ContainsFunc(s.results, isUpset) {
+			n++
+		}
+	}
+	for i, v := range j.versions[1:] {
+		if v.all != j.versions[i].all && v.since >= period.begin-awayReportTime {
+			n++
+		}
+	}
+	return n
+}
+
+// lastCounted returns when the last run began that was certainly a success, and had ended by a moment.
+func (j *jobRecord) lastCounted(by moment) moment {
+	at := j.added
+	for _, r := range j.results {
+		if r.counts && r.at <= by {
+			at = max(at, r.submitted)
+		}
+	}
+	return at
+}
+
+// countDeadlines returns how often a job may have become overdue in a period.
+func (j *jobRecord) countDeadlines(before jobTruth, period span) (n int) {
+	for _, s := range j.stretches(wholeJob, period) {
+		n += j.deadlinesPassed(j.lastCounted(s.begin), span{max(s.begin, period.begin), s.end})
+	}
+	if before.isOverdue {
+		n--
+	}
+	return n
+}
+
+// countRecoveries returns how often a success may have ended a job's problems in a period.
+func (h *jobHistory) countRecoveries(j *jobRecord, before jobTruth, period span) (n int) {
+	for i, s := range j.stretches(wholeJob, period) {
+		hadProblem := i == 0 && !before.isSound() || len(s.results) > 0 || h.mayBeAway(j, s.span) || j.deadlinesPassed(j.lastCounted(s.begin), s.span) > 0
+		if s.isOver && hadProblem {
+			n++
+		}
+	}
+	return n
+}

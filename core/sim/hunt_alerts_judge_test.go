@@ -1,0 +1,155 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"hb/core"
+)
+
+// An alertJudge compares what hb says of jobs with the truth. It goes on after a violation, so that one
+// fault of hb does not hide the others.
+type alertJudge struct {
+	t       *testing.T
+	w       *World
+	history *jobHistory
+
+	violations map[string]string // the first of each invariant
+	checked    map[string]int    // how often each invariant had something to check
+	// complaints are the demands that the last look found unmet. A message may have been on its way,
+	// so only a complaint that the next look confirms is a violation.
+	complaints, earlier map[complaint]bool
+
+	tallies     map[tallyKey]tally
+	seenFailing map[*jobRecord]moment  // when the views last showed a job as failing
+	hooks       map[string]core.TaskID // the task of --on-failure, by the ID of the run
+	judgedRuns  map[core.TaskID]bool
+}
+
+// A complaint names a demand about a job, and the channel or the view that does not meet it.
+type complaint struct {
+	invariant, where string
+	job              *jobRecord
+}
+
+func newAlertJudge(t *testing.T, h *jobHistory) *alertJudge {
+	return &alertJudge{
+		t: t, w: h.w, history: h, violations: map[string]string{}, complaints: map[complaint]bool{}, tallies: map[tallyKey]tally{},
+		seenFailing: map[*jobRecord]moment{}, hooks: map[string]core.TaskID{}, judgedRuns: map[core.TaskID]bool{},
+	}
+}
+
+// require records a violation unless a condition holds.
+func (a *alertJudge) require(holds bool, invariant string, j *jobRecord, format string, args ...any) {
+	a.checked[invariant]++
+	if holds || a.violations[invariant] != "" {
+		return
+	}
+	detail := fmt.Sprintf(format, args...)
+	a.violations[invariant] = fmt.Sprintf("%.3fs: %s: %s: %s%s", a.w.now.Seconds(), invariant, j.name, detail, a.history.storyOf(j))
+}
+
+// expect is like require, for a condition that must hold at this look or at the next.
+func (a *alertJudge) expect(holds bool, c complaint, format string, args ...any) {
+	if !holds && a.violations[c.invariant] == "" {
+		a.complaints[c] = true
+	}
+	a.require(holds || !a.earlier[c], c.invariant, c.job, c.where+" "+format, args...)
+}
+
+// look judges all jobs and channels at a quiet moment, with the views of one host.
+func (a *alertJudge) look(host int) {
+	h := a.history
+	a.earlier = a.complaints
+	a.complaints = map[complaint]bool{}
+	views := askViews(a.t, a.w, host)
+	if views == nil {
+		return
+	}
+	for _, j := range slices.Concat(h.jobs, h.channels) {
+		if !j.isChannel {
+			a.judgeFailedRuns(j)
+		}
+		if j.removed != 0 {
+			a.judgeRemoval(j)
+			continue
+		}
+		truth := h.truthOf(j)
+		view := views.of(j)
+		isSteady := h.isSteady(j)
+		if isSteady {
+			a.judgeViews(j, truth, view)
+		}
+		for _, c := range h.channels {
+			a.judgeCounts(j, c)
+			if c != j && isSteady && h.hasCaughtUp(c) {
+				a.judgeLastMessages(j, c, truth, view)
+				a.restartTally(j, c, truth)
+			}
+		}
+	}
+}
+
+// sinceRecovery returns the messages that have come after the last "recovered".
+func sinceRecovery(messages []*message) []*message {
+	first := len(messages)
+	for first > 0 && messages[first-1].isProblem() {
+		first--
+	}
+	return messages[first:]
+}
+
+// judgeLastMessages demands that a reader of a channel knows the truth about a job.
+func (a *alertJudge) judgeLastMessages(j, channel *jobRecord, truth jobTruth, view jobView) {
+	open := sinceRecovery(j.messages[channel.name])
+	says := func(kind string) bool {
+		return slices.ContainsFunc(open, func(m *message) bool { return m.kind == kind })
+	}
+	about := func(invariant string) complaint { return complaint{invariant, channel.name, j} }
+	for _, f := range truth.failures {
+		name := a.w.hosts[f.host].name
+		isTold := slices.ContainsFunc(open, func(m *message) bool {
+			return m.isReal() && (!j.alwaysHadAll() || slices.Contains(m.nodes, name))
+		})
+		c := about("a real failure is told")
+		if j.isChannel {
+			c = about("a broken channel is told")
+		}
+		a.expect(isTold, c, "has not said that the command fails on %s, as in run %s", name, shortID(f.run.String()))
+	}
+	if truth.isAway {
+		a.expect(says("failing"), about("a job without its machine is told"), "has not said that it fails")
+	}
+	if truth.isOverdue {
+		a.expect(says("overdue"), about("an overdue job is told"), "has not said that it is overdue")
+	}
+	if truth.works && len(j.messages[channel.name]) > 0 {
+		isTold := len(open) == 0 || truth.wasOverdue
+		a.expect(isTold, about("a recovery is told"), "has not said that it works again")
+	}
+	// An edit can take a job's deadline away. The message then stands until the next success.
+	isShown := view.failing || view.overdue
+	isEdited := truth.wasOverdue && j.overdueEdited() > j.added
+	agrees := isShown == (len(open) > 0) || !isShown && isEdited
+	a.expect(agrees, about("messages and views agree"), "has %d messages since the last recovery, but the views say %v", len(open), view)
+}
+
+func (j *jobRecord) alwaysHadAll() bool {
+	return !slices.ContainsFunc(j.versions, func(v jobVersion) bool { return !v.all })
+}
+
+// judgeRemoval demands that a job that was failing goes with an event, and without a recovery.
+func (a *alertJudge) judgeRemoval(j *jobRecord) {
+	failures := j.openFailures()
+	if !slices.ContainsFunc(failures, func(f jobResult) bool { return f.at < j.removed-messageTime }) {
+		return
+	}
+	a.require(j.announced, "the removal of a failing job is an event", j, "no event schedule-removed names it")
+	for _, c := range a.history.channels {
+		isRecovery := func(m *message) bool {
+			return !m.isProblem() && submittedAt(a.w.Task(m.process.Task)) >= j.removed-overdueSlack
+		}
+		a.require(!slices.ContainsFunc(j.messages[c.name], isRecovery), "a removed job does not recover", j, "%s says that it has", c.name)
+	}
+}
