@@ -32,6 +32,7 @@ type jobRecord struct {
 	name      string
 	isChannel bool
 	added     moment
+	order     uint64 // of the command that added it
 	removed   moment // 0 while it exists
 	changed   moment // when its owner last did something to the schedule
 	paused    bool
@@ -73,7 +74,12 @@ type jobResult struct {
 	// counts says of a successful run that the manual leaves no doubt that it is a recovery. It has
 	// skipped no machine that was up, and no newer run has failed.
 	counts bool
+	// repeats says that the result before it was of the same kind. With --all, that is the one of the same machine.
+	repeats bool
 }
+
+// repeatMark ends the line of a story for a result that repeats.
+const repeatMark = " (again)"
 
 // isRun reports whether a result is that of a whole run.
 func (r jobResult) isRun() bool { return !r.all || r.host == wholeJob }
@@ -90,7 +96,15 @@ type message struct {
 var realFailure = regexp.MustCompile(`exit \d|did not succeed`)
 
 func (m *message) isProblem() bool { return m.kind != "recovered" }
-func (m *message) isReal() bool    { return m.kind == "failing" && realFailure.MatchString(m.detail) }
+
+// tellsFailure reports whether a message says that a command has failed, and is about a run whose command had
+// really done so on a host, or on any for wholeJob. The words alone also fit a machine that was not reached.
+func (h *jobHistory) tellsFailure(m *message, host int) bool {
+	run, err := core.ParseTaskID(m.subject)
+	return err == nil && realFailure.MatchString(m.detail) && slices.ContainsFunc(h.procs[run], func(k *child) bool {
+		return k.code != 0 && k.end < m.process.begin && (host == wholeJob || k.host == host)
+	})
+}
 
 func newJobHistory(w *World, faults *faultSet) *jobHistory {
 	h := &jobHistory{w: w, faults: faults, procs: map[core.TaskID][]*child{}, exits: map[core.Fence]*child{}, ended: map[core.TaskID]bool{}}
@@ -160,6 +174,9 @@ func (h *jobHistory) exited(k *child) {
 	if about == nil || k.signal != 0 {
 		return
 	}
+	if h.w.Task(k.Task).Order < about.order { // it is about a former job of that name
+		return
+	}
 	m := &message{kind: k.variable("HB_EVENT_KIND"), subject: k.variable("HB_EVENT_SUBJECT"), detail: k.variable("HB_EVENT_DETAIL"), at: k.end, process: k}
 	m.nodes = strings.FieldsFunc(k.variable("HB_EVENT_NODES"), func(r rune) bool { return r == ',' })
 	verb := "SENDS"
@@ -176,7 +193,7 @@ func (h *jobHistory) exited(k *child) {
 // applied follows the log.
 func (h *jobHistory) applied(o *ledger.Outcome) {
 	if o.Verdict == nil {
-		h.noteCommand(o.Command)
+		h.noteCommand(o.Command, uint64(o.Fence))
 	}
 	for _, t := range append([]*wire.Task{o.Task}, o.Also...) {
 		if ledger.IsFinal(t.GetStatus()) && !h.ended[core.TaskID(t.Id)] {
@@ -192,7 +209,7 @@ func (h *jobHistory) applied(o *ledger.Outcome) {
 }
 
 // noteCommand records what the user has done.
-func (h *jobHistory) noteCommand(c *wire.Command) {
+func (h *jobHistory) noteCommand(c *wire.Command, order uint64) {
 	for _, name := range append([]string{c.GetDropSchedule().GetName()}, c.GetChangeSchedules().GetDrop()...) {
 		if j := h.find(name); j != nil && j.removed == 0 {
 			j.removed = h.w.now
@@ -201,7 +218,7 @@ func (h *jobHistory) noteCommand(c *wire.Command) {
 	}
 	for _, set := range append([]*wire.SetSchedule{c.GetSetSchedule()}, c.GetChangeSchedules().GetSet()...) {
 		if set.GetSchedule().GetCron() != "" {
-			h.noteDefinition(set.Schedule.Name, definitionOf(set.Schedule))
+			h.noteDefinition(set.Schedule.Name, definitionOf(set.Schedule), order)
 		}
 	}
 	if j := h.find(c.GetPauseSchedule().GetName()); j != nil {
@@ -211,11 +228,11 @@ func (h *jobHistory) noteCommand(c *wire.Command) {
 	}
 }
 
-func (h *jobHistory) noteDefinition(name string, d jobDefinition) {
+func (h *jobHistory) noteDefinition(name string, d jobDefinition, order uint64) {
 	now := h.w.now
 	j := h.find(name)
 	if j == nil || j.removed != 0 {
-		fresh := &jobRecord{name: name, added: now, messages: map[string][]*message{}}
+		fresh := &jobRecord{name: name, added: now, order: order, messages: map[string][]*message{}}
 		if j != nil {
 			fresh.story = j.story
 		}
@@ -250,10 +267,18 @@ func (h *jobHistory) noteEnd(t *wire.Task) {
 		r.counts = r.isRun() && r.submitted >= j.added && h.isComplete(r) && !j.hasTroubleAfter(r.order)
 	case t.Status == ledger.Failed && k != nil && k.code != 0:
 		r.kind = failed
-		where += ", where it has exited 3"
+	}
+	for _, before := range j.results {
+		if before.isRun() && r.isRun() || before.host == r.host {
+			r.repeats = before.kind == r.kind && before.all == r.all
+		}
 	}
 	j.results = append(j.results, r)
-	j.tell(r.at, "run %s of %s from %.1f ends %s %s %s", shortID(r.run.String()), run.Schedule, r.submitted.Seconds(), t.Status, where, t.Reason)
+	end := strings.TrimSpace(t.Status + " " + where + " " + t.Reason)
+	if r.repeats {
+		end += repeatMark
+	}
+	j.tell(r.at, "run %s of %s from %.1f ends %s", shortID(r.run.String()), run.Schedule, r.submitted.Seconds(), end)
 }
 
 // isComplete reports whether a successful run has left out only machines that had long been down.
@@ -278,11 +303,8 @@ func (j *jobRecord) hasTroubleAfter(order uint64) bool {
 	return slices.ContainsFunc(j.results, func(r jobResult) bool { return r.kind != succeeded && r.order > order })
 }
 
-// runEnd matches a line of a story about the end of a run. Its groups are what repeats from run to run.
-var runEnd = regexp.MustCompile(`^ *[\d.]+ run \w+ of \S+ from \S+ (ends .*)`)
-
-// storyOf returns what has happened to a job, to the channels and to the machines. It leaves out the ends of
-// runs that only repeat what it has said since the last line of another kind.
+// storyOf returns what has happened to a job, to the channels and to the machines. Of several results in a
+// row that only repeat earlier ones, it has the first few.
 func (h *jobHistory) storyOf(j *jobRecord) string {
 	lines := slices.Concat(j.story, h.faults.story)
 	for _, c := range h.channels {
@@ -293,19 +315,18 @@ func (h *jobHistory) storyOf(j *jobRecord) string {
 		}
 	}
 	slices.SortStableFunc(lines, func(a, b string) int { return strings.Compare(a[:8], b[:8]) })
-	said := map[string]bool{}
 	var story strings.Builder
+	repeats := 0
 	for _, line := range lines {
-		end := runEnd.FindStringSubmatch(line)
-		switch {
-		case end == nil:
-			clear(said)
-		case said[end[1]]:
-			continue
-		default:
-			said[end[1]] = true
+		repeats++
+		if !strings.HasSuffix(line, repeatMark) {
+			repeats = 0
 		}
-		story.WriteString("\n" + line)
+		if repeats <= len(h.w.hosts) {
+			story.WriteString("\n" + line)
+		} else if repeats == len(h.w.hosts)+1 {
+			story.WriteString("\n         ...")
+		}
 	}
 	return story.String()
 }

@@ -110,7 +110,10 @@ func (a *alertJudge) judgeLastMessages(j, channel *jobRecord, truth jobTruth, vi
 	for _, f := range truth.failures {
 		name := a.w.hosts[f.host].name
 		isTold := slices.ContainsFunc(open, func(m *message) bool {
-			return m.isReal() && (!j.alwaysHadAll() || slices.Contains(m.nodes, name))
+			if j.alwaysHadAll() {
+				return m.kind == "failing" && slices.Contains(m.nodes, name) && a.history.tellsFailure(m, f.host)
+			}
+			return m.kind == "failing" && a.history.tellsFailure(m, wholeJob)
 		})
 		c := about("a real failure is told")
 		if j.isChannel {

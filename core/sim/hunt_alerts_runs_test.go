@@ -80,12 +80,14 @@ func (a *alertJudge) judgeFailedRuns(j *jobRecord) {
 		a.judgedRuns[f.run] = true
 		run := f.run.String()
 		var details []string
+		isTold := false
 		for _, m := range j.messages[eachFailure] {
 			if m.subject == run {
 				details = append(details, m.detail)
+				isTold = isTold || a.history.tellsFailure(m, wholeJob)
 			}
 		}
-		a.require(slices.ContainsFunc(details, realFailure.MatchString), "a failed run fires failed", j,
+		a.require(isTold, "a failed run fires failed", j,
 			"run %s has exited 3 on n%d at %.3f, but its events say %q", shortID(run), f.host+1, f.at.Seconds(), details)
 		if f.hook {
 			_, hasHook := a.hooks[run]

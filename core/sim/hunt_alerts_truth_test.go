@@ -184,23 +184,10 @@ func (h *jobHistory) lastFaultChange() (at moment) {
 	return at
 }
 
-// isSteady reports whether nothing has happened to a job of late that may call for a new message. Each
-// recent result must then repeat the one before it, which with --all is the one of the same machine.
+// isSteady reports whether nothing has happened to a job of late that may call for a new message.
 func (h *jobHistory) isSteady(j *jobRecord) bool {
 	recent := h.w.now - messageTime
-	last := map[int]resultKind{}
-	for _, r := range j.results {
-		place := wholeJob
-		if r.all {
-			place = r.host
-		}
-		before, isKnown := last[place]
-		if r.at > recent && (!isKnown || before != r.kind) {
-			return false
-		}
-		last[place] = r.kind
-	}
-	return j.changed < recent
+	return j.changed < recent && !slices.ContainsFunc(j.results, func(r jobResult) bool { return r.at > recent && !r.repeats })
 }
 
 // hasCaughtUp reports whether a channel works, and has had the time to repeat the alerts that have failed. The
