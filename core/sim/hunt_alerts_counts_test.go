@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"time"
 
 	"hb/core/consensus/ledger"
 )
@@ -13,26 +14,36 @@ import (
 type tally struct {
 	since moment
 	truth jobTruth
+	// isInformed says that the job has had no problem at some time at which the channel existed.
+	isInformed bool
 }
 
 type tallyKey struct{ job, channel *jobRecord }
 
-func (a *alertJudge) restartTally(j, channel *jobRecord, truth jobTruth) {
+func (a *alertJudge) tallyOf(j, channel *jobRecord) tally {
+	if t, isKnown := a.tallies[tallyKey{j, channel}]; isKnown {
+		return t
+	}
+	if channel.added > max(j.added, time.Second) { // nothing can fail while the first ones are added
+		return tally{since: channel.added}
+	}
+	return tally{j.added, jobTruth{works: true}, true}
+}
+
+// restartTally begins a new count, unless a message about the job may be on its way.
+func (a *alertJudge) restartTally(j, channel *jobRecord, t tally) {
 	for c := range a.complaints {
 		if c.job == j {
 			return
 		}
 	}
-	a.tallies[tallyKey{j, channel}] = tally{a.w.now, truth}
+	a.tallies[tallyKey{j, channel}] = t
 }
 
 // judgeCounts compares the messages of each kind with the changes that can explain them.
 func (a *alertJudge) judgeCounts(j, channel *jobRecord) {
 	h := a.history
-	start, isKnown := a.tallies[tallyKey{j, channel}]
-	if !isKnown {
-		start = tally{j.added, jobTruth{works: true}}
-	}
+	start := a.tallyOf(j, channel)
 	period := span{max(j.added, start.since-messageTime), a.w.now}
 	var messages []*message
 	repeats := 0

@@ -31,7 +31,7 @@ type jobHistory struct {
 type jobRecord struct {
 	name      string
 	isChannel bool
-	added     moment
+	added     moment // forever for a channel that is yet to come
 	order     uint64 // of the command that added it
 	removed   moment // 0 while it exists
 	changed   moment // when its owner last did something to the schedule
@@ -109,7 +109,7 @@ func (h *jobHistory) tellsFailure(m *message, host int) bool {
 func newJobHistory(w *World, faults *faultSet) *jobHistory {
 	h := &jobHistory{w: w, faults: faults, procs: map[core.TaskID][]*child{}, exits: map[core.Fence]*child{}, ended: map[core.TaskID]bool{}}
 	for _, name := range []string{"mail", "chat"} {
-		h.channels = append(h.channels, &jobRecord{name: name, isChannel: true, versions: []jobVersion{{}}, messages: map[string][]*message{}})
+		h.channels = append(h.channels, &jobRecord{name: name, isChannel: true, added: forever, versions: []jobVersion{{}}, messages: map[string][]*message{}})
 	}
 	return h
 }
@@ -219,6 +219,9 @@ func (h *jobHistory) noteCommand(c *wire.Command, order uint64) {
 	for _, set := range append([]*wire.SetSchedule{c.GetSetSchedule()}, c.GetChangeSchedules().GetSet()...) {
 		if set.GetSchedule().GetCron() != "" {
 			h.noteDefinition(set.Schedule.Name, definitionOf(set.Schedule), order)
+		} else if channel := h.find(set.GetSchedule().GetName()); channel != nil && channel.added == forever {
+			channel.added = h.w.now
+			h.faults.tell("the channel %s is added", channel.name)
 		}
 	}
 	if j := h.find(c.GetPauseSchedule().GetName()); j != nil {
@@ -264,7 +267,7 @@ func (h *jobHistory) noteEnd(t *wire.Task) {
 	switch {
 	case t.Status == ledger.Succeeded:
 		r.kind = succeeded
-		r.counts = r.isRun() && r.submitted >= j.added && h.isComplete(r) && !j.hasTroubleAfter(r.order)
+		r.counts = r.isRun() && r.submitted >= j.added && h.isComplete(r, run.Spec.SkipDown) && !j.hasTroubleAfter(r.order)
 	case t.Status == ledger.Failed && k != nil && k.code != 0:
 		r.kind = failed
 	}
@@ -281,17 +284,22 @@ func (h *jobHistory) noteEnd(t *wire.Task) {
 	j.tell(r.at, "run %s of %s from %.1f ends %s", shortID(r.run.String()), run.Schedule, r.submitted.Seconds(), end)
 }
 
-// isComplete reports whether a successful run has left out only machines that had long been down.
-func (h *jobHistory) isComplete(r jobResult) bool {
+// isComplete reports whether a successful run has left out no machine as busy. With --skip-down, it may
+// leave out one that has long been down, unless an earlier run waits for that after a start of the cluster.
+func (h *jobHistory) isComplete(r jobResult, skipDown bool) bool {
 	if !r.all {
 		return true
 	}
+	hasStayedUp := func(other *host) bool {
+		return !h.faults.had(other.i, r.submitted-bootWait-faultEcho, blowKill, blowPower, blowStop, blowRestart)
+	}
+	maySkip := skipDown && slices.ContainsFunc(h.w.hosts, hasStayedUp)
 	for host := range h.w.hosts {
 		hasRun := slices.ContainsFunc(h.procs[r.run], func(k *child) bool { return k.host == host })
 		wasDown := slices.ContainsFunc(h.faults.since(r.submitted), func(b blow) bool {
 			return b.host == host && b.isLasting() && b.begin+faultEcho < r.submitted
 		})
-		if !hasRun && !wasDown {
+		if !hasRun && !(maySkip && wasDown) {
 			return false
 		}
 	}

@@ -71,6 +71,9 @@ func (a *alertJudge) look(host int) {
 		if !j.isChannel {
 			a.judgeFailedRuns(j)
 		}
+		if j.added == forever {
+			continue
+		}
 		if j.removed != 0 {
 			a.judgeRemoval(j)
 			continue
@@ -83,10 +86,15 @@ func (a *alertJudge) look(host int) {
 		}
 		for _, c := range h.channels {
 			a.judgeCounts(j, c)
-			if c != j && isSteady && h.hasCaughtUp(c) {
-				a.judgeLastMessages(j, c, truth, view)
-				a.restartTally(j, c, truth)
+			if c == j || !isSteady || !h.hasCaughtUp(c) {
+				continue
 			}
+			// A new channel owes nothing about the problems that are older than itself.
+			isInformed := a.tallyOf(j, c).isInformed
+			if isInformed {
+				a.judgeLastMessages(j, c, truth, view)
+			}
+			a.restartTally(j, c, tally{a.w.now, truth, isInformed || truth.isSound()})
 		}
 	}
 }

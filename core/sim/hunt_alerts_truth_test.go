@@ -201,5 +201,5 @@ func (h *jobHistory) hasCaughtUp(c *jobRecord) bool {
 		}
 		caughtUp = outage.end + min(outage.end-began, longestPause) + 2*messageTime
 	}
-	return h.w.now > caughtUp
+	return h.w.now > max(caughtUp, c.added)
 }

@@ -99,24 +99,34 @@ func (u *jobUser) exitCode(k *child) int32 {
 	return 0
 }
 
-// setUp adds the alerts, and then the first jobs.
+// setUp adds the alerts, and then the first jobs. The last channel may be left for later.
 func (u *jobUser) setUp() {
-	for _, channel := range u.history.channels {
-		runs := oneOf(u.luck, []string{"100ms", "100ms", "3s"})
-		retries := oneOf(u.luck, []uint32{0, 0, 2})
-		for _, event := range []string{"failing", "overdue", "recovered"} {
-			u.addAlert(channel.name+"-"+event, event, &wire.Spec{Name: channel.name, Argv: []string{Work, runs, channel.name}, Retries: retries})
-		}
+	commands := []*wire.Command{setCommand(alertSchedule(eachFailure, "failed", &wire.Spec{Name: eachFailure, Argv: []string{Work, eachFailure}}))}
+	for _, channel := range u.history.channels[:oneOf(u.luck, []int{1, 2, 2, 2})] {
+		commands = append(commands, u.drawChannel(channel.name))
 	}
-	u.addAlert(eachFailure, "failed", &wire.Spec{Name: eachFailure, Argv: []string{Work, eachFailure}})
 	for range 2 + u.luck.IntN(3) {
-		u.w.insist(0, tasks.ChangeSchedule{Command: setCommand(u.drawJob().schedule(u.newName()))})
+		commands = append(commands, setCommand(u.drawJob().schedule(u.newName())))
+	}
+	for _, c := range commands {
+		u.w.insist(0, tasks.ChangeSchedule{Command: c})
 	}
 }
 
-func (u *jobUser) addAlert(name, event string, spec *wire.Spec) {
-	sc := &wire.Schedule{Name: name, Event: event + ":*", Overlap: ledger.OverlapAllow, CatchUp: ledger.CatchUpOnce, Spec: spec}
-	u.w.insist(0, tasks.ChangeSchedule{Command: setCommand(sc)})
+// drawChannel returns the command that adds the three alerts of a channel. It replaces none.
+func (u *jobUser) drawChannel(name string) *wire.Command {
+	runs := oneOf(u.luck, []string{"100ms", "100ms", "3s"})
+	retries := oneOf(u.luck, []uint32{0, 0, 2})
+	changes := &wire.ChangeSchedules{}
+	for _, event := range []string{"failing", "overdue", "recovered"} {
+		spec := &wire.Spec{Name: name, Argv: []string{Work, runs, name}, Retries: retries}
+		changes.Set = append(changes.Set, &wire.SetSchedule{Schedule: alertSchedule(name+"-"+event, event, spec)})
+	}
+	return &wire.Command{Body: &wire.Command_ChangeSchedules{ChangeSchedules: changes}}
+}
+
+func alertSchedule(name, event string, spec *wire.Spec) *wire.Schedule {
+	return &wire.Schedule{Name: name, Event: event + ":*", Overlap: ledger.OverlapAllow, CatchUp: ledger.CatchUpOnce, Spec: spec}
 }
 
 func setCommand(sc *wire.Schedule) *wire.Command {
@@ -237,8 +247,13 @@ func (u *jobUser) toggleJob(j *jobRecord) {
 	j.tell(u.w.now, "%s breaks on %s", command, u.history.hostNames(u.broken[command]))
 }
 
-// toggleChannel breaks a channel on all machines, for a while or until the next call, or heals it.
+// toggleChannel breaks a channel on all machines, for a while or until the next call, or heals it. It adds
+// one that does not exist yet.
 func (u *jobUser) toggleChannel(c *jobRecord) {
+	if c.added == forever {
+		u.send(u.drawChannel(c.name))
+		return
+	}
 	if u.broken[c.name] != nil {
 		u.healChannel(c)
 		return
