@@ -58,6 +58,9 @@
 // manual's excuses (oracle_excuses.go), or if the cluster waits for longer than the manual allows
 // (progress_duties.go). On slow or lossy equipment, only safety and the end of all work are demanded.
 //
+// TestHuntAlerts (hunt_alerts_test.go) plays the same faults against jobs and alerts whose commands break
+// and heal. Its judge knows from the processes how each job stands, and compares hb's messages and views with that.
+//
 // A scenario of one's own is a few lines of script.go:
 //
 //	w := sim.New(sim.Options{Seed: 1, Nodes: 3})

@@ -20,7 +20,8 @@ const triggerKey = "trigger"
 
 // huntJobs are the schedules of a hunt, and the alerts that their owner has got. The job "tick" runs
 // anywhere, and in some hunts "everywhere" runs on all members. With alerts there are also "pinned", which runs
-// on one member, and "broken", which always fails. In some hunts, "broken" is due only once.
+// on one member, and "broken", which always fails. In some hunts, "broken" is due only once. TestHuntAlerts
+// judges messages far more closely, but has no other clients, no poor equipment, and no alerts with --once.
 type huntJobs struct {
 	w        *World
 	pinnedTo int                   // a host, or -1 without alerts
