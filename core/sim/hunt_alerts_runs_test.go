@@ -23,7 +23,6 @@ func (a *alertJudge) started(k *child) {
 	if j == nil {
 		return
 	}
-	j.tell(a.w.now, "the hook starts for run %s, which is %s", shortID(failedRun), k.variable("HB_FAILED_STATUS"))
 	first, isKnown := a.hooks[failedRun]
 	a.require(!isKnown || first == k.Task, "a run has one hook", j, "run %s has a second", shortID(failedRun))
 	a.hooks[failedRun] = k.Task
@@ -49,6 +48,7 @@ func (a *alertJudge) judgeReport(k *child, what, subject string) {
 		return
 	}
 	at := submittedAt(report)
+	j.tell(at, "%s reports run %s before its end", what, shortID(subject))
 	hasFailed := slices.ContainsFunc(h.procs[id], func(p *child) bool {
 		return h.exits[p.Fence] != nil && p.end <= at+overdueSlack && (p.code != 0 || p.signal != 0)
 	})
