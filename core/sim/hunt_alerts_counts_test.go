@@ -18,10 +18,21 @@ type tally struct {
 	isInformed bool
 }
 
-type tallyKey struct{ job, channel *jobRecord }
+// A jobKey tells a job from others, also from a former one of the same name.
+type jobKey struct {
+	name  string
+	added moment
+}
+
+func (j *jobRecord) key() jobKey { return jobKey{j.name, j.added} }
+
+type tallyKey struct {
+	job     jobKey
+	channel string
+}
 
 func (a *alertJudge) tallyOf(j, channel *jobRecord) tally {
-	if t, isKnown := a.tallies[tallyKey{j, channel}]; isKnown {
+	if t, isKnown := a.tallies[tallyKey{j.key(), channel.name}]; isKnown {
 		return t
 	}
 	if channel.added > max(j.added, time.Second) { // nothing can fail while the first ones are added
@@ -33,11 +44,11 @@ func (a *alertJudge) tallyOf(j, channel *jobRecord) tally {
 // restartTally begins a new count, unless a message about the job may be on its way.
 func (a *alertJudge) restartTally(j, channel *jobRecord, t tally) {
 	for c := range a.complaints {
-		if c.job == j {
+		if c.job == j.name {
 			return
 		}
 	}
-	a.tallies[tallyKey{j, channel}] = t
+	a.tallies[tallyKey{j.key(), channel.name}] = t
 }
 
 // judgeCounts compares the messages of each kind with the changes that can explain them.
@@ -55,12 +66,16 @@ func (a *alertJudge) judgeCounts(j, channel *jobRecord) {
 			repeats++
 		}
 	}
+	isCounted := func(m *message) bool { return m.kind == "failing" && m.at <= start.since }
 	limit := func(invariant, kind string, host, changes int) {
 		n := 0
 		for _, m := range messages {
 			if m.kind == kind && a.isAbout(m, j, host) {
 				n++
 			}
+		}
+		if kind == "failing" && !start.isInformed && !slices.ContainsFunc(j.messages[channel.name], isCounted) {
+			changes++ // a new channel hears of an old problem when the job fails again
 		}
 		if n > 0 {
 			a.require(n <= changes+repeats, invariant, j, "%s has said %s %d times since %.3f (host %d); want at most %d, and %d for lost or late alerts",

@@ -64,6 +64,7 @@ const (
 // A jobResult is the end of a run, or of its element on one machine.
 type jobResult struct {
 	kind      resultKind
+	schedule  string
 	run       core.TaskID
 	order     uint64 // of the run
 	submitted moment // likewise
@@ -86,10 +87,10 @@ func (r jobResult) isRun() bool { return !r.all || r.host == wholeJob }
 
 // A message is an event whose alert has really succeeded.
 type message struct {
-	kind, subject, detail string
-	nodes                 []string
-	at                    moment
-	process               *child
+	kind, name, subject, detail string
+	nodes                       []string
+	at                          moment
+	process                     *child
 }
 
 // realFailure matches what hb says of a command that has exited with an error.
@@ -119,6 +120,28 @@ func (j *jobRecord) definition() jobDefinition { return j.versions[len(j.version
 // has reports whether a schedule is the job, or one of the channel's alerts.
 func (j *jobRecord) has(schedule string) bool {
 	return schedule == j.name || strings.HasPrefix(schedule, j.name+"-")
+}
+
+// alertEvents are the events of a channel. The name of each of its alerts ends with one.
+func alertEvents() []string { return []string{"failing", "overdue", "recovered"} }
+
+// parts returns the job, or a record for each alert of the channel. An alert has its own failures
+// and messages, and the successes of all.
+func (j *jobRecord) parts() (parts []*jobRecord) {
+	if !j.isChannel {
+		return []*jobRecord{j}
+	}
+	for _, event := range alertEvents() {
+		alert := *j
+		alert.name = j.name + "-" + event
+		alert.results = slices.DeleteFunc(slices.Clone(j.results), func(r jobResult) bool { return r.kind != succeeded && r.schedule != alert.name })
+		alert.messages = map[string][]*message{}
+		for channel, all := range j.messages {
+			alert.messages[channel] = slices.DeleteFunc(slices.Clone(all), func(m *message) bool { return m.name != alert.name })
+		}
+		parts = append(parts, &alert)
+	}
+	return parts
 }
 
 func (j *jobRecord) tell(at moment, format string, args ...any) {
@@ -177,8 +200,10 @@ func (h *jobHistory) exited(k *child) {
 	if h.w.Task(k.Task).Order < about.order { // it is about a former job of that name
 		return
 	}
-	m := &message{kind: k.variable("HB_EVENT_KIND"), subject: k.variable("HB_EVENT_SUBJECT"), detail: k.variable("HB_EVENT_DETAIL"), at: k.end, process: k}
-	m.nodes = strings.FieldsFunc(k.variable("HB_EVENT_NODES"), func(r rune) bool { return r == ',' })
+	m := &message{
+		kind: k.variable("HB_EVENT_KIND"), name: k.variable("HB_EVENT_NAME"), subject: k.variable("HB_EVENT_SUBJECT"), detail: k.variable("HB_EVENT_DETAIL"),
+		nodes: strings.FieldsFunc(k.variable("HB_EVENT_NODES"), func(r rune) bool { return r == ',' }), at: k.end, process: k,
+	}
 	verb := "SENDS"
 	if k.code != 0 {
 		verb = "cannot send"
@@ -186,7 +211,7 @@ func (h *jobHistory) exited(k *child) {
 		about.messages[channel] = append(about.messages[channel], m)
 	}
 	if channel != eachFailure {
-		about.tell(k.end, "%s on n%d %s %s:%s %s %v %q", channel, k.host+1, verb, m.kind, k.variable("HB_EVENT_NAME"), shortID(m.subject), m.nodes, m.detail)
+		about.tell(k.end, "%s on n%d %s %s:%s %s %v %q", channel, k.host+1, verb, m.kind, m.name, shortID(m.subject), m.nodes, m.detail)
 	}
 }
 
@@ -255,7 +280,7 @@ func (h *jobHistory) noteEnd(t *wire.Task) {
 		return
 	}
 	r := jobResult{
-		kind: upset, run: core.TaskID(run.Id), order: run.Order, submitted: submittedAt(run), at: h.w.now, host: wholeJob,
+		kind: upset, schedule: run.Schedule, run: core.TaskID(run.Id), order: run.Order, submitted: submittedAt(run), at: h.w.now, host: wholeJob,
 		all: run.Spec.All, hook: run.Spec.OnFailure != "",
 	}
 	where := "as a whole"
@@ -272,7 +297,8 @@ func (h *jobHistory) noteEnd(t *wire.Task) {
 		r.kind = failed
 	}
 	for _, before := range j.results {
-		if before.isRun() && r.isRun() || before.host == r.host {
+		isSamePlace := before.isRun() && r.isRun() || before.host == r.host
+		if isSamePlace && (before.schedule == r.schedule || before.kind == succeeded || r.kind == succeeded) {
 			r.repeats = before.kind == r.kind && before.all == r.all
 		}
 	}

@@ -22,21 +22,20 @@ type alertJudge struct {
 	complaints, earlier map[complaint]bool
 
 	tallies     map[tallyKey]tally
-	seenFailing map[*jobRecord]moment  // when the views last showed a job as failing
+	seenFailing map[jobKey]moment      // when the views last showed a job as failing
 	hooks       map[string]core.TaskID // the task of --on-failure, by the ID of the run
 	judgedRuns  map[core.TaskID]bool
 }
 
 // A complaint names a demand about a job, and the channel or the view that does not meet it.
 type complaint struct {
-	invariant, where string
-	job              *jobRecord
+	invariant, where, job string
 }
 
 func newAlertJudge(t *testing.T, h *jobHistory) *alertJudge {
 	return &alertJudge{
 		t: t, w: h.w, history: h, violations: map[string]string{}, complaints: map[complaint]bool{}, tallies: map[tallyKey]tally{},
-		seenFailing: map[*jobRecord]moment{}, hooks: map[string]core.TaskID{}, judgedRuns: map[core.TaskID]bool{},
+		seenFailing: map[jobKey]moment{}, hooks: map[string]core.TaskID{}, judgedRuns: map[core.TaskID]bool{},
 	}
 }
 
@@ -51,15 +50,15 @@ func (a *alertJudge) require(holds bool, invariant string, j *jobRecord, format 
 }
 
 // expect is like require, for a condition that must hold at this look or at the next.
-func (a *alertJudge) expect(holds bool, c complaint, format string, args ...any) {
+func (a *alertJudge) expect(holds bool, c complaint, j *jobRecord, format string, args ...any) {
 	if !holds && a.violations[c.invariant] == "" {
 		a.complaints[c] = true
 	}
-	a.require(holds || !a.earlier[c], c.invariant, c.job, c.where+" "+format, args...)
+	a.require(holds || !a.earlier[c], c.invariant, j, c.where+" "+format, args...)
 }
 
-// look judges all jobs and channels at a quiet moment, with the views of one host.
-func (a *alertJudge) look(host int) {
+// judgeQuietMoment judges all jobs and channels at a quiet moment, with the views of one host.
+func (a *alertJudge) judgeQuietMoment(host int) {
 	h := a.history
 	a.earlier = a.complaints
 	a.complaints = map[complaint]bool{}
@@ -67,35 +66,49 @@ func (a *alertJudge) look(host int) {
 	if views == nil {
 		return
 	}
-	for _, j := range slices.Concat(h.jobs, h.channels) {
-		if !j.isChannel {
-			a.judgeFailedRuns(j)
-		}
-		if j.added == forever {
-			continue
-		}
+	if views.problems.Status.Leader.ID == nil && len(h.faults.active) > 0 { // a voter that has lost a write may wait for the absent one
+		return
+	}
+	for _, j := range h.jobs {
+		a.judgeFailedRuns(j)
 		if j.removed != 0 {
 			a.judgeRemoval(j)
+		} else {
+			a.judgeSchedule(j, views.of(j))
+		}
+	}
+	for _, c := range h.channels {
+		for _, alert := range c.parts() {
+			if c.added != forever {
+				a.judgeSchedule(alert, views.of(alert))
+			}
+		}
+	}
+}
+
+// judgeSchedule judges what the views and each channel say of a job or of an alert.
+func (a *alertJudge) judgeSchedule(j *jobRecord, view jobView) {
+	h := a.history
+	truth := h.truthOf(j)
+	isSteady := h.isSteady(j)
+	if isSteady {
+		a.judgeViews(j, truth, view)
+	}
+	for _, c := range h.channels {
+		if c.has(j.name) {
+			a.require(len(j.messages[c.name]) == 0, "a channel does not report on itself", j, "it has")
 			continue
 		}
-		truth := h.truthOf(j)
-		view := views.of(j)
-		isSteady := h.isSteady(j)
-		if isSteady {
-			a.judgeViews(j, truth, view)
+		a.judgeCounts(j, c)
+		if !isSteady || !h.hasCaughtUp(c) {
+			continue
 		}
-		for _, c := range h.channels {
-			a.judgeCounts(j, c)
-			if c == j || !isSteady || !h.hasCaughtUp(c) {
-				continue
-			}
-			// A new channel owes nothing about the problems that are older than itself.
-			isInformed := a.tallyOf(j, c).isInformed
-			if isInformed {
-				a.judgeLastMessages(j, c, truth, view)
-			}
-			a.restartTally(j, c, tally{a.w.now, truth, isInformed || truth.isSound()})
+		a.judgeFailuresTold(j, c, truth)
+		isInformed := a.tallyOf(j, c).isInformed
+		if isInformed {
+			a.judgeLastMessages(j, c, truth, view)
 		}
+		a.restartTally(j, c, tally{a.w.now, truth, isInformed || truth.isSound()})
 	}
 }
 
@@ -108,42 +121,49 @@ func sinceRecovery(messages []*message) []*message {
 	return messages[first:]
 }
 
-// judgeLastMessages demands that a reader of a channel knows the truth about a job.
-func (a *alertJudge) judgeLastMessages(j, channel *jobRecord, truth jobTruth, view jobView) {
-	open := sinceRecovery(j.messages[channel.name])
-	says := func(kind string) bool {
-		return slices.ContainsFunc(open, func(m *message) bool { return m.kind == kind })
+// judgeFailuresTold demands that a channel has told of each real failure that still holds, unless that is
+// older than the channel.
+func (a *alertJudge) judgeFailuresTold(j, channel *jobRecord, truth jobTruth) {
+	c := complaint{"a real failure is told", channel.name, j.name}
+	if j.isChannel {
+		c.invariant = "a broken channel is told"
 	}
-	about := func(invariant string) complaint { return complaint{invariant, channel.name, j} }
 	for _, f := range truth.failures {
 		name := a.w.hosts[f.host].name
-		isTold := slices.ContainsFunc(open, func(m *message) bool {
+		isTold := slices.ContainsFunc(sinceRecovery(j.messages[channel.name]), func(m *message) bool {
 			if j.alwaysHadAll() {
 				return m.kind == "failing" && slices.Contains(m.nodes, name) && a.history.tellsFailure(m, f.host)
 			}
 			return m.kind == "failing" && a.history.tellsFailure(m, wholeJob)
 		})
-		c := about("a real failure is told")
-		if j.isChannel {
-			c = about("a broken channel is told")
+		if f.submitted > channel.added {
+			a.expect(isTold, c, j, "has not said that the command fails on %s, as in run %s", name, shortID(f.run.String()))
 		}
-		a.expect(isTold, c, "has not said that the command fails on %s, as in run %s", name, shortID(f.run.String()))
 	}
+}
+
+// judgeLastMessages demands that the last messages on a channel are true.
+func (a *alertJudge) judgeLastMessages(j, channel *jobRecord, truth jobTruth, view jobView) {
+	open := sinceRecovery(j.messages[channel.name])
+	says := func(kind string) bool {
+		return slices.ContainsFunc(open, func(m *message) bool { return m.kind == kind })
+	}
+	about := func(invariant string) complaint { return complaint{invariant, channel.name, j.name} }
 	if truth.isAway {
-		a.expect(says("failing"), about("a job without its machine is told"), "has not said that it fails")
+		a.expect(says("failing"), about("a job without its machine is told"), j, "has not said that it fails")
 	}
 	if truth.isOverdue {
-		a.expect(says("overdue"), about("an overdue job is told"), "has not said that it is overdue")
+		a.expect(says("overdue"), about("an overdue job is told"), j, "has not said that it is overdue")
 	}
 	if truth.works && len(j.messages[channel.name]) > 0 {
 		isTold := len(open) == 0 || truth.wasOverdue
-		a.expect(isTold, about("a recovery is told"), "has not said that it works again")
+		a.expect(isTold, about("a recovery is told"), j, "has not said that it works again")
 	}
 	// An edit can take a job's deadline away. The message then stands until the next success.
 	isShown := view.failing || view.overdue
 	isEdited := truth.wasOverdue && j.overdueEdited() > j.added
 	agrees := isShown == (len(open) > 0) || !isShown && isEdited
-	a.expect(agrees, about("messages and views agree"), "has %d messages since the last recovery, but the views say %v", len(open), view)
+	a.expect(agrees, about("messages and views agree"), j, "has %d messages since the last recovery, but the views say %v", len(open), view)
 }
 
 func (j *jobRecord) alwaysHadAll() bool {

@@ -118,7 +118,7 @@ func (h *alertHunt) playQuietTime() {
 	h.wait(faultEcho)
 	for h.w.broken == nil && (h.w.now < end || len(h.judge.complaints) > 0 && h.w.now < end+time.Minute) {
 		h.wait(lookInterval)
-		h.judge.look(h.soundHost())
+		h.judge.judgeQuietMoment(h.soundHost())
 	}
 	clear(h.judge.complaints)
 }

@@ -98,7 +98,7 @@ func (j *jobRecord) deadlinesPassed(success moment, period span) (n int) {
 // mayEnd reports whether a success is of the kind that ends a failure. That of a run with --all ends
 // only by a success on its machine, or by that of a definition without --all.
 func (s jobResult) mayEnd(f jobResult) bool {
-	return s.kind == succeeded && (s.host == f.host || s.isRun() && !(s.all && f.all))
+	return s.kind == succeeded && (s.host == f.host || !f.all || !s.all)
 }
 
 // openFailures returns the real failures that no success can have ended, the newest for each machine.

@@ -118,7 +118,7 @@ func (u *jobUser) drawChannel(name string) *wire.Command {
 	runs := oneOf(u.luck, []string{"100ms", "100ms", "3s"})
 	retries := oneOf(u.luck, []uint32{0, 0, 2})
 	changes := &wire.ChangeSchedules{}
-	for _, event := range []string{"failing", "overdue", "recovered"} {
+	for _, event := range alertEvents() {
 		spec := &wire.Spec{Name: name, Argv: []string{Work, runs, name}, Retries: retries}
 		changes.Set = append(changes.Set, &wire.SetSchedule{Schedule: alertSchedule(name+"-"+event, event, spec)})
 	}

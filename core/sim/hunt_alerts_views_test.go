@@ -71,7 +71,7 @@ func askViews(t *testing.T, w *World, host int) *hostViews {
 	return &v
 }
 
-// A jobView is what the views say of a job, or of any alert of a channel.
+// A jobView is what the views say of a job or of an alert.
 type jobView struct {
 	failing, overdue bool          // in hb schedule
 	gauge            bool          // hb_schedule_failing
@@ -80,14 +80,14 @@ type jobView struct {
 
 func (v *hostViews) of(j *jobRecord) (view jobView) {
 	for _, sc := range v.schedules.Schedules {
-		if j.has(sc.Name) {
-			view.failing = view.failing || sc.Failing
-			view.overdue = view.overdue || sc.Overdue
-			view.gauge = view.gauge || bytes.Contains(v.metrics, fmt.Appendf(nil, "hb_schedule_failing{name=%q} 1\n", sc.Name))
+		if sc.Name == j.name {
+			view.failing = sc.Failing
+			view.overdue = sc.Overdue
 		}
 	}
+	view.gauge = bytes.Contains(v.metrics, fmt.Appendf(nil, "hb_schedule_failing{name=%q} 1\n", j.name))
 	for _, p := range slices.Concat(v.problems.Problems, v.problems.Consequences) {
-		if j.has(p.Subject) || strings.HasPrefix(p.What, j.name+" (") { // the subject of a wait is the task
+		if p.Subject == j.name || strings.HasPrefix(p.What, j.name+" (") { // the subject of a wait is the task
 			view.problems = append(view.problems, p)
 		}
 	}
@@ -114,7 +114,7 @@ var failedCause = regexp.MustCompile(realFailure.String() + "|has failed on")
 // the failure of a paused job.
 func (a *alertJudge) judgeViews(j *jobRecord, truth jobTruth, view jobView) {
 	expect := func(holds bool, invariant string) {
-		a.expect(holds, complaint{invariant, "the views", j}, "say %v", view)
+		a.expect(holds, complaint{invariant, "the views", j.name}, j, "say %v", view)
 	}
 	if len(truth.failures) > 0 || truth.isAway {
 		expect(view.failing, "a failing job is shown")
@@ -136,12 +136,12 @@ func (a *alertJudge) judgeViews(j *jobRecord, truth jobTruth, view jobView) {
 	agree := view.gauge == view.failing && view.lists("schedule-overdue") == view.overdue && (isListed == view.failing || j.paused && !isListed)
 	expect(agree, "the views agree with each other")
 
-	seen, wasFailing := a.seenFailing[j]
+	seen, wasFailing := a.seenFailing[j.key()]
 	hasSucceeded := slices.ContainsFunc(j.results, func(r jobResult) bool { return r.kind == succeeded && r.at > seen-overdueSlack })
 	if wasFailing && !hasSucceeded {
 		expect(view.failing, "only a success ends a failure")
 	}
 	if view.failing {
-		a.seenFailing[j] = a.w.now
+		a.seenFailing[j.key()] = a.w.now
 	}
 }
