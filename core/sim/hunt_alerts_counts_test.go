@@ -149,7 +149,7 @@ func (j *jobRecord) stretches(host int, period span) (all []stretch) {
 func (h *jobHistory) countFailures(j *jobRecord, host int, period span) (n int) {
 	for _, s := range j.stretches(host, period) {
 		beforeFailure := span{max(s.begin, period.begin), s.end}
-		first := slices.IndexFunc(s.results, func(r jobResult) bool { return r.kind == failed && r.submitted >= j.added })
+		first := slices.IndexFunc(s.results, func(r jobResult) bool { return r.kind == failed && r.submitted >= j.added && !r.isEcho })
 		if first >= 0 {
 			beforeFailure.end = s.results[first].at
 		}
@@ -159,10 +159,11 @@ func (h *jobHistory) countFailures(j *jobRecord, host int, period span) (n int) 
 		if first >= 0 {
 			n++
 		}
-		isUpset := func(r jobResult) bool {
-			return r.at >= beforeFailure.begin && r.at <= beforeFailure.end && (r.kind == upset && r.host != wholeJob || r.submitted < j.added)
+		mayBeTold := func(r jobResult) bool {
+			isUnclear := r.kind == upset && r.host != wholeJob || r.submitted < j.added || r.isEcho
+			return isUnclear && r.at >= beforeFailure.begin && r.at <= beforeFailure.end
 		}
-		if h.mayBeAway(j, beforeFailure) || slices.ContainsFunc(s.results, isUpset) {
+		if h.mayBeAway(j, beforeFailure) || slices.ContainsFunc(s.results, mayBeTold) {
 			n++
 		}
 	}

@@ -72,6 +72,9 @@ type jobResult struct {
 	host      int  // or wholeJob
 	all       bool // the run has --all
 	hook      bool // the run has --on-failure
+	// isEcho says that the run is an alert about the other channel. Schedules do not trigger each other
+	// in a loop, so that channel may not hear of its failure.
+	isEcho bool
 	// counts says of a successful run that the manual leaves no doubt that it is a recovery. It has
 	// skipped no machine that was up, and no newer run has failed.
 	counts bool
@@ -166,9 +169,9 @@ func (h *jobHistory) hostNames(hosts []int) string {
 	return strings.Join(names, ",")
 }
 
-// variable returns the value of a variable in the environment of a process.
-func (k *child) variable(name string) string {
-	for _, pair := range k.Spec.Env {
+// variable returns the value of a variable in the environment of a task.
+func variable(spec *wire.Spec, name string) string {
+	for _, pair := range spec.Env {
 		if value, found := strings.CutPrefix(pair, name+"="); found {
 			return value
 		}
@@ -192,7 +195,7 @@ func shortID(id string) string { return id[max(0, len(id)-6):] }
 // exited records the end of a process, and the message that it has delivered.
 func (h *jobHistory) exited(k *child) {
 	h.exits[k.Fence] = k
-	about := h.find(k.variable("HB_EVENT_NAME"))
+	about := h.find(variable(k.Spec, "HB_EVENT_NAME"))
 	channel := commandOf(k.Spec)
 	if about == nil || k.signal != 0 {
 		return
@@ -201,8 +204,8 @@ func (h *jobHistory) exited(k *child) {
 		return
 	}
 	m := &message{
-		kind: k.variable("HB_EVENT_KIND"), name: k.variable("HB_EVENT_NAME"), subject: k.variable("HB_EVENT_SUBJECT"), detail: k.variable("HB_EVENT_DETAIL"),
-		nodes: strings.FieldsFunc(k.variable("HB_EVENT_NODES"), func(r rune) bool { return r == ',' }), at: k.end, process: k,
+		kind: variable(k.Spec, "HB_EVENT_KIND"), name: variable(k.Spec, "HB_EVENT_NAME"), subject: variable(k.Spec, "HB_EVENT_SUBJECT"), detail: variable(k.Spec, "HB_EVENT_DETAIL"),
+		nodes: strings.FieldsFunc(variable(k.Spec, "HB_EVENT_NODES"), func(r rune) bool { return r == ',' }), at: k.end, process: k,
 	}
 	verb := "SENDS"
 	if k.code != 0 {
@@ -282,6 +285,9 @@ func (h *jobHistory) noteEnd(t *wire.Task) {
 	r := jobResult{
 		kind: upset, schedule: run.Schedule, run: core.TaskID(run.Id), order: run.Order, submitted: submittedAt(run), at: h.w.now, host: wholeJob,
 		all: run.Spec.All, hook: run.Spec.OnFailure != "",
+	}
+	if about := h.find(variable(run.Spec, "HB_EVENT_NAME")); about != nil {
+		r.isEcho = about.isChannel
 	}
 	where := "as a whole"
 	if attempt := lastAttempt(t); attempt != nil || t.Target != 0 {

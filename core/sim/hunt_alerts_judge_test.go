@@ -136,7 +136,7 @@ func (a *alertJudge) judgeFailuresTold(j, channel *jobRecord, truth jobTruth) {
 			}
 			return m.kind == "failing" && a.history.tellsFailure(m, wholeJob)
 		})
-		if f.submitted > channel.added {
+		if f.submitted > channel.added && !f.isEcho {
 			a.expect(isTold, c, j, "has not said that the command fails on %s, as in run %s", name, shortID(f.run.String()))
 		}
 	}
@@ -162,8 +162,22 @@ func (a *alertJudge) judgeLastMessages(j, channel *jobRecord, truth jobTruth, vi
 	// An edit can take a job's deadline away. The message then stands until the next success.
 	isShown := view.failing || view.overdue
 	isEdited := truth.wasOverdue && j.overdueEdited() > j.added
-	agrees := isShown == (len(open) > 0) || !isShown && isEdited
+	agrees := isShown == (len(open) > 0) || !isShown && isEdited || isShown && j.hasOnlyEchoes()
 	a.expect(agrees, about("messages and views agree"), j, "has %d messages since the last recovery, but the views say %v", len(open), view)
+}
+
+// hasOnlyEchoes reports whether an alert has failed since the last success, and only with messages about the other channel.
+func (j *jobRecord) hasOnlyEchoes() (has bool) {
+	for _, r := range slices.Backward(j.results) {
+		if r.kind == succeeded {
+			break
+		}
+		if r.kind == failed && !r.isEcho {
+			return false
+		}
+		has = has || r.isEcho
+	}
+	return has
 }
 
 func (j *jobRecord) alwaysHadAll() bool {

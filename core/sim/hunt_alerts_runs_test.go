@@ -16,10 +16,10 @@ func (a *alertJudge) started(k *child) {
 	run := core.TaskID(h.runOf(a.w.Task(k.Task)).Id)
 	h.procs[run] = append(h.procs[run], k)
 	if commandOf(k.Spec) == eachFailure {
-		a.judgeReport(k, "the event failed", k.variable("HB_EVENT_SUBJECT"))
+		a.judgeReport(k, "the event failed", variable(k.Spec, "HB_EVENT_SUBJECT"))
 	}
-	failedRun := k.variable("HB_FAILED_TASK")
-	j := h.find(k.variable("HB_FAILED_NAME"))
+	failedRun := variable(k.Spec, "HB_FAILED_TASK")
+	j := h.find(variable(k.Spec, "HB_FAILED_NAME"))
 	if j == nil {
 		return
 	}
@@ -53,7 +53,7 @@ func (a *alertJudge) judgeReport(k *child, what, subject string) {
 		return h.exits[p.Fence] != nil && p.end <= at+overdueSlack && (p.code != 0 || p.signal != 0)
 	})
 	a.require(hasFailed || a.mayBeSilent(run, at), "only a real failure or silence is reported early", j,
-		"%s reports run %s at %.3f, before its end (%s%s)", what, shortID(subject), at.Seconds(), k.variable("HB_EVENT_DETAIL"), k.variable("HB_FAILED_STATUS"))
+		"%s reports run %s at %.3f, before its end (%s%s)", what, shortID(subject), at.Seconds(), variable(k.Spec, "HB_EVENT_DETAIL"), variable(k.Spec, "HB_FAILED_STATUS"))
 }
 
 // mayBeSilent reports whether a fault may have cut off a machine that had got a part of a run by a moment.
