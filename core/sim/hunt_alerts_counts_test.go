@@ -144,10 +144,31 @@ func (j *jobRecord) stretches(host int, period span) (all []stretch) {
 	return slices.DeleteFunc(append(all, s), func(s stretch) bool { return s.end < period.begin })
 }
 
+// splitAtEdits divides stretches where --all was added or removed.
+func (j *jobRecord) splitAtEdits(stretches []stretch) (parts []stretch) {
+	for _, s := range stretches {
+		for i, v := range j.versions[1:] {
+			if v.all == j.versions[i].all || v.since < s.begin || v.since > s.end {
+				continue
+			}
+			isNew := func(r jobResult) bool { return r.submitted >= v.since }
+			old := stretch{span: span{s.begin, v.since}, results: slices.DeleteFunc(slices.Clone(s.results), isNew)}
+			for _, r := range old.results {
+				old.end = max(old.end, r.at)
+			}
+			parts = append(parts, old)
+			s.begin = v.since
+			s.results = slices.DeleteFunc(s.results, func(r jobResult) bool { return !isNew(r) })
+		}
+		parts = append(parts, s)
+	}
+	return parts
+}
+
 // countFailures returns how often a job may have begun to fail on a host in a period. Between two successes
 // it may be away once, and then fail once. An edit that adds or removes --all begins the count anew.
 func (h *jobHistory) countFailures(j *jobRecord, host int, period span) (n int) {
-	for _, s := range j.stretches(host, period) {
+	for _, s := range j.splitAtEdits(j.stretches(host, period)) {
 		beforeFailure := span{max(s.begin, period.begin), s.end}
 		first := slices.IndexFunc(s.results, func(r jobResult) bool { return r.kind == failed && r.submitted >= j.added && !r.isEcho })
 		if first >= 0 {
@@ -164,11 +185,6 @@ func (h *jobHistory) countFailures(j *jobRecord, host int, period span) (n int) 
 			return isUnclear && r.at >= beforeFailure.begin && r.at <= beforeFailure.end
 		}
 		if h.mayBeAway(j, beforeFailure) || slices.ContainsFunc(s.results, mayBeTold) {
-			n++
-		}
-	}
-	for i, v := range j.versions[1:] {
-		if v.all != j.versions[i].all && v.since >= period.begin-awayReportTime {
 			n++
 		}
 	}

@@ -110,6 +110,18 @@ func (h *jobHistory) tellsFailure(m *message, host int) bool {
 	})
 }
 
+// includesFailure reports whether a message about a failed command may also stand for an unsent one about
+// another host. The command must have been failing there when the alert was made.
+func (h *jobHistory) includesFailure(m *message, j *jobRecord, host int) (fails bool) {
+	made := submittedAt(h.w.Task(m.process.Task))
+	for _, r := range j.results {
+		if r.host == host && r.kind != upset && r.at < made {
+			fails = r.kind == failed
+		}
+	}
+	return fails && h.tellsFailure(m, wholeJob)
+}
+
 func newJobHistory(w *World, faults *faultSet) *jobHistory {
 	h := &jobHistory{w: w, faults: faults, procs: map[core.TaskID][]*child{}, exits: map[core.Fence]*child{}, ended: map[core.TaskID]bool{}}
 	for _, name := range []string{"mail", "chat"} {
@@ -260,19 +272,23 @@ func (h *jobHistory) noteCommand(c *wire.Command, order uint64) {
 }
 
 func (h *jobHistory) noteDefinition(name string, d jobDefinition, order uint64) {
-	now := h.w.now
+	stored, _ := h.w.referee.ledger.Schedule(name)
+	since := time.Duration(stored.SetNanos) - epoch // a hung disk can hold the command up for long after that
 	j := h.find(name)
+	if j != nil && j.removed == 0 && j.definition() == d {
+		return
+	}
 	if j == nil || j.removed != 0 {
-		fresh := &jobRecord{name: name, added: now, order: order, messages: map[string][]*message{}}
+		fresh := &jobRecord{name: name, added: since, order: order, messages: map[string][]*message{}}
 		if j != nil {
 			fresh.story = j.story
 		}
 		h.jobs = append(slices.DeleteFunc(h.jobs, func(other *jobRecord) bool { return other == j }), fresh)
 		j = fresh
 	}
-	j.versions = append(j.versions, jobVersion{d, now})
-	j.changed = now
-	j.tell(now, "it is defined as %v", d)
+	j.versions = append(j.versions, jobVersion{d, since})
+	j.changed = h.w.now
+	j.tell(since, "it is defined as %v", d)
 }
 
 // noteEnd records the end of a run or of an element.

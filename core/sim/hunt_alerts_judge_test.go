@@ -132,7 +132,8 @@ func (a *alertJudge) judgeFailuresTold(j, channel *jobRecord, truth jobTruth) {
 		name := a.w.hosts[f.host].name
 		isTold := slices.ContainsFunc(sinceRecovery(j.messages[channel.name]), func(m *message) bool {
 			if j.alwaysHadAll() {
-				return m.kind == "failing" && slices.Contains(m.nodes, name) && a.history.tellsFailure(m, f.host)
+				isReal := a.history.tellsFailure(m, f.host) || a.history.includesFailure(m, j, f.host)
+				return m.kind == "failing" && slices.Contains(m.nodes, name) && isReal
 			}
 			return m.kind == "failing" && a.history.tellsFailure(m, wholeJob)
 		})
