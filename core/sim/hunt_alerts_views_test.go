@@ -52,7 +52,7 @@ func askViews(t *testing.T, w *World, host int) *hostViews {
 	var v hostViews
 	var errs [3]error
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(time.Unix(0, int64(epoch+w.now))))
+		<-time.After(time.Until(time.Unix(0, int64(epoch+w.now))))
 		server := &http.Server{Handler: control.NewServer(hostBackend{w, host})}
 		listener := nettest.ListenInMemory()
 		go server.Serve(control.Limit(server, listener, 8, func(net.Conn) control.Caller { return control.Caller{Right: control.Admin} }))
