@@ -126,13 +126,27 @@ type stretch struct {
 	isOver  bool
 }
 
-// stretches divides the life of a job at its successful runs, and at its successes on a host. It
-// returns the stretches that reach into a period, with the results of that host.
-func (j *jobRecord) stretches(host int, period span) (all []stretch) {
+// endsAtRun reports whether a success is that of a whole run.
+func endsAtRun(_ stretch, r jobResult) bool { return r.isRun() }
+
+// endsFailures returns a test of whether a success may end the failures that a stretch has on a host.
+func (j *jobRecord) endsFailures(host int) func(stretch, jobResult) bool {
+	return func(s stretch, r jobResult) bool {
+		outlasts := func(f jobResult) bool {
+			isNewer := f.order > r.order && !f.all && !j.isChannel
+			return f.kind == failed && f.submitted >= j.added && (isNewer || host != wholeJob && !r.mayEnd(f))
+		}
+		return (r.isRun() || r.host == host) && !slices.ContainsFunc(s.results, outlasts)
+	}
+}
+
+// stretches divides the life of a job at the successes that pass a test. It returns the stretches that
+// reach into a period, with the results of a host.
+func (j *jobRecord) stretches(host int, period span, ends func(stretch, jobResult) bool) (all []stretch) {
 	s := stretch{span: span{j.added, period.end}}
 	for _, r := range j.results {
 		switch {
-		case r.kind == succeeded && (r.isRun() || r.host == host):
+		case r.kind == succeeded && ends(s, r):
 			s.end = r.at
 			s.isOver = true
 			all = append(all, s)
@@ -168,7 +182,7 @@ func (j *jobRecord) splitAtEdits(stretches []stretch) (parts []stretch) {
 // countFailures returns how often a job may have begun to fail on a host in a period. Between two successes
 // it may be away once, and then fail once. An edit that adds or removes --all begins the count anew.
 func (h *jobHistory) countFailures(j *jobRecord, host int, period span) (n int) {
-	for _, s := range j.splitAtEdits(j.stretches(host, period)) {
+	for _, s := range j.splitAtEdits(j.stretches(host, period, j.endsFailures(host))) {
 		beforeFailure := span{max(s.begin, period.begin), s.end}
 		first := slices.IndexFunc(s.results, func(r jobResult) bool { return r.kind == failed && r.submitted >= j.added && !r.isEcho })
 		if first >= 0 {
@@ -204,7 +218,7 @@ func (j *jobRecord) lastCounted(by moment) moment {
 
 // countDeadlines returns how often a job may have become overdue in a period.
 func (j *jobRecord) countDeadlines(before jobTruth, period span) (n int) {
-	for _, s := range j.stretches(wholeJob, period) {
+	for _, s := range j.stretches(wholeJob, period, endsAtRun) {
 		n += j.deadlinesPassed(j.lastCounted(s.begin), span{max(s.begin, period.begin), s.end})
 	}
 	if before.isOverdue {
@@ -215,7 +229,7 @@ func (j *jobRecord) countDeadlines(before jobTruth, period span) (n int) {
 
 // countRecoveries returns how often a success may have ended a job's problems in a period.
 func (h *jobHistory) countRecoveries(j *jobRecord, before jobTruth, period span) (n int) {
-	for i, s := range j.stretches(wholeJob, period) {
+	for i, s := range j.stretches(wholeJob, period, endsAtRun) {
 		hadProblem := i == 0 && !before.isSound() || len(s.results) > 0 || h.mayBeAway(j, s.span) || j.deadlinesPassed(j.lastCounted(s.begin), s.span) > 0
 		if s.isOver && hadProblem {
 			n++

@@ -75,7 +75,7 @@ type jobResult struct {
 	// isEcho says that the run is an alert about the other channel. Schedules do not trigger each other
 	// in a loop, so that channel may not hear of its failure.
 	isEcho bool
-	// counts says of a successful run that the manual leaves no doubt that it is a recovery. It has
+	// counts says of a successful run that it certainly ends both failures and the wait of --overdue-after. It has
 	// skipped no machine that was up, and no newer run has failed.
 	counts bool
 	// repeats says that the result before it was of the same kind. With --all, that is the one of the same machine.

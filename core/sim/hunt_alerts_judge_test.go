@@ -100,6 +100,7 @@ func (a *alertJudge) judgeSchedule(j *jobRecord, view jobView) {
 			continue
 		}
 		a.judgeCounts(j, c)
+		a.judgeRecoveries(j, c)
 		if !isSteady || !h.hasCaughtUp(c) {
 			continue
 		}
@@ -109,6 +110,26 @@ func (a *alertJudge) judgeSchedule(j *jobRecord, view jobView) {
 			a.judgeLastMessages(j, c, truth, view)
 		}
 		a.restartTally(j, c, tally{a.w.now, truth, isInformed || truth.isSound()})
+	}
+}
+
+// judgeRecoveries demands that each "recovered" names a successful run, and that this has left no real
+// failure. That of an open run with --all counts once hb has had the time to gather it.
+func (a *alertJudge) judgeRecoveries(j, channel *jobRecord) {
+	const invariant = "a recovery is true"
+	for _, m := range j.messages[channel.name] {
+		if m.isProblem() || m.at < a.tallyOf(j, channel).since {
+			continue
+		}
+		i := slices.IndexFunc(j.results, func(r jobResult) bool { return r.kind == succeeded && r.isRun() && r.run.String() == m.subject })
+		if i < 0 {
+			a.require(false, invariant, j, "%s names run %s, which has not succeeded", channel.name, shortID(m.subject))
+			continue
+		}
+		then := *j
+		then.results = j.results[:i+1]
+		isKnown := func(f jobResult) bool { return !f.all || f.at < j.results[i].at-faultEcho }
+		a.require(!slices.ContainsFunc(then.openFailures(), isKnown), invariant, j, "%s names run %s, which has left a failure", channel.name, shortID(m.subject))
 	}
 }
 

@@ -3,6 +3,8 @@ package sim
 import (
 	"slices"
 	"time"
+
+	"hb/core"
 )
 
 const (
@@ -119,12 +121,7 @@ func (j *jobRecord) openFailures() (open []jobResult) {
 
 // works reports whether a job has certainly recovered from all that may have made it fail.
 func (h *jobHistory) works(j *jobRecord) bool {
-	since := j.added
-	for _, r := range j.results {
-		if r.counts {
-			since = max(since, r.submitted)
-		}
-	}
+	since := max(j.lastCounted(h.w.now), h.workedEverywhere(j))
 	for i, f := range j.results {
 		isEnded := func(s jobResult) bool { return s.mayEnd(f) && s.order > f.order }
 		isSent := j.isChannel && slices.ContainsFunc(j.results[i:], func(s jobResult) bool { return s.kind == succeeded })
@@ -137,6 +134,23 @@ func (h *jobHistory) works(j *jobRecord) bool {
 		}
 	}
 	return !h.mayBeAway(j, span{since, h.w.now})
+}
+
+// workedEverywhere returns since when successful runs with --all have reached each machine, or 0. Each of them
+// may have skipped some machines as busy.
+func (h *jobHistory) workedEverywhere(j *jobRecord) moment {
+	isGood := map[core.TaskID]bool{}
+	latest := make([]moment, len(h.w.hosts))
+	for _, r := range slices.Backward(j.results) {
+		switch {
+		case r.kind != succeeded || !r.all:
+		case r.isRun():
+			isGood[r.run] = !j.hasTroubleAfter(r.order)
+		case isGood[r.run]:
+			latest[r.host] = max(latest[r.host], r.submitted)
+		}
+	}
+	return slices.Min(latest)
 }
 
 // isLasting reports whether a fault has lasted, or will last, through a quiet time.
