@@ -55,7 +55,8 @@ func askViews(t *testing.T, w *World, host int) *hostViews {
 		<-time.After(time.Until(time.Unix(0, int64(epoch+w.now))))
 		server := &http.Server{Handler: control.NewServer(hostBackend{w, host})}
 		listener := nettest.ListenInMemory()
-		go server.Serve(control.Limit(server, listener, 8, func(net.Conn) control.Caller { return control.Caller{Right: control.Admin} }))
+		limited := control.Limit(server, listener, 8, func(net.Conn) control.Caller { return control.Caller{Right: control.Admin} })
+		go func() { _ = server.Serve(limited) }() // it ends with ErrServerClosed
 		defer server.Close()
 		cl := client.New()
 		cl.Dial = listener.Dial
