@@ -133,6 +133,8 @@ func (m *outageModel) checkReport(d *duty, now int64) {
 	switch {
 	case d.started && !d.machine.fault.silences(), !d.started && d.job.paused:
 		return
+	case d.started && d.moved: // it is given up, and ends like any task when the wait for a restart is over
+		limit = 80 * time.Second
 	case !d.started:
 		rule = "wait"
 		limit = 80 * time.Second
