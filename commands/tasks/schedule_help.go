@@ -98,8 +98,8 @@ occurs:
 
 When a task ends, it fires succeeded:NAME or failed:NAME. NAME is the name of
 the task, or of the schedule that submitted it. A task also fires failed:NAME if
-it times out, its result is unknown or it cannot start, but not if you cancel
-it.
+it times out, its result is unknown or it cannot start. A cancellation is no
+failure.
 
 Use the next three events for alerts. failing:NAME fires when a job gets a new
 problem: its command fails, or a run has no result. With --all, that counts for

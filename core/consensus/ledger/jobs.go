@@ -124,10 +124,7 @@ func (j jobs) alarmCancelled(o *Outcome, t *wire.Task, news jobstate.News) {
 	}
 	notice := revise(t)
 	notice.Status = Failed
-	notice.Reason = "it had not reached all machines" + thenCancelled
-	if len(news.Failed) > 0 {
-		notice.Reason = news.Cause.Reason
-	}
+	notice.Reason = news.Cause.GetReason()
 	j.state.afterFailure(o, notice)
 	j.state.answerJob(o, endEvent(EndFailed, notice))
 }

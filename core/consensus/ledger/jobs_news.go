@@ -30,8 +30,9 @@ func (j jobs) newsOf(t *wire.Task) jobstate.News {
 		news.Cause = causeOf(t)
 		news.Absence = j.absenceIn(t)
 		news.Failed, news.Away = j.failures(t)
-	} else if t.Status == Cancelled && t.Spec.All && sc != nil {
+	} else if t.Status == Cancelled && t.Spec.All && t.Schedule != "" {
 		news.Cause, news.Failed = j.failuresBeforeCancel(t)
+		news.Absence = j.absenceIn(t)
 	}
 	if (Runs{s}).isStaleAlert(t) { // that it has not arrived does no harm, and says nothing about its channel
 		news.Away = nil
@@ -45,9 +46,12 @@ func (j jobs) newsOf(t *wire.Task) jobstate.News {
 	if j.load(t) != nil || isAlertSchedule(sc) { // otherwise there is no problem to end
 		news.Cause = cmp.Or(news.Cause, causeOf(t))
 		news.Worked = j.successes(t)
-		news.Selects = func(machine uint64) bool {
-			return !s.isGone(machine) && (!news.Succeeded || j.selects(t, sc, machine))
-		}
+	}
+	switch {
+	case news.Succeeded:
+		news.Selects = func(machine uint64) bool { return !s.isGone(machine) && j.selects(t, sc, machine) }
+	case len(news.Failed)+len(news.Away) > 0: // or a job that never succeeds would collect all machines that there ever were
+		news.Selects = func(machine uint64) bool { return !s.isGone(machine) }
 	}
 	return news
 }
@@ -83,22 +87,22 @@ func (j jobs) absenceIn(t *wire.Task) *wire.JobCause {
 	return nil
 }
 
-const thenCancelled = "; the run was then cancelled"
-
 // failuresBeforeCancel returns the unreported machines on which the command had failed when a person cancelled
-// a run with --all. The cancellation itself is no failure.
+// a run with --all, and the cause for whatever problems the run had by then. The cancellation itself is none.
 func (j jobs) failuresBeforeCancel(t *wire.Task) (cause *wire.JobCause, failed []uint64) {
+	const then = "; the run was then cancelled"
+	cause = causeOf(t)
+	cause.Status = Failed
+	cause.Reason = "it had not reached all machines" + then
 	for _, e := range j.state.Elements(core.TaskID(t.Id)) {
 		if !hasFailedPart(e) || e.Status == Cancelled {
 			continue
 		}
-		failed = append(failed, e.Target)
-		if cause == nil {
-			cause = causeOf(t)
-			cause.Status = Failed
-			cause.Reason = shortened(j.state.directory.NameOf(core.NodeID(e.Target)) + ": " + e.Reason + thenCancelled)
+		if len(failed) == 0 {
+			cause.Reason = shortened(j.state.directory.NameOf(core.NodeID(e.Target)) + ": " + e.Reason + then)
 			cause.Exit = ExitOf(e)
 		}
+		failed = append(failed, e.Target)
 	}
 	return cause, except(failed, t.FailureReportedOn)
 }

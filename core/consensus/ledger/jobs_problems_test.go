@@ -455,3 +455,19 @@ func TestTheRiseToLevel15TellsAnAbsenceFromAFailedCommand(t *testing.T) {
 	b.endsOn(2, exit(3), exit(3))
 	b.wantMails("failing job: failed: 2 of 2 did not succeed; it has begun to fail on web2")
 }
+
+func TestForgettingASilentMachineIsNoRecovery(t *testing.T) {
+	b := mailed(t, core.FeaturesNow, onMachine(""))
+	b.endsOn(1, exit(0))
+	fence := b.yes(assignTo(ElementID(tid(1), 2), 1, 2, 1)).Fence
+	b.yes(down(Crash, 2, 1))
+	b.reviewAfter(time.Minute)
+	b.deliver()
+	b.yes(forget(2, 1, true))
+	b.do(finishOf(ElementID(tid(1), 2), fence, &wire.Result{Lost: true}))
+	if job, _ := b.Schedule("job"); b.task(1).Status != Failed || !jobstate.IsFailing(job.State) {
+		t.Fatalf("the run is %s, and the job has the state %v; want both failed", b.task(1).Status, job.State)
+	}
+	b.endsOn(2, exit(0))
+	b.wantMails(mailRecovered)
+}
