@@ -30,7 +30,9 @@ func (c Census) of(ctx context.Context, all ...*wire.Task) (map[*wire.Task]copie
 		return nil, nil
 	}
 	owing := slices.DeleteFunc(slices.Clone(all), func(t *wire.Task) bool { return !ledger.OwesCopies(t) })
-	found, err := c(ctx, owing)
+	var found []copies.Census
+	var err error
+	outOfTurn(ctx, func() { found, err = c(ctx, owing) })
 	byTask := map[*wire.Task]copies.Census{}
 	for i, census := range found {
 		byTask[owing[i]] = census

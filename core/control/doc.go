@@ -30,6 +30,10 @@
 // status the command line would give (core.Code), and the HTTP status says the
 // same in HTTP's words. In a stream it stands as a line of its own, the last.
 //
+// # Load
+//
+// limit.go bounds the connections, and costly.go lets the handlers compute large answers one at a time.
+//
 // # Streams
 //
 // A stream is one JSON value a line, flushed one by one. It ends by an orderly

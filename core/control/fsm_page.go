@@ -23,7 +23,7 @@ func (s fsmServer) batches(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header()["Content-Type"] = []string{"application/json"}
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(answerLimit)) // without one it is only not hurried
-	if err := writePage(w, page); err != nil {
+	if err := writePage(yieldingWriter{r.Context(), w}, page); err != nil {
 		panic(http.ErrAbortHandler)
 	}
 }

@@ -90,6 +90,7 @@ func (s server) withTails(ctx context.Context, t *wire.Task) *wire.Task {
 	if t.N == 0 || !r.GetTruncated() || max(len(r.StdoutTail), len(r.StderrTail)) >= ledger.KeepTail || len(t.Attempts) == 0 {
 		return t
 	}
+	turnOf(ctx).yield()
 	ctx, cancel := context.WithTimeout(ctx, tailLimit)
 	defer cancel()
 	var tails [2][]byte

@@ -26,6 +26,7 @@ func (s server) itemsOf(ctx context.Context, t *Task) *items.List {
 	}
 	limited, cancel := context.WithTimeout(ctx, itemsLimit)
 	defer cancel()
+	turnOf(ctx).yield()
 	all, err := f.Items(limited, blob)
 	if err != nil {
 		why := "no member that is up has the lines; they are kept until the task expires, by the members that had them"

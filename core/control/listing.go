@@ -91,7 +91,7 @@ func (list lister) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header()["Content-Type"] = []string{"application/json"}
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(answerLimit)) // without one it is only not hurried
-	if err := l.writeTo(w); err != nil {
+	if err := l.writeTo(yieldingWriter{r.Context(), w}); err != nil {
 		panic(http.ErrAbortHandler)
 	}
 }

@@ -23,7 +23,7 @@ type Meter interface {
 // may ask.
 func NewMetrics(b Backend) http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /metrics", server{b}.metrics)
+	mux.Handle("GET /metrics", takingTurns(newSemaphore(), http.HandlerFunc(server{b}.metrics)))
 	return mux
 }
 
@@ -35,6 +35,7 @@ func (s server) metrics(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	text := metric.Text(families)
+	turnOf(r.Context()).yield()
 	w.Header()["Content-Type"] = []string{metric.ContentType}
 	w.Header()["Content-Length"] = []string{strconv.Itoa(len(text))}
 	w.Write(text)

@@ -9,23 +9,21 @@ import (
 // result of a round that began after its call, so nobody sees older facts than it would have seen alone.
 type rounds struct {
 	begun atomic.Uint64
-	turn  chan struct{} // holds an element while a caller has the turn, which guards the rest
+	turn  semaphore // guards the rest
 
 	last   uint64 // the number of the round that has produced result
 	result any
 }
 
-func newRounds() *rounds { return &rounds{turn: make(chan struct{}, 1)} }
+func newRounds() *rounds { return &rounds{turn: newSemaphore()} }
 
 // do returns the result of compute, or that of another caller's compute. Errors are not shared.
 func (r *rounds) do(ctx context.Context, compute func() (any, error)) (any, error) {
 	before := r.begun.Load()
-	select {
-	case r.turn <- struct{}{}:
-		defer func() { <-r.turn }()
-	case <-ctx.Done():
+	if !r.turn.acquire(ctx) {
 		return nil, ctx.Err()
 	}
+	defer r.turn.release()
 	if r.last > before {
 		return r.result, nil
 	}

@@ -37,6 +37,7 @@ type Backend interface {
 // that it is given to needs Limit.
 func NewServer(b Backend) http.Handler {
 	mux, unread := http.NewServeMux(), new(atomic.Int64)
+	computing := newSemaphore()
 	for pattern, r := range (server{b}).routes() {
 		onHangUp := hangUpRuleOf(pattern, r)
 		if h, whole := r.handle.(handler); whole {
@@ -45,7 +46,7 @@ func NewServer(b Backend) http.Handler {
 		if takesStale(pattern) {
 			r.handle = withStale(r.handle)
 		}
-		mux.Handle(pattern, revocable(pattern, r.right, r.right.needs(onHangUp.apply(r.handle))))
+		mux.Handle(pattern, revocable(pattern, r.right, r.right.needs(onHangUp.apply(takingTurns(computing, r.handle)))))
 	}
 	mux.Handle("/", Read.needs(nothing(mux)))
 	return whole(mux)
@@ -88,7 +89,12 @@ func (h handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (h handler) answer(r *http.Request) (status int, b []byte) {
+	t := turnOf(r.Context())
+	defer t.yield()
 	v, err := h(r)
+	if err == nil {
+		err = t.takeFor(v)
+	}
 	if err == nil {
 		b, err = json.Marshal(v)
 	}
@@ -135,8 +141,18 @@ func faultOf(err error) *core.Fault {
 	return core.Faultf(core.CodeInternal, "%v", err)
 }
 
-// one asks for a single answer of a certain type.
+// one asks for a single answer of a certain type. A request whose answer is costly then has the turn.
 func one[T any](ctx context.Context, s server, q node.Request) (T, error) {
+	var v T
+	var err error
+	outOfTurn(ctx, func() { v, err = await[T](ctx, s, q) })
+	if t := turnOf(ctx); t != nil && err == nil {
+		err = t.takeFor(v)
+	}
+	return v, err
+}
+
+func await[T any](ctx context.Context, s server, q node.Request) (T, error) {
 	var none T
 	select {
 	case reply, ok := <-s.backend.Ask(ctx, staleIfAsked(ctx, q)):

@@ -25,6 +25,7 @@ type streamer func(r *http.Request) (node.Request, func(body any) any, error)
 func (s server) stream(prepare streamer) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ask, line, err := prepare(r)
+		turnOf(r.Context()).yield()
 		if err != nil {
 			refuse(w, audited(r, err))
 			return

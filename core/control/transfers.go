@@ -57,6 +57,7 @@ func (s server) addTransfer(ctx context.Context, t *wire.Task, out *Task) {
 	if !ok || !bringsAny(t.GetSpec()) {
 		return
 	}
+	turnOf(ctx).yield()
 	ctx, cancel := context.WithTimeout(ctx, sourceLimit)
 	defer cancel()
 	describe := func(waiting *wire.Task, machine string) {
