@@ -11,6 +11,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
+	"hb/core/text/cron"
 	"hb/core/wire"
 )
 
@@ -83,14 +84,14 @@ func forCaller(ctx context.Context, t *wire.Task) *wire.Task {
 }
 
 // scheduleFor returns a schedule as the caller may see it.
-func scheduleFor(ctx context.Context, sc *wire.Schedule) Schedule {
+func scheduleFor(ctx context.Context, sc *wire.Schedule, zones cron.Zones) Schedule {
 	c := callerOf(ctx)
 	reader := c.toward(sc.GetSpec())
 	if reader.hidesPartOf(sc.GetSpec()) && !reader.owns(sc.GetSpec()) {
 		sc = proto.CloneOf(sc)
 		reader.hide(sc.Spec)
 	}
-	out := shownSchedule(sc, time.Now())
+	out := shownSchedule(sc, time.Now(), zones)
 	if sc.GetSpec().GetBy() != c.name() {
 		out.Spec.Fetch = nil // as in forCaller
 		if c.Right >= Admin {

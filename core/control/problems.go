@@ -15,6 +15,7 @@ import (
 	"hb/core/node/tasks"
 	"hb/core/problems"
 	"hb/core/problems/gather"
+	"hb/core/text/cron"
 	"hb/core/wire"
 )
 
@@ -127,12 +128,13 @@ func (l local) TaskProblems(ctx context.Context) (*api.TaskProblems, error) {
 func (l local) Schedules(ctx context.Context) (*Schedules, error) {
 	v, err := one[tasks.SchedulesView](ctx, l.s, tasks.ListSchedules{})
 	out, now := &Schedules{}, time.Now()
+	zones := cron.Zones{}
 	for _, sc := range v.Schedules {
-		show := scheduleWithoutNext
+		shown := scheduleWithoutNext(sc, now)
 		if max(sc.FiredNanos, sc.SetNanos) > now.UnixNano() { // only schedule-future needs the due times
-			show = shownSchedule
+			shown = shownSchedule(sc, now, zones)
 		}
-		out.Schedules = append(out.Schedules, withDetails(show(sc, now), sc, v))
+		out.Schedules = append(out.Schedules, withDetails(shown, sc, v))
 	}
 	return out, err
 }

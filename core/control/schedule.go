@@ -181,7 +181,7 @@ func (s server) checkSchedule(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := ScheduleChange{Schema: "hb.schedule-change/1", Change: v.What, Schedule: shownSchedule(v.Schedule, time.Now())}
+	out := ScheduleChange{Schema: "hb.schedule-change/1", Change: v.What, Schedule: shownSchedule(v.Schedule, time.Now(), cron.Zones{})}
 	if v.What != ledger.ScheduleReplaced {
 		return out, nil
 	}
@@ -218,7 +218,8 @@ func scheduleRequest(r *http.Request, c *wire.Command) tasks.ChangeSchedule {
 
 func (s server) schedules(r *http.Request) (*longList, error) {
 	v, err := one[tasks.SchedulesView](r.Context(), s, tasks.ListSchedules{})
-	show := func(sc *wire.Schedule) Schedule { return withDetails(scheduleFor(r.Context(), sc), sc, v) }
+	zones := cron.Zones{}
+	show := func(sc *wire.Schedule) Schedule { return withDetails(scheduleFor(r.Context(), sc, zones), sc, v) }
 	return listOf(&Schedules{Schema: "hb.schedules/1", Schedules: []Schedule{}}, "schedules", v.Schedules, show), err
 }
 
@@ -234,7 +235,7 @@ func (s server) oneSchedule(ctx context.Context, name string) (any, error) {
 	if len(v.Schedules) != 1 {
 		return nil, core.Faultf(core.CodeInternal, "the node answered with %d schedules", len(v.Schedules))
 	}
-	return withDetails(scheduleFor(ctx, v.Schedules[0]), v.Schedules[0], v), nil
+	return withDetails(scheduleFor(ctx, v.Schedules[0], cron.Zones{}), v.Schedules[0], v), nil
 }
 
 func (s server) pauseSchedule(r *http.Request) (any, error)  { return s.setPause(r, true) }
@@ -273,9 +274,9 @@ func (s server) runSchedule(r *http.Request) (any, error) {
 }
 
 // shownSchedule gives a schedule, and when it will be due from a moment on.
-func shownSchedule(sc *wire.Schedule, now time.Time) Schedule {
+func shownSchedule(sc *wire.Schedule, now time.Time, zones cron.Zones) Schedule {
 	out := scheduleWithoutNext(sc, now)
-	line, err := cron.Parse(sc.Cron, sc.Zone, cron.Reading(sc.Reading))
+	line, err := zones.Parse(sc.Cron, sc.Zone, cron.Reading(sc.Reading))
 	if err != nil || sc.Paused {
 		return out
 	}

@@ -36,12 +36,13 @@ func scheduleMetrics(schedules []*wire.Schedule, now time.Time) []metric.Family 
 			}
 			return time.Duration(sc.Runs[len(sc.Runs)-1].TookNanos).Seconds(), true
 		})
+	zones := cron.Zones{}
 	add("hb_schedule_next_due_timestamp_seconds", "Unix time at which the schedule is due next.",
 		func(sc *wire.Schedule) (float64, bool) {
 			if sc.Paused || sc.Cron == "" {
 				return 0, false
 			}
-			line, err := cron.Parse(sc.Cron, sc.Zone, cron.Reading(sc.Reading))
+			line, err := zones.Parse(sc.Cron, sc.Zone, cron.Reading(sc.Reading))
 			if err != nil {
 				return 0, false
 			}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"hb/core/text/cron"
 	"hb/core/wire"
 )
 
@@ -23,7 +24,7 @@ func TestTheNextTimeOfAnIntervalCountsFromItsLast(t *testing.T) {
 	last := time.Date(2026, 3, 1, 10, 0, 0, 0, time.UTC)
 	sc := &wire.Schedule{Name: "x", Cron: "@every 1h", LastNanos: last.UnixNano(), Spec: &wire.Spec{}}
 	for passed, want := range map[time.Duration]time.Duration{0: time.Hour, 50 * time.Minute: time.Hour, 90 * time.Minute: 2 * time.Hour} {
-		if got := shownSchedule(sc, last.Add(passed)).Next[0].Sub(last); got != want {
+		if got := shownSchedule(sc, last.Add(passed), cron.Zones{}).Next[0].Sub(last); got != want {
 			t.Errorf("%v after the last time, the next is %v after it, want %v", passed, got, want)
 		}
 	}

@@ -42,10 +42,15 @@ var shorthands = map[string]string{
 // Parse reads a line, and the IANA name of a zone (empty: UTC). What is wrong is
 // a fault for people, with the field that is meant.
 func Parse(line, zone string, reading Reading) (Line, error) {
+	return Zones{}.Parse(line, zone, reading)
+}
+
+// Parse is like the function [Parse], but reads each zone only once.
+func (z Zones) Parse(line, zone string, reading Reading) (Line, error) {
 	words := strings.Fields(line)
 	var l Line
 	var err error
-	if l.zone, err = loadZone(zone); err != nil {
+	if l.zone, err = z.load(zone); err != nil {
 		return l, err
 	}
 	switch {

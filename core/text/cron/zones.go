@@ -5,19 +5,27 @@ import "time"
 // Zones holds time zones by name, so that the rules of each are read once for many lines.
 type Zones map[string]*time.Location
 
+func (z Zones) load(name string) (*time.Location, error) {
+	if zone := z[name]; zone != nil {
+		return zone, nil
+	}
+	zone, err := loadZone(name)
+	if err == nil {
+		z[name] = zone
+	}
+	return zone, err
+}
+
 // Agree reports whether a line has the present rules of a zone, from a day before the Unix time now, in
 // nanoseconds, until the second change of the clocks after that.
 func (z Zones) Agree(name string, l Line, now int64) bool {
-	if z[name] == nil {
-		zone, err := loadZone(name)
-		if err != nil {
-			return false
-		}
-		z[name] = zone
+	zone, err := z.load(name)
+	if err != nil {
+		return false
 	}
 	at := time.Unix(0, now).Add(-24 * time.Hour)
 	for range 2 {
-		offset, end := offsetAt(at, z[name])
+		offset, end := offsetAt(at, zone)
 		oldOffset, oldEnd := offsetAt(at, l.zone)
 		if offset != oldOffset || !end.Equal(oldEnd) {
 			return false
