@@ -17,10 +17,13 @@ import (
 )
 
 const (
-	// spares are the connections beyond the limit. Each serves one short request, or tells its client
-	// that the node is busy. A client that finds none within spareWait is hung up on.
+	// spares are the connections beyond the limit whose request is not known yet. It then finds another place,
+	// or is told that the node is busy. Only clients that send nothing keep a spare. If they keep all of them
+	// for spareWait, further clients are hung up on.
 	spares    = 16
-	spareWait = 100 * time.Millisecond
+	spareWait = time.Second
+	// A full node serves a fraction of its limit as short requests in addition, and at least spares.
+	briefShare = 4
 	// bodyLimit is how long a client may take for a request's body, answerLimit to read
 	// an answer, which somebody may look at a page at a time.
 	bodyLimit   = 30 * time.Second
@@ -31,7 +34,8 @@ const (
 type place int
 
 const (
-	spare    place = iota // for one short request, or to be refused in
+	spare    place = iota // until the request is known, and to be refused in
+	brief                 // for one short request
 	ordinary              // for any request
 	session               // for the stream of a lock
 	renewal               // for renewals and releases: a user has one for each stream of a lock
@@ -93,7 +97,8 @@ func Limit(s *http.Server, l net.Listener, most int, who func(net.Conn) Caller) 
 		if !placed || want == session {
 			w.Header()["Connection"] = []string{"close"}
 		}
-		if !placed && want != renewal && !isShort(r) {
+		isServed := placed || want == renewal || isShort(r) && limited.move(c, brief)
+		if !isServed {
 			refuse(w, core.Faultf(core.CodeBusy, "too many connections to the node (limit %d clients, and fewer for one user)", most).
 				WithHint("try again, or end some of them: ss -xp shows the processes").WithCause(api.CauseNodeFull))
 			return
@@ -117,7 +122,7 @@ type Listener struct {
 	most int
 	who  func(net.Conn) Caller
 
-	freed chan struct{} // signaled when a connection is closed
+	freed chan struct{} // see wake
 	stuck bool          // the last wait for a place was in vain; only Accept uses it
 
 	mu      sync.Mutex
@@ -196,6 +201,7 @@ func (l *Listener) move(c *limitedConn, to ...place) bool {
 			l.count(c, -1)
 			c.place = p
 			l.count(c, 1)
+			l.wake()
 			return true
 		}
 	}
@@ -215,7 +221,11 @@ func (l *Listener) isFree(p place, c *limitedConn) bool {
 	case p == renewal:
 		return own < l.streams[c.caller.Who]
 	}
-	return all < l.most && (c.right >= Admin || all < l.most-l.most/8 && own < max(1, l.most*3/4))
+	most := l.most
+	if p == brief {
+		most = max(spares, l.most/briefShare)
+	}
+	return all < most && (c.right >= Admin || all < most-most/8 && own < max(1, most*3/4))
 }
 
 // count adds n to the counts of a connection's place. l.mu must be held.
@@ -256,11 +266,16 @@ func (c *limitedConn) Close() error {
 		delete(l.conns, c)
 		l.count(c, -1)
 	}
+	l.wake()
+	return err
+}
+
+// wake tells Accept that a place has become free.
+func (l *Listener) wake() {
 	select {
 	case l.freed <- struct{}{}:
 	default:
 	}
-	return err
 }
 
 // whole has a handler's requests read to their end, of maxBody at most, before it gets

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -101,6 +102,32 @@ func TestOneClientTooManyIsToldToTryAgain(t *testing.T) {
 		synctest.Wait()
 		if _, err := c.Members(t.Context()); err != nil {
 			t.Fatalf("after the others had gone: %v", err)
+		}
+	})
+}
+
+func TestAFullNodeServesShortRequestsAndThenSaysThatItIsBusy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const most, short, beyond = 128, 128 / briefShare, 100
+		l := serveAtMost(t, most, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { time.Sleep(5 * time.Second) }))
+		for range most {
+			request(t, l, "GET /hold HTTP/1.1\r\nHost: hb\r\n\r\n")
+		}
+		statuses := make(chan string)
+		for range short + beyond {
+			go func() {
+				_, in := request(t, l, "GET /v1/status HTTP/1.1\r\nHost: hb\r\n\r\n")
+				answer, _ := io.ReadAll(in) // it is empty after a hang-up
+				status, _, _ := strings.Cut(string(answer), "\r")
+				statuses <- status
+			}()
+		}
+		got := map[string]int{}
+		for range short + beyond {
+			got[<-statuses]++
+		}
+		if want := map[string]int{"HTTP/1.1 200 OK": short, "HTTP/1.1 429 Too Many Requests": beyond}; !maps.Equal(got, want) {
+			t.Errorf("the answers are %v, want %v", got, want)
 		}
 	})
 }
