@@ -92,7 +92,7 @@ func hangUpRuleOf(pattern string, r route) hangUpRule {
 	switch r.handle.(type) {
 	case handler, lister:
 	default:
-		rule.stream = !rule.release
+		rule.stream = rule.change // a lock or an upload must not outlive its client
 	}
 	return rule
 }

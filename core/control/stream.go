@@ -20,8 +20,8 @@ import (
 type streamer func(r *http.Request) (node.Request, func(body any) any, error)
 
 // stream makes the handler of a stream. It breaks the connection when the
-// replies end without the Last one, because an orderly end would say "this is
-// all".
+// replies end without the Last one, or the request is cancelled, because an
+// orderly end would say "this is all".
 func (s server) stream(prepare streamer) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ask, line, err := prepare(r)
@@ -36,13 +36,13 @@ func (s server) stream(prepare streamer) http.HandlerFunc {
 			select {
 			case reply, ok := <-replies:
 				if !ok {
-					panic(http.ErrAbortHandler)
+					out.abort(r, errStreamLost)
 				}
 				if !out.write(reply, len(replies) == 0) {
 					return
 				}
 			case <-r.Context().Done():
-				return
+				out.abort(r, errStreamCut)
 			}
 		}
 	}
@@ -83,6 +83,21 @@ func (l *lines) write(reply node.Reply, flush bool) bool {
 		return false
 	}
 	return !flush || l.control.Flush() == nil
+}
+
+var (
+	errStreamLost = core.Faultf(core.CodeNoNode, "the stream was cut, because the node is stopping or the client has read too slowly")
+	errStreamCut  = core.Faultf(core.CodeNoNode, "the stream was cut, because the client has closed its side of the connection")
+)
+
+// abort ends a stream that is not whole, and does not return. In HTTP/1.0 a broken connection looks like the
+// end of the body, so such a client first gets the fault.
+func (l *lines) abort(r *http.Request, why *core.Fault) {
+	if !r.ProtoAtLeast(1, 1) {
+		l.write(node.Reply{Body: why}, true)
+		_ = l.control.Flush() // the client may have gone
+	}
+	panic(http.ErrAbortHandler)
 }
 
 // rawOutput is a piece whose bytes follow its line as they are.
