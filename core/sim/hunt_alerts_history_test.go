@@ -282,6 +282,8 @@ func (h *jobHistory) noteDefinition(name string, d jobDefinition, order uint64) 
 		fresh := &jobRecord{name: name, added: since, order: order, messages: map[string][]*message{}}
 		if j != nil {
 			fresh.story = j.story
+			// A run that is still open counts for the new job, with the parts that have ended before.
+			fresh.results = slices.DeleteFunc(slices.Clone(j.results), func(r jobResult) bool { return h.ended[r.run] })
 		}
 		h.jobs = append(slices.DeleteFunc(h.jobs, func(other *jobRecord) bool { return other == j }), fresh)
 		j = fresh
