@@ -150,15 +150,20 @@ func (b Outbox) Ended(task []byte, result Result, now int64) Outbox {
 	return b.Remove(alert).postpone(alert, result, now)
 }
 
-// postpone adds an alert whose try has failed. It absorbs the one that waits for the same job.
+// postpone adds an alert whose try has failed. It absorbs the one that waits for the same job, and takes its
+// words if only those tell of a failed command.
 func (b Outbox) postpone(alert *wire.OwedAlert, result Result, now int64) Outbox {
 	other := b.Waiting(Job(alert.Job))
+	cause := alert.Cause
+	if cause.GetAway() && other != nil && !other.Cause.GetAway() {
+		cause = other.Cause
+	}
 	const enoughDoublings = 16
 	pause := min(MaxPause, FirstPause<<min(alert.Failures, enoughDoublings))
 	return append(b.Remove(other), &wire.OwedAlert{
 		Job:       alert.Job,
 		Machines:  Union(alert.Machines, other.GetMachines()),
-		Cause:     alert.Cause,
+		Cause:     cause,
 		Failures:  alert.Failures + 1,
 		DueNanos:  now + int64(pause),
 		AwaitsJob: result == FailedOnce,

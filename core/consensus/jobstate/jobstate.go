@@ -186,11 +186,11 @@ func Machines(s *wire.JobState, kinds ...string) []uint64 {
 	return machines
 }
 
-// CauseOn returns the cause that says most about some sorted machines, or nil if they have no failure.
-func CauseOn(s *wire.JobState, machines []uint64) *wire.JobCause {
+// FirstOn returns the problem that says most about some sorted machines, or nil if they have none.
+func FirstOn(s *wire.JobState, machines []uint64) *wire.JobProblem {
 	for _, p := range s.GetProblems() {
 		if slices.ContainsFunc(p.Machines, func(machine uint64) bool { return has(machines, machine) }) {
-			return p.Cause
+			return p
 		}
 	}
 	return nil

@@ -97,8 +97,15 @@ func (a alerts) retractUntrue(i int, t *wire.Task, state *wire.JobState, hasNewP
 			_, fails := slices.BinarySearch(failing, machine)
 			return !fails
 		})
-	case kind == JobOverdue && !jobstate.IsOverdue(state), kind == JobRecovered && hasNewProblem:
+	case kind == JobOverdue && !jobstate.IsOverdue(state):
 		a.setOutbox(i, outboxOf(a.state.schedules[i]).DropJob(job))
+	case kind == JobRecovered && hasNewProblem:
+		sc := a.state.schedules[i]
+		outbox := outboxOf(sc).DropJob(job)
+		if !slices.Equal(outbox, outboxOf(sc)) && !accountOf(sc).Has(job) { // the last failure that was told still stands
+			a.setAccount(i, accountOf(sc).Report(job, []uint64{incident.WholeJob}, nil))
+		}
+		a.setOutbox(i, outbox)
 	}
 }
 
@@ -149,11 +156,15 @@ func (a alerts) tellFailing(o *Outcome, t *wire.Task, news jobstate.News, state 
 		// An unsent alert keeps its pauses, however often the job fails.
 		if len(untold) > 0 && !outboxOf(sc).Covers(job, untold) {
 			untold = incident.Union(untold, outboxOf(sc).Waiting(job).GetMachines())
-			cause := t
-			if !Closed(sc.Spec) {
-				cause = asRun(t, jobstate.CauseOn(state, untold))
+			run := asRun(t, news.Cause)
+			isAway := len(news.Failed) == 0
+			if p := jobstate.FirstOn(state, untold); isAway && p.GetKind() == jobstate.Failed && !Closed(sc.Spec) {
+				run = asRun(t, p.Cause) // an earlier failure of the command says more
+				isAway = false
 			}
-			if task := a.fire(o, i, cause, untold); task != nil {
+			alert := newFailingAlert(o, run, untold)
+			alert.Cause.Away = isAway
+			if task := a.sendFailing(o, i, alert, endEvent(JobFailing, run), t.Missing); task != nil {
 				a.setAccount(i, accountOf(s.schedules[i]).Report(job, untold, task))
 			}
 		}
@@ -228,15 +239,14 @@ func (a alerts) awaitsRecovery(sc *wire.Schedule, t *wire.Task, old *wire.JobSta
 	return !isAlertSchedule(job) || jobstate.IsOverdue(old) || listHas(names, job.Name)
 }
 
-// fire makes the alert for a failed run's incidents on some machines, and returns its ID, or nil.
-func (a alerts) fire(o *Outcome, i int, t *wire.Task, machines []uint64) []byte {
-	ev := endEvent(JobFailing, t)
-	alert := newAlert(o, ev)
+// newFailingAlert returns the alert about the failures of a run on some machines.
+func newFailingAlert(o *Outcome, t *wire.Task, machines []uint64) *wire.OwedAlert {
+	alert := newAlert(o, endEvent(JobFailing, t))
 	alert.Machines = machines
 	if n := len(t.Attempts); n > 0 {
 		alert.Cause.RanOn = t.Attempts[n-1].Node
 	}
-	return a.sendFailing(o, i, alert, ev, t.Missing)
+	return alert
 }
 
 // detailNodes comes before the names of machines in the detail of an alert.

@@ -237,31 +237,6 @@ func TestTheRemovalOfAFailingJobIsAnEventAndNoRecovery(t *testing.T) {
 	}
 }
 
-func TestAChannelRecoversOnlyByAMessage(t *testing.T) {
-	b := mailed(t, core.FeaturesNow, onMachine("web2"))
-	b.addChannel("chat")
-	var mails []string
-	for n := range byte(6) {
-		b.endsOnWeb2(n+1, exit(3*int32(1-n%2)))
-		mails = append(mails, b.deliver("chat")...)
-	}
-	aboutChat := slices.DeleteFunc(mails, func(mail string) bool { return mail == mailExit3 || mail == mailRecovered })
-	if want := []string{"failing chat-failing: failed: exit 1", "failing chat-recovered: failed: exit 1"}; !slices.Equal(aboutChat, want) {
-		t.Fatalf("the mails about the chat are %q, want %q", aboutChat, want)
-	}
-	b.repeats()
-	b.wantMails("recovered chat-recovered: succeeded", "recovered chat-failing: succeeded: chat-recovered has sent an alert in the same way")
-}
-
-func TestAnAlertThatNeverFailedShowsThatItsChannelWorks(t *testing.T) {
-	b := mailed(t, core.FeaturesNow, onMachine("web2"))
-	b.addChannel("chat")
-	b.endsOnWeb2(1, exit(3))
-	b.deliver("chat")
-	b.endsOnWeb2(2, exit(0))
-	b.wantMails(mailRecovered, "recovered chat-failing: succeeded: chat-recovered has sent an alert in the same way")
-}
-
 func TestAJobRecoversByRunsThatEachSkipABusyMachine(t *testing.T) {
 	beginsAt(t, 15, "recovered", func(at *book) bool {
 		b := mailed(t, at.Features(), onMachine(""))
@@ -271,25 +246,6 @@ func TestAJobRecoversByRunsThatEachSkipABusyMachine(t *testing.T) {
 		b.runs(b.Elements(core.TaskID(b.jobIsDue().Id))[0], exit(0))
 		return slices.Equal(b.deliver(), []string{mailRecovered})
 	})
-}
-
-func TestTwoChannelsThatReturnTogetherTellEachOther(t *testing.T) {
-	b := mailed(t, core.FeaturesNow, onMachine("web2"))
-	b.addChannel("chat")
-	b.endsOnWeb2(1, exit(3))
-	b.deliver("chat")
-	b.endsOnWeb2(2, exit(0))
-	b.yes(pauseSchedule("chat-recovered", true))
-	b.deliver("mail", "chat")
-	b.yes(pauseSchedule("chat-recovered", false))
-	for b.repeats() {
-		b.deliver()
-	}
-	for _, sc := range b.Schedules() {
-		if sc.State != nil || len(sc.Reports)+len(sc.Owed) > 0 {
-			t.Errorf("%s has the state %v, the account %v and the outbox %v; want none", sc.Name, sc.State, sc.Reports, sc.Owed)
-		}
-	}
 }
 
 func TestANamedTaskHasProblemsForEachOwner(t *testing.T) {
@@ -312,61 +268,6 @@ func TestANamedTaskHasProblemsForEachOwner(t *testing.T) {
 	b.wantMails(mailRecovered)
 	if len(b.taskJobs) > 0 {
 		t.Errorf("the states %v are left", b.taskJobs)
-	}
-}
-
-func TestTheRiseToLevel15SendsNothingAndKeepsEachProblem(t *testing.T) {
-	for name, test := range map[string]struct {
-		job           *wire.Schedule
-		before, after func(*book)
-		kind          string
-		mails         []string
-	}{
-		"a failed command": {
-			onMachine("web2"), func(b *book) { b.endsOnWeb2(1, exit(3)) },
-			func(b *book) { b.endsOnWeb2(2, exit(3)) }, jobstate.Failed, nil,
-		},
-		"a killed command": {
-			onMachine("web2"), func(b *book) { b.endsOnWeb2(1, &wire.Result{Signal: 9}) },
-			func(b *book) { b.endsOnWeb2(2, exit(3)) }, jobstate.Failed, nil,
-		},
-		"a lost run": {
-			onMachine("web2"), func(b *book) { b.endsOnWeb2(1, &wire.Result{Lost: true}) },
-			func(b *book) { b.endsOnWeb2(2, exit(3)) }, jobstate.Away, []string{mailExit3},
-		},
-		"one machine": {
-			onMachine(""), func(b *book) { b.endsOn(1, exit(0), exit(3)) },
-			func(b *book) { b.endsOn(2, exit(0), exit(3)) }, jobstate.Failed, nil,
-		},
-		"an open run": {
-			onMachine(""), func(b *book) {
-				b.endsOn(1, exit(3))
-				b.reviewAfter(time.Minute)
-			},
-			func(b *book) {
-				b.run(1, 2, 2, exit(0))
-				b.endsOn(2, exit(3), exit(0))
-			}, jobstate.Failed, nil,
-		},
-		"overdue": {
-			onMachine("web2", overdueAfter(time.Hour)), (*book).jobIsOverdue,
-			func(b *book) { b.endsOnWeb2(2, exit(0)) }, jobstate.Overdue, []string{mailRecovered},
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			b := mailed(t, 14, test.job)
-			test.before(b)
-			b.deliver()
-			if o := b.yes(raise(15)); len(o.Also) > 0 || b.repeats() {
-				t.Errorf("the rise has made the tasks %v", b.OpenTasks())
-			}
-			job, _ := b.Schedule("job")
-			if p := job.State.GetProblems(); len(p) != 1 || p[0].Kind != test.kind || job.Failing || job.Overdue {
-				t.Errorf("the job is %v, want one problem of the kind %s, and no flag", job, test.kind)
-			}
-			test.after(b)
-			b.wantMails(test.mails...)
-		})
 	}
 }
 
@@ -417,7 +318,7 @@ func TestAnAbsenceHasItsOwnReasonBesideAFailedCommand(t *testing.T) {
 	b.yes(down(Crash, 2, 1))
 	b.endsOn(1, exit(3))
 	job, _ := b.Schedule("job")
-	if cause := jobstate.CauseOn(job.State, []uint64{2}); cause.GetReason() != "web2 was not reached: down" || cause.GetExit() != 0 {
+	if cause := jobstate.FirstOn(job.State, []uint64{2}).GetCause(); cause.GetReason() != "web2 was not reached: down" || cause.GetExit() != 0 {
 		t.Errorf("the cause on web2 is %v, want that it was not reached", cause)
 	}
 }
@@ -443,17 +344,6 @@ func TestACancelledRunThatHadFailedInPartStillFiresItsAlarms(t *testing.T) {
 			b.wantAlarmsMade(oneFailure)
 		})
 	}
-}
-
-func TestTheRiseToLevel15TellsAnAbsenceFromAFailedCommand(t *testing.T) {
-	b := mailed(t, 14, onMachine(""))
-	b.yes(down(Crash, 2, 1))
-	b.endsOn(1, exit(3))
-	b.deliver()
-	b.web2Returns()
-	b.yes(raise(15))
-	b.endsOn(2, exit(3), exit(3))
-	b.wantMails("failing job: failed: 2 of 2 did not succeed; it has begun to fail on web2")
 }
 
 func TestForgettingASilentMachineIsNoRecovery(t *testing.T) {

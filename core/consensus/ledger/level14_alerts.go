@@ -119,7 +119,7 @@ func (a oldAlerts) failed(o *Outcome, t *wire.Task) {
 			s.forgetReport(i, ev)
 		default:
 			fresh = incident.Union(fresh, outboxOf(sc).Waiting(ev.job()).GetMachines())
-			alert = a.fire(o, i, t, fresh)
+			alert = a.sendFailing(o, i, newFailingAlert(o, t, fresh), ev, t.Missing)
 			if alert == nil {
 				if !removed && outboxOf(s.schedules[i]).Waiting(ev.job()) != nil {
 					a.expectRecovery(t, sc)
