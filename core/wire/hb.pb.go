@@ -9546,6 +9546,7 @@ type AlertCause struct {
 	Chain         []string               `protobuf:"bytes,6,rep,name=chain,proto3" json:"chain,omitempty"`                       // this and the rest: as in Task
 	Origin        string                 `protobuf:"bytes,7,opt,name=origin,proto3" json:"origin,omitempty"`
 	ByNonAdmin    bool                   `protobuf:"varint,8,opt,name=by_non_admin,json=byNonAdmin,proto3" json:"by_non_admin,omitempty"`
+	Away          bool                   `protobuf:"varint,2800,opt,name=away,proto3" json:"away,omitempty"` // it tells of no failed command, but only of a run without a result; since feature level 15
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9632,6 +9633,13 @@ func (x *AlertCause) GetOrigin() string {
 func (x *AlertCause) GetByNonAdmin() bool {
 	if x != nil {
 		return x.ByNonAdmin
+	}
+	return false
+}
+
+func (x *AlertCause) GetAway() bool {
+	if x != nil {
+		return x.Away
 	}
 	return false
 }
@@ -18565,7 +18573,7 @@ const file_hb_proto_rawDesc = "" +
 	"awaits_job\x18\x06 \x01(\bR\tawaitsJob\x12$\n" +
 	"\x05cause\x18\a \x01(\v2\x0e.hb.AlertCauseR\x05cause\x12\x1f\n" +
 	"\vawaits_task\x18\b \x01(\fR\n" +
-	"awaitsTask\"\xde\x01\n" +
+	"awaitsTask\"\xf3\x01\n" +
 	"\n" +
 	"AlertCause\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x16\n" +
@@ -18576,7 +18584,8 @@ const file_hb_proto_rawDesc = "" +
 	"\x05chain\x18\x06 \x03(\tR\x05chain\x12\x16\n" +
 	"\x06origin\x18\a \x01(\tR\x06origin\x12 \n" +
 	"\fby_non_admin\x18\b \x01(\bR\n" +
-	"byNonAdmin\"x\n" +
+	"byNonAdmin\x12\x13\n" +
+	"\x04away\x18\xf0\x15 \x01(\bR\x04away\"x\n" +
 	"\bWantLock\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\x06R\x04node\x12\x16\n" +
