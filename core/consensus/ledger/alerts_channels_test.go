@@ -80,3 +80,13 @@ func TestARecoveryThatWasDroppedUnsentIsStillOwed(t *testing.T) {
 		t.Errorf("the mails are %q, want that the chat has recovered", mails)
 	}
 }
+
+func TestTwoAlertsOfOneCommandKeepTheirOrder(t *testing.T) {
+	b := mailed(t, core.FeaturesNow, onMachine(""))
+	b.endsOn(1, exit(3))
+	b.runs(b.Elements(core.TaskID(b.jobIsDue().Id))[0], exit(0))
+	failing, recovered := b.lastOf("mail-failing"), b.lastOf("mail-recovered")
+	if got := (Runs{b.State}).Contradicted(recovered); failing.Order != recovered.Order || len(got) != 1 || got[0] != failing {
+		t.Errorf("the recovery waits for %v, want the alert %v of the same command", got, failing)
+	}
+}

@@ -52,13 +52,13 @@ func (a alerts) sentSince(late *wire.Task, own *wire.Schedule) map[string]*wire.
 	job := eventVariable(late.Spec, EnvEventName)
 	sent := map[string]*wire.Task{}
 	for e := range a.state.tasks.all.each() {
-		if at := e.submitted(); at.cause == 0 || at.at <= late.Order {
+		if at := e.submitted(); at.cause == 0 || at.at < late.Order {
 			continue
 		}
 		run := e.record()
 		sc, _ := a.state.Schedule(run.Schedule)
 		switch {
-		case run.N > 0 || !isAlertSchedule(sc) || !SameOwner(sc.Spec, late.Spec):
+		case run.N > 0 || !a.isOlder(late, run) || !isAlertSchedule(sc) || !SameOwner(sc.Spec, late.Spec):
 		case !belongsTo(run, sc.Spec) || eventVariable(run.Spec, EnvEventName) != job:
 		case (eventKind(sc) == JobRecovered) == (eventKind(own) == JobRecovered):
 			clear(sent)

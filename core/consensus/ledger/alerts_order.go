@@ -43,12 +43,20 @@ func (a alerts) contradicted(sc *wire.Schedule, alert *wire.OwedAlert, run *wire
 			if earlier.Job != alert.Job || !incident.IsStale(earlier) {
 				continue
 			}
-			if e := a.state.lookup(earlier.Task); e != nil && e.task != nil && e.task.Order < run.Order {
+			if e := a.state.lookup(earlier.Task); e != nil && e.task != nil && a.isOlder(e.task, run) {
 				runs = append(runs, e)
 			}
 		}
 	}
 	return runs
+}
+
+// isOlder reports whether one alert was made before another. One command can make both, if it ends several runs.
+func (a alerts) isOlder(t, other *wire.Task) bool {
+	if t.Order == other.Order && a.state.keepsProblems() {
+		return t.Cause < other.Cause
+	}
+	return t.Order < other.Order
 }
 
 // cancelOvertaken cancels the queued alerts that are contradicted by o.Task, which was just assigned.
