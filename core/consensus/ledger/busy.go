@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"hb/core"
+	"hb/core/consensus/ledger/directory"
 	"hb/core/wire"
 )
 
@@ -86,6 +87,11 @@ func (v overlap) skipBusy(s *State, o *Outcome, sc *wire.Schedule, targets []cor
 	for _, id := range targets {
 		if !v.busy[id] {
 			free = append(free, id)
+			continue
+		}
+		// A run waits for a machine that may still boot. To --skip-down, that machine is down all the same.
+		if m := s.directory.Find(id); sc.Spec.SkipDown && m.GetState() == directory.Down && s.features >= core.FeaturesStayedDown {
+			missing = append(missing, &wire.Missing{Node: uint64(id), Name: m.Row.Name, Why: directory.Down, SinceNanos: min(m.SinceNanos, s.wall)})
 			continue
 		}
 		names = append(names, s.directory.NameOf(id))

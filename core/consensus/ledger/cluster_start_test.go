@@ -177,3 +177,17 @@ func TestAMachineThatStaysDownCostsOneEntry(t *testing.T) {
 		t.Errorf("the log has grown by %d entries, want 1", got)
 	}
 }
+
+func TestTheWaitForABootingMachineMakesNoJobWithSkipDownOverdue(t *testing.T) {
+	beginsAt(t, 15, "in time", func(b *book) bool {
+		b.watchJob(onMachine("", skipDown))
+		b.yes(down(Crash, 2, 1))
+		b.yes(restarted(1, "web1"))
+		for range 2 {
+			part := core.TaskID(b.Elements(core.TaskID(b.jobIsDue().Id))[0].Id)
+			b.yes(finishOf(part, b.yes(assignTo(part, 1, 1, 2)).Fence, exit(0)))
+		}
+		job, _ := b.Schedule("job")
+		return len(Runs{b.State}.open("job")) == 1 && job.SucceededNanos != 0 && job.BusyOn == ""
+	})
+}
