@@ -116,7 +116,11 @@ func (a *alertJudge) mayBeRepeated(m *message, period span) bool {
 	if !isRecorded {
 		return a.history.faults.struck(k.host, period.begin-faultEcho) || ended > period.begin
 	}
-	return ended > period.begin && ended-submittedAt(t) > messageTime
+	// An earlier attempt that a power cut has ended may have sent it too, for all that hb learns when the machine is back.
+	isCut := func(other *child) bool {
+		return a.history.exits[other.Fence] == nil && a.history.faults.struck(other.host, period.begin)
+	}
+	return slices.ContainsFunc(a.history.procs[k.Task], isCut) || ended > period.begin && ended-submittedAt(t) > messageTime
 }
 
 // A stretch is the time from one success of a job to the next, or to the present.
