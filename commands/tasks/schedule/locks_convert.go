@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"hb/core/consensus/ledger"
+	"hb/core/linux"
 	"hb/core/text/cron"
 )
 
@@ -88,7 +89,7 @@ func (lock *tryLock) path(e *cron.Entry, user string) string {
 		case set:
 			return value
 		case name == "HOME" && user == "root":
-			return "/root"
+			return homeOfRoot()
 		case name == "HOME":
 			return "/~" + user
 		case name == "LOGNAME":
@@ -116,4 +117,13 @@ func (lock *tryLock) path(e *cron.Entry, user string) string {
 		}
 	}
 	return resolved
+}
+
+// homeOfRoot returns root's home directory, which is the same on nearly all machines.
+func homeOfRoot() string {
+	root, err := linux.FindUser("root")
+	if err != nil {
+		return "/~root"
+	}
+	return root.HomeDir
 }

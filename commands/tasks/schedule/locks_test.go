@@ -95,7 +95,7 @@ func TestLinesShareAKeyIfTheyLockTheSameFile(t *testing.T) {
 			"root cd /srv/$(date +%F) && flock -n /run/l k", "root lckdo /run/l m", "root chpst -L /run/l n", "root with-lock-ex -f /run/l o",
 		},
 		{"root flock -n /srv/l a", "root cd /srv && flock -n l a"},
-		{"root flock -n l a", "root flock -n ~/l b", "root flock -n $HOME/l c", "root cd /srv; cd; flock -n l d", "www flock -n /root/l e"},
+		{"root flock -n l a", "root flock -n ~/l b", "root flock -n $HOME/l c", "root cd /srv; cd; flock -n l d", "www flock -n " + homeOfRoot() + "/l e"},
 		{"root flock -n /run/lock/l a", "root flock -n /var/lock/l b", "root flock -n /var/run/lock/l c"},
 		{"www flock -n l a"},
 		{"root su www -c 'flock -n ~/l a'"},
