@@ -42,9 +42,9 @@ func newCrowd() *crowd {
 			c.most.Store(max(c.most.Load(), c.active.Add(1)))
 			defer c.active.Add(-1)
 			if r.URL.RawQuery == "hang" {
-				time.Sleep(time.Hour)
+				<-time.After(time.Hour)
 			}
-			time.Sleep(computeTime)
+			<-time.After(computeTime)
 			return "done", nil
 		})))
 	}

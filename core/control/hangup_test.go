@@ -72,13 +72,17 @@ func TestAStreamThatWasCutDoesNotEndLikeAWholeOne(t *testing.T) {
 	for _, version := range []string{"1.0", "1.1"} {
 		for _, cause := range []string{"none", "node", "client"} {
 			stream, conn := askForEvents(t, version)
-			<-stream.asked
+			ctx := <-stream.asked
 			stream.replies <- node.Reply{Body: node.Record{Kind: "admin"}, Last: cause == "none"}
 			switch cause {
 			case "node":
 				close(stream.replies)
 			case "client":
-				time.Sleep(promptHalfClose)
+				select { // only a half-close that comes this late counts as a hang-up
+				case <-ctx.Done():
+					t.Fatal("the stream has ended by itself")
+				case <-time.After(promptHalfClose):
+				}
 				if err := conn.CloseWrite(); err != nil {
 					t.Fatal(err)
 				}

@@ -109,7 +109,7 @@ func TestOneClientTooManyIsToldToTryAgain(t *testing.T) {
 func TestAFullNodeServesShortRequestsAndThenSaysThatItIsBusy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const most, short, beyond = 128, 128 / briefShare, 100
-		l := serveAtMost(t, most, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { time.Sleep(5 * time.Second) }))
+		l := serveAtMost(t, most, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-time.After(5 * time.Second) }))
 		for range most {
 			request(t, l, "GET /hold HTTP/1.1\r\nHost: hb\r\n\r\n")
 		}
