@@ -174,8 +174,8 @@ func (a alerts) tellFailing(o *Outcome, t *wire.Task, news jobstate.News, state 
 	}
 }
 
-// asRun returns the record that an alert about the job of t describes: t, unless the cause is an earlier run,
-// or a failure before t was cancelled.
+// asRun returns the task record that an alert describes. That is t if the cause is the end of t. Otherwise it
+// is a copy of t with the ID, status, reason and machine of the cause.
 func asRun(t *wire.Task, cause *wire.JobCause) *wire.Task {
 	if len(cause.GetTask()) == 0 || bytes.Equal(cause.Task, t.Id) && cause.Status == t.Status {
 		return t

@@ -42,8 +42,8 @@ func (g Outages) isNewlyDown(m *wire.Agreed) bool {
 	return g.Of.features >= core.FeaturesStayedDown && m.State == directory.Down && g.isExpectable(m)
 }
 
-// stayedDown returns the machines that are newly down, if the last of them has been so for settleTime at a Unix time.
-// That time begins anew at a start of the cluster.
+// stayedDown returns the machines for which isNewlyDown holds, if each has been down for its settle time at the Unix
+// time now. Otherwise it returns nil. A start of the cluster restarts the settle times.
 func (g Outages) stayedDown(now int64) []*wire.Agreed {
 	var machines []*wire.Agreed
 	for _, id := range slices.Concat(g.Of.directory.MemberIDs(), g.Of.directory.WorkerIDs()) {

@@ -56,7 +56,7 @@ func (j jobs) newsOf(t *wire.Task) jobstate.News {
 	return news
 }
 
-// causeOf returns a run as the cause of a problem.
+// causeOf returns the details of a run that a problem keeps as its cause.
 func causeOf(t *wire.Task) *wire.JobCause {
 	cause := &wire.JobCause{Task: t.Id, Status: t.Status, Reason: shortened(t.Reason), Exit: t.Result.GetExit(), EndedNanos: t.EndedNanos}
 	if n := len(t.Attempts); n > 0 {
