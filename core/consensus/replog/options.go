@@ -17,6 +17,9 @@ import (
 // DefaultTick is Options.Tick unless another is chosen.
 const DefaultTick = 130 * time.Millisecond
 
+// defaultReplaceAfter is Options.ReplaceAfter unless another is chosen.
+const defaultReplaceAfter = 10 * time.Second
+
 // Options say who this node is and how it behaves. Zero values take the
 // default named with each.
 type Options struct {
@@ -97,7 +100,7 @@ func Alone(self core.RaftID, index, term uint64, body []byte) *raftpb.Snapshot {
 
 func (o Options) withDefaults() Options {
 	setDuration(&o.Tick, DefaultTick)
-	setDuration(&o.ReplaceAfter, 10*time.Second)
+	setDuration(&o.ReplaceAfter, defaultReplaceAfter)
 	setInt(&o.Voters, 3)
 	o.Tickets = cmp.Or(o.Tickets, new(ticket.Source))
 	l := &o.Limits

@@ -19,6 +19,9 @@ import (
 // rosterAge is for how long readers use a roster again.
 const rosterAge = 500 * time.Millisecond
 
+// silenceLimit is how long an upload of results to a member may make no progress.
+const silenceLimit = 25 * time.Second
+
 // Options configures a Service.
 type Options struct {
 	DataDir string
@@ -66,7 +69,7 @@ type limits struct {
 func New(env service.Env, o Options) *Service {
 	s := &Service{
 		env: env, dataDir: o.DataDir, worker: o.Worker, store: o.Store, files: o.Files,
-		limits:    limits{silence: 25 * time.Second, forward: 10 * time.Second},
+		limits:    limits{silence: silenceLimit, forward: 10 * time.Second},
 		originals: newOriginals(o.DataDir, o.ID), sending: map[core.Fence]*handOver{},
 		reminding: make(chan struct{}, maxReminders),
 	}
