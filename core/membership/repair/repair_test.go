@@ -79,7 +79,7 @@ func TestEndlessOutagesEndEveryWait(t *testing.T) {
 		heard := n.now
 		for range 300 {
 			n.run(3*time.Second, led)
-			// hb-guarantees(7): the first outage, the longest further one, and 36 seconds.
+			// hb-limits(7): the first outage, the longest further one, and 36 seconds.
 			if silence := n.now.Sub(heard); silence > 42*time.Second && n.Spares(n.now, heard, heard, false) {
 				t.Fatalf("with leaders that last %v, a dead member is spared after %v", led, silence)
 			}
