@@ -19,6 +19,39 @@
 //   - A vote never overstates how long its voter has heard no leader (predecessor.go).
 //   - A member stops if a leader's entries contradict its committed ones (diverged.go).
 //
+// # Why leases do not end early after an election
+//
+// A holder counts its lease from the moment at which it asked, and the leader answers only after a
+// majority has confirmed that it still leads. A new leader does not know which leases its
+// predecessors have renewed. But each vote says for how long its voter has heard no leader. The new
+// leader takes the latest of these moments, including its own, and counts all leases from then.
+//
+// That is safe because no holder can have asked later. Each renewal was confirmed by a majority,
+// whose voters heard the old leader after the holder had asked. That majority shares a voter with
+// the one that elects the new leader. This voter has confirmed before it voted, because afterwards
+// it refuses older leaders. So the moment that it reports is not before the holder's question. The
+// first lease of a lock comes with an entry of the log. Either a majority has stored that entry,
+// and the same holds, or the new leader got the entry from a leader itself.
+//
+// The argument also holds in these cases:
+//
+//   - A voter has restarted. It has forgotten when it heard a leader, and reports the time of its
+//     start, which is later.
+//   - The voters change. They change in steps, and the majorities of two successive steps overlap.
+//     If the election is two or more steps ahead of the renewal, its step was proposed after the
+//     renewal. A majority of the step before has stored it, and thereby heard a leader. Every vote
+//     counts, from an old voter or a new one.
+//   - The leader hands over. Its successor is elected by votes like any other. A leader is part of
+//     its own majorities, so it reports the moment at which it stepped down.
+//   - Clocks drift. A vote carries a duration, and no time of day. The voter's clock measures the
+//     first part of the wait, and the new leader's the rest. core.LeaseGrace allows for both.
+//   - A vote is delayed. The new leader subtracts the duration from the time of arrival, so the
+//     moment only gets later.
+//   - A voter runs hb 0.8 or earlier. Its vote says nothing, and counts as if it had just heard a
+//     leader. As a leader, it starts all leases again.
+//   - The cluster was restored. Votes say nothing about the cluster before, so the leader waits for
+//     a whole lease.
+//
 // # Rules for speed and liveness
 //
 // Each is here because a scenario is worse without it. scripts/soak mutants 'without '

@@ -11,7 +11,7 @@ import (
 
 // A new leader learns from its votes when its predecessors last reached a majority, so that it
 // need not start their leases again. Each vote carries, as its context, the time for which the
-// voter has heard no leader. hb-design(7) has the argument for its safety, under LEASES.
+// voter has heard no leader. The package comment has the argument for its safety.
 
 // silenceBytes is the length of that context: nanoseconds, big-endian.
 const silenceBytes = 8
