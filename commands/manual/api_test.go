@@ -93,6 +93,30 @@ Later versions may add words.
 Where an answer is *a stream of lines*, each line is a JSON document, sent as soon as it
 exists. If the stream is complete, the response ends normally. If the connection breaks,
 there was more: ask again from where you were. A line with an error is the last one.
+A stream that is cut never ends like a whole one: its connection breaks, and in HTTP/1.0 its
+last line is an error.
+
+# LOST CONNECTIONS
+A change that has timed out, or whose connection has broken, may or may not have been made. If
+you may have to submit a task again, give it a key from the start.
+
+**A late copy of a request changes nothing.** A node repeats a request to the leader until it is
+answered, and a copy can linger in a stalled connection. Such a copy does not take effect after
+the request was answered, or after the node has given it up and a later request of the same node
+has reached the leader. This order holds only for the requests of one node. A request that has
+timed out on its way to the leader may still take effect, even after a change that you made later
+on another member.
+
+**A node that was frozen drops the changes whose clients have hung up meanwhile.** This includes
+**hb exec**, and the node's journal says so. The node still releases locks, cancels tasks and
+revokes tokens for such clients. It cannot take back what it had passed to the leader before, and
+it may miss a freeze of less than about a second. For up to a second after a freeze, it cannot
+tell new requests from those that have waited.
+
+A client that half-closes its socket right after sending is served, for up to 30 seconds. If a
+client closes its socket right after sending to a healthy node, the node works on the change for
+up to a second. A proxy such as **ssh -L** may pass on a hang-up as a half-close, and the change
+is then not dropped. **hb --via** passes a hang-up on correctly.
 
 `
 
