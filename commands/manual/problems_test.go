@@ -41,7 +41,7 @@ If more than three problems have the same code, hb prints them as one line.
 :   show the current list. In JSON output, **hb status** and **hb top** have the list under the key "problems". The list does not change the exit code of these commands.
 
 **hb check**
-:   sets its exit code by the worst problem. To silence a warning, give **--warning** *CODE*= with nothing after the equals sign. To turn a note into a warning, give **--warning** *CODE*=0. Some problems below have a *figure*, a number that **hb check** measures. For example, member-dead has the figure "dead", the number of dead members. You can set the range in which a figure causes no warning. With **--warning** dead=1, one dead member is accepted, and two cause a warning. Silencing a problem also silences all problems with the same figure. Other problems still cause warnings, even if they are consequences of the silenced one. For example, if you silence schedule-failed, you still get a warning when the failing schedule becomes overdue.
+:   sets its exit code by the worst problem. To silence a warning, give **--warning** *CODE*= with nothing after the equals sign. To turn a note into a warning, give **--warning** *CODE*=0. Some problems below have a *figure*, a number that **hb check** measures. For example, member-dead has the figure "dead", the number of dead members. You can set the range in which a figure causes no warning. With **--warning** dead=1, one dead member is accepted, and two cause a warning. Silencing a problem also silences all problems with the same figure. Other problems still cause warnings, even if they are consequences of the silenced one. For example, if you silence schedule-failed, you still get a warning when the failing schedule becomes overdue. On a worker, **hb check** judges only that worker and its link to the leader.
 
 **hb doctor**
 :   shows the list, and adds what it finds by examining the machine and its network. Unlike **hb status**, it also shows two consequences: member-dead next to no-quorum, and member-unfit next to disk-full. In its output, a problem's code is called the ID.
@@ -60,6 +60,12 @@ cluster's size and load. A problem of the whole cluster must last for two
 updates before the node writes it to the journal. This keeps short elections out
 of the journal. If the cluster has more than 16 members, only the voters report
 problems of individual tasks in their journals and metrics.
+
+`
+
+// problemsOfTheJournal is the section on faults that have no code.
+const problemsOfTheJournal = `# A PROBLEM THAT ONLY THE JOURNAL NAMES
+A voter that returns may reject a voter that has joined meanwhile. Suppose that web4 became a voter while web1 was off, and that the leader failed just after that. web1 may then reject web4, so that the two cannot elect a leader together. The journal of web1 says "not a member in this node's log". If you see that message, run **hb recover** on web4.
 
 `
 
@@ -84,5 +90,5 @@ func problemsPage() string {
 			}
 		}
 	}
-	return b.String() + "# SEE ALSO\n**hb-status**(1), **hb-check**(1), **hb-doctor**(1), **hb-operations**(7)\n"
+	return b.String() + problemsOfTheJournal + "# SEE ALSO\n**hb-status**(1), **hb-check**(1), **hb-doctor**(1), **hb-operations**(7)\n"
 }
