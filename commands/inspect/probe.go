@@ -50,6 +50,11 @@ there are more than 50 targets, a terminal shows only the targets that have a
 problem. With -o plain the columns are TARGET, UDP, TCP and VIA; the JSON has
 all figures.
 
+hb probe reports only on the direct link, apart from VIA, and says in which
+direction packets are lost. This assumes that a round trip takes less than 1.5
+seconds. It does not measure one-way delays. All 20 packets may arrive on a link
+that loses less than 10 %, so send more with --count.
+
 TESTING ALL LINKS
 
 --mesh makes all members, or the members that you name, probe each other at the
@@ -73,6 +78,18 @@ adds others at random.
 The mesh tests only UDP. It lists a broken TCP link only if the nodes have
 already noticed the fault. To test all TCP links of a member, run hb probe on
 that member.
+
+WHAT HB NOTICES BY ITSELF
+
+A broken link between two voters is reported on every member within 12 seconds.
+Other faults can go unnoticed without a probe. By itself, hb reports:
+
+    a broken link to the leader, in a cluster of up to 32 members
+    any other broken link, only while the link is in use
+    the loss of large packets, only after hb has sent such a packet
+    blocked UDP, only on links to the leader
+
+To find out whether a member receives UDP at all, run hb check on that member.
 
 FINDING NODES
 

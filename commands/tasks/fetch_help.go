@@ -74,6 +74,28 @@ attribute user.hb.mark. On a file system without these, hb makes the backup.
 If one fetch would write two different files to the same path, hb keeps the
 first, and reports an error for the second.
 
+HOW HB DETECTS YOUR CHANGES
+
+hb compares the timestamps of your files with the time of the submission. To
+detect that you have moved a whole directory into place, hb relies on the file
+system to update the directory's ctime. If you fetch from another user's task,
+the time of the submission comes from the cluster, so the machines' clocks must
+agree. hb may overwrite a file without a backup in three cases:
+
+    1. You write to the file during the fetch.
+    2. You submit in one directory, and fetch in another directory or through
+       another mount. The file was last changed before you submitted the task.
+    3. After submitting, you move a directory to where the fetch will write,
+       and then add files to it. The file was already in that directory.
+
+WHERE HB WRITES
+
+However many fetches you run, hb writes only inside the paths that you ask for,
+whatever the tasks send. Without a path, hb may write anywhere in the current
+directory. There are two exceptions. The backup of a replaced file goes next to
+that file. And if the path that you ask for leads through a symbolic link that
+you have made yourself, hb follows that link, as described below.
+
 SYMBOLIC LINKS
 
 The destination that you type may be a symbolic link, but hb follows no links

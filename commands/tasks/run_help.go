@@ -34,7 +34,8 @@ seconds to finish before SIGTERM. To start a server that outlives its task,
 define a named task with keep_children = true in hb.toml(5).
 
 Setuid programs such as sudo and sendmail gain no privileges in a task. To
-change that, see "allow_setuid" in hb.toml(5).
+change that, see "allow_setuid" in hb.toml(5). "hb help batch program" lists all
+differences from a shell or a systemd service.
 
 --user changes only the user, the groups, HOME, USER and LOGNAME. For the user's
 shell, limits and XDG_RUNTIME_DIR, use hb exec. It is made for the commands that
@@ -91,6 +92,16 @@ type the command. --in starts it after a delay:
     hb submit --after-ended ${b:-$a} --at 22:00 -- report
     hb submit --in 2h -- remind
 
+No task waits for a machine that has left or was forgotten. A task with --on
+fails when its machine leaves, and a task with --all fails if no member has run
+it. A task with --where or --pool goes on waiting, because a suitable machine
+may still join.
+
+With --all, one machine holds up no other, unless you ask for an order with
+--parallel, --drain, --exclusive, --at-most or a schedule's --overlap queue. A
+schedule skips only the machines on which it still runs. A machine that has
+taken no tasks for ten seconds, as with a full disk, counts as down.
+
 MEMORY, PROCESSORS AND GPUS
 
 --need reserves memory, processors or other resources for a task. A member
@@ -101,7 +112,7 @@ task cannot use more memory or processors than it has reserved.
 If other programs leave the task too little memory on one member, it waits up
 to two minutes for a member on which they leave enough. After that, or if there
 is no such member, it starts once no other task has reserved memory there, and
-hb says that memory was short.
+hb says that memory was short. "hb help batch memory" has the rules.
 
 --at-most limits how many tasks use a shared resource, such as a database. If
 you submit tasks with --at-most db=5, at most five of them run at once in the
@@ -273,6 +284,13 @@ If CMD prints faster than you read, the member that runs CMD buffers the output
 on disk. When that buffer is full, some output is lost (hb help logs has the
 limits). To lose nothing, give --no-truncate: hb then pauses CMD until you have
 caught up. If hb run exits while CMD is paused, CMD resumes after half a minute.
+
+The output of a task's last attempt arrives whole, or the command says that it
+does not. The machine counts the bytes that the task prints, and hb compares
+that count with what has arrived. If the attempt was lost before it was counted,
+its machine must report the end of the output. When output is missing, hb logs
+exits 125, and so does hb run for a task that has succeeded. With -o json, a run
+with elements marks them as "truncated" instead.
 
 If a task runs more than once, hb prints the output of every attempt, and
 announces each new attempt on stderr. To keep the earlier attempts out of
