@@ -1,13 +1,12 @@
 // Command peers is what scripts/bench puts beside hb: the stock etcd server, its
-// write-ahead log by itself, and hashicorp/raft with its own. It is a module of
+// locks, and hashicorp/raft with its write-ahead log. It is a module of
 // its own, so that nothing of theirs is needed to build hb.
 //
 //	peers etcd FLAGS…   the etcd server (its module cannot be installed by name)
 //	peers raft DIR      three nodes of hashicorp/raft in this process
-//	peers wal DIR       etcd's write-ahead log
 //	peers mutex DIR     clients of etcd's concurrency.Mutex
 //
-// The last three work when they are told to, one line of JSON for another: then
+// The last two work when they are told to, one line of JSON for another: then
 // they and hb take turns, and meet the same machine.
 package main
 
@@ -24,8 +23,6 @@ import (
 type work struct {
 	Clients int   // raft, mutex: how many work at once
 	Nanos   int64 // raft, mutex: for how long
-	Batch   int   // wal: entries under one sync
-	Syncs   int   // wal: how many syncs
 	Bytes   int   // of an entry
 
 	Endpoints []string // mutex: the members of the etcd cluster
@@ -34,22 +31,20 @@ type work struct {
 
 // result is what came of it.
 type result struct {
-	Took  []int64 // each apply, or each append and sync, in nanoseconds
+	Took  []int64 // each apply, in nanoseconds
 	Nanos int64   // raft: all of it
 	CPU   int64   // raft: processor time of this process
 }
 
 func main() {
 	if len(os.Args) < 2 {
-		fail(fmt.Errorf("usage: peers etcd|raft|wal|mutex …"))
+		fail(fmt.Errorf("usage: peers etcd|raft|mutex …"))
 	}
 	switch what := os.Args[1]; what {
 	case "etcd":
 		etcdmain.Main(append([]string{"etcd"}, os.Args[2:]...))
 	case "raft":
 		fail(turns(newRaft))
-	case "wal":
-		fail(turns(newWAL))
 	case "mutex":
 		fail(turns(newMutexes))
 	default:

@@ -14,7 +14,7 @@ type reserved struct {
 
 func reservedPackages() []reserved {
 	return []reserved{
-		{"hb/core/daemon", []string{"commands/host/node.go", "commands/host/ephemeral.go", "commands/demo/demo.go", "scripts/cmd/bench/nothing.go", "scripts/cmd/bench/workers_sessions.go", "scripts/cmd/badworker/", "core/daemon/"}, "only these commands run a node"},
+		{"hb/core/daemon", []string{"commands/host/node.go", "commands/host/ephemeral.go", "commands/demo/demo.go", "scripts/cmd/bench/workers_sessions.go", "scripts/cmd/badworker/", "core/daemon/"}, "only these commands run a node"},
 		{"hb/core/consensus/store", []string{"core/", "scripts/", "commands/host/", "commands/doctor/", "commands/call/startup.go"}, "other commands ask a node, and leave its files alone"},
 		{"hb/core/trust/pki", []string{"core/", "scripts/", "commands/host/", "commands/doctor/", "commands/call/startup.go"}, "other commands ask a node, and leave its keys alone"},
 		{"hb/core/control", []string{"core/", "scripts/", "commands/fakenode/"}, "commands use core/client and core/api, like any other program"},
@@ -23,7 +23,7 @@ func reservedPackages() []reserved {
 		{"golang.org/x/image", []string{"commands/demo/simulate/chart/"}, "how figures look is decided in one place"},
 		{"github.com/BurntSushi/toml", []string{"core/config/"}, "TOML becomes a checked Config in one place"},
 		{"github.com/hashicorp/go-sockaddr", []string{"netutil/"}, "interfaces are chosen in one place"},
-		{"go.etcd.io/raft", []string{"core/", "scripts/peers/", "scripts/cmd/bench/wal.go"}, "commands know of a leader and a log, not of raft"},
+		{"go.etcd.io/raft", []string{"core/", "scripts/peers/"}, "commands know of a leader and a log, not of raft"},
 		{"pgregory.net/rapid", nil, "it is for tests"},
 		{"github.com/rogpeppe/go-internal", []string{"commands/apptest/"}, "it is for tests"},
 		{"hb/commands/apptest", nil, "it is for tests"},

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
 	"os"
 	"os/exec"
 	"testing"
@@ -127,39 +125,6 @@ func TestAFigureStandsBesideThoseOfItsRivals(t *testing.T) {
 	}
 	if rows = (commitGoal{clients: 64, rate: 9}).rows(rivals[:1], machine{}); rows[0].goal != "" || rows[0].measured != "20, worst 20" {
 		t.Errorf("alone: %+v", rows[0])
-	}
-}
-
-func TestTheLogsAreMeasuredAlike(t *testing.T) {
-	var all []appender
-	for _, kind := range []string{"store", "bare"} {
-		all = append(all, func(batch, syncs int) ([]time.Duration, error) {
-			told, err := json.Marshal(turn{Batch: batch, Syncs: syncs})
-			if err != nil {
-				return nil, err
-			}
-			var answer bytes.Buffer
-			if err := runAppender(kind, []string{t.TempDir()}, bytes.NewReader(told), &answer); err != nil {
-				return nil, err
-			}
-			var r turned
-			err = json.Unmarshal(answer.Bytes(), &r)
-			return r.Took, err
-		})
-	}
-	each, err := walGoal{batch: 3, syncs: 2}.measure(t.Context(), all)
-	if err != nil || len(each) != 2 || each[0] <= 0 || each[1] <= 0 {
-		t.Fatalf("%v, %v", each, err)
-	}
-	if runAppender("another", []string{"x"}, nil, nil) == nil {
-		t.Error("an appender that nobody knows")
-	}
-	r := walGoal{batch: 3, times: 1.5}.row([]float64{100e-6, 50e-6, 200e-6})
-	if !r.met || r.measured != "100 µs; a bare file 2.00 × as fast; 2.00 × as fast as etcd's log (200 µs; a bare file 4.00 ×)" {
-		t.Errorf("%+v", r)
-	}
-	if r = (walGoal{batch: 3, times: 2.5}).row([]float64{100e-6, 50e-6, 200e-6}); r.met {
-		t.Errorf("%+v", r)
 	}
 }
 

@@ -27,7 +27,6 @@ const patience = time.Minute
 type instance struct {
 	name, dir, addr, seed string
 	hb                    string
-	idle                  bool // its tasks are nothing
 	process               *exec.Cmd
 	flags                 []string
 	config                string        // hb.toml of a node with credentials; empty: it has none
@@ -124,9 +123,6 @@ func (i *instance) start() error {
 	}
 	defer log.Close()
 	program := i.hb
-	if i.idle {
-		program, args = i.idlerCommand()
-	}
 	if i.instead != nil {
 		program, args = i.instead[0], i.instead[1:]
 	}

@@ -67,7 +67,7 @@ func (b *bench) commits(ctx context.Context) ([]row, error) {
 }
 
 // noPeers stands where ratios are missing.
-var noPeers = row{"beside etcd and hashicorp/raft", "SKIPPED: they are not built; scripts/bench --only 'commits|wal' does", "", true}
+var noPeers = row{"beside etcd and hashicorp/raft", "SKIPPED: they are not built; scripts/bench --only commits does", "", true}
 
 // rivals starts hb and, if there are any, its peers.
 func (b *bench) rivals(ctx context.Context) (all []*rival, end func(), err error) {

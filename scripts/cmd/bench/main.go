@@ -28,23 +28,21 @@ import (
 
 // bench is one run.
 type bench struct {
-	dir, hb        string // temporary directory; the program that is measured
-	kills, submits int
-	crashes        int
-	failures       int // of each cluster, for recovery
-	trials         int // of each scene, for busy
-	queued         int
-	length         time.Duration // of each load
-	peers          string        // the program of scripts/peers; empty: no peers
-	older          []string      // other versions of hb, to measure by turns with it
-	past           int           // of the history
-	ended          int           // tasks, for retention and page
-	size           int           // of the crowd
-	sized          bool          // somebody has chosen that
-	parts          *regexp.Regexp
-	serf           string // the program, to measure beside the crowd; empty: none
-	plot           string // the file for the chart of balance; empty: none
-	machine        machine
+	dir, hb  string // temporary directory; the program that is measured
+	kills    int
+	crashes  int
+	failures int           // of each cluster, for recovery
+	trials   int           // of each scene, for busy
+	length   time.Duration // of each load
+	peers    string        // the program of scripts/peers; empty: no peers
+	older    []string      // other versions of hb, to measure by turns with it
+	ended    int           // tasks, for retention and page
+	size     int           // of the crowd
+	sized    bool          // somebody has chosen that
+	parts    *regexp.Regexp
+	serf     string // the program, to measure beside the crowd; empty: none
+	plot     string // the file for the chart of balance; empty: none
+	machine  machine
 }
 
 // beside returns the first of the other versions of hb, or "" if there is none.
@@ -89,22 +87,13 @@ func (f figure) limit() time.Duration {
 
 func figures() []figure {
 	return []figure{
-		{name: "view", measure: (*bench).fullView},
 		{name: "leader", measure: (*bench).nextLeader},
 		{name: "recovery", measure: (*bench).recovery, long: true},
 		{name: "busy", measure: (*bench).busy, long: true},
-		{name: "submit", measure: (*bench).submit},
 		{name: "commits", measure: (*bench).commits},
 		{name: "replicas", measure: (*bench).replicas},
-		{name: "wal", measure: (*bench).wal},
-		{name: "tasks", measure: (*bench).tasks},
 		{name: "growth", measure: (*bench).growth, long: true},
-		{name: "command", measure: (*bench).commands},
-		{name: "values", measure: (*bench).values},
 		{name: "locks", measure: (*bench).locks, long: true},
-		{name: "idle", measure: (*bench).idle},
-		{name: "queue", measure: (*bench).queue},
-		{name: "spawn", measure: (*bench).spawn},
 		{name: "balance", measure: (*bench).balance, long: true},
 		{name: "batch", measure: (*bench).batch, long: true},
 		{name: "files", measure: (*bench).files},
@@ -116,10 +105,6 @@ func figures() []figure {
 		{name: "sizes", measure: (*bench).unequalFiles, long: true},
 		{name: "lines", measure: (*bench).listToWorker, long: true},
 		{name: "spares", measure: (*bench).sharedFiles, long: true},
-		{name: "files20", measure: (*bench).slowLinks, long: true},
-		{name: "simulator", measure: (*bench).simulator},
-		{name: "credentials", measure: (*bench).credentials, long: true},
-		{name: "history", measure: (*bench).history, long: true},
 		{name: "retention", measure: (*bench).retention, long: true},
 		{name: "page", measure: (*bench).page, long: true},
 		{name: "crowd", measure: (*bench).crowded, long: true},
@@ -143,9 +128,7 @@ func main() {
 	flag.IntVar(&b.kills, "kills", 10, "how often to kill the leader")
 	flag.IntVar(&b.failures, "failures", 50, "for the figure recovery, how many machines fail in each cluster")
 	flag.IntVar(&b.trials, "trials", 30, "for the figure busy, how often each scene is played")
-	flag.IntVar(&b.submits, "submits", 50, "how many tasks to submit")
 	flag.IntVar(&b.crashes, "crashes", 60, "for a prediction, how many nodes to kill at least, and how many fall silent")
-	flag.IntVar(&b.queued, "queued", 99_000, "how many tasks are to wait in the queue (the ledger takes 100,000)")
 	flag.DurationVar(&b.length, "length", 3*time.Second, "how long to keep up each load, three times")
 	flag.StringVar(&b.peers, "peers", os.Getenv("PEERS"), "put etcd and hashicorp/raft, as this `PROGRAM` (scripts/peers) has them, under the same load by turns (default: $PEERS)")
 	flag.Func("beside", "also measure this `PROGRAM`, another version of hb; the figure commits takes several, the others the first", func(program string) error {
@@ -155,22 +138,12 @@ func main() {
 	only := flag.String("only", ".", "take only the figures ("+names()+") that match this `REGEXP`; long ones only if it names them")
 	where := flag.String("dir", "", "keep the nodes' data under `DIR`, whose disk is measured (default: the temporary directory)")
 	strict := flag.Bool("strict", false, "exit 1 when a goal is missed")
-	flag.IntVar(&b.past, "history", 1_000_000, "for the figure history, how many entries, and how many tasks")
 	flag.IntVar(&b.ended, "ended", 100_000, "for the figures retention and page, how many tasks have ended")
-	idler := flag.String("idler", "", "internal: be a node whose tasks are nothing, as this `JSON` says")
-	kind := flag.String("appender", "", "internal: be a log of this `KIND` in the directory named, as told on standard input")
 	flag.StringVar(&b.serf, "serf", os.Getenv("SERF"), "put as many agents of serf, this `PROGRAM`, beside the crowd (default: $SERF)")
 	part := flag.String("part", ".", "take only the parts ("+partNames()+") of the crowd's table, the workloads of balance, or the scenes of busy, thin, uneven, sizes and spares, that match this `REGEXP`")
 	flag.StringVar(&b.plot, "plot", "", "draw the figure balance into this SVG `FILE`")
 	flag.Usage = tellUsage
 	flag.Parse()
-	if *idler != "" || *kind != "" {
-		if err := runInternal(*idler, *kind); err != nil {
-			fmt.Fprintln(os.Stderr, "bench:", err)
-			os.Exit(70)
-		}
-		return
-	}
 	pattern, err := regexp.Compile(*only)
 	if err == nil {
 		b.parts, err = regexp.Compile(*part)
@@ -199,14 +172,6 @@ func main() {
 func tellUsage() {
 	fmt.Fprintln(flag.CommandLine.Output(), "Usage: bench [FLAGS] [N], where N, from 5 (for growth 3) to 500, is how many members the figures crowd (default 20), growth (3, 30, then 100) and prediction (5, then 20) have")
 	flag.PrintDefaults()
-}
-
-// runInternal is one of the processes that figures need, of this very program.
-func runInternal(idler, kind string) error {
-	if idler != "" {
-		return runIdler(idler)
-	}
-	return runAppender(kind, flag.Args(), os.Stdin, os.Stdout)
 }
 
 // run takes the figures one after another, so that none disturbs another.

@@ -13,7 +13,7 @@ import (
 )
 
 // peer is a process that works when it is told to, one line of JSON for another:
-// one of scripts/peers, or of this program.
+// one of scripts/peers.
 type peer struct {
 	name    string
 	dir     string
@@ -25,10 +25,10 @@ type peer struct {
 // turn is what it is told, and what it answers: see scripts/peers.
 type (
 	turn struct {
-		Clients, Batch, Syncs, Bytes int
-		Nanos                        time.Duration
-		Endpoints                    []string
-		Idle                         int
+		Clients, Bytes int
+		Nanos          time.Duration
+		Endpoints      []string
+		Idle           int
 	}
 	turned struct {
 		Took       []time.Duration
@@ -36,16 +36,13 @@ type (
 	}
 )
 
-// peer starts one of scripts/peers.
-func (b *bench) peer(name string) (*peer, error) { return b.worker(name, b.peers, name) }
-
-// worker starts a program that is given a directory of its own, as the last word.
-func (b *bench) worker(name, program string, args ...string) (*peer, error) {
+// peer starts one of scripts/peers, in a directory of its own.
+func (b *bench) peer(name string) (*peer, error) {
 	dir, err := os.MkdirTemp(b.dir, "p")
 	if err != nil {
 		return nil, err
 	}
-	p := &peer{name: name, dir: dir, process: exec.Command(program, append(args, dir)...)}
+	p := &peer{name: name, dir: dir, process: exec.Command(b.peers, name, dir)}
 	p.process.Stderr = os.Stderr
 	p.process.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	out, err := p.process.StdoutPipe()

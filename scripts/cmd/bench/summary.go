@@ -29,3 +29,11 @@ func summarizeTimes(times []time.Duration) summary {
 func (s summary) format(write func(float64) string) string {
 	return write(s.median) + ", worst " + write(s.worst)
 }
+
+// within returns a row that compares measured with the upper limit goal. A zero goal means no limit.
+func within(name string, measured, goal time.Duration) row {
+	if goal == 0 {
+		return row{name, short(measured), "", true}
+	}
+	return row{name, short(measured), "≤ " + short(goal), measured <= goal}
+}

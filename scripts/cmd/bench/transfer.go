@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/prometheus/procfs"
@@ -303,4 +304,36 @@ func (b *bench) hbCosts(ctx context.Context, hb, dir string) (c costs, err error
 		}
 	}
 	return c, nil
+}
+
+// sealed starts n nodes as people do: the first founds, the others join by its
+// token.
+func (b *bench) sealed(ctx context.Context, n int) ([]*instance, func(), error) {
+	token := ""
+	var failed error
+	nodes, end, err := b.clusterOf(n, func(i *instance) {
+		i.config = filepath.Join(i.dir, "hb.toml")
+		words := []string{"init"}
+		if i.seed != "" {
+			words = []string{"join", token, i.seed}
+		}
+		words = append(words, "--no-start", "--name", i.name, "--bind", i.addr, "--data", i.data(), "--config", i.config, "--socket", i.socket())
+		var out []byte
+		var said error
+		err := await(ctx, 100*time.Millisecond, i.name+" to be let in", func() bool { // once the first is there
+			out, said = exec.CommandContext(ctx, b.hb, words...).Output()
+			return said == nil
+		})
+		if err != nil && failed == nil {
+			failed = fmt.Errorf("hb %s of %s: %w: %w", words[0], i.name, err, said)
+		}
+		if token == "" {
+			token = strings.TrimSpace(string(out))
+		}
+	})
+	if err == nil && failed != nil {
+		end()
+		err = failed
+	}
+	return nodes, end, err
 }
