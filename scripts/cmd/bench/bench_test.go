@@ -156,3 +156,19 @@ func TestTheBusyScenesAreJudgedByTheirWorstTrial(t *testing.T) {
 		t.Errorf("the verdicts are %q, want %q", got, want)
 	}
 }
+
+func TestAThinSceneIsJudgedByItsTimeAndItsQueue(t *testing.T) {
+	for _, test := range []struct {
+		crossing
+		want string
+	}{
+		{crossing{took: 16 * time.Second, queue: 200 * time.Millisecond}, "took 16.0 s, queue 0.20 s: yes"},
+		{crossing{took: 19 * time.Second, queue: 200 * time.Millisecond}, "took 19.0 s, queue 0.20 s: NO"},
+		{crossing{took: 16 * time.Second, queue: time.Second, lost: true}, "took 16.0 s, queue 1.00 s, address lost: NO"},
+	} {
+		r := test.row("send")
+		if got := r.measured + ": " + r.verdict(); got != test.want {
+			t.Errorf("got %q, want %q", got, test.want)
+		}
+	}
+}

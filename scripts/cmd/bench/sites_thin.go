@@ -26,19 +26,29 @@ func thinScenes() []thinScene {
 	}
 }
 
-// A crossing holds the measurements of the slow link during one command.
+// cableTime is how long the data of a scene takes to cross the cable once, at its full rate.
+const cableTime = 15 * time.Second
+
+// A crossing holds the measurements of the slow link during one command. It has no count of bytes,
+// because a worker's results cross in both directions, in shares that differ from run to run.
 type crossing struct {
 	queue time.Duration // the longest
-	used  float64       // the part of the busier direction's capacity
+	took  time.Duration // the whole command
 	lost  bool          // the far member has lost its address
 }
 
 func (c crossing) String() string {
-	text := fmt.Sprintf("queue %.2f s, %.0f %% used", c.queue.Seconds(), 100*c.used)
+	text := fmt.Sprintf("took %.1f s, queue %.2f s", c.took.Seconds(), c.queue.Seconds())
 	if c.lost {
 		text += ", address lost"
 	}
 	return text
+}
+
+// row judges a crossing by its time and its queue.
+func (c crossing) row(name string) row {
+	met := c.took <= cableTime+cableTime/5 && c.queue <= 400*time.Millisecond
+	return row{name, c.String(), "≤ 18 s, queue ≤ 0.4 s", met}
 }
 
 // thinLink measures transfers through a slow router with a queue of 1,000 packets, behind which a
@@ -87,8 +97,7 @@ func (b *bench) playThinScenes(ctx context.Context, s *sites) (rows []row, err e
 			if c.lost {
 				lost++
 			}
-			met := c.queue <= 400*time.Millisecond && c.used >= 0.85
-			rows = append(rows, row{fmt.Sprintf("%s at %d Mbit/s", scene.name, mbit), c.String(), "≤ 0.4 s, ≥ 85 %", met})
+			rows = append(rows, c.row(fmt.Sprintf("%s at %d Mbit/s", scene.name, mbit)))
 		}
 	}
 	if len(rows) == 0 {
@@ -113,7 +122,7 @@ func (s *sites) shape(ctx context.Context, mbit int, queue string) (undo func() 
 	return undo, onBothEnds(fmt.Sprintf("tc qdisc add dev $end root tbf rate %dmbit burst 16kb limit %s", mbit, queue))
 }
 
-// cross runs a command whose data takes the cable 15 seconds.
+// cross runs a command whose data needs cableTime to cross the cable.
 func (s *sites) cross(ctx context.Context, mbit int, command string) (c crossing, err error) {
 	undo, err := s.shape(ctx, mbit, "1500kb")
 	if err != nil {
@@ -128,16 +137,16 @@ func (s *sites) cross(ctx context.Context, mbit int, command string) (c crossing
 	rate := float64(mbit) * 125e3
 	removals := s.shared.removals.Load()
 	began := time.Now()
-	done := s.begin(ctx, 15*rate, command)
+	done := s.begin(ctx, cableTime.Seconds()*rate, command)
 	for {
-		sent, backlog, err := cableCounters(ctx)
+		backlog, err := cableBacklog(ctx)
 		if err != nil {
 			return c, err
 		}
 		c.queue = max(c.queue, time.Duration(backlog/rate*float64(time.Second)))
-		c.used = sent / rate / time.Since(began).Seconds()
 		select {
 		case err := <-done:
+			c.took = time.Since(began)
 			c.lost = s.shared.removals.Load() > removals
 			return c, err
 		case <-time.After(100 * time.Millisecond):
@@ -155,25 +164,23 @@ func (s *sites) begin(ctx context.Context, bytes float64, command string) <-chan
 	return done
 }
 
-// cableCounters returns the bytes that have passed the cable and those that wait for it, each in the
-// direction that has more.
-func cableCounters(ctx context.Context) (sent, backlog float64, err error) {
+// cableBacklog returns the bytes that wait for the cable, in the direction that has more.
+func cableBacklog(ctx context.Context) (backlog float64, err error) {
 	out, err := exec.CommandContext(ctx, "tc", "-s", "-j", "qdisc").Output()
 	if err != nil {
-		return 0, 0, err
+		return 0, err
 	}
 	var queues []struct {
-		Kind           string
-		Bytes, Backlog float64
+		Kind    string
+		Backlog float64
 	}
 	err = json.Unmarshal(out, &queues)
 	for _, q := range queues {
 		if q.Kind == "tbf" {
-			sent = max(sent, q.Bytes)
 			backlog = max(backlog, q.Backlog)
 		}
 	}
-	return sent, backlog, err
+	return backlog, err
 }
 
 // shareBesideDownload returns the part of all payload that a fetch gets beside a plain TCP connection,
