@@ -115,3 +115,39 @@ func TestPackageKeepsTheAdministratorsMemoryProtection(t *testing.T) {
 		}
 	}
 }
+
+// Debian's systemd looks for generators only in /lib, also where that is no link to /usr/lib.
+func TestTheGeneratorIsInLibWhereUsrIsNotMerged(t *testing.T) {
+	t.Parallel()
+	const (
+		generator = "/lib/systemd/system-generators/hb-memory-generator"
+		unmerge   = `mkdir /tmp/split && cd /tmp/split && mkdir -p usr etc dev proc out lib/systemd &&
+			for dir in usr etc dev proc; do mount --rbind /$dir $dir; done &&
+			ln -s usr/bin usr/sbin usr/lib64 . &&
+			find /usr/lib -mindepth 1 -maxdepth 1 ! -name systemd -exec ln -s -t lib {} +`
+		inside   = "chroot /tmp/split "
+		generate = inside + generator + " /out && cat /tmp/split/out/system.slice.d/*.conf && rm -r /tmp/split/out/*"
+		count    = "echo $(find /tmp/split/lib/systemd -name 'hb-*' | wc -l) links"
+	)
+	m := boot(t)
+	m.sh(unmerge)
+	for _, end := range []string{"upgrade", "remove"} {
+		m.sh(inside + packageScripts + "/postinstall configure")
+		m.want(generate, "MemoryMin=128M")
+		m.sh(inside + packageScripts + "/postremove " + end)
+		m.want(count, "0 links")
+	}
+
+	// With a merged /usr, the name in /lib is the package's own file, which must stay.
+	m.sh(packageScripts + "/postinstall configure && " + packageScripts + "/postremove upgrade")
+	m.want("stat -c %F /usr"+generator, "regular file")
+}
+
+func TestTheGeneratorCanBeTurnedOff(t *testing.T) {
+	t.Parallel()
+	m := boot(t)
+	m.sh("mkdir -p /etc/systemd/system-generators && ln -s /dev/null /etc/systemd/system-generators/hb-memory-generator")
+	if got := m.sh("systemctl daemon-reload; systemctl show -P MemoryMin system.slice"); got != "0" {
+		t.Errorf("system.slice has MemoryMin=%s, want 0", got)
+	}
+}
