@@ -87,9 +87,10 @@ func pack(tree, scripts, version, arch string, at time.Time, dir string) error {
 				RPM: nfpm.RPM{BuildHost: "hb"},
 			},
 		})
-		if kind == "rpm" { // dpkg needs neither
+		if kind == "rpm" { // dpkg needs none of this
 			info.Depends = []string{"/bin/sh"} // for the scripts
-			for _, dir := range []string{"/usr/share/hb", "/usr/share/hb/monitoring"} {
+			markDocumentation(info.Contents)
+			for _, dir := range []string{"/usr/share/doc/hb", "/usr/share/hb", "/usr/share/hb/monitoring"} {
 				info.Contents = append(info.Contents, directory(dir, at))
 			}
 		}
@@ -122,6 +123,18 @@ func contentsOf(tree string, at time.Time) (contents files.Contents, err error) 
 	})
 	// hb copy needs a directory that exists, to roll out definitions.
 	return append(contents, directory("/etc/hb/hb.d", at)), err
+}
+
+// markDocumentation marks the files that rpm -qd lists, and that rpm --excludedocs leaves out.
+func markDocumentation(contents files.Contents) {
+	for _, file := range contents {
+		switch path := file.Destination; {
+		case path == "/usr/share/doc/hb/copyright":
+			file.Type = files.TypeRPMLicense
+		case strings.HasPrefix(path, "/usr/share/doc/"), strings.HasPrefix(path, "/usr/share/man/"):
+			file.Type = files.TypeRPMDoc
+		}
+	}
 }
 
 // directory returns the entry of a directory that the package owns.
