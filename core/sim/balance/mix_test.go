@@ -36,7 +36,7 @@ func runMixes(t *testing.T, step uint64, patterns []string, change func(*Mix), j
 	}
 }
 
-// The limits of these tests are those of hb-benchmarks(7).
+// hb-benchmarks(7) and scripts/README.md quote the results of these tests.
 func TestGeneratedWorkloadsOnSoundMembersAreSeldomLate(t *testing.T) {
 	t.Parallel()
 	runs, late, worst := 0, 0, 0.0

@@ -16,7 +16,7 @@ const (
 	// elsewhereFor is how long a task that has failed waits for a member that has not had it.
 	elsewhereFor = 5 * time.Second
 	// waitPerFailure is how long a retry is kept from a member that is held back, for each failure
-	// of another task there. Half of it loses more lines than hb-benchmarks(7) allows.
+	// of another task there. Half of it loses more lines than the tests of sim/balance allow.
 	waitPerFailure = time.Minute
 )
 
