@@ -105,8 +105,9 @@ func TestTheFirstCommandsOfTheREADMEPrintWhatItShows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	top, _, _ := strings.Cut(string(page), "\n## ")
-	followLessons(t, top, 7202, 5)
+	_, section, _ := strings.Cut(string(page), "\n## The five basic commands\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	followLessons(t, section, 7202, 5)
 }
 
 // followLessons types the commands of a page, of which there must be at least minimum. The first
