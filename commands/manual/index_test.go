@@ -41,7 +41,8 @@ func anchor(heading string) string {
 }
 
 // withContents gives a long page a table of contents. If the page has few sections, the table also
-// lists their subsections, except the groups of flags.
+// lists their subsections, except the groups of flags. On a page of grouped recipes, each group's
+// line lists its recipes.
 func withContents(page string) string {
 	headings := headingsOf(page)
 	sections := slices.DeleteFunc(slices.Clone(headings), func(h string) bool { return strings.HasPrefix(h, "###") })
@@ -58,13 +59,39 @@ func withContents(page string) string {
 	}
 	contents := "## CONTENTS\n"
 	for _, h := range headings {
-		contents += fmt.Sprintf("- [%s](#%s)\n", strings.Trim(h, "# []"), anchor(h))
+		contents += "- " + linkTo(h)
+		if hasGroupedRecipes(page) {
+			contents += ": " + linksBelow(h, page)
+		}
+		contents += "\n"
 	}
 	next := headings[0]
 	if strings.HasPrefix(next, "###") { // it must stay in its section
 		next = "## DESCRIPTION"
 	}
 	return strings.Replace(page, "\n"+next+"\n", "\n"+contents+"\n"+next+"\n", 1)
+}
+
+func linkTo(heading string) string {
+	return fmt.Sprintf("[%s](#%s)", strings.Trim(heading, "# []"), anchor(heading))
+}
+
+// hasGroupedRecipes reports whether the page's sections only group what a reader looks for.
+func hasGroupedRecipes(page string) bool {
+	return strings.HasPrefix(page, "# hb-jobs(7)\n") || strings.HasPrefix(page, "# hb-operations(7)\n")
+}
+
+// linksBelow returns links to the subsections of a section.
+func linksBelow(section, page string) string {
+	headings := headingsOf(page)
+	var links []string
+	for _, h := range headings[slices.Index(headings, section)+1:] {
+		if !strings.HasPrefix(h, "###") {
+			break
+		}
+		links = append(links, linkTo(h))
+	}
+	return strings.Join(links, "; ")
 }
 
 // indexParts lists the guides by what a reader wants to do.
@@ -138,7 +165,8 @@ func TestManIndexLeadsToEveryPageAndAnswer(t *testing.T) {
 		}
 	}
 	for _, q := range questions {
-		if !slices.Contains(headingsOf(string(files[q[1]+".md"])), "## "+q[2]) {
+		headings := headingsOf(string(files[q[1]+".md"]))
+		if !slices.Contains(headings, "## "+q[2]) && !slices.Contains(headings, "### "+q[2]) {
 			t.Errorf("%s has no section %q", q[1], q[2])
 		}
 	}

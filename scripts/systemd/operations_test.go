@@ -3,11 +3,13 @@ package systemd
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -89,36 +91,66 @@ type operations struct {
 // What matters of the page are its sections, and its blocks with lines behind a prompt,
 // which are typed; the others of these are printed, among other things.
 var (
-	parts  = regexp.MustCompile("(?ms)^## ([^\n]+)$|^```console\n(.*?)^```")
+	parts  = regexp.MustCompile("(?ms)^###? ([^\n]+)$|^```console\n(.*?)^```")
 	typed  = regexp.MustCompile(`^(web\d)# (.*)$`)
 	entry  = regexp.MustCompile(`entry to give up: (\d+)`)
 	tokens = regexp.MustCompile(`hb[12]_[0-9a-v]{20,}`)
 )
 
-func TestEveryLineOfTheManualOfOperationsDoesWhatItSays(t *testing.T) {
-	t.Parallel()
-	page, err := os.ReadFile("../../man/hb-operations.7.md")
+// course is the order in which the sections are typed. Each finds the machines as the last has left them.
+var course = []string{
+	"INSTALL", "UPGRADE", "GO BACK AFTER AN UPGRADE", "BACK UP", "RESTORE TO NEW MACHINES", "REPLACE A MACHINE",
+	"RECOVER AFTER THE LOSS OF MOST VOTERS", "RECOVER FROM AN ENTRY THAT HB CANNOT APPLY", "REPLACE THE CERTIFICATE AUTHORITY",
+	"REMOVE A MEMBER", "UNINSTALL", "ADD A WITNESS TO TWO MACHINES", workersSection, "MOVE TO OTHER ADDRESSES", "USE IPV6",
+}
+
+// workersSection is the one section of the course whose lines are in hb-workers(7).
+const workersSection = "ADD WORKERS IN A CLOUD"
+
+// consoleBlocks returns a page of the manual, and its console blocks by their headings.
+func consoleBlocks(t *testing.T, name string) (page string, blocks map[string][]string) {
+	t.Helper()
+	text, err := os.ReadFile("../../man/" + name + ".7.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+	blocks = map[string][]string{}
+	section := ""
+	for _, part := range parts.FindAllStringSubmatch(string(text), -1) {
+		if part[1] != "" {
+			section = part[1]
+		} else {
+			blocks[section] = append(blocks[section], part[2])
+		}
+	}
+	return string(text), blocks
+}
+
+func TestEveryLineOfTheManualOfOperationsDoesWhatItSays(t *testing.T) {
+	t.Parallel()
+	page, blocks := consoleBlocks(t, "hb-operations")
+	_, ofWorkers := consoleBlocks(t, "hb-workers")
+	blocks[workersSection] = append(blocks[workersSection], ofWorkers[workersSection]...)
+	got := slices.Sorted(maps.Keys(blocks))
+	want := slices.Sorted(slices.Values(course))
+	if !slices.Equal(got, want) {
+		t.Fatalf("the sections with lines to type are %q, but the course has %q", got, want)
+	}
 	o := threeMachines(t)
 	for _, m := range o.machines {
-		m.layUnits(string(page))
+		m.layUnits(page)
 	}
-	section, lines := "", 0
-	for _, part := range parts.FindAllStringSubmatch(string(page), -1) {
-		if part[1] != "" {
-			o.prepare(after[section])
-			section = part[1]
-			o.prepare(before[section])
-			continue
-		}
+	lines := 0
+	for _, section := range course {
+		o.prepare(before[section])
 		if section == "UPGRADE" {
 			o.words["PACKAGE"] = packagesAt + "/2.deb"
 		}
-		lines += o.console(part[2])
+		for _, block := range blocks[section] {
+			lines += o.console(block)
+		}
+		o.prepare(after[section])
 	}
-	o.prepare(after[section])
 	if lines < 40 {
 		t.Errorf("the page has %d lines to type", lines)
 	}
