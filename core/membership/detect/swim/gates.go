@@ -40,7 +40,7 @@ func (s *swim) afterPause(now core.Instant) {
 			p.heard = p.heard.Add(gap)
 		}
 	}
-	s.postpone(gap)
+	s.postpone(now, gap)
 	s.gates.heard = s.gates.heard.Add(gap)
 	s.gates.answered = s.gates.answered.Add(gap)
 	if s.gates.frozen() {
@@ -80,6 +80,22 @@ const mutePeriods = 6
 // muteAt returns when this node must assume that its packets reach nobody.
 func (s *swim) muteAt() core.Instant { return s.gates.answered.Add(s.periods(mutePeriods)) }
 
+// unheardPeriods is how long a node may get no answer before it doubts that its accusations have reached anybody.
+const unheardPeriods = 2
+
+// discountUnheard restarts the suspicions that only this node holds, if it has been without an answer
+// since they began. The accused cannot have learnt of them, and needs its whole time to refute.
+func (s *swim) discountUnheard(now core.Instant) {
+	if s.inPair() || now.Sub(s.gates.answered) < s.periods(unheardPeriods) {
+		return
+	}
+	for _, c := range s.suspicions {
+		if c.isOnlyOf(s.self) && c.begun >= s.gates.answered {
+			c.begun = now
+		}
+	}
+}
+
 // deafSince reports whether the isolation gate applies, and nobody was heard after an instant.
 func (s *swim) deafSince(at core.Instant) bool {
 	deserted := s.gates.deserted != nil && s.gates.deserted()
@@ -90,16 +106,16 @@ func (s *swim) deafSince(at core.Instant) bool {
 // pings were lost through no fault of the targets.
 func (s *swim) thaw(now core.Instant) {
 	if s.gates.frozen() {
-		s.postpone(now.Sub(s.gates.since))
+		s.postpone(now, now.Sub(s.gates.since))
 		s.gates.since, s.gates.back = 0, now
 		s.restartProbes(now, now)
 	}
 }
 
-// postpone moves the verdicts of all suspicions.
-func (s *swim) postpone(gap time.Duration) {
+// postpone moves the verdicts of all suspicions. One that began within the gap begins now.
+func (s *swim) postpone(now core.Instant, gap time.Duration) {
 	for _, c := range s.suspicions {
-		c.begun = c.begun.Add(gap)
+		c.begun = min(c.begun.Add(gap), now)
 		if c.turn != core.Never {
 			c.turn = c.turn.Add(gap)
 		}

@@ -95,6 +95,9 @@ func (s *swim) confirm(now core.Instant, e member.Evidence) {
 		c.max = c.min
 		c.wait = c.min
 	}
+	if e.Accuser != s.self {
+		s.discountUnheard(now)
+	}
 	if c.count(e.Accuser, e.Why) {
 		c.again = 0
 		s.weighRefusals(now, c)
@@ -118,6 +121,9 @@ func (c *suspicion) count(accuser core.NodeID, why wire.Reason) bool {
 	}
 	return changed
 }
+
+// isOnlyOf reports whether a member is the only accuser.
+func (c *suspicion) isOnlyOf(id core.NodeID) bool { return len(c.accusers) == 1 && c.accusers[0] == id }
 
 // length is how long the suspicion lasts, from Max without confirmation down to
 // Min with enough of them (Lifeguard §IV-B): max − (max−min)·ln(c+1)/ln(k+1).

@@ -170,8 +170,7 @@ func (s *swim) awaitCorroboration(now core.Instant, c *suspicion) {
 // only accuser that it knows of. Two members whose accusations were both lost would
 // otherwise wait for each other.
 func (s *swim) nextRepeat(c *suspicion) core.Instant {
-	alone := len(c.accusers) == 1 && c.accusers[0] == s.self
-	if !alone || s.gates.frozen() || s.table.Living() <= corroboration || s.without.Has(detect.Corroboration) {
+	if !c.isOnlyOf(s.self) || s.gates.frozen() || s.table.Living() <= corroboration || s.without.Has(detect.Corroboration) {
 		return core.Never
 	}
 	return c.said.Add(s.periods(1))
