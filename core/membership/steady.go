@@ -32,7 +32,7 @@ const (
 // in the damping of routes that flap (RFC 2439), each accusation counts, and the
 // count outlives the refutation. Everybody hears of every suspicion anyway, so
 // everybody counts for himself and nothing more is sent. One accuser, who may be
-// the faulty one, is never enough; and where a good part of all members is
+// the faulty one, is never enough, and one that is unsteady does not count. Where a good part of all members is
 // accused, it is the network that is at fault, and nobody is called unsteady.
 //
 // A member with 80 % loss is accused every second or so by ever other members, since
@@ -74,6 +74,9 @@ func (m *Machine) watchUnrest(now core.Instant, c member.Change) {
 	}
 	if c.Before.Status != core.Alive || c.After.Status != core.Suspect || c.After.Accuser == 0 || id == m.self ||
 		c.After.Why == wire.ReasonHearsay || m.without.Has(detect.Damping) {
+		return
+	}
+	if m.Steadiness(now, c.After.Accuser) == Unsteady { // its own link is the likelier cause
 		return
 	}
 	for other, u := range m.unrest { // each by itself: the order does not matter

@@ -113,3 +113,19 @@ func TestAMoveClearsTheAccusations(t *testing.T) {
 		t.Errorf("accused at the new address too, it is %s", got)
 	}
 }
+
+func TestTheAccusationsOfUnsteadyMembersDoNotCount(t *testing.T) {
+	l := cluster(t, 1, 40)
+	flapping := l.nodes[1:4]
+	for _, s := range flapping {
+		l.accuse(s, 4, l.nodes[10:]...)
+	}
+	healthy := l.nodes[5]
+	l.accuse(healthy, 6, flapping...)
+	if got := l.steadiness(flapping[2]); got != membership.Unsteady {
+		t.Fatalf("an accuser is %s, want unsteady", got)
+	}
+	if got := l.steadiness(healthy); got != membership.Steady {
+		t.Errorf("the accused is %s, want steady", got)
+	}
+}
