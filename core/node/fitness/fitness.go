@@ -54,7 +54,8 @@ type Host interface {
 
 	// Judged tells the node why a member should get no tasks, or "" if it may again.
 	Judged(id core.NodeID, why string)
-	// ProposeDown proposes that members are down, unless a change of members is in flight.
+	// ProposeDown proposes that members are down, unless a change of members is in flight, or this
+	// leader has no streams to a majority.
 	ProposeDown(*wire.MemberDown)
 	// HealthChanged announces a new result of Health that has lasted.
 	HealthChanged(health string)
