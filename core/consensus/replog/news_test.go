@@ -2,6 +2,7 @@ package replog
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 )
@@ -80,4 +81,17 @@ func TestAVoterWithABacklogGetsFewEmptyAppends(t *testing.T) {
 	}
 	w.unstall(slow)
 	w.until("all are level", time.Second, w.level)
+}
+
+func TestALargeEntryThatWasLostIsSentAgain(t *testing.T) {
+	w := newWorld(t, 1)
+	w.cluster(3)
+	w.until("all are level", time.Second, w.level)
+	leader := w.leader()
+	large := strings.Repeat("x", 2*smallProbe)
+	w.cut = func(int, int) bool { return true }
+	w.propose(leader, large)
+	w.run(10 * time.Millisecond)
+	w.cut = nil
+	w.until("the entry is committed", 2*time.Second, func() bool { return w.acked[large] != 0 })
 }

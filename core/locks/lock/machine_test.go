@@ -421,3 +421,23 @@ func TestALeaderInheritsNoLeaseAcrossARestore(t *testing.T) {
 		}
 	}
 }
+
+func TestARemoteHolderKeepsItsLeaseWhenItsConnectionCloses(t *testing.T) {
+	l := newLab(3, t.Fatalf)
+	l.pass(2 * core.Lease) // the nodes no longer expect clients of an earlier run
+	l.next++
+	remote := &outside{node: 1, name: "db", session: Session{1}}
+	l.clients[l.next] = remote
+	l.do(1, Open{Client: l.next, Session: remote.session, Name: "db", Wait: true, Remote: true})
+	id := l.next
+	waiter := l.open(2, "db", true)
+	l.do(1, Close{Client: id}) // its command runs on
+	l.pass(remote.until.Sub(l.now) - time.Millisecond)
+	if !has(remote, l) || has(waiter, l) {
+		t.Fatalf("within the lease: the remote holder is %+v and the waiter %+v, want only the first to hold", remote, waiter)
+	}
+	l.pass(core.Lease)
+	if !has(waiter, l) {
+		t.Errorf("after the lease: the waiter is %+v, want it to hold", waiter)
+	}
+}
