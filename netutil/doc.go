@@ -3,6 +3,7 @@
 //
 //	stream     frames and calls over TCP and TLS, also through firewalls and relays
 //	window     how much data may be on its way to a machine
+//	backlog    which frames still wait in a sender's own queue
 //	proxy      connections through an HTTP proxy
 //	datagram   UDP, and beacons on chosen interfaces
 //	address    the address to advertise, and floating addresses
