@@ -51,7 +51,8 @@ type (
 		// Bulk sends the frame on a second connection, so that others do not wait for it. It may
 		// then be overtaken, or lost without a StreamLost.
 		Bulk bool
-		// ID is the same for frames of which only one needs to arrive. The driver may drop a copy.
+		// ID is the same for frames of which only one needs to arrive. The driver drops a copy while
+		// another still waits in its queue.
 		ID uint64
 		// Urgent lets the frame overtake a backlog. It may then arrive twice.
 		Urgent bool

@@ -53,6 +53,13 @@ type (
 	// on the stream to it. The stream is not given up yet.
 	Stalled struct{ To, Via netip.AddrPort }
 
+	// Backlogged says that frames wait in this node's own queue, and that the queue advances. They are for
+	// the member at the address To, or for a Worker. Only frames with an ID count. The driver repeats it as it sends more.
+	Backlogged struct {
+		To     netip.AddrPort
+		Worker core.NodeID
+	}
+
 	// Calling says that the driver opens a call to an address, so the path there matters.
 	Calling struct{ To netip.AddrPort }
 
@@ -154,6 +161,7 @@ func (Frame) event()           {}
 func (Knocked) event()         {}
 func (StreamLost) event()      {}
 func (Stalled) event()         {}
+func (Backlogged) event()      {}
 func (Calling) event()         {}
 func (Dialled) event()         {}
 func (Undialled) event()       {}

@@ -168,7 +168,7 @@ func New(o Options, from Restored) *Node {
 	}
 	n.view, n.out = cluster.View{State: state{n}, Overload: n.opts.Overload}, outlet{n}
 	n.clients = requests.New(from.Instance, n.view.Now, func(id uint64, body any, last bool) { n.put(Reply{ID: id, Body: body, Last: last}) })
-	n.commit = commit.New(n.view, n.out, n.clients, commitHost{n})
+	n.commit = commit.New(n.view, n.out, n.clients, commitHost{n}, o.Limits.Commit)
 	env := part.Env{View: n.view, Out: n.out, Clients: n.clients, Commit: n.commit}
 	// What follows may stop the node, which flushes the log lines of this part.
 	n.status = status.New(env, statusHost{n}, status.Options{Events: o.Events, Unconfined: o.Unconfined, Unlimited: o.Unlimited})
@@ -267,7 +267,7 @@ func (n *Node) makeParts(env part.Env, from Restored) {
 	n.fitness = fitness.New(env, fitnessHost{n})
 	n.lifecycle = lifecycle.New(env, lifecycleHost{n})
 	n.work = work.New(env, workHost{n}, work.Options{
-		Slots: n.opts.Slots, Boot: n.opts.Boot, Rand: n.fork(), Journal: from.Journal, JournalSince: n.journalTrusted(from),
+		Slots: n.opts.Slots, Slice: n.opts.Limits.Slice, Boot: n.opts.Boot, Rand: n.fork(), Journal: from.Journal, JournalSince: n.journalTrusted(from),
 	})
 	n.workers = workers.New(env, workersHost{n})
 	n.turns = turns.New(env, turnsHost{n})

@@ -15,6 +15,7 @@ import (
 	"hb/core/machinekit/overload"
 	"hb/core/membership/detect/kinds"
 	"hb/core/node/admission"
+	"hb/core/node/commit"
 	"hb/core/node/keys"
 	"hb/core/node/tasks"
 	"hb/core/wire"
@@ -73,6 +74,8 @@ type Options struct {
 	// Log bounds the log's messages, memory and disk; zero values take the
 	// defaults of core/consensus/replog.
 	Log replog.Limits
+	// Limits replaces sizes that only a large cluster reaches, so that a simulation reaches them, too.
+	Limits Limits
 	// Vault holds the node's private keys, in a cluster with credentials; its
 	// datagrams are sealed then. nil: they are plain.
 	Vault keys.Vault
@@ -82,6 +85,13 @@ type Options struct {
 	Events events.Store
 	// Rand is the node's only source of chance.
 	Rand *rand.Rand
+}
+
+// Limits are sizes inside a node. Zero values take the defaults.
+type Limits struct {
+	// Slice is how many queued tasks the dispatcher handles in one step.
+	Slice  int
+	Commit commit.Limits
 }
 
 // Restored is what the node's disk holds when it starts; the zero value is an

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"math/bits"
-
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -13,22 +11,15 @@ import (
 // smallChunk is the most output that is not worth a connection of its own.
 const smallChunk = 4 << 10
 
-// smallTails is the most output in a report whose copies are not worth looking for.
-const smallTails = 512
-
-// classify marks the frame for an envelope as bulk or urgent, and gives it an ID if it is large.
+// classify marks the frame for an envelope as bulk or urgent, and gives it its ID.
 func classify(f *SendFrame, e *wire.Envelope) {
+	f.ID = FrameID(e)
 	switch body := e.Body.(type) {
 	case *wire.Envelope_OutputChunk:
 		c := body.OutputChunk
 		f.Bulk = len(c.Data) > smallChunk || c.More || c.Continued // the chunks of a pull stay in order
-		if f.Bulk {
-			f.ID = ChunkID(body.OutputChunk)
-		}
-	case *wire.Envelope_Done:
-		r := body.Done.GetResult()
-		if len(r.GetStdoutTail())+len(r.GetStderrTail()) > smallTails {
-			f.ID = body.Done.Fence
+		if !f.Bulk {
+			f.ID = 0 // it may say more than the last answer to its pull
 		}
 	case *wire.Envelope_LeaseAsk:
 		f.Urgent = true
@@ -37,8 +28,8 @@ func classify(f *SendFrame, e *wire.Envelope) {
 		f.Urgent = len(body.LeaseGiven.Locks) > 0 // that of a task must not overtake a Kill
 		f.RenewsLock = f.Urgent
 		f.Bypass = f.Urgent
-	case *wire.Envelope_PathProbe:
-		f.Urgent = len(body.PathProbe.Padding) == 0 // a backlog must not be mistaken for a TCP failure
+	case *wire.Envelope_PathProbe, *wire.Envelope_ReadIndex, *wire.Envelope_ReadIndexed:
+		f.Urgent = true // a backlog must not be mistaken for a broken link, or for a lost majority
 	case *wire.Envelope_Propose:
 		f.Urgent = commit.IsUrgent(body.Propose)
 	case *wire.Envelope_Raft:
@@ -58,11 +49,4 @@ func isVoteOrHeartbeat(data []byte) bool {
 		return true
 	}
 	return false
-}
-
-// ChunkID returns the SendFrame.ID that all answers to one pull share, or 0 for nil. It includes the
-// fence and the offset, because a member with hb 0.9 numbers its pulls anew after a restart.
-func ChunkID(c *wire.OutputChunk) uint64 {
-	const odd = 0x9e3779b97f4a7c15 // spreads the offset over all bits
-	return c.GetId() ^ bits.Reverse64(c.GetFence()) ^ c.GetFrom()*odd
 }

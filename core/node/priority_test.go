@@ -33,6 +33,8 @@ func TestOutputIsBulkAndVotesAndLeasesAreUrgent(t *testing.T) {
 		{"entries", raft(raftpb.MsgApp), false, false},
 		{"a vote", raft(raftpb.MsgVoteResp), false, true},
 		{"a heartbeat", raft(raftpb.MsgHeartbeat), false, true},
+		{"the answer to a read", &wire.Envelope{Body: &wire.Envelope_ReadIndexed{}}, false, true},
+		{"a probe", &wire.Envelope{Body: &wire.Envelope_PathProbe{PathProbe: &wire.PathProbe{Padding: []byte{0}}}}, false, true},
 		{"a renewal", &wire.Envelope{Body: &wire.Envelope_LeaseAsk{}}, false, true},
 		{"the lease of a lock", lease(&wire.LeaseGiven{Locks: [][]byte{{1}}}), false, true},
 		{"the lease of a task", lease(&wire.LeaseGiven{Fences: []uint64{1}}), false, false},
@@ -45,15 +47,38 @@ func TestOutputIsBulkAndVotesAndLeasesAreUrgent(t *testing.T) {
 	}
 }
 
-func TestOnlyCopiesOfALargeReportShareAnID(t *testing.T) {
-	var ids []uint64
-	for _, fence := range []uint64{7, 7, 8} {
-		var f SendFrame
-		done := &wire.Done{Fence: fence, Result: &wire.Result{StdoutTail: make([]byte, 4<<10)}}
-		classify(&f, &wire.Envelope{Body: &wire.Envelope_Done{Done: done}})
-		ids = append(ids, f.ID)
+func TestOnlyCopiesOfAFrameShareAnID(t *testing.T) {
+	command := &wire.Command{}
+	frames := []*wire.Envelope{
+		{Body: &wire.Envelope_Propose{Propose: &wire.Propose{Id: 7, Term: 1, Command: command}}},
+		{Body: &wire.Envelope_Propose{Propose: &wire.Propose{Id: 8, Term: 1, Command: command}}},
+		{Body: &wire.Envelope_Propose{Propose: &wire.Propose{Id: 7, Term: 2, Command: command}}},
+		{Body: &wire.Envelope_Propose{Propose: &wire.Propose{Id: 7, Term: 1}}},
+		{Body: &wire.Envelope_Propose{Propose: &wire.Propose{Id: 7, Term: 1, Stamp: 1}}},
 	}
-	if ids[0] != ids[1] || ids[0] == ids[2] {
-		t.Errorf("a report, its copy and another have the IDs %v", ids)
+	for _, fence := range []uint64{7, 8} {
+		frames = append(frames,
+			&wire.Envelope{Body: &wire.Envelope_Grant{Grant: &wire.Grant{Fence: fence}}},
+			&wire.Envelope{Body: &wire.Envelope_Kill{Kill: &wire.Kill{Fence: fence}}},
+			&wire.Envelope{Body: &wire.Envelope_Kill{Kill: &wire.Kill{Fence: fence, Unstarted: true}}},
+			&wire.Envelope{Body: &wire.Envelope_Refused{Refused: &wire.Refused{Fence: fence}}},
+			&wire.Envelope{Body: &wire.Envelope_Done{Done: &wire.Done{Fence: fence}}},
+			&wire.Envelope{Body: &wire.Envelope_DoneAck{DoneAck: &wire.DoneAck{Fence: fence}}})
+	}
+	seen := map[uint64]*wire.Envelope{0: nil}
+	for _, e := range frames {
+		id := FrameID(e)
+		if other, taken := seen[id]; taken {
+			t.Errorf("%v has the ID %d, and so has %v", e, id, other)
+		}
+		seen[id] = e
+		repeat := proto.CloneOf(e)
+		if m := repeat.GetPropose(); m != nil {
+			m.Serial++
+			m.Repeat = true
+		}
+		if got := FrameID(repeat); got != id {
+			t.Errorf("the copy of %v has the ID %d, want %d", e, got, id)
+		}
 	}
 }

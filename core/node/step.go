@@ -115,6 +115,8 @@ func (n *Node) outer(ev Event) {
 		n.paths.Calling(ev.To)
 	case Stalled:
 		n.paths.Trouble(ev.To, ev.Via, false)
+	case Backlogged:
+		n.backlogged(ev)
 	case Unreachable:
 		n.datagramRefused(ev.To)
 	case Seeds:

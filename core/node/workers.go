@@ -21,6 +21,7 @@ type (
 		Key  [32]byte
 		On   netip.AddrPort
 		Data []byte
+		ID   uint64 // as in SendFrame
 	}
 	// DisconnectWorker closes a worker's connections, after the frames that were sent to it.
 	DisconnectWorker struct {
@@ -69,8 +70,8 @@ func (KeepOutput) effect()       {}
 
 type workersHost struct{ n *Node }
 
-func (h workersHost) Send(to workers.Peer, data []byte) {
-	h.n.put(SendToWorker{to.ID, to.Key, to.Conn, data})
+func (h workersHost) Send(to workers.Peer, e *wire.Envelope) {
+	h.n.put(SendToWorker{to.ID, to.Key, to.Conn, wire.EncodeEnvelope(e), FrameID(e)})
 }
 func (h workersHost) Disconnect(id core.NodeID, key workers.Key)       { h.n.put(DisconnectWorker{id, key}) }
 func (h workersHost) Pause(w workers.Peer, d time.Duration)            { h.n.put(PauseWorker{w.ID, w.Key, d}) }

@@ -73,6 +73,7 @@ type Log interface {
 	Term() uint64
 	TermAt(index uint64) (uint64, bool)
 	Commit() uint64
+	LastIndex() uint64
 	Voters() []core.RaftID
 	Joint() bool
 	Role(core.RaftID) string

@@ -10,7 +10,7 @@
 //
 // Invariants:
 //   - The callback of a proposal or read runs at most once, and within a time limit
-//     unless its client has gone away.
+//     unless its client has gone away. A verdict that is in the log waits as long as its term lasts (lag.go).
 //   - A proposal fails with "nothing was written" only if no leader can have it.
 //   - A copy of a request that another has overtaken takes effect only if its sender
 //     still waits for it (late.go).
@@ -65,6 +65,7 @@ type Pipeline struct {
 	proposals    proposals
 	batch        batch
 	pending      pending
+	offers       []offer // that are not applied yet, oldest first
 	serials      serials
 	held         held
 	results      results
@@ -72,12 +73,20 @@ type Pipeline struct {
 	verification verification
 }
 
+// Limits bound what a Pipeline remembers. Zero values take the defaults.
+type Limits struct {
+	Results int // of requests; keepResults
+	Held    int // commands that await their confirmation; maxHeld
+}
+
 // New returns an empty Pipeline.
-func New(view cluster.View, out cluster.Out, clients *requests.Table, host Host) *Pipeline {
+func New(view cluster.View, out cluster.Out, clients *requests.Table, host Host, limits Limits) *Pipeline {
 	return &Pipeline{
 		view: view, out: out, clients: clients, host: host,
 		proposals: proposals{open: map[uint64]*proposal{}, due: core.Never},
 		serials:   serials{},
+		held:      held{limit: cmp.Or(limits.Held, maxHeld)},
+		results:   results{limit: cmp.Or(limits.Results, keepResults)},
 		reads:     reads{remote: map[uint64]remoteRead{}},
 	}
 }
@@ -110,8 +119,9 @@ func (p *Pipeline) Resend() {
 func (p *Pipeline) Deposed() {
 	p.withdrawVerdicts()
 	p.returnBatch()
+	p.offers = nil
 	clear(p.serials)
-	p.held = held{}
+	p.held = held{limit: p.held.limit}
 	clear(p.reads.remote)
 }
 

@@ -201,3 +201,16 @@ func TestACommandThatFitsNoEntryIsRefusedAlone(t *testing.T) {
 		t.Errorf("the small command: got %+v, want success", *small)
 	}
 }
+
+func TestAProposalWaitsLongerBehindItsNodesOwnBacklog(t *testing.T) {
+	c := follower()
+	began := c.Now
+	results := propose(c, set("a"))
+	for len(*results) == 0 && c.Now.Sub(began) < time.Minute {
+		c.Commit.Backlogged()
+		c.Pass(time.Second)
+	}
+	if got := c.Now.Sub(began); got != commit.SlowCommitLimit {
+		t.Errorf("it has waited for %v, want %v", got, commit.SlowCommitLimit)
+	}
+}

@@ -10,7 +10,7 @@ import (
 // may renew the lease or hear the member. So it is offered to this node's log once, and is never
 // forwarded or repeated.
 //
-// Decide calls done, which may be nil, when c was applied or refused, or its time is over. If this
+// Decide calls done, which may be nil, when c was applied or refused, or has not reached the log in time. If this
 // node does not lead, or is deposed first, the result is an error with core.CodeNoQuorum. A verdict
 // that is already in the log may then still be committed, ahead of all entries of the next leader.
 func (p *Pipeline) Decide(c *wire.Command, done func(Result)) {

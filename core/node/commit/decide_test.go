@@ -47,3 +47,19 @@ func TestAVerdictIsCommittedOnlyInItsTerm(t *testing.T) {
 		}
 	}
 }
+
+func TestAVerdictThatWaitsInTheLogDoesNotTimeOut(t *testing.T) {
+	c := parttest.New(3, nil)
+	c.NoQuorum = true
+	var results []commit.Result
+	c.Commit.Decide(set("a"), func(r commit.Result) { results = append(results, r) })
+	c.Pass(time.Minute)
+	if lag := c.Commit.Lag(); len(results) > 0 || lag != time.Minute {
+		t.Fatalf("results %+v with a lag of %v, want none and a minute", results, lag)
+	}
+	c.NoQuorum = false
+	c.Settle()
+	if lag := c.Commit.Lag(); len(results) != 1 || results[0].Err() != nil || lag != 0 {
+		t.Errorf("results %+v with a lag of %v, want a success and none", results, lag)
+	}
+}

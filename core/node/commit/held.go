@@ -13,8 +13,8 @@ const (
 )
 
 // held keeps the commands that this leader has challenged, until their senders confirm them.
-// The zero value is ready for use.
 type held struct {
+	limit    int // on the number of commands
 	commands map[proposalID]heldCommand
 	bytes    int
 	sweepAt  core.Instant // no command expires earlier
@@ -31,7 +31,7 @@ func (h *held) put(now core.Instant, c *wire.Command) bool {
 	id := proposalID{c.Proposer, c.Id}
 	h.remove(id)
 	data := wire.Marshal(c)
-	if len(h.commands) >= maxHeld || h.bytes+len(data) > maxHeldBytes {
+	if len(h.commands) >= h.limit || h.bytes+len(data) > maxHeldBytes {
 		return false
 	}
 	if h.commands == nil {

@@ -256,6 +256,8 @@ func (p *Pipeline) advanceProposals() {
 		case all.open[pr.command.Id] == nil:
 		case pr.client != 0 && !p.clients.IsOpen(pr.client):
 			delete(all.open, pr.command.Id)
+		case pr.verdict && p.Lag() >= now.Sub(pr.opened):
+			open = append(open, pr)
 		case now >= pr.deadline.Add(pr.extension):
 			late = append(late, pr)
 			delete(all.open, pr.command.Id)
@@ -287,9 +289,20 @@ func (p *Pipeline) extend(pr *proposal) {
 	pr.confirming = true
 	p.Confirm(func(r ReadIndex) {
 		if r.OK && r.Term == pr.term {
-			pr.confirming, pr.extension = false, pr.extension+ProposeLimit
+			pr.confirming = false
+			pr.extension = min(pr.extension+ProposeLimit, SlowCommitLimit-ProposeLimit)
 		}
 	})
+}
+
+// Backlogged gives more time to the proposals that may still wait in this node's own queue to the leader.
+func (p *Pipeline) Backlogged() {
+	deadline := p.view.Deadline(ProposeLimit)
+	for _, pr := range p.proposals.order {
+		if pr.sent != 0 {
+			pr.extension = max(pr.extension, min(deadline.Sub(pr.deadline), SlowCommitLimit-ProposeLimit))
+		}
+	}
 }
 
 // timeout returns the error for a proposal that no leader has answered.

@@ -12,6 +12,7 @@ const keepResults = 2048
 // results holds the results of the latest proposals of all members, so that a leader answers a
 // repeat without applying it again. Every member keeps them, because it may be the next leader.
 type results struct {
+	limit int
 	byID  map[proposalID]Result
 	order []proposalID // oldest first
 	// known is the index after which no result is missing. It means nothing while order is empty.
@@ -28,7 +29,7 @@ func (s *results) add(c *wire.Command, r Result, applied uint64) {
 	case 0:
 		s.byID = map[proposalID]Result{}
 		s.known = applied
-	case keepResults:
+	case s.limit:
 		oldest := s.order[0]
 		s.known = max(s.known, s.byID[oldest].Fence.Index())
 		delete(s.byID, oldest)
@@ -48,4 +49,4 @@ func (s *results) find(from core.NodeID, m *wire.Propose) (Result, bool) {
 func (s *results) covers(index uint64) bool { return len(s.order) > 0 && index >= s.known }
 
 // LedgerReplaced forgets the results, because those of the skipped entries are unknown.
-func (p *Pipeline) LedgerReplaced() { p.results = results{} }
+func (p *Pipeline) LedgerReplaced() { p.results = results{limit: p.results.limit} }

@@ -38,6 +38,8 @@ type Host interface {
 type Options struct {
 	// Slots is how many tasks run here at once.
 	Slots int
+	// Slice is as in dispatch.Options.
+	Slice int
 	// Boot is the kernel's boot ID.
 	Boot string
 	// Journal is the runner's journal as it was read from the disk.
@@ -78,7 +80,7 @@ func New(env part.Env, host Host, o Options) *Part {
 	}
 	p.dispatcher = dispatch.New(dispatch.Options{
 		Self: self.ID, Ledger: env.View.Ledger, Rand: o.Rand, Wall: env.View.ClusterWall, Overload: env.View.Overload,
-		CountFrom: env.View.CountFrom, Restarted: p.restarted, Finishing: func(f core.Fence) bool { return p.finishing[f] },
+		Slice: o.Slice, LogLag: env.Commit.Lag, CountFrom: env.View.CountFrom, Restarted: p.restarted, Finishing: func(f core.Fence) bool { return p.finishing[f] },
 	})
 	p.Agent = NewAgent(agentHost{p}, host.Perform, runner.New(runner.Options{
 		Boot: o.Boot, Node: self.ID, Instance: self.Instance, Slots: o.Slots, Has: self.Offer.GetHas(), Doubtful: o.JournalSince,

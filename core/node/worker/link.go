@@ -246,8 +246,7 @@ func (w *Worker) send(to peer, e *wire.Envelope) {
 	if to.addr.IsValid() {
 		e.From, e.Instance, e.Epoch = uint64(w.opts.ID), uint32(w.instance), w.identity.Epoch
 		e.Mark = w.mark
-		chunk := e.GetOutputChunk()
-		f := node.SendFrame{To: to.addr, Key: to.key, Data: wire.EncodeEnvelope(e), Bulk: chunk != nil, ID: node.ChunkID(chunk)}
+		f := node.SendFrame{To: to.addr, Key: to.key, Data: wire.EncodeEnvelope(e), Bulk: e.GetOutputChunk() != nil, ID: node.FrameID(e)}
 		if hello := e.GetWorkerHello(); hello != nil && hello.Goodbye == "" { // a goodbye must not overtake results
 			f.Heartbeat = true
 			f.Leased = w.hasLease()

@@ -43,7 +43,7 @@ func (p *Part) handleAdmit(id uint64, q Admit) {
 		return
 	}
 	p.complain(w, errNotAdmitted)
-	p.clients.Reply(id, Admission{Refusal: p.encode(w.ID, p.refusal(w.ID))})
+	p.clients.Reply(id, Admission{Refusal: wire.EncodeEnvelope(p.address(w.ID, p.refusal(w.ID)))})
 }
 
 // refuse tells a machine that it is no worker of this cluster, and disconnects it.

@@ -185,10 +185,11 @@ func (p *Part) send(id core.NodeID, e *wire.Envelope) {
 	}
 }
 
-func (p *Part) sendTo(to Peer, e *wire.Envelope) { p.host.Send(to, p.encode(to.ID, e)) }
+func (p *Part) sendTo(to Peer, e *wire.Envelope) { p.host.Send(to, p.address(to.ID, e)) }
 
-func (p *Part) encode(to core.NodeID, e *wire.Envelope) []byte {
+// address sets the sender and the receiver of e, and returns it.
+func (p *Part) address(to core.NodeID, e *wire.Envelope) *wire.Envelope {
 	self := p.view.Self()
 	e.From, e.To, e.Epoch = uint64(self.ID), uint64(to), uint64(self.Epoch)
-	return wire.EncodeEnvelope(e)
+	return e
 }

@@ -30,7 +30,7 @@ type Peer struct {
 // Host is what the part needs of its node.
 type Host interface {
 	// Send sends a frame to a worker, if its connection is still open.
-	Send(Peer, []byte)
+	Send(Peer, *wire.Envelope)
 	// Disconnect closes that worker's connections, after the frames that were sent.
 	Disconnect(core.NodeID, Key)
 	// Pause makes the driver read no frames of a worker for a while.

@@ -36,8 +36,8 @@ type fixture struct {
 	usedUp       map[string]bool // by pool/resource
 }
 
-func (f *fixture) Send(_ Peer, data []byte) {
-	e, _ := wire.DecodeEnvelope(data)
+func (f *fixture) Send(_ Peer, e *wire.Envelope) {
+	e, _ = wire.DecodeEnvelope(wire.EncodeEnvelope(e))
 	f.sent = append(f.sent, e)
 }
 func (f *fixture) Disconnect(id core.NodeID, _ Key)                { f.disconnected = append(f.disconnected, id) }

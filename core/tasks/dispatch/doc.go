@@ -116,8 +116,9 @@
 //
 // Messages get lost, so a Grant or a Kill is sent again every Resend until the
 // runner says that it holds the attempt, or the ledger that it has ended. Of several large
-// grants, only the newest is repeated until one is known to be lost (delivery.go). A
-// proposal that has not come back within ReplanAfter is forgotten, and made
+// grants, only the newest is repeated until one is known to be lost, and the time in the leader's own
+// queue does not count against the runner (delivery.go). A proposal that has not come back
+// within ReplanAfter, although the log does not lag that much, is forgotten, and made
 // anew if it is still wanted: Apply refuses whichever copy comes second.
 // Among many hosts, only some assignments are proposed at a time (window.go).
 // A task that failed or was lost waits before its next attempt (backoff.go), and then goes to a

@@ -72,6 +72,9 @@ type (
 	// agrees that it is down.
 	Lost struct{ Node core.NodeID }
 
+	// Backlogged says that frames for a host wait in this node's own queue, and that the queue advances.
+	Backlogged struct{ Node core.NodeID }
+
 	// Impaired says why a member that is up gets no new work (core/links/health); an
 	// empty Why that it does again.
 	Impaired struct {
@@ -80,16 +83,17 @@ type (
 	}
 )
 
-func (Tick) event()     {}
-func (Led) event()      {}
-func (Deposed) event()  {}
-func (Applied) event()  {}
-func (Heard) event()    {}
-func (Held) event()     {}
-func (Refused) event()  {}
-func (Dropped) event()  {}
-func (Lost) event()     {}
-func (Impaired) event() {}
+func (Tick) event()       {}
+func (Led) event()        {}
+func (Deposed) event()    {}
+func (Applied) event()    {}
+func (Heard) event()      {}
+func (Held) event()       {}
+func (Refused) event()    {}
+func (Dropped) event()    {}
+func (Lost) event()       {}
+func (Impaired) event()   {}
+func (Backlogged) event() {}
 
 // Effect is what the machine wants done.
 type Effect interface{ effect() }

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -54,6 +55,10 @@ type Options struct {
 	Overload *overload.Gauge
 	// CountFrom, if set, moves the start of a wait past the leader's own outages, such as a freeze.
 	CountFrom func(core.Instant) core.Instant
+	// Slice is how many queued tasks one step handles; default sliceWork.
+	Slice int
+	// LogLag, if set, returns for how long the oldest proposal that the log has taken has waited to be applied.
+	LogLag func() time.Duration
 }
 
 // Machine is the dispatcher. It is idle until Led.
@@ -130,6 +135,7 @@ func New(opt Options) *Machine {
 	if opt.Wall == nil {
 		opt.Wall = func() int64 { return opt.Ledger().Wall() }
 	}
+	opt.Slice = cmp.Or(opt.Slice, sliceWork)
 	m := &Machine{opt: opt}
 	m.reset()
 	return m
@@ -166,7 +172,7 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 	if !m.leading {
 		return nil
 	}
-	m.backlog.beginStep(now, ev)
+	m.backlog.beginStep(now, ev, m.opt.Slice)
 	switch ev := ev.(type) {
 	case Applied:
 		for i := range ev.Outcomes {
@@ -189,6 +195,8 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 			h.impaired, h.lost = ev.Why, h.suspected || ev.Why != ""
 			h.noteFitness(now)
 		}
+	case Backlogged:
+		m.backlogged(now, ev)
 	case Held:
 		m.takeInGrants(now, m.byID[ev.Node])
 		m.held(now, ev)
@@ -274,7 +282,7 @@ func (m *Machine) applied(now core.Instant, o *ledger.Outcome) {
 	m.unparkAfter(o)
 	for _, t := range o.Also {
 		fresh := t.Status == ledger.Queued && len(t.Attempts) == 0
-		if fresh && len(o.Also) > sliceWork {
+		if fresh && len(o.Also) > m.opt.Slice {
 			m.backlog.tasks = append(m.backlog.tasks, t)
 			continue
 		}
@@ -324,9 +332,17 @@ func (m *Machine) lookAtDue(now core.Instant) {
 	m.repeatDue(now)
 	// Plans that never came back.
 	for _, id := range dueOf(m, now, m.plans, func(p *plan) core.Instant { return p.until }) {
+		if m.logLags() {
+			m.plans[id].until = now.Add(Resend)
+			m.due = min(m.due, now.Add(Resend))
+			continue
+		}
 		m.dropPlan(now, id)
 	}
 }
+
+// logLags reports whether a proposal that has not come back within ReplanAfter may merely wait in the log.
+func (m *Machine) logLags() bool { return m.opt.LogLag != nil && m.opt.LogLag() >= ReplanAfter }
 
 // unplan takes away the plan that an Assign was made for, because it came back. It returns that plan, or nil.
 func (m *Machine) unplan(now core.Instant, a *wire.Assign) *plan {

@@ -157,7 +157,7 @@ func (m *Machine) resume(now core.Instant, h *host, s *suspension) bool {
 	if l.Suspended(t).GetFence() != uint64(s.fence) {
 		return false
 	}
-	if h.state != directory.Up || now < s.proposed {
+	if h.state != directory.Up || now < s.proposed || s.proposed != 0 && m.logLags() {
 		return true
 	}
 	if l.CheckResume(t, uint64(s.fence)) != nil {

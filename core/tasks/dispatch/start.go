@@ -63,6 +63,7 @@ func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
 		m.checkExecStart(now, h, g)
 		return
 	}
+	g.overdue = false
 	// Files take as long as they take, and a slot may never come free.
 	due := g.begun && !(g.held && fetches(g.spec))
 	if g.started || m.awaitsWorker(h, g) || !due && h.impaired == "" && h.slots() > 0 {
@@ -86,6 +87,7 @@ func (m *Machine) checkStart(now core.Instant, h *host, g *grant) {
 		m.missed(h)
 	}
 	g.recalled = true
+	g.overdue = true
 	why := h.name + " did not start it"
 	m.put(Kill{h.id, &wire.Kill{
 		Task: t.Id, Fence: uint64(g.fence), Reason: why, Unstarted: true,
@@ -133,7 +135,9 @@ func fetches(s *wire.Spec) bool { return s.GetFiles() != nil || bringsFiles(s) |
 
 // abandon takes a grant from a member that is up, once its lease is over.
 func (m *Machine) abandon(now core.Instant, g *grant, why string) {
-	if g.abandoned = true; now < g.taken || now < m.leaseEnd(g) {
+	g.abandoned = true
+	proposed := now < g.taken || g.taken != 0 && m.logLags()
+	if proposed || now < m.leaseEnd(g) {
 		return
 	}
 	g.taken = now.Add(ReplanAfter)

@@ -93,7 +93,7 @@ func New(n int, charter func(*ledger.State)) *Cluster {
 	c.Clients = requests.New(c.Self.Instance, c.View.Now, func(id uint64, body any, last bool) {
 		c.Replies[id] = append(c.Replies[id], Reply{body, last})
 	})
-	c.Commit = commit.New(c.View, c.Out, c.Clients, host{c})
+	c.Commit = commit.New(c.View, c.Out, c.Clients, host{c}, commit.Limits{})
 	if charter != nil {
 		charter(c.Ledger)
 	}

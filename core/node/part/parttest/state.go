@@ -61,6 +61,17 @@ func (l log) Commit() uint64        { return l.c.Ledger.Applied() }
 func (l log) Voters() []core.RaftID { return l.c.Voters }
 func (l log) Joint() bool           { return false }
 
+// LastIndex counts the entries that wait for a quorum, too.
+func (l log) LastIndex() uint64 {
+	last := l.Commit()
+	for _, ev := range l.c.log {
+		if p, is := ev.(replog.Propose); is {
+			last += uint64(len(p.Data))
+		}
+	}
+	return last
+}
+
 func (l log) TermAt(uint64) (uint64, bool) { return l.c.Term, true }
 
 func (l log) Role(raft core.RaftID) string {
