@@ -10,8 +10,9 @@
 // process's file descriptors, and silent ones are evicted for new ones.
 //
 // A sender never blocks. A Pool queues a bounded number of bytes for each address, dials with
-// backoff, and reports when frames may be lost. Resending is left to the protocols above. They
-// also know first when an outage has ended, and then cut the kernel's backoff short (Pool.Redial).
+// backoff, and reports when frames may be lost. Resending is left to the protocols above, but a copy
+// is dropped while the first still waits (Pool.QueueOnce). The protocols also know first when an
+// outage has ended, and then cut the kernel's backoff short (Pool.Redial).
 //
 // # Side streams
 //

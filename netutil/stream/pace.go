@@ -17,10 +17,9 @@ const forgetHosts = time.Minute
 
 // A pacer has the window of each host to which this process sends much. The zero value is ready for use.
 type pacer struct {
-	mu      sync.Mutex
-	hosts   map[netip.Addr]*hostWindow
-	writing map[*net.TCPConn]bool // the sockets with a large write in progress
-	swept   time.Time
+	mu    sync.Mutex
+	hosts map[netip.Addr]*hostWindow
+	swept time.Time
 }
 
 // begin returns the window for a large write to c. The caller must call end after the write.
@@ -29,7 +28,6 @@ func (p *pacer) begin(c *pacedConn) *hostWindow {
 	defer p.mu.Unlock()
 	if p.hosts == nil {
 		p.hosts = map[netip.Addr]*hostWindow{}
-		p.writing = map[*net.TCPConn]bool{}
 	}
 	if time.Since(p.swept) > forgetHosts {
 		p.swept = time.Now()
@@ -43,29 +41,14 @@ func (p *pacer) begin(c *pacedConn) *hostWindow {
 		p.hosts[c.host] = h
 	}
 	h.writers++
-	p.writing[c.tcp] = true
 	return h
 }
 
-func (p *pacer) end(c *pacedConn, h *hostWindow) {
+func (p *pacer) end(h *hostWindow) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	h.writers--
 	h.written = time.Now()
-	delete(p.writing, c.tcp)
-}
-
-// heldBack returns about how many bytes for a socket wait for their window.
-func (g *Guard) heldBack(tcp *net.TCPConn) int {
-	if g == nil {
-		return 0
-	}
-	g.pacer.mu.Lock()
-	defer g.pacer.mu.Unlock()
-	if g.pacer.writing[tcp] {
-		return writeStep
-	}
-	return 0
 }
 
 // A pacedConn is a TCP connection whose large writes wait for room in the window of its host.
@@ -108,7 +91,7 @@ func (c *pacedConn) Write(b []byte) (written int, err error) {
 		return c.Conn.Write(b)
 	}
 	h := c.pacer.begin(c)
-	defer c.pacer.end(c, h)
+	defer c.pacer.end(h)
 	for written < len(b) {
 		n, err := h.await(c, len(b)-written)
 		if err != nil {

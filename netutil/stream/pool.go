@@ -2,6 +2,7 @@ package stream
 
 import (
 	"context"
+	"hb/netutil/backlog"
 	"net"
 	"net/netip"
 	"slices"
@@ -45,6 +46,7 @@ type Pool struct {
 	call        func(at netip.AddrPort) // may be nil
 	stalled     func(to netip.AddrPort) // nil: streams are not watched
 	dialled     func(to netip.AddrPort) // may be nil
+	slow        func(to netip.AddrPort) // may be nil
 	via         netip.AddrPort          // the relay of all its streams; invalid: none
 	main        *Pool                   // nil unless this is one of its side pools
 	ctx         context.Context
@@ -79,12 +81,13 @@ type outgoing struct {
 
 	open     atomic.Bool // there is a stream
 	queue    []queuedFrame
-	bytes    int
+	bytes    int  // of the queue
+	writing  int  // the bytes of the batch that was last taken from it
 	overflow bool // frames were dropped since the last report
 	listed   bool // in Pool.queued
 
-	recent   Recent    // see Redundant
-	keptOpen time.Time // see KeepOpen
+	backlog  backlog.Tracker // see QueueOnce
+	keptOpen time.Time       // see KeepOpen
 }
 
 // NewPool returns a pool. Its goroutines call lost whenever frames to an address may have been
@@ -164,7 +167,8 @@ func (p *Pool) Flush() {
 	p.queued = p.queued[:0]
 }
 
-func (p *Pool) queue(to netip.AddrPort, next queuedFrame) *outgoing {
+// outgoingTo returns the stream to an address, which it may begin, or nil if the pool takes no frames for it.
+func (p *Pool) outgoingTo(to netip.AddrPort) *outgoing {
 	if p.closing {
 		return nil
 	}
@@ -177,11 +181,20 @@ func (p *Pool) queue(to netip.AddrPort, next queuedFrame) *outgoing {
 		p.peers[to] = o
 		p.wg.Go(func() { p.run(o) })
 	}
+	return o
+}
+
+func (p *Pool) queue(to netip.AddrPort, next queuedFrame) *outgoing {
+	o := p.outgoingTo(to)
+	if o == nil {
+		return nil
+	}
 	if o.bytes+len(next.frame) > queueLimit || len(next.frame) > MaxFrame {
 		o.overflow = true
 	} else {
 		o.queue = append(o.queue, next)
 		o.bytes += len(next.frame)
+		o.backlog.Add(len(next.frame))
 	}
 	return o
 }
@@ -327,6 +340,7 @@ func (p *Pool) take(o *outgoing) (batch []queuedFrame, more bool) {
 	}
 	batch, o.queue = o.queue[:n:n], o.queue[n:]
 	o.bytes -= size
+	o.writing = size
 	if len(o.queue) == 0 {
 		o.queue = nil
 	}
@@ -351,6 +365,7 @@ func (p *Pool) drop(o *outgoing, key PeerKey) {
 		}
 		return next.key == key
 	})
+	o.backlog.Reset()
 }
 
 // forget takes an address nobody sends to out of the pool.

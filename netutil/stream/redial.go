@@ -25,6 +25,9 @@ func (p *Pool) Redial(to netip.AddrPort) {
 		if err == nil && backingOff(raw) {
 			o.givenUp.Store(tcp)
 			abort(tcp) // its goroutine cannot, while it is blocked in a write
+			p.mu.Lock()
+			o.backlog.Reset()
+			p.mu.Unlock()
 		}
 	}
 	select {

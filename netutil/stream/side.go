@@ -2,18 +2,15 @@ package stream
 
 import (
 	"context"
+	"hb/netutil/backlog"
 	"net"
 	"net/netip"
 	"time"
-
-	"golang.org/x/sys/unix"
-
-	"hb/netutil"
 )
 
 const (
-	// maxBacklog is how many bytes an urgent frame waits for: 65 ms of a link of 1 Mbit/s.
-	maxBacklog = 8 << 10
+	// maxBacklog is how many bytes an urgent frame waits for.
+	maxBacklog = backlog.Overtaken
 	// BulkTimeout is how long the write of a bulk frame may stall.
 	BulkTimeout = frameLimit
 )
@@ -48,19 +45,6 @@ func (p *Pool) KeepOpen(to netip.AddrPort, key PeerKey, frame []byte) {
 	}
 }
 
-// Redundant records that a frame with this id is about to be queued. It reports whether the caller
-// should drop it instead, because an earlier copy may still be in the backlog to that peer.
-func (p *Pool) Redundant(to netip.AddrPort, key PeerKey, id uint64) bool {
-	if id == 0 {
-		return false
-	}
-	p.mu.Lock()
-	o := p.peers[to]
-	repeated := o != nil && !o.recent.Add(id)
-	p.mu.Unlock()
-	return repeated && p.backlog(to, key) > maxBacklog
-}
-
 // sendAside sends a frame by one of p's side pools, which it creates at its first use.
 func (p *Pool) sendAside(pool **Pool, to netip.AddrPort, f queuedFrame) {
 	p.mu.Lock()
@@ -93,43 +77,6 @@ func (p *Pool) sidePools() (pools []*Pool) {
 		}
 	}
 	return pools
-}
-
-// backlog returns how many bytes for a peer wait in this process, or unacknowledged in the kernel.
-func (p *Pool) backlog(to netip.AddrPort, key PeerKey) (bytes int) {
-	p.mu.Lock()
-	o := p.peers[to]
-	if o != nil {
-		bytes = o.bytes
-	}
-	p.mu.Unlock()
-	if o != nil && o.open.Load() {
-		tcp := o.socket.Load()
-		return bytes + p.guard.heldBack(tcp) + unacknowledged(tcp)
-	}
-	if b := p.guard.latestReverse(key, time.Now().Add(-idleLimit)); b != nil {
-		tcp := socketOf(b.tcp)
-		bytes += int(b.waiting.Load()) + p.guard.heldBack(tcp) + unacknowledged(tcp)
-	}
-	return bytes
-}
-
-// unacknowledged returns the length of a socket's send queue, or 0 if the socket is nil or closed.
-func unacknowledged(tcp *net.TCPConn) (bytes int) {
-	if tcp == nil {
-		return 0
-	}
-	raw, err := tcp.SyscallConn()
-	if err == nil {
-		err = netutil.Control(raw, func(fd int) (err error) {
-			bytes, err = unix.IoctlGetInt(fd, unix.SIOCOUTQ)
-			return err
-		})
-	}
-	if err != nil {
-		return 0
-	}
-	return bytes
 }
 
 // connectAside opens the connection of a side stream. If the peer does not answer soon, the stream

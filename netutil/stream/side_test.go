@@ -56,29 +56,6 @@ func TestAnUrgentFrameOvertakesOnlyABacklog(t *testing.T) {
 	wantFrame(t, got, "lease")
 }
 
-func TestACopyIsRedundantOnlyBehindABacklog(t *testing.T) {
-	a := newAuthority(t)
-	at, got := serveClogged(t, a.guard(t, 2))
-	p, _ := guardedPool(t, a.guard(t, 1))
-	p.Send(at, []byte("first"))
-	wantFrame(t, got, "first")
-	for range 2 {
-		if p.Redundant(at, PeerKey{}, 1) {
-			t.Error("a frame is dropped on an idle stream")
-		}
-	}
-	for range 20 {
-		p.Send(at, make([]byte, 1<<20))
-	}
-	wantFrame(t, got, "large")
-	nettest.Eventually(t, "a copy is dropped", func() bool { return p.Redundant(at, PeerKey{}, 1) })
-	for _, id := range []uint64{0, 0, 2} {
-		if p.Redundant(at, PeerKey{}, id) {
-			t.Errorf("the frame with the ID %d is dropped, but is no copy", id)
-		}
-	}
-}
-
 func TestTheUrgentStreamOpensBeforeABacklog(t *testing.T) {
 	a := newAuthority(t)
 	at, got := serveClogged(t, a.guard(t, 2))

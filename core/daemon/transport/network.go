@@ -172,10 +172,13 @@ func (n *Network) openPools() {
 	n.pool.OnUnreachable(func(at netip.AddrPort) { n.env.Tell(node.Undialled{To: at}) })
 	n.pool.OnDial(func(to netip.AddrPort) { n.options.Offer(node.Dialled{To: to}) })
 	n.pool.OnStall(func(to netip.AddrPort) { n.options.Offer(node.Stalled{To: to}) })
+	n.pool.OnBacklog(n.reportBacklog)
 	n.relayed, n.routes = map[netip.AddrPort]*stream.Pool{}, &routes{guard: n.guard, tell: n.env.Tell}
 	n.tunnels = stream.NewCalls(&net.TCPAddr{})
 	n.pool.ReadAnswers(stream.Incoming{Guard: n.guard, Deliver: n.deliver})
 }
+
+func (n *Network) reportBacklog(to netip.AddrPort) { n.options.Offer(node.Backlogged{To: to}) }
 
 // relayPool returns the pool for streams through a relay.
 func (n *Network) relayPool(via netip.AddrPort) *stream.Pool {
@@ -183,6 +186,7 @@ func (n *Network) relayPool(via netip.AddrPort) *stream.Pool {
 	if pool == nil {
 		pool = stream.NewRelayed(n.guard, via, func(to netip.AddrPort, _ bool) { n.env.Tell(node.StreamLost{To: to, Via: via}) })
 		pool.OnStall(func(to netip.AddrPort) { n.options.Offer(node.Stalled{To: to, Via: via}) })
+		pool.OnBacklog(n.reportBacklog)
 		n.relayed[via] = pool
 	}
 	return pool
@@ -230,9 +234,8 @@ func (n *Network) SendFrame(f node.SendFrame) {
 	switch {
 	case f.Bulk:
 		pool.SendBulk(f.To, f.Key, f.ID, f.Data)
-	case pool.Redundant(f.To, f.Key, f.ID): // its sender repeats it
 	case f.Via.IsValid():
-		pool.Queue(f.To, f.Key, f.Data)
+		pool.QueueOnce(f.To, f.Key, f.ID, f.Data)
 		pool.Flush()
 	case f.On.IsValid():
 		pool.Answer(f.On, f.To, f.Key, f.Data)
@@ -242,7 +245,7 @@ func (n *Network) SendFrame(f node.SendFrame) {
 	case f.Stranger:
 		pool.Send(f.To, f.Data)
 	default:
-		pool.Queue(f.To, f.Key, f.Data)
+		pool.QueueOnce(f.To, f.Key, f.ID, f.Data)
 	}
 }
 

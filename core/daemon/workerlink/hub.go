@@ -18,6 +18,7 @@ import (
 	"hb/core/daemon/service"
 	"hb/core/linux"
 	"hb/core/node"
+	"hb/netutil/backlog"
 	"hb/netutil/stream"
 )
 
@@ -75,6 +76,8 @@ type conn struct {
 	frames           bool // it brings frames
 	session          bool // and takes them
 	queued           []byte
+	sending          int // the bytes that are being written
+	backlog          backlog.Tracker
 	writing, closing bool
 }
 
@@ -218,10 +221,24 @@ func (h *Hub) Send(f node.SendToWorker) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, c := range cmp.Or(h.workers[identity{f.Node, f.Key}], &worker{}).conns {
-		if c.session && (c.From() == f.On || !f.On.IsValid()) {
+		if !c.session || c.From() != f.On && f.On.IsValid() {
+			continue
+		}
+		waits, slow := c.backlog.Offer(time.Now(), f.ID, len(f.Data), c.sample)
+		if !waits {
 			h.queue(c, f.Data)
 		}
+		if slow {
+			h.env.Go(func() { h.env.Tell(node.Backlogged{Worker: f.Node}) }) // the loop cannot wait for itself
+		}
 	}
+}
+
+// sample returns the state of the queue of c. The caller holds Hub.mu.
+func (c *conn) sample() backlog.Sample {
+	s := c.Sample()
+	s.Waiting += len(c.queued) + c.sending
+	return s
 }
 
 // queue adds a frame to those that wait for c. The caller holds h.mu.
@@ -230,6 +247,7 @@ func (h *Hub) queue(c *conn, frame []byte) {
 		return
 	}
 	c.queued = stream.AppendFrame(c.queued, frame)
+	c.backlog.Add(len(frame))
 	if !c.writing {
 		c.writing = true
 		h.env.Go(func() { h.write(c) })
@@ -242,6 +260,7 @@ func (h *Hub) write(c *conn) {
 		h.mu.Lock()
 		data, closing := c.queued, c.closing
 		c.queued, c.writing = nil, len(data) > 0
+		c.sending = len(data)
 		if !closing {
 			_ = c.SetWriteDeadline(time.Now().Add(writeTimeout))
 		}

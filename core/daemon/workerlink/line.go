@@ -10,6 +10,7 @@ import (
 	"hb/core"
 	"hb/core/daemon/service"
 	"hb/core/node"
+	"hb/netutil/backlog"
 	"hb/netutil/stream"
 )
 
@@ -66,7 +67,8 @@ type line struct {
 // A lineConn is one connection of a line.
 type lineConn struct {
 	stream.Guest
-	recent   stream.Recent // only run uses it
+	recent   stream.Recent   // of bulk frames; only run uses it
+	backlog  backlog.Tracker // of the others; only run uses it
 	opened   core.Instant
 	answered atomic.Int64 // the core.Instant of its first frame, or 0
 }
@@ -115,13 +117,14 @@ func withLatestHeartbeat(frames []node.SendFrame) []node.SendFrame {
 	return kept
 }
 
-// write writes frames to c, except for copies of bulk frames. The time limit counts for each
+// write writes frames to c, except for needless copies. The time limit counts for each
 // write, so that a slow link still makes progress.
 func (l *line) write(c *lineConn, frames []node.SendFrame) error {
 	var data []byte
 	for i, f := range frames {
-		if c.recent.Add(f.ID) {
+		if !c.hasCopy(f, len(data)) {
 			data = stream.AppendFrame(data, f.Data)
+			c.backlog.Add(len(f.Data))
 		}
 		if len(data) < writeSize && i < len(frames)-1 {
 			continue
@@ -138,6 +141,19 @@ func (l *line) write(c *lineConn, frames []node.SendFrame) error {
 		data = data[:0]
 	}
 	return nil
+}
+
+// hasCopy reports whether a copy of f is on its way. Gathered is how many bytes have yet to be written.
+func (c *lineConn) hasCopy(f node.SendFrame, gathered int) bool {
+	if f.Bulk {
+		return !c.recent.Add(f.ID)
+	}
+	waits, _ := c.backlog.Offer(time.Now(), f.ID, len(f.Data), func() backlog.Sample {
+		s := c.Sample()
+		s.Waiting += gathered
+		return s
+	})
+	return waits
 }
 
 // current returns the connection to write to. If that is of no use, it begins to replace it.
