@@ -60,6 +60,9 @@ Examples:
 stdin. A note can have up to 64 KiB. Once a majority of the voters has the note
 on disk, hb prints the note's index.
 
+hb never sends a note twice. So if the leader or the connection to it fails just
+then, the command can time out, and the note may or may not be in the log.
+
 Examples:
 
     hb log append "web1 gets a new disk"`,
