@@ -22,7 +22,8 @@
 //     stream is in order; a cut stalls it and, if it lasts, breaks it; the end
 //     of a process resets it. Streams and dials back off as Linux's do.
 //     Answers, and what is for a host behind a firewall, go
-//     back on the streams that others have dialled, as in netutil.
+//     back on the streams that others have dialled, as in netutil. As there, a copy of
+//     a waiting frame is dropped, and an urgent frame overtakes a backlog (outbox.go).
 //   - An Append is written to the virtual disk at once and is durable only when
 //     the sync ends. While a sync runs, later Appends wait and go together under
 //     the next one, as in the daemon. A power cut between loses or tears what was

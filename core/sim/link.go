@@ -52,10 +52,10 @@ func (n *network) calls(from, to *host) bool {
 
 // tunnel is a stream through a relay, as stream.Relay makes it. It goes one way.
 type tunnel struct {
-	hosts   [3]*host // sender, relay, receiver
-	lives   [3]int
-	sender  core.NodeID
-	frames  []parcel
+	hosts  [3]*host // sender, relay, receiver
+	lives  [3]int
+	sender core.NodeID
+	outbox
 	moving  bool
 	made    bool
 	stalled moment // since when nothing passes; never: it does
@@ -83,8 +83,8 @@ func (n *network) relay(from *host, e node.SendFrame) {
 		n.tunnels[t.key()] = t
 		oneWay += 4 * (n.roundTrip(from, via) + n.roundTrip(via, to)) // TCP, TLS, CONNECT, and TLS inside
 	}
-	t.frames = append(t.frames, parcel{data: e.Data, due: n.w.now + oneWay})
-	if !t.moving {
+	next := parcel{data: e.Data, id: e.ID, due: n.w.now + oneWay}
+	if n.enqueue(from, to, &t.outbox, next) && !t.moving {
 		t.moving = true
 		n.w.after(oneWay, func() { n.forward(t) })
 	}
@@ -109,8 +109,9 @@ func (n *network) forward(t *tunnel) {
 			return
 		}
 	}
-	next := t.frames[0]
-	t.frames, t.made, t.stalled = t.frames[1:], true, never
+	next := t.pop()
+	t.made = true
+	t.stalled = never
 	if !shares {
 		t.room, t.passed = segmentSize, n.w.now
 	}

@@ -10,7 +10,7 @@ import (
 //
 //   - A frame that was not yet written when its connection broke takes the next one, and so can reach
 //     the next instance of its receiver.
-//   - The kernel goes on sending what was written to a connection that its process has given up.
+//   - The kernel goes on sending what was written to a connection that its process has given up, or drops it.
 //   - A bulk frame takes a side stream, and the copy of an urgent one takes another.
 
 // orphanLimit is how long the kernel tries to deliver the rest of a closed connection.
@@ -21,7 +21,7 @@ func (n *network) sendAside(from, to *host, e node.SendFrame) (sent bool) {
 	if !n.is.Stragglers || to == nil || from.isWorker() || e.Via.IsValid() || !n.connects(from, to) {
 		return false
 	}
-	// The real transport copies an urgent frame only now and then, or past a backlog.
+	// The real transport also copies an urgent frame now and then without a backlog (outbox.go).
 	if !e.Bulk && !(e.Urgent && n.chance(0.05)) {
 		return false
 	}
@@ -41,8 +41,9 @@ func (n *network) salvage(s *stream) {
 		return
 	}
 	written := n.luck.IntN(len(s.there.frames) + 1)
+	delivered := oneOf(n.luck, []int{0, written}) // a reset discards what the kernel has
 	var orphans []node.Frame
-	for _, p := range s.there.frames[:written] {
+	for _, p := range s.there.frames[:delivered] {
 		orphans = append(orphans, node.Frame{From: ephemeral(s.from), Peer: s.ids[0], Data: p.data})
 	}
 	if len(orphans) > 0 {

@@ -48,16 +48,18 @@ type stream struct {
 
 // lane is one direction of a stream. Back go answers, and what is for a host that cannot be dialled.
 type lane struct {
-	frames []parcel
+	outbox
 	moving bool   // the first frame is under way
 	stuck  moment // since when it does not get through; 0: it does
 }
 
 // parcel is a frame, and for whom it is; 0: for whoever is there.
 type parcel struct {
-	whom core.NodeID
-	data []byte
-	due  moment // when it can arrive at the earliest, on a long link
+	whom   core.NodeID
+	data   []byte
+	id     uint64 // as in node.SendFrame
+	urgent bool
+	due    moment // when it can arrive at the earliest, on a long link
 }
 
 // frame sends one frame, as stream.Pool does: an answer on the stream of its question, if there is
@@ -66,7 +68,7 @@ type parcel struct {
 // used it for long.
 func (n *network) frame(from *host, e node.SendFrame, whom core.NodeID) {
 	to := n.w.hostAt(e.To)
-	next := parcel{whom: whom, data: e.Data}
+	next := parcelOf(e, whom)
 	if n.sendAside(from, to, e) {
 		return
 	}
@@ -220,16 +222,21 @@ func (n *network) divert(from *host, frames []parcel, since moment) (unsent []pa
 
 // put sends a frame in one direction of a stream.
 func (n *network) put(s *stream, l *lane, next parcel) {
-	far := n.links[s.from.i][s.to.i].Delay
-	if l == &s.back {
-		far = n.links[s.to.i][s.from.i].Delay
-	}
+	from, to := s.ends(l)
+	far := n.links[from.i][to.i].Delay
 	next.due = n.w.now + far
-	l.frames = append(l.frames, next)
-	if !l.moving {
+	if n.enqueue(from, to, &l.outbox, next) && !l.moving {
 		l.moving = true
 		n.w.after(n.delay()+far+n.thin.frameDelay(s, l), func() { n.arrive(s, l) })
 	}
+}
+
+// ends returns the sender and the receiver of one of the stream's lanes.
+func (s *stream) ends(l *lane) (from, to *host) {
+	if l == &s.back {
+		return s.to, s.from
+	}
+	return s.from, s.to
 }
 
 // forgotten says that a stream has been closed because nobody used it.
@@ -246,8 +253,9 @@ func (n *network) arrive(s *stream, l *lane) {
 	if l.moving = len(l.frames) > 0; !l.moving {
 		return
 	}
-	next := l.frames[0]
-	l.frames = l.frames[1:]
+	next := l.pop()
+	from, to := s.ends(l)
+	n.thin.noteDelay(from, to, span{next.due, n.w.now})
 	if l.moving = len(l.frames) > 0; l.moving {
 		// The rest follows closely; what was sent together arrives together.
 		gap := time.Duration(n.luck.Int64N(int64(20*time.Microsecond))) + n.thin.frameDelay(s, l)

@@ -1,0 +1,71 @@
+package sim
+
+import (
+	"time"
+
+	"hb/core"
+	"hb/core/node"
+	"hb/netutil/backlog"
+)
+
+// An outbox has the frames that wait at their sender. Like the real transport, it drops a copy of one
+// that still waits, and tells the node while it is slow.
+type outbox struct {
+	frames  []parcel
+	tracker backlog.Tracker
+	arrived uint64 // how many frames have left
+}
+
+func parcelOf(e node.SendFrame, whom core.NodeID) parcel {
+	p := parcel{whom: whom, data: e.Data, urgent: e.Urgent}
+	if !e.Bulk { // its ID is for the side stream
+		p.id = e.ID
+	}
+	return p
+}
+
+// pop removes the first frame, which has arrived.
+func (o *outbox) pop() parcel {
+	first := o.frames[0]
+	o.frames = o.frames[1:]
+	o.arrived++
+	return first
+}
+
+func (o *outbox) sample() backlog.Sample {
+	s := backlog.Sample{Acknowledged: o.arrived}
+	for _, p := range o.frames {
+		s.Waiting += len(p.data)
+	}
+	return s
+}
+
+// enqueue adds a frame to an outbox, and reports false if it drops the frame instead.
+func (n *network) enqueue(from, to *host, o *outbox, next parcel) bool {
+	if next.urgent && o.sample().Waiting > backlog.Overtaken {
+		n.overtake(from, to, next)
+	}
+	waits, slow := o.tracker.Offer(time.Time{}.Add(n.w.now), next.id, len(next.data), o.sample)
+	switch {
+	case !slow || from.isWorker():
+	case to.isWorker():
+		from.later(0, node.Backlogged{Worker: to.workerID()})
+	default:
+		from.later(0, node.Backlogged{To: to.addr})
+	}
+	if waits {
+		return false
+	}
+	o.tracker.Add(len(next.data))
+	o.frames = append(o.frames, next)
+	return true
+}
+
+// overtake sends a copy of an urgent frame on a side stream, where it waits only for the link.
+func (n *network) overtake(from, to *host, p parcel) {
+	if !n.calls(from, to) {
+		return
+	}
+	delay := n.delay() + n.links[from.i][to.i].Delay + n.thin.enqueue(from, to, len(p.data))
+	n.deliverLate(from, to, to.life, []node.Frame{{From: ephemeral(from), Peer: from.identity(), Data: p.data}}, delay)
+}
