@@ -52,7 +52,7 @@ func buildNode(h *host) (machine, error) {
 		Tags: tags, Seeds: true, Beacons: true, Rand: luck, History: h.records,
 		Vault:  h.vaultOf(),
 		Notary: h.notaryOf(), CertifiedUntil: h.until, RenewBefore: renewBefore,
-		Detector: h.w.options.Detector, Spread: h.w.options.Spread, Log: h.w.options.Log, Marks: &h.w.marks,
+		Detector: h.w.options.Detector, Spread: h.w.options.Spread, Log: h.w.options.Log, Limits: h.w.options.Limits, Marks: &h.w.marks,
 	}, restored), nil
 }
 

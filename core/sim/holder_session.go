@@ -45,6 +45,8 @@ func (k *holder) travel(do func()) {
 	case !k.options.Remote:
 		l.w.after(0, do)
 	case l.w.now < k.cutUntil:
+	case l.promptVia:
+		l.w.after(time.Millisecond, do)
 	case l.luck.IntN(4) == 0:
 		l.w.after(l.about(3*time.Second), do)
 	default:

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/consensus/ledger/locktable"
 	"hb/core/node"
+	"hb/core/node/commit"
 	"hb/core/node/status"
 	"hb/core/wire"
 )
@@ -21,7 +23,7 @@ const huntTime = 50 * time.Second
 
 // A hunt aims series of quick, overlapping faults at the machines that matter at the moment. Its
 // faults are in hunt_faults.go and hunt_style.go, its clients in hunt_clients.go, and its judges in
-// oracle.go, progress.go and hunt_leases.go.
+// oracle.go, progress.go, hunt_leases.go and hunt_returns.go.
 type hunt struct {
 	w        *World
 	luck     *rand.Rand
@@ -31,50 +33,76 @@ type hunt struct {
 	clients  *huntClients
 	progress *progress
 	leases   *leaseAudit
+	returns  *returnAudit
 
 	leader, formerLeader int
 	last                 blow // the latest fault
 	expiries, downs      int  // so far, in the log
 }
 
+// A huntSetup is the cluster of a hunt.
+type huntSetup struct {
+	Members, Voters, Workers int
+	BulkQueue                time.Duration
+	Conditions               huntConditions
+	Limits                   node.Limits
+}
+
+func drawSetup(luck *rand.Rand) huntSetup {
+	size := oneOf(luck, [][2]int{{3, 3}, {3, 3}, {3, 3}, {4, 3}, {5, 3}, {5, 5}, {3, 1}, {2, 1}})
+	s := huntSetup{Members: size[0], Voters: size[1], Workers: oneOf(luck, []int{0, 0, 0, 1, 2})}
+	s.Conditions = drawConditions(luck, s.Members+s.Workers)
+	s.BulkQueue = oneOf(luck, []time.Duration{0, 2 * time.Second})
+	if luck.IntN(3) == 0 { // what takes a large cluster to reach is then reached all the time
+		s.Limits = node.Limits{Slice: 1 << luck.IntN(4), Commit: commit.Limits{Results: 1 << luck.IntN(4), Held: 1 << luck.IntN(2)}}
+	}
+	return s
+}
+
 // Hunt plays the aimed faults of a seed; of the other options it takes only Trace. The error is a
 // *Violation if an invariant breaks, if a healthy machine is harmed, or if the cluster waits for too long.
 func Hunt(o Options) (Excuses, error) {
 	luck := chance(o.Seed, "hunt")
-	size := oneOf(luck, [][2]int{{3, 3}, {3, 3}, {3, 3}, {4, 3}, {5, 3}, {5, 5}, {3, 1}, {2, 1}})
-	workers := oneOf(luck, []int{0, 0, 0, 1, 2})
-	conditions := drawConditions(luck)
-	queue := oneOf(luck, []time.Duration{0, 2 * time.Second})
+	excuses, err := playHunt(o, drawSetup(luck), luck, (*hunt).play)
+	if v, is := errors.AsType[*Violation](err); is {
+		v.Replay = fmt.Sprintf("go test ./core/sim -run 'TestHunt$' -seed %d -trace", o.Seed)
+	}
+	return excuses, err
+}
+
+// playHunt starts a cluster with clients and judges, lets play begin the faults, and checks the recovery.
+func playHunt(o Options, s huntSetup, luck *rand.Rand, play func(*hunt)) (Excuses, error) {
 	w := New(Options{
-		Seed: o.Seed, Nodes: size[0] + workers, Voters: size[1], Workers: workers, Sealed: workers > 0,
-		Slots: 8, Cores: conditions.Cores, Trace: o.Trace,
-		Net: Network{Stragglers: true, BulkQueue: queue, Loss: conditions.Loss, Jitter: conditions.Jitter},
+		Seed: o.Seed, Nodes: s.Members + s.Workers, Voters: s.Voters, Workers: s.Workers, Sealed: s.Workers > 0,
+		Slots: 8, Cores: s.Conditions.Cores, Limits: s.Limits, Trace: o.Trace,
+		Net: Network{Stragglers: true, BulkQueue: s.BulkQueue, Loss: s.Conditions.Loss, Jitter: s.Conditions.Jitter},
 	})
 	defer w.Close()
-	conditions.equip(w, luck)
+	s.Conditions.equip(w, luck)
 	w.Start(len(w.hosts))
-	for i := range size[0] {
+	for i := range s.Members {
 		w.insist(i, status.Await{Conditions: []node.Condition{
-			{Kind: "ready"}, {Kind: "members", N: uint64(size[0])}, {Kind: "voters", N: uint64(size[1])}, {Kind: "workers", N: uint64(workers)},
+			{Kind: "ready"}, {Kind: "members", N: uint64(s.Members)}, {Kind: "voters", N: uint64(s.Voters)}, {Kind: "workers", N: uint64(s.Workers)},
 		}})
 	}
 	h := &hunt{w: w, luck: luck, style: drawStyle(luck), faults: &faultSet{w: w}}
-	h.oracle = startOracle(w, h.faults, conditions.areIdeal())
+	h.oracle = startOracle(w, h.faults, s.Conditions)
 	h.clients = startHuntClients(w, h.oracle)
 	h.progress = startProgress(h.oracle, h.clients)
 	h.leases = newLeaseAudit(w)
+	h.returns = newReturnAudit(h.oracle)
 	h.clients.lockers.onPromise = h.leases.promised
 	w.referee.onStart = h.clients.checkStart
+	w.referee.onExit = h.returns.exited
 	w.referee.onOutcome = h.applied
 	w.referee.onProposal = h.forwarded
 	h.wait(3 * time.Second)
-	h.play()
+	play(h)
 	h.checkRecovery()
 	if v := w.broken; v != nil {
 		story := h.faults.story[max(0, len(h.faults.story)-20):]
-		v.Detail += fmt.Sprintf("\n%d members, %d voters, %d workers, %+v:\n%s", size[0], size[1], workers, conditions, strings.Join(story, "\n"))
+		v.Detail += fmt.Sprintf("\n%+v:\n%s", s, strings.Join(story, "\n"))
 		v.Detail += describeNamedTasks(w, v.Detail)
-		v.Replay = fmt.Sprintf("go test ./core/sim -run TestHunt -seed %d -trace", o.Seed)
 	}
 	return h.oracle.excuses, w.Err()
 }
@@ -106,6 +134,7 @@ func (h *hunt) applied(o *ledger.Outcome) {
 		h.downs++
 	}
 	h.oracle.applied(o)
+	h.returns.applied(o)
 	h.clients.applied(o)
 }
 
@@ -150,6 +179,9 @@ func (h *hunt) play() {
 		h.faults.begin(b, forever)
 		h.awaitCue(time.Duration(h.luck.Int64N(int64(deadAfterSilence))) >> h.luck.IntN(3))
 	}
+	if h.style.bareMajority {
+		h.loseAppend()
+	}
 	if h.style.repeating {
 		h.playRepeats()
 	}
@@ -160,6 +192,32 @@ func (h *hunt) playUntil(end moment) {
 	for h.w.broken == nil && h.w.now < end {
 		h.playSeries()
 	}
+}
+
+// loseAppend breaks the leader's connection to a voter with a large entry in it, while the
+// cluster cannot do without that voter.
+func (h *hunt) loseAppend() {
+	w := h.w
+	followers := slices.DeleteFunc(slices.Clone(h.oracle.voters), func(voter int) bool { return voter == h.leader })
+	if len(followers) == 0 || len(h.faults.active) > 0 {
+		return
+	}
+	followers = someOf(h.luck, followers, len(followers))
+	for _, voter := range followers[1 : 1+len(followers)/2] {
+		h.faults.begin(blow{kind: oneOf(h.luck, []blowKind{blowKill, blowPower}), host: voter}, 40*time.Second)
+	}
+	h.wait(time.Duration(h.luck.Int64N(int64(8 * time.Second))))
+	link := blow{kind: blowLinkTCP, host: h.leader, peer: followers[0]}
+	if link.host == link.peer {
+		return
+	}
+	const moment = 50 * time.Millisecond
+	h.faults.begin(link, 2*moment)
+	w.Ask(h.leader, node.AppendNote{Text: make([]byte, 2000<<h.luck.IntN(5))})
+	h.wait(moment)
+	link.kind = blowLinkReset
+	h.faults.begin(link, moment)
+	h.waitFor(h.faults.haveHealed, time.Minute)
 }
 
 // playRepeats repeats one fault at a steady rate, as a bad cable or a stalling hypervisor does. It
@@ -173,7 +231,8 @@ func (h *hunt) playRepeats() {
 	began := w.now
 	least := oneOf(h.luck, []time.Duration{30 * time.Second, 30 * time.Second, 2 * time.Minute})
 	for w.broken == nil && w.now-began < 4*time.Minute {
-		mayStop := b.kind.endsNode() || h.progress.unfinished() == "" // a crash loop suspends the bounds
+		// A crash loop suspends the bounds, and so does poor equipment.
+		mayStop := b.kind.endsNode() || !h.oracle.conditions.areIdeal() || h.progress.unfinished() == ""
 		if w.now-began > least && mayStop {
 			return
 		}

@@ -99,7 +99,7 @@ func (c *huntClients) checkStart(k *child) {
 	w := c.w
 	h := w.hosts[k.host]
 	c.running = append(c.running, k)
-	if !c.oracle.ideal || len(c.oracle.faults.since(w.now-lag)) > 0 {
+	if !c.oracle.conditions.areIdeal() || len(c.oracle.faults.since(w.now-lag)) > 0 {
 		return
 	}
 	row := w.rowOf(k.host)

@@ -26,13 +26,16 @@ type huntClients struct {
 	lockers *lockers
 	closed  bool // nothing new is begun
 
-	requests []func(host int)   // the kinds that this hunt makes
-	options  []func(*wire.Spec) // of which each task gets one
-	taskTime time.Duration      // the mean
+	requests   []func(host int)   // the kinds that this hunt makes
+	options    []func(*wire.Spec) // of which each task gets some
+	maxOptions int
+	taskTime   time.Duration // the mean
 
 	jobs       *huntJobs
 	register   *register
 	services   []huntService
+	leaderRuns bool                 // each member has hb leader run
+	viaBroken  moment               // until when a connection of --via is broken
 	views      []status.MembersView // the latest, by host
 	running    []*child             // the processes that may be alive
 	calls      []*Call              // the reads and writes that may be open
@@ -55,6 +58,7 @@ type huntTask struct {
 // Like the faults, the requests are a random subset of all kinds.
 func startHuntClients(w *World, o *oracle) *huntClients {
 	c := &huntClients{w: w, luck: w.chance("clients"), oracle: o, lockers: newLockers(w)}
+	c.lockers.promptVia = true
 	c.lockers.onLoss = o.judgeExpiry
 	c.register = &register{w: w, writes: map[string]*registerWrite{}}
 	c.drainedAt = map[int]uint64{}
@@ -75,6 +79,7 @@ func startHuntClients(w *World, o *oracle) *huntClients {
 			s.Need = []*wire.Amount{{Name: wire.Memory, Amount: (1 + c.luck.Uint64N(4)) << 20}}
 		},
 	}, 1+c.luck.IntN(4))
+	c.maxOptions = oneOf(c.luck, []int{1, len(c.options)})
 	c.taskTime = oneOf(c.luck, []time.Duration{time.Second, 4 * time.Second, 12 * time.Second})
 	c.startServices()
 	c.views = make([]status.MembersView, w.members())
@@ -111,10 +116,23 @@ func (c *huntClients) burst(host int) {
 func (c *huntClients) anyMember() int { return c.luck.IntN(c.w.members()) }
 
 // request makes one random request to a member.
-func (c *huntClients) request(host int) { oneOf(c.luck, c.requests)(host) }
+func (c *huntClients) request(host int) {
+	if !c.isOverloaded() {
+		oneOf(c.luck, c.requests)(host)
+	}
+}
+
+// isOverloaded reports whether a thin link holds messages up for so long that writes time out. The users
+// then pause, since no cluster could keep up with them.
+func (c *huntClients) isOverloaded() bool {
+	return c.w.network.thin.hasDelayed(c.w.now-time.Second, longestWrite/2)
+}
 
 // requestEach makes a request of each kind to a member.
 func (c *huntClients) requestEach(host int) {
+	if c.isOverloaded() {
+		return
+	}
 	for _, request := range c.requests {
 		request(host)
 	}
@@ -167,35 +185,23 @@ func (c *huntClients) submitSpec(host int, id core.TaskID, spec *wire.Spec, then
 	})
 }
 
-// submit runs a task that prints its own ID, and has its output read.
-func (c *huntClients) submit(host int) {
+// submit runs a task with a short output, or with one that takes a side stream.
+func (c *huntClients) submit(host int) { c.submitPrinting(host, oneOf(c.luck, []int{1, 200})) }
+
+// submitPrinting runs a task that prints its own ID so many times, and has its output read.
+func (c *huntClients) submitPrinting(host, times int) {
 	w := c.w
 	id := w.mintTask()
-	text := strings.Repeat(id.String(), oneOf(c.luck, []int{1, 200})) // a long one takes a side stream
+	text := strings.Repeat(id.String(), times)
 	runs := min(c.lockers.about(c.taskTime), 3*c.taskTime)
 	spec := &wire.Spec{Name: "job", Argv: []string{Work, runs.String(), "out=" + text, "err=" + id.String()}}
-	oneOf(c.luck, c.options)(spec)
+	c.addOptions(spec)
 	machines := w.members()
 	if w.options.Workers > 0 && spec.On == "" && c.luck.IntN(3) == 0 {
 		spec.Pool = honestPool
 		machines = w.options.Workers
 	}
-	competes := func(s *wire.Spec) bool { return s.Pool == spec.Pool && len(s.Need) == len(spec.Need) }
-	most := machines * w.options.Slots
-	switch {
-	case spec.Exclusive != "":
-		competes = func(s *wire.Spec) bool { return s.Exclusive == spec.Exclusive }
-		most = 2
-	case spec.AtMost != nil:
-		competes = func(s *wire.Spec) bool { return s.AtMost != nil }
-		most = 4
-	case spec.On != "":
-		competes = func(s *wire.Spec) bool { return s.On == spec.On }
-		most = w.options.Slots
-	case spec.Need != nil:
-		most = 2 * machines
-	}
-	if c.hasOpen(competes, most) {
+	if c.wouldPileUp(spec, machines) {
 		return
 	}
 	c.submitSpec(host, id, spec, func(call *Call) {
@@ -204,6 +210,28 @@ func (c *huntClients) submit(host int) {
 		c.readers++
 		c.read(c.anyMember(), task)
 	})
+}
+
+// addOptions gives a task one or more of the hunt's options.
+func (c *huntClients) addOptions(spec *wire.Spec) {
+	for _, add := range someOf(c.luck, c.options, 1+c.luck.IntN(c.maxOptions)) {
+		add(spec)
+	}
+}
+
+// wouldPileUp reports whether enough open tasks compete for something that a task for so many machines needs.
+func (c *huntClients) wouldPileUp(spec *wire.Spec, machines int) bool {
+	slots := c.w.options.Slots
+	switch {
+	case spec.Exclusive != "" && c.hasOpen(func(s *wire.Spec) bool { return s.Exclusive == spec.Exclusive }, 2):
+	case spec.AtMost != nil && c.hasOpen(func(s *wire.Spec) bool { return s.AtMost != nil }, 4):
+	case spec.On != "" && c.hasOpen(func(s *wire.Spec) bool { return s.On == spec.On }, slots):
+	case spec.On != "" && spec.Need != nil && c.hasOpen(func(s *wire.Spec) bool { return s.On == spec.On && s.Need != nil }, 2):
+	case spec.Need != nil && c.hasOpen(func(s *wire.Spec) bool { return s.Pool == spec.Pool && s.Need != nil }, 2*machines):
+	default:
+		return c.hasOpen(func(s *wire.Spec) bool { return s.Pool == spec.Pool && s.Need == nil }, machines*slots)
+	}
+	return true
 }
 
 // read follows a task's output, and begins again after an error, as hb logs does when its node
@@ -229,7 +257,7 @@ func (c *huntClients) read(host int, task huntTask) {
 		// A power cut can take a spool. Package control notices that, by the count in the record.
 		lostSpool := func(b blow) bool { return b.kind == blowPower && b.host == w.hostOfNode(last.GetNode()) }
 		told := cut[n] || t.Status != ledger.Succeeded || slices.ContainsFunc(faults, lostSpool)
-		undisturbed := len(faults) == 0 && c.oracle.ideal
+		undisturbed := len(faults) == 0 && c.oracle.conditions.areIdeal()
 		if (undisturbed || !told) && !slices.Equal(got[n], want) {
 			w.fail(invariant, "n%d has got only %.30q of task %s", host+1, got[n], id)
 		}

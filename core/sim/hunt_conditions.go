@@ -15,11 +15,12 @@ type huntConditions struct {
 	ThinLink int           // the bytes per second of one machine
 	SlowDisk int           // the factor by which one machine's syncs are slower
 	Cores    float64       // that all machines share
+	Victim   int           // the host that has the thin link and the slow disk
 	Drift    bool          // the rates of the clocks differ by up to 5 %
 }
 
-func drawConditions(luck *rand.Rand) huntConditions {
-	c := huntConditions{Drift: luck.IntN(3) == 0}
+func drawConditions(luck *rand.Rand, hosts int) huntConditions {
+	c := huntConditions{Drift: luck.IntN(3) == 0, Victim: luck.IntN(hosts)}
 	for range oneOf(luck, []int{0, 0, 0, 0, 0, 0, 1, 3}) {
 		switch luck.IntN(5) {
 		case 0:
@@ -38,15 +39,26 @@ func drawConditions(luck *rand.Rand) huntConditions {
 }
 
 // areIdeal reports whether the conditions are those that the times of hb-guarantees(7) assume.
-func (c huntConditions) areIdeal() bool { return c == huntConditions{Drift: c.Drift} }
+func (c huntConditions) areIdeal() bool { return c == huntConditions{Drift: c.Drift, Victim: c.Victim} }
+
+// isLossy reports whether packets are lost or delayed.
+func (c huntConditions) isLossy() bool { return c.Loss > 0 || c.Jitter > 0 }
+
+// syncTime returns about the longest time by which a host's syncs are slower than usual.
+func (c huntConditions) syncTime(host int) time.Duration {
+	if host != c.Victim {
+		return 0
+	}
+	return time.Duration(c.SlowDisk) * 3 * time.Millisecond
+}
 
 // equip sets up the hosts of a world before they start.
 func (c huntConditions) equip(w *World, luck *rand.Rand) {
 	if c.ThinLink > 0 {
-		w.network.thin = &thinLink{host: oneOf(luck, w.hosts), bytesPerSecond: c.ThinLink}
+		w.network.thin = &thinLink{host: w.hosts[c.Victim], bytesPerSecond: c.ThinLink}
 	}
 	if c.SlowDisk > 0 {
-		w.SlowDisk(luck.IntN(len(w.hosts)), c.SlowDisk)
+		w.SlowDisk(c.Victim, c.SlowDisk)
 	}
 	for _, h := range w.hosts {
 		if c.Drift {

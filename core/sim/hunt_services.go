@@ -26,7 +26,8 @@ type huntService struct {
 
 // startServices starts a service with a standby for each member. In some hunts, one of them is a
 // database whose standby is not always ready. In some, the last member has no service, because a
-// member without a vote follows the log more loosely if nobody waits there.
+// member without a vote follows the log more loosely if nobody waits there. Some services are held
+// through --via, and in some hunts each member has hb leader run.
 func (c *huntClients) startServices() {
 	w := c.w
 	doublings := oneOf(c.luck, [][]int{{0}, {0, 0, 1, 2}})
@@ -39,20 +40,43 @@ func (c *huntClients) startServices() {
 			ask = serviceRequest(lease, true)
 			c.varyReadiness()
 		}
+		ask.Remote = host != database && c.luck.IntN(5) == 0
 		standby := (host + 1) % servers
 		c.services = append(c.services, huntService{ask, []int{host, standby}})
 		c.serve(host, ask)
 		w.after(time.Second, func() { c.serve(standby, ask) })
 	}
+	if c.luck.IntN(3) == 0 {
+		c.leaderRuns = true
+		for host := range w.members() {
+			c.serve(host, locks.Hold{Leader: true, Wait: true})
+		}
+	}
 }
 
 // serve runs a service on a host, and again whenever its hb lock has ended.
 func (c *huntClients) serve(host int, ask locks.Hold) {
-	o := hold.Options{Command: "service", Lease: ask.Lease, Wait: true, Service: true}
+	o := hold.Options{Command: "service", Lease: ask.Lease, Wait: true, Service: true, Leader: ask.Leader, Remote: ask.Remote}
 	if ask.Service.GetNeedsReady() {
 		o.Checks = hold.Checks{Ready: "ready", Every: readyInterval}
 	}
-	c.lockers.newHolder(host, ask, o, func() { c.w.after(time.Second, func() { c.serve(host, ask) }) })
+	k := c.lockers.newHolder(host, ask, o, func() { c.w.after(time.Second, func() { c.serve(host, ask) }) })
+	if ask.Remote {
+		c.breakVia(k)
+	}
+}
+
+// breakVia breaks the connection of a remote holder now and then, until the clients are closed.
+func (c *huntClients) breakVia(k *holder) {
+	c.w.after(c.lockers.about(30*time.Second), func() {
+		if c.closed || k.gone {
+			return
+		}
+		k.cut(c.lockers.about(k.ask.Lease), c.luck.IntN(3) > 0)
+		c.viaBroken = max(c.viaBroken, k.cutUntil)
+		c.oracle.faults.tell("the connection to n%d for %s breaks until %.3f", k.host+1, k.ask.Name, k.cutUntil.Seconds())
+		c.breakVia(k)
+	})
 }
 
 // varyReadiness lets the readiness checks pass and fail by turns, until the clients are closed.
@@ -76,10 +100,17 @@ func (p *progress) demandServices() {
 		if s.ask.Service.GetNeedsReady() { // only the last holder may be allowed
 			possible = canServe(s.hosts[0]) && canServe(s.hosts[1])
 		}
+		if s.ask.Remote && p.w.now < c.viaBroken {
+			continue
+		}
 		if possible && !runs {
 			expiry := core.Scaled(core.Lease+core.LeaseGrace, s.ask.Lease)
 			p.demand("a service runs", s.ask.Name, bound{calm: p.electionTime() + expiry + slotPause})
 		}
+	}
+	runs := slices.ContainsFunc(c.lockers.working, func(k *holder) bool { return k.ask.Leader && k.host == p.w.Leader() })
+	if c.leaderRuns && !runs {
+		p.demand("a service runs", "hb leader run", bound{calm: p.electionTime() + core.Lease + core.LeaseGrace + slotPause})
 	}
 }
 

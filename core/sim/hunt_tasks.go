@@ -33,7 +33,7 @@ func (c *huntClients) submitEndless(host int) {
 	}
 	spec := &wire.Spec{Name: "endless", Argv: []string{Work, forever.String(), oneOf(c.luck, []string{"", "", "deaf"})}}
 	spec.TimeLimitNanos = int64(oneOf(c.luck, []time.Duration{0, 0, 8 * time.Second}))
-	oneOf(c.luck, c.options)(spec)
+	c.addOptions(spec)
 	c.submitSpec(host, c.w.mintTask(), spec, func(*Call) {})
 }
 

@@ -31,6 +31,8 @@ type lockers struct {
 	luck   *rand.Rand
 	minted uint64
 	closed bool // nothing new is begun
+	// promptVia keeps the messages of remote holders from taking seconds.
+	promptVia bool
 	// onLoss, if set, hears of each service that must stop, and why.
 	onLoss func(k *holder, why string)
 	// onPromise, if set, hears of each lease that a holder gets.

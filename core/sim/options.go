@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"hb/core/consensus/replog"
+	"hb/core/node"
 	"hb/core/tasks/supervise"
 )
 
@@ -49,6 +50,8 @@ type Options struct {
 	// Log bounds the nodes' logs. The default makes snapshots frequent in every
 	// second seed, and leaves the production's bounds in the others.
 	Log replog.Limits
+	// Limits are those of the nodes' slices and caches; default those of production.
+	Limits node.Limits
 	// Faults is what goes wrong during Run; the zero value is nothing.
 	Faults Faults
 	// Lasting is the chance, in percent, that some links stay broken when the faults

@@ -17,8 +17,10 @@ const (
 	sureOutage      = 3 * time.Second
 	// Further outages suspend that time by at most the longest of them plus maxSuspension.
 	maxSuspension = 30 * time.Second
-	// noticeable is the shortest silence for which a member may be put down.
-	noticeable = time.Second
+	// shortestSilence is the silence after which a member may be called dead, by a fast clock. A member
+	// whose fault has ended stays silent until its next probe, for up to a period.
+	shortestSilence = 3500 * time.Millisecond * 39 / 40
+	period          = time.Second
 	// recoveryTime is for how long after its end a fault may still have consequences.
 	recoveryTime = 3 * time.Second
 	// leasePerFault is the lease that outlasts one fault of another machine or of a link.
@@ -44,10 +46,11 @@ type oracle struct {
 	machines []machineHealth
 	requeued map[uint64]bool // the fences of the attempts that were judged when the log gave them up
 
-	term          uint64              // of the latest leader
-	elected       moment              // when that term was first seen
-	handOverUntil moment              // a leader that was drained may hand over until then
-	ideal         bool                // the conditions are those that the manual's times assume
+	term          uint64 // of the latest leader
+	elected       moment // when that term was first seen
+	handOverUntil moment // a leader that was drained may hand over until then
+	leaderless    moment // when there last was no leader that runs and has a majority
+	conditions    huntConditions
 	disturbed     moment              // when a fault last began or ended, a drain moved the leader, or no majority could work
 	losses        map[core.TaskID]int // how often each task was taken from its machine
 	excuses       Excuses
@@ -57,9 +60,15 @@ type oracle struct {
 type machineHealth struct {
 	healthy, unhealthy moment        // when it last was so
 	excuse             time.Duration // for how much more time with a majority it may be put down
+	cause              excuse        // and why
+	silentSince        moment        // when that silence began
+	led                moment        // when it last led
 	allowance          allowance
 	cutOff             []span // the times in which it was not healthy
 	isCutOff           bool
+
+	missed uint64 // the end of the log when it was last cut off
+	behind moment // when it last lacked some of that
 
 	downs       int    // how often the log has put it down
 	wentDown    moment // when it last did so
@@ -93,6 +102,8 @@ func (a allowance) used(now moment) time.Duration {
 // A span is a period of time.
 type span struct{ begin, end moment }
 
+func (s span) length() time.Duration { return s.end - s.begin }
+
 // setCutOff records whether the machine is cut off now.
 func (m *machineHealth) setCutOff(now moment, is bool) {
 	switch {
@@ -112,6 +123,15 @@ func (m *machineHealth) cutOffSince(since moment) (sum time.Duration) {
 	return sum
 }
 
+// cutOffFrom returns since when a machine has been cut off, but for pauses that are shorter than a period.
+func (m *machineHealth) cutOffFrom() moment {
+	i := len(m.cutOff) - 1
+	for i > 0 && m.cutOff[i].begin-m.cutOff[i-1].end < period {
+		i--
+	}
+	return m.cutOff[i].begin
+}
+
 // noteDown records that the log has the machine down now.
 func (m *machineHealth) noteDown(now moment, reason string) {
 	down := now - m.wentDown + time.Second // the leader's clock may be fast
@@ -124,9 +144,9 @@ func (m *machineHealth) noteDown(now moment, reason string) {
 	}
 }
 
-func startOracle(w *World, faults *faultSet, ideal bool) *oracle {
+func startOracle(w *World, faults *faultSet, conditions huntConditions) *oracle {
 	o := &oracle{w: w, faults: faults, majority: w.now, machines: make([]machineHealth, len(w.hosts)), requeued: map[uint64]bool{}}
-	o.ideal = ideal
+	o.conditions = conditions
 	o.losses = map[core.TaskID]int{}
 	o.excuses = Excuses{}
 	faults.onChange = func() {
@@ -215,6 +235,7 @@ func (o *oracle) sample(elapsed time.Duration) {
 	if len(leaders) > 0 {
 		o.noteMajority()
 	}
+	o.noteLeader()
 	if slices.ContainsFunc(o.voters, o.lingers) {
 		o.lingered = w.now
 	}
@@ -233,6 +254,9 @@ func (o *oracle) sample(elapsed time.Duration) {
 		m.setCutOff(w.now, !healthy)
 		if healthy {
 			m.healthy = w.now
+			if w.hosts[host].part.Applied < m.missed {
+				m.behind = w.now
+			}
 			m.allowance = allowance{}
 			if !stalled {
 				m.excuse -= elapsed
@@ -240,8 +264,15 @@ func (o *oracle) sample(elapsed time.Duration) {
 			continue
 		}
 		m.unhealthy = w.now
-		if o.mayGoDown(host) || stalled && w.now-m.healthy >= noticeable {
+		m.missed = w.referee.ledger.Applied()
+		why := o.whyMayGoDown(host)
+		if why == noExcuse && stalled && o.isLongSilent(host) {
+			why = silent
+		}
+		if why != noExcuse {
 			m.excuse = recoveryTime
+			m.cause = why
+			m.silentSince = o.silentSince(host)
 		}
 	}
 }
@@ -260,6 +291,17 @@ func (o *oracle) noteMajority() {
 	}
 }
 
+// noteLeader records who leads now.
+func (o *oracle) noteLeader() {
+	leader := o.w.Leader()
+	if leader >= 0 {
+		o.machines[leader].led = o.w.now
+	}
+	if leader < 0 || !o.canLead(leader) {
+		o.leaderless = o.w.now
+	}
+}
+
 // noteHandOver counts a new leader as a disturbance if a drain or a rolling run may have asked for it.
 func (o *oracle) noteHandOver() {
 	r := o.w.referee
@@ -271,35 +313,62 @@ func (o *oracle) noteHandOver() {
 	}
 	o.term = r.leaders.latest
 	o.elected = o.w.now
-	rolls := slices.ContainsFunc(r.ledger.OpenTasks(), func(t *wire.Task) bool { return t.Spec.GetTurns() != nil })
-	if rolls || o.w.now < o.handOverUntil {
+	if o.mayHandOver() {
 		o.disturbed = o.w.now
 	}
 }
 
+// mayHandOver reports whether a drain or a rolling run may ask for another leader now.
+func (o *oracle) mayHandOver() bool {
+	rolls := slices.ContainsFunc(o.w.referee.ledger.OpenTasks(), func(t *wire.Task) bool { return t.Spec.GetTurns() != nil })
+	return rolls || o.w.now < o.handOverUntil
+}
+
 func (b blow) slowsTheLog() bool { return b.kind == blowDisk || b.kind == blowLinkDelay }
 
-// mayGoDown reports whether a machine that is not healthy gives a majority cause to put it down.
-func (o *oracle) mayGoDown(host int) bool {
+// isLongSilent reports whether a machine that is cut off will have been silent for long enough to be
+// called dead, even if its fault ends now.
+func (o *oracle) isLongSilent(host int) bool {
+	return o.w.now-o.silentSince(host)+period >= shortestSilence
+}
+
+// silentSince returns since when another member may have had no answer from a machine that is cut off now.
+// Across a broken or lossy link, a probe may have been without one for a period already.
+func (o *oracle) silentSince(host int) moment {
+	since := o.machines[host].cutOffFrom()
+	brokenLink := func(b blow) bool { return b.isPartial() && b.begin < since }
+	if o.conditions.isLossy() || slices.ContainsFunc(o.faults.since(since-period), brokenLink) {
+		return since - period
+	}
+	return since
+}
+
+// whyMayGoDown returns the cause that a machine which is not healthy gives a majority to put it down.
+func (o *oracle) whyMayGoDown(host int) excuse {
+	const lastSecond = time.Second
 	now := o.w.now
 	healthy := o.machines[host].healthy
 	// A leader may hear a node in the last second of an outage, or read its old packets as it thaws.
 	thawed := slices.ContainsFunc(o.faults.since(now-recoveryTime), func(b blow) bool { return b.kind == blowFreeze })
 	heardSinceOutage := func(b blow) bool {
-		return b.host == host && b.kind == blowKill && (thawed || now-b.begin < noticeable)
+		return b.host == host && b.kind == blowKill && (thawed || now-b.begin < lastSecond)
 	}
 	switch {
-	case o.faults.has(host, blowStop, blowRestart): // it says so itself
-		return true
+	case o.faults.has(host, blowStop, blowRestart):
+		return announcedStop
 	case slices.ContainsFunc(o.faults.active, heardSinceOutage):
 		// The majority may be newer than the last look. If the kill has ended it, the leader does not know yet.
-		return now-o.majority < noticeable || slices.ContainsFunc(o.voters, o.canLead)
+		if now-o.majority < lastSecond || slices.ContainsFunc(o.voters, o.canLead) {
+			return refusesConnections
+		}
 	case now-max(o.majority, o.lingered) > oracleInterval:
-		return false
 	case healthy < o.repaired && o.machines[host].allowance.used(now) < returnAllowance:
-		return false
+	case o.faults.has(host, blowKill):
+		return refusesConnections
+	case o.isLongSilent(host):
+		return silent
 	}
-	return now-healthy >= noticeable || o.faults.has(host, blowKill, blowPower)
+	return noExcuse
 }
 
 // applied judges what a command has done to machines and tasks.
@@ -347,10 +416,13 @@ func (o *oracle) judgeDown(row *wire.Agreed) {
 	m.noteDown(now, row.Reason)
 	o.faults.tell("%s is put down (%s)", row.Row.Name, row.Reason)
 	why := o.whyDown(host, row)
+	if why == silent && now-m.silentSince < shortestSilence {
+		why = noExcuse
+	}
 	if why == onlyVoterCutOff { // it has also missed the reports of starts
 		m.unfitUntil = max(m.unfitUntil, now+unfitPause)
 	}
-	if !o.excuse("machine down", why) {
+	if !o.accept("machine down", why) {
 		o.w.fail("a healthy machine stays up", "%s is put down (%s); it was last cut off at %v", row.Row.Name, row.Reason, m.unhealthy)
 	}
 }
@@ -366,7 +438,7 @@ func (o *oracle) judgeLoss(out *ledger.Outcome, fence core.Fence, why string) {
 	if isCancelled || isEvicted || k.isOverTime(o.w.now) { // a user has asked for that
 		return
 	}
-	if !o.excuse("task lost", o.whyLost(k, out.Task, out.Command.GetRequeue().GetAbandoned())) {
+	if !o.accept("task lost", o.whyLost(k, out.Task, out.Command.GetRequeue().GetAbandoned())) {
 		o.w.fail("a healthy machine keeps its tasks", "n%d loses %s %s (once: %t, leased: %t), which began at %v: %s",
 			k.host+1, k.Spec.Name, k.Task, k.Spec.Once, k.Spec.Leased(), k.begin, why)
 	}
@@ -374,9 +446,9 @@ func (o *oracle) judgeLoss(out *ledger.Outcome, fence core.Fence, why string) {
 
 // judgeExpiry judges a holder that has had to give up its lock.
 func (o *oracle) judgeExpiry(k *holder, why string) {
-	lease := core.Scaled(core.Lease, k.options.Lease)
-	if !o.excuse("lock lost", o.whyExpired(k.host, lease, o.w.now-lease-recoveryTime)) {
-		o.w.fail("a healthy holder keeps its lock", "n%d loses %s, with a lease of %v: %s", k.host+1, k.ask.Name, lease, why)
+	if !o.accept("lock lost", o.whyLockLost(k)) {
+		lease := core.Scaled(core.Lease, k.options.Lease)
+		o.w.fail("a healthy holder keeps its lock", "n%d loses %s, with a lease of %v: %s", k.host+1, lockName(k.ask), lease, why)
 	}
 }
 
@@ -384,7 +456,7 @@ func (o *oracle) judgeExpiry(k *holder, why string) {
 func (o *oracle) judgeAnswer(call *Call) {
 	f := call.Fault()
 	unserved := f != nil && (f.Code == core.CodeNoQuorum || f.Code == core.CodeTimeout)
-	if unserved && !o.excuse("request failed", o.whyRefused(call)) {
+	if unserved && !o.accept("request failed", o.whyRefused(call)) {
 		o.w.fail("a healthy member serves requests", "n%d fails %T, asked at %v: %v", call.Host+1, call.Body, call.asked, f)
 	}
 }

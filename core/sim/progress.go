@@ -68,6 +68,7 @@ func (p *progress) look() {
 		p.working = w.now
 	}
 	p.demandVerdicts()
+	p.demandCatchUp()
 	p.demandExpiries()
 	p.demandViews()
 	p.demandServices()
@@ -101,13 +102,13 @@ func (p *progress) demand(invariant, subject string, limit bound) {
 	d.worked += progressInterval
 
 	calm := d.calm + d.calm/40 // the leader's clock may be slow
-	if !o.ideal {
+	if !o.conditions.areIdeal() {
 		calm += roughAllowance
 	}
 	if now-max(d.since, o.disturbed) > calm {
 		p.w.fail(invariant, "%s has waited since %v, and the faults have not changed since %v; want at most %v", subject, d.since, o.disturbed, calm)
 	}
-	hasTotal := o.ideal && limit.total > 0 && d.worked > minWorkingTime
+	hasTotal := o.conditions.areIdeal() && limit.total > 0 && d.worked > minWorkingTime
 	if total := limit.total + 2*d.outage; hasTotal && now-d.totalSince > total {
 		p.w.fail(invariant, "%s has waited since %v, with %v of working time; want at most %v", subject, d.since, d.worked, total)
 	}

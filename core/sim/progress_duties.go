@@ -67,6 +67,16 @@ func (p *progress) downBound(h *host) bound {
 	return bound{calm: writeAfterSilence + longestDoubt, total: downAmidOutages}
 }
 
+// demandCatchUp demands that healthy voters get the entries that are committed.
+func (p *progress) demandCatchUp() {
+	for _, voter := range p.oracle.voters {
+		h := p.w.hosts[voter]
+		if p.oracle.isHealthy(voter) && h.part.Applied < p.w.referee.ledger.Applied() {
+			p.demand("a voter keeps up with the log", fmt.Sprint(h.name, " after entry ", h.part.Applied), bound{calm: longestDoubt})
+		}
+	}
+}
+
 // demandExpiries demands that failed machines lose their locks.
 func (p *progress) demandExpiries() {
 	for _, l := range p.w.referee.ledger.Locks().All() {

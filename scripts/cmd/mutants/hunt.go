@@ -128,4 +128,51 @@ var huntBugs = []bug{
 		"min(r.UsedBytes[i], a.reserved())",
 		"max(r.UsedBytes[i], a.reserved())",
 	}}}, hunt},
+	{mutant{"hunt: a large append is never repeated whole", []change{{
+		"core/consensus/replog/probe.go",
+		" && l.progress()[to].State == tracker.StateProbe {",
+		" {",
+	}}}, hunt},
+	{mutant{"hunt: a new leader forgets suspended attempts", []change{{
+		"core/tasks/dispatch/backlog.go",
+		"if len(t.Attempts) > 0 {",
+		"if false {",
+	}}}, hunt},
+	{mutant{"hunt: a new leader drops the rest of a long queue", []change{{
+		"core/tasks/dispatch/backlog.go",
+		"if !b.incomplete() {",
+		"if len(b.hosts) == 0 {",
+	}}}, hunt},
+	{mutant{"hunt: a closed connection releases a remote lock", []change{{
+		"core/locks/lock/client.go",
+		"c.pulse.remote && (c.told != 0 || c.returned)",
+		"c.pulse.remote && c.returned",
+	}}}, hunt},
+
+	// The hunt has found these once, and a scene keeps each.
+	{mutant{"scene: a suspicion ripens unheard", []change{{
+		"core/membership/detect/swim/gates.go",
+		"if c.isOnlyOf(s.self) && c.begun >= s.gates.answered {",
+		"if false {",
+	}}}, "TestAMuteAccuserShortensNoSuspicion"},
+	{mutant{"scene: a leader without streams gives verdicts", []change{{
+		"core/node/hosts.go",
+		" && !h.n.paths.LacksQuorum() {",
+		" {",
+	}}}, "TestALeaderWithoutStreamsPutsNobodyDown"},
+	{mutant{"scene: unsteady accusers count", []change{{
+		"core/membership/steady.go",
+		"m.Steadiness(now, c.After.Accuser) == Unsteady",
+		"false",
+	}}}, "TestUnsteadyMembersMakeNoOtherUnsteady"},
+	{mutant{"scene: the leader's backlog counts against members", []change{{
+		"core/tasks/dispatch/delivery.go",
+		"			g.excused = now\n",
+		"			continue\n",
+	}}}, "TestAThinLeaderWorksOffItsBacklog"},
+	{mutant{"scene: copies join the backlog", []change{{
+		"netutil/backlog/backlog.go",
+		"return !mayHaveArrived, slow",
+		"return mayHaveArrived && false, slow",
+	}}}, "TestAThinLeaderThatFreezesWorksOffItsBacklog"},
 }

@@ -1,0 +1,101 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"hb/core/sim/simtest"
+)
+
+// These tests keep what the hunt has found. A changed hunt draws other worlds from its seeds, so each names
+// its cluster and its faults. The clients and the judges are the hunt's.
+
+// playScene runs play in a hunt on several seeds.
+func playScene(t *testing.T, counts simtest.Counts, setup huntSetup, play func(*hunt)) {
+	simtest.Each(t, counts, func(t *testing.T, seed uint64) {
+		if _, err := playHunt(Options{Seed: seed, Trace: simtest.Trace()}, setup, chance(seed, "hunt"), play); err != nil {
+			t.Fatal(err)
+		}
+	})
+}
+
+// follower returns the nth member after the leader.
+func (h *hunt) follower(n int) int { return (h.leader + n) % h.w.members() }
+
+// The first member suspects the others while nobody hears it. Its suspicions must not be ripe when it is back.
+func TestAMuteAccuserShortensNoSuspicion(t *testing.T) {
+	playScene(t, simtest.Counts{Short: 2, Full: 12, First: 1}, huntSetup{Members: 5, Voters: 5}, func(h *hunt) {
+		for i := range 4 {
+			victim := h.follower(2 + i%3)
+			h.faults.begin(blow{kind: blowMute, host: h.follower(1)}, 5800*time.Millisecond)
+			h.wait(5700 * time.Millisecond)
+			h.faults.begin(blow{kind: blowMute, host: victim}, 2200*time.Millisecond)
+			h.wait(unsteadyMemory)
+		}
+	})
+}
+
+// The leader has no stream to either voter, and must not blame the healthy one.
+func TestALeaderWithoutStreamsPutsNobodyDown(t *testing.T) {
+	playScene(t, simtest.Counts{Short: 2, Full: 12, First: 1}, huntSetup{Members: 3, Voters: 3}, func(h *hunt) {
+		for range 4 {
+			first := h.leader
+			h.faults.begin(blow{kind: blowDeaf, host: first}, 4*time.Second)
+			h.wait(3850 * time.Millisecond)
+			third := 3 - first - h.leader
+			h.faults.begin(blow{kind: blowNoTCP, host: h.leader}, 3950*time.Millisecond)
+			h.wait(2800 * time.Millisecond)
+			h.faults.begin(blow{kind: blowNoTCP, host: third % 3}, 3950*time.Millisecond)
+			h.wait(unsteadyMemory)
+		}
+	})
+}
+
+// Three voters take turns to lose their link, and accuse the two healthy members each time.
+func TestUnsteadyMembersMakeNoOtherUnsteady(t *testing.T) {
+	playScene(t, simtest.Counts{Short: 1, Full: 8, First: 1}, huntSetup{Members: 5, Voters: 5}, func(h *hunt) {
+		for i := range 90 {
+			h.faults.begin(blow{kind: blowUnplug, host: 2 + i%3}, 1400*time.Millisecond)
+			h.wait(2 * time.Second)
+		}
+	})
+}
+
+// thinLeader has a leader whose link carries only a little more than its clients bring in.
+func thinLeader(loss float64) huntSetup {
+	return huntSetup{Members: 5, Voters: 5, Workers: 2, Conditions: huntConditions{ThinLink: 32_000, Loss: loss}}
+}
+
+// submitLarge submits a task of 6 KB each second for some time.
+func (h *hunt) submitLarge(length time.Duration) {
+	for at := time.Duration(0); at < length; at += time.Second {
+		h.w.after(at, func() { h.clients.submitPrinting(h.clients.anyMember(), 200) })
+	}
+}
+
+// A backlog builds up, and a connection breaks in it. The leader's own repeats must not keep it from draining.
+func TestAThinLeaderWorksOffItsBacklog(t *testing.T) {
+	playScene(t, simtest.Counts{Short: 1, Full: 4, First: 1}, thinLeader(0), func(h *hunt) {
+		h.submitLarge(25 * time.Second)
+		h.wait(15 * time.Second)
+		h.faults.begin(blow{kind: blowDisk, host: h.leader}, 6*time.Second)
+		h.wait(12 * time.Second)
+		h.faults.begin(blow{kind: blowLinkReset, host: h.leader, peer: h.follower(3)}, time.Second)
+		h.wait(5 * time.Second)
+	})
+}
+
+// The same leader stands still again and again, on a lossy network.
+func TestAThinLeaderThatFreezesWorksOffItsBacklog(t *testing.T) {
+	playScene(t, simtest.Counts{Short: 1, Full: 4, First: 1}, thinLeader(0.005), func(h *hunt) {
+		h.submitLarge(25 * time.Second)
+		for range 4 {
+			h.wait(16 * time.Second)
+			h.faults.begin(blow{kind: blowFreeze, host: 0}, 1500*time.Millisecond)
+		}
+	})
+}
+
+func TestALargeEntryThatIsLostReachesABareMajority(t *testing.T) {
+	playScene(t, simtest.Counts{Short: 2, Full: 8, First: 1}, huntSetup{Members: 3, Voters: 3}, (*hunt).loseAppend)
+}
