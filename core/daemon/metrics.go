@@ -23,7 +23,22 @@ import (
 
 // figures is what the driver counts, in any goroutine, since it started.
 type figures struct {
-	pauses, paused atomic.Int64 // how often, and nanoseconds
+	pauses, paused atomic.Int64            // how often, and nanoseconds
+	started        atomic.Pointer[float64] // the result of startTime; nil until it is known
+}
+
+// startTime returns the first Unix time that read has returned without an error. The kernel derives a
+// process's start from the boot time, which moves when the clock is stepped, and an alert would take
+// each move for a restart.
+func (f *figures) startTime(read func() (float64, error)) (float64, error) {
+	if f.started.Load() == nil {
+		at, err := read()
+		if err != nil {
+			return 0, err
+		}
+		f.started.CompareAndSwap(nil, &at) // a concurrent scrape may have been first
+	}
+	return *f.started.Load(), nil
 }
 
 // pauseOf is how late the loop wakes up at least for that to count as a pause: of the
@@ -52,7 +67,7 @@ func (d *daemon) Figures() []metric.Family {
 		metric.By("hb_files_bytes_total", "Bytes of the files of tasks, from and to other members.", "counter", "direction", []string{"in", "out"}, map[string]uint64{"in": uint64(in), "out": uint64(out)}),
 		metric.Gauge("go_goroutines", "Goroutines of the node.", float64(runtime.NumGoroutine())),
 	}
-	return slices.Concat(d.network.Metrics(), d.writer.Metrics(), families, d.problems.Metrics(), d.results.Metrics(), memoryFigures(), diskFigures(d.options.Config.Node.Data), processFigures())
+	return slices.Concat(d.network.Metrics(), d.writer.Metrics(), families, d.problems.Metrics(), d.results.Metrics(), memoryFigures(), diskFigures(d.options.Config.Node.Data), f.processFigures())
 }
 
 // memoryFigures are what the node's memory is made of, as Prometheus' own client for Go has it.
@@ -80,7 +95,7 @@ func diskFigures(dir string) []metric.Family {
 }
 
 // processFigures are those that Prometheus' own clients have, under their names.
-func processFigures() []metric.Family {
+func (f *figures) processFigures() []metric.Family {
 	self, err := procfs.Self()
 	if err != nil {
 		return nil
@@ -91,7 +106,7 @@ func processFigures() []metric.Family {
 			metric.Counter("process_cpu_seconds_total", "Processor time of the node, without its tasks.", st.CPUTime()),
 			metric.Gauge("process_resident_memory_bytes", "Memory of the node that is in use, without its tasks.", float64(st.ResidentMemory())),
 			metric.Gauge("process_virtual_memory_bytes", "Address space of the node.", float64(st.VirtualMemory())))
-		if at, err := st.StartTime(); err == nil {
+		if at, err := f.startTime(st.StartTime); err == nil {
 			families = append(families, metric.Gauge("process_start_time_seconds", "Unix time at which the node started.", at))
 		}
 	}

@@ -203,3 +203,15 @@ func TestAPauseIsCountedAndASmallDelayIsNot(t *testing.T) {
 		t.Errorf("%d pauses of %v, want 2 of %v", f.pauses.Load(), time.Duration(got), time.Duration(want))
 	}
 }
+
+func TestAStepOfTheClockDoesNotMoveTheStartTime(t *testing.T) {
+	var f figures
+	if at, err := f.startTime(func() (float64, error) { return 0, os.ErrNotExist }); err == nil {
+		t.Fatalf("got %v after a failed read, want an error", at)
+	}
+	for _, read := range []float64{1000, 1060, 940} {
+		if at, err := f.startTime(func() (float64, error) { return read, nil }); at != 1000 || err != nil {
+			t.Errorf("the kernel says %v: got %v, %v; want 1000", read, at, err)
+		}
+	}
+}
