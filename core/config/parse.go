@@ -84,7 +84,8 @@ func Tree(name string, data []byte, most int) (tree map[string]any, line func(pa
 // open gives the keys of a file, and its text. It is not ok if that cannot be read.
 func (r *reader) open(data []byte, most int) (tree map[string]any, text []byte, ok bool) {
 	if len(data) > most {
-		r.findings = []Finding{{File: r.file, Problem: fmt.Sprintf("is longer than %d bytes", most), Want: wantFile}}
+		err := &textfile.TooBig{Size: int64(len(data)), Most: int64(most)}
+		r.findings = []Finding{{File: r.file, Problem: "cannot be read: " + err.Error(), Want: wantFile}}
 		return nil, nil, false
 	}
 	text, err := textfile.Decode(data)

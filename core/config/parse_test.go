@@ -255,7 +255,7 @@ func TestAFileThatCannotBeReadIsAFinding(t *testing.T) {
 	for path, problem := range map[string]string{
 		filepath.Join(dir, "none"): "no such file or directory: check the path",
 		dir:                        "is a directory",
-		big:                        "at most 1048576 are read",
+		big:                        "the limit is 1 MiB",
 	} {
 		c, findings := Load(path)
 		if len(findings) != 1 || !strings.Contains(findings[0].String(), problem) || !strings.HasPrefix(findings[0].String(), path+": ") {

@@ -31,9 +31,40 @@ type TooBig struct {
 // Error says how large the file is, and what is read.
 func (e *TooBig) Error() string {
 	if e.Size == 0 {
-		return fmt.Sprintf("it is longer than %d bytes", e.Most)
+		return "it is longer than " + formatLimit(e.Most)
 	}
-	return fmt.Sprintf("it has %d bytes, and at most %d are read", e.Size, e.Most)
+	return fmt.Sprintf("it has %d bytes, and the limit is %s", e.Size, formatLimit(e.Most))
+}
+
+// formatLimit returns a number of bytes in the largest unit that divides it, as the manual gives limits.
+func formatLimit(n int64) string {
+	unit := "bytes"
+	for _, larger := range []string{"KiB", "MiB", "GiB"} {
+		if n == 0 || n%1024 != 0 {
+			break
+		}
+		n /= 1024
+		unit = larger
+	}
+	return fmt.Sprintf("%d %s", n, unit)
+}
+
+// Remaining returns the number of bytes between the offset of r and its end, if r is a regular file.
+// Otherwise it returns 0. The result is only a hint, because a file may grow while it is read.
+func Remaining(r io.Reader) int64 {
+	f, ok := r.(*os.File)
+	if !ok {
+		return 0
+	}
+	info, err := f.Stat()
+	if err != nil || !info.Mode().IsRegular() {
+		return 0
+	}
+	offset, err := f.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return 0
+	}
+	return max(0, info.Size()-offset)
 }
 
 // Read gives a file of at most so many bytes. Errors do not name the file.
@@ -43,14 +74,14 @@ func Read(path string, most int64) ([]byte, error) {
 		return nil, bare(err)
 	}
 	defer f.Close()
-	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && info.Size() > most {
-		return nil, &TooBig{Size: info.Size(), Most: most}
-	}
 	return ReadFrom(f, most)
 }
 
 // ReadFrom reads all that comes, if it is no more than so many bytes.
 func ReadFrom(r io.Reader, most int64) ([]byte, error) {
+	if size := Remaining(r); size > most {
+		return nil, &TooBig{Size: size, Most: most}
+	}
 	b, err := io.ReadAll(io.LimitReader(r, most+1))
 	switch {
 	case err != nil:

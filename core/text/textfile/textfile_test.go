@@ -61,6 +61,40 @@ func TestAFileThatIsTooBigIsNotRead(t *testing.T) {
 	}
 }
 
+func TestALimitIsNamedInItsUnit(t *testing.T) {
+	for want, err := range map[string]*TooBig{
+		"it is longer than 128 MiB":                   {Most: 128 << 20},
+		"it is longer than 1000 bytes":                {Most: 1000},
+		"it has 65537 bytes, and the limit is 64 KiB": {Size: 65537, Most: 64 << 10},
+	} {
+		if got := err.Error(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAnOpenFileIsMeasuredFromItsOffset(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "input")
+	if err := os.WriteFile(path, []byte("12345"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	var big *TooBig
+	if _, err := ReadFrom(f, 4); !errors.As(err, &big) || big.Size != 5 {
+		t.Fatalf("got %v, want a refusal that names 5 bytes", err)
+	}
+	if _, err := f.Read(make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := ReadFrom(f, 4); string(got) != "2345" || err != nil {
+		t.Errorf("after one byte: got %q, %v; want 2345", got, err)
+	}
+}
+
 func FuzzDecode(f *testing.F) {
 	for _, s := range []string{"a", "\xff\xfe", "\xef\xbb\xbf", "\xfe\xff\xd8\x00", "\x00"} {
 		f.Add([]byte(s))
