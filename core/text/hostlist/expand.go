@@ -1,6 +1,8 @@
 package hostlist
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -10,6 +12,8 @@ import (
 
 // mostExpanded bounds how many names a list may stand for.
 const mostExpanded = 10_000
+
+var errTooMany = fmt.Errorf("the list has more than %d names", mostExpanded)
 
 // IsList reports whether a word is written as a list, and not as one name.
 func IsList(word string) bool { return strings.ContainsAny(word, ",[\n*?!") }
@@ -95,23 +99,39 @@ func expandWord(word string, room int) ([]string, error) {
 	case (!ranged || isCharacterSet(ranges)) && room > 0:
 		return []string{word}, nil
 	}
+	if room <= 0 {
+		return nil, errTooMany
+	}
 	var names []string
 	for span := range strings.SplitSeq(ranges, ",") {
 		first, last, is := strings.Cut(span, "-")
 		if !is {
 			last = first
 		}
-		from, err := strconv.ParseUint(first, 10, 31)
-		to, err2 := strconv.ParseUint(last, 10, 31)
-		switch {
-		case room <= 0 || err == nil && err2 == nil && to >= from && int(to-from) >= room-len(names):
-			return nil, fmt.Errorf("the list has more than %d names", mostExpanded)
-		case err != nil || err2 != nil || to < from:
-			return nil, fmt.Errorf("%q: expected a number or a rising range, as in web[1-3,7]", span)
+		from, to, err := parseRange(first, last)
+		if err != nil {
+			return nil, fmt.Errorf("%q: %w", span, err)
+		}
+		if to-from >= uint64(room-len(names)) {
+			return nil, errTooMany
 		}
 		for n := from; n <= to; n++ {
 			names = append(names, fmt.Sprintf("%s%0*d%s", prefix, len(first), n, suffix))
 		}
 	}
 	return names, nil
+}
+
+// parseRange returns the two ends of a range. They have at most 63 bits, so that a loop up to the end
+// cannot overflow.
+func parseRange(first, last string) (from, to uint64, _ error) {
+	from, firstErr := strconv.ParseUint(first, 10, 63)
+	to, lastErr := strconv.ParseUint(last, 10, 63)
+	switch err := cmp.Or(firstErr, lastErr); {
+	case errors.Is(err, strconv.ErrRange):
+		return 0, 0, fmt.Errorf("a number is too large; a list may have up to %d names", mostExpanded)
+	case err != nil || to < from:
+		return 0, 0, errors.New("expected a number or a rising range, as in web[1-3,7]")
+	}
+	return from, to, nil
 }

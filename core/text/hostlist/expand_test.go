@@ -8,10 +8,12 @@ import (
 
 func TestExpand(t *testing.T) {
 	for list, want := range map[string]string{
-		"a":                    "a",
-		"a, b,a":               "a b",
-		"web[08-10,3].lan,db1": "web08.lan web09.lan web10.lan web3.lan db1",
-		"n[9-10]":              "n9 n10",
+		"a":                          "a",
+		"a, b,a":                     "a b",
+		"web[08-10,3].lan,db1":       "web08.lan web09.lan web10.lan web3.lan db1",
+		"n[9-10]":                    "n9 n10",
+		"n[20270104000-20270104001]": "n20270104000 n20270104001",
+		"n[9223372036854775807]":     "n9223372036854775807",
 	} {
 		if got, err := Expand(list); err != nil || strings.Join(got, " ") != want {
 			t.Errorf("%s: %q, %v", list, got, err)
@@ -20,6 +22,14 @@ func TestExpand(t *testing.T) {
 	for _, list := range []string{"", "a,", ",a", "a,,b", "a[", "a]", "a[]", "a[3-1]", "a[1x]", "a[1][2]", "a[1-99999]", "a[1-6000],b[1-6000]"} {
 		if got, err := Expand(list); err == nil {
 			t.Errorf("%q gives %d names", list, len(got))
+		}
+	}
+}
+
+func TestARangeThatIsTooLongNamesTheLimit(t *testing.T) {
+	for _, list := range []string{"a[0-10000]", "a[1-99999999999]", "a[1-99999999999999999999999]", "a[1-10000],b", "a[1-10000,0]"} {
+		if _, err := Expand(list); err == nil || !strings.Contains(err.Error(), "10000 names") {
+			t.Errorf("%s: got %v, want the limit of 10000 names", list, err)
 		}
 	}
 }
