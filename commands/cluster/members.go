@@ -91,6 +91,7 @@ and hb copy, take these forms. hb exec --dry-run shows what --on selects.
     'web*'            a pattern with *, ? or [a-c]
     'web*,!web2'      the same without web2
     '!web2'           all but web2
+    "$(cat hosts)"    the lines of a file, in which # begins a comment
 
 Each part must match a machine. With --on, a pattern matches only members, or
 the workers of --pool. --where narrows a selection by tags.

@@ -56,7 +56,7 @@ func namedMembers(c *call.Call, list *api.Members) ([]string, error) {
 		if has(list.Pending, word) {
 			return nil, fault.WithHint("it was let in, but has not started: hb members --status pending")
 		}
-		return nil, fault.WithHint("hb members lists them")
+		return nil, fault.WithHint("%s", hostlist.UnknownHint(word))
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"hb/core/membership/member"
 	"hb/core/node/cluster"
 	"hb/core/node/commit"
+	"hb/core/text/hostlist"
 	"hb/core/wire"
 )
 
@@ -103,7 +104,7 @@ func (v *MembersView) Find(word string) (core.NodeID, *core.Fault) {
 		found = m.ID
 	}
 	if found == 0 {
-		return 0, core.Faultf(core.CodeUnheard, "no member is named %.80q", word).WithHint("hb members lists them")
+		return 0, core.Faultf(core.CodeUnheard, "no member is named %.80q", word).WithHint("%s", hostlist.UnknownHint(word))
 	}
 	return found, nil
 }

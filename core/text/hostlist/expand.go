@@ -20,17 +20,64 @@ func IsList(word string) bool { return strings.ContainsAny(word, ",[\n*?!") }
 
 // Clean returns what "$(cat FILE)" would have been if FILE had been saved on Unix: without a byte
 // order mark, and with line feeds for carriage returns. The shell has already dropped the zero
-// bytes of UTF-16. A word without a name stays as it is, since an empty one means any member.
+// bytes of UTF-16. Clean also removes comments. A word without a name stays as it is, since an
+// empty one means any member.
 func Clean(word string) string {
 	text := word
 	for _, mark := range []string{"\ufeff", "\xff\xfe", "\xfe\xff"} {
 		text = strings.TrimPrefix(text, mark)
 	}
 	text = strings.TrimRight(text, "\r")
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
+	text = withoutComments(text)
 	if text == "" {
 		return word
 	}
-	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
+	return text
+}
+
+// withoutComments returns what "$(cat FILE)" would have been if FILE had no comments. It drops a
+// line that holds only a comment, so that one name below a heading is still a name, and not a list.
+func withoutComments(text string) string {
+	if !strings.Contains(text, "#") {
+		return text
+	}
+	var lines []string
+	for line := range strings.SplitSeq(text, "\n") {
+		if at := commentStart(line); at >= 0 {
+			line = strings.TrimSpace(line[:at])
+			if line == "" {
+				continue
+			}
+		}
+		lines = append(lines, line)
+	}
+	return strings.TrimRightFunc(strings.Join(lines, "\n"), unicode.IsSpace)
+}
+
+// commentStart returns the index of the # that begins a line's comment, or -1. As in the shell, a #
+// within a word begins none, so that a mistyped name does not select another machine.
+func commentStart(line string) int {
+	for i := range len(line) {
+		startsWord := i == 0 || strings.IndexByte(" \t,", line[i-1]) >= 0
+		if line[i] == '#' && startsWord {
+			return i
+		}
+	}
+	return -1
+}
+
+// UnknownHint returns the hint for a word that names no machine.
+func UnknownHint(word string) string {
+	// clush and ansible take @NAME, and pdsh takes ^FILE.
+	hasFileMark := strings.HasPrefix(word, "@") || strings.HasPrefix(word, "^")
+	switch {
+	case strings.HasPrefix(word, "#"):
+		return "a # begins a comment, and the list needs a name outside of comments"
+	case hasFileMark && word != "@leader", strings.Contains(word, "/"):
+		return `hb members lists them; to take a list from a file, let the shell read it, as in --on "$(cat FILE)"`
+	}
+	return "hb members lists them"
 }
 
 // Expand returns the names of a list such as web[01-03,7].lan,db1, in order and

@@ -2,6 +2,7 @@ package hostlist
 
 import (
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -20,6 +21,41 @@ func TestCleanReadsAFileFromWindowsLikeOneFromUnix(t *testing.T) {
 	} {
 		if got := Clean(word); got != want {
 			t.Errorf("Clean(%q) = %q, want %q", word, got, want)
+		}
+	}
+}
+
+func TestCleanRemovesComments(t *testing.T) {
+	for word, want := range map[string]string{
+		"# web\na\nb[1,3]\t# not c, d[ or e*\n#f": "a\nb[1,3]",
+		"\ufeff# web\r\na\r\nb\r":                 "a\nb",
+		"a,#b\nc":                                 "a,\nc",
+		// One name does not become a list.
+		"# web\na":   "a",
+		"a # web":    "a",
+		"a\n\n  # b": "a",
+		"a#b":        "a#b",
+		// The empty word would select any member.
+		"# a":         "# a",
+		"# a\n \n# b": "# a\n \n# b",
+	} {
+		if got := Clean(word); got != want {
+			t.Errorf("Clean(%q) = %q, want %q", word, got, want)
+		}
+	}
+}
+
+func TestTheHintForAnUnknownNameFitsTheMistake(t *testing.T) {
+	for word, want := range map[string]string{
+		"@hosts":  `--on "$(cat FILE)"`,
+		"^hosts":  `--on "$(cat FILE)"`,
+		"./hosts": `--on "$(cat FILE)"`,
+		"#":       "outside of comments",
+		"@leader": "hb members lists them",
+		"web9":    "hb members lists them",
+	} {
+		if got := UnknownHint(word); !strings.HasSuffix(got, want) {
+			t.Errorf("UnknownHint(%q) = %q, want it to end in %q", word, got, want)
 		}
 	}
 }
