@@ -222,7 +222,10 @@ func (s *State) judgeSchedule(sc *wire.Schedule) *wire.Verdict {
 	one := [len(core.TaskID{})]byte{1}
 	v := s.judgeSpec(&wire.Submit{Task: one[:], Spec: sc.Spec})
 	if f := CheckSize(sc.Spec, SmallSpec); f != nil {
-		v = wire.VerdictOf(f.WithHint("put the command into a script, and schedule that with --script"))
+		if f.Hint != "" { // a script does not shorten an option
+			f = f.WithHint("put the command into a script, and schedule that with --script")
+		}
+		v = wire.VerdictOf(f)
 	}
 	if v != nil {
 		v.Message = fmt.Sprintf("schedule %q: %s", sc.Name, v.Message)

@@ -2,7 +2,6 @@ package ledger
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"strings"
 
@@ -15,22 +14,6 @@ import (
 
 // blobID is the length of the ID of what a task brings along.
 const blobID = 32
-
-// CheckSize returns an error that names the largest part of a spec, if it exceeds limit bytes.
-func CheckSize(spec *wire.Spec, limit int) *core.Fault {
-	size := proto.Size(spec)
-	if size <= limit {
-		return nil
-	}
-	part, hint := "its command line or variables are too long", "run it once for each file with --each, or send the data as a file with --send"
-	if 2*proto.Size(&wire.Spec{After: spec.After, AfterEnded: spec.AfterEnded}) > size {
-		part = fmt.Sprintf("--after and --after-ended list %d tasks", len(spec.After)+len(spec.AfterEnded))
-		hint = "submit those as one task with --each or --array, and wait for that"
-	} else if 2*len(spec.Stdin) > size {
-		part, hint = "its input is too long", "send the data as a file with --send"
-	}
-	return core.Faultf(core.CodeBadInput, "the task is too big (%d bytes; limit %d): %s", size, limit, part).WithHint("%s", hint)
-}
 
 // judgeSpec says what keeps a submit from making sense by itself.
 func (s *State) judgeSpec(c *wire.Submit) *wire.Verdict {
@@ -63,7 +46,7 @@ func (s *State) judgeSpec(c *wire.Submit) *wire.Verdict {
 	case spec.MaxFailures < -1:
 		return refuse(core.CodeBadInput, "at most %d failures: -1 is any number", spec.MaxFailures)
 	case len(spec.Exclusive) > MaxKeyBytes:
-		return refuse(core.CodeBadInput, "the --exclusive key is too long (%d bytes; limit %d)", len(spec.Exclusive), MaxKeyBytes)
+		return wire.VerdictOf(keyTooLong("--exclusive", spec.Exclusive))
 	case spec.AtNanos < 0:
 		return refuse(core.CodeBadInput, "a time before 1970")
 	case spec.KeepNanos < 0:
