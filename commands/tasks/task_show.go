@@ -220,7 +220,7 @@ func printElements(c *call.Call, t *api.Task) error {
 		table.Header, table.Shrink = append(table.Header, "ITEM"), []string{"ITEM"}
 	case steps:
 		table.Header, table.Drop = append(table.Header, "STEP", "STARTED", "ENDED"), []string{"ENDED", "STARTED"}
-		elements = slices.SortedStableFunc(slices.Values(elements), compareStarts)
+		elements = slices.SortedStableFunc(slices.Values(elements), api.CompareStarts)
 	}
 	isSummary := c.Command.Name == "cancel" && len(elements) > console.ManyRows
 	well, crowd := 0, isSummary || c.Console().Crowded(len(t.Elements))
@@ -279,19 +279,6 @@ func printElements(c *call.Call, t *api.Task) error {
 		return err
 	}
 	return table.Write(c.Stdout, c.Width(), c.Color())
-}
-
-// compareStarts orders steps by when they started, and puts those last that have not.
-func compareStarts(a, b api.Element) int {
-	switch {
-	case a.Started != nil && b.Started != nil:
-		return a.Started.Compare(*b.Started)
-	case a.Started != nil:
-		return -1
-	case b.Started != nil:
-		return 1
-	}
-	return 0
 }
 
 // shownLines and shownBytes limit how much of each stream hb task show prints.

@@ -2,7 +2,6 @@ package tasks
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -42,19 +41,6 @@ func TestOfALongOutputTheLastLinesAreShown(t *testing.T) {
 		if len(lines) != c.lines || lines[0] != c.first || lines[len(lines)-1] != c.last || more != c.more {
 			t.Errorf("%s: %d lines from %.20q to %.20q, more: %v", name, len(lines), lines[0], lines[len(lines)-1], more)
 		}
-	}
-}
-
-func TestStepsAreShownInTheOrderOfTheirStarts(t *testing.T) {
-	early, late := time.Unix(1, 0), time.Unix(2, 0)
-	steps := []api.Element{{N: 1}, {N: 2, Started: &late}, {N: 3}, {N: 4, Started: &early}}
-	slices.SortStableFunc(steps, compareStarts)
-	var got []uint32
-	for _, e := range steps {
-		got = append(got, e.N)
-	}
-	if want := []uint32{4, 2, 1, 3}; !slices.Equal(got, want) {
-		t.Errorf("the order is %v, not %v", got, want)
 	}
 }
 

@@ -292,3 +292,17 @@ type TaskRow struct {
 	Progress   *Progress  `json:"progress,omitempty"` // as in Task
 	Pool       string     `json:"pool,omitempty"`     // of the workers that are to run it
 }
+
+// CompareStarts orders elements by when they started, and puts those last that have not.
+// That is the order in which the machines of a rolling run took their turns.
+func CompareStarts(a, b Element) int {
+	switch {
+	case a.Started != nil && b.Started != nil:
+		return a.Started.Compare(*b.Started)
+	case a.Started != nil:
+		return -1
+	case b.Started != nil:
+		return 1
+	}
+	return 0
+}

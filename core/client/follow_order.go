@@ -83,7 +83,7 @@ func stepBefore(ctx context.Context, task *TaskHandle, n uint32) uint32 {
 		return 0
 	}
 	steps := slices.DeleteFunc(record.Elements, func(e api.Element) bool { return !api.IsFinal(e.Status) && e.N != n })
-	slices.SortStableFunc(steps, byStart)
+	slices.SortStableFunc(steps, api.CompareStarts)
 	i := slices.IndexFunc(steps, func(e api.Element) bool { return e.N == n })
 	if i < 1 {
 		return 0
@@ -91,26 +91,13 @@ func stepBefore(ctx context.Context, task *TaskHandle, n uint32) uint32 {
 	return steps[i-1].N
 }
 
-// indexesByStart returns the indexes of elements, sorted with byStart. Readers must be started in this order:
+// indexesByStart returns the indexes of elements, sorted with api.CompareStarts. Readers must be started in this order:
 // their number is limited, and each waits for the element that started before its own.
 func indexesByStart(elements []api.Element) []int {
 	indexes := make([]int, len(elements))
 	for i := range indexes {
 		indexes[i] = i
 	}
-	slices.SortStableFunc(indexes, func(i, k int) int { return byStart(elements[i], elements[k]) })
+	slices.SortStableFunc(indexes, func(i, k int) int { return api.CompareStarts(elements[i], elements[k]) })
 	return indexes
-}
-
-// byStart orders steps by their starts. Those that never started come last.
-func byStart(a, b api.Element) int {
-	switch {
-	case a.Started != nil && b.Started != nil:
-		return a.Started.Compare(*b.Started)
-	case a.Started != nil:
-		return -1
-	case b.Started != nil:
-		return 1
-	}
-	return 0
 }
