@@ -147,7 +147,7 @@ func scheduleInPath(s server, r *http.Request) (*resource, error) {
 
 func scheduleInBody(s server, r *http.Request) (*resource, error) {
 	var want NewSchedule
-	if err := peek(r, &want); err != nil || !isScheduleName(want.Name) {
+	if err := peek(r, &want); err != nil || !ledger.IsScheduleName(want.Name) {
 		return nil, err
 	}
 	return s.scheduleResource(r, want.Name)

@@ -19,23 +19,11 @@ import (
 // nextTimes is how many times that will be due are told.
 const nextTimes = 5
 
-// isScheduleName says whether a name is of letters, digits and, but for the first,
-// dots, dashes and underscores; at most 100.
-func isScheduleName(name string) bool {
-	for i, c := range name {
-		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
-		if !letter && (i == 0 || !strings.ContainsRune("._-", c)) {
-			return false
-		}
-	}
-	return name != "" && len(name) <= 100
-}
-
 // scheduleOf checks what a client wants done again and again.
 func scheduleOf(want *NewSchedule) (*wire.Schedule, error) {
 	sc := &wire.Schedule{Name: want.Name, Cron: want.Cron, Zone: want.Zone, Event: want.Event, Overlap: want.Overlap, CatchUp: want.CatchUp, Group: want.Group}
 	switch {
-	case !isScheduleName(want.Name):
+	case !ledger.IsScheduleName(want.Name):
 		return nil, core.Faultf(core.CodeUsage, "schedule %q: a name may have up to 100 letters, digits, dots, dashes and underscores", want.Name)
 	case (want.Cron == "") == (want.Event == ""):
 		return nil, core.Faultf(core.CodeUsage, "schedule %s: it needs either a cron line or an event", want.Name)
@@ -43,7 +31,7 @@ func scheduleOf(want *NewSchedule) (*wire.Schedule, error) {
 		return nil, core.Faultf(core.CodeUsage, "schedule %s: an event has no time zone", want.Name)
 	case want.Event != "" && want.CatchUp != "":
 		return nil, core.Faultf(core.CodeUsage, "schedule %s: events are never missed, so there is nothing to catch up on", want.Name)
-	case want.Group != "" && !isScheduleName(want.Group):
+	case want.Group != "" && !ledger.IsScheduleName(want.Group):
 		return nil, core.Faultf(core.CodeUsage, "group %q: a name may have up to 100 letters, digits, dots, dashes and underscores", want.Group)
 	case want.Spec.Key != "" || want.Spec.Task != nil:
 		return nil, core.Faultf(core.CodeUsage, "schedule %s: a schedule makes many tasks, so they can have no key or ID of their own", want.Name)

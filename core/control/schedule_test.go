@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"hb/core/consensus/ledger"
 	"hb/core/text/cron"
 	"hb/core/wire"
 )
@@ -14,7 +15,7 @@ func TestNamesOfSchedulesArePlainWords(t *testing.T) {
 		"rotate": true, "a": true, "7z": true, "nightly-backup_2.0": true, strings.Repeat("x", 100): true,
 		"": false, "-rotate": false, ".hidden": false, "two words": false, "naïve": false, "a/b": false, strings.Repeat("x", 101): false,
 	} {
-		if isScheduleName(name) != want {
+		if ledger.IsScheduleName(name) != want {
 			t.Errorf("%q: %t", name, !want)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"hb/commands/tasks/follow"
 	"hb/core"
 	"hb/core/config"
+	"hb/core/consensus/ledger"
 	"hb/core/items"
 	"hb/core/linux"
 	"hb/core/text/textfile"
@@ -73,6 +74,8 @@ func (f *File) parse(data []byte) error {
 		case "group":
 			if f.group, is = tree[key].(string); !is || f.group == "" {
 				faults = append(faults, f.fault(key, `must be a name, like "nightly"`))
+			} else if !ledger.IsScheduleName(f.group) { // the node would blame each schedule
+				faults = append(faults, f.fault(key, fmt.Sprintf("%.120q is not a name: %s", f.group, nameRule)))
 			}
 		case "partial":
 			if f.partial, is = tree[key].(bool); !is {
@@ -87,13 +90,39 @@ func (f *File) parse(data []byte) error {
 				faults = append(faults, f.fault(key, "is outside any schedule: each needs a heading, like [schedules.backup]"))
 			}
 		default:
-			faults = append(faults, f.fault(key, fmt.Sprintf("is not a key: there is group, and a heading for each schedule, like [schedules.%s]", key)))
+			faults = append(faults, f.fault(key, "is not a key: there is group, and a heading for each schedule, like "+f.headingFor(key, tree[key])))
 		}
 	}
 	if len(faults)+len(f.schedules) == 0 { // as a failed export leaves it
 		return core.Faultf(core.CodeBadInput, "%s has no schedules", f.name).WithHint("each has a heading, like [schedules.backup]; hb schedule remove NAME removes one from the cluster")
 	}
 	return f.command.tellAll(faults)
+}
+
+// nameRule describes the names that ledger.IsScheduleName accepts.
+const nameRule = "it must begin with a letter or digit, and may have up to 100 letters, digits, dots, dashes and underscores"
+
+// headingFor returns the heading that was probably meant by an unknown key at the top of the file.
+func (f *File) headingFor(key string, value any) string {
+	table, isTable := value.(map[string]any)
+	if !isTable { // a key of a schedule whose heading is missing
+		return "[schedules.backup]"
+	}
+	names := slices.Sorted(maps.Keys(table))
+	isKey := func(name string) bool {
+		_, isHeading := table[name].(map[string]any)
+		return !isHeading
+	}
+	name := key                                               // as in [backup]
+	if len(names) > 0 && !slices.ContainsFunc(names, isKey) { // as in [schedule.backup]
+		name = slices.MinFunc(names, func(a, b string) int { return cmp.Compare(f.line(key+"."+a), f.line(key+"."+b)) })
+	} else if key == "schedule" {
+		name = "backup"
+	}
+	if strings.Contains(name, ".") {
+		name = quoted(name)
+	}
+	return "[schedules." + name + "]"
 }
 
 // fault says what is wrong with a key.
@@ -117,12 +146,21 @@ func (c *Command) tellAll(faults []error) error {
 	return faults[last]
 }
 
+// isFileKey reports whether a key applies to the whole file. TOML assigns a key to the heading above
+// it, also after an empty line, so such a key easily ends up in a schedule.
+func isFileKey(key string) bool { return key == "group" || key == "partial" }
+
+const belongsAtTop = "is for the whole file; move it to the top, above the first heading"
+
 // Define reads one schedule.
 func (f *File) Define(name string) (*Definition, error) {
 	path := "schedules." + name
 	keys, is := f.schedules[name].(map[string]any)
-	if !is {
-		return nil, f.fault(path, fmt.Sprintf("is outside any schedule: each needs a heading, like [schedules.%s]", name))
+	switch {
+	case !is && isFileKey(name):
+		return nil, f.fault(path, belongsAtTop)
+	case !is:
+		return nil, f.fault(path, "is outside any schedule: each needs a heading, like [schedules.backup]")
 	}
 	l := &scheduleEntry{file: f, name: name, keys: map[string]any{}}
 	for key, value := range keys {
@@ -284,6 +322,9 @@ func (l *scheduleEntry) flag(flags []cli.Flag, key string, value any) error {
 		}
 	}
 	if f == nil {
+		if isFileKey(key) {
+			return l.fault(key, belongsAtTop)
+		}
 		if hint := keyHints[strings.ToLower(key)]; hint != "" {
 			return l.fault(key, "there is no such key; %s", hint)
 		}

@@ -164,6 +164,9 @@ func newConversion(o ImportOptions, path, text string) (*conversion, error) {
 	if info, err := os.Stat(path); !stdin && err == nil && info.Mode().IsRegular() {
 		conv.private = info.Mode()&0o004 == 0
 	}
+	if conv.group != "" && !ledger.IsScheduleName(conv.group) {
+		conv.note("hb schedule apply will refuse the group %.120q: %s", conv.group, nameRule)
+	}
 	if conv.system && !stdin && conv.group != "" {
 		conv.note("if %s was imported before without --group, remove the schedules of the group %s, or its jobs run twice", conv.source, plainName(filepath.Base(path)))
 	}
