@@ -2,6 +2,7 @@ package host
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
@@ -36,7 +37,11 @@ error, it prints nothing and exits 0. The lines have this format:
 hb also warns on stderr about risks, such as a configuration file that every
 user may write to. hb also warns if a file in hb.d overrides a list of users in
 hb.toml, such as "admin" under [socket]. The two lists are not merged, so the
-one in hb.toml has no effect. These warnings do not change the exit code.
+one in hb.toml has no effect.
+
+Further warnings name a file in hb.d that the node ignores, like backup.conf,
+and a command whose words are not separated, like ["/bin/df -h"]. No warning
+changes the exit code.
 
 Examples:
 
@@ -100,7 +105,7 @@ func runConfigCheck(c *call.Call) error {
 	if len(findings) > 0 {
 		return call.Exit(core.CodeConfig)
 	}
-	for _, risk := range append(conf.Risks(path), config.Overrides(path)...) {
+	for _, risk := range slices.Concat(conf.Risks(path), config.Overrides(path), conf.Mistakes(path)) {
 		fmt.Fprintf(c.Stderr, "hb: warning: %s: %s\nhint: %s\n", path, risk.What, risk.Remedy)
 	}
 	return nil

@@ -35,8 +35,8 @@ func DropIns(path string) ([]string, error) {
 	}
 	var files []string
 	for _, e := range entries {
-		if name := e.Name(); strings.HasSuffix(name, ".toml") && name[0] != '.' {
-			files = append(files, filepath.Join(dir, name))
+		if isDropIn(e.Name()) {
+			files = append(files, filepath.Join(dir, e.Name()))
 		}
 	}
 	if len(files) > maxDropIns {
@@ -44,6 +44,9 @@ func DropIns(path string) ([]string, error) {
 	}
 	return files, nil
 }
+
+// isDropIn reports whether the node reads the file of that name in hb.d.
+func isDropIn(name string) bool { return strings.HasSuffix(name, ".toml") && name[0] != '.' }
 
 // checkOwner refuses a directory that any user may have made, as beside /tmp/hb.toml.
 func checkOwner(dir string) error {

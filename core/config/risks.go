@@ -10,7 +10,7 @@ import (
 	"hb/core/text/shellwords"
 )
 
-// A Risk is a valid setting that gives more rights than it seems to.
+// A Risk is a valid setting that does not do what it seems to, such as one that gives more rights.
 type Risk struct{ What, Remedy string }
 
 // Risks returns the risks of a configuration that was read from the file at path, if any.
