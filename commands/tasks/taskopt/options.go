@@ -180,8 +180,10 @@ func (o *Options) readElements(spec *api.Spec) (err error) {
 		return call.Usagef("--skip-down and --drain are for --all")
 	case spec.Rerun && spec.Once:
 		return call.Usagef("--rerun and --once contradict each other")
-	case o.Follow.Fold && (!many || !o.Wait):
+	case o.Follow.Fold && !many:
 		return call.Usagef("--fold is for hb run with --all or --array")
+	case o.Follow.Fold && !o.Wait:
+		return call.Usagef("--fold is for hb run, and --wait")
 	case o.Follow.LastAttempt && !o.Wait:
 		return call.Usagef("--last-attempt is for hb run, and --wait")
 	case o.NoTruncate && !o.Wait:
@@ -189,7 +191,7 @@ func (o *Options) readElements(spec *api.Spec) (err error) {
 	case o.Given["fetch"] && o.Drain:
 		return call.Usagef("--fetch does not work with --drain").WithHint("hb fetch gets it later, if the task has a directory of its own, as --send gives it one")
 	case o.Drain && !o.Wait:
-		return call.Usagef("--drain is for hb run")
+		return call.Usagef("--drain is for hb run, and --wait")
 	case (o.Given["check"] || o.Reboot) && !o.Drain:
 		return call.Usagef("--check and --reboot are for --drain")
 	}
