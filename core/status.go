@@ -63,6 +63,9 @@ const DiskStall = 10 * time.Minute
 // MaxSlots is how many slots of a machine the leader uses, however many the machine reports.
 const MaxSlots = 1024
 
+// MaxBlobSize is the limit in bytes for a task's files, and for its standard input.
+const MaxBlobSize = 64 << 30
+
 // MemoryHasMoved reports whether the free memory differs from that of an earlier load by more than an
 // eighth. The leader must then hear of it soon, because it chooses machines by that figure.
 func (l Load) MemoryHasMoved(earlier Load) bool {

@@ -15,6 +15,7 @@ import (
 	"hb/core/bundle"
 	"hb/core/fetch"
 	"hb/core/items"
+	"hb/core/text/textfile"
 )
 
 // A Job is a task together with the files and input that it brings along.
@@ -24,7 +25,7 @@ type Job struct {
 	Argv []string
 	// Script is the path of a local script to run, with the interpreter of its #! line or sh.
 	Script string
-	// Stdin is the task's standard input, of any size. It is read to its end.
+	// Stdin is the task's standard input, of up to 64 GiB. It is read to its end.
 	Stdin io.Reader
 	// Environment, unless nil, has variables as K=V that travel as a file, which other users
 	// cannot see. Spec.Env takes precedence. It needs hb 0.7.
@@ -57,6 +58,7 @@ type Job struct {
 	sent      time.Time // when Upload began
 	script    []byte    // the text of Script, if it travels as a file
 	lineSizes []int64   // see LineSizes
+	stdinSize int64     // the length of Stdin when Prepare was called, if it is a regular file; otherwise 0
 }
 
 // File is a file or directory to send: Path is its local path, and Name its path in the
@@ -155,6 +157,7 @@ func (j *Job) inlineStdin() error {
 	if j.Stdin == nil {
 		return nil
 	}
+	j.stdinSize = textfile.Remaining(j.Stdin)
 	room := maxInline
 	for _, word := range slices.Concat(j.Spec.Argv, j.Spec.Args, j.Spec.Env) {
 		room -= len(word)

@@ -19,6 +19,12 @@ func (c *Client) Upload(ctx context.Context, job *Job) error {
 	if err := job.prepareUntil(ctx); err != nil {
 		return err
 	}
+	// The input is sent without a size, because a file may still grow. So the node would
+	// notice the excess only after it has stored all that is allowed.
+	if job.stdinSize > core.MaxBlobSize {
+		return core.Faultf(core.CodeBadInput, "the standard input is too big (%d bytes; limit %d GiB)", job.stdinSize, core.MaxBlobSize>>30).
+			WithHint("let the command read the file from storage that the members share")
+	}
 	job.sent = time.Now()
 	if err := c.uploadData(ctx, job); err != nil {
 		return err

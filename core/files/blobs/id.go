@@ -8,13 +8,15 @@ import (
 	"fmt"
 	"hash/maphash"
 	"sync/atomic"
+
+	"hb/core"
 )
 
 const (
 	// PieceSize is the length of every piece of a blob but the last.
 	PieceSize = 256 << 10
 	// MaxSize bounds a blob: its sums take 8 MiB then.
-	MaxSize = 64 << 30
+	MaxSize = core.MaxBlobSize
 )
 
 // ID names a blob by its contents.
