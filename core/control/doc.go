@@ -15,7 +15,8 @@
 //
 // Each path takes a right: to read, to submit, or to administer (table.go). The
 // driver says of each connection which its caller has (Limit), by what the
-// kernel says of him; whoever was not judged has none.
+// kernel says of him; whoever was not judged has none. The right is checked
+// before the request waits for anything, even for its own body (refusal.go).
 //
 // # Shapes
 //

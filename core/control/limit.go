@@ -1,27 +1,17 @@
 package control
 
 import (
-	"bytes"
 	"context"
-	"errors"
-	"io"
 	"net"
 	"net/http"
 	"strings"
 	"sync"
 	"time"
 
-	"hb/core"
-	"hb/core/api"
 	"hb/netutil"
 )
 
 const (
-	// spares are the connections beyond the limit whose request is not known yet. It then finds another place,
-	// or is told that the node is busy. Only clients that send nothing keep a spare. If they keep all of them
-	// for spareWait, further clients are hung up on.
-	spares    = 16
-	spareWait = time.Second
 	// A full node serves a fraction of its limit as short requests in addition, and at least spares.
 	briefShare = 4
 	// bodyLimit is how long a client may take for a request's body, answerLimit to read
@@ -89,18 +79,25 @@ func Limit(s *http.Server, l net.Listener, most int, who func(net.Conn) Caller) 
 		c := conn.(*limitedConn)
 		return context.WithValue(context.WithValue(ctx, connKey{}, c), callerKey{}, c.caller)
 	}
+	rights := sync.OnceValue(newRightsTable) // most nodes are never full
 	inner := s.Handler
 	s.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := r.Context().Value(connKey{}).(*limitedConn)
+		if !limited.hear(c) {
+			panic(http.ErrAbortHandler) // it has been told that the node is busy
+		}
 		want := placeFor(r, c.caller)
-		placed := c.right == Nothing || limited.move(c, want, ordinary)
+		placed := limited.move(c, want, ordinary)
 		if !placed || want == session {
 			w.Header()["Connection"] = []string{"close"}
 		}
 		isServed := placed || want == renewal || isShort(r) && limited.move(c, brief)
 		if !isServed {
-			refuse(w, core.Faultf(core.CodeBusy, "too many connections to the node (limit %d clients, and fewer for one user)", most).
-				WithHint("try again, or end some of them: ss -xp shows the processes").WithCause(api.CauseNodeFull))
+			if needed := rights().rightFor(r); c.right < needed {
+				deny(w, r, needed) // a client that is told to try again would wait in vain
+			} else {
+				refuseUnread(w, r, limited.errFull())
+			}
 			return
 		}
 		if want == session {
@@ -130,6 +127,7 @@ type Listener struct {
 	of      map[string][places]int // by user
 	streams map[string]int         // of locks, by user
 	conns   map[*limitedConn]bool  // that are open
+	silent  []*limitedConn         // the spares that have sent no request, oldest first
 }
 
 // Accept waits for a connection for which there is room.
@@ -146,12 +144,17 @@ func (l *Listener) Accept() (net.Conn, error) {
 		}
 		if l.admit(c) || l.admitSoon(c) {
 			l.stuck = false
-			if c.caller.frugal {
-				shrinkBuffer(conn)
+		} else {
+			l.evictSilent()
+			if !l.admit(c) {
+				l.turnAway(conn)
+				continue
 			}
-			return c, nil
 		}
-		conn.Close()
+		if c.caller.frugal {
+			shrinkBuffer(conn)
+		}
+		return c, nil
 	}
 }
 
@@ -180,6 +183,9 @@ func (l *Listener) admit(c *limitedConn) bool {
 		if l.isFree(p, c) {
 			c.place, l.conns[c] = p, true
 			l.count(c, 1)
+			if p == spare {
+				l.silent = append(l.silent, c)
+			}
 			own := l.of[c.caller.Who]
 			c.caller.frugal = c.right < Admin && own[ordinary]+own[session]+own[renewal] > buffered
 			return true
@@ -262,12 +268,18 @@ func (c *limitedConn) Close() error {
 	l := c.of
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.remove(c)
+	l.wake()
+	return err
+}
+
+// remove frees the place of a connection, if it still has one. l.mu must be held.
+func (l *Listener) remove(c *limitedConn) {
 	if l.conns[c] {
 		delete(l.conns, c)
 		l.count(c, -1)
+		l.removeSilent(c)
 	}
-	l.wake()
-	return err
 }
 
 // wake tells Accept that a place has become free.
@@ -276,36 +288,4 @@ func (l *Listener) wake() {
 	case l.freed <- struct{}{}:
 	default:
 	}
-}
-
-// whole has a handler's requests read to their end, of maxBody at most, before it gets
-// them, and not wait for a body that does not come. Uploads are read by their handlers.
-func whole(inner http.Handler) http.Handler {
-	inner = withCopyReports(inner)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		control := http.NewResponseController(w)
-		_ = control.SetWriteDeadline(time.Time{}) // that of the answer before, on the same connection
-		if r.ContentLength != 0 && r.URL.Path != filesPath && r.URL.Path != deltaPath {
-			_ = control.SetReadDeadline(time.Now().Add(bodyLimit)) // without one it is only not hurried
-			var b bytes.Buffer
-			limit := int64(maxBody)
-			if r.URL.Path == batchPath {
-				limit = api.MaxScheduleBatch
-			}
-			if n := r.ContentLength; n > 0 && n <= limit {
-				b.Grow(int(n) + bytes.MinRead) // or it would be copied as it grows
-			}
-			_, err := b.ReadFrom(http.MaxBytesReader(w, r.Body, limit))
-			if err != nil { // the deadline stays, since net/http reads the rest of the body
-				if !errors.As(err, new(*http.MaxBytesError)) {
-					err = core.Faultf(core.CodeUsage, "the connection broke before the request was complete: %v", err)
-				}
-				refuse(w, err)
-				return
-			}
-			_ = control.SetReadDeadline(time.Time{}) // what follows may be a stream that is followed for days
-			r.Body = io.NopCloser(&b)
-		}
-		inner.ServeHTTP(w, r)
-	})
 }

@@ -138,7 +138,9 @@ type named struct {
 	caller Caller
 }
 
-func (named) Close() error { return nil }
+func (named) Close() error                     { return nil }
+func (named) Write(p []byte) (int, error)      { return len(p), nil }
+func (named) SetWriteDeadline(time.Time) error { return nil }
 
 // queueing are connections that wait to be accepted.
 type queueing struct {
@@ -216,7 +218,7 @@ func TestABodyAndItsAnswerAreHurriedAndStreamsAreNot(t *testing.T) {
 		t.Fatal(err)
 	}
 	w := &deadlines{ResponseRecorder: httptest.NewRecorder()}
-	whole(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	withDeadlines(whole(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		if b, err := io.ReadAll(r.Body); err != nil || string(b) != "note" {
 			t.Errorf("%q, %v", b, err)
 		}
@@ -224,7 +226,7 @@ func TestABodyAndItsAnswerAreHurriedAndStreamsAreNot(t *testing.T) {
 			t.Errorf("when the handler begins the deadlines have been %v and %v", w.read, w.write)
 		}
 		answer(w, http.StatusOK, []byte("{}"))
-	})).ServeHTTP(w, r)
+	}))).ServeHTTP(w, r)
 	if len(w.write) != 2 || w.write[1].IsZero() {
 		t.Errorf("an answer has the deadlines %v", w.write)
 	}

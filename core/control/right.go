@@ -114,15 +114,7 @@ func (r Right) needs(inner http.Handler) http.Handler {
 			inner.ServeHTTP(w, admitted)
 			return
 		}
-		caller := callerOf(req.Context())
-		f := core.Faultf(core.CodeDenied, "%s may not do this: it needs the right to %v", caller.title(), r)
-		switch {
-		case caller.Right == Nothing:
-			f = core.Faultf(core.CodeDenied, "%s has no rights on this node", caller.title())
-		case r == Admin:
-			f = core.Faultf(core.CodeDenied, "%s may not do this: only administrators may", caller.title())
-		}
-		refuse(w, audited(req, f.WithHint("root can give you this right in the node's hb.toml, under [socket]: %v = [\"NAME\"]", max(r, Read))))
+		deny(w, req, r)
 	})
 }
 

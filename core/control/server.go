@@ -46,10 +46,10 @@ func NewServer(b Backend) http.Handler {
 		if takesStale(pattern) {
 			r.handle = withStale(r.handle)
 		}
-		mux.Handle(pattern, revocable(pattern, r.right, r.right.needs(onHangUp.apply(takingTurns(computing, r.handle)))))
+		mux.Handle(pattern, revocable(pattern, r.right, r.right.needs(whole(onHangUp.apply(takingTurns(computing, r.handle))))))
 	}
-	mux.Handle("/", Read.needs(nothing(mux)))
-	return whole(mux)
+	mux.Handle("/", Read.needs(whole(nothing(mux))))
+	return withDeadlines(mux)
 }
 
 // nothing answers what no route of a mux is for.

@@ -18,7 +18,7 @@ func TestAClientThatStallsInItsBodyIsDropped(t *testing.T) {
 	})
 	for _, path := range []string{"/v1/tasks", filesPath} {
 		synctest.Test(t, func(t *testing.T) {
-			l, server := nettest.ListenInMemory(), &http.Server{Handler: whole(upload)}
+			l, server := nettest.ListenInMemory(), &http.Server{Handler: withDeadlines(whole(upload))}
 			go func() { _ = server.Serve(l) }() // until Close
 			defer func() { _ = server.Close() }()
 			client, err := l.Dial()

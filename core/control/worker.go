@@ -29,7 +29,7 @@ func NewWorkerServer(b Backend) http.Handler {
 	for _, pattern := range workerRoutes() {
 		mux.Handle(pattern, all)
 	}
-	mux.Handle("/", whole(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { refuse(w, worker.Denied()) })))
+	mux.Handle("/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { refuseUnread(w, r, worker.Denied()) }))
 	return mux
 }
 
