@@ -32,7 +32,7 @@
 //
 // The loop takes one event at a time, hands it to the node with the time, and
 // carries out what the node wants, in that order. It never waits for anything
-// but the next event: sockets are written without blocking, once for the output
+// but the next event or a processor: sockets are written without blocking, once for the output
 // of several events (stream.Pool.Flush); everything slower
 // goes through a mailbox to a goroutine of its own. So nothing that the node
 // owns is behind a lock, and a stuck disk, peer, client or log holds up only

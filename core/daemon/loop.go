@@ -95,6 +95,9 @@ func (l *loop) run(ctx context.Context) *core.Fault {
 			l.wakeUp()
 			l.take(i)
 			l.takeMore(min(len(l.queue.in), together))
+			if l.expectsMoreChanges(i) {
+				l.takeImminent()
+			}
 		case i := <-l.queue.datagrams.ready:
 			l.wakeUp()
 			l.takeDatagram(i)
@@ -160,6 +163,26 @@ func (l *loop) takeMore(n int) {
 	for l.takeUrgent(together); n > 0 && !l.stopped; n-- {
 		l.take(<-l.queue.in)
 		l.takeUrgent(overtaking)
+	}
+}
+
+// expectsMoreChanges reports whether i is a change, and other clients may be about to send theirs.
+// Reads do not count: their handlers may compute for long, and the loop must not wait for those.
+func (l *loop) expectsMoreChanges(i input) bool {
+	isChange := i.client != nil && i.client.change != nil
+	return isChange && len(l.clients) > 1
+}
+
+// takeImminent lets the goroutines run that are ready, and gives the machine what they bring.
+//
+// Go runs a goroutine right after the one that has woken it. So the loop would take one change,
+// and a stream would send it to the leader, before the next handler gets the processor. That costs
+// system calls on both machines for each change.
+func (l *loop) takeImminent() {
+	runtime.Gosched()
+	if n := min(len(l.queue.in), together); n > 0 && !l.stopped {
+		l.readClock(l.at)
+		l.takeMore(n)
 	}
 }
 
