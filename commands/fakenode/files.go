@@ -48,6 +48,7 @@ func (f *fakeFiles) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			b, _ = json.Marshal(spec)
 		}
 		r.Body = io.NopCloser(bytes.NewReader(b))
+		r.ContentLength = int64(len(b))
 		f.inner.ServeHTTP(w, r)
 	case isTask && ofFiles:
 		f.left(w, id, r.URL.Query().Get("path"))

@@ -35,15 +35,7 @@ func whole(inner http.Handler) http.Handler {
 	inner = withCopyReports(inner)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if hasWholeBody(r) {
-			var b bytes.Buffer
-			limit := int64(maxBody)
-			if r.URL.Path == batchPath {
-				limit = api.MaxScheduleBatch
-			}
-			if n := r.ContentLength; n > 0 && n <= limit {
-				b.Grow(int(n) + bytes.MinRead) // or it would be copied as it grows
-			}
-			_, err := b.ReadFrom(http.MaxBytesReader(w, r.Body, limit))
+			body, err := readBody(w, r)
 			if err != nil { // the deadline stays, since net/http reads the rest of the body
 				if !errors.As(err, new(*http.MaxBytesError)) {
 					err = core.Faultf(core.CodeUsage, "the connection broke before the request was complete: %v", err)
@@ -52,8 +44,35 @@ func whole(inner http.Handler) http.Handler {
 				return
 			}
 			_ = http.NewResponseController(w).SetReadDeadline(time.Time{}) // what follows may be a stream that is followed for days
-			r.Body = io.NopCloser(&b)
+			r.Body = &bufferedBody{*bytes.NewBuffer(body)}
 		}
 		inner.ServeHTTP(w, r)
 	})
+}
+
+// readBody reads the body of a request from its connection.
+func readBody(w http.ResponseWriter, r *http.Request) ([]byte, error) {
+	limit := int64(maxBody)
+	if r.URL.Path == batchPath {
+		limit = api.MaxScheduleBatch
+	}
+	if r.ContentLength < 0 || r.ContentLength > limit {
+		return io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
+	}
+	body := make([]byte, r.ContentLength)
+	_, err := io.ReadFull(r.Body, body)
+	return body, err
+}
+
+// A bufferedBody is the body of a request that whole has read.
+type bufferedBody struct{ bytes.Buffer }
+
+func (*bufferedBody) Close() error { return nil }
+
+// takeBody is io.ReadAll of a request's body, but does not copy what is in memory already.
+func takeBody(r *http.Request) ([]byte, error) {
+	if b, ok := r.Body.(*bufferedBody); ok {
+		return b.Next(b.Len()), nil
+	}
+	return io.ReadAll(r.Body)
 }

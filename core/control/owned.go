@@ -216,7 +216,7 @@ func lockInBody(s server, r *http.Request) (*resource, error) {
 
 // peek decodes the body of a request, and leaves it to be read again.
 func peek(r *http.Request, into any) error {
-	b, err := io.ReadAll(r.Body)
+	b, err := takeBody(r)
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package control
 import (
 	"cmp"
 	"context"
-	"io"
 	"math"
 	"net/http"
 	"strings"
@@ -298,7 +297,7 @@ func pathTask(r *http.Request) (core.TaskID, error) {
 }
 
 func (s server) appendNote(r *http.Request) (any, error) {
-	b, err := io.ReadAll(r.Body)
+	b, err := takeBody(r)
 	if err != nil {
 		return nil, err
 	}
