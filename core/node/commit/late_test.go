@@ -115,7 +115,7 @@ func TestALateCopyChangesNothing(t *testing.T) {
 		"a snapshot":  func(w *wiring) { w.leader.Commit.LedgerReplaced() },
 		"many writes": func(w *wiring) {
 			for id := range uint64(5000) {
-				w.leader.Apply(&wire.Command{Proposer: 3, Id: 2 + id, Body: note().Body})
+				w.leader.Apply(&wire.Command{Proposer: 3, Id: 2 + id, Body: &wire.Command_Deed{Deed: &wire.Deed{}}})
 			}
 		},
 	}

@@ -15,21 +15,24 @@ type results struct {
 	limit int
 	byID  map[proposalID]Result
 	order []proposalID // oldest first
-	// known is the index after which no result is missing. It means nothing while order is empty.
+	// known is the index after which no result is missing. It means nothing while byID is nil.
 	known uint64
 }
 
 // add remembers the first result of a command. Applied is the last index that the ledger has applied.
 func (s *results) add(c *wire.Command, r Result, applied uint64) {
+	if s.byID == nil {
+		s.byID = map[proposalID]Result{}
+		s.known = applied
+	}
+	if c.GetNote() != nil {
+		return // it is never repeated, and would only displace the results of others
+	}
 	id := proposalID{c.Proposer, c.Id}
 	if _, seen := s.byID[id]; seen {
 		return
 	}
-	switch len(s.order) {
-	case 0:
-		s.byID = map[proposalID]Result{}
-		s.known = applied
-	case s.limit:
+	if len(s.order) == s.limit {
 		oldest := s.order[0]
 		s.known = max(s.known, s.byID[oldest].Fence.Index())
 		delete(s.byID, oldest)
@@ -46,7 +49,7 @@ func (s *results) find(from core.NodeID, m *wire.Propose) (Result, bool) {
 }
 
 // covers reports whether all results after an index are remembered.
-func (s *results) covers(index uint64) bool { return len(s.order) > 0 && index >= s.known }
+func (s *results) covers(index uint64) bool { return s.byID != nil && index >= s.known }
 
 // LedgerReplaced forgets the results, because those of the skipped entries are unknown.
 func (p *Pipeline) LedgerReplaced() { p.results = results{limit: p.results.limit} }
