@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,6 +19,9 @@ import (
 
 // writeStep is the size of one write, which fills one TLS record.
 const writeStep = 16 << 10
+
+// frameWriters holds the buffers of writeFrames, which would otherwise allocate as much as it sends.
+var frameWriters = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, writeStep) }}
 
 // outbound is a dialled connection, or the lack of one.
 type outbound struct {
@@ -200,7 +204,12 @@ func sizeOf(frames [][]byte) (size int64) {
 
 // writeFrames puts frames together to as few writes as can be.
 func writeFrames(conn io.Writer, batch [][]byte) error {
-	w := bufio.NewWriterSize(conn, int(min(sizeOf(batch), writeStep)))
+	w := frameWriters.Get().(*bufio.Writer)
+	w.Reset(conn)
+	defer func() {
+		w.Reset(nil)
+		frameWriters.Put(w)
+	}()
 	for _, frame := range batch {
 		var head [frameHeader]byte
 		binary.BigEndian.PutUint32(head[:], uint32(len(frame)))
