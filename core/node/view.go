@@ -156,6 +156,9 @@ func (n *Node) rowChanged(f membership.Changed) {
 	if m, known := n.ledger.Directory().Member(row.ID); known && row.Status == core.Dead {
 		n.sayLeft(m) // it went on for a while without knowing that it had left
 	}
+	if f.Before.Living() && row.Status == core.Dead && !n.paths.Bypassed(row.ID) {
+		n.replogStep(replog.Died{Node: row.ID})
+	}
 	if f.Before.Instance != row.Instance {
 		delete(n.peers, row.ID) // what an earlier run said of itself
 	}

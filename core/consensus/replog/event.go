@@ -112,6 +112,8 @@ type (
 
 	// Returned says that a member is heard again after an outage.
 	Returned struct{ Node core.NodeID }
+	// Died says that the failure detector has just called a member dead.
+	Died struct{ Node core.NodeID }
 )
 
 func (Tick) event()         {}
@@ -128,6 +130,7 @@ func (SnapshotMade) event() {}
 func (Examined) event()     {}
 func (Saved) event()        {}
 func (Transfer) event()     {}
+func (Died) event()         {}
 func (Returned) event()     {}
 func (Lost) event()         {}
 

@@ -190,3 +190,21 @@ func TestWhoHasNoSnapshotAsNewAsWantedGivesNone(t *testing.T) {
 		}
 	}
 }
+
+func TestASnapshotWhoseSourceHasDiedIsSoughtElsewhereAtOnce(t *testing.T) {
+	for seed := range uint64(5) {
+		w, away := behind(t, seed)
+		w.start(away)
+		follow := &away.log.follow
+		w.until("a piece came", 10*time.Second, func() bool { return follow.piece != nil })
+		source := follow.pieceFrom
+		for _, s := range w.sites {
+			if s.node == source {
+				w.crash(s, false)
+			}
+		}
+		w.run(3500 * time.Millisecond)
+		w.step(away, Died{Node: source})
+		w.until("a piece came from another", time.Second, func() bool { return follow.pieceFrom != source })
+	}
+}

@@ -383,6 +383,21 @@ func (l *Log) peerReturned(node core.NodeID) {
 	l.follow.unsettled = l.now.Add(lateNews)
 }
 
+// peerDied stops waiting for a dead peer. A snapshot that comes from it is begun anew, if another
+// member has more than this one.
+func (l *Log) peerDied(node core.NodeID) {
+	f := &l.follow
+	if f.asked.to == node {
+		l.giveUpPull()
+	}
+	hasOtherSource := slices.ContainsFunc(l.peers.list, func(p Peer) bool {
+		return p.Node != node && p.Up && f.heard[p.Node] > l.Commit()
+	})
+	if f.pieceFrom == node && hasOtherSource {
+		f.piece = nil
+	}
+}
+
 // pullFailed keeps away from a peer, longer each time.
 func (l *Log) pullFailed(from core.NodeID) {
 	f := &l.follow

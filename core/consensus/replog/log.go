@@ -188,6 +188,8 @@ func (l *Log) take(ev Event) {
 		l.clock.stretch = l.stretchFor(ev.Quorum)
 	case Returned:
 		l.peerReturned(ev.Node)
+	case Died:
+		l.peerDied(ev.Node)
 	case Lost:
 		l.streamLost(ev)
 	default:
