@@ -37,6 +37,7 @@ const (
 	noMajority
 	failover
 	catchingUp
+	failedInReturn
 	hungReader
 	slowMajority
 	longRoundTrip
@@ -82,6 +83,7 @@ func (e excuse) citation() citation {
 		noMajority:       {"its member had no majority", guarantees, "hb does not work without a majority."},
 		failover:         {"its member had just come back", guarantees, "it takes writes again, once it is back | 1.5 s"},
 		catchingUp:       {"its member was catching up", limits, "once it has read its data and fetched the entries that it has missed"},
+		failedInReturn:   {"another failed while its member was coming back", limits, "if a member fails while another is still coming back | when that other member takes writes again"},
 		hungReader:       {"its member's own disk hung", limits, "a confirmed read on a member whose own disk hangs | can fail"},
 		slowMajority:     {"the disks of a majority were slow", limits, "a write waits for slow disks of the voters, if the leader does not change | 20s"},
 		longRoundTrip:    {"its link to the leader was too slow", guarantees, "This assumes that a round trip takes at most 600 ms"},

@@ -30,7 +30,6 @@ func (o *oracle) accept(harm string, e excuse) bool {
 
 // whyDown returns why a machine may be put down now.
 func (o *oracle) whyDown(host int, row *wire.Agreed) excuse {
-	const unsteadyAfter = 4 // suspicions, each of which takes a silence
 	now := o.w.now
 	m := &o.machines[host]
 	announced := row.Reason == ledger.Restart || row.Reason == ledger.Shutdown
@@ -39,7 +38,7 @@ func (o *oracle) whyDown(host int, row *wire.Agreed) excuse {
 		return announcedStop
 	case directory.IsWorker(row):
 		return o.whyWorkerDown(host)
-	case row.Reason == ledger.Unsteady && now-m.unhealthy < unsteadyMemory && len(m.cutOff) >= unsteadyAfter:
+	case row.Reason == ledger.Unsteady && now-m.unhealthy < unsteadyMemory && o.mayBeSuspectedOften(host):
 		return unsteady
 	case m.excuse > 0 && len(o.voters) == 1 && !o.faults.struck(host, now-recoveryTime):
 		return onlyVoterCutOff
@@ -51,6 +50,12 @@ func (o *oracle) whyDown(host int, row *wire.Agreed) excuse {
 		return slowRelay
 	}
 	return noExcuse
+}
+
+// mayBeSuspectedOften reports whether a member may have been suspected four times. Each time takes a
+// silence, of the member or of its accuser.
+func (o *oracle) mayBeSuspectedOften(host int) bool {
+	return len(o.machines[host].cutOff) > 1 && len(o.faults.all) >= 4
 }
 
 // isTooSlow reports whether a fault makes the round trip of a link longer than hb-limits(7) allows.
@@ -263,6 +268,8 @@ func (o *oracle) whyRefused(call *Call) excuse {
 		return failover
 	case o.machines[host].behind >= call.asked && !o.conditions.areIdeal():
 		return catchingUp
+	case o.machines[host].behind >= call.asked && call.asked < o.disturbed+deadAfterSilence && o.disturbed > unhealthy+oracleInterval:
+		return failedInReturn
 	case o.lackedSoundDisks(since):
 		return slowMajority
 	case o.diskSlowedElection(since):
