@@ -132,3 +132,15 @@ func TestJitterDoesNotLiftTheLimit(t *testing.T) {
 		}
 	}
 }
+
+// So many senders can lose the limit if they start at other times.
+func TestTenSendersThatStartASecondApartKeepTheLimitDespiteJitter(t *testing.T) {
+	p := drifting(1, 200*ms, 200*ms)
+	var senders []*sender
+	for i := range 10 {
+		senders = append(senders, &sender{path: p, start: time.Duration(i) * time.Second})
+	}
+	if queue, _ := (link{1, 50 * ms}).run(0, time.Minute, senders...); queue > 700*ms {
+		t.Errorf("queue %v, want at most 700ms", queue)
+	}
+}
