@@ -179,8 +179,8 @@ func (h *hunt) play() {
 		h.faults.begin(b, forever)
 		h.awaitCue(time.Duration(h.luck.Int64N(int64(deadAfterSilence))) >> h.luck.IntN(3))
 	}
-	if h.style.bareMajority {
-		h.loseAppend()
+	if h.style.losing {
+		oneOf(h.luck, []func(){h.loseAppends, h.loseOrders})()
 	}
 	if h.style.repeating {
 		h.playRepeats()
@@ -192,32 +192,6 @@ func (h *hunt) playUntil(end moment) {
 	for h.w.broken == nil && h.w.now < end {
 		h.playSeries()
 	}
-}
-
-// loseAppend breaks the leader's connection to a voter with a large entry in it, while the
-// cluster cannot do without that voter.
-func (h *hunt) loseAppend() {
-	w := h.w
-	followers := slices.DeleteFunc(slices.Clone(h.oracle.voters), func(voter int) bool { return voter == h.leader })
-	if len(followers) == 0 || len(h.faults.active) > 0 {
-		return
-	}
-	followers = someOf(h.luck, followers, len(followers))
-	for _, voter := range followers[1 : 1+len(followers)/2] {
-		h.faults.begin(blow{kind: oneOf(h.luck, []blowKind{blowKill, blowPower}), host: voter}, 40*time.Second)
-	}
-	h.wait(time.Duration(h.luck.Int64N(int64(8 * time.Second))))
-	link := blow{kind: blowLinkTCP, host: h.leader, peer: followers[0]}
-	if link.host == link.peer {
-		return
-	}
-	const moment = 50 * time.Millisecond
-	h.faults.begin(link, 2*moment)
-	w.Ask(h.leader, node.AppendNote{Text: make([]byte, 2000<<h.luck.IntN(5))})
-	h.wait(moment)
-	link.kind = blowLinkReset
-	h.faults.begin(link, moment)
-	h.waitFor(h.faults.haveHealed, time.Minute)
 }
 
 // playRepeats repeats one fault at a steady rate, as a bad cable or a stalling hypervisor does. It

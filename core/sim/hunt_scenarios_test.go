@@ -97,5 +97,5 @@ func TestAThinLeaderThatFreezesWorksOffItsBacklog(t *testing.T) {
 }
 
 func TestALargeEntryThatIsLostReachesABareMajority(t *testing.T) {
-	playScene(t, simtest.Counts{Short: 2, Full: 8, First: 1}, huntSetup{Members: 3, Voters: 3}, (*hunt).loseAppend)
+	playScene(t, simtest.Counts{Short: 2, Full: 8, First: 1}, huntSetup{Members: 3, Voters: 3}, (*hunt).loseAppends)
 }

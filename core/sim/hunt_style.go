@@ -22,8 +22,8 @@ type huntStyle struct {
 	spreading bool
 	// lasting lets one fault never heal, and repeating lets one come again and again for minutes.
 	lasting, repeating bool
-	// bareMajority lets a large entry get lost while a minority of the voters is off.
-	bareMajority bool
+	// losing lets connections break with chosen frames in them (hunt_losses.go).
+	losing bool
 }
 
 func drawStyle(luck *rand.Rand) huntStyle {
@@ -47,15 +47,15 @@ func drawStyle(luck *rand.Rand) huntStyle {
 	}
 	repeating := luck.IntN(5) == 0
 	return huntStyle{
-		kinds:        someOf(luck, kinds, 1+luck.IntN(5)),
-		timeouts:     someOf(luck, timeouts, oneOf(luck, []int{1, 2, 3, len(timeouts)})),
-		maxSeries:    oneOf(luck, []int{1, 5, 5}),
-		relapse:      oneOf(luck, []float64{0, 0.5}),
-		busyVictims:  luck.IntN(2) == 0,
-		lasting:      luck.IntN(3) == 0 || repeating && luck.IntN(4) > 0,
-		spreading:    luck.IntN(5) == 0,
-		repeating:    repeating,
-		bareMajority: luck.IntN(10) == 0,
+		kinds:       someOf(luck, kinds, 1+luck.IntN(5)),
+		timeouts:    someOf(luck, timeouts, oneOf(luck, []int{1, 2, 3, len(timeouts)})),
+		maxSeries:   oneOf(luck, []int{1, 5, 5}),
+		relapse:     oneOf(luck, []float64{0, 0.5}),
+		busyVictims: luck.IntN(2) == 0,
+		lasting:     luck.IntN(3) == 0 || repeating && luck.IntN(4) > 0,
+		spreading:   luck.IntN(5) == 0,
+		repeating:   repeating,
+		losing:      luck.IntN(6) == 0,
 	}
 }
 

@@ -86,8 +86,10 @@ func TestAVoterWithABacklogGetsFewEmptyAppends(t *testing.T) {
 func TestALargeEntryThatWasLostIsSentAgain(t *testing.T) {
 	w := newWorld(t, 1)
 	w.cluster(3)
-	w.until("all are level", time.Second, w.level)
+	w.write("a", 3)
+	w.run(time.Second)
 	leader := w.leader()
+	w.crash(w.sites[(leader.n+1)%3], true)
 	large := strings.Repeat("x", 2*smallProbe)
 	w.cut = func(int, int) bool { return true }
 	w.propose(leader, large)

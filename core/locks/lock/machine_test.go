@@ -424,7 +424,8 @@ func TestALeaderInheritsNoLeaseAcrossARestore(t *testing.T) {
 
 func TestARemoteHolderKeepsItsLeaseWhenItsConnectionCloses(t *testing.T) {
 	l := newLab(3, t.Fatalf)
-	l.pass(2 * core.Lease) // the nodes no longer expect clients of an earlier run
+	l.do(1, Changed{})
+	l.pass(2 * core.Lease) // the node no longer expects clients of an earlier run
 	l.next++
 	remote := &outside{node: 1, name: "db", session: Session{1}}
 	l.clients[l.next] = remote
