@@ -257,8 +257,7 @@ func (h fitnessHost) Judged(id core.NodeID, why string) {
 }
 
 func (h fitnessHost) ProposeDown(down *wire.MemberDown) {
-	// Without a majority the fault may be this leader's own, and the verdict would be committed once that is over.
-	if h.n.agreement.flying == 0 && !h.n.paths.LacksQuorum() {
+	if h.n.agreement.flying == 0 && h.n.mayJudge() {
 		h.n.proposeAgreed(&wire.Command{Body: &wire.Command_MemberDown{MemberDown: down}})
 	}
 }

@@ -99,3 +99,16 @@ func TestAThinLeaderThatFreezesWorksOffItsBacklog(t *testing.T) {
 func TestALargeEntryThatIsLostReachesABareMajority(t *testing.T) {
 	playScene(t, simtest.Counts{Short: 2, Full: 8, First: 1}, huntSetup{Members: 3, Voters: 3}, (*hunt).loseAppends)
 }
+
+// A member that is cut off calls one peer dead and suspects the other, and returns as that one leaves.
+func TestAnAccuserThatWasCutOffShortensNoSuspicion(t *testing.T) {
+	playScene(t, simtest.Counts{Short: 2, Full: 12, First: 1}, huntSetup{Members: 3, Voters: 3}, func(h *hunt) {
+		for range 3 {
+			for range 3 {
+				h.faults.begin(blow{kind: blowUnplug, host: h.leader}, 3100*time.Millisecond)
+				h.wait(2500 * time.Millisecond)
+			}
+			h.wait(unsteadyMemory)
+		}
+	})
+}

@@ -333,11 +333,11 @@ func (o *oracle) isLongSilent(host int) bool {
 }
 
 // silentSince returns since when another member may have had no answer from a machine that is cut off now.
-// Across a broken or lossy link, a probe may have been without one for a period already.
+// After loss or another fault, a probe may have been without one for a period already.
 func (o *oracle) silentSince(host int) moment {
 	since := o.machines[host].cutOffFrom()
-	brokenLink := func(b blow) bool { return b.isPartial() && b.begin < since }
-	if o.conditions.isLossy() || slices.ContainsFunc(o.faults.since(since-period), brokenLink) {
+	isEarlier := func(b blow) bool { return b.begin < since-oracleInterval }
+	if o.conditions.isLossy() || slices.ContainsFunc(o.faults.since(since-period), isEarlier) {
 		return since - period
 	}
 	return since

@@ -38,7 +38,7 @@ func (o *oracle) whyDown(host int, row *wire.Agreed) excuse {
 		return announcedStop
 	case directory.IsWorker(row):
 		return o.whyWorkerDown(host)
-	case row.Reason == ledger.Unsteady && now-m.unhealthy < unsteadyMemory && o.mayBeSuspectedOften(host):
+	case row.Reason == ledger.Unsteady && now-m.unhealthy < unsteadyMemory && o.mayBeSuspectedOften():
 		return unsteady
 	case m.excuse > 0 && len(o.voters) == 1 && !o.faults.struck(host, now-recoveryTime):
 		return onlyVoterCutOff
@@ -54,9 +54,7 @@ func (o *oracle) whyDown(host int, row *wire.Agreed) excuse {
 
 // mayBeSuspectedOften reports whether a member may have been suspected four times. Each time takes a
 // silence, of the member or of its accuser.
-func (o *oracle) mayBeSuspectedOften(host int) bool {
-	return len(o.machines[host].cutOff) > 1 && len(o.faults.all) >= 4
-}
+func (o *oracle) mayBeSuspectedOften() bool { return len(o.faults.all) >= 4 }
 
 // isTooSlow reports whether a fault makes the round trip of a link longer than hb-limits(7) allows.
 func (b blow) isTooSlow() bool { return b.kind == blowLinkDelay && b.delay() > longestTrip }

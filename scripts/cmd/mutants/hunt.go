@@ -152,13 +152,13 @@ var huntBugs = []bug{
 	// The hunt has found these once, and a scene keeps each.
 	{mutant{"scene: a suspicion ripens unheard", []change{{
 		"core/membership/detect/swim/gates.go",
-		"if c.isOnlyOf(s.self) && c.begun >= s.gates.answered {",
+		"if c.isOnlyOf(s.self) && c.begun >= s.gates.reached {",
 		"if false {",
 	}}}, "TestAMuteAccuserShortensNoSuspicion"},
 	{mutant{"scene: a leader without streams gives verdicts", []change{{
-		"core/node/hosts.go",
-		" && !h.n.paths.LacksQuorum() {",
-		" {",
+		"core/node/agree.go",
+		"{ return !n.paths.LacksQuorum() }",
+		"{ return true }",
 	}}}, "TestALeaderWithoutStreamsPutsNobodyDown"},
 	{mutant{"scene: unsteady accusers count", []change{{
 		"core/membership/steady.go",

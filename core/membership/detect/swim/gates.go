@@ -14,6 +14,7 @@ import (
 type gates struct {
 	heard    core.Instant // when anybody was last heard
 	answered core.Instant // when anybody last answered a ping or a ping-req
+	reached  core.Instant // the same, but it is never moved to give others time
 	since    core.Instant // when isolation began; 0: not isolated
 	back     core.Instant // when this node last started, or ended a pause or isolation
 	pause    detect.PauseWatch
@@ -86,11 +87,11 @@ const unheardPeriods = 2
 // discountUnheard restarts the suspicions that only this node holds, if it has been without an answer
 // since they began. The accused cannot have learnt of them, and needs its whole time to refute.
 func (s *swim) discountUnheard(now core.Instant) {
-	if s.inPair() || now.Sub(s.gates.answered) < s.periods(unheardPeriods) {
+	if now.Sub(s.gates.reached) < s.periods(unheardPeriods) {
 		return
 	}
 	for _, c := range s.suspicions {
-		if c.isOnlyOf(s.self) && c.begun >= s.gates.answered {
+		if c.isOnlyOf(s.self) && c.begun >= s.gates.reached {
 			c.begun = now
 		}
 	}

@@ -186,6 +186,7 @@ func (s *swim) begin(now core.Instant) core.Instant {
 func (s *swim) received(now core.Instant, from netip.AddrPort, p *wire.Packet) {
 	if p.Kind == wire.KindAck || p.Kind == wire.KindNack {
 		s.discountUnheard(now)
+		s.gates.reached = now
 		s.gates.answered = now
 	}
 	s.hear(now, p.From)
