@@ -37,6 +37,7 @@ func (w *Worker) handleFrame(f node.Frame) {
 		w.handleRefusal(body.Refusal)
 	default:
 		if from.id == l.leader.id && e.Epoch == w.identity.Epoch {
+			l.heard = w.now // on a thin link, the answer to a heartbeat may wait behind many orders
 			w.handleOrder(e)
 		}
 	}

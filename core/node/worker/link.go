@@ -37,7 +37,7 @@ type link struct {
 
 	leader  peer               // zero if there is none
 	status  *wire.WorkerStatus // its last; nil if there is none
-	heard   core.Instant       // when that came, or the worker started
+	heard   core.Instant       // when that or an order came, or the worker started
 	asked   core.Instant       // when the oldest unanswered heartbeat was sent, or 0
 	lag     time.Duration      // how long the leader has lately taken to answer
 	due     core.Instant       // of the next heartbeat

@@ -66,3 +66,18 @@ func TestAWorkerWithALeaseDoesNotBackOff(t *testing.T) {
 		t.Errorf("silent members got %d questions in 6 s, want at least 14", n)
 	}
 }
+
+func TestALeaderWhoseOrdersArriveIsKeptThoughItsAnswersAreLate(t *testing.T) {
+	w := started()
+	for second := range 30 {
+		pass(w, time.Second)
+		if !w.connected() {
+			t.Fatalf("the worker has given its leader up after %d s", second+1)
+		}
+		hear(w, seed, grant(nil))
+	}
+	pass(w, lostAfter)
+	if w.connected() {
+		t.Errorf("the worker keeps a leader that has been silent for %v", lostAfter)
+	}
+}
