@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"hb/core"
 	"hb/core/node"
 )
 
@@ -97,5 +98,11 @@ func TestAStreamThatWasCutDoesNotEndLikeAWholeOne(t *testing.T) {
 				t.Errorf("HTTP/%s, cut by %s: the answer looks whole: %t\n%s", version, cause, looksWhole, text)
 			}
 		}
+	}
+}
+
+func TestARequestThatOutlastsItsHalfClosedConnectionHasTimedOut(t *testing.T) {
+	if got := faultOf(context.Canceled).Code; got != core.CodeTimeout {
+		t.Errorf("got the code %d, want %d", got, core.CodeTimeout)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"hb/netutil"
@@ -112,6 +113,7 @@ func Limit(s *http.Server, l net.Listener, most int, who func(net.Conn) Caller) 
 // Listener accepts no more connections than there are places.
 type Listener struct {
 	net.Listener
+	leaving atomic.Int32 // the clients that turnAwaySoon waits for
 	// Sessions is how many streams of locks it serves in addition. Further ones take the
 	// places of clients. It must be set before the first Accept.
 	Sessions int
@@ -147,7 +149,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 		} else {
 			l.evictSilent()
 			if !l.admit(c) {
-				l.turnAway(conn)
+				l.turnAwaySoon(conn)
 				continue
 			}
 		}

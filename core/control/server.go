@@ -137,6 +137,9 @@ func faultOf(err error) *core.Fault {
 		return f
 	case errors.As(err, &long):
 		return core.Faultf(core.CodeBadInput, "the request is too big: at most %d bytes fit", long.Limit)
+	case errors.Is(err, context.Canceled):
+		return core.Faultf(core.CodeTimeout, "the node has stopped waiting, because the connection was closed or half-closed").
+			WithHint("keep the connection open until the answer has come; a task that was submitted goes on")
 	}
 	return core.Faultf(core.CodeInternal, "%v", err)
 }

@@ -56,6 +56,23 @@ func (l *Listener) evictSilent() {
 	l.turnAway(oldest.Conn)
 }
 
+// turnAwaySoon is turnAway once the client has begun to send. Otherwise its write would fail, and it would
+// never read the answer. Only so many clients are waited for at a time, because each keeps a file open.
+func (l *Listener) turnAwaySoon(conn net.Conn) {
+	if l.leaving.Add(1) > spares {
+		l.leaving.Add(-1)
+		l.turnAway(conn)
+		return
+	}
+	go func() {
+		defer l.leaving.Add(-1)
+		// Whatever comes of the wait, the answer is the same.
+		_ = conn.SetReadDeadline(time.Now().Add(spareWait))
+		_, _ = conn.Read(make([]byte, 1))
+		l.turnAway(conn)
+	}()
+}
+
 // turnAway tells a client that the node is busy, without reading its request, and hangs up.
 func (l *Listener) turnAway(conn net.Conn) {
 	status, body := refusal(l.errFull())

@@ -3,6 +3,7 @@ package control
 import (
 	"bufio"
 	"io"
+	"net"
 	"net/http"
 	"testing"
 	"testing/synctest"
@@ -55,4 +56,19 @@ func causeOfRefusal(conn io.Reader) string {
 		return string(f.Cause)
 	}
 	return string(body)
+}
+
+func TestAClientThatIsTurnedAwayCanStillSendItsRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, server := net.Pipe()
+		defer client.Close()
+		(&Listener{}).turnAwaySoon(server)
+		<-time.After(spareWait / 2)
+		if _, err := client.Write([]byte("G")); err != nil {
+			t.Fatalf("the request has failed: %v", err)
+		}
+		if got := causeOfRefusal(client); got != string(api.CauseNodeFull) {
+			t.Errorf("got %q, want the cause %q", got, api.CauseNodeFull)
+		}
+	})
 }
