@@ -68,5 +68,6 @@ func (a *returnAudit) isWanted(k *child) bool {
 	o := a.oracle
 	isEvicted := o.machines[k.host].evicted >= k.Fence.Index() || o.w.rowOf(k.host).Drained
 	isEnding := o.faults.had(k.host, k.begin-recoveryTime, blowStop) || k.isOverTime(o.w.now) || o.diedAtStart(k)
-	return !isEvicted && !isEnding
+	mayLoseItsPlace := k.Spec.Parallel > 0 || k.Spec.Need != nil
+	return !isEvicted && !isEnding && !mayLoseItsPlace
 }

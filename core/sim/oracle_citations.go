@@ -69,7 +69,7 @@ func (e excuse) citation() citation {
 		drainedWhileDown: {"its machine was drained while it was down", limits, "You have drained the machine, and the drain has finished"},
 		machineDown:      {"its machine was down", limits, "a task runs again elsewhere because its machine has failed | once the machine is put down"},
 		startUnreported:  {"its start was not reported", limits, "so the leader takes the task anyway | after 10s"},
-		backlogTooLong:   {"it waited too long in the leader's queue", limits, "still waits in the leader's own queue | for up to 2m"},
+		backlogTooLong:   {"it waited too long in the leader's queue", limits, "that the leader has yet to send over a slow link | up to 2m"},
 
 		holderOff:            {"its machine was off", "hb-lock.1", "If the machine is cut off or the node dies, hb ends CMD"},
 		holderCutOff:         {"its machine was cut off", guarantees, "A holder on the machine that has the fault can lose its lock."},

@@ -80,7 +80,8 @@ func (o *oracle) whyWorkerDown(host int) excuse {
 	m := &o.machines[host]
 	// TCP backs off, so a connection can stay silent for as long again as it was cut.
 	longEnough := 2*m.cutOffSince(now-workerSearch) >= workerSilence-heartbeat
-	wasEarly := m.cutOffSince(now-workerSearch) > m.cutOffSince(now-workerSilence+heartbeat)
+	// The silence may have begun with a fault of the worker's relay.
+	wasEarly := slices.ContainsFunc(o.faults.since(now-workerSearch), func(b blow) bool { return b.begin < now-workerSilence+heartbeat })
 	lostLink := func(b blow) bool {
 		isEarly := b.begin < now-workerSilence+heartbeat
 		return isEarly && b.isPartial() && b.touches(host)

@@ -116,19 +116,22 @@ func (p *Part) Via(id core.NodeID) core.NodeID { return p.routes.Via(id) }
 // Down returns for how long no path has reached a member, or 0 if one does.
 func (p *Part) Down(id core.NodeID) time.Duration { return p.routes.Unreachable(p.view.Now(), id) }
 
-// LacksQuorum reports whether this node is searching for paths to at least half of the voters.
+// LacksQuorum reports whether this node is searching for a path, and at least half of the voters have none or are dead.
 func (p *Part) LacksQuorum() bool {
 	if !p.routes.MaySearch() {
 		return false
 	}
 	voters := p.view.Voters()
-	missing := 0
+	sought, dead := 0, 0
 	for _, id := range voters {
-		if p.Down(id) > 0 {
-			missing++
+		// The machine of a frozen member still acknowledges data, so no search begins for it.
+		if row, _ := p.view.Table().Get(id); p.Down(id) > 0 {
+			sought++
+		} else if row.Status == core.Dead && !p.Bypassed(id) {
+			dead++
 		}
 	}
-	return 2*missing >= len(voters)
+	return sought > 0 && 2*(sought+dead) >= len(voters)
 }
 
 // Unanswered returns for how long a member whose link is watched has answered no probe.
