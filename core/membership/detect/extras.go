@@ -29,7 +29,7 @@ const (
 	IsolationGate
 	// PauseGate lets nobody judge who stood still, before its mail is read.
 	PauseGate
-	// SilenceGate lets nobody call dead whom it has heard lately.
+	// SilenceGate lets nobody call dead whom it has heard lately, or whom its accusation cannot have reached.
 	SilenceGate
 	// Refusal takes a host's refusal for a sign of death.
 	Refusal

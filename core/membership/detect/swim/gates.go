@@ -87,7 +87,7 @@ const unheardPeriods = 2
 // discountUnheard restarts the suspicions that only this node holds, if it has been without an answer
 // since they began. The accused cannot have learnt of them, and needs its whole time to refute.
 func (s *swim) discountUnheard(now core.Instant) {
-	if now.Sub(s.gates.reached) < s.periods(unheardPeriods) {
+	if now.Sub(s.gates.reached) < s.periods(unheardPeriods) || s.without.Has(detect.SilenceGate) {
 		return
 	}
 	for _, c := range s.suspicions {
