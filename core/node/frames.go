@@ -42,7 +42,7 @@ func (n *Node) sendVia(on netip.AddrPort, id, relay core.NodeID, e *wire.Envelop
 		copy(f.Key[:], c.SignKey)
 	}
 	e.To = uint64(id)
-	classify(&f, e)
+	classify(&f, e, n.work.MustFollowKill)
 	n.envelope(f, e)
 }
 

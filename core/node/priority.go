@@ -1,6 +1,8 @@
 package node
 
 import (
+	"slices"
+
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -11,8 +13,9 @@ import (
 // smallChunk is the most output that is not worth a connection of its own.
 const smallChunk = 4 << 10
 
-// classify marks the frame for an envelope as bulk or urgent, and gives it its ID.
-func classify(f *SendFrame, e *wire.Envelope) {
+// classify marks the frame for an envelope as bulk or urgent, and gives it its ID. MustFollowKill reports
+// whether the lease of an attempt could start it against an order that is on its way.
+func classify(f *SendFrame, e *wire.Envelope, mustFollowKill func(fence uint64) bool) {
 	f.ID = FrameID(e)
 	switch body := e.Body.(type) {
 	case *wire.Envelope_OutputChunk:
@@ -25,9 +28,12 @@ func classify(f *SendFrame, e *wire.Envelope) {
 		f.Urgent = true
 		f.RenewsLock = len(body.LeaseAsk.GetLocks()) > 0
 	case *wire.Envelope_LeaseGiven:
-		f.Urgent = len(body.LeaseGiven.Locks) > 0 // that of a task must not overtake a Kill
-		f.RenewsLock = f.Urgent
-		f.Bypass = f.Urgent
+		given := body.LeaseGiven
+		f.RenewsLock = len(given.Locks) > 0
+		f.Bypass = f.RenewsLock
+		f.Urgent = f.RenewsLock || len(given.Fences) > 0 && !slices.ContainsFunc(given.Fences, mustFollowKill)
+	case *wire.Envelope_Kill:
+		f.Urgent = true // a runner that gets it before the grant refuses the grant
 	case *wire.Envelope_PathProbe, *wire.Envelope_ReadIndex, *wire.Envelope_ReadIndexed:
 		f.Urgent = true // a backlog must not be mistaken for a broken link, or for a lost majority
 	case *wire.Envelope_Propose:

@@ -37,10 +37,12 @@ func TestOutputIsBulkAndVotesAndLeasesAreUrgent(t *testing.T) {
 		{"a probe", &wire.Envelope{Body: &wire.Envelope_PathProbe{PathProbe: &wire.PathProbe{Padding: []byte{0}}}}, false, true},
 		{"a renewal", &wire.Envelope{Body: &wire.Envelope_LeaseAsk{}}, false, true},
 		{"the lease of a lock", lease(&wire.LeaseGiven{Locks: [][]byte{{1}}}), false, true},
-		{"the lease of a task", lease(&wire.LeaseGiven{Fences: []uint64{1}}), false, false},
+		{"the lease of a task", lease(&wire.LeaseGiven{Fences: []uint64{1}}), false, true},
+		{"the lease of a task that must not start", lease(&wire.LeaseGiven{Fences: []uint64{1, 2}}), false, false},
+		{"an order to end a task", &wire.Envelope{Body: &wire.Envelope_Kill{}}, false, true},
 	} {
 		var f SendFrame
-		classify(&f, c.envelope)
+		classify(&f, c.envelope, func(fence uint64) bool { return fence == 2 })
 		if f.Bulk != c.bulk || f.Urgent != c.urgent {
 			t.Errorf("%s: bulk %v and urgent %v, want %v and %v", c.name, f.Bulk, f.Urgent, c.bulk, c.urgent)
 		}

@@ -22,6 +22,8 @@ type (
 		On   netip.AddrPort
 		Data []byte
 		ID   uint64 // as in SendFrame
+		// Urgent puts the frame ahead of those that wait.
+		Urgent bool
 	}
 	// DisconnectWorker closes a worker's connections, after the frames that were sent to it.
 	DisconnectWorker struct {
@@ -71,7 +73,9 @@ func (KeepOutput) effect()       {}
 type workersHost struct{ n *Node }
 
 func (h workersHost) Send(to workers.Peer, e *wire.Envelope) {
-	h.n.put(SendToWorker{to.ID, to.Key, to.Conn, wire.EncodeEnvelope(e), FrameID(e)})
+	var f SendFrame
+	classify(&f, e, h.n.work.MustFollowKill)
+	h.n.put(SendToWorker{Node: to.ID, Key: to.Key, On: to.Conn, Data: wire.EncodeEnvelope(e), ID: f.ID, Urgent: f.Urgent})
 }
 func (h workersHost) Disconnect(id core.NodeID, key workers.Key)       { h.n.put(DisconnectWorker{id, key}) }
 func (h workersHost) Pause(w workers.Peer, d time.Duration)            { h.n.put(PauseWorker{w.ID, w.Key, d}) }

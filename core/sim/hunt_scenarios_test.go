@@ -1,10 +1,16 @@
 package sim
 
 import (
+	"strings"
 	"testing"
 	"time"
 
+	"hb/core/consensus/ledger"
+	"hb/core/node"
+	"hb/core/node/status"
+	"hb/core/node/tasks"
 	"hb/core/sim/simtest"
+	"hb/core/wire"
 )
 
 // These tests keep what the hunt has found. A changed hunt draws other worlds from its seeds, so each names
@@ -111,4 +117,38 @@ func TestAnAccuserThatWasCutOffShortensNoSuspicion(t *testing.T) {
 			h.wait(unsteadyMemory)
 		}
 	})
+}
+
+// The grants of large tasks fill the leader's link for longer than a lease. Their leases must pass them.
+func TestLeasedTasksRunOnceBehindTheLeadersBacklog(t *testing.T) {
+	for _, pool := range []string{"", honestPool} {
+		t.Run("pool="+pool, func(t *testing.T) {
+			simtest.Each(t, simtest.Counts{Short: 1, Full: 3, First: 1}, func(t *testing.T, seed uint64) {
+				w := New(Options{Seed: seed, Nodes: 5, Workers: 2, Sealed: true, Slots: 32, Trace: simtest.Trace()})
+				defer w.Close()
+				w.Start(len(w.hosts))
+				w.insist(0, status.Await{Conditions: []node.Condition{{Kind: "voters", N: 3}, {Kind: "workers", N: 2}}})
+				w.For(3 * time.Second)
+				leader := w.Leader()
+				w.network.thin = &thinLink{host: w.hosts[leader], bytesPerSecond: 32_000}
+				const elements = 64
+				id := w.mintTask()
+				w.insist(leader, tasks.Submit{Task: id, Spec: &wire.Spec{
+					Name: "job", Argv: []string{Work, "15s"}, Env: []string{"X=" + strings.Repeat("x", 14_000)},
+					Array: elements, Pool: pool, AtMost: []*wire.Amount{{Name: "key", Amount: elements}},
+				}})
+				starts := 0
+				w.referee.onStart = func(*child) { starts++ }
+				w.referee.onOutcome = func(o *ledger.Outcome) {
+					if r := o.Command.GetRequeue(); r != nil {
+						t.Errorf("a task is taken back: %s", r.Reason)
+					}
+				}
+				until(t, w, 2*time.Minute, func() bool { return w.Task(id).GetStatus() == ledger.Succeeded })
+				if starts > elements {
+					t.Errorf("%d starts, want %d", starts, elements)
+				}
+			})
+		})
+	}
 }

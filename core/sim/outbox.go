@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"hb/core"
@@ -11,9 +12,10 @@ import (
 // An outbox has the frames that wait at their sender. Like the real transport, it drops a copy of one
 // that still waits, and tells the node while it is slow.
 type outbox struct {
-	frames  []parcel
-	tracker backlog.Tracker
-	arrived uint64 // how many frames have left
+	frames    []parcel
+	tracker   backlog.Tracker
+	arrived   uint64 // how many frames have left
+	asideFree moment // when the side stream has passed its last frame
 }
 
 func parcelOf(e node.SendFrame, whom core.NodeID) parcel {
@@ -42,8 +44,8 @@ func (o *outbox) sample() backlog.Sample {
 
 // enqueue adds a frame to an outbox, and reports false if it drops the frame instead.
 func (n *network) enqueue(from, to *host, o *outbox, next parcel) bool {
-	if next.urgent && o.sample().Waiting > backlog.Overtaken {
-		n.overtake(from, to, next)
+	if next.urgent && !to.isWorker() && o.sample().Waiting > backlog.Overtaken {
+		n.overtake(from, to, o, next)
 	}
 	waits, slow := o.tracker.Offer(time.Time{}.Add(n.w.now), next.id, len(next.data), o.sample)
 	switch {
@@ -57,15 +59,26 @@ func (n *network) enqueue(from, to *host, o *outbox, next parcel) bool {
 		return false
 	}
 	o.tracker.Add(len(next.data))
-	o.frames = append(o.frames, next)
+	at := len(o.frames)
+	// An urgent frame to a worker goes ahead of all that are not under way yet.
+	for next.urgent && to.isWorker() && at > 1 && !o.frames[at-1].urgent {
+		at--
+	}
+	o.frames = slices.Insert(o.frames, at, next)
 	return true
 }
 
-// overtake sends a copy of an urgent frame on a side stream, where it waits only for the link.
-func (n *network) overtake(from, to *host, p parcel) {
-	if !n.calls(from, to) {
+// overtake sends a copy of an urgent frame on a side stream. It waits there only for the link, and for
+// the retransmissions of that stream.
+func (n *network) overtake(from, to *host, o *outbox, p parcel) {
+	leaves := max(n.w.now, o.asideFree)
+	for pause := resend; leaves-n.w.now < stallLimit && n.loses(from, to); pause *= 2 {
+		leaves += pause
+	}
+	if !n.calls(from, to) || leaves-n.w.now >= stallLimit {
 		return
 	}
-	delay := n.delay() + n.links[from.i][to.i].Delay + n.thin.enqueue(from, to, len(p.data))
+	o.asideFree = leaves
+	delay := leaves - n.w.now + n.delay() + n.links[from.i][to.i].Delay + n.thin.enqueue(from, to, len(p.data))
 	n.deliverLate(from, to, to.life, []node.Frame{{From: ephemeral(from), Peer: from.identity(), Data: p.data}}, delay)
 }

@@ -18,7 +18,6 @@ import (
 	"hb/core/daemon/service"
 	"hb/core/linux"
 	"hb/core/node"
-	"hb/netutil/backlog"
 	"hb/netutil/stream"
 )
 
@@ -29,8 +28,6 @@ const (
 	// for all of them.
 	window     = 8
 	smallFrame = 16 << 10
-	// maxQueued is how many bytes may wait for a worker. Further frames are lost.
-	maxQueued = 2 << 20
 	// maxSessions limits a worker's connections for frames.
 	maxSessions = 6
 	// reservedFiles is how many file descriptors the rest of a member may need.
@@ -75,9 +72,7 @@ type conn struct {
 
 	frames           bool // it brings frames
 	session          bool // and takes them
-	queued           []byte
-	sending          int // the bytes that are being written
-	backlog          backlog.Tracker
+	outbox           outbox
 	writing, closing bool
 }
 
@@ -224,33 +219,13 @@ func (h *Hub) Send(f node.SendToWorker) {
 		if !c.session || c.From() != f.On && f.On.IsValid() {
 			continue
 		}
-		waits, slow := c.backlog.Offer(time.Now(), f.ID, len(f.Data), c.sample)
-		if !waits {
-			h.queue(c, f.Data)
-		}
-		if slow {
+		if !c.closing && c.outbox.add(f, c.Sample) {
 			h.env.Go(func() { h.env.Tell(node.Backlogged{Worker: f.Node}) }) // the loop cannot wait for itself
 		}
-	}
-}
-
-// sample returns the state of the queue of c. The caller holds Hub.mu.
-func (c *conn) sample() backlog.Sample {
-	s := c.Sample()
-	s.Waiting += len(c.queued) + c.sending
-	return s
-}
-
-// queue adds a frame to those that wait for c. The caller holds h.mu.
-func (h *Hub) queue(c *conn, frame []byte) {
-	if c.closing || len(c.queued) > maxQueued {
-		return
-	}
-	c.queued = stream.AppendFrame(c.queued, frame)
-	c.backlog.Add(len(frame))
-	if !c.writing {
-		c.writing = true
-		h.env.Go(func() { h.write(c) })
+		if !c.closing && !c.writing {
+			c.writing = true
+			h.env.Go(func() { h.write(c) })
+		}
 	}
 }
 
@@ -258,17 +233,20 @@ func (h *Hub) queue(c *conn, frame []byte) {
 func (h *Hub) write(c *conn) {
 	for {
 		h.mu.Lock()
-		data, closing := c.queued, c.closing
-		c.queued, c.writing = nil, len(data) > 0
-		c.sending = len(data)
+		data := c.outbox.take()
+		closing := c.closing
+		c.writing = len(data) > 0
 		if !closing {
 			_ = c.SetWriteDeadline(time.Now().Add(writeTimeout))
 		}
 		h.mu.Unlock()
-		if len(data) == 0 && !closing {
+		if len(data) == 0 {
+			if closing {
+				_ = c.Close()
+			}
 			return
 		}
-		if _, err := c.Write(data); err != nil || closing {
+		if _, err := c.Write(data); err != nil {
 			_ = c.Close()
 			return
 		}

@@ -119,3 +119,8 @@ func (p *Part) RenewLeases(from core.NodeID, ask *wire.LeaseAsk) (fences []uint6
 	}
 	return fences
 }
+
+// MustFollowKill reports whether the lease of an attempt must not overtake the frames before it.
+func (p *Part) MustFollowKill(fence uint64) bool {
+	return p.dispatcher.MustFollowKill(core.Fence(fence))
+}

@@ -107,6 +107,20 @@ func (m *Machine) Renew(now core.Instant, node core.NodeID, f core.Fence) bool {
 	return true
 }
 
+// MustFollowKill reports whether the lease of a grant could start an attempt that a Kill may be on its way to.
+func (m *Machine) MustFollowKill(f core.Fence) bool {
+	t, open := m.opt.Ledger().OpenGrant(f)
+	if !open || t.Spec.Exec {
+		return true
+	}
+	g := m.grants[core.TaskID(t.Id)]
+	if g == nil {
+		return true
+	}
+	h := m.byID[g.node]
+	return !g.started && (g.recalled || h == nil || g.mustEnd(h))
+}
+
 // notTaken lets the lease of a grant be renewed again when the log has refused
 // to take it back.
 func (m *Machine) notTaken(o *ledger.Outcome) {
