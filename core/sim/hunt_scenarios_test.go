@@ -128,7 +128,7 @@ func TestLeasedTasksRunOnceBehindTheLeadersBacklog(t *testing.T) {
 				defer w.Close()
 				w.Start(len(w.hosts))
 				w.insist(0, status.Await{Conditions: []node.Condition{{Kind: "voters", N: 3}, {Kind: "workers", N: 2}}})
-				w.For(3 * time.Second)
+				pass(t, w, 3*time.Second)
 				leader := w.Leader()
 				w.network.thin = &thinLink{host: w.hosts[leader], bytesPerSecond: 32_000}
 				const elements = 64

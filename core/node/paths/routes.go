@@ -125,7 +125,8 @@ func (p *Part) LacksQuorum() bool {
 	sought, dead := 0, 0
 	for _, id := range voters {
 		// The machine of a frozen member still acknowledges data, so no search begins for it.
-		if row, _ := p.view.Table().Get(id); p.Down(id) > 0 {
+		row, _ := p.view.Table().Get(id)
+		if p.Down(id) > 0 {
 			sought++
 		} else if row.Status == core.Dead && !p.Bypassed(id) {
 			dead++

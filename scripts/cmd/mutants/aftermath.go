@@ -99,7 +99,7 @@ var aftermathBugs = []bug{
 	}}}, "core/consensus/replog.TestAHeartbeatCommitsNoEntryOfAFormerLeader"},
 	{mutant{"after: datagrams hide an outage", []change{{
 		"core/node/agree.go",
-		"n.paths.LacksQuorum()",
+		"n.leading && n.paths.LacksQuorum()",
 		"false",
 	}}}, "TestAMajorityWithoutTCPIsAnOutage"},
 	{mutant{"after: each outage renews the allowance", []change{{

@@ -116,7 +116,7 @@ var detectorRules = []bug{
 	}}}, "core/membership.TestAFirewallThatRejectsOneLinkIsBelievedOnce"},
 	{mutant{"detector: a lone accuser speaks once", []change{{
 		"core/membership/detect/swim/verify.go",
-		"if !alone ||", "if true || !alone ||",
+		"if !c.isOnlyOf(s.self) ||", "if true ||",
 	}}}, "core/membership.TestAccusationsThatWereLostAreRepeated"},
 	{mutant{"detector: one refusal never decides", []change{{
 		"core/membership/detect/swim/verify.go",

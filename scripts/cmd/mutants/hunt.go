@@ -175,4 +175,9 @@ var huntBugs = []bug{
 		"return !mayHaveArrived, slow",
 		"return mayHaveArrived && false, slow",
 	}}}, "TestAThinLeaderThatFreezesWorksOffItsBacklog"},
+	{mutant{"scene: a task's lease waits behind the grants", []change{{
+		"core/node/priority.go",
+		"len(given.Fences) > 0 && ",
+		"false && ",
+	}}}, "TestLeasedTasksRunOnceBehindTheLeadersBacklog"},
 }
