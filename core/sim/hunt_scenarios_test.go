@@ -109,10 +109,10 @@ func TestALargeEntryThatIsLostReachesABareMajority(t *testing.T) {
 // A member that is cut off calls one peer dead and suspects the other, and returns as that one leaves.
 func TestAnAccuserThatWasCutOffShortensNoSuspicion(t *testing.T) {
 	playScene(t, simtest.Counts{Short: 2, Full: 12, First: 1}, huntSetup{Members: 3, Voters: 3}, func(h *hunt) {
-		for range 3 {
+		for _, length := range []time.Duration{3100 * time.Millisecond, 4950 * time.Millisecond, 4650 * time.Millisecond} {
 			for range 3 {
-				h.faults.begin(blow{kind: blowUnplug, host: h.leader}, 3100*time.Millisecond)
-				h.wait(2500 * time.Millisecond)
+				h.faults.begin(blow{kind: blowUnplug, host: h.leader}, length)
+				h.wait(length - time.Duration(h.luck.Int64N(int64(600*time.Millisecond))))
 			}
 			h.wait(unsteadyMemory)
 		}

@@ -154,7 +154,12 @@ var huntBugs = []bug{
 		"core/membership/detect/swim/gates.go",
 		"if c.isOnlyOf(s.self) && c.begun >= s.gates.reached {",
 		"if false {",
-	}}}, "TestAMuteAccuserShortensNoSuspicion"},
+	}}}, "core/membership/detect/swim.TestASuspicionCountsFromWhenItCouldReachTheAccused"},
+	{mutant{"scene: the leader believes a stale verdict", []change{{
+		"core/node/agree.go",
+		"	return n.now >= sure\n",
+		"	return true\n",
+	}}}, "TestAnAccuserThatWasCutOffShortensNoSuspicion"},
 	{mutant{"scene: a leader without streams gives verdicts", []change{{
 		"core/node/agree.go",
 		"{ return !n.paths.LacksQuorum() }",

@@ -330,3 +330,23 @@ func TestTheDetectorOfOneWaitsForNothing(t *testing.T) {
 		t.Errorf("with company it wants a tick after %s", next.Sub(b.now))
 	}
 }
+
+func TestASuspicionCountsFromWhenItCouldReachTheAccused(t *testing.T) {
+	b := among(t, 3)
+	b.accusation(2, 1, wire.ReasonSilent)
+	for range 5 { // it hears member 3, but nothing that it sends arrives
+		b.receive(3, wire.Packet{Kind: wire.KindPing, Target: 1})
+		b.run(time.Second)
+	}
+	b.accusation(2, 3, wire.ReasonSilent)
+	b.receive(3, wire.Packet{Kind: wire.KindAck})
+	b.run(2 * time.Second)
+	if got := b.status(2); got != core.Suspect {
+		t.Fatalf("2 s after the accuser was first heard, the member is %s, want suspect", got)
+	}
+	b.receive(3, wire.Packet{Kind: wire.KindAck})
+	b.run(time.Second)
+	if got := b.status(2); got != core.Dead {
+		t.Errorf("a second later it is %s, want dead", got)
+	}
+}
