@@ -8,6 +8,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger/directory"
+	"hb/core/consensus/replog"
 	"hb/core/membership"
 	"hb/core/node/commit"
 	"hb/core/trust/seal"
@@ -157,6 +158,8 @@ func (n *Node) memberFrame(from core.NodeID, e *wire.Envelope) {
 		n.commit.HandleReadIndex(from, body.ReadIndex)
 	case *wire.Envelope_ReadIndexed:
 		n.commit.HandleReadIndexed(body.ReadIndexed)
+		// A pull for news may wait at a voter that lags, while the read needs those entries now.
+		n.replogStep(replog.Heard{Commit: body.ReadIndexed.Index, Gossip: true})
 	case *wire.Envelope_Transfer:
 		n.lifecycle.HandleTransfer(core.NodeID(body.Transfer.To))
 	case *wire.Envelope_Rows:
