@@ -45,14 +45,15 @@ func (o outlet) Answer(to core.NodeID, e *wire.Envelope) { o.n.answerTo(to, e) }
 func (o outlet) Log(warn bool, text string)              { o.n.log(warn, text) }
 
 // leader is whoever this node takes for the leader; zero when nobody. A voter
-// asks its engine, everybody else goes by what heartbeats say.
+// asks its engine, everybody else goes by what heartbeats say. So does a voter whose disk
+// hangs, because it cannot learn from the log that the votes have moved.
 func (n *Node) leader() cluster.Leader {
 	if raft, term := n.replog.Leader(); raft != 0 {
 		if id, ok := n.nodeOf(raft); ok {
 			return cluster.Leader{ID: id, Term: term, Heard: n.now}
 		}
 	}
-	if n.view.Votes() {
+	if n.view.Votes() && (!n.fitness.DiskHung() || n.hint.ID == n.self.ID) {
 		return cluster.Leader{}
 	}
 	if row, ok := n.membership.Table().Get(n.hint.ID); !ok || !row.Living() && !n.paths.Bypassed(n.hint.ID) && !n.view.WorksWithoutUDP(n.hint.ID) {

@@ -54,6 +54,6 @@ func (p *Part) DiskStalled() bool {
 	return p.disk.stalled(p.view.Now().Add(-stallSlacks * p.view.Overload.Slack()))
 }
 
-// diskHung reports whether the disk has stalled for longer than a sync takes on the slowest supported disk.
+// DiskHung reports whether the disk has stalled for longer than a sync takes on the slowest supported disk.
 // Only then does hb check report that the disk cannot write.
-func (p *Part) diskHung() bool { return p.DiskStalled() && p.view.Now().Sub(p.disk.since) > maxUsual }
+func (p *Part) DiskHung() bool { return p.DiskStalled() && p.view.Now().Sub(p.disk.since) > maxUsual }
