@@ -57,7 +57,8 @@
 // Each seed draws what its users do (hunt_clients.go), and how good its links, disks, processors and
 // clocks are (hunt_conditions.go). An oracle fails the hunt if a machine is harmed without one of the
 // manual's excuses (oracle_excuses.go), or if the cluster waits for longer than the manual allows
-// (progress_duties.go). On slow or lossy equipment, only safety and the end of all work are demanded.
+// (progress_duties.go). Each excuse quotes its sentence (oracle_citations.go), and a run with -v counts
+// how often it was used. Some faults lose one chosen frame with its connection (hunt_losses.go).
 //
 // TestHuntAlerts (hunt_alerts_test.go) plays the same faults against jobs and alerts whose commands break
 // and heal. Its judge knows from the processes how each job stands, and compares hb's messages and views with that.

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
+	"hb/core/node/values"
 	"hb/core/sim/simtest"
 	"hb/core/wire"
 )
@@ -151,4 +153,60 @@ func TestLeasedTasksRunOnceBehindTheLeadersBacklog(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A member without a vote may wait for new entries at a former leader that applies none, because its disk hangs.
+func TestAHungDiskFailsNoReadOfAnotherMember(t *testing.T) {
+	simtest.Each(t, simtest.Counts{Short: 2, Full: 12, First: 1}, func(t *testing.T, seed uint64) {
+		w := New(Options{Seed: seed, Nodes: 9, Voters: 3, Trace: simtest.Trace()})
+		defer w.Close()
+		w.Start(len(w.hosts))
+		w.insist(0, status.Await{Conditions: []node.Condition{{Kind: "members", N: 9}, {Kind: "voters", N: 3}}})
+		for host := 0; host < len(w.hosts); host += 2 {
+			w.WatchValues(host, "key") // so these members wait before they read
+		}
+		for range 4 {
+			pass(t, w, 15*time.Second)
+			victim := w.Leader()
+			w.StallDisk(victim, 15*time.Second)
+			w.insist(victim, node.AppendNote{Text: []byte("first")})
+			pass(t, w, 4*time.Second)
+			for range 10 {
+				pass(t, w, 200*time.Millisecond)
+				w.insist(w.Leader(), node.AppendNote{Text: []byte("news")})
+				var reads []*Call
+				for host := range w.hosts {
+					if host != victim {
+						reads = append(reads, w.Ask(host, values.Get{Keys: []string{"key"}, Agreed: true}))
+					}
+				}
+				// That is half of the time that a read may take.
+				until(t, w, time.Second, func() bool { return !slices.ContainsFunc(reads, func(c *Call) bool { return !c.Done }) })
+			}
+		}
+	})
+}
+
+// The voter is replaced, and cannot learn of that while its disk hangs.
+func TestAReplacedVoterWhoseDiskHangsTakesWrites(t *testing.T) {
+	playScene(t, simtest.Counts{Short: 1, Full: 6, First: 1}, huntSetup{Members: 5, Voters: 3}, func(h *hunt) {
+		victim := h.leader
+		h.faults.begin(blow{kind: blowDisk, host: victim}, time.Minute)
+		for range 60 {
+			h.wait(time.Second)
+			h.clients.note(victim)
+		}
+	})
+}
+
+// A former leader gets its TCP back as the new one loses it, and is elected again.
+func TestALeaderBlamesNobodyForItsOwnTimeWithoutTCP(t *testing.T) {
+	playScene(t, simtest.Counts{Short: 2, Full: 12, First: 1}, huntSetup{Members: 3, Voters: 3}, func(h *hunt) {
+		for range 4 {
+			h.faults.begin(blow{kind: blowNoTCP, host: h.leader}, 4330*time.Millisecond)
+			h.wait(4350 * time.Millisecond)
+			h.faults.begin(blow{kind: blowNoTCP, host: h.leader}, 10*time.Second)
+			h.wait(unsteadyMemory)
+		}
+	})
 }

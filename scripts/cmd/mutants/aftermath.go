@@ -99,8 +99,8 @@ var aftermathBugs = []bug{
 	}}}, "core/consensus/replog.TestAHeartbeatCommitsNoEntryOfAFormerLeader"},
 	{mutant{"after: datagrams hide an outage", []change{{
 		"core/node/agree.go",
-		"n.leading && n.paths.LacksQuorum()",
-		"false",
+		" && !n.paths.LacksQuorum()",
+		"",
 	}}}, "TestAMajorityWithoutTCPIsAnOutage"},
 	{mutant{"after: each outage renews the allowance", []change{{
 		"core/membership/repair/repair.go",

@@ -24,7 +24,7 @@ var huntBugs = []bug{
 	}}}, hunt},
 	{mutant{"hunt: an outage gives no allowance", []change{{
 		"core/node/agree.go",
-		"if n.leader().ID != 0 && !(n.leading && n.paths.LacksQuorum()) {",
+		"if n.leader().ID != 0 && !n.paths.LacksQuorum() {",
 		"if false {",
 	}}}, hunt},
 	{mutant{"hunt: the votes do not date the leases", []change{{
@@ -185,4 +185,19 @@ var huntBugs = []bug{
 		"len(given.Fences) > 0 && ",
 		"false && ",
 	}}}, "TestLeasedTasksRunOnceBehindTheLeadersBacklog"},
+	{mutant{"scene: a read waits for a voter that lags", []change{{
+		"core/node/frames.go",
+		"Commit: body.ReadIndexed.Index,",
+		"Commit: 0,",
+	}}}, "TestAHungDiskFailsNoReadOfAnotherMember"},
+	{mutant{"scene: a voter whose disk hangs asks only its engine", []change{{
+		"core/node/state.go",
+		"(!n.fitness.DiskHung() || n.hint.ID == n.self.ID)",
+		"true",
+	}}}, "TestAReplacedVoterWhoseDiskHangsTakesWrites"},
+	{mutant{"scene: only a leader's time without streams is an outage", []change{{
+		"core/node/agree.go",
+		" && !n.paths.LacksQuorum()",
+		" && !(n.leading && n.paths.LacksQuorum())",
+	}}}, "TestALeaderBlamesNobodyForItsOwnTimeWithoutTCP"},
 }
