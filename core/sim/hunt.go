@@ -65,7 +65,7 @@ func Hunt(o Options) (Excuses, error) {
 	luck := chance(o.Seed, "hunt")
 	excuses, err := playHunt(o, drawSetup(luck), luck, (*hunt).play)
 	if v, is := errors.AsType[*Violation](err); is {
-		v.Replay = fmt.Sprintf("go test ./core/sim -run 'TestHunt$' -seed %d -trace", o.Seed)
+		v.Replay = fmt.Sprintf("go test ./core/sim -run 'TestHunt$' -v -args -seed %d -trace", o.Seed)
 	}
 	return excuses, err
 }

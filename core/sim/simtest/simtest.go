@@ -1,7 +1,7 @@
 // Package simtest runs a simulation's test on many seeds, or on many rows of a table.
 //
 // A process can run only one simulated world at a time. [Each] therefore lets scripts/cmd/simrun
-// divide the seeds of a test among processes. It adds these flags to go test:
+// divide the seeds of a test among processes. It adds these flags, which follow -args in go test:
 //
 //	-full       run the full count of seeds; plain go test runs the short count
 //	-seeds N    run N seeds
@@ -115,7 +115,7 @@ func (c Counts) seeds() (seeds []uint64, err error) {
 func replayCommand(test string, seed uint64) string {
 	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^") + "$"
 	dir, _ := os.Getwd() // without it, the command works in the package's directory
-	command := fmt.Sprintf("go test %s -run '%s' -seed %d -trace", dir, pattern, seed)
+	command := fmt.Sprintf("go test %s -run '%s' -v -args -seed %d -trace", dir, pattern, seed)
 	if *full {
 		command += " -full" // a table may have other rows without it
 	}
