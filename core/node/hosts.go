@@ -47,6 +47,7 @@ func (h commitHost) Screen(c *wire.Command) {
 	case *wire.Command_Forget:
 		h.n.screenForget(c)
 	default:
+		h.n.locks.Accepted(c)
 		h.n.commit.Enqueue(c)
 	}
 }
@@ -58,6 +59,7 @@ func (h commitHost) WithGrants(commands []*wire.Command) []*wire.Command {
 func (h commitHost) Dropped(commands []*wire.Command) {
 	for _, c := range commands {
 		delete(h.n.voters.losing, core.NodeID(c.GetForget().GetNode()))
+		h.n.locks.Settled(c)
 	}
 	h.n.work.StepDispatcher(dispatch.Dropped{Commands: commands})
 }

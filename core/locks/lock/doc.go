@@ -22,7 +22,8 @@
 // When a local client goes (Close) its session is ended at once. A session of
 // this node in the ledger that no client is behind, after a restart or because
 // a message was lost, is ended after strayAfter: a client that is still there
-// comes back to its session within that time.
+// comes back to its session within that time. A client that comes back after
+// the node has proposed that end gets no lease until its own request is applied.
 //
 // # The leader's end
 //

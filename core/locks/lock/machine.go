@@ -21,6 +21,8 @@ const (
 	// endAgain is when the end of a session is proposed anew: the log did not
 	// take it.
 	endAgain = 5 * time.Second
+	// keepRelease is how long a release that got no answer is remembered. No queue holds one for so long.
+	keepRelease = 10 * time.Minute
 )
 
 // Reserved is how the names of hb's own locks begin, and no user's. LeaderName is
@@ -102,6 +104,9 @@ type (
 	// Ended says that a client has let go of its session by itself.
 	Ended struct{ Session Session }
 
+	// Released says that the ledger has applied an End.
+	Released struct{ Session Session }
+
 	// Answered is what became of an Acquire: its place in the log, or why it is
 	// not there.
 	Answered struct {
@@ -129,6 +134,7 @@ func (Open) event()     {}
 func (Heard) event()    {}
 func (Close) event()    {}
 func (Ended) event()    {}
+func (Released) event() {}
 func (Answered) event() {}
 func (Leased) event()   {}
 
@@ -143,7 +149,7 @@ type (
 		Command *wire.Command
 	}
 
-	// End is to be put in the log; nobody waits for an answer.
+	// End is to be put in the log; Released follows if that succeeds.
 	End struct{ Command *wire.Command }
 
 	// Verdict is a decision of this leader, which it may put in the log only during its current term.
@@ -194,6 +200,7 @@ type Machine struct {
 	untold   int // how many clients have not got their lock yet
 	leases   core.LeaseQuestions
 	strays   map[Session]core.Instant // sessions of this node without a client, since when
+	releases map[Session]core.Instant // that this node has proposed, and that may still be committed
 	keeper   keeper
 	leading  bool
 	restored bool         // the ledger's OldLeasesMayLast, at the last step
@@ -211,6 +218,7 @@ func New(opt Options) *Machine {
 	opt.Tickets = cmp.Or(opt.Tickets, new(ticket.Source))
 	return &Machine{
 		opt: opt, sessions: map[Session]*client{}, leases: core.NewLeaseQuestions(opt.Tickets.Next), strays: map[Session]core.Instant{}, next: core.Never,
+		releases: map[Session]core.Instant{},
 	}
 }
 
@@ -246,6 +254,8 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		m.heard(now, ev)
 	case Ended:
 		m.ended(ev.Session)
+	case Released:
+		delete(m.releases, ev.Session)
 	case Answered:
 		m.answered(now, ev)
 	case Leased:

@@ -51,13 +51,16 @@ type Part struct {
 	machine *lock.Machine
 	stepper part.Stepper[lock.Event, lock.Effect]
 
+	// ending has the sessions whose release this leader has accepted but not applied, and the term in which it did.
+	ending map[lock.Session]uint64
+
 	vacancies *vacancy.Table
 	crashes   *vacancy.Crashes
 }
 
 // New returns a Part without clients. clock identifies the node's clock, and may be empty.
 func New(env part.Env, host Host, clock string) *Part {
-	p := &Part{view: env.View, clients: env.Clients, commit: env.Commit, host: host, clock: clock}
+	p := &Part{view: env.View, clients: env.Clients, commit: env.Commit, host: host, clock: clock, ending: map[lock.Session]uint64{}}
 	p.machine = lock.New(lock.Options{Self: env.View.ID(), Ledger: env.View.Ledger, Tickets: env.Clients.Tickets()})
 	p.stepper = part.NewStepper(p.machine.Step, p.perform)
 	p.vacancies = vacancy.New(p.holderOf)
@@ -101,6 +104,9 @@ func (p *Part) Handle(id uint64, q Request) {
 // EntryApplied compares the sessions with the ledger if an entry has changed a lock.
 func (p *Part) EntryApplied(outcomes []ledger.Outcome) {
 	p.noteVacancies(outcomes)
+	for i := range outcomes {
+		p.Settled(outcomes[i].Command)
+	}
 	var changed lock.Changed
 	for i := range outcomes {
 		switch o := &outcomes[i]; {
@@ -133,7 +139,10 @@ func (p *Part) Led(before replog.Predecessors) {
 func (p *Part) Resend() { p.step(lock.Resend{}) }
 
 // Deposed stops timing those leases, and fails the clients that hold the leader lock.
-func (p *Part) Deposed() { p.step(lock.Deposed{}) }
+func (p *Part) Deposed() {
+	clear(p.ending)
+	p.step(lock.Deposed{})
+}
 
 // Advance renews and expires the leases that are due.
 func (p *Part) Advance() {
@@ -156,8 +165,7 @@ func (p *Part) perform(f lock.Effect) {
 	case lock.Acquire:
 		p.performAcquire(f)
 	case lock.End:
-		p.withdrawAcquires(lock.Session(f.Command.GetReleaseLock().Session))
-		p.commit.Propose(f.Command, func(commit.Result) {}) // if a release fails, the lease expires
+		p.performEnd(f)
 	case lock.Verdict:
 		p.commit.Decide(f.Command, func(commit.Result) {}) // the machine repeats it while it is true
 	case lock.AskLease:

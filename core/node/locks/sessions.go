@@ -88,6 +88,19 @@ func (p *Part) performAcquire(f lock.Acquire) {
 	})
 }
 
+// performEnd proposes the release of a session. If that fails, the lease expires.
+func (p *Part) performEnd(f lock.End) {
+	session := lock.Session(f.Command.GetReleaseLock().Session)
+	p.withdrawAcquires(session)
+	p.commit.Propose(f.Command, func(r commit.Result) {
+		p.commit.WhenApplied(r.Fence.Index(), func() {
+			if r.Fence != 0 && p.view.Ledger().Applied() >= r.Fence.Index() {
+				p.step(lock.Released{Session: session})
+			}
+		})
+	})
+}
+
 // withdrawReleases withdraws this node's unanswered releases of a session whose client has
 // returned. If one were sent again, it could reach the log after the new acquire, and another
 // client would get the lock while this one believes that it holds it.
