@@ -71,6 +71,18 @@ func (s *lockSession) hear(ev hold.Event) {
 	})
 }
 
+// hearLast is hear for the end of the stream, which outlasts any number of cuts.
+func (s *lockSession) hearLast(ev hold.Event) {
+	k, w := s.holder, s.holder.all.w
+	w.after(max(0, k.cutUntil-w.now), func() {
+		if w.now < k.cutUntil {
+			s.hearLast(ev)
+			return
+		}
+		s.hear(ev)
+	})
+}
+
 // dial opens the stream, and opens it again whenever the node has gone away.
 func (s *lockSession) dial() {
 	k, w := s.holder, s.holder.all.w
@@ -92,7 +104,7 @@ func (s *lockSession) dial() {
 		default:
 			w.fail("clients get sensible answers", "%T: %d %s", c.Body, f.Code, f)
 		}
-		w.after(max(0, k.cutUntil-w.now), func() { s.hear(hold.Lost{Fault: f}) })
+		s.hearLast(hold.Lost{Fault: f})
 	})
 	s.call.each = func(body any) {
 		if v, is := body.(locks.View); is && v.Held && !s.closed {
