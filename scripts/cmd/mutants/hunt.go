@@ -200,4 +200,14 @@ var huntBugs = []bug{
 		" && !n.paths.LacksQuorum()",
 		" && !(n.leading && n.paths.LacksQuorum())",
 	}}}, "TestALeaderBlamesNobodyForItsOwnTimeWithoutTCP"},
+	{mutant{"scene: a client overtakes its release", []change{{
+		"core/locks/lock/client.go",
+		"case c.released && (",
+		"case false && (",
+	}}}, "core/node/locks.TestAClientThatReturnsBehindItsReleaseGetsNoLease"},
+	{mutant{"scene: the leader renews what it releases", []change{{
+		"core/node/locks/leases.go",
+		"if p.isEnding(id) || ",
+		"if ",
+	}}}, "core/node/locks.TestALeaderRenewsNoSessionWhoseReleaseItHasAccepted"},
 }
