@@ -132,7 +132,7 @@ func (s *lockSession) promised(v locks.View) {
 		s.tenure.Fence = v.Fence
 	}
 	if k.all.onPromise != nil {
-		k.all.onPromise(s, v.Until)
+		k.all.onPromise(s, v.Fence, v.Until)
 	}
 	w.referee.check("no two have one lock", w.referee.locks.hold(w.now, lockHolder{
 		name: lockName(s.ask), session: s.ask.Session, host: k.host, shared: s.ask.Leader, fence: v.Fence, until: s.until,

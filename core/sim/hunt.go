@@ -128,7 +128,7 @@ func (w *World) members() int { return len(w.hosts) - w.options.Workers }
 func (h *hunt) applied(o *ledger.Outcome) {
 	if release := o.Command.GetReleaseLock(); release.GetLost() {
 		h.expiries++
-		h.leases.checkExpiry(locktable.SessionID(release.Session))
+		h.leases.checkExpiry(locktable.SessionID(release.Session), o.Fence)
 	}
 	if o.Command.GetMemberDown() != nil {
 		h.downs++

@@ -10,22 +10,24 @@ import (
 // Both checks allow for clocks whose rates differ by 5 %.
 type leaseAudit struct {
 	w        *World
-	freeFrom map[locktable.SessionID]moment // when each session may expire
-	asked    moment                         // when the latest lease began
-	term     uint64                         // the latest whose leader was checked
+	freeFrom map[locktable.SessionID]moment     // when each session may expire
+	fences   map[locktable.SessionID]core.Fence // of its latest lease
+	asked    moment                             // when the latest lease began
+	term     uint64                             // the latest whose leader was checked
 }
 
 func newLeaseAudit(w *World) *leaseAudit {
-	return &leaseAudit{w: w, freeFrom: map[locktable.SessionID]moment{}}
+	return &leaseAudit{w: w, freeFrom: map[locktable.SessionID]moment{}, fences: map[locktable.SessionID]core.Fence{}}
 }
 
 // promised records a lease that lasts until an instant of its node's clock.
-func (a *leaseAudit) promised(s *lockSession, until core.Instant) {
+func (a *leaseAudit) promised(s *lockSession, fence core.Fence, until core.Instant) {
 	a.checkNewLeader()
 	h := a.w.hosts[s.holder.host]
 	asked := h.when(until.Add(-core.Scaled(core.Lease, s.ask.Lease)))
 	wait := core.Scaled(core.Lease+core.LeaseGrace, s.ask.Lease)
 	a.asked = max(a.asked, asked)
+	a.fences[s.ask.Session] = fence
 	a.freeFrom[s.ask.Session] = max(a.freeFrom[s.ask.Session], asked+wait-wait/20)
 }
 
@@ -53,7 +55,10 @@ func (a *leaseAudit) checkNewLeader() {
 }
 
 // checkExpiry checks that a session expires only after its lease and a further fifth.
-func (a *leaseAudit) checkExpiry(session locktable.SessionID) {
+func (a *leaseAudit) checkExpiry(session locktable.SessionID, at core.Fence) {
+	if a.fences[session] > at {
+		return // the session has begun again, and its node has applied that before the referee
+	}
 	if from := a.freeFrom[session]; a.w.now < from {
 		a.w.fail("no lease expires early", "session %x expires %v too soon", session, from-a.w.now)
 	}

@@ -36,7 +36,7 @@ type lockers struct {
 	// onLoss, if set, hears of each service that must stop, and why.
 	onLoss func(k *holder, why string)
 	// onPromise, if set, hears of each lease that a holder gets.
-	onPromise func(s *lockSession, until core.Instant)
+	onPromise func(s *lockSession, fence core.Fence, until core.Instant)
 
 	working   []*holder      // whose command runs, or whose address is in use
 	addresses map[int]moment // by host: until when its kernel has the shared address
