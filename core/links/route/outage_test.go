@@ -110,3 +110,18 @@ func TestAPeerThatWasDeafIsDialledAnewWhenItsProbeArrives(t *testing.T) {
 		t.Errorf("%d redials, want 1", r.redials)
 	}
 }
+
+// Two members can prompt each other's searches without end, and the quicker relay wins each of them.
+func TestSearchesKeepNoSlowerDirectLinkOutOfUse(t *testing.T) {
+	r := newRig(t, 2)
+	r.breakLink()
+	r.pass(time.Second, true)
+	r.want(Link{Peer: peer, Via: 2})
+	for range returnAfter {
+		r.step(Silent{Relay: 2})
+		direct := r.m.paths[peer].open[len(r.m.paths[peer].open)-1]
+		r.pass(50*time.Millisecond, true)
+		r.step(Answered{Peer: peer, Nonce: direct.nonce})
+	}
+	r.want()
+}

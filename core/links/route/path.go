@@ -328,7 +328,7 @@ func (p *path) isQuiet() bool { return p.watched && p.via == 0 && p.expected == 
 
 // switchTo ends a search, or the use of a relay, with a path that has answered.
 func (m *Machine) switchTo(now core.Instant, p *path, via core.NodeID) {
-	p.searching, p.direct, p.confirmed, p.due = 0, 0, now, core.Never
+	p.searching, p.confirmed, p.due = 0, now, core.Never
 	m.wake(p, now.Add(relayedEvery))
 	if p.expected != 0 {
 		p.expected = now
@@ -338,6 +338,7 @@ func (m *Machine) switchTo(now core.Instant, p *path, via core.NodeID) {
 	}
 	if via != p.via {
 		p.via, p.samples = via, samples{}
+		p.direct = 0 // not if a search keeps the relay, or searches could keep a slower link out of use for ever
 		// The other probes have waited for the same handshake, and do not show the round trip.
 		p.open = slices.DeleteFunc(p.open, func(s sentProbe) bool { return s.via == via })
 		m.put(Switched{Peer: p.peer, Via: via})
