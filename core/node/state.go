@@ -53,7 +53,7 @@ func (n *Node) leader() cluster.Leader {
 			return cluster.Leader{ID: id, Term: term, Heard: n.now}
 		}
 	}
-	if n.view.Votes() && (!n.fitness.DiskHung() || n.hint.ID == n.self.ID) {
+	if n.view.Votes() && (!n.fitness.DiskHungLately() || n.hint.ID == n.self.ID) {
 		return cluster.Leader{}
 	}
 	if row, ok := n.membership.Table().Get(n.hint.ID); !ok || !row.Living() && !n.paths.Bypassed(n.hint.ID) && !n.view.WorksWithoutUDP(n.hint.ID) {

@@ -191,10 +191,14 @@ func TestAHungDiskFailsNoReadOfAnotherMember(t *testing.T) {
 func TestAReplacedVoterWhoseDiskHangsTakesWrites(t *testing.T) {
 	playScene(t, simtest.Counts{Short: 1, Full: 6, First: 1}, huntSetup{Members: 5, Voters: 3}, func(h *hunt) {
 		victim := h.leader
-		h.faults.begin(blow{kind: blowDisk, host: victim}, time.Minute)
-		for range 60 {
-			h.wait(time.Second)
-			h.clients.note(victim)
+		h.faults.begin(blow{kind: blowDisk, host: victim}, 32*time.Second)
+		h.clients.submit(victim)
+		h.wait(time.Second)
+		h.faults.begin(blow{kind: blowDisk, host: victim}, 45*time.Second) // so one sync gets through in between
+		for range 100 {
+			h.wait(500 * time.Millisecond)
+			set := &wire.SetValue{Key: "key", Value: []byte("value")}
+			h.clients.ask(victim, values.Set{Command: set}, func(*Call) {})
 		}
 	})
 }

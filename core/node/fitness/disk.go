@@ -23,6 +23,7 @@ type diskWatch struct {
 	last, done uint64        // the sequence numbers of the last append begun and finished
 	since      core.Instant  // when the disk last finished an append or ceased to be idle
 	usual      time.Duration // how long the last append took, or 0 if that was a stall
+	hung       core.Instant  // when the last such stall ended, or 0
 }
 
 func (d *diskWatch) append(now core.Instant, seq uint64) {
@@ -35,6 +36,7 @@ func (d *diskWatch) append(now core.Instant, seq uint64) {
 func (d *diskWatch) synced(now core.Instant, seq uint64) {
 	if d.usual = now.Sub(d.since); d.usual > maxUsual {
 		d.usual = 0
+		d.hung = now
 	}
 	d.done, d.since = seq, now
 }
@@ -54,6 +56,11 @@ func (p *Part) DiskStalled() bool {
 	return p.disk.stalled(p.view.Now().Add(-stallSlacks * p.view.Overload.Slack()))
 }
 
-// DiskHung reports whether the disk has stalled for longer than a sync takes on the slowest supported disk.
+// diskHung reports whether the disk has stalled for longer than a sync takes on the slowest supported disk.
 // Only then does hb check report that the disk cannot write.
-func (p *Part) DiskHung() bool { return p.DiskStalled() && p.view.Now().Sub(p.disk.since) > maxUsual }
+func (p *Part) diskHung() bool { return p.DiskStalled() && p.view.Now().Sub(p.disk.since) > maxUsual }
+
+// DiskHungLately reports whether the disk hangs, or has only just ceased to, so that the ledger may be far behind.
+func (p *Part) DiskHungLately() bool {
+	return p.diskHung() || p.disk.hung != 0 && p.view.Now().Sub(p.disk.hung) <= maxUsual
+}

@@ -70,7 +70,7 @@ func (p *Part) SetObstacle(why string) { p.local.Obstacle = why }
 // Obstacle returns why this node cannot start tasks now, or "".
 func (p *Part) Obstacle() string {
 	switch {
-	case p.DiskHung():
+	case p.diskHung():
 		return "the disk of its data directory takes no writes" // it hangs or is full
 	case p.DiskStalled() && p.local.Obstacle == "":
 		return "its disk is slow to finish a write"

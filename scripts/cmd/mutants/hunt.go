@@ -192,7 +192,7 @@ var huntBugs = []bug{
 	}}}, "TestAHungDiskFailsNoReadOfAnotherMember"},
 	{mutant{"scene: a voter whose disk hangs asks only its engine", []change{{
 		"core/node/state.go",
-		"(!n.fitness.DiskHung() || n.hint.ID == n.self.ID)",
+		"(!n.fitness.DiskHungLately() || n.hint.ID == n.self.ID)",
 		"true",
 	}}}, "TestAReplacedVoterWhoseDiskHangsTakesWrites"},
 	{mutant{"scene: only a leader's time without streams is an outage", []change{{
