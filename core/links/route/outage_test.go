@@ -1,6 +1,7 @@
 package route
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -124,4 +125,22 @@ func TestSearchesKeepNoSlowerDirectLinkOutOfUse(t *testing.T) {
 		r.step(Answered{Peer: peer, Nonce: direct.nonce})
 	}
 	r.want()
+}
+
+// After an outage, a new connection answers first, and the old one delivers its probes one by one.
+func TestProbesThatWereOvertakenAreNoRoundTrips(t *testing.T) {
+	r := newRig(t)
+	r.step(Watch{Peers: []core.NodeID{peer}})
+	r.breakLink()
+	r.pass(6*time.Second, true)
+	stalled := slices.Clone(r.m.paths[peer].open)
+	r.open = []core.NodeID{0}
+	r.hear()
+	for _, probe := range stalled {
+		r.now = r.now.Add(600 * time.Millisecond)
+		r.step(Answered{Peer: peer, Nonce: probe.nonce})
+	}
+	if got := r.m.RTT(peer); got != 0 {
+		t.Errorf("round trip %v, want 0", got)
+	}
 }

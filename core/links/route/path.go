@@ -303,6 +303,8 @@ func (m *Machine) answered(now core.Instant, ev Answered) {
 	p.asking = 0
 	sent := p.open[i]
 	p.open = slices.Delete(p.open, i, i+1)
+	// The probes that this one has overtaken wait in a stalled connection, and do not show the round trip.
+	p.open = slices.DeleteFunc(p.open, func(s sentProbe) bool { return s.via == sent.via && s.at < sent.at })
 	switch {
 	case p.searching != 0 && sent.at >= p.searching:
 		m.switchTo(now, p, sent.via)
