@@ -94,7 +94,7 @@ func TestEachSeedRunsOnceAndEachKindOfFailureCounts(t *testing.T) {
 		if len(played) != 10 || len(slices.Compact(played)) != 10 {
 			t.Errorf("got %q, want each of ten seeds once", played)
 		}
-		if want := "-run '^TestBadSeed$' -seed 3"; !strings.Contains(output, want) {
+		if want := "-run '^TestBadSeed$' -v -args -seed 3"; !strings.Contains(output, want) {
 			t.Errorf("the output lacks %s:\n%s", want, output)
 		}
 	}
