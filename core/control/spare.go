@@ -22,7 +22,7 @@ const (
 	turnAwayLimit = 100 * time.Millisecond
 )
 
-// errFull returns the error for a client that finds no place.
+// errFull returns the error for a client that exceeds the limit on connections.
 func (l *Listener) errFull() *core.Fault {
 	return core.Faultf(core.CodeBusy, "too many connections to the node (limit %d clients, and fewer for one user)", l.most).
 		WithHint("try again, or end some of them: ss -xp shows the processes").WithCause(api.CauseNodeFull)
@@ -43,7 +43,7 @@ func (l *Listener) removeSilent(c *limitedConn) {
 	}
 }
 
-// evictSilent frees the spare that has been without a request the longest, if there is one.
+// evictSilent evicts the spare connection that has waited longest for a request, if any.
 func (l *Listener) evictSilent() {
 	l.mu.Lock()
 	if len(l.silent) == 0 {

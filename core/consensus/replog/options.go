@@ -17,7 +17,7 @@ import (
 // DefaultTick is Options.Tick unless another is chosen.
 const DefaultTick = 130 * time.Millisecond
 
-// defaultReplaceAfter is Options.ReplaceAfter unless another is chosen.
+// defaultReplaceAfter is the default of Options.ReplaceAfter.
 const defaultReplaceAfter = 10 * time.Second
 
 // Options say who this node is and how it behaves. Zero values take the

@@ -27,7 +27,7 @@ func (p *Pipeline) Lag() time.Duration {
 	return 0
 }
 
-// noteOffer records the batch that has just gone to the log.
+// noteOffer records when the batch that was just appended was accepted, for use by Lag.
 func (p *Pipeline) noteOffer(accepted core.Instant) {
 	p.offers = append(p.offers, offer{p.view.Log().LastIndex(), accepted})
 	p.forgetApplied()
