@@ -62,6 +62,25 @@ func dataOf(f *os.File, stat *platform.Inode) (data []extent) {
 	return data
 }
 
+// CopyFile copies a regular file to an empty one, and keeps its holes.
+func CopyFile(to, from *os.File) error {
+	info, err := from.Stat()
+	if err != nil {
+		return err
+	}
+	data := dataOf(from, platform.Stat(info))
+	if data == nil {
+		data = []extent{{0, info.Size()}}
+	}
+	for _, e := range data {
+		_, err := io.Copy(io.NewOffsetWriter(to, e.offset), io.NewSectionReader(from, e.offset, e.length))
+		if err != nil {
+			return err
+		}
+	}
+	return to.Truncate(info.Size())
+}
+
 // sparse packs a file that has data only here and there.
 func (p *packer) sparse(f *os.File, h *tar.Header, data []extent) error {
 	list := strconv.AppendInt(nil, int64(len(data)), 10)

@@ -158,19 +158,7 @@ func TestAJobBringsItsScriptFilesAndInput(t *testing.T) {
 	if err := errors.Join(os.WriteFile(script, []byte(long), 0o600), os.WriteFile(data, []byte("file "), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	task, err := c.Submit(ctx, client.Job{Script: script, Argv: []string{"\xff"}, Send: []client.File{{Path: data}}, Stdin: strings.NewReader("input ")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	got := ""
-	for event, err := range task.Follow(ctx) {
-		if err != nil {
-			t.Fatal(err)
-		}
-		if event.Kind == client.Printed {
-			got += string(event.Output.Data)
-		}
-	}
+	got := runJob(ctx, t, c, client.Job{Script: script, Argv: []string{"\xff"}, Send: []client.File{{Path: data}}, Stdin: strings.NewReader("input ")})
 	if want := "file input \xff\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -207,4 +195,46 @@ func TestOpenReadsTheSocketFromTheConfiguration(t *testing.T) {
 	if s, err := c.Status(ctx); err != nil || s.Name != "a" {
 		t.Errorf("got %v, %v", s, err)
 	}
+}
+
+func TestTheHolesOfAScriptTakeNoRoomOnTheMember(t *testing.T) {
+	ctx, c := open(t)
+	const size = 256 << 20
+	script := filepath.Join(t.TempDir(), "image")
+	const text = "#!/bin/sh\nstat -c '%s %b' \"$0\"; tail -c 3 \"$0\"; exit\n"
+	f, err := os.Create(script)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, headErr := f.WriteString(text + strings.Repeat("\n", 4096))
+	_, tailErr := f.WriteAt([]byte("end"), size-3)
+	if err := errors.Join(headErr, tailErr, f.Close()); err != nil {
+		t.Fatal(err)
+	}
+	out := runJob(ctx, t, c, client.Job{Script: script})
+	var length, blocks int64
+	var end string
+	_, err = fmt.Sscan(out, &length, &blocks, &end)
+	if err != nil || length != size || end != "end" || blocks*512 > size/10 {
+		t.Errorf("the script's length, blocks and end are %q (%v)", out, err)
+	}
+}
+
+// runJob runs a job, and returns its standard output.
+func runJob(ctx context.Context, t *testing.T, c *client.Client, job client.Job) string {
+	t.Helper()
+	task, err := c.Submit(ctx, job)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	for event, err := range task.Follow(ctx) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		if event.Kind == client.Printed {
+			out.Write(event.Output.Data)
+		}
+	}
+	return out.String()
 }

@@ -2,7 +2,6 @@ package runnerd
 
 import (
 	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"syscall"
 
 	"hb/core/api"
+	"hb/core/bundle"
 )
 
 // Clients submit a script as a shell command, the launcher, which any version of hb can run:
@@ -75,16 +75,15 @@ func (c *command) unwrapScript() {
 // writeScript puts the script into a new directory that only the attempt's user can read.
 func (a *attempt) writeScript(c *command) error {
 	s := c.script
-	var text io.Reader = strings.NewReader(s.text)
+	var sent *os.File
+	var err error
 	if s.sent != "" {
-		sent, err := a.takeFile(s.sent)
+		sent, err = a.takeFile(s.sent)
 		if err != nil {
 			return err
 		}
 		defer func() { _ = sent.Close() }()
-		text = sent
 	}
-	var err error
 	if s.dir, err = a.makeScriptDir(); err != nil {
 		return err
 	}
@@ -93,7 +92,11 @@ func (a *attempt) writeScript(c *command) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(f, text)
+	if sent != nil {
+		err = bundle.CopyFile(f, sent) // only its data has been counted against the room for tasks
+	} else {
+		_, err = f.WriteString(s.text)
+	}
 	if err := errors.Join(err, f.Close(), os.Chmod(s.dir, 0o500)); err != nil {
 		return err
 	}
