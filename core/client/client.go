@@ -101,10 +101,13 @@ func post[T any](ctx context.Context, c *Client, path string, body any) (*T, err
 // encode writes a request. Text that is not UTF-8 is refused: the encoder would change
 // it, and two keys might become one.
 func encode(body any) ([]byte, error) {
-	b, err := json.Marshal(said(reflect.ValueOf(body)))
-	if err != nil {
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false) // six bytes for each < or & could make a valid task too big to send
+	if err := encoder.Encode(said(reflect.ValueOf(body))); err != nil {
 		return nil, core.Faultf(core.CodeInternal, "%v", err)
 	}
+	b := bytes.TrimSuffix(text.Bytes(), []byte("\n"))
 	// That is how the encoder writes a wrong byte; a U+FFFD that was there stays as it is.
 	if at := bytes.Index(bytes.ReplaceAll(b, []byte(`\\`), []byte("--")), []byte(`\ufffd`)); at >= 0 {
 		begin := bytes.LastIndexByte(b[:at], '"') + 1

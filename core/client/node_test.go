@@ -220,6 +220,15 @@ func TestTheHolesOfAScriptTakeNoRoomOnTheMember(t *testing.T) {
 	}
 }
 
+func TestACommandOfAngleBracketsFitsLikeAnyOther(t *testing.T) {
+	ctx, c := open(t)
+	word := strings.Repeat("<&>", 20_000)
+	out := runJob(ctx, t, c, client.Job{Argv: []string{"sh", "-c", `printf %s "$0" | wc -c`, word}})
+	if out != "60000\n" {
+		t.Errorf("got %q", out)
+	}
+}
+
 // runJob runs a job, and returns its standard output.
 func runJob(ctx context.Context, t *testing.T, c *client.Client, job client.Job) string {
 	t.Helper()
