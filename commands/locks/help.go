@@ -39,7 +39,9 @@ ends. A shorter --lease shortens both times in proportion: --lease 5s halves
 them.
 
 With --via, your own machine renews the lease over the ssh connection. If that
-connection breaks, you lose the lock when the lease runs out.
+connection breaks, you lose the lock when the lease runs out. hb also notices if
+a proxy such as ssh -L forwards the node's socket. It then holds the lock as it
+does with --via.
 
 When hb loses the lock, it ends every process that CMD has started, even
 daemons. The next holder starts only after that. hb also ends these processes if

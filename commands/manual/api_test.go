@@ -54,6 +54,9 @@ through ssh, with the rights that alice has there:
     ssh -N -L /tmp/hb.sock:/run/hb/hb.sock alice@web1 &
     curl -sS --unix-socket /tmp/hb.sock http://hb/v1/members
 
+A program that takes a lock in this way must set **client_renews**. Otherwise the end of ssh frees the
+lock while the program still works. hb and its Go client do that by themselves.
+
 Where ssh is not possible, nginx can serve the API by HTTPS, with passwords of its own:
 
     server {

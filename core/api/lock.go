@@ -137,7 +137,14 @@ type NewLock struct {
 	// Prefer names the member that gets the lock when this client releases it, provided that the
 	// member waits for it and is ready. It is sent as ?prefer=.
 	Prefer string `json:"-"`
+	// Direct has the node refuse the request, with CauseForwarded, unless the connection's other end is
+	// named with ClientSocketPrefix. It is sent as ?direct=true.
+	Direct bool `json:"-"`
 }
+
+// ClientSocketPrefix begins the abstract name that a client gives its end of a connection. A proxy's
+// socket has no such name, so the node can tell whether a closed connection means that the client has gone.
+const ClientSocketPrefix = "@hb-client-"
 
 // ForOlderNode returns the request without the fields that hb 0.2 does not know.
 func (l NewLock) ForOlderNode() NewLock {

@@ -1,17 +1,20 @@
 package client
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
 	"hb/core"
+	"hb/core/api"
 	"hb/core/linux/platform"
 	"hb/core/text/shellwords"
 )
@@ -156,7 +159,7 @@ func (c *Client) dial() (net.Conn, error) {
 	}
 	var u unreached
 	for _, path := range c.sockets {
-		conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: path, Net: "unix"})
+		conn, err := dialNamed(path)
 		if err == nil {
 			if c.Dialed != nil {
 				c.Dialed(conn)
@@ -166,4 +169,19 @@ func (c *Client) dial() (net.Conn, error) {
 		u.paths, u.errs = append(u.paths, path), append(u.errs, err)
 	}
 	return nil, &u
+}
+
+// dialNamed connects to a socket from one that is named with api.ClientSocketPrefix. Only Linux has such
+// names, and a sandbox may forbid them. The node takes a client without one for a proxy, which is safe.
+func dialNamed(path string) (*net.UnixConn, error) {
+	node := &net.UnixAddr{Name: path, Net: "unix"}
+	if runtime.GOOS != "linux" {
+		return net.DialUnix("unix", nil, node)
+	}
+	own := &net.UnixAddr{Name: api.ClientSocketPrefix + rand.Text(), Net: "unix"}
+	conn, err := net.DialUnix("unix", own, node)
+	if failed, ok := errors.AsType[*os.SyscallError](err); ok && failed.Syscall == "bind" {
+		return net.DialUnix("unix", nil, node)
+	}
+	return conn, err
 }

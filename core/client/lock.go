@@ -31,6 +31,9 @@ func (c *Client) Lock(ctx context.Context, want api.NewLock, each func(*api.Lock
 	if want.Prefer != "" {
 		query.Set("prefer", want.Prefer)
 	}
+	if want.Direct {
+		query.Set("direct", "true")
+	}
 	if len(query) > 0 {
 		path += "?" + query.Encode()
 	}

@@ -52,6 +52,9 @@ func hold(r *http.Request, want NewLock, leader bool) (node.Request, func(any) a
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := checkDirect(r); err != nil {
+		return nil, nil, err
+	}
 	line := func(body any) any {
 		if v, is := body.(locks.View); is {
 			return lockOf(v)
@@ -72,6 +75,16 @@ func hold(r *http.Request, want NewLock, leader bool) (node.Request, func(any) a
 		return nil, nil, core.Faultf(core.CodeUsage, "the lock's %v", err)
 	}
 	return ask, line, nil
+}
+
+// checkDirect refuses a request that has come through a proxy, if its client has asked for that. The end
+// of the proxy would release the lock of a client that still works.
+func checkDirect(r *http.Request) error {
+	direct, err := yesNo(r, "direct")
+	if err != nil || !direct || strings.HasPrefix(r.RemoteAddr, api.ClientSocketPrefix) {
+		return err
+	}
+	return core.Faultf(core.CodeUsage, "the connection to the node goes through a proxy").WithCause(api.CauseForwarded)
 }
 
 func lockOf(v locks.View) Lock {

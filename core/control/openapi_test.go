@@ -44,7 +44,7 @@ var operations = map[string]operation{
 	"GET /v1/load":              {id: "load", summary: "show the load of every member in each minute of the last hour, as far as this node has heard of it", answer: Load{}},
 	"GET /v1/leader":            {id: "leader", summary: "show which member leads, confirmed by a quorum", query: []string{staleQuery}, answer: Leader{}},
 	"POST /v1/leader/transfer":  {id: "transferLeader", summary: "make another voter the leader: the one named in to, or else the best one", body: api.TransferBody{}, answer: Leader{}},
-	"POST /v1/leader/run":       {id: "holdLeadership", summary: "report for how long this node surely leads, a line for each extension; the stream ends when the client closes the connection", query: []string{confirmQuery}, body: NewLock{}, answer: Lock{}, stream: true},
+	"POST /v1/leader/run":       {id: "holdLeadership", summary: "report for how long this node surely leads, a line for each extension; the stream ends when the client closes the connection", query: []string{confirmQuery, directQuery}, body: NewLock{}, answer: Lock{}, stream: true},
 	"GET /v1/tasks":             {id: "listTasks", summary: "list tasks, a page at a time, from the part of the log that this node has applied", query: []string{"status string*: only tasks with this status", "schedule string: only tasks that this schedule made", "pool string: only tasks that name this pool", "until string: only tasks submitted before this time (RFC 3339)", "name string: only tasks with this name", "id string: only tasks whose ID begins with these 6 or more characters", "node string: only tasks whose last attempt was given to this member", "since date-time: only tasks submitted since then", "by string: only tasks that this user submitted, as USER (on any member) or USER@MEMBER", "limit integer: at most this many tasks", "newest boolean: with limit, the newest tasks instead of the oldest", "after string: the next page: the value of next in the previous answer"}, answer: Tasks{}},
 	"POST /v1/tasks":            {id: "submitTask", summary: "submit a task; the answer comes once a majority of the voters has it on disk", body: Spec{}, answer: Submitted{}},
 	"POST /v1/run":              {id: "runTask", summary: "submit a task, wait until it has ended, and show it; if the answer is lost, the same request finds the task by the ID in task", body: Spec{}, answer: Task{}},
@@ -87,7 +87,7 @@ var operations = map[string]operation{
 	"GET /v1/snapshot":           {id: "snapshot", summary: "fetch the state of the cluster as one file", query: []string{staleQuery}, answer: octets{}},
 	"GET /debug/pprof/{name}":    {id: "profile", summary: "fetch a profile of the node for go tool pprof: profile (CPU), allocs, heap, goroutine or threadcreate; or trace, for go tool trace", query: []string{"seconds integer: how long profile (default 30) or trace (default 1) records, at most 300", "debug integer: 1 or 2 gives the other profiles as text"}, answer: octets{}},
 	"GET /v1/locks":              {id: "locks", summary: "list the locks that are held", answer: Locks{}},
-	"POST /v1/locks":             {id: "holdLock", summary: "get a lock and hold it: each line says for how long it is surely held; closing the connection releases it", query: []string{confirmQuery, "prefer string: the name of the member that gets the lock after POST /v1/locks/release, if it waits and is ready"}, body: NewLock{}, answer: Lock{}, stream: true},
+	"POST /v1/locks":             {id: "holdLock", summary: "get a lock and hold it: each line says for how long it is surely held; closing the connection releases it", query: []string{confirmQuery, directQuery, "prefer string: the name of the member that gets the lock after POST /v1/locks/release, if it waits and is ready"}, body: NewLock{}, answer: Lock{}, stream: true},
 	"POST /v1/locks/renew":       {id: "renewLock", summary: "say that the client of an open session is alive, and learn how much of its lease is left", body: LockRenewal{}, answer: Lock{}},
 	"POST /v1/locks/want":        {id: "wantLock", summary: "say why this machine cannot run the service of a lock; repeat that every few seconds", body: api.LockWant{}, answer: api.Empty{}},
 	"POST /v1/locks/move":        {id: "moveLock", summary: "choose the next holder of a lock and ask the present one to yield, or forget a lock that is not in use", body: LockMove{}, answer: api.Empty{}},
@@ -336,5 +336,7 @@ func TestTheDescriptionIsServed(t *testing.T) {
 		}
 	})
 }
+
+const directQuery = `direct boolean: refuse the request, with the cause "forwarded", unless the client's own socket has an abstract name that begins with hb-client-; a client that is refused so is behind a proxy, and should ask again with client_renews`
 
 const confirmQuery = "confirm boolean: a local client that gets a line with confirm must renew once, or it loses the lock after one lease; so a stopped waiter is passed over"

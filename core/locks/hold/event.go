@@ -29,6 +29,9 @@ type (
 	// Queued reports that the node has answered Acquire, and that the lock is not free.
 	Queued struct{}
 
+	// Forwarded reports that a proxy stands between the holder and its node, which makes the holder Remote.
+	Forwarded struct{}
+
 	// Granted reports that the node has granted or extended the lock, with Left of
 	// the lease remaining at some moment after Acquire. Until is its end, if the node
 	// reads the holder's clock. Confirm asks for a Renew, and Yield is as in Renewed.
@@ -93,6 +96,7 @@ type (
 
 func (Tick) event()       {}
 func (Queued) event()     {}
+func (Forwarded) event()  {}
 func (Granted) event()    {}
 func (Renewed) event()    {}
 func (Lost) event()       {}

@@ -139,6 +139,8 @@ func (m *Machine) record(ev Event) {
 	switch ev := ev.(type) {
 	case Queued:
 		m.lease.queued = true
+	case Forwarded:
+		m.opt.Remote = true
 	case Granted:
 		m.granted(ev)
 	case Renewed:

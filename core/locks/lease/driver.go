@@ -99,8 +99,10 @@ func (d *Driver) InSession(session string, f func()) {
 func (d *Driver) Acquire() {
 	want := d.Request
 	want.Session, want.Confirm = api.MintSession(), true
+	d.clock = ""
 	if !want.ClientRenews {
 		d.clock = Clock()
+		want.Direct = true
 	}
 	if d.older {
 		want = want.ForOlderNode()
@@ -146,6 +148,12 @@ func (d *Driver) streamEnded(err error) {
 		f = core.Faultf(core.CodeInternal, "the node has ended the lock without a reason")
 	case !errors.As(err, &f):
 		f = core.Faultf(core.CodeInternal, "the node has ended the lock: %v", err)
+	case f.Cause == api.CauseForwarded && !d.Granted():
+		d.Request.ClientRenews = true
+		d.hangUp()
+		d.Acquire()
+		d.Step(hold.Forwarded{})
+		return
 	case isOlder(err) && !d.older && !d.Request.NeedsReady:
 		d.meetOlder()
 		d.hangUp()

@@ -210,4 +210,9 @@ var huntBugs = []bug{
 		"if p.isEnding(id) || ",
 		"if ",
 	}}}, "core/node/locks.TestALeaderRenewsNoSessionWhoseReleaseItHasAccepted"},
+	{mutant{"scene: the end of a proxy frees a lock", []change{{
+		"core/locks/lease/driver.go",
+		"want.Direct = true",
+		"want.Direct = false",
+	}}}, "core/client.TestTheEndOfAProxyDoesNotFreeItsClientsLock"},
 }
