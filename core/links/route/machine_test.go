@@ -316,3 +316,18 @@ func TestABacklogOfThePeersProbesDoesNotProlongASearch(t *testing.T) {
 		}
 	}
 }
+
+func TestARelayedProbeIsFollowedAtOnceIfTheLinkHasStalledHereToo(t *testing.T) {
+	for _, stalled := range []bool{true, false} {
+		r := newRig(t, 5)
+		r.m.Use(r.now, peer)
+		if stalled {
+			r.breakLink()
+		}
+		r.step(Asked{Peer: peer, Via: 5})
+		r.step(Asked{Peer: peer, Via: 5})
+		if relayed := r.m.Via(peer) == 5; relayed != stalled {
+			t.Errorf("stalled: %v, but uses the relay: %v", stalled, relayed)
+		}
+	}
+}

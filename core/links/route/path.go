@@ -164,7 +164,9 @@ func (m *Machine) asked(now core.Instant, ev Asked) {
 			m.probeBack(now, p, 0)
 		}
 		return
-	case p.searching != 0 && p.rounds > 0: // also the hint, which the rounds skip if its own link is in doubt
+	case p.searching != 0 && (p.rounds > 0 || p.stalled):
+		// A direct link that has stalled at both ends is not waited for. This also tries the
+		// hint, which the rounds skip if its own link is in doubt.
 		m.probeBack(now, p, ev.Via)
 	case p.searching == 0 && p.via == 0 && m.wanted(now, p, inUse):
 		m.beginSearch(now, p)
