@@ -69,6 +69,21 @@ func TestUnsteadyMembersMakeNoOtherUnsteady(t *testing.T) {
 	})
 }
 
+// A leader without a link probes every member, because none answers it. Its link returns just before those probes end.
+func TestLeadersThatAreUnpluggedInTurnMakeNoOtherUnsteady(t *testing.T) {
+	playScene(t, simtest.Counts{Short: 2, Full: 12, First: 1}, huntSetup{Members: 5, Voters: 5}, func(h *hunt) {
+		const healthy = 0
+		for i := range 30 {
+			if h.leader == healthy {
+				h.faults.begin(blow{kind: blowTransfer, host: h.follower(1)}, 0)
+			} else {
+				h.faults.begin(blow{kind: blowUnplug, host: h.leader}, time.Duration(1400+i%3*50)*time.Millisecond)
+			}
+			h.wait(3800 * time.Millisecond)
+		}
+	})
+}
+
 // thinLeader has a leader whose link carries only a little more than its clients bring in.
 func thinLeader(loss float64) huntSetup {
 	return huntSetup{Members: 5, Voters: 5, Workers: 2, Conditions: huntConditions{ThinLink: 32_000, Loss: loss}}

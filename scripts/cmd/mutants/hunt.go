@@ -210,6 +210,11 @@ var huntBugs = []bug{
 		"if p.isEnding(id) || ",
 		"if ",
 	}}}, "core/node/locks.TestALeaderRenewsNoSessionWhoseReleaseItHasAccepted"},
+	{mutant{"scene: no ping after a short outage", []change{{
+		"core/membership/detect/swim/gates.go",
+		"if p.ask == core.Never && s.deafSince(p.sent) {",
+		"if false {",
+	}}}, "TestLeadersThatAreUnpluggedInTurnMakeNoOtherUnsteady"},
 	{mutant{"scene: the end of a proxy frees a lock", []change{{
 		"core/locks/lease/driver.go",
 		"want.Direct = true",

@@ -103,6 +103,16 @@ func (s *swim) deafSince(at core.Instant) bool {
 	return s.gates.heard <= at && s.table.Living() > 2 && !deserted && !s.without.Has(detect.IsolationGate)
 }
 
+// repeatUnheardPings pings once more the targets of probes during which this node has heard nobody until now,
+// and which would not ask again. Its link may have been down for all their pings, and too briefly for isolation.
+func (s *swim) repeatUnheardPings() {
+	for _, p := range s.probes {
+		if p.ask == core.Never && s.deafSince(p.sent) {
+			s.pingAgain(p)
+		}
+	}
+}
+
 // thaw ends isolation. Suspicions go on from where they stood. Probes begin again, because their
 // pings were lost through no fault of the targets.
 func (s *swim) thaw(now core.Instant) {

@@ -301,6 +301,7 @@ func (s *swim) hear(now core.Instant, id core.NodeID) {
 	} else {
 		s.checkup.hint = id
 	}
+	s.repeatUnheardPings()
 	s.gates.heard = now
 	if _, known := s.table.Get(id); known {
 		s.peer(id).heard = now
