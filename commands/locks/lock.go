@@ -152,6 +152,9 @@ They are all gone within twelve seconds. hb leader run holds a lock until they
 are gone, so CMD cannot start on the new leader before then. hb help lock
 explains leases, HB_FENCE and --service.
 
+Several commands of hb leader run may run on the leader at once. So a run from
+cron can overlap the run before it, unless CMD uses flock(1).
+
 With --wait, hb waits until this node is the leader, and then runs CMD. If the
 node is not running yet, hb waits for that, too. If the node stops leading, hb
 ends CMD and waits again. If CMD exits by itself, hb exits, too. To run a
