@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,7 +17,7 @@ import (
 func TestARollingUpgradeRepeatsNoAlertAndLosesNone(t *testing.T) {
 	skipIfShort(t)
 	t.Parallel()
-	old := older(t, cmp.Or(*upgradeFrom, released.Last(t).Commit))
+	old := older(t, released.Last(t).Commit)
 	c := loopback(t, 3)
 	for _, n := range c.nodes {
 		n.Program = old
