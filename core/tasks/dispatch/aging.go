@@ -57,7 +57,7 @@ func (m *Machine) countOvertaken(now core.Instant, spec *wire.Spec, job *jobShar
 		if l.tasks.len() == 0 || l.age.overtaken >= 2*maxOvertaken {
 			continue
 		}
-		w := &l.tasks.items[0]
+		w := l.tasks.items[0]
 		steps := time.Duration(spec.Priority - w.spec.Priority)
 		isEarly := came < w.came+int64(patience)
 		if w.needs != "" { // later tasks may go first only because they are smaller

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -48,6 +49,30 @@ func TestANewLeaderPlacesNothingUntilItHasReadTheQueue(t *testing.T) {
 		t.Errorf("it has read 10,000 tasks in %d ticks, want several slices", ticks)
 	}
 	d.want("assign 3 to 1;")
+}
+
+// Garbage starts collections, and on a small machine one of them can outlast the timeout of an election.
+func TestANewLeaderReadsALongQueueWithLittleGarbage(t *testing.T) {
+	d := newDesk(t, 0)
+	d.do(Deposed{})
+	for n := range 3 {
+		d.submitArray(n + 1)
+	}
+	var before, after runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&before)
+	d.do(Led{})
+	d.catchUp()
+	runtime.GC()
+	runtime.ReadMemStats(&after)
+	if read := len(d.queue.in) + len(d.plans); read != 30_000 {
+		t.Fatalf("it has read %d tasks, want 30000", read)
+	}
+	allocated := int64(after.TotalAlloc - before.TotalAlloc)
+	kept := int64(after.HeapAlloc) - int64(before.HeapAlloc)
+	if allocated > 2*kept {
+		t.Errorf("it has allocated %d bytes and kept %d, want at least half kept", allocated, kept)
+	}
 }
 
 func TestACancelledQueueIsClearedInSlices(t *testing.T) {

@@ -78,7 +78,7 @@ func (m *Machine) Explain(now core.Instant, spec *wire.Spec, task core.TaskID) E
 	w := m.waitingOf(now, t)
 	var lane laneKey
 	if l, i := m.queue.find(t); l != nil {
-		w = l.tasks.items[i]
+		w = *l.tasks.items[i]
 		lane = l.key
 	}
 	p := m.placementIn(now, lane, w)

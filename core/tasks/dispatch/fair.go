@@ -194,7 +194,7 @@ func (m *Machine) aheadOf(t *wire.Task) string {
 			continue
 		}
 		for _, w := range l.tasks.items {
-			if before(w, self) {
+			if before(w, &self) {
 				place++
 			}
 		}

@@ -59,3 +59,16 @@ func (h *heaped[T]) sink() {
 		i = least
 	}
 }
+
+// A taskHeap is a heap of waiting tasks. It stores pointers, so that it grows without copying the
+// tasks. With a long queue, those copies could stall a new leader until it lost the lead.
+type taskHeap struct{ heaped[*waiting] }
+
+func newTaskHeap(less func(a, b *waiting) bool) taskHeap {
+	return taskHeap{heaped[*waiting]{less: less}}
+}
+
+func (h *taskHeap) first() waiting       { return *h.heaped.first() }
+func (h *taskHeap) push(w waiting)       { h.heaped.push(&w) }
+func (h *taskHeap) pop() waiting         { return *h.heaped.pop() }
+func (h *taskHeap) remove(i int) waiting { return *h.heaped.remove(i) }

@@ -239,7 +239,7 @@ func (m *Machine) worthALook(l *lane) bool {
 	if l.key.needs == "" {
 		return true
 	}
-	l.place.waiting = l.tasks.items[0]
+	l.place.waiting = l.tasks.first()
 	l.place.forgetAvoided()
 	return m.anywhere(l.place)
 }

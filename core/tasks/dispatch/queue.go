@@ -144,7 +144,7 @@ type lane struct {
 	key   laneKey
 	place *placement
 	job   *jobShare
-	tasks heaped[waiting]
+	tasks taskHeap
 	mixed bool // it has had tasks that do not share their evidence
 	age   age
 	// bySize says that the heap has the largest lines first; see sortBySize.
@@ -166,7 +166,7 @@ type lane struct {
 type queue struct {
 	lanes  map[laneKey]*lane
 	order  []*lane // by key
-	aside  heaped[waiting]
+	aside  taskHeap
 	parked map[core.TaskID][]waiting // see gate
 	in     map[ticket]bool           // in a lane, aside or parked
 	shares shares
@@ -182,17 +182,17 @@ type ticket struct {
 func (w *waiting) ticket() ticket { return ticket{w.id, w.order} }
 
 func newQueue() queue {
-	sooner := func(a, b waiting) bool {
+	sooner := func(a, b *waiting) bool {
 		return a.until < b.until || a.until == b.until && a.order < b.order
 	}
-	return queue{lanes: map[laneKey]*lane{}, aside: heaped[waiting]{less: sooner}, in: map[ticket]bool{},
+	return queue{lanes: map[laneKey]*lane{}, aside: newTaskHeap(sooner), in: map[ticket]bool{},
 		parked: map[core.TaskID][]waiting{},
 		shares: shares{users: map[userKey]*userShare{}, jobs: map[jobKey]*jobShare{}}}
 }
 
 // look weighs the first task of a lane as things are now.
 func (l *lane) look(now core.Instant, m *Machine) {
-	w := &l.tasks.items[0]
+	w := l.tasks.items[0]
 	m.setPlacement(now, l.place, w)
 	l.place.lane, l.rank = l.key, w.rank
 	switch {
@@ -208,7 +208,7 @@ func earlier(a, b *lane) bool {
 	if a.rank != b.rank {
 		return a.rank < b.rank
 	}
-	return before(a.tasks.first(), b.tasks.first())
+	return before(a.tasks.items[0], b.tasks.items[0])
 }
 
 // ready puts a task into its lane unless it waits already, or for the end of a delay.
@@ -286,7 +286,7 @@ func (q *queue) laneOf(w waiting) *lane {
 	l := q.lanes[key]
 	if l == nil {
 		q.shares.add(job, 0, 1)
-		l = &lane{key: key, job: job, place: &placement{waiting: w, on: w.spec.On, lane: key}, tasks: heaped[waiting]{less: before}}
+		l = &lane{key: key, job: job, place: &placement{waiting: w, on: w.spec.On, lane: key}, tasks: newTaskHeap(before)}
 		q.lanes[key] = l
 		at, _ := slices.BinarySearchFunc(q.order, key, func(l *lane, k laneKey) int { return l.key.compare(k) })
 		q.order = slices.Insert(q.order, at, l)

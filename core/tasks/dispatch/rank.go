@@ -8,7 +8,7 @@ import (
 
 // This file orders the tasks within a lane.
 
-func before(a, b waiting) bool {
+func before(a, b *waiting) bool {
 	if a.rank != b.rank {
 		return a.rank < b.rank
 	}

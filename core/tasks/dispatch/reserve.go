@@ -63,7 +63,7 @@ func (m *Machine) reserveIn(now core.Instant, pool *pool, hosts []*host) {
 		if l.age.overtaken == 0 || l.tasks.len() == 0 {
 			continue
 		}
-		if first := &l.tasks.items[0]; l.shortSince == 0 && lacksOnlyFreeMemory(first.spec, hosts) {
+		if first := l.tasks.items[0]; l.shortSince == 0 && lacksOnlyFreeMemory(first.spec, hosts) {
 			m.noteRoomierWait(now, l, m.placementIn(now, l.key, *first)) // it can reserve a host with too little memory only after this wait
 		}
 		if came, isServed := served[l.job]; isServed && came <= l.tasks.items[0].came {

@@ -23,7 +23,7 @@ func needsOrder(spec *wire.Spec) bool {
 	return takesTurns || spec.MaxFailures > 0
 }
 
-func larger(a, b waiting) bool {
+func larger(a, b *waiting) bool {
 	if a.key.Size() != b.key.Size() {
 		return a.key.Size() > b.key.Size()
 	}
@@ -40,12 +40,12 @@ func (m *Machine) sortBySize(l *lane) {
 	}
 	lines := l.tasks.items
 	l.bySize = bySize
-	l.tasks = heaped[waiting]{less: before}
+	l.tasks = newTaskHeap(before)
 	if bySize {
 		l.tasks.less = larger
 	}
 	for _, w := range lines {
-		l.tasks.push(w)
+		l.tasks.push(*w)
 	}
 }
 

@@ -66,9 +66,9 @@ func (m *Machine) split(now core.Instant, l *lane) {
 			isOpen[w.needSize] = m.isOpenSomewhere(l, w.spec.Need)
 		}
 		if i > 0 && isOpen[w.needSize] && !w.alarm {
-			leave = append(leave, w)
+			leave = append(leave, *w)
 		} else {
-			stay = append(stay, w)
+			stay = append(stay, *w)
 		}
 	}
 	saved := saveAge(now, l, &stay[0])
@@ -109,7 +109,7 @@ func (m *Machine) hidesSmallerFiles(now core.Instant, l *lane) bool {
 	if now >= m.fullUntil || l.tasks.len() == 0 {
 		return false
 	}
-	first := &l.tasks.items[0]
+	first := l.tasks.items[0]
 	payload := first.payload()
 	if payload.size == 0 || first.target != 0 {
 		return false
@@ -148,7 +148,7 @@ func (m *Machine) placeSmallest(now core.Instant, l *lane, size func(*waiting) f
 		return nil, 0
 	}
 	i := m.smallestOf(l, size)
-	p := m.placementIn(now, l.key, l.tasks.items[i])
+	p := m.placementIn(now, l.key, *l.tasks.items[i])
 	p.isBehind = i > 0
 	return p, i
 }
@@ -173,7 +173,7 @@ func (m *Machine) serveSmallestOn(now core.Instant, l *lane, h *host) bool {
 	if i == 0 {
 		return false
 	}
-	p := m.placementIn(now, l.key, l.tasks.items[i])
+	p := m.placementIn(now, l.key, *l.tasks.items[i])
 	if !m.takes(p, h) {
 		return false
 	}
@@ -185,11 +185,11 @@ func (m *Machine) serveSmallestOn(now core.Instant, l *lane, h *host) bool {
 // returns 0 if none is smaller than the first.
 func (m *Machine) smallestOf(l *lane, size func(*waiting) float64) (best int) {
 	items := l.tasks.items
-	least := size(&items[0])
+	least := size(items[0])
 	for i := 1; i < len(items); i++ {
-		w := &items[i]
+		w := items[i]
 		s := size(w)
-		if (s < least || s == least && best > 0 && before(*w, items[best])) && m.mayStartOutOfTurn(w) {
+		if (s < least || s == least && best > 0 && before(w, items[best])) && m.mayStartOutOfTurn(w) {
 			best = i
 			least = s
 		}
