@@ -48,6 +48,21 @@ func backOff(t *wire.Task, wall int64) time.Duration {
 	return RetryFirst
 }
 
+// backOffLeft returns what remains of the back-off of a task that has failed under an earlier leader.
+// The time of the failure is that of its member's clock, so the result is at most the whole back-off.
+// A lost attempt has no such time, and its task does not wait.
+func backOffLeft(t *wire.Task, wall int64) time.Duration {
+	if t.Failures == 0 || t.NotBeforeNanos != 0 || len(t.Attempts) == 0 {
+		return 0
+	}
+	last := t.Attempts[len(t.Attempts)-1]
+	if last.Outcome != ledger.Ended {
+		return 0
+	}
+	elapsed := time.Duration(wall - last.Result.GetEndedNanos())
+	return max(0, ledger.DefaultRetryDelay(t.Failures)-max(0, elapsed))
+}
+
 // delayLeft returns what remains of a task's jitter or retry delay. A clock that has stepped back
 // makes it wait no longer than it was to wait in all.
 func delayLeft(t *wire.Task, wall int64) time.Duration {

@@ -337,3 +337,38 @@ func TestAnEvictionLetsLaterStepsRunAndOtherTasksWait(t *testing.T) {
 		t.Error("a task is assigned, only to be killed")
 	}
 }
+
+func TestANewLeaderKeepsWhatRemainsOfABackOff(t *testing.T) {
+	for _, c := range []struct {
+		name                string
+		elapsed, skew, want time.Duration
+	}{
+		{name: "in the pause", elapsed: 3 * time.Second, want: 5 * time.Second},
+		{name: "after the pause", elapsed: time.Minute},
+		{name: "the member's clock is ahead", elapsed: 3 * time.Second, skew: time.Hour, want: 8 * time.Second},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			d := newDesk(t, 1)
+			d.opt.Wall = func() int64 { return int64(d.now) }
+			s := job()
+			s.Retries = 9
+			d.add(1, s)
+			for range 3 {
+				d.apply(finish(1, d.fence(1), &wire.Result{Exit: 1}))
+				d.after(4 * time.Second)
+				d.settle()
+			}
+			d.do(Deposed{})
+			d.apply(finish(1, d.fence(1), &wire.Result{Exit: 1, EndedNanos: int64(d.now.Add(c.skew))}))
+			d.after(c.elapsed)
+			d.do(Led{})
+			if c.want > 0 {
+				d.want("")
+				d.after(c.want - 1)
+				d.want("")
+				d.after(1)
+			}
+			d.want("assign 1 to 1;")
+		})
+	}
+}
