@@ -99,7 +99,7 @@ func (m *Machine) takeTrial(l *lane) waiting {
 		if w.n <= lines[last].n || w.parent != l.place.parent || len(w.tried) > 0 || keysOf(w.spec) != "" {
 			continue
 		}
-		if t, ok := m.opt.Ledger().Task(w.id); ok && t.Status == ledger.Queued && t.Order == w.order && m.plans[w.id] == nil {
+		if m.isQueued(w) && m.plans[w.id] == nil {
 			last = i
 		}
 	}

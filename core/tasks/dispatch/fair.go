@@ -187,15 +187,26 @@ func (m *Machine) aheadOf(t *wire.Task) string {
 	if own == nil || t.Spec.By == "" {
 		return ""
 	}
-	self, place, waits := waiting{rank: m.rank(t), order: t.Order, n: t.N}, 0, map[*jobShare]int{}
+	self := waiting{rank: m.rank(t), order: t.Order, n: t.N, traits: traits{key: keyOf(t)}}
+	place := 0
 	for _, l := range m.queue.order {
 		if l.job != own {
-			waits[l.job] += l.tasks.len()
 			continue
 		}
 		for _, w := range l.tasks.items {
-			if before(w, &self) {
+			if l.tasks.less(w, &self) && m.isQueued(w) {
 				place++
+			}
+		}
+	}
+	waits := map[*jobShare]int{} // counted only as far as they can be ahead
+	for _, l := range m.queue.order {
+		for _, w := range l.tasks.items {
+			if l.job == own || waits[l.job] > place {
+				break
+			}
+			if m.isQueued(w) {
+				waits[l.job]++
 			}
 		}
 	}

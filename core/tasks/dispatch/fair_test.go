@@ -171,3 +171,35 @@ func TestNobodyStarves(t *testing.T) {
 		}
 	}
 }
+
+func TestCancelledTasksAreNotAhead(t *testing.T) {
+	d := sharedDesk(t, 1)
+	for n := 1; n <= 4; n++ {
+		d.add(n, by("alice", job()))
+	}
+	d.add(5, listBy("bob", 10))
+	d.add(6, by("alice", job()))
+	for _, n := range []int{2, 3, 5} {
+		d.apply(cancel(n))
+	}
+	if got, want := d.aheadOf(d.task(6)), "; tasks ahead of it: about 1 (alice); slots in use: 1 (alice)"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestLargerLinesAreAhead(t *testing.T) {
+	d := sharedDesk(t, 2)
+	d.add(1, by("alice", listOf(1<<20, 2<<20, 4<<20, 8<<20, 16<<20, 32<<20)))
+	for _, line := range d.state.QueuedTasks() {
+		want := ""
+		if line.N < 4 { // the last two run
+			want = fmt.Sprintf("; tasks ahead of it: about %d (alice); slots in use: 2 (alice)", 4-line.N)
+		}
+		if got := d.aheadOf(line); got != want {
+			t.Errorf("line %d: got %q, want %q", line.N, got, want)
+		}
+	}
+	if got := len(d.state.QueuedTasks()); got != 4 {
+		t.Errorf("%d lines wait, want 4", got)
+	}
+}

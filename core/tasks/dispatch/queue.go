@@ -294,6 +294,12 @@ func (q *queue) laneOf(w waiting) *lane {
 	return l
 }
 
+// isQueued reports whether the task of an entry still waits. The entries of others stay until their turn.
+func (m *Machine) isQueued(w *waiting) bool {
+	t := ledger.OpenTask(m.opt.Ledger(), w.id)
+	return t.GetStatus() == ledger.Queued && t.Order == w.order
+}
+
 // find returns the lane in which a task waits, or nil, and the task's index there.
 func (q *queue) find(t *wire.Task) (*lane, int) {
 	if len(t.Id) == 0 {
