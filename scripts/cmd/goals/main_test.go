@@ -79,10 +79,10 @@ func TestEachGateIsWorthItsWhile(t *testing.T) {
 		t.Skip("SKIPPED by -short: the effect of each gate is NOT tested in this run")
 	}
 	s := scale{seed: 1}
-	// Without the silence gate, about three runs in eight have a false death. So twenty runs
-	// have none less than once in 10,000.
-	unproven := []detect.Extras{detect.IsolationGate, detect.SilenceGate, detect.Corroboration}
-	for run := s; run.seed <= 20 && len(unproven) > 0; run.seed++ {
+	// The silence gate makes no difference here. It protects a member that is briefly deaf,
+	// and the tests of package membership measure that.
+	unproven := []detect.Extras{detect.IsolationGate, detect.Corroboration}
+	for run := s; run.seed <= 20; run.seed++ {
 		if deaths := detached(run, 0).deaths; deaths != 0 {
 			t.Errorf("seed %d: with all gates, a half-detached member causes %d deaths", run.seed, deaths)
 		}
