@@ -188,13 +188,17 @@ func (m *Machine) aheadOf(t *wire.Task) string {
 		return ""
 	}
 	self := waiting{rank: m.rank(t), order: t.Order, n: t.N, traits: traits{key: keyOf(t)}}
+	precedes := before
+	if m.startsBySize(t.Spec) { // a lane is sorted only when a slot is free
+		precedes = larger
+	}
 	place := 0
 	for _, l := range m.queue.order {
 		if l.job != own {
 			continue
 		}
 		for _, w := range l.tasks.items {
-			if l.tasks.less(w, &self) && m.isQueued(w) {
+			if precedes(w, &self) && m.isQueued(w) {
 				place++
 			}
 		}

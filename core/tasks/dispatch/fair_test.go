@@ -203,3 +203,23 @@ func TestLargerLinesAreAhead(t *testing.T) {
 		t.Errorf("%d lines wait, want 4", got)
 	}
 }
+
+func TestLargerLinesAreAheadBeforeAnyHasStarted(t *testing.T) {
+	d := sharedDesk(t, 2)
+	d.add(1, by("alice", job()))
+	d.add(2, by("alice", job()))
+	d.add(3, by("alice", listOf(1<<20, 4<<20, 16<<20)))
+	lines := d.state.QueuedTasks()
+	if len(lines) != 3 {
+		t.Fatalf("%d lines wait, want 3", len(lines))
+	}
+	for _, line := range lines {
+		want := ""
+		if line.N < 3 {
+			want = fmt.Sprintf("; tasks ahead of it: about %d (alice); slots in use: 2 (alice)", 3-line.N)
+		}
+		if got := d.aheadOf(line); got != want {
+			t.Errorf("line %d: got %q, want %q", line.N, got, want)
+		}
+	}
+}

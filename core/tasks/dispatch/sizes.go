@@ -30,11 +30,14 @@ func larger(a, b *waiting) bool {
 	return before(a, b)
 }
 
-// sortBySize orders a lane by the sizes of its lines for as long as several of them can run at once.
+// startsBySize reports whether the largest lines of a list start first. They do for as long as several can run at once.
+func (m *Machine) startsBySize(spec *wire.Spec) bool {
+	return len(spec.LineWeights) > 0 && !needsOrder(spec) && m.hasTwoSlots(spec)
+}
+
+// sortBySize puts the lines of a lane into the order in which they start.
 func (m *Machine) sortBySize(l *lane) {
-	spec := l.place.spec
-	hasSizes := len(spec.LineWeights) > 0 && !needsOrder(spec)
-	bySize := hasSizes && m.hasTwoSlots(spec)
+	bySize := m.startsBySize(l.place.spec)
 	if bySize == l.bySize {
 		return
 	}
