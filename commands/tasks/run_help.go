@@ -163,9 +163,10 @@ If the file is empty, hb runs nothing, prints no ID and exits 0. Unlike xargs,
 hb reads its input to the end before it starts the first command.
 
 If each line sends its own files, the lines with large files start first, on the
-fastest members. Lines of about equal size keep their order. All lines start in
-order with --keep-order, --parallel, --max-failures, --exclusive or --at-most,
-or if only one slot can run them.
+fastest members. Lines of about equal size keep their order. hb assigns all
+lines in order with --keep-order, --parallel, --max-failures, --exclusive or
+--at-most, or if only one slot can run them. A line starts only once its files
+have arrived, so a later line can overtake it. --parallel 1 prevents that.
 
 When a command ends, hb prints its output in one piece. With --keep-order, hb
 prints the output in the order of the file. --json prints one JSON object for
