@@ -163,10 +163,12 @@ If the file is empty, hb runs nothing, prints no ID and exits 0. Unlike xargs,
 hb reads its input to the end before it starts the first command.
 
 If each line sends its own files, the lines with large files start first, on the
-fastest members. Lines of about equal size keep their order. hb assigns all
-lines in order with --keep-order, --parallel, --max-failures, --exclusive or
---at-most, or if only one slot can run them. A line starts only once its files
-have arrived, so a later line can overtake it. --parallel 1 prevents that.
+fastest members. Lines whose files are of about equal size keep their order. With
+--keep-order, --parallel, --max-failures, --exclusive or --at-most, hb ignores
+the sizes, and gives the lines to the machines in the order of the list. It also
+does so if only one slot can run them. Even then, a line can start before an
+earlier one whose files have not arrived yet. To run the lines strictly one
+after another, use --parallel 1.
 
 When a command ends, hb prints its output in one piece. With --keep-order, hb
 prints the output in the order of the file. --json prints one JSON object for

@@ -30,7 +30,8 @@ func larger(a, b *waiting) bool {
 	return before(a, b)
 }
 
-// startsBySize reports whether the largest lines of a list start first. They do for as long as several can run at once.
+// startsBySize reports whether the lines of a list start in order of decreasing size.
+// The answer can change, because it depends on whether the hosts can run two lines at once.
 func (m *Machine) startsBySize(spec *wire.Spec) bool {
 	return len(spec.LineWeights) > 0 && !needsOrder(spec) && m.hasTwoSlots(spec)
 }
