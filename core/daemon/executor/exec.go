@@ -64,8 +64,8 @@ func (e *Executor) buildExec(start node.StartAttempt) *wire.RunnerExec {
 		StartBy:    int64(start.StartBy),
 		Abreast:    start.Abreast,
 		LimitNanos: spec.GetTimeLimitNanos(),
-		NoTruncate: spec.GetNoTruncate(),
 	}
+	setReaders(exec, spec)
 	as, err := e.policy.Apply(core.TaskID(grant.Task), exec, spec) // chooses the command and the user
 	mayRunElsewhere := spec.On == "" && !spec.All
 	if as.Pending != nil && spec.Exec {
@@ -162,4 +162,16 @@ func (e *Executor) awaitExecUser(fence uint64, pending policy.Account) {
 		e.refuse(fence, fmt.Errorf("this member %w: %w in time", pending.Err, linux.ErrNoAnswer))
 	case <-e.env.Context.Done():
 	}
+}
+
+// setReaders tells the runner process when the client of a task with NoTruncate reads an attempt's output.
+// A client reads a limited number of elements at once. It reads a line of a list only when that has ended, so
+// a line must not wait for its reader.
+func setReaders(exec *wire.RunnerExec, spec *wire.Spec) {
+	if !spec.GetNoTruncate() {
+		return
+	}
+	isLine := spec.GetItems() != nil
+	exec.NoTruncate = !isLine
+	exec.LateReader = isLine || spec.GetAll() || spec.GetArray() > 0
 }

@@ -166,7 +166,7 @@ func (a *attempt) run() {
 	if why != nil {
 		result.OutputLost = linux.Errno(why).Error()
 	}
-	if a.spool.inMemory() > 0 {
+	if a.exec.Detached && a.spool.inMemory() > 0 {
 		result.NotCopied = "the disk was too full or too slow for the output"
 	}
 	if a.late {

@@ -22,10 +22,14 @@ func encodeSum(size int64, sum uint32) []byte {
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, uint64(size)), sum)
 }
 
-// closeFile stores the checksum of the present file, and closes it.
+// closeFile stores the checksum of the present file, if there is one, and closes it.
 func (s *spool) closeFile() {
+	if s.file == nil {
+		return
+	}
 	_ = unix.Fsetxattr(int(s.file.Fd()), sumAttribute, encodeSum(s.size-s.start, s.sum), 0) // not every file system can
 	_ = s.file.Close()
+	s.file = nil
 }
 
 var errDamaged = errors.New("is damaged, so this node withholds the output in it")

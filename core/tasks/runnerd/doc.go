@@ -25,7 +25,8 @@
 //	filters.go  what they do not inherit from its service
 //	elder.go    an earlier runner process that still has tasks
 //	spool.go    the output of one attempt, in files; segments.go
-//	overflow.go the same in memory, for hb exec on a disk that is full or hangs
+//	overflow.go the same in memory, on a disk that is full or hangs
+//	held.go     the readers for whom a task waits
 //	hungdisk.go the other writes that hb exec does not wait for
 //	read.go     how the daemon reads output
 //	login.go    the home directory, limits and leftover processes of hb exec

@@ -1,91 +1,114 @@
 package runnerd
 
 import (
-	"errors"
-	"syscall"
+	"sync"
 	"time"
 )
 
-// readerStays is how long somebody counts as a reader after he was heard of last. Who waits
-// for a slow client says every two seconds that he is there.
+// readerStays is how long a reader counts after its last read. A node that waits for a slow
+// client repeats the client's place every two seconds.
 const readerStays = 30 * time.Second
 
-// audience are the readers of a spool for whom its task is held back: as long as one of them
-// is there and has not read what would have to be dropped for more, the pipes are not read.
-// The spool's lock is over it.
+// An audience is the readers of a spool whose task waits for them: the pipes are not read
+// while more output would displace what a reader still lacks. A nil audience has no readers.
+// Its methods never wait for the disk.
 type audience struct {
+	mu      sync.Mutex
 	readers map[uint64]listener
-	over    bool // the process has ended: what is left in the pipes is kept, at any rate
-	stays   time.Duration
+	arrived bool          // some reader has been heard
+	over    bool          // the process has ended, so what is left in the pipes waits for nobody
+	changed chan struct{} // closed at the next change
 }
 
-// listener is how far a reader is, and when he was heard.
+// listener is how far a reader has read, and when it was last heard.
 type listener struct {
 	at    int64
 	heard time.Time
 }
 
-// hold has the task of a spool wait for its readers. The first of them may come a little later.
-func (s *spool) hold() {
-	s.audience = &audience{readers: map[uint64]listener{0: {heard: time.Now()}}, stays: readerStays}
+// newAudience returns an audience that expects its first reader within readerStays.
+func newAudience() *audience {
+	return &audience{readers: map[uint64]listener{0: {heard: time.Now()}}, changed: make(chan struct{})}
+}
+
+// update calls change under the lock, and wakes the writers.
+func (a *audience) update(change func()) {
+	if a == nil {
+		return
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	change()
+	close(a.changed)
+	a.changed = make(chan struct{})
 }
 
 // heard notes that a reader is there, and has read up to a place.
-func (s *spool) heard(reader uint64, at int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.audience == nil {
-		return
-	}
-	delete(s.audience.readers, 0)
-	s.audience.readers[reader] = listener{at, time.Now()}
-	s.wake()
+func (a *audience) heard(reader uint64, at int64) {
+	a.update(func() {
+		a.arrived = true
+		delete(a.readers, 0)
+		a.readers[reader] = listener{at, time.Now()}
+	})
 }
 
 // release lets the last of the output in, though nobody reads it yet.
-func (s *spool) release() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.audience != nil {
-		s.audience.over = true
-		s.wake()
-	}
+func (a *audience) release() {
+	a.update(func() { a.over = true })
 }
 
-// waits reports whether a reader is there who has not read all before a place.
-func (a *audience) waits(place int64) bool {
+// hasArrived reports whether any reader has been heard.
+func (a *audience) hasArrived() bool {
+	if a == nil {
+		return false
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.arrived
+}
+
+// lacks reports whether a reader is there who has not read all before a place.
+func (a *audience) lacks(place int64) bool {
+	if a == nil {
+		return false
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
 	for _, one := range a.readers { // any
-		if one.at < place && time.Since(one.heard) < a.stays {
+		if one.at < place && time.Since(one.heard) < readerStays {
 			return true
 		}
 	}
 	return false
 }
 
-// awaited reports whether the oldest segment, of several, must stay.
-func (s *spool) awaited() bool {
-	return s.audience != nil && (s.audience.over || s.audience.waits(s.segments[1].start))
+// await waits until no reader lacks output before a place. It returns false if the process ends first.
+func (a *audience) await(place int64) bool {
+	for a != nil {
+		a.mu.Lock()
+		changed := a.changed
+		over := a.over
+		a.mu.Unlock()
+		switch {
+		case !a.lacks(place):
+			return true
+		case over:
+			return false
+		}
+		select {
+		case <-changed:
+		case <-time.After(time.Second): // a reader that has gone says nothing
+		}
+	}
+	return true
 }
 
-// held reports whether so many more bytes have to wait for a reader.
-func (s *spool) held(more int64) bool {
-	return !s.fits(more) && s.tooMuch() && s.awaited() && !s.audience.over
-}
-
-// heldByDisk reports whether it is worth to wait after a write has failed.
-func (s *spool) heldByDisk(err error) bool {
-	return (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)) && s.audience != nil && !s.audience.over && s.audience.waits(s.size+1)
-}
-
-// pause lets readers read on for a moment. The caller has the lock, and gets it back.
-func (s *spool) pause() {
-	changed := s.changed
+// awaitReaders is audience.await for a caller that holds s.mu, which readers need meanwhile.
+func (s *spool) awaitReaders(place int64) bool {
+	if !s.audience.lacks(place) {
+		return true
+	}
 	s.mu.Unlock()
 	defer s.mu.Lock()
-	again := time.NewTimer(time.Second)
-	defer again.Stop()
-	select {
-	case <-changed:
-	case <-again.C:
-	}
+	return s.audience.await(place)
 }

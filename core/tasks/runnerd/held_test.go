@@ -3,10 +3,14 @@ package runnerd
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
+	"os"
 	"path/filepath"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"hb/core/wire"
 )
 
 // heldSpool is a spool for whose output there is little room, once others have filled the disk.
@@ -19,7 +23,7 @@ func heldSpool(t *testing.T) *spool {
 		}
 		return 1 << 30
 	}
-	s.hold()
+	s.audience = newAudience()
 	return s
 }
 
@@ -58,7 +62,7 @@ func TestATaskIsHeldBackForASlowReader(t *testing.T) {
 		var got []byte
 		for from := int64(0); len(got) < len(all); {
 			<-time.After(readerStays / 2)
-			s.heard(7, from)
+			s.audience.heard(7, from)
 			synctest.Wait()
 			size, _, _ := s.state()
 			p, err := readSpool(s.path, from, size, 1000)
@@ -79,7 +83,7 @@ func TestATaskIsHeldBackForASlowReader(t *testing.T) {
 func TestATaskGoesOnWhenItsReaderIsGoneOrItHasEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := heldSpool(t)
-		s.heard(7, 0)
+		s.audience.heard(7, 0)
 		_, done := printed(s, 1000)
 		<-time.After(readerStays - time.Second)
 		if isDone(done) {
@@ -92,9 +96,123 @@ func TestATaskGoesOnWhenItsReaderIsGoneOrItHasEnded(t *testing.T) {
 		ended := heldSpool(t)
 		_, done = printed(ended, 1000)
 		synctest.Wait()
-		ended.release()
+		ended.audience.release()
 		if truncated, err := ended.end(); !isDone(done) || truncated || err != nil {
 			t.Errorf("what was in its pipes when it ended is lost: %v, %v", truncated, err)
 		}
 	})
+}
+
+// brokenSpool returns the spool of an attempt whose disk takes nothing.
+func brokenSpool(t *testing.T, e *wire.RunnerExec) *spool {
+	dir := filepath.Join(t.TempDir(), "file")
+	must(t, os.WriteFile(dir, nil, 0o600))
+	return spoolFor(dir, e)
+}
+
+// printLarge writes three times as much as the memory holds, and says when all is there.
+func printLarge(s *spool) (all []byte, done chan struct{}) {
+	for n := range 3 * maxOverflow / maxRecord {
+		all = append(all, bytes.Repeat([]byte{byte(n)}, maxRecord)...)
+	}
+	done = make(chan struct{})
+	go func() {
+		defer close(done)
+		s.write(1, all)
+	}()
+	return all, done
+}
+
+func TestAReaderGetsAllOutputWithoutADisk(t *testing.T) {
+	for _, isExec := range []bool{false, true} {
+		t.Run(fmt.Sprint("exec=", isExec), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := brokenSpool(t, &wire.RunnerExec{NoTruncate: true, Detached: isExec})
+				began := time.Now()
+				all, done := printLarge(s)
+				if isDone(done) {
+					t.Fatal("the task has not waited for its reader")
+				}
+				var got []byte
+				for from := int64(0); len(got) < len(all); {
+					s.audience.heard(7, from)
+					synctest.Wait()
+					var out wire.RunnerOutput
+					s.readOverflow(&out, from, maxRecord)
+					if out.Skipped > 0 || len(out.Data) == 0 {
+						t.Fatalf("behind byte %d: got %d bytes, and %d are missing", from, len(out.Data), out.Skipped)
+					}
+					from += int64(len(out.Data))
+					got = append(got, out.Data[spoolHeader:]...)
+				}
+				if !bytes.Equal(got, all) || !isDone(done) || time.Since(began) > 0 {
+					t.Errorf("got %d of %d bytes after %v, want all at once", len(got), len(all), time.Since(began))
+				}
+				if truncated, why := s.end(); !truncated || why == nil {
+					t.Errorf("got %v, %v; want a record that says that later readers will miss output", truncated, why)
+				}
+			})
+		})
+	}
+}
+
+func TestALaterReaderLearnsWhatTheMemoryHasDropped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := brokenSpool(t, &wire.RunnerExec{NoTruncate: true})
+		all, done := printLarge(s)
+		<-time.After(readerStays + time.Second)
+		if !isDone(done) {
+			t.Fatal("the task waits for a reader that never came")
+		}
+		var out wire.RunnerOutput
+		s.readOverflow(&out, 0, maxRecord)
+		if out.Skipped == 0 || !bytes.Equal(out.Data[spoolHeader:], all[out.At:][:maxRecord]) {
+			t.Errorf("got a gap of %d bytes, and then output that is not that at byte %d", out.Skipped, out.At)
+		}
+	})
+}
+
+func TestExecWaitsForASlowReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := spoolFor(t.TempDir(), &wire.RunnerExec{NoTruncate: true, Detached: true})
+		s.disk.first = maxRecord
+		s.disk.segment = maxRecord
+		s.disk.room = func(int64) int64 { return 0 }
+		_, done := printLarge(s)
+		for range 10 { // for longer than a disk may hang
+			s.audience.heard(7, 0)
+			<-time.After(readerStays / 2)
+		}
+		if isDone(done) {
+			t.Fatal("the command has not waited for its reader")
+		}
+		for from := int64(0); !isDone(done); {
+			p, err := readSpool(s.path, from, -1, maxRecord)
+			if err != nil || p.skipped > 0 || len(p.data) == 0 {
+				t.Fatalf("behind byte %d: got %d bytes, and %d are missing (%v)", from, len(p.data), p.skipped, err)
+			}
+			from += int64(len(p.data))
+			s.audience.heard(7, from)
+		}
+		if _, why := s.end(); why != nil {
+			t.Errorf("the slow reader was taken for a fault of the disk: %v", why)
+		}
+	})
+}
+
+func TestOutputIsKeptForALateReaderWhileTheDiskIsRoomy(t *testing.T) {
+	for _, roomy := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			s := heldSpool(t)
+			s.audience = nil // as for a line of a list
+			s.isRoomy = func() bool { return roomy }
+			_, done := printed(s, 1000)
+			if !isDone(done) {
+				t.Fatal("the line waits for a reader")
+			}
+			if truncated, _ := s.end(); truncated == roomy {
+				t.Errorf("the disk is roomy: %v, and output was dropped: %v", roomy, truncated)
+			}
+		})
+	}
 }

@@ -20,8 +20,9 @@ func TestOutputOfExecDoesNotWaitForTheDisk(t *testing.T) {
 	s.write(1, []byte("text"))
 	truncated, err := s.end()
 	want := record(1, "text")
-	if _, got := s.overflowed(); truncated || !bytes.Equal(got, want) {
-		t.Errorf("in memory: %q (%v), want %q", got, err, want)
+	var out wire.RunnerOutput
+	if s.readOverflow(&out, 0, maxRecord); truncated || !bytes.Equal(out.Data, want) {
+		t.Errorf("in memory: %q (%v), want %q", out.Data, err, want)
 	}
 	s.disk.mu.Unlock()
 	s.mu.Lock()

@@ -1,8 +1,6 @@
 package runnerd
 
 import (
-	"cmp"
-	"encoding/binary"
 	"errors"
 	"slices"
 	"time"
@@ -12,7 +10,8 @@ import (
 )
 
 // The output of hb exec stays in memory until the disk has taken it, so that df and dmesg work on a machine
-// whose disk is full or hangs.
+// whose disk is full or hangs. If a disk takes no more, the memory keeps the newest output, for hb exec and
+// for any task that has an audience. So their readers lose nothing, and the task never waits for room.
 const (
 	// maxOverflow limits that for one attempt, in bytes.
 	maxOverflow = 4 << 20
@@ -26,22 +25,41 @@ const (
 var errDiskHangs = errors.New("the disk does not answer")
 
 // writeBehind makes the spool write its files in the background.
-func (s *spool) writeBehind() { s.disk = newSpool(s.path) }
+func (s *spool) writeBehind() {
+	s.disk = newSpool(s.path)
+	s.disk.audience = s.audience
+	s.disk.isRoomy = s.isRoomy
+}
 
-// buffer keeps a record in memory. If that is full, it waits for a disk that is only slow. The caller
-// holds s.mu.
-func (s *spool) buffer(record []byte) error {
+// buffer keeps a record in memory. If that is full, it waits for a disk that is only slow. Without a
+// disk it drops the oldest records, once the audience has read them. The caller holds s.mu.
+func (s *spool) buffer(record []byte) {
 	fits := func() bool { return len(s.overflow)+len(record) <= maxOverflow }
-	s.awaitFlush(core.ExecPatience, fits)
-	if !fits() || s.failed != nil {
-		return cmp.Or(s.diskErr, errDiskHangs)
+	s.awaitFlush(core.ExecPatience, func() bool { return fits() || s.diskErr != nil })
+	if !fits() && s.diskErr == nil {
+		s.diskErr = errDiskHangs
+	}
+	for !fits() {
+		oldest := spoolHeader + recordLength(s.overflow)
+		place := s.overflowStart() + int64(oldest)
+		// What was in the pipes when the process ended gets extra room.
+		if s.audience.lacks(place) && len(s.overflow) < 2*maxOverflow {
+			if !s.awaitReaders(place) {
+				break
+			}
+			continue // the other stream may have written meanwhile
+		}
+		s.overflow = s.overflow[oldest:]
 	}
 	s.overflow = append(s.overflow, record...)
+	s.count(record)
 	if s.diskErr == nil {
 		s.startFlushing()
 	}
-	return nil
 }
+
+// overflowStart returns the place of the first record in memory. The caller holds s.mu.
+func (s *spool) overflowStart() int64 { return s.size - int64(len(s.overflow)) }
 
 func (s *spool) startFlushing() {
 	if !s.flushing {
@@ -77,14 +95,20 @@ func (s *spool) flush() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(s.overflow) > 0 && s.diskErr == nil {
-		length := binary.BigEndian.Uint32(s.overflow) & (1<<24 - 1)
-		record := s.overflow[:spoolHeader+length]
+		record := s.overflow[:spoolHeader+recordLength(s.overflow)]
 		s.mu.Unlock()
-		s.disk.writeRecord(record[0], record[spoolHeader:])
+		s.disk.mu.Lock()
+		err := s.disk.store(record)
+		s.disk.mu.Unlock()
 		s.mu.Lock()
+		if s.diskErr != nil {
+			break // the write has hung for too long, and the record may have left the memory
+		}
 		s.dropped = s.disk.dropped
-		s.diskErr = s.disk.failed
-		if s.diskErr == nil {
+		s.surplus = s.disk.surplus
+		s.diskErr = err
+		if err == nil {
+			s.stored += int64(len(record))
 			s.overflow = s.overflow[len(record):]
 		}
 		s.wake()
@@ -101,26 +125,45 @@ func (s *spool) flush() {
 	s.wake()
 }
 
-// overflowed returns the records that are in memory, and the place of the first.
-func (s *spool) overflowed() (start int64, records []byte) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.size - int64(len(s.overflow)), s.overflow
-}
-
 // inMemory returns how many bytes of the spool are in memory.
 func (s *spool) inMemory() int {
-	_, records := s.overflowed()
-	return len(records)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.overflow)
 }
 
-// readOverflow fills out with the first records, of about limit bytes.
-func readOverflow(out *wire.RunnerOutput, records []byte, limit int, ended bool) {
+// readOverflow fills out with about limit bytes of the records in memory, from a place on, and returns
+// true. If that place is on the disk, it returns false, and the place at which the disk's records end.
+func (s *spool) readOverflow(out *wire.RunnerOutput, from int64, limit int) (stored int64, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if from < s.stored {
+		return s.stored, false
+	}
+	records := s.overflow
+	if start := s.overflowStart(); from >= start {
+		records = records[from-start:]
+	} else {
+		out.Skipped = uint64(start - from)
+		out.At = uint64(s.bytes - outputIn(records))
+	}
 	n, err := wholeRecords(records, limit)
 	if err != nil {
 		out.Error = err.Error()
 	}
-	out.Data, out.Eof = records[:n], ended && n == len(records)
+	out.Data = records[:n]
+	out.Eof = s.ended && n == len(records)
+	return s.stored, true
+}
+
+// outputIn returns how many bytes of output whole records have.
+func outputIn(records []byte) (n int64) {
+	for len(records) > 0 {
+		length := recordLength(records)
+		n += int64(length)
+		records = records[spoolHeader+length:]
+	}
+	return n
 }
 
 // keepOverflow remembers an attempt that has ended, if it has output in memory. The oldest make room.

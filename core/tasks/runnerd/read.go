@@ -26,8 +26,8 @@ var errNoSpool = errors.New("its output is not kept here")
 func (r *runner) read(q *wire.RunnerRead, onDisk bool) {
 	l, a, path := r.daemon, r.withSpool(core.Fence(q.GetFence())), spoolPath(r.spools, core.Fence(q.GetFence()))
 	out := &wire.RunnerOutput{Ticket: q.GetTicket()}
-	if a != nil && a.exec.NoTruncate {
-		go a.spool.heard(q.GetReader(), int64(q.GetFrom())) // a writer holds the lock while it waits for the disk
+	if a != nil {
+		a.spool.audience.heard(q.GetReader(), int64(q.GetFrom()))
 	}
 	if q.GetTicket() == 0 {
 		return
@@ -59,13 +59,12 @@ func (r *runner) read(q *wire.RunnerRead, onDisk bool) {
 				out.Eof = ended
 				return
 			}
-			start, records := a.spool.overflowed()
-			if len(records) > 0 && from >= start {
-				readOverflow(out, records[from-start:], int(q.GetMaxBytes()), ended)
+			stored, inMemory := a.spool.readOverflow(out, from, int(q.GetMaxBytes()))
+			if inMemory {
 				return
 			}
-			size = min(size, start)
-			ended = ended && len(records) == 0
+			ended = ended && stored >= size
+			size = min(size, stored)
 		}
 		p, err := readSpool(path, from, size, int(q.GetMaxBytes()))
 		if errors.Is(err, fs.ErrNotExist) {

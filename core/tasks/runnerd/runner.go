@@ -352,12 +352,7 @@ func (r *runner) carry(f supervise.Effect) {
 	switch f := f.(type) {
 	case supervise.Fork:
 		fence := core.Fence(f.Exec.GetFence())
-		a := &attempt{fence: fence, exec: f.Exec, spool: newSpool(spoolPath(r.spools, fence)), surroundings: &r.around, unkillable: make(chan struct{})}
-		if f.Exec.GetNoTruncate() {
-			a.spool.hold()
-		} else if f.Exec.GetDetached() {
-			a.spool.writeBehind()
-		}
+		a := &attempt{fence: fence, exec: f.Exec, spool: spoolFor(r.spools, f.Exec), surroundings: &r.around, unkillable: make(chan struct{})}
 		r.attempts[fence] = a
 		go a.run()
 	case supervise.Kill:

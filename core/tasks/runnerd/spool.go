@@ -1,7 +1,6 @@
 package runnerd
 
 import (
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
@@ -14,6 +13,7 @@ import (
 
 	"hb/core"
 	"hb/core/files/space"
+	"hb/core/wire"
 )
 
 // A spool is the output of one attempt: records of one byte stream (1 stdout, 2
@@ -49,6 +49,9 @@ type spool struct {
 	first, segment int64 // how long the first part, and a segment, may be at least
 	// room is how many bytes behind the first part may be kept, if there are so many now.
 	room func(now int64) int64
+	// isRoomy, unless nil, reports whether the disk can keep more than that for a reader who comes late.
+	isRoomy  func() bool
+	audience *audience // for whom the task is held back; nil: for nobody
 
 	printed atomic.Uint64 // bytes of output, including those that were not kept
 
@@ -60,15 +63,16 @@ type spool struct {
 	bytes    int64  // of output in the records before it
 	checkAt  int64  // the size at which the disk is looked at again
 	segments []segment
-	dropped  bool  // something is missing in the middle
-	failed   error // why nothing is kept any more
+	dropped  bool // something is missing
 	ended    bool
 	changed  chan struct{} // closed at the next change
-	audience *audience     // for whom the task is held back; nil: for nobody
+	// surplus is the place before which output is kept only because a reader lacks it, or 0.
+	surplus int64
 
-	// These are for hb exec; see overflow.go.
-	disk     *spool // writes the files in the place of this spool
-	overflow []byte // the records after those on the disk
+	// See overflow.go for these.
+	disk     *spool // writes the files in the place of this spool, for hb exec
+	stored   int64  // the place at which the records on the disk end
+	overflow []byte // the newest records that are not on the disk
 	flushing bool   // a goroutine is moving them to the disk
 	diskErr  error  // why the disk takes no more
 }
@@ -80,6 +84,28 @@ func newSpool(path string) *spool {
 	s := &spool{path: path, first: firstPart, segment: lastPart / (lastSegments + 1), changed: make(chan struct{})}
 	s.room = func(now int64) int64 { return roomForOne(filepath.Dir(path), now) }
 	return s
+}
+
+// spoolFor returns the spool of an attempt.
+func spoolFor(dir string, e *wire.RunnerExec) *spool {
+	s := newSpool(spoolPath(dir, core.Fence(e.GetFence())))
+	if e.GetNoTruncate() {
+		s.audience = newAudience()
+	}
+	if e.GetLateReader() {
+		s.isRoomy = func() bool { return isRoomy(dir) }
+	}
+	if e.GetDetached() {
+		s.writeBehind()
+	}
+	return s
+}
+
+// isRoomy reports whether more than a quarter of a file system is free. Older results are
+// deleted only below a fifth, so output that is kept for a late reader displaces none.
+func isRoomy(dir string) bool {
+	u, err := space.Of(dir)
+	return err == nil && u.Free.Bytes > u.Total.Bytes/4
 }
 
 func createFile(path string) (*os.File, error) {
@@ -95,8 +121,8 @@ func createFile(path string) (*os.File, error) {
 	return os.OpenFile(path, flags, 0o600)
 }
 
-// write appends output. When the disk is full, the rest is dropped: a task is not ended for
-// its output.
+// write appends output. When the disk is full, the rest is dropped or passes through memory: a
+// task is not ended for its output.
 func (s *spool) write(stream byte, data []byte) {
 	s.printed.Add(uint64(len(data)))
 	for len(data) > maxRecord {
@@ -114,39 +140,47 @@ func (s *spool) writeRecord(stream byte, data []byte) {
 	record = append(record, data...)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.failed != nil {
+	s.awaitReaders(s.surplus)
+	if s.disk == nil && s.diskErr == nil {
+		s.diskErr = s.store(record)
+		if s.diskErr == nil {
+			s.wake()
+			return
+		}
+	}
+	if s.disk == nil && s.audience == nil {
+		s.dropped = true
 		return
 	}
-	keep := s.store
-	if s.disk != nil {
-		keep = s.buffer
-	}
-	if err := keep(record); err != nil {
-		s.failed = cmp.Or(s.failed, err) // the other stream may have failed while this one waited
-		return
-	}
-	s.size, s.bytes = s.size+int64(len(record)), s.bytes+int64(len(data))
+	s.buffer(record)
 	s.wake()
 }
 
-// store writes a record to the disk. It waits for room if the task is held back for its readers.
-func (s *spool) store(record []byte) (err error) {
-	if s.file == nil { // most tasks print nothing, and need none
-		s.file, err = createFile(s.path)
-		if err != nil {
-			return err
-		}
+// store writes a record to the disk. After an error, the disk takes no more. The caller holds s.mu.
+func (s *spool) store(record []byte) error {
+	if err := s.put(record); err != nil {
+		s.closeFile()
+		return err
 	}
-	for err = s.put(record); err != nil && s.heldByDisk(err); err = s.put(record) {
-		s.pause()
-	}
-	return err
+	s.count(record)
+	s.stored = s.size
+	return nil
+}
+
+// count adds a record to the spool's size.
+func (s *spool) count(record []byte) {
+	s.size += int64(len(record))
+	s.bytes += int64(len(record) - spoolHeader)
 }
 
 // put writes a record behind the others.
 func (s *spool) put(record []byte) error {
-	for s.held(int64(len(record))) {
-		s.pause()
+	if s.file == nil { // most tasks print nothing, and need none
+		file, err := createFile(s.path)
+		if err != nil {
+			return err
+		}
+		s.file = file
 	}
 	if err := s.makeRoom(int64(len(record))); err != nil {
 		return err
@@ -179,6 +213,10 @@ func (s *spool) fits(more int64) bool {
 // tooMuch reports whether the share of one attempt would be kept without the oldest segment,
 // too, and not only its end.
 func (s *spool) tooMuch() bool {
+	expectsReader := s.isRoomy != nil && !s.dropped && !s.audience.hasArrived()
+	if expectsReader && s.isRoomy() {
+		return false
+	}
 	return len(s.segments) > lastSegments && s.size-s.segments[1].start >= s.room(s.size-s.segments[0].start)
 }
 
@@ -188,7 +226,12 @@ func (s *spool) makeRoom(more int64) error {
 	if s.fits(more) {
 		return nil
 	}
-	for s.tooMuch() && !s.awaited() {
+	s.surplus = 0
+	for s.tooMuch() {
+		if s.audience.lacks(s.segments[1].start) {
+			s.surplus = s.segments[1].start
+			break
+		}
 		s.dropped = true
 		_ = os.Remove(s.segments[0].path(s.path))
 		s.segments = s.segments[1:]
@@ -215,18 +258,21 @@ func (s *spool) end() (truncated bool, why error) {
 	if s.disk != nil {
 		s.finishFlushing()
 	}
-	if s.file != nil {
-		s.closeFile()
-	}
+	s.closeFile()
 	s.wake()
-	return s.dropped || s.failed != nil, s.failed
+	// The output of hb exec counts as kept for as long as the memory has all that the disk lacks.
+	isKept := s.disk != nil && s.stored == s.overflowStart()
+	if s.diskErr == nil || isKept {
+		return s.dropped, nil
+	}
+	return true, s.diskErr
 }
 
 // empty says whether nothing was written, and nothing lost.
 func (s *spool) empty() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.size == 0 && s.failed == nil
+	return s.size == 0 && s.diskErr == nil
 }
 
 func (s *spool) wake() {
