@@ -13363,6 +13363,7 @@ type Cancel struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Task          []byte                 `protobuf:"bytes,1,opt,name=task,proto3" json:"task,omitempty"`
 	By            string                 `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`
+	QueuedOnly    bool                   `protobuf:"varint,2601,opt,name=queued_only,json=queuedOnly,proto3" json:"queued_only,omitempty"` // of a task for all machines: elements that have a machine go on; since feature level 16
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -13409,6 +13410,13 @@ func (x *Cancel) GetBy() string {
 		return x.By
 	}
 	return ""
+}
+
+func (x *Cancel) GetQueuedOnly() bool {
+	if x != nil {
+		return x.QueuedOnly
+	}
+	return false
 }
 
 // Expire drops records of finished tasks.
@@ -16996,6 +17004,7 @@ type RunnerExec struct {
 	KeepChildren  bool                   `protobuf:"varint,348,opt,name=keep_children,json=keepChildren,proto3" json:"keep_children,omitempty"` // what it leaves behind when it ends by itself goes on
 	Input         string                 `protobuf:"bytes,349,opt,name=input,proto3" json:"input,omitempty"`                                    // a file to read, in the place of stdin
 	NoTruncate    bool                   `protobuf:"varint,482,opt,name=no_truncate,json=noTruncate,proto3" json:"no_truncate,omitempty"`       // as in Spec
+	LateReader    bool                   `protobuf:"varint,2600,opt,name=late_reader,json=lateReader,proto3" json:"late_reader,omitempty"`      // all its output is kept until a reader comes, while the disk is roomy
 	AllowSetuid   bool                   `protobuf:"varint,900,opt,name=allow_setuid,json=allowSetuid,proto3" json:"allow_setuid,omitempty"`    // it runs without no_new_privs
 	RawCwd        []byte                 `protobuf:"bytes,1500,opt,name=raw_cwd,json=rawCwd,proto3" json:"raw_cwd,omitempty"`                   // replaces cwd, for a name that is not UTF-8
 	PublicName    string                 `protobuf:"bytes,1501,opt,name=public_name,json=publicName,proto3" json:"public_name,omitempty"`       // replaces argv[0] in Result.error, which all users can read
@@ -17129,6 +17138,13 @@ func (x *RunnerExec) GetInput() string {
 func (x *RunnerExec) GetNoTruncate() bool {
 	if x != nil {
 		return x.NoTruncate
+	}
+	return false
+}
+
+func (x *RunnerExec) GetLateReader() bool {
+	if x != nil {
+		return x.LateReader
 	}
 	return false
 }
@@ -18946,10 +18962,12 @@ const file_hb_proto_rawDesc = "" +
 	"\x05evict\x18\x03 \x01(\bR\x05evict\x12\x12\n" +
 	"\x04turn\x18\x04 \x01(\fR\x04turn\x12\x11\n" +
 	"\x03own\x18\xf8\n" +
-	" \x01(\bR\x03own\",\n" +
+	" \x01(\bR\x03own\"N\n" +
 	"\x06Cancel\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x0e\n" +
-	"\x02by\x18\x02 \x01(\tR\x02by\"?\n" +
+	"\x02by\x18\x02 \x01(\tR\x02by\x12 \n" +
+	"\vqueued_only\x18\xa9\x14 \x01(\bR\n" +
+	"queuedOnly\"?\n" +
 	"\x06Expire\x12\x14\n" +
 	"\x05tasks\x18\x01 \x03(\fR\x05tasks\x12\x1f\n" +
 	"\vdoubt_nanos\x18\x02 \x01(\x03R\n" +
@@ -19306,7 +19324,7 @@ const file_hb_proto_rawDesc = "" +
 	"\bsettings\x18\x05 \x01(\tR\bsettings\"J\n" +
 	"\vRunnerAdopt\x12'\n" +
 	"\battempts\x18\x01 \x03(\v2\v.hb.StartedR\battempts\x12\x12\n" +
-	"\x04node\x18\x02 \x01(\x06R\x04node\"\xd7\x05\n" +
+	"\x04node\x18\x02 \x01(\x06R\x04node\"\xf9\x05\n" +
 	"\n" +
 	"RunnerExec\x12\x14\n" +
 	"\x05fence\x18\x01 \x01(\x04R\x05fence\x12\x12\n" +
@@ -19323,7 +19341,9 @@ const file_hb_proto_rawDesc = "" +
 	"\rkeep_children\x18\xdc\x02 \x01(\bR\fkeepChildren\x12\x15\n" +
 	"\x05input\x18\xdd\x02 \x01(\tR\x05input\x12 \n" +
 	"\vno_truncate\x18\xe2\x03 \x01(\bR\n" +
-	"noTruncate\x12\"\n" +
+	"noTruncate\x12 \n" +
+	"\vlate_reader\x18\xa8\x14 \x01(\bR\n" +
+	"lateReader\x12\"\n" +
 	"\fallow_setuid\x18\x84\a \x01(\bR\vallowSetuid\x12\x18\n" +
 	"\araw_cwd\x18\xdc\v \x01(\fR\x06rawCwd\x12 \n" +
 	"\vpublic_name\x18\xdd\v \x01(\tR\n" +
