@@ -8,6 +8,6 @@ import (
 )
 
 // version is that of this program; scripts/release sets it (-X main.version).
-var version = "0.12.0"
+var version = "0.13.0"
 
 func main() { os.Exit(entry.Main(version, os.Args)) }
