@@ -21,7 +21,8 @@ func TestOutputOfExecDoesNotWaitForTheDisk(t *testing.T) {
 	truncated, err := s.end()
 	want := record(1, "text")
 	var out wire.RunnerOutput
-	if s.readOverflow(&out, 0, maxRecord); truncated || !bytes.Equal(out.Data, want) {
+	s.readOverflow(&out, 0, maxRecord)
+	if truncated || !bytes.Equal(out.Data, want) {
 		t.Errorf("in memory: %q (%v), want %q", out.Data, err, want)
 	}
 	s.disk.mu.Unlock()
