@@ -37,7 +37,11 @@ type Features uint16
 //	13	hb 0.10: likewise
 //	14	hb 0.11: likewise
 //	15	hb 0.12: likewise
-const FeaturesNow Features = 15
+//	16	hb 0.13: likewise
+const FeaturesNow Features = 16
+
+// FeaturesStopTurns is the level from which a cancellation can spare the elements that have a machine.
+const FeaturesStopTurns Features = 16
 
 // FeaturesOutputBytes is the level from which a result says how many bytes its attempt has printed.
 const FeaturesOutputBytes Features = 13

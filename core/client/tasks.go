@@ -164,6 +164,12 @@ func (c *Client) Cancel(ctx context.Context, id string) (*api.Task, error) {
 	return post[api.Task](ctx, c, taskPath(id, "/cancel"), nil)
 }
 
+// CancelQueued cancels those elements of a task for all machines that no machine has got yet. The others
+// go on. It needs hb 0.13 on all members.
+func (c *Client) CancelQueued(ctx context.Context, id string) (*api.Task, error) {
+	return post[api.Task](ctx, c, taskPath(id, "/cancel-queued"), nil)
+}
+
 // SubmitSpec stores a task whose files, if any, are uploaded already. The ID is chosen here,
 // so that a retry after a lost answer cannot create a second task.
 //

@@ -72,7 +72,7 @@ func pollEnd(conn net.Conn) int16 {
 // isRelease reports whether a route only ends the one thing that it names, so that it is never too late.
 func isRelease(pattern string) bool {
 	switch pattern {
-	case "POST /v1/locks/release", "POST /v1/tasks/{id}/cancel", "POST /v1/tokens/{id}/revoke":
+	case "POST /v1/locks/release", "POST /v1/tasks/{id}/cancel", "POST /v1/tasks/{id}/cancel-queued", "POST /v1/tokens/{id}/revoke":
 		return true
 	}
 	return false

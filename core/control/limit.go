@@ -51,7 +51,7 @@ func placeFor(r *http.Request, c Caller) place {
 func isShort(r *http.Request) bool {
 	task, aboutTask := strings.CutPrefix(r.URL.Path, "/v1/tasks/")
 	if r.Method == http.MethodPost {
-		return aboutTask && strings.HasSuffix(task, "/cancel")
+		return aboutTask && (strings.HasSuffix(task, "/cancel") || strings.HasSuffix(task, "/cancel-queued"))
 	}
 	switch r.URL.Path {
 	case "/v1/status", "/v1/problems", "/v1/members", "/v1/leader", "/v1/voters", "/v1/caller", "/v1/tasks", "/v1/locks", "/v1/schedules":

@@ -48,12 +48,13 @@ var access = map[string]struct {
 	"GET /v1/tasks/{id}/wait":    {Read, anybodys}, "GET /v1/problems": {Read, anybodys}, "GET /v1/task-problems": {Read, anybodys}, "POST /v1/explain": {Read, anybodys}, "POST /v1/turns/explain": {Read, anybodys},
 	"POST /v1/tasks": {Submit, anybodys}, "POST /v1/run": {Submit, anybodys}, "POST /v1/files": {Submit, anybodys},
 	"GET /v1/files/delta": {Submit, anybodys}, "POST /v1/files/delta": {Submit, anybodys}, // with the caller's own uploads
-	"GET /v1/tasks/{id}/files":   {Read, ownersAlways},
-	"GET /v1/tasks/{id}/output":  {Read, ownersAlways}, // unless [socket] output names the caller
-	"GET /v1/tasks/{id}/ended":   {Read, ownersAlways}, // likewise
-	"POST /v1/tasks/{id}/cancel": {Submit, withOwnersOnly},
-	"POST /v1/tasks/{id}/delete": {Submit, ownersAlways},
-	"GET /v1/tasks/{id}/changes": {Read, anybodys}, "GET /v1/caller": {Read, anybodys}, "POST /v1/config/reload": {Admin, anybodys},
+	"GET /v1/tasks/{id}/files":          {Read, ownersAlways},
+	"GET /v1/tasks/{id}/output":         {Read, ownersAlways}, // unless [socket] output names the caller
+	"GET /v1/tasks/{id}/ended":          {Read, ownersAlways}, // likewise
+	"POST /v1/tasks/{id}/cancel":        {Submit, withOwnersOnly},
+	"POST /v1/tasks/{id}/cancel-queued": {Submit, withOwnersOnly},
+	"POST /v1/tasks/{id}/delete":        {Submit, ownersAlways},
+	"GET /v1/tasks/{id}/changes":        {Read, anybodys}, "GET /v1/caller": {Read, anybodys}, "POST /v1/config/reload": {Admin, anybodys},
 	"POST /v1/tasks/{id}/retry": {Submit, withOwnersOnly},
 
 	"GET /v1/locks":          {Read, anybodys},

@@ -3,9 +3,12 @@ package control
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math"
 	"net/http"
 	"strings"
+
+	"google.golang.org/protobuf/proto"
 
 	"hb/core"
 	"hb/core/api"
@@ -172,11 +175,26 @@ func (s server) submit(r *http.Request) (any, error) {
 	if !want.KeepOrder {
 		s.weighLines(r.Context(), spec)
 	}
-	v, err := one[tasks.Submitted](r.Context(), s, tasks.Submit{Task: id, Spec: spec, Admin: isAdmin(r.Context())})
+	v, err := s.submitSpec(r.Context(), id, spec)
 	if err != nil {
 		return nil, inWordsOf(want, err)
 	}
 	return shared.submitted(v), err
+}
+
+// submitSpec submits a task. The log compares NoTruncate, too, when it asks whether a key belongs to the same
+// work. But that field only says whether the first submitter reads the output, as hb run does and hb submit
+// does not. So a refused task with a key is tried with the other value.
+func (s server) submitSpec(ctx context.Context, id core.TaskID, spec *wire.Spec) (tasks.Submitted, error) {
+	request := tasks.Submit{Task: id, Spec: spec, Admin: isAdmin(ctx)}
+	made, err := one[tasks.Submitted](ctx, s, request)
+	fault, ok := errors.AsType[*core.Fault](err)
+	if !ok || fault.Code != core.CodeBadInput || spec.Key == "" {
+		return made, err
+	}
+	request.Spec = proto.CloneOf(spec)
+	request.Spec.NoTruncate = !spec.NoTruncate
+	return one[tasks.Submitted](ctx, s, request)
 }
 
 // run submits a task, and answers when it has ended.
@@ -214,6 +232,12 @@ func (s server) waitTask(r *http.Request) (any, error) {
 
 func (s server) cancel(r *http.Request) (any, error) {
 	return s.aboutTask(r, func(id core.TaskID) node.Request { return tasks.Cancel{Task: id, Admin: isAdmin(r.Context())} })
+}
+
+func (s server) cancelQueued(r *http.Request) (any, error) {
+	return s.aboutTask(r, func(id core.TaskID) node.Request {
+		return tasks.Cancel{Task: id, Admin: isAdmin(r.Context()), QueuedOnly: true}
+	})
 }
 
 func (s server) aboutTask(r *http.Request, ask func(core.TaskID) node.Request) (*Task, error) {

@@ -173,6 +173,7 @@ func (a *apiTour) tasks() {
 		id := fmt.Sprint(a.call(`POST /v1/tasks {"name":"sh","args":["`+script+`"]}`, "")["task"])
 		a.calls(id, "GET /v1/tasks/{id}/wait", "GET /v1/tasks/{id}/changes")
 	}
+	a.call("POST /v1/tasks/{id}/cancel-queued", fmt.Sprint(a.call(`POST /v1/tasks {"name":"sh","args":["sleep 5"],"all":true}`, "")["task"]))
 	waiting := fmt.Sprint(a.call(`POST /v1/tasks {"name":"sh","args":["true"],"at":"`+time.Now().Add(time.Hour).Format(time.RFC3339)+`"}`, "")["task"])
 	a.calls(waiting, "GET /v1/tasks/{id}", "POST /v1/tasks/{id}/cancel", "GET /v1/tasks/defined")
 

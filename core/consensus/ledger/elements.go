@@ -298,6 +298,18 @@ func (s *State) cancelElements(o *Outcome, e *entry, why string) {
 	o.Task = p
 }
 
+// cancelQueuedElements cancels the elements of a task that wait. The task ends as cancelled once the others have ended.
+func (s *State) cancelQueuedElements(o *Outcome, e *entry, why string) {
+	if len(s.tasks.queuedOf(e)) == 0 {
+		return
+	}
+	p := revise(e.task)
+	p.CutShort = why
+	s.endQueued(o, e, p, why)
+	s.endParent(o, e, p)
+	o.Task = p
+}
+
 // targetGone ends the queued elements of members that are up no more: nobody
 // else may run them, and whoever waits for the others is not to wait for these.
 func (s *State) targetGone(o *Outcome, id core.NodeID, why string) {

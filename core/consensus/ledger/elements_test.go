@@ -167,6 +167,26 @@ func TestACancelOfTheParentCancelsItsElements(t *testing.T) {
 	b.wantStatus(1, Cancelled, "cancelled by ann")
 }
 
+func TestACancelOfQueuedElementsSparesThoseThatRun(t *testing.T) {
+	for level, want := range map[core.Features]string{core.FeaturesStopTurns: Assigned, core.FeaturesStopTurns - 1: Cancelling} {
+		b := bookAt(t, level)
+		spec := everywhere()
+		spec.Parallel = 1
+		b.yes(submit(1, spec))
+		f := b.yes(assignTo(ElementID(tid(1), 1), 1, 1, 1)).Fence
+		c := cancel(1)
+		c.GetCancel().QueuedOnly = true
+		b.yes(c)
+		b.yes(c)
+		if first, second := b.kid(1, 1).Status, b.kid(1, 2).Status; first != want || second != Cancelled {
+			t.Fatalf("level %d: the elements are %s and %s, want %s and %s", level, first, second, want, Cancelled)
+		}
+		b.reload()
+		b.yes(finishOf(ElementID(tid(1), 1), f, exit(0)))
+		b.wantStatus(1, Cancelled, "cancelled by ann")
+	}
+}
+
 func TestSubmitsOfElementsThatMakeNoSense(t *testing.T) {
 	b := newBook(t)
 	b.up(1)

@@ -221,6 +221,8 @@ func (s *State) cancel(o *Outcome, c *wire.Cancel) {
 	o.Task = e.record()
 	why := cancelledBy(cmp.Or(o.By, c.By))
 	switch status := e.status(); {
+	case status == Running && c.QueuedOnly && s.features >= core.FeaturesStopTurns:
+		s.cancelQueuedElements(o, e, why)
 	case status == Running:
 		s.cancelElements(o, e, why)
 	case status == Queued && e.task.Held:

@@ -132,6 +132,8 @@ type Cancel struct {
 	request
 	Task  core.TaskID
 	Admin bool // an administrator asks for it
+	// QueuedOnly spares the elements that a machine has got. The task must be one for all machines.
+	QueuedOnly bool
 }
 
 func (p *Part) handleCancel(id uint64, q Cancel, t *wire.Task) {
@@ -144,7 +146,17 @@ func (p *Part) handleCancel(id uint64, q Cancel, t *wire.Task) {
 		p.clients.Reply(id, core.Faultf(core.CodeNo, "task %v has already ended: %s", task, t.Status))
 		return
 	}
-	c := &wire.Command{Admin: q.Admin, Body: &wire.Command_Cancel{Cancel: &wire.Cancel{Task: t.Id, By: p.view.Self().Name}}}
+	switch {
+	case !q.QueuedOnly:
+	case !t.Spec.GetAll() || t.N > 0:
+		p.clients.Reply(id, core.Faultf(core.CodeUsage, "task %v is not a task for all machines", task))
+		return
+	case p.view.Ledger().Features() < core.FeaturesStopTurns:
+		p.clients.Reply(id, core.Faultf(core.CodeUsage, "hb can stop further turns only once all members run hb 0.13"))
+		return
+	}
+	cancel := &wire.Cancel{Task: t.Id, By: p.view.Self().Name, QueuedOnly: q.QueuedOnly}
+	c := &wire.Command{Admin: q.Admin, Body: &wire.Command_Cancel{Cancel: cancel}}
 	p.commit.ProposeFor(id, c, func(commit.Result) {
 		p.readTask(id, task, func(t *wire.Task) { p.clients.Reply(id, t) })
 	})

@@ -58,7 +58,12 @@ func (w *world) drawTaskRequest() *wire.Command {
 	id := w.RecentTask()
 	switch w.Rand.IntN(10) {
 	case 0, 1:
-		return w.byAnyone(cancelCommand(id[:]))
+		c := cancelCommand(id[:])
+		t, _ := w.state.Task(id)
+		if t.GetSpec().GetAll() && t.N == 0 && w.state.Features() >= core.FeaturesStopTurns {
+			c.GetCancel().QueuedOnly = w.Chance(50)
+		}
+		return w.byAnyone(c)
 	case 2:
 		return w.byAnyone(&wire.Command{Body: &wire.Command_DeleteTask{DeleteTask: &wire.DeleteTask{Task: id[:]}}})
 	case 3:
