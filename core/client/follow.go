@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -112,6 +113,9 @@ const (
 	CaughtUp
 	// Ended is the last event. It gives the Task.
 	Ended
+	// Diverged says that the standard output of Attempt does not begin with what has been reported, so
+	// none of it is. It comes only with FollowOptions.Resume.
+	Diverged
 )
 
 // TaskEvent is something that has happened to a task.
@@ -146,8 +150,14 @@ type FollowOptions struct {
 	Salvage bool
 	// NoWait ends with what has been printed so far; the task of Ended may still run.
 	NoWait bool
-	// LastAttempt reports standard output only of the last attempt, when that has ended.
+	// LastAttempt reports standard output only of the last attempt, when that has ended. Until then,
+	// the output is kept in a temporary file.
 	LastAttempt bool
+	// Resume reports standard output as it comes, but of a later attempt only what continues the output so
+	// far. If the result is not the output of the last attempt, Ended has Incomplete. See Diverged.
+	Resume bool
+	// SkipEarlier leaves out the attempts that another has already replaced when the reading begins.
+	SkipEarlier bool
 	// KeepOrder reports lines in their order, instead of the order in which they end.
 	KeepOrder bool
 	// GiveUpAfter, unless it is 0, ends the wait for an element whose machine has been silent for so
@@ -204,8 +214,9 @@ type taskStream struct {
 	FollowOptions
 	events     chan TaskEvent // unbuffered, so that a slow reader slows the transfer down
 	incomplete atomic.Bool
-	stalls     sync.Map     // the reported reasons why no output comes
-	order      elementOrder // set before the first event of an element
+	stalls     sync.Map      // the reported reasons why no output comes
+	order      elementOrder  // set before the first event of an element
+	elements   []api.Element // likewise
 }
 
 func (s *taskStream) emit(ctx context.Context, e TaskEvent) error {
@@ -234,8 +245,23 @@ func (s *taskStream) read(ctx context.Context) (*api.Task, error) {
 	case s.NoOutput:
 		return s.Wait(ctx)
 	}
-	task, _, err := (&outputReader{taskStream: s}).run(ctx)
+	task, _, err := s.readOutput(ctx, 0)
 	return task, err
+}
+
+// readOutput emits the output of the task, or of an element. It returns the record, and whether nothing was missing.
+func (s *taskStream) readOutput(ctx context.Context, element uint32) (task *api.Task, whole bool, err error) {
+	r, err := s.newOutputReader(ctx, element)
+	if err != nil {
+		return nil, false, err
+	}
+	return r.run(ctx)
+}
+
+// isCheck reports whether an element is the check of a rolling run.
+func (s *taskStream) isCheck(element uint32) bool {
+	i, found := slices.BinarySearchFunc(s.elements, element, func(e api.Element, n uint32) int { return cmp.Compare(e.N, n) })
+	return found && s.elements[i].Step != nil && *s.elements[i].Step == "check"
 }
 
 // elementsAtOnce is the most elements whose output is read at the same time.
@@ -252,6 +278,7 @@ func (s *taskStream) readElements(ctx context.Context) (*api.Task, error) {
 		return nil, err
 	}
 	s.order = newElementOrder(task)
+	s.elements = task.Elements
 	whole, each, stop := s.watchSilence(ctx, task)
 	defer stop()
 	if !s.NoOutput || s.GiveUpAfter > 0 {
@@ -283,7 +310,7 @@ func (s *taskStream) readElement(ctx context.Context, n uint32) error {
 		_, err := s.client.WaitTaken(ctx, fmt.Sprintf("%s.%d", s.ID, n))
 		return err
 	}
-	record, whole, err := (&outputReader{taskStream: s, element: n}).run(ctx)
+	record, whole, err := s.readOutput(ctx, n)
 	if err != nil {
 		return err
 	}

@@ -63,7 +63,7 @@ func (s *taskStream) emitLines(ctx context.Context, lines []*api.EndedElement) e
 		switch {
 		case s.NoOutput:
 		case line.Truncated:
-			_, whole, err = (&outputReader{taskStream: s, element: line.N, only: line.Attempt, attempt: line.Attempt}).run(ctx)
+			_, whole, err = (&outputReader{taskStream: s, element: line.N, first: line.Attempt, attempt: line.Attempt}).run(ctx)
 		default:
 			for _, piece := range []api.Output{{Stream: "stdout", Data: line.Stdout}, {Stream: "stderr", Data: line.Stderr}} {
 				if piece.Attempt = line.Attempt; err == nil && len(piece.Data) > 0 {

@@ -11,21 +11,42 @@ import (
 // outputReader turns the output of a task, or of one of its elements, into events.
 type outputReader struct {
 	*taskStream
-	element  uint32
-	only     uint32 // the only attempt that is reported; 0 means all
-	noStderr bool   // it has been reported already
-	attempt  uint32 // the latest that was announced
-	ends     tails
+	element uint32
+	first   uint32 // earlier attempts are left out
+	attempt uint32 // the latest that was announced
+	ends    tails
+	held    *heldOutput    // nil without LastAttempt
+	resumed *resumedOutput // nil without Resume
+}
+
+// newOutputReader returns the reader for the task, or for an element that is not a line.
+func (s *taskStream) newOutputReader(ctx context.Context, element uint32) (*outputReader, error) {
+	r := &outputReader{taskStream: s, element: element}
+	if s.SkipEarlier {
+		record := s.record
+		if record == nil || element > 0 {
+			var err error
+			if record, err = s.client.TakenTask(ctx, r.taskID()); err != nil {
+				return nil, err
+			}
+		}
+		r.first = lastStarted(record)
+		r.attempt = r.first
+	}
+	switch {
+	case s.LastAttempt, s.Resume && s.isCheck(element): // a check is repeated until it succeeds
+		r.held = new(heldOutput)
+	case s.Resume:
+		r.resumed = new(resumedOutput)
+	}
+	return r, nil
 }
 
 // run reads the output to its end. It returns the record, and whether nothing was missing.
 func (r *outputReader) run(ctx context.Context) (task *api.Task, whole bool, err error) {
 	follow := !r.NoWait && r.kind != lineTask
-	if r.LastAttempt && r.kind != lineTask {
-		if err := r.readStderr(ctx); err != nil {
-			return nil, false, err
-		}
-		follow = false
+	if r.held != nil {
+		defer r.held.discard()
 	}
 	take := func(piece *api.Output) error { return r.take(ctx, piece) }
 	task, err = r.output(ctx, follow, take)
@@ -44,10 +65,13 @@ func (r *outputReader) run(ctx context.Context) (task *api.Task, whole bool, err
 	if n := len(task.Attempts); n > 0 {
 		err = r.announce(ctx, task.Attempts[n-1].N, task)
 	}
+	if err == nil {
+		err = r.finishStdout(ctx, task)
+	}
 	if err == nil && r.ends.missing(task) {
 		err = r.reportLoss(ctx, task)
 	}
-	if whole = r.ends.whole(task); !whole {
+	if whole = r.ends.whole(task) && (r.resumed == nil || r.resumed.isWhole()); !whole {
 		r.incomplete.Store(true)
 	}
 	return task, whole, err
@@ -57,9 +81,7 @@ func (r *outputReader) run(ctx context.Context) (task *api.Task, whole bool, err
 func (r *outputReader) reportLoss(ctx context.Context, task *api.Task) (err error) {
 	lost := TaskEvent{Kind: OutputLost, Element: r.element, Task: task, Reason: r.client.whyLost(ctx, task, len(r.ends.ends) == 0)}
 	if r.Salvage {
-		lost.Salvaged, err = r.ends.salvage(task, func(piece *api.Output) error {
-			return r.emit(ctx, TaskEvent{Kind: Printed, Element: r.element, Output: piece})
-		})
+		lost.Salvaged, err = r.ends.salvage(task, func(piece *api.Output) error { return r.print(ctx, piece) })
 	}
 	if err != nil {
 		return err
@@ -98,31 +120,62 @@ func (r *outputReader) output(ctx context.Context, follow bool, each func(*api.O
 	return last.Task, err
 }
 
-// readStderr is the first pass for LastAttempt: it reports the standard error as it comes,
-// and finds out which attempt is the last.
-func (r *outputReader) readStderr(ctx context.Context) error {
-	task, err := r.output(ctx, true, func(piece *api.Output) error {
-		if err := r.announce(ctx, piece.Attempt, nil); err != nil || piece.Stream != "stderr" {
-			return err
-		}
-		return r.emit(ctx, TaskEvent{Kind: Printed, Element: r.element, Output: piece})
-	})
-	if err == nil && len(task.Attempts) > 0 {
-		r.only = task.Attempts[len(task.Attempts)-1].N
-	}
-	r.attempt, r.noStderr = r.only, true
-	return err
-}
-
+// take reports a piece, or keeps it back if it may not be of the last attempt.
 func (r *outputReader) take(ctx context.Context, piece *api.Output) error {
-	if r.only > 0 && piece.Attempt != r.only {
+	if piece.Attempt < r.first {
 		return nil
 	}
 	r.ends.add(piece)
-	if err := r.announce(ctx, piece.Attempt, nil); err != nil || r.noStderr && piece.Stream == "stderr" {
+	if err := r.announce(ctx, piece.Attempt, nil); err != nil {
 		return err
 	}
+	switch {
+	case piece.Stream == "stderr":
+	case r.held != nil:
+		return r.held.add(piece)
+	case r.resumed != nil:
+		return r.resume(ctx, piece)
+	}
+	return r.print(ctx, piece)
+}
+
+func (r *outputReader) print(ctx context.Context, piece *api.Output) error {
 	return r.emit(ctx, TaskEvent{Kind: Printed, Element: r.element, Output: piece})
+}
+
+// resume reports the part of a piece that continues the standard output so far.
+func (r *outputReader) resume(ctx context.Context, piece *api.Output) error {
+	r.resumed.begin(piece.Attempt)
+	if r.resumed.differs {
+		return nil
+	}
+	rest := *piece
+	rest.Data = r.resumed.add(piece.Data)
+	rest.Offset += uint64(len(piece.Data) - len(rest.Data))
+	switch {
+	case r.resumed.differs:
+		return r.emit(ctx, TaskEvent{Kind: Diverged, Element: r.element, Attempt: piece.Attempt})
+	case len(rest.Data) == 0:
+		return nil
+	}
+	return r.print(ctx, &rest)
+}
+
+// finishStdout reports the standard output that was kept back, or that the last attempt has printed less than
+// was reported.
+func (r *outputReader) finishStdout(ctx context.Context, task *api.Task) error {
+	last := lastStarted(task)
+	switch {
+	case r.held != nil:
+		return r.held.replay(last, func(piece *api.Output) error { return r.print(ctx, piece) })
+	case r.resumed == nil:
+		return nil
+	}
+	r.resumed.begin(last)
+	if r.resumed.differs || r.resumed.isWhole() || r.ends.missing(task) {
+		return nil
+	}
+	return r.emit(ctx, TaskEvent{Kind: Diverged, Element: r.element, Attempt: last})
 }
 
 // announce emits Retried if attempt is new and not the first.

@@ -67,10 +67,12 @@ func (c *Client) output(ctx context.Context, id string, follow, taken bool, each
 			}
 		}
 		// After a reconnection the output begins anew.
-		if done := seen[piece.Attempt]; piece.Offset < done {
+		done := seen[piece.Attempt]
+		if piece.Offset < done {
 			piece.Data = piece.Data[min(done-piece.Offset, uint64(len(piece.Data))):]
 			piece.Offset = done
 		}
+		piece.Gap = min(piece.Gap, piece.Offset-done) // what the member has dropped may have arrived before
 		if len(piece.Data) == 0 {
 			return nil
 		}

@@ -258,6 +258,7 @@ func RetrySpec(t *wire.Task) (*wire.Spec, *core.Fault) {
 	spec := proto.CloneOf(t.Spec)
 	spec.Key, spec.Avoid = "", nil
 	spec.Repetition = false
+	spec.NoTruncate = false // no reader is attached to a retry
 	spec.After, spec.AfterEnded, spec.AtNanos = nil, nil, 0
 	return spec, nil
 }
