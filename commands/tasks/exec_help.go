@@ -57,7 +57,11 @@ OUTAGES
 
 An outage does not end CMD. Neither does hb drain, or a stop, upgrade or removal
 of hb on that machine. To end CMD, use ^C, hb task cancel or --time-limit.
-If the reader of hb's output exits, as grep -m1 does, CMD goes on as well.
+
+CMD also goes on if hb gets SIGTERM, or if the reader of its output exits, as
+grep -m1 does. hb then exits at once, with 143 or 141. With --parallel, the
+machines whose turn has not come are left out, and hb names them. After SIGHUP,
+or while your machine shuts down, they still get their turns.
 
 If a machine is silent for 30 seconds, hb stops waiting for it. It prints the
 task's ID when the other machines are done, and exits 125. If silent machines
@@ -90,11 +94,8 @@ hb does not wait for processes that CMD leaves behind, and discards what they
 print later. They stay in the control group of hb's tasks. If the process
 "hb runner" is killed, CMD ends with it.
 
-CMD does not wait for a slow reader. If it prints more than its machine keeps
-(see hb help logs), such a reader loses output, and hb says so.
-
-If its disk is full or hangs, a machine keeps 4 MiB of the output, in memory. If
-the disk has no free inode, CMD starts only if the node has run a task since its
-own start. A node whose disk turns read-only ends, so hb exec cannot reach it.
-Type hb exec on another member than the full one, which cannot follow the log
-and so shows no results.`
+If its disk is full or hangs, a machine passes the output on through memory, and
+keeps only the last 4 MiB for hb logs. If the disk has no free inode, CMD starts
+only if the node has run a task since its own start. A node whose disk turns
+read-only ends, so hb exec cannot reach it. Type hb exec on another member than
+the full one, which cannot follow the log and so shows no results.`

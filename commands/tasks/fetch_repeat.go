@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"hb/commands/console"
@@ -139,13 +140,15 @@ func (f *runFetcher) awaitRepetition(ctx context.Context, id string) (*api.Task,
 }
 
 // abandon ends the wait for a repetition, which has failed with err. It cancels the repetition
-// after ^C, or if no machine can run it. Otherwise the repetition continues, like any task of hb run.
+// after ^C or SIGTERM, or if no machine can run it. Otherwise the repetition continues, like any task of hb run.
 func (f *runFetcher) abandon(ctx context.Context, id string, err error) {
-	interrupted := errors.Is(context.Cause(ctx), console.ErrInterrupted)
+	terminated := errors.Is(context.Cause(ctx), console.SignalError(syscall.SIGTERM)) && !follow.IsShuttingDown()
+	interrupted := terminated || errors.Is(context.Cause(ctx), console.ErrInterrupted)
 	if !interrupted && err != errNoMachine {
 		f.console.Warn("stopped waiting for task "+id+", which continues", "hb task wait "+id+"; "+fetchLine(id, f.words))
 		return
 	}
+	began := time.Now()
 	cancelling, cancel := context.WithTimeout(context.WithoutCancel(ctx), cancelTimeout)
 	defer cancel()
 	_, failed := f.client.Cancel(cancelling, id)
@@ -154,6 +157,9 @@ func (f *runFetcher) abandon(ctx context.Context, id string, err error) {
 		f.console.Warn(fmt.Sprintf("cannot cancel task %s: %v", id, failed), "hb task show "+id)
 	case interrupted:
 		f.note("cancelled task " + id)
+		if terminated {
+			follow.AwaitCancelled(context.WithoutCancel(ctx), f.client, id, &f.job.Spec, began)
+		}
 	default:
 		f.note(fmt.Sprintf("cancelled task %s: %v", id, err))
 	}

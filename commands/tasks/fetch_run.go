@@ -166,22 +166,27 @@ func (f *runFetcher) after(c *call.Call, end error) error {
 	}
 	failed := c.Interruptible(func(ctx context.Context) error {
 		ask := f.client.Task
-		if end == nil { // its files are worth waiting for a leader, and their member
+		succeeded := end == nil || errors.Is(end, follow.ErrOutput)
+		stopped := errors.Is(end, follow.ErrStopped)
+		if succeeded { // its files are worth waiting for a leader, and their member
 			ask, f.options.Patience = f.client.TakenTask, restartWait
 		}
 		task, err := ask(ctx, f.id)
 		switch {
-		case err != nil && end == nil:
+		case err != nil && succeeded:
 			return err
 		case err != nil || task.Ended == nil:
 			f.note("nothing was fetched; when the task has ended: " + fetchLine(f.id, f.words))
+			return nil
+		case stopped && task.Status == api.Cancelled:
+			f.note("nothing was fetched, because the task was cancelled; to get what it has left: " + fetchLine(f.id, f.words))
 			return nil
 		case couldNotRun(task):
 			f.note("nothing was fetched, because the command did not start")
 			return nil
 		}
 		wait := func(d *client.Download) client.DownloadReport { return f.waitAndRepeat(ctx, task, d) }
-		if errors.As(end, new(console.Interrupted)) {
+		if stopped || errors.As(end, new(console.Interrupted)) {
 			wait = func(d *client.Download) client.DownloadReport { return d.Wait(ctx) }
 		}
 		return f.download(ctx, f.client, task, f.options, wait)

@@ -24,9 +24,14 @@ func LogsCommand() *cli.Command {
 		Name:      "logs",
 		Usage:     "print the output of a task",
 		ArgsUsage: "ID|SCHEDULE|NAME",
-		Description: `Prints what a task has written so far, in all attempts, wherever they ran. The
+		Description: `Prints what the last attempt of a task has written so far, wherever it ran. The
 task's stdout goes to stdout, and its stderr to stderr. With -f, hb keeps
 printing until the task ends. ^C stops the printing, never the task.
+
+If another attempt begins during -f, a file or a pipe still gets the stdout of
+only one attempt. The rules are those under OUTPUT in hb help run. So if the
+task has --retries, its stdout comes only when it has ended. To see every
+attempt, and all output at once, give --all-attempts.
 
 Instead of an ID you can give the name of a schedule. hb then prints the output
 of the last run, and warns on stderr if that run failed. If no schedule has that
@@ -35,7 +40,7 @@ name, hb prints the output of the last task with that name.
 If the task has --all or --array, hb prints the output of all elements, and
 labels each line with its element. For a list (--each), hb prints only the last
 attempt of each element that has ended, in the list's order. To see all attempts
-of element N, give ID.N.
+of element N, give ID.N and --all-attempts.
 
 The member that ran the task keeps the output for two weeks after the task has
 ended. To change that time, submit the task with --keep, or set "keep" under
@@ -49,9 +54,9 @@ space; hb-design(7) has the rules.
 If the output of one attempt exceeds 2.5 % of the disk, hb keeps only the
 beginning and the end. hb logs exits 125 if output was cut in this way, or if
 any output of the last attempt is missing. If the machine of an earlier attempt
-is down, hb logs omits that attempt's output, and says so on stderr. It gives no
-such warning if the machine has left the cluster, or if it prints all elements
-of a task.
+is down, --all-attempts omits that attempt's output, and says so on stderr. It
+gives no such warning if the machine has left the cluster, or if it prints all
+elements of a task.
 
 If a task ran on a worker or has --replicate, its output is also copied to other
 members. You can then read the output while the task's machine is down or gone.
@@ -71,6 +76,7 @@ Examples:
 		Flags: []cli.Flag{
 			&cli.BoolFlag{Name: "follow", Aliases: []string{"f"}, Usage: "keep printing until the task has ended"},
 			&cli.UintFlag{Name: "tail", Aliases: []string{"n"}, Usage: "print only the last `N` lines of stdout, and of stderr, for each element; with --follow, also all later ones"},
+			&cli.BoolFlag{Name: "all-attempts", Usage: "print the output of every attempt, one after another"},
 			&cli.BoolFlag{Name: "no-reconnect", Usage: "end when the node stops, instead of waiting for its restart"},
 			staleFlag(),
 		},
@@ -95,7 +101,7 @@ func runLogs(c *call.Call) error {
 		run, err = findByName(ctx, c, cl, name, unheard)
 		return run, hintAtJournal(ctx, cl, name, err)
 	}
-	o := follow.LogOptions{Follow: c.Bool("follow"), LastAttempt: c.Bool("last-attempt"), Resolve: resolve}
+	o := follow.LogOptions{Follow: c.Bool("follow"), AllAttempts: c.Bool("all-attempts"), Resolve: resolve}
 	if c.IsSet("tail") {
 		o.Tail = new(int(min(c.Uint("tail"), math.MaxInt32)))
 	}

@@ -38,7 +38,7 @@ func optionSamples() []string {
 		"--each lines", "--all", "--array 1-3", "--parallel 2 --array 1-3", "--max-failures 2 --array 1-3", "--max-failures all --all",
 		"--null --each lines", "--keep-order --each lines", "--fold --all", "--drain --all", "--reboot --drain --all", "--check true --drain --all",
 		"--wait", "--dry-run", "--explain", "--name n", "--prefer idle", "--weight 2.5", "--keep 36h", "--no-queue", "--block",
-		"--rerun", "--skip-down --all", "--last-attempt", "--no-truncate", "--grace 1m", "--urgent", "--cwd sub", "--need gpu=0,cpus=1",
+		"--rerun", "--skip-down --all", "--last-attempt", "--all-attempts", "--no-truncate", "--grace 1m", "--urgent", "--cwd sub", "--need gpu=0,cpus=1",
 		"--user root", "--retry-delay 10m --retries 2",
 	}
 }

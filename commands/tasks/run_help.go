@@ -249,7 +249,8 @@ If the member that has the files is down, hb waits half a minute for it. With
 --each or --array, hb then runs the elements again whose files have not arrived,
 as a new task with the same options. It says so, and exits 0 if all files then
 arrive. The new task's output is not printed, and its success fires no event for
-schedules. ^C cancels it. If its files are lost as well, hb tries twice more.
+schedules. ^C or SIGTERM cancels it. If its files are lost as well, hb tries
+twice more.
 
 hb repeats nothing in these cases:
 
@@ -268,11 +269,12 @@ hb run exits with the exit code of CMD, except in these cases:
 
     124     CMD reached its time limit
     125     hb itself failed: it could not start CMD, does not know the result,
-            or has lost some output of a task that succeeded
+            or could not print the whole output of a task that succeeded
     126     CMD cannot be executed
     127     CMD was not found
     128+N   the signal N killed CMD
-    143     the task was cancelled
+    141     the program that read hb's output has ended
+    143     the task was cancelled, or hb got SIGTERM
 
 With exit code 125, hb prints the reason on stderr. If a script must know why hb
 has refused a task, use hb submit, which has a separate exit code for each
@@ -284,9 +286,13 @@ and the task continues. To end the task after some time, use --time-limit.
 OUTPUT
 
 If CMD prints faster than you read, the member that runs CMD buffers the output
-on disk. When that buffer is full, some output is lost (hb help logs has the
-limits). To lose nothing, give --no-truncate: hb then pauses CMD until you have
-caught up. If hb run exits while CMD is paused, CMD resumes after half a minute.
+on disk. When that buffer is full, hb pauses CMD until you have caught up. If hb
+run exits meanwhile and leaves the task running, CMD resumes after half a minute.
+On a full disk the output passes through memory, so you still get all of it.
+
+With --each, hb reads a line's output only after the line has ended. The member
+keeps all of that output as long as a quarter of its disk is free. Otherwise the
+limits in hb help logs apply.
 
 The output of a task's last attempt arrives whole, or the command says that it
 does not. The machine counts the bytes that the task prints, and hb compares
@@ -295,10 +301,23 @@ its machine must report the end of the output. When output is missing, hb logs
 exits 125, and so does hb run for a task that has succeeded. With -o json, a run
 with elements marks them as "truncated" instead.
 
-If a task runs more than once, hb prints the output of every attempt, and
-announces each new attempt on stderr. To keep the earlier attempts out of
-stdout, give --last-attempt. With --each, hb always prints only the last attempt
-of each command.
+A task can have several attempts. hb announces each new one on stderr, and prints
+the stderr of all as it comes. A terminal also gets the stdout of every attempt,
+and so does the journal. A file or a pipe gets the stdout of one attempt:
+
+    With --retries, hb keeps each attempt's stdout in a temporary file, and
+    prints that of the last attempt when the task has ended. TMPDIR chooses the
+    directory.
+
+    Without --retries, hb prints stdout as it comes. If the task's machine fails
+    and the next attempt begins with the same bytes, hb goes on behind them. If
+    it prints other bytes, hb prints no more. It still waits and fetches, and
+    then exits 125. "hb logs ID" has the output of the last attempt.
+
+--last-attempt uses the temporary file in every case. --all-attempts prints the
+stdout of every attempt as it comes. Give it to a job that never ends, or that
+resumes from checkpoints. With --each, hb always prints only the last attempt of
+each command.
 
 With --json, hb waits for the task to end, and then prints only its record. The
 record has the last 4 KiB of stdout and of stderr. The key "tail_truncated" is
@@ -314,11 +333,16 @@ The first ^C cancels the task, and hb waits until the task has ended. A second
 reached the cluster, the task may keep running. After any ^C, hb ends with the
 signal SIGINT (exit code 130). A bash script that called hb therefore stops too.
 
-Other signals do not cancel the task. After SIGTERM or SIGHUP, hb exits 125.
-Under nohup, hb ignores SIGHUP. If hb writes to a closed pipe, as in
-"hb run -- yes | head -1", it exits 141. ^Z suspends hb, but not the task. To
-end a task that is still running, look up its ID with "hb tasks", and then use
-"hb task cancel".
+SIGTERM cancels the task, too, and hb exits 143. If hb writes to a closed pipe,
+as in "hb run -- yes | head -1", it cancels the task and exits 141. In both
+cases hb waits for the task's end, at most for its grace period and ten seconds.
+It does not fetch the cancelled task's files.
+
+With --drain, or while systemd shuts your machine down, SIGTERM and a closed
+pipe leave the task running. SIGHUP always does so. After those two signals, hb
+then exits 125. Under nohup, hb ignores SIGHUP. ^Z suspends hb, but not the task.
+To end a task that is still running, look up its ID with "hb tasks", and then
+use "hb task cancel". To start a task that outlives your script, use hb submit.
 
 With --fetch, hb copies the task's files after the task has ended. ^C, SIGTERM
 and SIGHUP stop that copy. If the task itself succeeded, hb's exit code is then

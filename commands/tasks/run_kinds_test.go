@@ -41,7 +41,7 @@ func TestEachKindOfRunWithEachOutputFlag(t *testing.T) {
 		{"--each -", []string{"", ""}, ""},
 		{"--all --drain", []string{"a: "}, "a: "},
 	} {
-		for _, flag := range []string{"", "-o plain", "--last-attempt", "--no-truncate", "--fold", "--keep-order", "--json", "-o jsonl", "--quiet"} {
+		for _, flag := range []string{"", "-o plain", "--last-attempt", "--all-attempts", "--no-truncate", "--fold", "--keep-order", "--json", "-o jsonl", "--quiet"} {
 			for _, exit := range []int{0, 3} {
 				flags := fmt.Sprint(kind.flags, " ", flag)
 				t.Run(fmt.Sprint(flags, " exit ", exit), func(t *testing.T) {

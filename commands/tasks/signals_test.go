@@ -1,6 +1,7 @@
 package tasks_test
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -72,17 +73,56 @@ func TestAnInterruptStopsARollingRun(t *testing.T) {
 	}
 }
 
-func TestTerminateAndHangUpDetachWithoutCancelling(t *testing.T) {
-	for _, sig := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP} {
-		f, c := running(t, "forever")
-		c.Process.Signal(sig)
-		if code := c.Code(); code != 125 {
-			t.Errorf("%v: exit code %d, want 125", sig, code)
-		}
-		if f.AskedFor("CancelTask") > 0 || !strings.Contains(c.Errors.String(), "which continues") {
-			t.Errorf("%v: the task was not left alone: %s", sig, c.Errors.String())
-		}
+func TestTerminateCancelsTheTaskAndWaits(t *testing.T) {
+	f, c := running(t, "forever")
+	c.Process.Signal(syscall.SIGTERM)
+	if !f.WaitAsked("CancelTask", 1) {
+		t.Fatal("SIGTERM cancelled nothing")
 	}
+	if code := c.Code(); code != 143 || !strings.Contains(c.Errors.String(), " was cancelled") {
+		t.Errorf("exit code %d, want 143 after the task's end: %s", code, c.Errors.String())
+	}
+}
+
+func TestTheWaitAfterTerminateHasALimit(t *testing.T) {
+	t.Parallel()
+	f, c := running(t, "stubborn", "--grace", "1ms")
+	c.Process.Signal(syscall.SIGTERM)
+	if !f.WaitAsked("CancelTask", 1) {
+		t.Fatal("SIGTERM cancelled nothing")
+	}
+	c.Process.Signal(syscall.SIGTERM) // as timeout(1) does
+	if code := c.Code(); code != 143 || !strings.Contains(c.Errors.String(), "which is being cancelled") {
+		t.Errorf("exit code %d, want 143 and the task's ID: %s", code, c.Errors.String())
+	}
+}
+
+// wantDetached sends a signal, which must leave the task running.
+func wantDetached(t *testing.T, sig syscall.Signal, flags ...string) {
+	t.Helper()
+	f, c := running(t, "forever", flags...)
+	c.Process.Signal(sig)
+	if code := c.Code(); code != 125 {
+		t.Errorf("%v: exit code %d, want 125", sig, code)
+	}
+	if f.AskedFor("CancelTask") > 0 || !strings.Contains(c.Errors.String(), "which continues") {
+		t.Errorf("%v: the task was not left alone: %s", sig, c.Errors.String())
+	}
+}
+
+func TestHangUpDetaches(t *testing.T) { wantDetached(t, syscall.SIGHUP) }
+
+func TestTerminateDetachesFromARollingRun(t *testing.T) {
+	wantDetached(t, syscall.SIGTERM, "--all", "--drain")
+}
+
+func TestTerminateDetachesWhileTheMachineShutsDown(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "systemctl"), []byte("#!/bin/sh\necho stopping\nexit 1\n"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir)
+	wantDetached(t, syscall.SIGTERM)
 }
 
 func TestInterruptingAWaitNeverCancels(t *testing.T) {

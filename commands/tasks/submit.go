@@ -35,10 +35,10 @@ hb prints the ID once a majority of the voters has the task on disk. The task
 runs on the member that is likely to finish it first. If that member fails,
 another member runs the task again, unless you give --once.
 
-The flags --drain, --reboot, --check, --fold, --last-attempt and --no-truncate
-work only together with --wait. If you give --fetch without --wait, hb copies
-nothing yet. Get the files later with "hb fetch ID". For named tasks,
-dependencies, resources, --each and files, see hb help run.
+The flags --drain, --reboot, --check, --fold, --last-attempt, --all-attempts and
+--no-truncate work only together with --wait. If you give --fetch without
+--wait, hb copies nothing yet. Get the files later with "hb fetch ID". For named
+tasks, dependencies, resources, --each and files, see hb help run.
 
 If hb refuses the task, the exit code says why:
 

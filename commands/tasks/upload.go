@@ -98,5 +98,6 @@ func checkArguments(spec *api.Spec) *core.Fault {
 func runJob(c *call.Call, cl *client.Client, job *client.Job, o follow.Options) error {
 	ctx, cancel := c.WaitContext()
 	defer cancel()
+	job.Spec.NoTruncate = job.Spec.NoTruncate || follow.ReadsOutput(c.Console())
 	return follow.Run(ctx, c.Console(), cl, job, o)
 }

@@ -54,6 +54,8 @@ type Definition struct {
 	Members []string `json:"members"`
 	// Differs says that other members define it differently.
 	Differs bool `json:"differs"`
+	// Grace is the time between SIGTERM and SIGKILL that the definition sets, or 0.
+	Grace float64 `json:"grace_seconds,omitempty"`
 }
 
 // Has says whether any member defines a task of that name, even if it cannot run it.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 	"strings"
 
 	"hb/core"
@@ -34,6 +35,7 @@ func (s server) defined(r *http.Request) (any, error) {
 		out.Unable = append(out.Unable, unableOf(m.Name, m.Offer.GetUnable())...)
 		for _, d := range m.Offer.GetTasks() {
 			want := Definition{Name: d.Name, Digest: fmt.Sprintf("%016x", d.Digest), Args: d.Args, Once: d.Once}
+			want.Grace = time.Duration(d.GraceNanos).Seconds()
 			at, found := slices.BinarySearchFunc(out.Tasks, want, func(a, b Definition) int {
 				return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Digest, b.Digest))
 			})

@@ -78,9 +78,16 @@ func ExplainOpen(ctx context.Context, cl *client.Client, id string, refusal erro
 	return &explained
 }
 
-// noteUnreadAttempts names the earlier attempts of a task of which nothing was printed, and whose machines are down.
+// noteUnreadAttempts points to the earlier attempts of a task. If they were asked for, it names those of which
+// nothing was printed, and whose machines are down.
 func (r *run) noteUnreadAttempts(ctx context.Context, t *api.Task) {
-	if r.LastAttempt || len(t.Attempts) < 2 {
+	if len(t.Attempts) < 2 {
+		return
+	}
+	if !r.AllAttempts {
+		if slices.ContainsFunc(t.Attempts[:len(t.Attempts)-1], func(a api.Attempt) bool { return a.GivenBack == "" }) {
+			r.console.Tipf("hint: --all-attempts also prints the output of the earlier attempts")
+		}
 		return
 	}
 	unread := slices.DeleteFunc(slices.Clone(t.Attempts[:len(t.Attempts)-1]), func(a api.Attempt) bool { return slices.Contains(r.printed, a.N) })

@@ -25,6 +25,7 @@ const maxDocumentOutput = 1 << 20
 type elementPrinter struct {
 	c        *console.Console
 	fold     bool
+	restarts bool      // a new attempt replaces the stdout that is kept for --fold or JSON
 	rolling  bool      // the elements are the steps of a rolling run
 	logs     bool      // JSON has each piece instead of a document, and failures are not reported
 	started  *api.Task // its record when it began
@@ -83,6 +84,7 @@ func Label(task *api.Task, e *api.Element) string {
 
 func (r *run) followElements(ctx context.Context, task *client.TaskHandle) error {
 	p := &elementPrinter{c: r.console, fold: r.Fold, rolling: r.Turns != nil, mayExec: r.mayExec}
+	p.restarts = (r.Fold || r.console.IsJSON()) && !r.showsAllAttempts()
 	end, err := r.print(ctx, task, p)
 	if errors.Is(err, client.ErrSilent) {
 		return r.leaveSilent(ctx, task.ID, p)
@@ -121,6 +123,11 @@ func (p *elementPrinter) event(_ context.Context, event client.TaskEvent) error 
 		p.started, p.all = event.Task, map[uint32]*element{}
 		for _, e := range event.Task.Elements {
 			p.all[e.N] = &element{label: Label(event.Task, &e), node: e.Node}
+		}
+	case client.Retried:
+		if p.restarts {
+			e.kept.streams[0].Reset()
+			e.partial[0] = nil
 		}
 	case client.Printed:
 		return p.output(event.Element, event.Output)

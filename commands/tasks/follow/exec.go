@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"hb/commands/console"
 	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
@@ -52,6 +53,20 @@ func (r *run) leaveSilent(ctx context.Context, id string, p *elementPrinter) err
 	who := cmp.Or(hostlist.Some(names), "the cluster")
 	return core.Faultf(core.CodeTaskLost, "stopped waiting for %s, %s for %s; hb does not end the command there", who, what, core.FormatDuration(core.ExecPatience)).
 		WithHint("hb task wait %s waits for the result, and hb logs %[1]s prints the output", id)
+}
+
+// noteUnstarted names the machines of hb exec whose turn was cancelled.
+func noteUnstarted(c *console.Console, task *api.Task) {
+	var names []string
+	for _, e := range task.Elements {
+		if e.Status == api.Cancelled {
+			names = append(names, Label(task, &e))
+		}
+	}
+	if len(names) > 0 {
+		slices.Sort(names)
+		c.Notef("not started: %s", render.Safe(hostlist.Some(names)))
+	}
 }
 
 // mayExec reports whether the caller could run this command with hb exec instead.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"strings"
 	"syscall"
@@ -15,8 +16,8 @@ import (
 	"hb/core/client"
 )
 
-// detached is the cause of a wait that a signal has ended. The task continues, unless an
-// earlier ^C has cancelled it.
+// detached is the cause of a wait that a signal has ended. The task continues, unless hb
+// has cancelled it.
 type detached struct {
 	sig       os.Signal
 	cancelled bool
@@ -122,8 +123,22 @@ func (r *run) exitErrorWithOutput(task *api.Task, whole bool) error {
 	if err := exitError(task, r.job); err != nil || whole {
 		return err
 	}
-	return core.Faultf(core.CodeTaskLost, "task %s succeeded, but some of its output is missing here", task.ID).
+	fault := core.Faultf(core.CodeTaskLost, "task %s succeeded, but some of its output is missing here", task.ID).
 		WithHint("%s", lostOutputHint(cmp.Or(r.incomplete, task)))
+	if r.diverged {
+		fault = divergedError(task.ID)
+		fault.Message = "the task succeeded, but " + fault.Message
+	}
+	return fmt.Errorf("%w: %w", ErrOutput, fault)
+}
+
+// ErrOutput matches the error of a task that has succeeded, but whose output was not printed whole.
+var ErrOutput = errors.New("incomplete output")
+
+// divergedError returns the error of a command that has printed the output of a lost attempt.
+func divergedError(id string) *core.Fault {
+	return core.Faultf(core.CodeTaskLost, "stdout has the output of an earlier attempt of task %s", id).
+		WithHint("hb logs %s prints that of the last attempt", id)
 }
 
 // lostOutputHint returns the hint for a task or element whose output is incomplete.

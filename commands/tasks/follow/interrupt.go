@@ -1,50 +1,102 @@
 package follow
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
+	"strings"
 	"syscall"
 	"time"
 
 	"hb/commands/console"
 	"hb/core"
+	"hb/core/api"
 	"hb/core/client"
+	"hb/core/consensus/ledger"
 )
 
 // requestTimeout limits the requests that are made beside the wait, such as a cancellation.
 const requestTimeout = 10 * time.Second
 
-// submitGrace is how long hb still waits for a submission after ^C, so that it can cancel the
+// submitGrace is how long hb still waits for a submission after a signal, so that it can cancel the
 // task.
 const submitGrace = 2 * time.Second
 
-// followSignals closes r.interrupt at the first ^C, and calls detach at the second and at any
-// other signal, until end is called. Shells make background jobs ignore SIGINT because of the
-// key; without a terminal the signal is meant for the job, so it is handled anyway.
-func (r *run) followSignals(ctx context.Context, detach context.CancelCauseFunc) (end func()) {
+const (
+	// endMargin is how much longer than its grace period hb waits for a task that SIGTERM or a closed pipe has cancelled.
+	endMargin = 10 * time.Second
+	// lastOutputWait is the part of endMargin in which hb prints the last output of that task.
+	lastOutputWait = time.Second
+)
+
+// stopSignal is the cause of run.stopping: SIGINT, SIGTERM, or SIGPIPE for a closed pipe.
+type stopSignal syscall.Signal
+
+// Error names the signal.
+func (s stopSignal) Error() string { return syscall.Signal(s).String() }
+
+// stoppedBy returns the signal that has told hb to stop its task, or 0.
+func (r *run) stoppedBy() syscall.Signal {
+	sig, _ := errors.AsType[stopSignal](context.Cause(r.stopping))
+	return syscall.Signal(sig)
+}
+
+// followSignals handles signals until end is called. Shells make background jobs ignore SIGINT because
+// of the key; without a terminal the signal is meant for the job, so it is handled anyway.
+func (r *run) followSignals(ctx context.Context) (end func()) {
 	signals := make(chan os.Signal, 4)
 	console.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	if !console.HasTerminal() {
 		signal.Notify(signals, syscall.SIGINT)
 	}
 	go func() {
-		for first := true; ; first = false {
+		for {
 			select {
 			case sig := <-signals:
-				if sig != syscall.SIGINT || !first {
-					detach(detached{sig, !first && r.awaitCancellation()})
-					console.AbortBlockedOutput()
-					return
-				}
-				close(r.interrupt)
+				r.handleSignal(sig.(syscall.Signal))
 			case <-ctx.Done():
 				return
 			}
 		}
 	}()
 	return func() { signal.Stop(signals) }
+}
+
+// handleSignal stops the task, or detaches from it.
+func (r *run) handleSignal(sig syscall.Signal) {
+	earlier := r.stoppedBy()
+	switch {
+	case earlier == syscall.SIGINT, earlier != 0 && sig == syscall.SIGINT:
+		r.leave(detached{sig, r.awaitCancellation()})
+	case earlier != 0: // that wait has a limit, and timeout(1) sends SIGTERM twice
+	case sig == syscall.SIGINT, sig == syscall.SIGTERM && !r.outlivesCaller():
+		r.stop(stopSignal(sig))
+	default:
+		r.leave(detached{sig: sig})
+	}
+}
+
+// leave ends the wait for the task, even if hb is blocked in a write.
+func (r *run) leave(why detached) {
+	r.detach(why)
+	console.AbortBlockedOutput()
+}
+
+// outlivesCaller reports whether the task goes on after SIGTERM and a closed pipe. A rolling run may
+// itself reboot the caller's machine.
+func (r *run) outlivesCaller() bool { return r.Turns != nil || IsShuttingDown() }
+
+// IsShuttingDown reports whether systemd is shutting this machine down. SIGTERM then goes to every
+// process, and says nothing about the user's tasks.
+func IsShuttingDown() bool {
+	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
+	defer cancel()
+	state, _ := exec.CommandContext(ctx, "systemctl", "is-system-running").Output() // it fails for all states but one
+	return strings.TrimSpace(string(state)) == "stopping"
 }
 
 // awaitCancellation reports whether the node confirms the cancellation soon. Exiting at once could lose
@@ -73,23 +125,29 @@ func (r *run) detachedAfterEnd(d detached, id string) error {
 	return core.Faultf(d.code(), "detached from task %s, which has ended as %s", id, task.Status).WithHint("see all of its output: hb logs %s", id)
 }
 
-// cancelOn calls cancel when interrupt is closed, unless ctx ends first.
-func cancelOn(ctx context.Context, interrupt <-chan struct{}, cancel func()) {
+// cancelOn calls cancel when stopping ends, unless ctx ends first.
+func cancelOn(ctx, stopping context.Context, cancel func()) {
 	select {
-	case <-interrupt:
+	case <-stopping.Done():
 		cancel()
 	case <-ctx.Done():
 	}
 }
 
-// cancelOnInterrupt cancels the task at ^C, until end is called. end waits for a cancellation
+// stopOnSignal stops the task when r.stopping ends, until end is called. end waits for a cancellation
 // in progress, unless ctx has ended.
-func (r *run) cancelOnInterrupt(ctx context.Context, task *client.TaskHandle) (end func()) {
+func (r *run) stopOnSignal(ctx context.Context, task *client.TaskHandle) (end func()) {
 	runs, ended := context.WithCancel(ctx)
 	said := make(chan struct{})
 	go func() {
 		defer close(said)
-		cancelOn(runs, r.interrupt, func() { r.cancelTask(task) })
+		cancelOn(runs, r.stopping, func() {
+			if r.isExec() && r.stoppedBy() != syscall.SIGINT {
+				r.stopTurns(task)
+			} else {
+				r.cancelTask(runs, task)
+			}
+		})
 	}()
 	return func() {
 		ended()
@@ -101,44 +159,143 @@ func (r *run) cancelOnInterrupt(ctx context.Context, task *client.TaskHandle) (e
 }
 
 // cancelTask cancels a task. It sends the request before it prints, because the reader of the
-// message may be stopped.
-func (r *run) cancelTask(task *client.TaskHandle) {
+// message may be stopped. After a signal other than SIGINT it also limits the wait, unless runs ends first.
+func (r *run) cancelTask(runs context.Context, task *client.TaskHandle) {
 	c := r.console
+	sig := r.stoppedBy()
+	began := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
-	id, answer := task.Current(), make(chan error, 1)
+	id := task.Current()
+	answer := make(chan error, 1)
 	go func() {
 		err := task.Cancel(ctx)
 		r.cancelled <- err == nil
 		answer <- err
+		if sig == syscall.SIGINT {
+			return
+		}
+		if err == nil {
+			AwaitCancelled(runs, r.client, id, &r.job.Spec, began)
+		}
+		select {
+		case <-time.After(lastOutputWait):
+			r.leave(detached{sig, err == nil})
+		case <-runs.Done():
+		}
 	}()
-	if !c.Quiet && id != "" {
-		fmt.Fprintf(c.Stderr, "hb: cancelling task %s\nhint: press ^C again to exit without waiting for it to end\n", id)
+	switch {
+	case id == "":
+	case sig == syscall.SIGINT:
+		c.Notef("hb: cancelling task %s\nhint: press ^C again to exit without waiting for it to end", id)
+	case sig == syscall.SIGPIPE:
+		c.Notef("hb: cancelling task %s, because the program that read its output has ended", id)
+	default:
+		c.Notef("hb: cancelling task %s", id)
 	}
 	if err := <-answer; err != nil {
 		console.Report(c.Stderr, err, c.Quiet)
 	}
 }
 
+// AwaitCancelled waits for the end of a task that was cancelled at the given time. It returns early enough
+// for hb to exit within the task's grace period and endMargin.
+func AwaitCancelled(ctx context.Context, cl *client.Client, id string, spec *api.Spec, cancelled time.Time) {
+	limit := graceOf(ctx, cl, spec) + endMargin - lastOutputWait - detachTimeout
+	ctx, cancel := context.WithDeadline(ctx, cancelled.Add(limit))
+	defer cancel()
+	_, _ = cl.WaitTaken(ctx, id) // the caller exits anyway
+}
+
+// graceOf returns the longest grace period that a task may have.
+func graceOf(ctx context.Context, cl *client.Client, spec *api.Spec) time.Duration {
+	seconds := spec.Grace
+	if seconds == 0 && len(spec.Argv) == 0 {
+		ctx, cancel := context.WithTimeout(ctx, askTimeout)
+		defer cancel()
+		if defined, err := cl.Defined(ctx); err == nil {
+			for _, d := range defined.Tasks {
+				if d.Name == spec.Name {
+					seconds = max(seconds, d.Grace)
+				}
+			}
+		}
+	}
+	return cmp.Or(time.Duration(seconds*float64(time.Second)), ledger.DefaultGrace)
+}
+
+// stopTurns leaves out the machines of hb exec whose turn has not come, and detaches. The commands
+// that have started go on: a package upgrade must survive the end of a grep that reads its output.
+func (r *run) stopTurns(task *client.TaskHandle) {
+	if r.job.Spec.Parallel > 0 {
+		ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+		defer cancel()
+		record, err := r.client.CancelQueued(ctx, task.ID)
+		r.stoppedTurns <- turnsOutcome{record, err}
+	}
+	r.leave(detached{sig: r.stoppedBy()})
+}
+
+// A turnsOutcome is the node's answer to the request of stopTurns.
+type turnsOutcome struct {
+	task *api.Task
+	err  error
+}
+
+// noteStoppedTurns says which machines stopTurns has left out, or why it could not.
+func (r *run) noteStoppedTurns() {
+	select {
+	case outcome := <-r.stoppedTurns:
+		fault, ok := errors.AsType[*core.Fault](outcome.err)
+		switch {
+		case outcome.err == nil:
+			noteUnstarted(r.console, outcome.task)
+		case !ok || fault.Code != core.CodeNo: // otherwise the task has ended
+			r.console.Notef("hb: the remaining machines may still get their turns: %v", outcome.err)
+		}
+	default:
+	}
+}
+
 // interruptDelay is how much later than its reader hb may get the same ^C, as in hb run --
-// make 2>&1 | tee log.
+// make 2>&1 | tee log. A short task can also end by itself in that time.
 const interruptDelay = 200 * time.Millisecond
 
-// leaveUnread leaves a task running whose output has no reader any more, unless ^C has ended
-// that reader.
-func leaveUnread(ctx context.Context, c *console.Console, cl *client.Client, id string, interrupt <-chan struct{}) error {
-	select {
-	case <-interrupt:
-		if _, err := cl.WaitTaken(ctx, id); err != nil {
-			return waitError(ctx, id, err)
-		}
-		return console.ErrUnread
-	case <-time.After(interruptDelay):
-	}
-	asked, cancel := context.WithTimeout(ctx, requestTimeout)
+// stopUnread stops a task whose output has no reader any more, and waits for that.
+func (r *run) stopUnread(ctx context.Context, id string) error {
+	soon, cancel := context.WithTimeout(ctx, interruptDelay)
 	defer cancel()
-	if task, err := cl.Task(asked, id); err == nil && task.Ended == nil && !c.Quiet {
-		fmt.Fprintf(c.Stderr, "hb: the program that read the output has ended, but task %s continues\nhint: hb task cancel %s\n", id, id)
+	if _, err := r.client.WaitTaken(soon, id); err == nil {
+		return console.ErrUnread
+	}
+	if r.stoppedBy() == 0 && r.outlivesCaller() {
+		r.console.Notef("hb: the program that read the output has ended, but task %s continues\nhint: hb task cancel %[1]s", id)
+		return console.ErrUnread
+	}
+	r.stop(stopSignal(syscall.SIGPIPE))
+	if _, err := r.client.WaitTaken(ctx, id); err != nil {
+		return waitError(ctx, id, err)
 	}
 	return console.ErrUnread
+}
+
+// ErrStopped matches the error of a run whose task SIGTERM or a closed pipe has stopped.
+var ErrStopped = errors.New("stopped")
+
+// stoppedError gives the result of a run the exit code of the signal that has stopped its task, if one has.
+func (r *run) stoppedError(err error) error {
+	sig := r.stoppedBy()
+	switch {
+	case sig == 0:
+		return err
+	case sig == syscall.SIGINT && err == nil:
+		return console.ErrInterrupted
+	case sig == syscall.SIGINT:
+		return console.Interrupted{Err: err}
+	}
+	fault, ok := errors.AsType[*core.Fault](err)
+	if !ok {
+		return fmt.Errorf("%w: %w", ErrStopped, console.SignalError(sig))
+	}
+	return fmt.Errorf("%w: %w", ErrStopped, &core.Fault{Code: core.Code(128 + sig), Message: fault.Message, Hint: fault.Hint})
 }

@@ -68,21 +68,16 @@ func (r *run) followLines(ctx context.Context, task *client.TaskHandle) error {
 	return result
 }
 
-// finishFetching waits for the files of a list, given its last event. A ^C after the end of the list
+// finishFetching waits for the files of a list, given its last event. A signal after the end of the list
 // stops the copies. After an earlier ^C, the files of the lines that have ended still come.
 func (r *run) finishFetching(ctx context.Context, last client.TaskEvent) error {
-	select {
-	case <-r.interrupt:
-		return r.Fetcher.Finish(ctx, nil)
-	default:
-	}
-	if last.Kind != client.Ended {
+	if r.stoppedBy() != 0 || last.Kind != client.Ended {
 		return r.Fetcher.Finish(ctx, nil)
 	}
 	r.stopCancel()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	go cancelOn(ctx, r.interrupt, func() { cancel(console.ErrInterrupted) })
+	go cancelOn(ctx, r.stopping, func() { cancel(console.SignalError(r.stoppedBy())) })
 	return r.Fetcher.Finish(ctx, last.Task)
 }
 

@@ -14,7 +14,7 @@ import (
 // LogOptions are the flags of hb logs.
 type LogOptions struct {
 	Follow      bool
-	LastAttempt bool
+	AllAttempts bool
 	// Tail, unless nil, is how many last lines of each stream of each element are printed.
 	Tail *int
 	// Timeout is how long the node may stay silent; 0 means no limit. Time that the reader of
@@ -26,7 +26,7 @@ type LogOptions struct {
 
 // Logs prints the output of a task, or of all its elements.
 func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string, o LogOptions) (err error) {
-	r := &run{Options: Options{KeepOrder: true, LastAttempt: o.LastAttempt}, console: c, client: cl, noWait: !o.Follow, salvage: !c.IsJSON()}
+	r := &run{Options: Options{KeepOrder: true, AllAttempts: o.AllAttempts}, attached: true, console: c, client: cl, noWait: !o.Follow, salvage: !c.IsJSON()}
 	if o.Timeout > 0 {
 		silent := core.Faultf(core.CodeTimeout, "no answer in time").WithHint("--timeout gives the node longer")
 		var cancel context.CancelCauseFunc
@@ -48,6 +48,7 @@ func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string,
 	if record.ItemsAreNumbers && len(record.Elements) > 0 && !c.IsJSON() {
 		record.Items = nil // a retried array is printed like an array, not like lines
 	}
+	r.mayRetry = record.Retries > 0 && record.Ended == nil
 	task := cl.Attach(record)
 	var p printer = plainPrinter{c}
 	if task.HasLines() {
@@ -66,6 +67,9 @@ func Logs(ctx context.Context, c *console.Console, cl *client.Client, id string,
 	if err == nil {
 		r.idle.stop()
 		r.noteUnreadAttempts(ctx, record)
+	}
+	if err == nil && end.Incomplete && r.diverged {
+		return divergedError(task.ID)
 	}
 	if err == nil && end.Incomplete {
 		return core.Faultf(core.CodeTaskLost, "some of the output of task %s is missing here", task.ID)

@@ -2,8 +2,8 @@
 //
 // All of them range over the one stream of client.TaskHandle.FollowWith, in run.print. A
 // printer shows its events: unchanged for a single task, with a label on each line for
-// elements, and element by element for --each. The package also turns ^C into a cancellation,
-// and a task's end into an exit code.
+// elements, and element by element for --each. The package also turns signals into a
+// cancellation, and a task's end into an exit code.
 package follow
 
 import (
@@ -16,7 +16,6 @@ import (
 	"os"
 	"runtime/debug"
 	"slices"
-	"syscall"
 	"time"
 
 	"hb/commands/console"
@@ -32,6 +31,7 @@ type Options struct {
 	Fold        bool
 	KeepOrder   bool
 	LastAttempt bool
+	AllAttempts bool
 	Turns       *api.Turns // unless nil, the run is a rolling one; its Spec is ignored
 	Fetcher     Fetcher    // nil if no files are fetched
 	// Voided is how many lines cannot run, because their files changed while hb sent them.
@@ -47,7 +47,7 @@ type Fetcher interface {
 	// Tick is called about once a second while lines run, to print what cannot wait for the next line.
 	Tick(clearBar func())
 	// Finish waits for all copies, and returns an error if files are missing. The task is nil unless it
-	// has ended without an interrupt. At a later ^C, ctx ends with the cause console.ErrInterrupted.
+	// has ended without an interrupt. At a later ^C or SIGTERM, the cause of ctx is its console.SignalError.
 	Finish(ctx context.Context, task *api.Task) error
 	// Hint extends a command that retries the failed lines by one that gets their files.
 	Hint(retry string) string
@@ -67,12 +67,21 @@ type printer interface {
 type run struct {
 	salvage bool // see client.FollowOptions
 	Options
-	console    *console.Console
-	client     *client.Client
-	job        *client.Job   // nil if the task was submitted earlier
-	interrupt  chan struct{} // closed at the first ^C
-	cancelled  chan bool     // receives whether the node has accepted the cancellation
-	stopCancel func()        // after it, ^C no longer cancels the task
+	console *console.Console
+	client  *client.Client
+	job     *client.Job // nil if the task was submitted earlier
+
+	// These are set only by Run.
+	stopping     context.Context // ends with a stopSignal when the task is to be stopped
+	stop         context.CancelCauseFunc
+	detach       context.CancelCauseFunc // ends the wait, with a detached as its cause
+	cancelled    chan bool               // receives whether the node has accepted the cancellation
+	stoppedTurns chan turnsOutcome
+	stopCancel   func() // after it, signals no longer cancel the task
+
+	attached   bool // the task is older than this command
+	mayRetry   bool // the task has --retries, and has not ended
+	diverged   bool // see client.Diverged
 	noOutput   bool
 	noWait     bool
 	hinted     bool // see hintAtExec
@@ -83,24 +92,20 @@ type run struct {
 }
 
 // Run submits an uploaded job whose Spec has an ID, prints its output, and returns its exit
-// code as an error. The first ^C cancels the task. A second one, any other signal and a
-// closed output leave it running.
+// code as an error. The first ^C, SIGTERM and a closed output stop the task. A second ^C
+// and SIGHUP leave it running.
 func Run(ctx context.Context, c *console.Console, cl *client.Client, job *client.Job, o Options) error {
-	ctx, detach := context.WithCancelCause(ctx)
-	defer detach(nil)
+	r := &run{Options: o, console: c, client: cl, job: job, noOutput: c.Quiet, mayRetry: job.Spec.Retries > 0}
+	r.cancelled = make(chan bool, 1)
+	r.stoppedTurns = make(chan turnsOutcome, 1)
+	r.stopping, r.stop = context.WithCancelCause(context.Background())
+	ctx, r.detach = context.WithCancelCause(ctx)
+	defer r.detach(nil)
 	console.SurviveSIGPIPE()
-	r := &run{Options: o, console: c, client: cl, job: job, interrupt: make(chan struct{}), cancelled: make(chan bool, 1), noOutput: c.Quiet}
-	defer r.followSignals(ctx, detach)()
+	defer r.followSignals(ctx)()
 	err := r.submitAndFollow(ctx)
-	select {
-	case <-r.interrupt:
-		if err == nil {
-			return console.ErrInterrupted
-		}
-		return console.Interrupted{Err: err}
-	default:
-		return err
-	}
+	r.noteStoppedTurns()
+	return r.stoppedError(err)
 }
 
 func (r *run) submitAndFollow(ctx context.Context) error {
@@ -109,10 +114,10 @@ func (r *run) submitAndFollow(ctx context.Context) error {
 	}
 	submitting, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	go cancelOn(submitting, r.interrupt, func() {
+	go cancelOn(submitting, r.stopping, func() {
 		select {
 		case <-time.After(submitGrace):
-			stop(detached{sig: syscall.SIGINT})
+			stop(detached{sig: r.stoppedBy()})
 		case <-submitting.Done():
 		}
 	})
@@ -121,6 +126,7 @@ func (r *run) submitAndFollow(ctx context.Context) error {
 		return submitError(submitting, *r.job.Spec.Task, err)
 	}
 	stop(nil)
+	r.attached = made.Task != *r.job.Spec.Task // by --key
 	NoteWarnings(r.console, made.Warnings)
 	if r.Fetcher != nil {
 		r.Fetcher.Submitted(made.Task)
@@ -130,7 +136,7 @@ func (r *run) submitAndFollow(ctx context.Context) error {
 
 // follow prints a task that was just submitted, and returns its exit code as an error.
 func (r *run) follow(ctx context.Context, task *client.TaskHandle) (err error) {
-	r.stopCancel = r.cancelOnInterrupt(ctx, task)
+	r.stopCancel = r.stopOnSignal(ctx, task)
 	defer r.stopCancel()
 	switch {
 	case task.IsLocal():
@@ -144,7 +150,7 @@ func (r *run) follow(ctx context.Context, task *client.TaskHandle) (err error) {
 		err = r.followSingle(ctx, task)
 	}
 	if errors.Is(err, console.ErrUnread) {
-		return leaveUnread(ctx, r.console, r.client, task.ID, r.interrupt)
+		return r.stopUnread(ctx, task.ID)
 	}
 	if d, ok := errors.AsType[detached](context.Cause(ctx)); ok && err != nil {
 		return cmp.Or(r.detachedAfterEnd(d, task.ID), err)
@@ -167,10 +173,12 @@ func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (la
 	if !task.HasElements() && os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400) // the heap is tiny, and each piece of output is garbage at once
 	}
-	for e, err := range task.FollowWith(ctx, client.FollowOptions{
-		NoOutput: r.noOutput, NoReasons: c.Quiet, NoRepair: c.IsJSON(), NoWait: r.noWait, LastAttempt: r.LastAttempt, KeepOrder: r.KeepOrder,
+	options := client.FollowOptions{
+		NoOutput: r.noOutput, NoReasons: c.Quiet, NoRepair: c.IsJSON(), NoWait: r.noWait, KeepOrder: r.KeepOrder,
 		Salvage: r.salvage, GiveUpAfter: r.patience(),
-	}) {
+	}
+	r.chooseAttempts(&options)
+	for e, err := range task.FollowWith(ctx, options) {
 		if err != nil {
 			return last, err
 		}
@@ -193,6 +201,9 @@ func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (la
 			c.Notef("hb: the end of the output of task %s may be missing: %s", e.Task.ID, render.Safe(e.Reason))
 		case e.Kind == client.OutputLost:
 			c.Notef("hb: the end of the output of task %s is missing: %s\nhint: hb task show %[1]s has the last lines", e.Task.ID, render.Safe(e.Reason))
+		case e.Kind == client.Diverged:
+			r.diverged = true
+			note(e.Element, "the output of attempt %d differs from what has been printed, so hb does not print it\nhint: hb logs %s", e.Attempt, task.ID)
 		case c.IsJSON():
 		case e.Kind == client.Retried && (e.FirstStart || r.isExec()): // no earlier attempt has started
 		case e.Kind == client.Retried && e.Task != nil && e.Task.ReasonCause == core.CauseSkipped:

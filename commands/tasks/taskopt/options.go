@@ -186,6 +186,10 @@ func (o *Options) readElements(spec *api.Spec) (err error) {
 		return call.Usagef("--fold is for hb run, and --wait")
 	case o.Follow.LastAttempt && !o.Wait:
 		return call.Usagef("--last-attempt is for hb run, and --wait")
+	case o.Follow.AllAttempts && !o.Wait:
+		return call.Usagef("--all-attempts is for hb run, and --wait")
+	case o.Follow.AllAttempts && o.Follow.LastAttempt:
+		return call.Usagef("--all-attempts and --last-attempt contradict each other")
 	case o.NoTruncate && !o.Wait:
 		return call.Usagef("--no-truncate is for hb run, and --wait: nobody else reads what the task prints meanwhile")
 	case o.Given["fetch"] && o.Drain:

@@ -194,9 +194,11 @@ func (o *Options) table() []group {
 			{name: "skip-down", field: &o.SkipDown, in: common, shown: places{120, 80, 210},
 				usage: "with --all: skip members that are down, drained or take no tasks, and do not count them as failures; at least one member must remain"},
 			{name: "last-attempt", field: &o.Follow.LastAttempt, in: Run | Submit,
-				usage: "print only the stdout of the last attempt, once that attempt has ended"},
+				usage: "print only the stdout of the last attempt, once it has ended, even on a terminal or without --retries"},
+			{name: "all-attempts", field: &o.Follow.AllAttempts, in: Run | Submit,
+				usage: "print the stdout of every attempt as it comes, even into a file or a pipe"},
 			{name: "no-truncate", field: &o.NoTruncate, in: Run | Submit, shown: places{280, 240, 0},
-				usage: "lose no output: if the member's disk has no room for more, pause the task until you have read it"},
+				usage: "pause the task instead of dropping output that you have not read (the default, except with --quiet or --json)"},
 		}},
 	}
 }
