@@ -27,6 +27,7 @@ var guarantees = map[string][]string{
 	"A task that was reported as":     {"a cancelled task starts"},
 	"A task or schedule keeps":        {"small files miss the voters"},
 	"A task's record":                 {"a result expires early", "a result of a small job", "a key is forgotten"},
+	"If hb run or hb logs exits 0":    {"output: an attempt is continued", "output: the memory drops"},
 	"Results that were handed over":   {"results: an attempt ends", "results: a restart skips", "results: one member keeps", "results: a damaged copy"},
 	"A machine that returns":          {"return: the machine's attempts", "return: a late result never", "return: the machine gets its"},
 	"A fetch loses no file":           {"a fetch overwrites", "a fetch overlooks", "a fetch takes a partial"},

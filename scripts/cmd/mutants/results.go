@@ -2,6 +2,16 @@ package main
 
 // resultBugs break the hand-over of results, or the return of a machine to its attempts.
 var resultBugs = []bug{
+	{mutant{"output: an attempt is continued by one that differs", []change{{
+		"core/client/follow_attempts.go",
+		"o.differs = sumsDiffer || ",
+		"o.differs = sumsDiffer && ",
+	}}}, "core/client.TestResumedOutputIsWholeOnlyIfItIsThatOfTheLastAttempt"},
+	{mutant{"output: the memory drops what a reader lacks", []change{{
+		"core/tasks/runnerd/overflow.go",
+		"if s.audience.lacks(place) && len",
+		"if false && len",
+	}}}, "core/tasks/runnerd.TestAReaderGetsAllOutputWithoutADisk"},
 	{mutant{"results: an attempt ends before its hand-over", []change{{
 		"core/tasks/runner/attempt.go",
 		"\tcase a.mustSend(r):\n\t\tm.beginSending(now, a, r)\n",
