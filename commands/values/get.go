@@ -2,6 +2,7 @@ package values
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -29,22 +30,22 @@ prints a table. Without a key, hb lists all values.
 If a key is not set, hb exits 66. If the key names a secret, hb exits 77,
 because only tasks can read secrets.
 
-hb prints the value that this node knows, which may be some milliseconds old. If
-the node is cut off from the cluster, the value may be much older, and hb warns
-you on stderr. With --agreed, hb asks a majority of the voters for the current
-value.
+hb asks a majority of the voters, so it sees every hb set and hb unset that has
+succeeded before, on any machine. If no majority answers, hb exits 106.
 
-A node that has not yet received the cluster's log knows no current values. In
-that case hb asks a majority, even without --agreed. If no majority answers, hb
-exits 106.
+With --stale, hb prints the value that this node knows, which may be some
+milliseconds old. If the node is cut off from the cluster, the value may be much
+older, and hb warns you on stderr. A worker knows no values, and neither does a
+member that has not yet received the cluster's log. There hb asks a majority
+even with --stale.
 
 WATCHING A VALUE
 
-With --watch, hb prints the value again each time it is set. If the value
-changes several times in quick succession, hb may print only the newest. It
-never prints an older value after a newer one. So if a restore from a backup
-brings an older value back, hb only warns on stderr, and waits for the next
-change.
+With --watch, hb prints the value that this node knows, and prints it again each
+time it is set. If the value changes several times in quick succession, hb may
+print only the newest. It never prints an older value after a newer one. So if a
+restore from a backup brings an older value back, hb only warns on stderr, and
+waits for the next change.
 
 With --exec COMMAND, hb does not print the value. Instead it runs COMMAND in a
 shell, once at the start and again at each change. COMMAND gets the value on
@@ -58,7 +59,8 @@ Examples:
 
     hb get app/version`,
 		Flags: append([]cli.Flag{
-			&cli.BoolFlag{Name: "agreed", Usage: "ask a majority, not only this node"},
+			&cli.BoolFlag{Name: "stale", Usage: "print what this node knows, without asking a majority"},
+			&cli.BoolFlag{Name: "agreed", Usage: "ask a majority, which is the default"},
 			&cli.BoolFlag{Name: "watch", Aliases: []string{"w"}, Usage: "print the value again at each change"},
 			&cli.StringFlag{Name: "exec", Usage: "with --watch: run `COMMAND` for each value instead of printing it"},
 		}, call.StreamFlags()...),
@@ -71,6 +73,8 @@ const staleAge = 3 * time.Second
 
 func runGet(c *call.Call) error {
 	switch {
+	case c.Bool("stale") && c.Bool("agreed"):
+		return call.Usagef("--stale and --agreed contradict each other")
 	case c.Bool("watch") && c.Bool("agreed"):
 		return call.Usagef("--watch prints what this node hears, so it cannot ask a majority each time: leave out --agreed")
 	case c.Bool("watch") && len(c.Words) == 0:
@@ -81,7 +85,7 @@ func runGet(c *call.Call) error {
 		return call.Usagef("--exec is for --watch")
 	}
 	return c.WithNode(func(ctx context.Context, cl *client.Client) error {
-		values, err := cl.Values(ctx, c.Words, c.Bool("agreed"))
+		values, err := readValues(ctx, c, cl)
 		if err != nil {
 			return err
 		}
@@ -93,11 +97,27 @@ func runGet(c *call.Call) error {
 				return secretValue(key)
 			}
 		}
-		if age := time.Duration(values.Age * float64(time.Second)); age > staleAge && !c.Quiet {
-			fmt.Fprintf(c.Stderr, "hb: this may be out of date: the node last heard of a leader %v ago\n", core.FormatDuration(age.Round(time.Second)))
+		age := time.Duration(values.Age * float64(time.Second))
+		if c.Bool("stale") && age > staleAge {
+			c.Console().Notef("hb: this may be out of date: the node last heard of a leader %v ago", core.FormatDuration(age.Round(time.Second)))
 		}
 		return printValues(c, values)
 	})
+}
+
+// readValues returns the values of the call's keys. Without --stale, a majority has confirmed them.
+func readValues(ctx context.Context, c *call.Call, cl *client.Client) (*api.Values, error) {
+	if c.Bool("stale") {
+		return cl.Values(ctx, c.Words, false)
+	}
+	values, err := cl.Values(ctx, c.Words, true)
+	fault, ok := errors.AsType[*core.Fault](err)
+	if !ok || fault.Code != core.CodeNoQuorum {
+		return values, err
+	}
+	hinted := *fault
+	hinted.Hint = strings.TrimSuffix("to see what this member knows, add --stale; "+fault.Hint, "; ")
+	return nil, &hinted
 }
 
 // unsetHint returns the hint for a key that is not set. Users of kubectl expect hb get to list other things.

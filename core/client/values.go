@@ -3,22 +3,18 @@ package client
 import (
 	"context"
 	"net/url"
+	"strconv"
 
 	"hb/core"
 	"hb/core/api"
 )
 
-func keyWords(keys []string, agreed bool) string {
-	q := url.Values{"key": keys}
-	if agreed {
-		q.Set("agreed", "true")
-	}
-	return q.Encode()
-}
-
-// Values gives those of some keys, or all; agreed asks a quorum.
+// Values returns the values of some keys, or all values. With agreed, a quorum confirms that they
+// include every change that was acknowledged before the call. Otherwise they come from the node's own copy.
 func (c *Client) Values(ctx context.Context, keys []string, agreed bool) (*api.Values, error) {
-	return get[api.Values](ctx, c, "/v1/values?"+keyWords(keys, agreed))
+	// The request states its choice, because the default depends on the node's version.
+	query := url.Values{"key": keys, "agreed": {strconv.FormatBool(agreed)}}
+	return get[api.Values](ctx, c, "/v1/values?"+query.Encode())
 }
 
 // SetValue sets a value, or with unset takes it away. If its condition does not hold, the

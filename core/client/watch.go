@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"net/url"
 	"strconv"
 
 	"hb/core"
@@ -15,7 +16,7 @@ import (
 // one it has passed: if a restore brings one back, each gets the newer one again, and the
 // key in Reverted.
 func (c *Client) WatchValues(ctx context.Context, keys []string, each func(*api.Values) error) error {
-	path := "/v1/values/watch?follow=true&" + keyWords(keys, false)
+	path := "/v1/values/watch?follow=true&" + url.Values{"key": keys}.Encode()
 	f := follower{client: c, method: http.MethodGet, path: func() string { return path }}
 	w := valueWatcher{newest: map[string]api.Value{}, reverted: map[string]string{}}
 	return f.run(ctx, func(line []byte) error {

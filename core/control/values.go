@@ -68,9 +68,24 @@ func (s server) unsetValue(r *http.Request) (any, error) {
 	return s.changeValue(r, c, false)
 }
 
+// values answers with a confirmed read, unless the request has stale=true or agreed=false.
 func (s server) values(r *http.Request) (*longList, error) {
+	stale, err := yesNo(r, "stale")
+	if err != nil {
+		return nil, err
+	}
 	q := r.URL.Query()
-	v, err := one[values.View](r.Context(), s, values.Get{Keys: q["key"], Agreed: q.Get("agreed") == "true"})
+	agreed := !stale
+	if q.Get("agreed") != "" {
+		agreed, err = yesNo(r, "agreed")
+		if err != nil {
+			return nil, err
+		}
+	}
+	if agreed && stale {
+		return nil, core.Faultf(core.CodeUsage, "stale=true and agreed=true contradict each other")
+	}
+	v, err := one[values.View](r.Context(), s, values.Get{Keys: q["key"], Agreed: agreed})
 	return listOf(noValues(v), "values", v.Values, valueOf), err
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"hb/core/node"
 	"hb/core/node/values"
 	"hb/core/wire"
 )
@@ -35,6 +36,26 @@ func TestWhoeverMayOnlyReadSetsNoValue(t *testing.T) {
 	for _, route := range []string{"POST /v1/values", "POST /v1/values/unset"} {
 		if passes(route, &Caller{Right: Read}) || !passes(route, &Caller{Right: Submit}) {
 			t.Errorf("%s is not for those alone who may submit", route)
+		}
+	}
+}
+
+func TestAReadOfValuesIsConfirmedUnlessItAsksForTheLocalCopy(t *testing.T) {
+	for query, want := range map[string]string{
+		"": "agreed", "?key=a": "agreed", "?agreed=true": "agreed", "?stale=false": "agreed",
+		"?stale=true": "stale", "?agreed=false": "stale",
+		"?stale=true&agreed=true": "refused", "?stale=perhaps": "refused",
+	} {
+		got := "refused"
+		raw(t, func(r node.Request) []node.Reply {
+			got = "stale"
+			if r.(values.Get).Agreed {
+				got = "agreed"
+			}
+			return last(values.View{})
+		}, "GET", "/v1/values"+query, "")
+		if got != want {
+			t.Errorf("GET /v1/values%s: got %s, want %s", query, got, want)
 		}
 	}
 }
