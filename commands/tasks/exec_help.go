@@ -31,9 +31,8 @@ user's groups anew for each command. Setuid programs such as sudo work.
 Processes that CMD leaves behind go on running. If hb ends CMD, it spares only
 daemons: processes that have their own session, and no longer descend from CMD.
 
-CMD gets hb's standard input only with --stdin. If the input holds data and that
-flag is missing, hb warns, or refuses with exit code 64. Give --stdin or
-</dev/null.
+CMD gets hb's standard input only with --stdin. If you redirect a file or a pipe
+to hb without that flag, hb runs nothing and exits 64. hb help run has the rule.
 
 WHEN IT STARTS
 
@@ -77,7 +76,8 @@ No shell interprets CMD, and no file like .bashrc is read. For pipes and
 wildcards, write -- sh -c 'LINE', or use --script. Other users of hb can see
 CMD, but not a script or the values of --env.
 
-There is no terminal, so nothing can ask for a password. No ports or agents are
+There is no terminal, so nothing can ask for a password. At a terminal, hb
+refuses a CMD that only opens a prompt, like bash. No ports or agents are
 forwarded. hb reads all of --stdin before CMD starts. A script and input of more
 than 12 KiB together may travel as files. These need room on the machine's disk,
 and must arrive within the ten seconds. For large files, use hb copy.

@@ -93,7 +93,11 @@ func scheduleFromFlags(c *call.Call) (_ *schedule.Definition, err error) {
 	if err := o.Inherit(); err != nil {
 		return nil, err
 	}
-	warnOfUnreadInput(c, &o.Options)
+	input, err := checkInput(c, &o.Options)
+	if err != nil {
+		return nil, err
+	}
+	input.warn(c)
 	return o.define(c.Console())
 }
 

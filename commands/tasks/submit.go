@@ -85,7 +85,8 @@ func submitWith(c *call.Call, o *taskopt.Options) (err error) {
 		c.Console().Notef("hb: the input has no lines, so there is nothing to run")
 		return nil
 	}
-	if err := refuseTypedInput(c, o); err != nil {
+	input, err := checkInput(c, o)
+	if err != nil {
 		return err
 	}
 	if err := resolveIDs(c, job.Spec.After, job.Spec.AfterEnded); err != nil {
@@ -136,9 +137,8 @@ func submitWith(c *call.Call, o *taskopt.Options) (err error) {
 	if err := upload(c, cl, job, o.Wait); err != nil {
 		return err
 	}
-	if !warnOfUnreadInput(c, o) {
-		defer warnOfUnreadInput(c, o) // by then a slow writer has written
-	}
+	input.warn(c)
+	defer func() { err = input.checkAfterwards(c, err) }()
 	id := api.MintTask().String()
 	job.Spec.Task = &id
 	job.Spec.KeepOrder = o.Follow.KeepOrder && job.LineFiles != nil

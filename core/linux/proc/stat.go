@@ -16,6 +16,7 @@ import (
 type Stat struct {
 	State                  byte
 	Parent, Group, Session int
+	Foreground             int // the process group in the foreground of its terminal; -1 without a terminal
 	Threads                int
 	UserTicks, SystemTicks int    // the CPU time that it has used
 	Start                  uint64 // in the kernel's ticks since boot
@@ -43,7 +44,7 @@ func StatOf(pid int) (s Stat, ok bool) {
 		return s, false
 	}
 	s.State = f[0][0]
-	for i, field := range [...]*int{1: &s.Parent, 2: &s.Group, 3: &s.Session, 11: &s.UserTicks, 12: &s.SystemTicks, 17: &s.Threads} {
+	for i, field := range [...]*int{1: &s.Parent, 2: &s.Group, 3: &s.Session, 5: &s.Foreground, 11: &s.UserTicks, 12: &s.SystemTicks, 17: &s.Threads} {
 		if field == nil {
 			continue
 		}
