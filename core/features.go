@@ -37,7 +37,8 @@ type Features uint16
 //	13	hb 0.10: likewise
 //	14	hb 0.11: likewise
 //	15	hb 0.12: likewise
-const FeaturesNow Features = 15
+//	16	hb 0.13: likewise
+const FeaturesNow Features = 16
 
 // FeaturesOutputBytes is the level from which a result says how many bytes its attempt has printed.
 const FeaturesOutputBytes Features = 13
@@ -215,3 +216,6 @@ const (
 	FeaturesFilesDigest  Features = 15 // a result has a digest of the attempt's files, which a power failure may damage
 	FeaturesStayedDown   Features = 15 // a start of the cluster waits for no machine that was down while the cluster still worked
 )
+
+// FeaturesOrigins is the level from which a schedule records the machine whose crontab it was imported from.
+const FeaturesOrigins Features = 16
