@@ -8808,7 +8808,8 @@ type Schedule struct {
 	SkippedNanos int64  `protobuf:"varint,2201,opt,name=skipped_nanos,json=skippedNanos,proto3" json:"skipped_nanos,omitempty"` // when it last skipped or missed a run
 	SkippedWhy   string `protobuf:"bytes,2202,opt,name=skipped_why,json=skippedWhy,proto3" json:"skipped_why,omitempty"`
 	// Since feature level 15, in the place of overdue, failing, failing_by_non_admin, failing_on and failed_order.
-	State         *JobState `protobuf:"bytes,2800,opt,name=state,proto3" json:"state,omitempty"` // absent: it has had no problem since its last recovery
+	State         *JobState `protobuf:"bytes,2800,opt,name=state,proto3" json:"state,omitempty"`   // absent: it has had no problem since its last recovery
+	Origin        string    `protobuf:"bytes,2900,opt,name=origin,proto3" json:"origin,omitempty"` // the machine whose crontab it was imported from; since feature level 16
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9156,6 +9157,13 @@ func (x *Schedule) GetState() *JobState {
 		return x.State
 	}
 	return nil
+}
+
+func (x *Schedule) GetOrigin() string {
+	if x != nil {
+		return x.Origin
+	}
+	return ""
 }
 
 // JobState is the problems of a job (core/consensus/jobstate). It has none if the last one has ended without a success.
@@ -18503,7 +18511,7 @@ const file_hb_proto_rawDesc = "" +
 	"\aUnpause\"9\n" +
 	"\aRelease\x12\x18\n" +
 	"\aoutages\x18\x01 \x01(\bR\aoutages\x12\x14\n" +
-	"\x05unfit\x18\x02 \x03(\x06R\x05unfit\"\x8e\v\n" +
+	"\x05unfit\x18\x02 \x03(\x06R\x05unfit\"\xa7\v\n" +
 	"\bSchedule\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04cron\x18\x02 \x01(\tR\x04cron\x12\x12\n" +
@@ -18555,7 +18563,8 @@ const file_hb_proto_rawDesc = "" +
 	"\rskipped_nanos\x18\x99\x11 \x01(\x03R\fskippedNanos\x12 \n" +
 	"\vskipped_why\x18\x9a\x11 \x01(\tR\n" +
 	"skippedWhy\x12#\n" +
-	"\x05state\x18\xf0\x15 \x01(\v2\f.hb.JobStateR\x05stateJ\x04\b(\x10/\"X\n" +
+	"\x05state\x18\xf0\x15 \x01(\v2\f.hb.JobStateR\x05state\x12\x17\n" +
+	"\x06origin\x18\xd4\x16 \x01(\tR\x06originJ\x04\b(\x10/\"X\n" +
 	"\bJobState\x12*\n" +
 	"\bproblems\x18\x01 \x03(\v2\x0e.hb.JobProblemR\bproblems\x12 \n" +
 	"\fby_non_admin\x18\x02 \x01(\bR\n" +
