@@ -22,6 +22,9 @@ type NewSchedule struct {
 	// Edits makes this an edit of the schedule whose Set is this time. The schedule keeps its owner, and
 	// the request fails if it has been replaced or removed since. It needs hb 0.9.
 	Edits *time.Time `json:"edits,omitempty"`
+	// Origin is the machine whose crontab the schedule was imported from; empty: unchanged. It is stored
+	// when the schedule is added or replaced, and needs hb 0.13 on all members.
+	Origin string `json:"origin,omitempty"`
 }
 
 // Schedules is the shape hb.schedules/1: the schedules by name, from the part of the log
@@ -104,6 +107,8 @@ type Schedule struct {
 	FailedOn  []string `json:"failed_on,omitempty"`
 	// Problems is what is wrong with it, by kind and then the newest first. Nodes before hb 0.12 omit it.
 	Problems []ScheduleProblem `json:"problems,omitempty"`
+	// Origin is as in NewSchedule.
+	Origin string `json:"origin,omitempty"`
 }
 
 // The kinds of a ScheduleProblem, in the order of their importance.

@@ -21,7 +21,7 @@ const nextTimes = 5
 
 // scheduleOf checks what a client wants done again and again.
 func scheduleOf(want *NewSchedule) (*wire.Schedule, error) {
-	sc := &wire.Schedule{Name: want.Name, Cron: want.Cron, Zone: want.Zone, Event: want.Event, Overlap: want.Overlap, CatchUp: want.CatchUp, Group: want.Group}
+	sc := &wire.Schedule{Name: want.Name, Cron: want.Cron, Zone: want.Zone, Event: want.Event, Overlap: want.Overlap, CatchUp: want.CatchUp, Group: want.Group, Origin: want.Origin}
 	switch {
 	case !ledger.IsScheduleName(want.Name):
 		return nil, core.Faultf(core.CodeUsage, "schedule %q: a name may have up to 100 letters, digits, dots, dashes and underscores", want.Name)
@@ -284,7 +284,7 @@ func scheduleWithoutNext(sc *wire.Schedule, now time.Time) Schedule {
 		Task: known(taskID(sc.Task), len(sc.Task) > 0), Spec: specFrom(sc.Spec),
 		Within: known(time.Duration(sc.WithinNanos).Seconds(), sc.WithinNanos != 0), Group: text(sc.Group), By: text(sc.By),
 		Cronie: cron.Reading(sc.Reading) != cron.First || cron.ReadAlike(sc.Cron),
-		Jitter: time.Duration(sc.JitterNanos).Seconds(), ResumedBy: sc.ResumedBy,
+		Jitter: time.Duration(sc.JitterNanos).Seconds(), ResumedBy: sc.ResumedBy, Origin: sc.Origin,
 	}
 	if end := sc.Ended; end != nil {
 		out.Ended = &ScheduleEnd{Task: taskID(end.Task), Status: end.Status, Exit: int(end.Exit), At: wallTime(end.Nanos), Reason: end.Reason}

@@ -149,6 +149,7 @@ func TestAClusterWithAReleasedMemberTakesOnlyWhatThatCanApply(t *testing.T) {
 		"a schedule made good for long": scheduled(&wire.Schedule{Cron: "@daily", WithinNanos: int64(time.Hour)}),
 		"many schedules at once":        tasks.ChangeSchedule{Command: &wire.Command{Body: &wire.Command_ChangeSchedules{ChangeSchedules: &wire.ChangeSchedules{Drop: []string{"a"}}}}},
 		"a schedule of a group":         scheduled(&wire.Schedule{Cron: "@daily", Group: "g"}),
+		"a schedule with an origin":     scheduled(&wire.Schedule{Cron: "@daily", Origin: "n1"}),
 	}
 	for _, name := range slices.Sorted(maps.Keys(specs)) {
 		requests["a task with "+string(name)] = tasks.Submit{Task: w.mintTask(), Spec: runnable(specs[name])}

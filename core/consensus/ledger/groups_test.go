@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -73,4 +74,26 @@ func TestWhatNotAllMembersKnowOfSchedulesIsRefused(t *testing.T) {
 	b.yes(setSchedule(bounded, false))
 	bounded.CatchUp = CatchUpSkip
 	b.no(core.CodeBadInput, setSchedule(bounded, true))
+}
+
+func TestAScheduleKeepsItsOriginUntilAnotherReplacesIt(t *testing.T) {
+	from := func(origin, command string) *wire.Command {
+		sc := schedule("backup", spec(command))
+		sc.Origin = origin
+		return setSchedule(sc, true)
+	}
+	beginsAt(t, 16, "a schedule has an origin", func(b *book) bool { return b.accepts(from("web1", "tar")) })
+	b := bookAt(t, core.FeaturesNow)
+	for _, step := range []struct{ origin, command, want string }{
+		{"web1", "tar", "web1"},
+		{"web2", "tar", "web1"},
+		{"", "rsync", "web1"},
+		{"web2", "tar", "web2"},
+	} {
+		b.yes(from(step.origin, step.command))
+		if sc, _ := b.Schedule("backup"); sc.Origin != step.want {
+			t.Errorf("after %s from %q: got the origin %q, want %q", step.command, step.origin, sc.Origin, step.want)
+		}
+	}
+	b.no(core.CodeBadInput, from(strings.Repeat("x", MaxOrigin+1), "tar"))
 }

@@ -92,6 +92,10 @@ func (s *State) Changes(c *wire.SetSchedule) (string, *wire.Verdict) {
 		return "", refuse(core.CodeBadInput, "schedule %q: the name of its group is too long (%d bytes; limit %d)", want.Name, len(group), maxScheduleName)
 	case group != "" && s.features < core.FeaturesGroups:
 		return "", refuse(core.CodeBusy, "schedule %q: not every member's hb supports groups of schedules yet", want.Name)
+	case len(c.Schedule.GetOrigin()) > MaxOrigin:
+		return "", refuse(core.CodeBadInput, "schedule %q: its origin is too long (%d bytes; limit %d)", want.Name, len(c.Schedule.Origin), MaxOrigin)
+	case c.Schedule.GetOrigin() != "" && s.features < core.FeaturesOrigins:
+		return "", refuse(core.CodeBusy, "schedule %q: not every member's hb supports the origin of a schedule yet", want.Name)
 	}
 	old, known := s.Schedule(want.Name)
 	same := known && sameSchedule(readAs(old, want.Reading), want)
@@ -124,7 +128,7 @@ func EditConflict(name string) *core.Fault {
 }
 
 // setSchedule takes in a definition. What the old one of its name has done counts on, and
-// so does its last task. It stays in its group when somebody replaces it by hand.
+// so does its last task. It keeps its group and its origin when somebody replaces it by hand.
 func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
 	if o.Verdict = s.checkScheduleRights(o.Command); o.Verdict != nil {
 		return
@@ -154,6 +158,7 @@ func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
 	}
 	want := definition(c.Schedule)
 	want.Order, want.SetNanos, want.LastNanos, want.Group = uint64(o.Fence), s.wall, s.wall, cmp.Or(c.Schedule.Group, old.GetGroup())
+	want.Origin = cmp.Or(c.Schedule.Origin, old.GetOrigin())
 	want.By = o.By
 	if c.Edits != 0 {
 		want.By = old.By
@@ -179,7 +184,7 @@ func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
 	s.keepSchedule(want)
 }
 
-// definition is a schedule without its history, and without its group.
+// definition is a schedule without its history, its group and its origin.
 func definition(sc *wire.Schedule) *wire.Schedule {
 	return &wire.Schedule{
 		Name: sc.GetName(), Cron: sc.GetCron(), Zone: sc.GetZone(), Event: sc.GetEvent(),
@@ -239,6 +244,9 @@ const (
 	maxScheduleName = 100
 	maxCronLine     = 1000
 )
+
+// MaxOrigin bounds the origin of a schedule, in bytes. It holds any host name.
+const MaxOrigin = 255
 
 func checkDefinition(sc *wire.Schedule) error {
 	switch {

@@ -195,6 +195,8 @@ func (p *Part) checkScheduleFeatures(sc *wire.Schedule) *core.Fault {
 		return cluster.Unsupported("--jitter")
 	case sc.Group != "" && level < core.FeaturesGroups:
 		return cluster.Unsupported("groups of schedules")
+	case sc.Origin != "" && level < core.FeaturesOrigins:
+		return cluster.Unsupported("the origin of a schedule")
 	}
 	return nil
 }
