@@ -65,6 +65,22 @@ old names in the key replaces = ["NAME"]. When you apply the file, hb removes
 the old schedule NAME, so that the job does not run twice. But hb keeps the old
 schedule if it belongs to another group.
 
+FILES FROM CRONTABS
+
+hb schedule import writes the name of its machine into the key "origin", and the
+schedules keep it. If a file would remove or replace a schedule of another
+origin, hb changes nothing and exits 65. So give each crontab its own --group.
+A file with neither a group nor an origin may replace any schedule.
+
+A schedule has no origin if it was not imported, or was applied while a member
+ran hb 0.12 or older. An imported file may remove or replace such a schedule
+only if "on" names the file's origin, or if "on" and "all" are as in the file.
+If neither side names a machine, the schedule must also have been applied on the
+file's origin or on this node.
+
+hb also refuses to remove one machine's imported job in favour of other jobs for
+another machine. That happens if you import two machines' crontabs in one place.
+
 CHECKING AND EXPORTING
 
 --dry-run prints what would change, changes nothing, and exits 1 if there are

@@ -1,10 +1,16 @@
 package tasks
 
 import (
+	"fmt"
+	"os"
+	"strings"
+
 	"github.com/urfave/cli/v2"
 
 	"hb/commands/call"
 	"hb/commands/tasks/schedule"
+	"hb/core"
+	"hb/core/api"
 	"hb/core/text/hostlist"
 )
 
@@ -21,8 +27,9 @@ func scheduleImportCommand() *cli.Command {
 			&cli.StringFlag{Name: "tasks", Usage: "write the definitions of tasks to `FILE`"},
 			&cli.StringFlag{Name: "group", Usage: "the jobs form the group `NAME`, which a later import with this NAME replaces as a whole"},
 			&cli.StringFlag{Name: "tz", Usage: "the times are in the time zone `ZONE` (default: this machine's)"},
-			&cli.StringFlag{Name: "on", Usage: "run the jobs on `NODE`"},
+			&cli.StringFlag{Name: "on", Usage: "run the jobs on `NODE` (default: this machine)"},
 			&cli.BoolFlag{Name: "all", Usage: "run the jobs on each member"},
+			&cli.BoolFlag{Name: "anywhere", Usage: "let hb choose a member for each run"},
 		},
 		Action: call.PlainAction(1, runScheduleImport),
 	}
@@ -32,9 +39,63 @@ func runScheduleImport(c *call.Call) error {
 	if len(c.Words) == 0 {
 		return call.Usagef("hb schedule import needs a crontab").WithHint("crontab -l | hb schedule import -")
 	}
-	return schedule.Import(c.Console(), c.Words[0], schedule.ImportOptions{
+	o := schedule.ImportOptions{
 		System: c.Bool("system"), SystemSet: c.IsSet("system"), User: c.String("user"), Tasks: c.String("tasks"),
 		Zone: c.String("tz"), On: hostlist.Clean(c.String("on")), All: c.Bool("all"), Group: c.String("group"),
 		KeepUsers: c.Bool("keep-users"),
-	})
+	}
+	if err := placeImport(c, &o); err != nil {
+		return err
+	}
+	return schedule.Import(c.Console(), c.Words[0], o)
+}
+
+// placeImport sets the origin of an import. Unless a flag chooses the machines, the jobs stay there.
+func placeImport(c *call.Call, o *schedule.ImportOptions) error {
+	choices := 0
+	for _, given := range []bool{o.On != "", o.All, c.Bool("anywhere")} {
+		if given {
+			choices++
+		}
+	}
+	if choices > 1 {
+		return call.Usagef("--on, --all and --anywhere exclude each other")
+	}
+	node, err := ownNode(c)
+	switch {
+	case err == nil:
+		o.Origin = node.Name
+		if choices == 0 {
+			o.On = node.Name
+		}
+		if o.On == node.Name {
+			o.Pool = node.Pool
+		}
+		return nil
+	case choices == 0:
+		return call.Usagef("cannot tell on which machine the jobs shall run: %v", err).
+			WithHint("--on NODE names their machine; --all runs them on each member; --anywhere lets hb choose a member for each run")
+	}
+	host, err := os.Hostname()
+	if err != nil {
+		return core.Faultf(core.CodeIO, "cannot read this machine's host name: %v", err)
+	}
+	o.Origin, _, _ = strings.Cut(host, ".") // as a node is named by default
+	return nil
+}
+
+// ownNode returns the status of the node on this machine.
+func ownNode(c *call.Call) (*api.Status, error) {
+	host, err := c.Via()
+	if err != nil {
+		return nil, err
+	}
+	if host != "" {
+		return nil, fmt.Errorf("the node is that of %s, and not this machine's", host)
+	}
+	cl, err := c.Client()
+	if err != nil {
+		return nil, err
+	}
+	return call.Ask(c, cl.Status)
 }

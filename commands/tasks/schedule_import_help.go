@@ -2,9 +2,21 @@ package tasks
 
 const scheduleImportHelp = `Converts CRONTAB to a file for hb schedule apply, and prints that file. Each
 cron job becomes a schedule. CRONTAB can have up to 1 MiB. If you give - in its
-place, hb reads the crontab from stdin. The command needs no node and changes
-nothing. If hb cannot convert a line, such as one with @reboot, it gives the
-reason on stderr, keeps the line as a comment, and exits 1.
+place, hb reads the crontab from stdin. The command changes nothing. If hb
+cannot convert a line, such as one with @reboot, it gives the reason on stderr,
+keeps the line as a comment, and exits 1.
+
+WHERE THE JOBS RUN
+
+The jobs stay on this machine, as if you had given --on with the name of its
+node. To choose otherwise, give --on NODE, --all or --anywhere. With --anywhere,
+hb chooses a member for each run, so the jobs go on when a machine fails. If
+this machine has no running node, or with --via, you must give one of these
+three flags.
+
+The file records this machine in the key "origin": the name of its node, or else
+its host name. hb schedule apply refuses to remove or replace the schedules of
+another origin.
 
 WHAT STAYS AS UNDER CRON
 
@@ -28,8 +40,7 @@ WHAT DIFFERS FROM CRON
 
 hb prints on stderr which lines will behave differently than under cron.
 
-A job may run on any suitable member. To choose the machines, give --on or
---all. If no slot is free when a job is due, the job waits.
+If no slot is free when a job is due, the job waits.
 
 No job starts on a machine that is cut off or has a full disk, or while the
 cluster has no majority. So leave in cron the jobs that repair their own machine
@@ -38,20 +49,20 @@ it gets an exclusive key, as described next.
 
 LINES WITH A LOCK
 
-A lock such as that of flock holds on one machine only. So if a whole line runs
-under an exclusive lock that does not wait, as with flock -n, its schedule gets
-overlap = "skip" and an exclusive key. hb ends such a run if its machine is cut
-off, or the cluster has no majority, for about ten seconds. The next run starts
-only after that. Lines of one crontab that lock the same file share their key,
-and wait for each other.
+If a whole line runs under an exclusive lock that does not wait, as with
+flock -n, its schedule gets overlap = "skip". If the line exits with 0 when the
+lock is held, as with flock -n -E 0, it keeps overlap = "allow", and the lock
+itself turns further runs away.
 
-With --on NODE or --all, the schedule gets no key, and its runs outlast an
-outage. If the line exits with 0 when the lock is held, as with flock -n -E 0,
-it then keeps overlap = "allow", and the lock itself turns further runs away.
---on @leader does not count here, because the leader can change.
+Such a lock holds on one machine only. So with --anywhere or --on @leader, the
+schedule always gets overlap = "skip", and an exclusive key. hb ends such a run
+if its machine is cut off, or the cluster has no majority, for about ten
+seconds. The next run starts only after that. Lines of one crontab that lock the
+same file share their key, and wait for each other.
 
-Give --on NODE if such a line keeps a program running, if jobs of several
-crontabs share a lock, or if a script takes a lock, which hb does not see.
+Do not give --anywhere if such a line keeps a program running, if jobs of
+several crontabs share a lock, or if a script takes a lock, which hb does not
+see.
 
 A run that hangs under a lock stops its job for good, and no alert says so. To
 hear of it, add time-limit to the schedule. With overlap = "skip", overdue-after
@@ -102,8 +113,8 @@ NAMES, AND IMPORTING AGAIN
 
 A job is named after its program and a checksum of its line, like rsync-5f0c1e.
 If the job has a user, the name begins with that user. If two crontabs contain
-the same line, both imports give it the same name, so you get only one schedule.
-You may change the names before you apply the file.
+the same line for the same machines, both imports give it the same name, so you
+get only one schedule. You may change the names before you apply the file.
 
 If you edit a line and import the crontab again, the job gets a new name. The
 old schedule stays in the cluster, and hb warns about it when you apply the
@@ -111,10 +122,10 @@ file. To have old schedules removed automatically, use the same --group each
 time you import that crontab. Give each crontab its own group. With separate
 groups, a line that is in two crontabs becomes two schedules.
 
-The jobs of a system crontab are named after the file, not after their programs.
-For example, the jobs of /etc/cron.d/db are called db, db-2, and so on. With
---on NODE, the names also include NODE. But with --group or --keep-users, the
-jobs get names with checksums, as above.
+The jobs of a system crontab are named after the file and their machine. For
+example, the jobs of /etc/cron.d/db on web1 are called db-web1, db-web1-2, and
+so on. With --all or --anywhere, they are called db and db-2. But with --group
+or --keep-users, the jobs get names with checksums, as above.
 
 The jobs of one system crontab form a group automatically, so a new import of
 that crontab replaces the old schedules. Use the same --tasks file each time,

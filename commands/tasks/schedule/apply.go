@@ -56,6 +56,18 @@ func (c *Command) Apply(path string, dryRun bool) error {
 			staying = append(staying, sc)
 		}
 	}
+	status, err := ask(c, c.Client.Status)
+	if err != nil {
+		return err
+	}
+	if err := file.checkOrigins(changes, wanted, there.Schedules, status.Name); err != nil {
+		return err
+	}
+	if status.Features.Cluster >= int(core.FeaturesOrigins) {
+		for _, sc := range wanted {
+			sc.Origin = file.origin
+		}
+	}
 	atomic, err := c.checkBatch(batchOf(changes, wanted), len(there.Schedules), len(staying)+len(wanted))
 	if err != nil {
 		return err
@@ -168,12 +180,23 @@ func (c *Command) checkBatch(b api.ScheduleBatch, before, after int) (atomic boo
 // the file's schedules replaces it. A partial file has only those of its group that it replaces.
 func (f *File) has(sc api.Schedule) bool {
 	if sc.Group == nil {
-		return f.successors[sc.Name] != "" && !sc.Foreign
+		// A group keeps the file apart from another machine's crontab that has the same line.
+		isApart := f.group != "" && sc.Origin != "" && sc.Origin != f.origin
+		return f.successors[sc.Name] != "" && !sc.Foreign && !isApart
 	}
 	if f.partial && f.successors[sc.Name] == "" {
 		return false
 	}
+	if f.successors[sc.Name] != "" && f.isSameCrontab(*sc.Group) {
+		return !sc.Foreign
+	}
 	return *sc.Group == f.group && !sc.Foreign
+}
+
+// isSameCrontab reports whether group and the file's group are those of one system crontab, imported once for
+// the machine of the file's origin and once for no certain machine.
+func (f *File) isSameCrontab(group string) bool {
+	return f.origin != "" && (f.group == machineGroup(group, f.origin) || group == machineGroup(f.group, f.origin))
 }
 
 // keepPaused pauses the schedules that have replaced paused ones of other names.

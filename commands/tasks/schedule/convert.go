@@ -24,9 +24,14 @@ type conversion struct {
 	prefix string // of the names of a system crontab's jobs
 	zone   string
 	on     string
+	pool   string // of on, if that is a worker
 	all    bool
 	// keepUsers makes a job with a user a command with --user, and no task.
 	keepUsers bool
+
+	// other names the jobs as an import without --group and with the other choice would: for no certain machine if
+	// they stay on this one, and the reverse. Such schedules must go, or the jobs run twice. It may be nil.
+	other *conversion
 
 	machineEnv []string // what PAM gives to cron's jobs on this machine
 
@@ -85,6 +90,10 @@ func (conv *conversion) add(e *cron.Entry) {
 		return
 	}
 	name, former := conv.nameFor(e)
+	if conv.other != nil {
+		otherName, _ := conv.other.nameFor(e)
+		former = append(former, otherName)
+	}
 	e.Env = conv.environment(e)
 	conv.remark(e, user)
 	s := &settingList{}
@@ -108,6 +117,7 @@ func (conv *conversion) add(e *cron.Entry) {
 	s.text("catch-up", "skip")
 	s.flag("no-queue", true)
 	s.text("on", conv.on)
+	s.text("pool", conv.pool)
 	s.flag("all", conv.all)
 	s.flag("once", conv.on == "" && !conv.all)
 	s.list("replaces", former)

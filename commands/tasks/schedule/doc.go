@@ -5,6 +5,7 @@
 //	list.go, show.go   schedules for people and scripts
 //	file.go, export.go   reading and writing files of schedules
 //	apply.go     making the cluster match such a file
+//	origin.go    which schedules the file of a crontab may remove or replace
 //	edit.go, edit_text.go   changing one schedule in an editor
 //	import.go, convert.go   turning a crontab into such a file
 //	names.go, script.go, differences.go   an imported job's name, its script, and how it differs from cron

@@ -17,7 +17,7 @@ import (
 )
 
 // Format writes schedules as a file that hb schedule apply reads to the same. The group
-// stands in it if all are of the same one.
+// and the origin stand in it if all have the same one.
 func Format(schedules []api.Schedule) string {
 	var b strings.Builder
 	if len(schedules) > 0 && schedules[0].Group != nil {
@@ -25,6 +25,10 @@ func Format(schedules []api.Schedule) string {
 		if !slices.ContainsFunc(schedules, func(sc api.Schedule) bool { return render.Text(sc.Group) != group }) {
 			fmt.Fprintf(&b, "group = %s\n", quoted(group))
 		}
+	}
+	hasGroup := b.Len() > 0
+	if origin := commonOrigin(schedules, hasGroup); origin != "" {
+		fmt.Fprintf(&b, "origin = %s\n", quoted(origin))
 	}
 	for i := range schedules {
 		if b.Len() > 0 {

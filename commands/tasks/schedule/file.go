@@ -34,6 +34,7 @@ type File struct {
 	name       string
 	dir        string // in which the files lie that it names
 	group      string
+	origin     string // the machine whose crontab the file was imported from
 	partial    bool   // the group has other schedules, which stay
 	edits      string // in a text of hb schedule edit: the version of the schedule that it was made from
 	schedules  map[string]any
@@ -76,6 +77,10 @@ func (f *File) parse(data []byte) error {
 				faults = append(faults, f.fault(key, `must be a name, like "nightly"`))
 			} else if !ledger.IsScheduleName(f.group) { // the node would blame each schedule
 				faults = append(faults, f.fault(key, fmt.Sprintf("%.120q is not a name: %s", f.group, nameRule)))
+			}
+		case "origin":
+			if f.origin, is = tree[key].(string); !is || f.origin == "" || len(f.origin) > ledger.MaxOrigin {
+				faults = append(faults, f.fault(key, `must be the name of a machine, like "web1"`))
 			}
 		case "partial":
 			if f.partial, is = tree[key].(bool); !is {
@@ -148,7 +153,7 @@ func (c *Command) tellAll(faults []error) error {
 
 // isFileKey reports whether a key applies to the whole file. TOML assigns a key to the heading above
 // it, also after an empty line, so such a key easily ends up in a schedule.
-func isFileKey(key string) bool { return key == "group" || key == "partial" }
+func isFileKey(key string) bool { return key == "group" || key == "origin" || key == "partial" }
 
 const belongsAtTop = "is for the whole file; move it to the top, above the first heading"
 

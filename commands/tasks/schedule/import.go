@@ -31,6 +31,8 @@ type ImportOptions struct {
 	System, SystemSet            bool // SystemSet: the flag was given, as true or false
 	User, Tasks, Zone, On, Group string
 	All, KeepUsers               bool
+	// Origin is the name of this machine. Pool is the pool of On, if that is a worker.
+	Origin, Pool string
 }
 
 // Import prints the crontab at path, or the standard input for "-", as a file for Apply.
@@ -67,7 +69,7 @@ func Import(c *console.Console, path string, o ImportOptions) error {
 	}
 	conv.remarkOnSlots(entries, time.Now())
 	if conv.prefix+conv.group == "" {
-		conv.note("a later import replaces only jobs with the same line, of whichever crontab; --group NAME keeps this crontab apart, and removes its old schedules")
+		conv.note("a later import replaces only jobs with the same line, of whichever crontab of this machine; --group NAME keeps this crontab apart, and removes its old schedules")
 	}
 	conv.note("unlike cron, hb starts no job on a machine that is cut off, or while the cluster has no majority; leave in cron the jobs that repair their own machine or watch hb")
 	conv.comment(comments...)
@@ -76,9 +78,6 @@ func Import(c *console.Console, path string, o ImportOptions) error {
 	}
 	if _, err := io.WriteString(c.Stdout, conv.schedules.String()); err != nil {
 		return err
-	}
-	if o.On == "" && !o.All {
-		c.Warn("these jobs may now run on another machine, which hb chooses for each run", "to keep them on one machine, import them with --on NODE")
 	}
 	for _, n := range conv.notes {
 		if more := len(n.lines) - maxNotedLines; more > 0 {
@@ -120,8 +119,8 @@ func readCrontab(c *console.Console, path string) (string, error) {
 
 // newConversion reads the flags, and decides what they leave open.
 func newConversion(o ImportOptions, path, text string) (*conversion, error) {
-	conv := &conversion{source: path, user: o.User, zone: o.Zone, on: o.On, all: o.All, group: o.Group, keepUsers: o.KeepUsers}
-	conv.names = namer{given: nameSet{}, former: nameSet{}, kept: map[string][]string{}}
+	conv := &conversion{source: path, user: o.User, zone: o.Zone, on: o.On, pool: o.Pool, all: o.All, group: o.Group, keepUsers: o.KeepUsers}
+	conv.names = newNamer()
 	conv.machineEnv = machineEnvironment()
 	stdin := path == "-"
 	if stdin {
@@ -134,8 +133,6 @@ func newConversion(o ImportOptions, path, text string) (*conversion, error) {
 		conv.user = filepath.Base(path)
 	}
 	switch {
-	case conv.on != "" && conv.all:
-		return nil, usage("--on and --all exclude each other")
 	case o.KeepUsers && o.Tasks != "":
 		return nil, usage("--keep-users makes commands, so there are no tasks for --tasks")
 	case o.User != "" && o.System:
@@ -170,16 +167,32 @@ func newConversion(o ImportOptions, path, text string) (*conversion, error) {
 	if conv.system && !stdin && conv.group != "" {
 		conv.note("if %s was imported before without --group, remove the schedules of the group %s, or its jobs run twice", conv.source, plainName(filepath.Base(path)))
 	}
+	file := ""
 	if conv.system && !stdin && conv.group == "" {
-		conv.prefix = plainName(filepath.Base(path))
-		if conv.on != "" {
-			conv.prefix = shortName(conv.prefix + " " + conv.on)
-		}
+		file = plainName(filepath.Base(path))
+		conv.prefix = machineGroup(file, conv.on)
 	}
+	conv.other = conv.otherChoice(file, o.Origin)
 	if group := conv.prefix + conv.group; group != "" {
 		fmt.Fprintf(&conv.schedules, "group = %s\n", quoted(group))
 	}
+	fmt.Fprintf(&conv.schedules, "origin = %s\n", quoted(o.Origin))
 	return conv, nil
+}
+
+// otherChoice returns the value of the field other. file is the name of a system crontab, or empty.
+func (conv *conversion) otherChoice(file, origin string) *conversion {
+	if conv.on != "" && conv.on != origin {
+		return nil
+	}
+	other := &conversion{user: conv.user, keepUsers: conv.keepUsers, names: newNamer()}
+	if conv.on == "" {
+		other.on = origin
+	}
+	if file != "" {
+		other.prefix = machineGroup(file, other.on)
+	}
+	return other
 }
 
 // machineEnvironment returns the variables that Debian's cron gets from PAM for each job.

@@ -23,6 +23,11 @@ type namer struct {
 	kept          map[string][]string // by lineSum: the names that an earlier import gave
 }
 
+// newNamer returns a namer that has given no names.
+func newNamer() namer {
+	return namer{given: nameSet{}, former: nameSet{}, kept: map[string][]string{}}
+}
+
 // A nameSet holds names that are taken.
 type nameSet map[string]bool
 
@@ -89,6 +94,14 @@ func (conv *conversion) nameFor(e *cron.Entry) (name string, former []string) {
 		sum = checksum(sum, conv.group)
 	}
 	return conv.names.given.take(program + sum), former
+}
+
+// machineGroup returns the group of a system crontab whose jobs run on the machine on, which may be empty.
+func machineGroup(file, on string) string {
+	if on == "" {
+		return file
+	}
+	return shortName(file + " " + on)
 }
 
 // withoutBlanks returns a copy of e without the blanks at the end of its line, or nil if it has

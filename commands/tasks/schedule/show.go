@@ -86,6 +86,9 @@ func (c *Command) scheduleFacts(sc *api.Schedule) [][2]string {
 		add("jitter", c.length(sc.Jitter))
 	}
 	add("group", render.Text(sc.Group))
+	if sc.Origin != "" {
+		add("origin", sc.Origin)
+	}
 	add("set", c.Time(sc.Set))
 	add("by", render.Text(sc.By))
 	add("fired", strconv.FormatUint(sc.Fired, 10))
