@@ -71,7 +71,11 @@ func TestEditingTheTimeChangesNothingElse(t *testing.T) {
 			mustHB(t, n, fmt.Sprintf("group = 'g'\npartial = true\n[schedules.%q]\ncron = '@yearly'\ncommand = 'true'", name), "schedule", "apply", "-")
 		}
 		add := strings.Fields("schedule add --replace " + name + " " + flags)
-		_, stderr, code := tryHB(n, []string{"text\r\n", "\xff", long}[i%3], append(add, "30 2 29 2 *", "--", "echo", "a b")...)
+		input := ""
+		if strings.Contains(flags, "--stdin") {
+			input = []string{"text\r\n", "\xff", long}[i%3]
+		}
+		_, stderr, code := tryHB(n, input, append(add, "30 2 29 2 *", "--", "echo", "a b")...)
 		if code == int(core.CodeUsage) && i >= len(scheduleSamples) {
 			continue // the flags exclude each other
 		}

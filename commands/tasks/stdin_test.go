@@ -160,7 +160,8 @@ func TestASlowWriterIsAwaitedForALimitedTime(t *testing.T) {
 	if _, err := cmd.StdinPipe(); err != nil {
 		t.Fatal(err)
 	}
-	if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != 64 {
+	out, _ := cmd.CombinedOutput()
+	if cmd.ProcessState.ExitCode() != 64 {
 		t.Errorf("with a pipe that never ends: got exit %d, want 64: %s", cmd.ProcessState.ExitCode(), out)
 	}
 }
