@@ -40,9 +40,6 @@ type Features uint16
 //	16	hb 0.13: likewise
 const FeaturesNow Features = 16
 
-// FeaturesStopTurns is the level from which a cancellation can spare the elements that have a machine.
-const FeaturesStopTurns Features = 16
-
 // FeaturesOutputBytes is the level from which a result says how many bytes its attempt has printed.
 const FeaturesOutputBytes Features = 13
 
@@ -219,3 +216,9 @@ const (
 	FeaturesFilesDigest  Features = 15 // a result has a digest of the attempt's files, which a power failure may damage
 	FeaturesStayedDown   Features = 15 // a start of the cluster waits for no machine that was down while the cluster still worked
 )
+
+// FeaturesOrigins is the level from which a schedule records the machine whose crontab it was imported from.
+const FeaturesOrigins Features = 16
+
+// FeaturesStopTurns is the level from which a cancellation can spare the elements that have a machine.
+const FeaturesStopTurns Features = 16

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"time"
 	"strings"
+	"time"
 
 	"hb/core"
 	"hb/core/consensus/ledger"

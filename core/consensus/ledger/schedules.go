@@ -12,7 +12,6 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/incident"
-	"hb/core/consensus/jobstate"
 	"hb/core/wire"
 )
 
@@ -92,6 +91,10 @@ func (s *State) Changes(c *wire.SetSchedule) (string, *wire.Verdict) {
 		return "", refuse(core.CodeBadInput, "schedule %q: the name of its group is too long (%d bytes; limit %d)", want.Name, len(group), maxScheduleName)
 	case group != "" && s.features < core.FeaturesGroups:
 		return "", refuse(core.CodeBusy, "schedule %q: not every member's hb supports groups of schedules yet", want.Name)
+	case len(c.Schedule.GetOrigin()) > MaxOrigin:
+		return "", refuse(core.CodeBadInput, "schedule %q: its origin is too long (%d bytes; limit %d)", want.Name, len(c.Schedule.Origin), MaxOrigin)
+	case c.Schedule.GetOrigin() != "" && s.features < core.FeaturesOrigins:
+		return "", refuse(core.CodeBusy, "schedule %q: not every member's hb supports the origin of a schedule yet", want.Name)
 	}
 	old, known := s.Schedule(want.Name)
 	same := known && sameSchedule(readAs(old, want.Reading), want)
@@ -124,7 +127,7 @@ func EditConflict(name string) *core.Fault {
 }
 
 // setSchedule takes in a definition. What the old one of its name has done counts on, and
-// so does its last task. It stays in its group when somebody replaces it by hand.
+// so does its last task. It keeps its group and its origin when somebody replaces it by hand.
 func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
 	if o.Verdict = s.checkScheduleRights(o.Command); o.Verdict != nil {
 		return
@@ -154,6 +157,7 @@ func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
 	}
 	want := definition(c.Schedule)
 	want.Order, want.SetNanos, want.LastNanos, want.Group = uint64(o.Fence), s.wall, s.wall, cmp.Or(c.Schedule.Group, old.GetGroup())
+	want.Origin = cmp.Or(c.Schedule.Origin, old.GetOrigin())
 	want.By = o.By
 	if c.Edits != 0 {
 		want.By = old.By
@@ -179,7 +183,7 @@ func (s *State) setSchedule(o *Outcome, c *wire.SetSchedule) {
 	s.keepSchedule(want)
 }
 
-// definition is a schedule without its history, and without its group.
+// definition is a schedule without its history, its group and its origin.
 func definition(sc *wire.Schedule) *wire.Schedule {
 	return &wire.Schedule{
 		Name: sc.GetName(), Cron: sc.GetCron(), Zone: sc.GetZone(), Event: sc.GetEvent(),
@@ -193,102 +197,6 @@ func readAs(sc *wire.Schedule, reading uint32) *wire.Schedule {
 	d := definition(sc)
 	d.Reading = reading
 	return d
-}
-
-// judgeSchedule says what keeps a definition from making sense. Whether the cron
-// line does is up to whoever proposes it: members may have different time zones.
-func (s *State) judgeSchedule(sc *wire.Schedule) *wire.Verdict {
-	if err := checkDefinition(sc); err != nil {
-		return refuse(core.CodeBadInput, "schedule %q: %v", sc.Name, err)
-	}
-	if strings.Contains(sc.Event, ":") && s.features < core.FeaturesDownDetails {
-		return refuse(core.CodeBusy, "schedule %q: not every member's hb can select events by their details yet", sc.Name)
-	}
-	if (sc.Event == Drained || sc.Event == Resumed) && s.features < core.FeaturesDrainEvents {
-		return refuse(core.CodeBusy, "schedule %q: not every member's hb supports --event %s yet", sc.Name, sc.Event)
-	}
-	if sc.WithinNanos != 0 && s.features < core.FeaturesWithin {
-		return refuse(core.CodeBusy, "schedule %q: not every member's hb supports --within yet", sc.Name)
-	}
-	if watchesState(sc) && s.features < core.FeaturesJobState {
-		return refuse(core.CodeBusy, "schedule %q: not every member's hb knows of overdue and recovered schedules yet", sc.Name)
-	}
-	if WaitsForFailing(sc) && s.features < core.FeaturesIncidents {
-		return refuse(core.CodeBusy, "schedule %q: not every member's hb supports --event failing yet", sc.Name)
-	}
-	if sc.JitterNanos != 0 && s.features < core.FeaturesDelays {
-		return refuse(core.CodeBusy, "schedule %q: not every member's hb supports --jitter yet", sc.Name)
-	}
-	one := [len(core.TaskID{})]byte{1}
-	v := s.judgeSpec(&wire.Submit{Task: one[:], Spec: sc.Spec})
-	if f := CheckSize(sc.Spec, SmallSpec); f != nil {
-		if f.Hint != "" { // a script does not shorten an option
-			f = f.WithHint("put the command into a script, and schedule that with --script")
-		}
-		v = wire.VerdictOf(f)
-	}
-	if v != nil {
-		v.Message = fmt.Sprintf("schedule %q: %s", sc.Name, v.Message)
-		return v
-	}
-	return nil
-}
-
-// maxScheduleName bounds a name, in bytes; maxCronLine a cron line.
-const (
-	maxScheduleName = 100
-	maxCronLine     = 1000
-)
-
-func checkDefinition(sc *wire.Schedule) error {
-	switch {
-	case sc.Name == "" || len(sc.Name) > maxScheduleName:
-		return fmt.Errorf("its name must have 1 to %d bytes", maxScheduleName)
-	case (sc.Cron == "") == (sc.Event == ""):
-		return fmt.Errorf("it needs either a cron line or an event")
-	case len(sc.Cron)+len(sc.Zone) > maxCronLine:
-		return fmt.Errorf("its cron line is too long (%d bytes; limit %d)", len(sc.Cron)+len(sc.Zone), maxCronLine)
-	case sc.Event != "" && checkEvent(sc.Event) != nil:
-		return checkEvent(sc.Event)
-	case sc.Overlap != OverlapSkip && sc.Overlap != OverlapQueue && sc.Overlap != OverlapAllow:
-		return fmt.Errorf("overlap %q: there is skip, queue and allow", sc.Overlap)
-	case sc.CatchUp != CatchUpSkip && sc.CatchUp != CatchUpOnce && sc.CatchUp != CatchUpAll:
-		return fmt.Errorf("catch-up %q: there is skip, once and all", sc.CatchUp)
-	case sc.WithinNanos < 0, sc.WithinNanos > 0 && (sc.Event != "" || sc.CatchUp == CatchUpSkip):
-		return fmt.Errorf("it is made good within %d ns, and never", sc.WithinNanos)
-	case sc.OverdueAfterNanos < 0:
-		return fmt.Errorf("the time after which it is overdue is negative")
-	case sc.JitterNanos < 0 || sc.JitterNanos > int64(MaxDelay):
-		return fmt.Errorf("--jitter must be between 0 and %s", core.FormatDuration(MaxDelay))
-	case sc.Spec == nil:
-		return fmt.Errorf("it says nothing to run")
-	case sc.Spec.Key != "":
-		return fmt.Errorf("a task with a key is made once, a schedule makes many")
-	case sc.Spec.Exec:
-		return fmt.Errorf("exec is not for schedules")
-	case Waits(sc.Spec):
-		return fmt.Errorf("its tasks begin when it says: they wait for no others, and for no time")
-	}
-	return nil
-}
-
-func checkSchedule(sc *wire.Schedule) error {
-	if err := checkDefinition(sc); err != nil {
-		return fmt.Errorf("schedule %q: %w", sc.GetName(), err)
-	}
-	if len(sc.Group) > maxScheduleName {
-		return fmt.Errorf("schedule %q is of a group with a name of %d bytes", sc.Name, len(sc.Group))
-	}
-	if slices.ContainsFunc(sc.Owed, func(alert *wire.OwedAlert) bool { return alert.Cause == nil }) {
-		return fmt.Errorf("schedule %q owes an alert without a cause", sc.Name)
-	}
-	if err := jobstate.Check(sc.State); err != nil {
-		return fmt.Errorf("schedule %q: %w", sc.Name, err)
-	}
-	if sc.Order == 0 || len(sc.Task) != 0 && len(sc.Task) != len(core.TaskID{}) {
-		return fmt.Errorf("schedule %q has the place %d and the last task %x", sc.Name, sc.Order, sc.Task)
-	}
-	return nil
 }
 
 // pauseSchedule keeps a schedule from making tasks, or lets it again. What was
