@@ -153,10 +153,14 @@ If CMD has no placeholder, hb adds the line as the last argument. The line is
 also in the variable HB_ARRAY_ITEM. A named task gets the line only in that
 variable, unless you give it an argument with a placeholder.
 
-No shell interprets the line. If you need a shell, pass the line to it as an
-argument: write sh -c 'COMMAND' sh {} and use "$1" in COMMAND. hb replaces every
-{} in CMD, even one that is meant for find -exec. To keep a literal {}, put the
-command into a file and run it with --script.
+In the script of sh -c, bash -c and the like, a placeholder is plain text, with
+or without quotes around it. So sh -c 'gzip <{} >{}.gz' works for any file name.
+The script keeps its own $0, $1 and "$@". To run each line as a command, write
+sh -c {} with nothing else in the script. A program that starts a shell itself,
+like ssh or su -c, still reads the line as code.
+
+hb replaces every {} in CMD, even one that is meant for find -exec. To keep a
+literal {}, put the command into a file and run it with --script.
 
 Empty lines are skipped, and get no number. A file can have up to 100,000 lines.
 If the file is empty, hb runs nothing, prints no ID and exits 0. Unlike xargs,

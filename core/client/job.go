@@ -38,7 +38,8 @@ type Job struct {
 	// OwnDirectory makes each attempt run in a new directory, even if nothing is sent.
 	OwnDirectory bool
 	// Lines, unless nil, makes a task with an element for each line. The line replaces {} in
-	// the command, or else becomes its last argument.
+	// the command, or else becomes its last argument. The script of sh -c gets the line as data,
+	// unless that script is only {}.
 	Lines [][]byte
 	// LineFiles is nil, or has for each line the files that only its element gets.
 	LineFiles [][]File
@@ -125,6 +126,8 @@ func (j *Job) Prepare() error {
 	}
 	if j.Lines != nil {
 		s.Array = 1 // the node accepts a large array only together with its lines
+		s.Argv = items.ShellCommand(s.Argv)
+		s.Args = items.ShellCommand(s.Args)
 		// A defined task may take no arguments; it finds the line in its environment.
 		if len(s.Argv) > 0 && !slices.ContainsFunc(slices.Concat(s.Argv, s.Args), items.Marked) {
 			s.Argv = append(slices.Clone(s.Argv), "{}")

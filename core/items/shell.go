@@ -4,41 +4,87 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 )
 
-// ShellArguments rewrites a line of shell code so that it reads the item from
-// its positional parameters. It returns the new code, and the marks that are to
+// ShellArguments rewrites a line of shell code that has no arguments of its own, so that it reads
+// the item from its positional parameters. It returns the new code, and the marks that are to
 // follow $0 as arguments. The shell then never reads an item as code.
 func ShellArguments(code string) (rewritten string, marks []string) {
 	if !Marked(code) {
 		return code, nil
 	}
+	if changesParameters().MatchString(code) {
+		return shellVariables(code)
+	}
 	r := shellRewriter{rest: code}
-	r.commands(0)
+	r.commands(0, false)
 	return r.out.String(), r.marks
+}
+
+// changesParameters matches code in which $1 may have another value than at its start.
+var changesParameters = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`\b(shift|function)\s|\bshift;|\(\s*\)|\bset( +[-+][a-np-z]+| +[-+][a-z]*o +\w+)* +(--|[^-+\s;&|#])`)
+})
+
+// shellVariables is like ShellArguments, but the new code first moves the marks' arguments into
+// variables. The arguments that follow them are then $1 and so on.
+func shellVariables(code string) (rewritten string, marks []string) {
+	r := shellRewriter{rest: code, named: true}
+	r.commands(0, false)
+	if len(r.marks) == 0 {
+		return r.out.String(), nil
+	}
+	// All of this stays in the first line, so that the shell's messages have the right line numbers.
+	var start strings.Builder
+	for i, mark := range r.marks {
+		fmt.Fprintf(&start, "%s=${%d}; ", variable(mark), i+1)
+	}
+	fmt.Fprintf(&start, "shift %d; ", len(r.marks))
+	return start.String() + r.out.String(), r.marks
+}
+
+// variable returns the name of the shell variable for a mark.
+func variable(mark string) string {
+	return map[string]string{
+		"{}": "hb_line", "{.}": "hb_bare", "{/}": "hb_base", "{//}": "hb_dir", "{/.}": "hb_stem", "{#}": "hb_number",
+	}[mark]
 }
 
 // shellRewriter copies shell code, and replaces each mark with a parameter that is quoted
 // as its place requires. Its methods stop at the end of the code, also if that is incomplete.
 type shellRewriter struct {
-	rest    string // what has not been copied yet
-	out     strings.Builder
-	marks   []string
-	pending []hereDocument // those that begin after this line
+	rest       string // what has not been copied yet
+	out        strings.Builder
+	marks      []string
+	named      bool           // the parameters are variables, and not positional
+	pending    []hereDocument // those that begin after this line
+	arithmetic bool           // within (( )), where << begins no here-document
 }
 
 // hereDocument describes a redirection with << or <<-.
 type hereDocument struct {
 	delimiter string
+	written   string // the delimiter in the new code
 	stripTabs bool
 	literal   bool // its delimiter was quoted, so that nothing in it is to be expanded
 }
 
 // hereOperator matches the start of a here-document, with a plain or quoted delimiter.
 var hereOperator = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`^<<(-?)[ \t]*(\\?[\w.-]+|'[\w.-]+'|"[\w.-]+")`)
+	return regexp.MustCompile(`^<<(-?)[ \t]*((?:\\.|'[^']*'|"[^"]*"|[^\s;&|<>()'"\\` + "`" + `])+)`)
+})
+
+// quoting matches an escaped byte or a quoted string. One of its groups has the text.
+var quoting = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`\\(.)|'([^']*)'|"([^"]*)"`)
+})
+
+// patternOperator matches the start of an expansion that has a pattern, like ${name%.
+var patternOperator = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^\$\{\w+[#%/]`)
 })
 
 // take copies prefix if the code continues with it.
@@ -59,7 +105,11 @@ func (r *shellRewriter) step(format string) {
 	if !slices.Contains(r.marks, mark) {
 		r.marks = append(r.marks, mark)
 	}
-	fmt.Fprintf(&r.out, format, slices.Index(r.marks, mark)+1)
+	parameter := strconv.Itoa(slices.Index(r.marks, mark) + 1)
+	if r.named {
+		parameter = variable(mark)
+	}
+	fmt.Fprintf(&r.out, format, parameter)
 	r.rest = r.rest[len(mark):]
 }
 
@@ -71,31 +121,45 @@ func leadingMark(code string) string {
 	return ""
 }
 
-// commands copies unquoted code, up to and with the byte end; 0 means all of it.
-func (r *shellRewriter) commands(end byte) {
-	for r.rest != "" && (end == 0 || !r.take(string(end))) {
+// commands copies unquoted code, up to and with the byte end; 0 means all of it. Quoted says that
+// the code is a substitution in double quotes.
+func (r *shellRewriter) commands(end byte, quoted bool) {
+	cases := 0 // that are open; a parenthesis ends each of their patterns
+	for r.rest != "" {
 		switch {
+		case cases > 0 && r.take(")"):
+		case end != 0 && r.take(string(end)):
+			return
+		case r.keyword("case"):
+			cases++
+		case r.keyword("esac"):
+			cases--
 		case r.rest[0] == '\\' && leadingMark(r.rest[1:]) != "":
 			r.rest = r.rest[1:] // it would escape the parameter's quote
 		case r.rest[0] == '#' && r.atWordStart():
 			for r.rest != "" && r.rest[0] != '\n' {
-				r.step(`${%d}`)
+				r.step(`${%s}`)
 			}
+		case r.take(`$'`):
+			r.escapedString()
 		case r.take(`'`):
 			for r.rest != "" && !r.take(`'`) {
-				r.step(`'"${%d}"'`)
+				r.step(`'"${%s}"'`)
 			}
 		case r.take(`"`):
-			for r.rest != "" && !r.take(`"`) {
-				r.quoted()
-			}
+			r.quotedUntil(`"`)
+		case end == '`' && quoted && r.take(`\"`):
+			r.quotedUntil(`\"`)
 		case r.take("("):
-			r.commands(')')
+			outer := r.arithmetic
+			r.arithmetic = outer || strings.HasPrefix(r.rest, "(")
+			r.commands(')', false)
+			r.arithmetic = outer
 		case r.take("\n"):
 			r.hereDocuments()
-		case r.take("<<<"), r.redirection(), r.expansion():
+		case r.take("<<<"), r.redirection(), r.expansion(false):
 		default:
-			r.step(`"${%d}"`)
+			r.step(`"${%s}"`)
 		}
 	}
 }
@@ -106,22 +170,73 @@ func (r *shellRewriter) atWordStart() bool {
 	return done == "" || strings.IndexByte(" \t\n;&|(", done[len(done)-1]) >= 0
 }
 
+// keyword copies a reserved word, if one follows at the start of a command.
+func (r *shellRewriter) keyword(word string) bool {
+	after, found := strings.CutPrefix(r.rest, word)
+	if !found || strings.IndexAny(after, " \t\n;&|)`") != 0 {
+		return false
+	}
+	before := strings.TrimRight(r.out.String(), " \t")
+	starts := []string{"\n", ";", "&", "|", "(", ")", "{", "`", "then", "else", "do"}
+	follows := func(start string) bool { return strings.HasSuffix(before, start) }
+	return (before == "" || slices.ContainsFunc(starts, follows)) && r.take(word)
+}
+
+// escapedString copies the rest of a string like $'a\tb'.
+func (r *shellRewriter) escapedString() {
+	for r.rest != "" && !r.take(`'`) {
+		if r.take(`\`) && leadingMark(r.rest) != "" {
+			r.out.WriteByte('\\') // or it would escape the quote
+		}
+		r.step(`'"${%s}"$'`)
+	}
+}
+
+// quotedUntil copies text in double quotes, up to and with the closing quote.
+func (r *shellRewriter) quotedUntil(quote string) {
+	for r.rest != "" && !r.take(quote) {
+		r.quoted()
+	}
+}
+
+// pattern copies the rest of an expansion like "${name%pattern}". The double quotes around it do
+// not keep the pattern's wildcards from matching.
+func (r *shellRewriter) pattern() {
+	for r.rest != "" && !r.take("}") {
+		if r.take(`"`) {
+			r.quotedUntil(`"`)
+		} else if !r.expansion(true) {
+			r.step(`"${%s}"`)
+		}
+	}
+}
+
 // quoted copies the next piece of text in double quotes or in a here-document.
 func (r *shellRewriter) quoted() {
 	if r.rest[0] == '\\' && leadingMark(r.rest[1:]) != "" {
 		r.take(`\`)
 		r.out.WriteByte('\\') // or it would escape the parameter
-	} else if !r.expansion() {
-		r.step(`${%d}`)
+	} else if !r.expansion(true) {
+		r.step(`${%s}`)
 	}
 }
 
-// expansion copies an escaped byte, an arithmetic expansion or a command substitution, if
-// one follows. Quoting begins anew inside a substitution.
-func (r *shellRewriter) expansion() bool {
+// expansion copies an escaped byte, or an expansion that has rules of its own, if one follows.
+// Quoting begins anew inside a command substitution.
+func (r *shellRewriter) expansion(quoted bool) bool {
 	switch {
 	case r.take(`\`):
-		r.step(`${%d}`)
+		r.step(`${%s}`)
+	case r.take("$$"):
+	case strings.HasPrefix(r.rest, "${#}"): // the number of arguments, and no mark
+		r.rest = r.rest[len("${#}"):]
+		r.out.WriteString("$(($#))")
+	case strings.HasPrefix(r.rest, "$") && leadingMark(r.rest[1:]) != "":
+		r.out.WriteByte('\\') // or it would join the parameter
+		r.take("$")
+	case quoted && patternOperator().MatchString(r.rest):
+		r.take("${")
+		r.pattern()
 	case r.take("$(("):
 		for depth := 2; depth > 0 && r.rest != ""; {
 			if r.take("(") {
@@ -133,9 +248,9 @@ func (r *shellRewriter) expansion() bool {
 			}
 		}
 	case r.take("$("):
-		r.commands(')')
+		r.commands(')', false)
 	case r.take("`"):
-		r.commands('`')
+		r.commands('`', quoted)
 	default:
 		return false
 	}
@@ -146,12 +261,18 @@ func (r *shellRewriter) expansion() bool {
 // delimiter, so that parameters are expanded in the document.
 func (r *shellRewriter) redirection() bool {
 	m := hereOperator().FindStringSubmatch(r.rest)
-	if m == nil {
+	if m == nil || r.arithmetic {
 		return false
 	}
-	delimiter := strings.Trim(m[2], `\'"`)
-	r.pending = append(r.pending, hereDocument{delimiter: delimiter, stripTabs: m[1] != "", literal: delimiter != m[2]})
-	r.out.WriteString("<<" + m[1] + " " + delimiter)
+	d := hereDocument{delimiter: quoting().ReplaceAllString(m[2], "$1$2$3"), stripTabs: m[1] != ""}
+	d.literal = d.delimiter != m[2]
+	d.written = d.delimiter
+	needsQuotes := d.delimiter == "" || strings.ContainsAny(d.delimiter, " \t\n;&|<>()'\"\\`$#")
+	if needsQuotes || Marked(d.delimiter) {
+		d.written = "HB_END_OF_DOCUMENT"
+	}
+	r.pending = append(r.pending, d)
+	r.out.WriteString("<<" + m[1] + " " + d.written)
 	r.rest = r.rest[len(m[0]):]
 	return true
 }
@@ -161,12 +282,15 @@ func (r *shellRewriter) hereDocuments() {
 	documents := r.pending
 	r.pending = nil
 	for _, d := range documents {
-		for last := false; !last && r.rest != ""; {
-			line, _, _ := strings.Cut(r.rest, "\n")
-			if d.stripTabs {
-				line = strings.TrimLeft(line, "\t")
+		for r.rest != "" {
+			for d.stripTabs && r.take("\t") {
 			}
-			last = line == d.delimiter
+			if line, _, _ := strings.Cut(r.rest, "\n"); line == d.delimiter {
+				r.rest = r.rest[len(line):]
+				r.out.WriteString(d.written)
+				r.take("\n")
+				break
+			}
 			for r.rest != "" && !r.take("\n") {
 				if !d.literal {
 					r.quoted()
@@ -175,7 +299,7 @@ func (r *shellRewriter) hereDocuments() {
 				if strings.IndexByte("\\$`", r.rest[0]) >= 0 {
 					r.out.WriteByte('\\')
 				}
-				r.step(`${%d}`)
+				r.step(`${%s}`)
 			}
 		}
 	}

@@ -21,6 +21,9 @@ func TestAShellNeverReadsALineAsCode(t *testing.T) {
 		`printf [%s] $(({#} << (1))) {//}`:   "[6][d]",
 		`printf [%s] \{//} "\{//}" a#'{//}'`: `[d][\d][a#d]`,
 
+		`f() { printf [%s] {//}; }; f x`:    "[d]",
+		`set -eu -- x; printf [%s] {//} $1`: "[d][x]",
+
 		"# don't {}\nprintf [%s] {}":                "[" + line + "]",
 		"cat <<X\nit's {}\nX\nprintf [%s] {}":       "it's " + line + "\n[" + line + "]",
 		"cat <<-'X'\n\t$0 `a` \\{}\n\tX\necho {//}": "$0 `a` \\" + line + "\nd\n",
@@ -40,7 +43,7 @@ func FuzzShellArgumentsLeaveNoMark(f *testing.F) {
 	f.Add(`a {} "{.}" '{/}' \{#} {{}}`)
 	f.Add("cat <<'X' \"$(a {})\" # {}\n{}\nX\n$(({#}))")
 	f.Fuzz(func(t *testing.T, code string) {
-		if rewritten, marks := ShellArguments(code); Marked(rewritten) || Marked(code) != (len(marks) > 0) {
+		if rewritten, marks := ShellArguments(code); Marked(rewritten) || !Marked(code) && len(marks) > 0 {
 			t.Errorf("%q became %q with %q", code, rewritten, marks)
 		}
 	})

@@ -1,7 +1,6 @@
 package taskopt
 
 import (
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,22 +9,6 @@ import (
 	"hb/core/items"
 	"hb/core/text/hostlist"
 )
-
-// shellCode returns the index of the word that a shell runs as code, as in
-// sh -c CODE, or -1.
-func shellCode(argv []string) int {
-	for i, word := range argv {
-		if !slices.Contains([]string{"sh", "bash", "dash", "ash", "ksh", "zsh"}, path.Base(word)) {
-			continue
-		}
-		for j := i + 1; j+1 < len(argv); j++ {
-			if option := argv[j]; strings.HasPrefix(option, "-") && !strings.HasPrefix(option, "--") && strings.Contains(option, "c") {
-				return j + 1
-			}
-		}
-	}
-	return -1
-}
 
 // warnOfParallelHabits warns of words that mean something else to GNU parallel.
 // It is called before hb adds {} to a command that has no place for the line.
@@ -38,13 +21,10 @@ func warnOfParallelHabits(c *console.Console, words []string) {
 			break
 		}
 	}
-	code := shellCode(words)
-	switch {
-	case code < 0:
-	case items.Marked(strings.ReplaceAll(words[code], "{#}", "")):
-		c.Warn("the shell reads each line as code: a space, a quote or a ; in a line changes the command", `pass the line as an argument: sh -c 'COMMAND "$1"' sh {}`)
-	case code == len(words)-1 && !slices.ContainsFunc(words, items.Marked) && regexp.MustCompile(`\$\{?[1@*]`).MatchString(words[code]):
-		c.Warn("the shell gets the line as $0, and $1 is empty", "give the shell a name first: sh -c 'COMMAND' sh {}")
+	_, script := items.FindScript(words)
+	lineIsName := script == len(words)-1 && !slices.ContainsFunc(words, items.Marked)
+	if script >= 0 && lineIsName && regexp.MustCompile(`\$\{?[1@*]`).MatchString(words[script]) {
+		c.Warn("the shell gets the line as $0, and $1 is empty", "write {} in the script, or give the shell a name first: sh -c 'COMMAND' sh {}")
 	}
 }
 
@@ -81,7 +61,7 @@ func (o *Options) warnOfPlaceholders(c *console.Console) {
 	if o.Array != "" {
 		warn("the command", `[-_./](%[aAj])(?:[-_./\n]|$)`, inShell, o.Command...)
 	}
-	if shellCode(o.Command) < 0 {
+	if _, script := items.FindScript(o.Command); script < 0 {
 		warn("the command", `(\$\{?HB_(?:ARRAY_\w+|NODE)\}?)`, "only "+inShell, o.Command...)
 	}
 }
