@@ -212,10 +212,8 @@ you send the same files again, hb transfers only those that have changed.
 --exclude leaves files out of --send and --fetch. A pattern without a slash,
 like '*.o', matches names at any depth. A pattern with a slash, like 'src/*.o',
 matches paths relative to the task's directory. The wildcards are those of
-rsync: *, ?, [a-z], [!a-z] and [[:digit:]]. But unlike in rsync, a final slash
-does not limit a pattern to directories: build/ also matches a file called
-build. To match only the contents of directories called build, write
-'**/build/*'.
+rsync: *, ?, [a-z], [!a-z] and [[:digit:]]. As in rsync, a final slash limits a
+pattern to directories: build/ does not match a file or a link called build.
 
 FETCHING FILES
 

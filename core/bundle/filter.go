@@ -14,6 +14,7 @@ type Filter struct {
 	// Pattern, unless empty, takes only what matches it and what lies below a match.
 	Pattern string
 	// Exclude leaves out what matches. A pattern without a slash matches a name at any depth.
+	// A final slash limits a pattern to directories, as in rsync.
 	Exclude []string
 }
 
@@ -42,14 +43,16 @@ func QuoteMeta(text string) string {
 }
 
 // Takes reports whether the filter takes a path, and whether it may take something below it.
-// Root is the directory that was asked for by name: Exclude applies only below it.
-func (f *Filter) Takes(root, name string) (takes, below bool) {
+// Root is the directory that was asked for by name: Exclude applies only below it. A link is
+// no directory.
+func (f *Filter) Takes(root, name string, isDir bool) (takes, below bool) {
 	if f == nil || f.Pattern == "" && len(f.Exclude) == 0 {
 		return true, true
 	}
 	names := split(name)
 	for n := len(split(root)) + 1; n <= len(names); n++ {
-		if slices.ContainsFunc(f.Exclude, func(pattern string) bool { return excludes(pattern, names[:n]) }) {
+		matches := func(pattern string) bool { return excludes(pattern, names[:n], isDir || n < len(names)) }
+		if slices.ContainsFunc(f.Exclude, matches) {
 			return false, false
 		}
 	}
@@ -58,7 +61,10 @@ func (f *Filter) Takes(root, name string) (takes, below bool) {
 	return takes, takes || below
 }
 
-func excludes(pattern string, names []string) bool {
+func excludes(pattern string, names []string, isDir bool) bool {
+	if strings.HasSuffix(pattern, "/") && !isDir {
+		return false
+	}
 	if !strings.Contains(strings.TrimRight(pattern, "/"), "/") {
 		names = names[len(names)-1:]
 	}

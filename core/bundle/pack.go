@@ -69,8 +69,6 @@ type packer struct {
 	items   map[string]bool  // the names of all items
 	linked  map[inode]string // the first name of each file that has several
 
-	warning string // see checkSlash
-
 	// These fields serve a Layout.
 	limited  bool       // the items were measured before
 	limit    int64      // if limited, no entry may end behind this position
@@ -282,7 +280,9 @@ func (p *packer) directory(in source, at, shown string, h *tar.Header) error {
 		}
 		p.current = shown
 		info, err := dir.Lstat(base)
-		switch takes, below := p.Filter.Takes(root, filtered); {
+		// What has vanished may have been an excluded directory, and is then no error.
+		mayBeDir := err == nil && info.IsDir() || errors.Is(err, fs.ErrNotExist)
+		switch takes, below := p.Filter.Takes(root, filtered, mayBeDir); {
 		case !takes && errors.Is(err, fs.ErrNotExist):
 			continue
 		case !takes && err == nil && !info.IsDir():
@@ -290,9 +290,6 @@ func (p *packer) directory(in source, at, shown string, h *tar.Header) error {
 				if err := p.placeLink(shown); err != nil {
 					return err
 				}
-			}
-			if err := p.checkSlash(root, filtered, shown); err != nil {
-				return err
 			}
 			continue
 		case !takes && !below:

@@ -33,7 +33,7 @@ func TestFilter(t *testing.T) {
 		{Filter{Exclude: []string{"/a.o"}}, ".", "src/a.o", true, true},
 		{Filter{Exclude: []string{"build"}}, "build", "build/a", true, true},
 	} {
-		if takes, below := c.filter.Takes(c.root, c.name); takes != c.takes || below != c.below {
+		if takes, below := c.filter.Takes(c.root, c.name, true); takes != c.takes || below != c.below {
 			t.Errorf("%+v takes %s: %v, below: %v", c.filter, c.name, takes, below)
 		}
 	}
@@ -83,16 +83,15 @@ func FuzzParseManifest(f *testing.F) {
 }
 
 func TestABundleWithAWarningIsWhole(t *testing.T) {
-	dir := t.TempDir()
-	for _, name := range []string{"build", "kept"} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(name), 0o644); err != nil {
-			t.Fatal(err)
-		}
+	root := taskDirectory(t)
+	if err := root.WriteFile("kept", []byte("kept"), 0o644); err != nil {
+		t.Fatal(err)
 	}
+	parts := []Part{partOf("kept", Filter{}, packPath(t, root, "kept", Filter{}))}
 	var packed, got bytes.Buffer
-	err := Pack(&packed, []Item{{Path: dir, Name: ".", Filter: &Filter{Exclude: []string{"build/"}}, Results: &Results{Skip: true}}})
+	err := Select(&packed, parts, Selection{Path: ".", Skip: true, Warning: "others may be missing"})
 	if err != nil || !bytes.Contains(packed.Bytes(), []byte(warningComment)) {
-		t.Fatalf("Pack wrote no warning: %v", err)
+		t.Fatalf("Select wrote no warning: %v", err)
 	}
 	if err := Contents(&got, &packed); err != nil || got.String() != "kept" {
 		t.Errorf("Contents = %q, %v; want kept", &got, err)

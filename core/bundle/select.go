@@ -26,12 +26,12 @@ type Part struct {
 }
 
 // Covers reports whether the part has all that lay at a path, apart from what its filter excludes
-// below that path.
-func (p Part) Covers(name string) bool {
+// below that path. IsDir says that the path is a directory, or may be one.
+func (p Part) Covers(name string, isDir bool) bool {
 	if !isWithin(name, p.Path) {
 		return false
 	}
-	takes, _ := p.Filter.Takes(p.Path, name)
+	takes, _ := p.Filter.Takes(p.Path, name, isDir)
 	return takes
 }
 
@@ -40,7 +40,7 @@ func (p Part) Overlaps(name string) bool {
 	if !isWithin(name, p.Path) {
 		return isWithin(p.Path, name)
 	}
-	_, below := p.Filter.Takes(p.Path, name)
+	_, below := p.Filter.Takes(p.Path, name, false) // a filter takes a file wherever it takes a directory
 	return below
 }
 
@@ -92,6 +92,7 @@ type selector struct {
 	parts    []Part
 	resolved string // Path, after the links that were followed so far
 	found    bool   // something lies at the path
+	isFile   bool   // it is known to be no directory
 	// renamed has the name under which a hard-linked file was written, by its first path, if that is not selected.
 	renamed map[string]string
 
@@ -118,14 +119,14 @@ func (x *selector) addParts() error {
 	switch {
 	case x.found:
 		return x.packer.write(make([]byte, End))
-	case anyCovers(x.parts, x.resolved):
+	case anyCovers(x.parts, x.resolved, true):
 		return ErrAbsent
 	}
 	return ErrNotCovered
 }
 
-func anyCovers(parts []Part, name string) bool {
-	return slices.ContainsFunc(parts, func(p Part) bool { return p.Covers(name) })
+func anyCovers(parts []Part, name string, isDir bool) bool {
+	return slices.ContainsFunc(parts, func(p Part) bool { return p.Covers(name, isDir) })
 }
 
 func (x *selector) addPart() error {
@@ -151,7 +152,7 @@ func (x *selector) isComplete(p Part) bool {
 			return false
 		}
 	}
-	return p.Covers(x.resolved)
+	return p.Covers(x.resolved, !x.isFile)
 }
 
 // markFound notes that something lies at the path, and writes the warning before the first entry.
@@ -202,7 +203,7 @@ func (x *selector) selects(at string, isDir bool) bool {
 	if !isWithin(at, x.resolved) {
 		return false
 	}
-	takes, below := x.Filter.Takes(x.Path, x.shown(at))
+	takes, below := x.Filter.Takes(x.Path, x.shown(at), isDir)
 	return takes || isDir && below || at == x.resolved
 }
 
@@ -221,7 +222,7 @@ func (x *selector) follow(link, target string) error {
 		return nil
 	}
 	x.passed = link
-	packedThrough := func(p Part) bool { return isWithin(p.Path, link) && p.Covers(x.resolved) }
+	packedThrough := func(p Part) bool { return isWithin(p.Path, link) && p.Covers(x.resolved, true) }
 	if target == "" || slices.ContainsFunc(x.parts, packedThrough) {
 		return nil
 	}
@@ -236,9 +237,9 @@ func (x *selector) follow(link, target string) error {
 // addNote passes on a note about a file that the current part lacks, if the selection lacks it, too.
 func (x *selector) addNote(at, text string) error {
 	switch {
-	case at == x.passed, anyCovers(x.earlier, at):
+	case at == x.passed, anyCovers(x.earlier, at, true):
 		return nil
-	case isWithin(x.resolved, at), x.selects(at, true):
+	case isWithin(x.resolved, at), x.selects(at, true), x.selects(at, false):
 		return x.refuse("%s", text)
 	}
 	return nil
@@ -260,9 +261,10 @@ func (x *selector) addEntry(e *Entry) error {
 	if e.Link != "" && isWithin(x.resolved, at) {
 		return x.follow(at, path.Join(path.Dir(at), e.Link)) // Walk has checked that it stays in the directory
 	}
-	if anyCovers(x.earlier, at) || !x.selects(at, e.Mode.IsDir()) {
+	if anyCovers(x.earlier, at, e.Mode.IsDir()) || !x.selects(at, e.Mode.IsDir()) {
 		return nil
 	}
+	x.isFile = at == x.resolved && !e.Mode.IsDir()
 	if err := x.markFound(); err != nil {
 		return err
 	}

@@ -87,14 +87,14 @@ func contentsOf(t *testing.T, packed []byte) (entries map[string]string, skipped
 
 func TestSelectGivesWhatPackWouldHave(t *testing.T) {
 	root := taskDirectory(t)
-	filters := []Filter{{}, {Exclude: []string{"*.log"}}, {Exclude: []string{"deep"}}, {Pattern: "**/*.txt"}}
+	filters := []Filter{{}, {Exclude: []string{"*.log"}}, {Exclude: []string{"deep"}}, {Exclude: []string{"deep/", "a.txt/"}}, {Pattern: "**/*.txt"}}
 	for _, stored := range [][]string{{"."}, {"out"}, {"out/sub"}, {"out", "out/sub"}, {"out/a.txt", "out"}, {"out/sub/deep", "."}} {
 		var parts []Part
 		for _, at := range stored {
 			parts = append(parts, partOf(at, Filter{}, packPath(t, root, at, Filter{})))
 		}
 		for _, at := range []string{".", "out", "out/a.txt", "out/empty", "out/sub", "out/sub/sparse", "out/sub/deep/d"} {
-			if !slices.ContainsFunc(parts, func(p Part) bool { return p.Covers(at) }) {
+			if !slices.ContainsFunc(parts, func(p Part) bool { return p.Covers(at, true) }) {
 				continue
 			}
 			for _, f := range filters {

@@ -67,12 +67,14 @@ func (s *scope) add(targets []Target, exclude []string) {
 
 // contains reports whether a resolved path is in the scope.
 func (s *scope) contains(resolved string) bool {
+	info, err := os.Lstat(s.short(resolved))
+	mayBeDir := err != nil || info.IsDir()
 	for _, a := range s.areas {
 		name, ok := below(a.root, resolved)
 		if !ok {
 			continue
 		}
-		if takes, _ := a.filter.Takes(a.source, path.Join(a.source, name)); takes {
+		if takes, _ := a.filter.Takes(a.source, path.Join(a.source, name), mayBeDir); takes {
 			return true
 		}
 	}

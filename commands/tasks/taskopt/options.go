@@ -7,9 +7,7 @@ import (
 
 	"hb/commands/call"
 	"hb/commands/console"
-	"hb/commands/render"
 	"hb/core/api"
-	"hb/core/bundle"
 	"hb/core/client"
 	"hb/core/items"
 	"hb/core/text/hostlist"
@@ -50,12 +48,6 @@ func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
 	o.warnOfDirectives(c, job)
 	o.warnOfLeftVariables(c, job)
 	o.warnOfHookPaths(c)
-	for _, files := range append([][]client.File{job.Send}, job.LineFiles...) {
-		if warning := bundle.SlashWarning(files); warning != "" {
-			c.Notef("hb: %s", render.Safe(warning))
-			break
-		}
-	}
 	return job, nil
 }
 
