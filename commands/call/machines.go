@@ -7,7 +7,6 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/text/hostlist"
-	"hb/core/text/shellwords"
 )
 
 // SelectMachines returns the IDs of the machines that the words of an expanded list select. It passes
@@ -58,32 +57,13 @@ func machinesOf(all []api.Member) []hostlist.Machine {
 }
 
 // ExpandArguments expands arguments that select machines, as hostlist.Expand does for --on.
-//
-// An argument that matches a machine as a pattern of the shell stays one, because scripts rely on that.
-// So web[12] may be web1 and web2 here, while it is web12 for --on. If the two readings select different
-// machines, ExpandArguments warns.
-func (c *Call) ExpandArguments(args []string, all []api.Member) (words []string, _ error) {
+func ExpandArguments(args []string) (words []string, _ error) {
 	for _, arg := range args {
 		listed, err := hostlist.Expand(arg)
-		matched, _ := hostlist.Match(arg, machinesOf(all))
-		if len(matched) == 0 || !hostlist.IsPattern(arg) {
-			if err != nil {
-				return nil, core.Faultf(core.CodeUnheard, "no member is named %.80q", arg).WithHint("%v", err)
-			}
-			words = append(words, listed...)
-			continue
-		}
-		words = append(words, arg)
 		if err != nil {
-			continue
+			return nil, core.Faultf(core.CodeUnheard, "no member is named %.80q", arg).WithHint("%v", err)
 		}
-		ranged, _ := SelectMachines(listed, all, IgnoreUnknown)
-		slices.Sort(ranged)
-		slices.Sort(matched)
-		if len(ranged) > 0 && !slices.Equal(ranged, matched) {
-			c.Warn("the brackets of "+arg+" match one character here, but --on reads them as numbers",
-				"to see what --on selects: "+shellwords.Join("hb", "exec", "--dry-run", "--on", arg, "--", "true"))
-		}
+		words = append(words, listed...)
 	}
 	return words, nil
 }

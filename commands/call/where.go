@@ -14,6 +14,27 @@ import (
 	"hb/core/text/shellwords"
 )
 
+// CheckWhere returns an error if a value of --where is no condition, or lacks its value. The usual
+// cause is an empty variable, which must not select other machines than were meant.
+func CheckWhere(where []string) error {
+	conditions, err := hostlist.ParseConditions(where)
+	if err != nil {
+		return Usagef("%v", err)
+	}
+	for _, w := range conditions {
+		if w.Value != "" || w.Quoted {
+			continue
+		}
+		which := "without"
+		if w.Differs {
+			which = "with"
+		}
+		return Usagef("--where %s has no value", w).
+			WithHint(`to compare with a value, write %[1]sVALUE; to select all machines %[2]s the tag %[3]s, write '%[1]s""'`, w, which, w.Tag)
+	}
+	return nil
+}
+
 // WarnOfConditions warns of conditions of --where that select more machines than they seem to.
 func (c *Call) WarnOfConditions(cl *client.Client, where []string) {
 	if c.Quiet {
@@ -22,14 +43,7 @@ func (c *Call) WarnOfConditions(cl *client.Client, where []string) {
 	conditions, _ := hostlist.ParseConditions(where) // the request that follows reports an error
 	members := sync.OnceValues(func() (*api.Members, error) { return Ask(c, cl.Members) })
 	for _, w := range conditions {
-		switch {
-		case w.Value == "" && !w.Differs && !w.Quoted:
-			c.Warn(fmt.Sprintf("--where %s has no value, so it selects all machines without the tag %s", w, w.Tag),
-				fmt.Sprintf(`if you mean that, type --where '%s""'`, w))
-		case w.Value == "" && !w.Quoted:
-			c.Warn(fmt.Sprintf("--where %s has no value, so it selects all machines with the tag %s", w, w.Tag),
-				fmt.Sprintf(`if you mean that, type --where '%s""'`, w))
-		case w.Value != "" && w.Differs:
+		if w.Value != "" && w.Differs {
 			list, err := members()
 			if err != nil {
 				return

@@ -87,14 +87,15 @@ The arguments of hb members and hb probe, and --on of hb exec, hb run, hb submit
 and hb copy, take these forms. hb exec --dry-run shows what --on selects.
 
     web1,db,@leader   names, IDs, and the member that leads now
-    'web[1-3,7]'      a range of numbers
+    'web[1-3,7]'      a range of numbers; 'web[12]' is web12
     'web*'            a pattern with *, ? or [a-c]
     'web*,!web2'      the same without web2
     '!web2'           all but web2
     "$(cat hosts)"    the lines of a file, in which # begins a comment
 
 Each part must match a machine. With --on, a pattern matches only members, or
-the workers of --pool. --where narrows a selection by tags.
+the workers of --pool. --where narrows a selection by tags. For the machines
+without a tag, write --where 'TAG=""'; hb refuses TAG= alone.
 
 A ! covers only one part, so '!db1,db2' selects db2 alone. The value of --where
 is neither a list nor a pattern. hb warns of an exclusion that looks mistaken in

@@ -26,10 +26,7 @@ func checkConditions(c *call.Call) error {
 			c.Warn("--tag "+word+" matches no member, because --tag knows no !=", shellwords.Join("hb", "members", "--where", word))
 		}
 	}
-	if _, err := hostlist.ParseConditions(c.StringSlice("where")); err != nil {
-		return call.Usagef("%v", err)
-	}
-	return nil
+	return call.CheckWhere(c.StringSlice("where"))
 }
 
 // namedMembers returns the IDs of the machines that the arguments select.
@@ -38,7 +35,7 @@ func namedMembers(c *call.Call, list *api.Members) ([]string, error) {
 	if wantsPending(c) {
 		all = slices.Concat(all, list.Pending)
 	}
-	words, err := c.ExpandArguments(c.Words, all)
+	words, err := call.ExpandArguments(c.Words)
 	if err != nil {
 		return nil, err
 	}

@@ -247,7 +247,7 @@ func namedTargets(c *call.Call, list *api.Members, complete func(word string) st
 	isSingle := func(word string) bool { return !selects || strings.Contains(word, ":") && !isSelection(word) }
 	// The selections are resolved together, in the place of the first, so that each exclusion covers all.
 	selections := slices.DeleteFunc(slices.Clone(c.Words), isSingle)
-	words, err := c.ExpandArguments(selections, present)
+	words, err := call.ExpandArguments(selections)
 	if err != nil {
 		return nil, err
 	}

@@ -138,6 +138,9 @@ func copySpec(c *call.Call) (*client.Job, error) {
 	if len(job.Send) > 1 && !strings.HasSuffix(to, "/") {
 		to += "/" // it must be a directory
 	}
+	if err := call.CheckWhere(c.StringSlice("where")); err != nil {
+		return nil, err
+	}
 	on := hostlist.Clean(c.String("on"))
 	job.Spec = api.Spec{
 		On: on, All: on == "" || hostlist.IsList(on), Where: c.StringSlice("where"), SkipDown: c.Bool("skip-down"),

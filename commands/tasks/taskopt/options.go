@@ -26,7 +26,7 @@ func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
 	if o.Given["grace"] {
 		spec.Grace = max(spec.Grace, 0.001) // in the API, 0 is the default
 	}
-	if err := cmp.Or(o.readElements(spec), o.readNeeds(c, spec), o.readOrder(spec)); err != nil {
+	if err := cmp.Or(call.CheckWhere(o.Where), o.readElements(spec), o.readNeeds(c, spec), o.readOrder(spec)); err != nil {
 		return nil, err
 	}
 	if spec.At, err = o.startTime(time.Now()); err != nil {

@@ -35,7 +35,14 @@ func settings(spec *api.Spec, place func(places) int) (list []Setting) {
 
 // FileSettings returns the keys that a schedule's file has for its task.
 func FileSettings(spec *api.Spec) []Setting {
-	return settings(spec, func(p places) int { return p.file })
+	written := *spec
+	written.Where = slices.Clone(spec.Where)
+	for i, condition := range written.Where {
+		if _, value, _ := strings.Cut(condition, "="); value == "" {
+			written.Where[i] += `""` // without the quotes, a file is refused
+		}
+	}
+	return settings(&written, func(p places) int { return p.file })
 }
 
 // fact returns the label and the value of a setting.
