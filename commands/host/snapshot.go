@@ -57,7 +57,7 @@ Examples:
 				Flags: []cli.Flag{&cli.BoolFlag{Name: "stale", Usage: "save what this node knows, without asking a majority"}},
 				Description: `Saves a snapshot to FILE, and prints a summary. If FILE is -, the snapshot goes
 to stdout. FILE may also be a symbolic link, a pipe or a device. hb replaces an
-existing file only when the new snapshot is complete.
+existing file only after it has written all of the new one.
 
 The snapshot has every change that was committed before the command started. To
 be sure of that, hb asks a majority of the voters. If most voters are down, use
@@ -65,9 +65,10 @@ be sure of that, hb asks a majority of the voters. If most voters are down, use
 
 A snapshot is partial if the input of open tasks exceeds 256 MiB. It is also
 partial if this node cannot fetch some input files or old task records from
-other members. hb then saves the rest, and warns. FILE may already hold an older
-snapshot. If that snapshot could have the missing data, hb keeps it under a name
-like FILE.before-1.
+other members. hb then saves the rest, says what is missing, and exits 1. Records
+that the cluster has lost for good cause only a warning. FILE may already hold an
+older snapshot. If that snapshot could have the missing data, hb keeps it under
+a name like FILE.before-1.
 
 Examples:
 
@@ -172,17 +173,19 @@ func runSnapshotSave(c *call.Call) error {
 		reading.Wait()
 		if err != nil || invalid != nil && name == "-" { // the node may be newer than this hb
 			return err
-		} else if invalid != nil {
-			return invalid
 		}
-		warnOfPartial(c, s)
-		return nil
+		return invalid
 	}
-	if name == "-" {
-		return save(c.Stdout)
-	}
-	if isStream(name) {
-		return writeStream(name, save)
+	if name == "-" || isStream(name) {
+		if name == "-" {
+			err = save(c.Stdout)
+		} else {
+			err = writeStream(name, save)
+		}
+		if err != nil || s == nil {
+			return err
+		}
+		return checkWhole(c, s)
 	}
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
 		return core.Faultf(core.CodeIO, "%s is a directory", name).
@@ -202,18 +205,37 @@ func runSnapshotSave(c *call.Call) error {
 		return fileFault(name, err)
 	}
 	s.Where = name
-	return printSnapshot(c, s)
+	if err := printSnapshot(c, s); err != nil {
+		return err
+	}
+	return checkWhole(c, s)
+}
+
+// checkWhole returns an error if a saved snapshot lacks something that the cluster may still have.
+// It only warns of records that the cluster has lost, because no later backup can have them.
+func checkWhole(c *call.Call, s *recovery.Snapshot) error {
+	lacksRecords := s.Older.Fetching || s.Older.Thinned
+	lacksFiles := len(s.Files.Schedules)+len(s.Files.Tasks) > 0
+	if !lacksRecords && !lacksFiles {
+		warnOfPartial(c, s)
+		return nil
+	}
+	return core.Faultf(core.CodeNo, "the snapshot is partial: it lacks %s", s.Lacks()).WithHint("%s", partialHint(s))
 }
 
 // warnOfPartial warns if a snapshot lacks records or files.
 func warnOfPartial(c *call.Call, s *recovery.Snapshot) {
-	hint := "everything else is in it, and it can be restored"
-	if s.Older.Fetching || len(s.Files.Schedules) > 0 {
-		hint = "save on another member, or again when all members are up; hb forget removes one that is gone for good"
-	}
 	if lacks := s.Lacks(); lacks != "" {
-		c.Warn("the snapshot is partial: it lacks "+lacks, hint)
+		c.Warn("the snapshot is partial: it lacks "+lacks, partialHint(s))
 	}
+}
+
+// partialHint says what to do about a partial snapshot.
+func partialHint(s *recovery.Snapshot) string {
+	if s.Older.Fetching || len(s.Files.Schedules) > 0 {
+		return "save on another member, or again when all members are up; hb forget removes one that is gone for good"
+	}
+	return "everything else is in it, and it can be restored"
 }
 
 // keepBetterSnapshot copies the snapshot in a file that next is about to replace, if it may have
