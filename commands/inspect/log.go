@@ -35,9 +35,9 @@ newest entry that has taken effect on this node. On a terminal, hb shortens each
 entry to three lines.
 
 A node deletes old entries. If an entry that you ask for is gone, hb says so on
-stderr and continues. With --json, the next entry then has the key
-"missing_from", which is the index of the first missing entry. If a note is not
-valid UTF-8, --json prints it in base64.
+stderr, prints the others, and exits 1. With --json, the next entry then has the
+key "missing_from", which is the index of the first missing entry. If a note is
+not valid UTF-8, --json prints it in base64.
 
 The log also holds requests that the cluster has refused. Their lines end with
 (refused). For an old request, the node may no longer know whether it was
@@ -96,8 +96,10 @@ func runLog(c *call.Call) error {
 	if err != nil {
 		return err
 	}
-	return c.RunStream(s, func(ctx context.Context) error {
+	hasGap := false
+	err = c.RunStream(s, func(ctx context.Context) error {
 		warn := func(gap *client.GapError) {
+			hasGap = true
 			if !c.Quiet {
 				fmt.Fprintf(c.Stderr, "hb: this node's log begins at entry %d: it has deleted the earlier ones and keeps only their result\n", gap.Next)
 			}
@@ -109,6 +111,10 @@ func runLog(c *call.Call) error {
 			return s.Count()
 		})
 	})
+	if err == nil && hasGap {
+		return call.Exit(1)
+	}
+	return err
 }
 
 // entryLines is how many lines of a terminal an entry may take: one may be about thousands of
