@@ -3,6 +3,7 @@ package taskopt
 import (
 	"cmp"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"hb/commands/call"
@@ -32,7 +33,7 @@ func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
 	if spec.At, err = o.startTime(time.Now()); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(o.readFiles(job), o.readCommand(job)); err != nil {
+	if err := cmp.Or(o.readFiles(job), o.readCommand(job), o.checkPlaceholders()); err != nil {
 		return nil, err
 	}
 	o.warnOfShellLines(c)
@@ -44,8 +45,10 @@ func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
 	if err := job.Prepare(); err != nil {
 		return job, err
 	}
+	if err := o.checkSlurm(c, job); err != nil {
+		return nil, err
+	}
 	o.warnOfPlaceholders(c)
-	o.warnOfDirectives(c, job)
 	o.warnOfLeftVariables(c, job)
 	o.warnOfHookPaths(c)
 	return job, nil
@@ -109,6 +112,8 @@ func (o *Options) readCommand(job *client.Job) error {
 		return call.Usagef("nothing to run").WithHint("add the command at the end of the line: -- CMD...")
 	case o.Label != "" && (o.Defined != "" || o.Script == "" && len(o.Command) == 0):
 		return call.Usagef("--name is for a command or a script: a task that hb.toml defines has its name")
+	case !strings.Contains(o.OnFailure, " ") && shellwords.Syntax([]string{o.OnFailure}) != "":
+		return call.Usagef("--on-failure %s names a program, and no shell reads it", o.OnFailure).WithHint("a shell runs a line that contains a space")
 	case o.Given["signal"] && o.Signal == "":
 		return call.Usagef("--signal needs the name of a signal, like USR1")
 	case o.Defined != "" && o.Signal != "":

@@ -2,7 +2,6 @@ package taskopt
 
 import (
 	"os"
-	"strings"
 
 	"hb/commands/console"
 	"hb/commands/render"
@@ -20,8 +19,5 @@ func (o *Options) warnOfShellLines(c *console.Console) {
 		if _, err := os.Stat(o.Command[0]); err != nil {
 			c.Warn("no shell reads the command, so members will look for a program called "+shellwords.Quote(o.Command[0]), hint)
 		}
-	}
-	if !strings.Contains(o.OnFailure, " ") && shellwords.Syntax([]string{o.OnFailure}) != "" {
-		c.Warn("--on-failure names a program, and no shell reads it", "a shell runs a line that contains a space")
 	}
 }

@@ -8,58 +8,148 @@ import (
 	"slices"
 	"strings"
 
+	"hb/commands/call"
 	"hb/commands/console"
 	"hb/core/client"
 )
 
-// slurmForms has options of sbatch, and what hb has in their place.
-var slurmForms = [][2]string{
-	{"--job-name|-J", "--name NAME"},
-	{"--cpus-per-task|-c", "--need cpus=N"},
-	{"--mem", "--need mem=SIZE"},
-	{"--gres|--gpus|-G", "--need gpu=N"},
-	{"--time|-t", "--time-limit DURATION"},
-	{"--array|-a", "--array 1-N"},
-	{"--partition|-p|--constraint|-C", "--where TAG=VALUE"},
-	{"--nodelist|-w", "--on NODE"},
-	{"--dependency|-d", "--after ID"},
-	{"--chdir|-D", "--cwd DIR"},
-	{"--signal", "--signal USR1 --grace DURATION"},
+// A slurmForm is an option of sbatch, and what hb has in its place.
+type slurmForm struct {
+	option string // a regular expression for the option's names
+	flags  string
+	given  bool // the user has given those flags
 }
 
-// programText returns the command of a prepared job, and the beginning of the scripts that it runs.
-func (o *Options) programText(job *client.Job) string {
-	text := strings.Join(job.Spec.Argv, "\n") + "\n" + fileHead(o.Script) // Argv has a script from stdin
-	for _, word := range o.Command[:min(2, len(o.Command))] {             // ./job.sh, or bash job.sh
+// slurmForms returns the options of sbatch that hb has as flags.
+func (o *Options) slurmForms() []slurmForm {
+	needs := func(name string) bool {
+		return slices.ContainsFunc(splitNeeds(o.Need), func(word string) bool { return strings.HasPrefix(word, name+"=") })
+	}
+	isPlaced := len(o.Where) > 0 || o.On != "" || o.Pool != ""
+	return []slurmForm{
+		{"--cpus-per-task|-c", "--need cpus=N", needs("cpus")},
+		{"--mem|--mem-per-cpu|--mem-per-gpu", "--need mem=SIZE", needs("mem")},
+		{"--gres|--gpus.*|-G", "--need gpu=N", needs("gpu")},
+		{"--time|-t", "--time-limit DURATION", o.Given["time-limit"]},
+		{"--array|-a", "--array 1-N", o.Array != "" || o.Each != ""},
+		{"--partition|-p|--constraint|-C", "--where TAG=VALUE", isPlaced},
+		{"--nodelist|-w", "--on NODE", isPlaced},
+		{"--dependency|-d", "--after ID", len(o.After)+len(o.AfterEnded) > 0},
+		{"--begin|-b", "--at TIME", o.At != "" || o.In > 0},
+		{"--chdir|-D", "--cwd DIR", o.Cwd != ""},
+		{"--signal", "--signal USR1 --grace DURATION", o.Signal != ""},
+		{"--no-requeue", "--once", o.Once},
+	}
+}
+
+// harmlessDirective matches the options of sbatch that change neither what a job does nor what it gets.
+const harmlessDirective = `^(--(job-name|account|comment|mail-type|mail-user|qos|wckey|nice|requeue)|-[JAq])=` +
+	`|^(--nodes|--ntasks|--ntasks-per-node|-N|-n)=1$|^--export=ALL$`
+
+// directives returns the options in the #SBATCH lines of a script, each as NAME=VALUE. Like sbatch, it
+// reads only the comments before the first command.
+func directives(script string) (options []string) {
+	for line := range strings.Lines(script) {
+		if text := strings.TrimSpace(line); text != "" && text[0] != '#' {
+			break
+		}
+		rest, found := strings.CutPrefix(line, "#SBATCH")
+		if !found {
+			continue
+		}
+		rest = regexp.MustCompile(`"[^"]*"|'[^']*'|\s#.*`).ReplaceAllString(rest, "")
+		// Each option gets a line of its own, so that none is taken for the value of the one before.
+		rest = regexp.MustCompile(`\s+-`).ReplaceAllString(rest, "\n-")
+		for _, m := range regexp.MustCompile(`\n(--[\w-]+|-\w)[= \t]*(\S*)`).FindAllStringSubmatch(rest, -1) {
+			options = append(options, m[1]+"="+m[2])
+		}
+	}
+	return options
+}
+
+// programTexts returns the words of a prepared job's command, and the beginning of each script that it runs.
+func (o *Options) programTexts(job *client.Job) []string {
+	texts := append(slices.Clone(job.Spec.Argv), fileHead(o.Script)) // Argv has a script from stdin
+	for _, word := range o.Command[:min(2, len(o.Command))] {        // ./job.sh, or bash job.sh
 		if !filepath.IsAbs(word) {
 			word = filepath.Join(o.Cwd, word)
 		}
-		text += "\n" + fileHead(word)
+		texts = append(texts, fileHead(word))
 		if !strings.HasSuffix(word, "sh") && !strings.HasPrefix(filepath.Base(word), "python") {
 			break
 		}
 	}
-	return text
+	return texts
 }
 
-// warnOfDirectives warns if the command or script of a prepared job was written for Slurm.
-func (o *Options) warnOfDirectives(c *console.Console, job *client.Job) {
-	text := o.programText(job)
-	if strings.Contains(text, "\n#SBATCH") {
-		flags := "--here --all-env"
-		for _, form := range slurmForms {
-			if regexp.MustCompile(`\n#SBATCH.*[ \t](` + form[0] + `)`).MatchString(text) {
-				flags += " " + form[1]
-			}
-		}
-		c.Warn("hb ignores #SBATCH lines", "give them as flags: "+flags+"; see hb-batch(7)")
+// programText returns all of programTexts as one text.
+func (o *Options) programText(job *client.Job) string { return strings.Join(o.programTexts(job), "\n") }
+
+// checkSlurm refuses a prepared job that was written for Slurm, and would do something else under hb.
+func (o *Options) checkSlurm(c *console.Console, job *client.Job) error {
+	var options []string
+	for _, text := range o.programTexts(job) {
+		options = append(options, directives(text)...)
 	}
+	if err := o.checkDirectives(c, options); err != nil {
+		return err
+	}
+	text := o.programText(job)
 	for _, pair := range [][2]string{{"SLURM_ARRAY_TASK_ID", "HB_ARRAY_INDEX"}, {"SLURM_CPUS_PER_TASK", "HB_CPUS"}, {"SLURM_JOB_ID", "HB_TASK_ID"}, {"SLURM_SUBMIT_DIR", "PWD"}} {
 		sets := func(s string) bool { return strings.Contains(s, pair[0]+"=") }
-		if strings.Contains(text, pair[0]) && !sets(text) && !slices.ContainsFunc(o.Env, sets) {
-			c.Warn("hb does not set "+pair[0], "use "+pair[1])
+		if !strings.Contains(text, pair[0]) || sets(text) || slices.ContainsFunc(o.Env, sets) {
+			continue
+		}
+		if pair[1] == "HB_ARRAY_INDEX" && o.Array != "" && !strings.Contains(text, pair[1]) {
+			return call.Usagef("hb does not set %s, so all elements would do the same", pair[0]).WithHint("use %s", pair[1])
+		}
+		c.Warn("hb does not set "+pair[0], "use "+pair[1])
+	}
+	return nil
+}
+
+// checkDirectives refuses the options of #SBATCH lines that matter, unless a flag takes their place.
+func (o *Options) checkDirectives(c *console.Console, options []string) error {
+	forms := o.slurmForms()
+	var harmless, unmet, flags, foreign []string
+	for _, option := range options {
+		name, _, _ := strings.Cut(option, "=")
+		i := slices.IndexFunc(forms, func(f slurmForm) bool { return regexp.MustCompile("^(" + f.option + ")$").MatchString(name) })
+		switch {
+		case regexp.MustCompile(harmlessDirective).MatchString(option):
+			harmless = addOnce(harmless, name)
+		case i < 0:
+			unmet = addOnce(unmet, name)
+			foreign = addOnce(foreign, name)
+		case !forms[i].given:
+			unmet = addOnce(unmet, name)
+			flags = addOnce(flags, forms[i].flags)
 		}
 	}
+	if len(unmet) == 0 {
+		if len(harmless) > 0 {
+			c.Warn("hb ignores these options of #SBATCH lines: "+strings.Join(harmless, ", "), "")
+		}
+		return nil
+	}
+	var hints []string
+	if len(flags) > 0 {
+		hints = append(hints, "give them as flags: --here --all-env "+strings.Join(flags, " "))
+	}
+	if len(foreign) > 0 {
+		hints = append(hints, "hb has no flag for "+strings.Join(foreign, ", "))
+	}
+	hints = append(hints, "to do without a line, begin it with ##SBATCH", "see hb-batch(7)")
+	return call.Usagef("hb does not obey #SBATCH lines, so the job would run without %s", strings.Join(unmet, ", ")).
+		WithHint("%s", strings.Join(hints, "; "))
+}
+
+// addOnce appends a word to a list that lacks it.
+func addOnce(list []string, word string) []string {
+	if slices.Contains(list, word) {
+		return list
+	}
+	return append(list, word)
 }
 
 // fileHead returns the beginning of a regular text file, or "".

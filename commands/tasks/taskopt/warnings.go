@@ -1,10 +1,12 @@
 package taskopt
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
 
+	"hb/commands/call"
 	"hb/commands/console"
 	"hb/core/items"
 	"hb/core/text/hostlist"
@@ -28,15 +30,53 @@ func warnOfParallelHabits(c *console.Console, words []string) {
 	}
 }
 
-// warnOfPlaceholders warns of placeholders that hb leaves as they are, so that all elements
-// would use the same name.
+// checkPlaceholders refuses placeholders that hb would leave as they are, so that all elements would
+// use the same name. A {} alone may be JSON or belong to the command, and gets only a warning.
+func (o *Options) checkPlaceholders() error {
+	if o.Each == "" && o.Array == "" {
+		return nil
+	}
+	variable := "$HB_ARRAY_INDEX"
+	const unmistakable = `(?:^|[^$])(\{(?:#|\.|/|//|/\.)\})`
+	const partOfPath = `|[-_./](\{\})|(\{\})[-_./]`
+	inSettings := unmistakable
+	if o.Each != "" {
+		variable = "$HB_ARRAY_ITEM"
+		inSettings += partOfPath
+	}
+	if mark := findMark(inSettings, o.Env...); mark != "" {
+		return call.Usagef("hb does not fill in %s in --env", mark).WithHint(`set it in a shell: -- sh -c 'NAME="%s" COMMAND'`, variable)
+	}
+	if mark := findMark(inSettings, o.Cwd); mark != "" {
+		return call.Usagef("hb does not fill in %s in --cwd", mark).WithHint(`change it in a shell: -- sh -c 'cd "%s" && COMMAND'`, variable)
+	}
+	if o.Each != "" || regexp.MustCompile(`\b(parallel|fd|fdfind|hb)\s`).MatchString(strings.Join(o.Command, " ")) {
+		return nil // those programs have the same placeholders
+	}
+	if mark := findMark(unmistakable, o.Command...); mark != "" {
+		return call.Usagef("--array does not fill in %s, so all elements would run the same command", mark).
+			WithHint(`a shell has the number: -- sh -c 'COMMAND "%s"'; --each fills in placeholders: seq N | hb run --each - -- COMMAND`, variable)
+	}
+	return nil
+}
+
+// findMark returns the text of the group by which a pattern first matches one of the words, or "".
+func findMark(pattern string, words ...string) string {
+	m := regexp.MustCompile(pattern).FindStringSubmatch(strings.Join(words, "\n"))
+	if m == nil {
+		return ""
+	}
+	return cmp.Or(m[1:]...)
+}
+
+// warnOfPlaceholders warns of words that may be meant as placeholders, and that hb leaves as they are.
 func (o *Options) warnOfPlaceholders(c *console.Console) {
 	if o.Each == "" && o.Array == "" && !o.All && !hostlist.IsList(o.On) {
 		return
 	}
 	warn := func(where, pattern, hint string, words ...string) {
-		if m := regexp.MustCompile(pattern).FindStringSubmatch(strings.Join(words, "\n")); m != nil {
-			c.Warn(m[1]+" in "+where+" stays as it is", hint)
+		if mark := findMark(pattern, words...); mark != "" {
+			c.Warn(mark+" in "+where+" stays as it is", hint)
 		}
 	}
 	const marks = `(?:^|[^$])(\{(?:#|\.|/|//|/\.)?\})`
