@@ -38,9 +38,10 @@ for the input line without its extension. If PATH is "{.}.mp3" and a line is
 "in/a.wav", hb fetches in/a.mp3. It creates no numbered directory then.
 
 If some results are missing, hb copies the rest, and says how many it has
-fetched. hb also warns you of elements that have not succeeded, because their
-files may be incomplete. If the files of some elements are lost, hb prints a
-command that runs these elements again.
+fetched. hb also names the elements that have not succeeded, because their files
+may be incomplete. It then exits 75 if some elements have not ended yet, and 1 if
+some have failed. If the files of some elements are lost, hb prints a command that
+runs these elements again.
 
 WHEN A FILE EXISTS ALREADY
 
@@ -106,13 +107,10 @@ link, unless it is named after a worker. hb never follows a link that another
 user has left in a directory like /tmp.
 
 The task's files may include a symbolic link. hb copies the link only if you
-also fetch its target. Otherwise hb skips the link and tells you. If hb copied
-it, a later fetch could write through the link to your other files.
-
-Skipping a link is normally not an error. But it is an error if the link points
-outside the task's directory. Even a link to a/../b can cause this error,
-because "a" might be a link that leads outside. Despite the error, hb copies the
-other files. To avoid the error, leave the link out with --exclude.
+also fetch its target. Otherwise a later fetch could write through the link to
+your other files. hb also refuses a link that points outside the task's
+directory, or might do so, like a link to a/../b. It copies the other files, and
+exits 65. To avoid the error, leave the link out with --exclude.
 
 Examples:
 

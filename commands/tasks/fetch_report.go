@@ -87,10 +87,24 @@ func (r *fetchReporter) conclude(ctx context.Context, report client.DownloadRepo
 	if len(faults) > 0 {
 		return &core.Fault{Code: faults[0].Code, Message: summary, Hint: r.retryLost(report)}
 	}
-	if elements && (r.later || report.Fetched < report.Total || len(report.Partial) > 0) {
+	isWhole := report.Fetched == report.Total && len(report.Partial) == 0
+	switch {
+	case !elements:
+	case r.later && !isWhole: // otherwise the exit code is that of the task
+		return r.incomplete(report, open, summary)
+	case r.later || !isWhole:
 		r.note(summary)
 	}
 	return nil
+}
+
+// incomplete returns the error for the results of a task with elements that have not all succeeded.
+// Open is how many results are missing because their lines have not ended.
+func (r *fetchReporter) incomplete(report client.DownloadReport, open int, summary string) error {
+	if open > 0 || slices.ContainsFunc(report.Partial, func(p client.Part) bool { return !api.IsFinal(p.Status) }) {
+		return core.Faultf(core.CodeBusy, "%s", summary).WithHint("hb task wait %s; %s", r.id, fetchLine(r.id, r.words))
+	}
+	return core.Faultf(core.CodeNo, "%s", summary).WithHint("%s", retryAndFetch("hb task retry --failed "+r.id, r.words))
 }
 
 // faults returns the errors of a report that make the command fail, and how many other results

@@ -249,8 +249,8 @@ func (a *arrival) symlink(old fs.FileInfo, todo action, why string) (created boo
 		}
 	}
 	if err := a.scope().checkLink(a.topPath+"/"+path.Dir(a.name), target); err != nil {
-		a.notify("skipped %s, a link to %s: %v", shown, target, err)
-		return false, nil
+		return false, core.Faultf(core.CodeBadInput, "skipped %s, a link to %s: %v", shown, target, err).
+			WithHint("fetch its target, too, or leave the link out with --exclude")
 	}
 	if old != nil {
 		if err := a.dir.Remove(base); err != nil {

@@ -48,12 +48,11 @@ func TestALinkIsCreatedOnlyIfItStaysWithinTheTargets(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			task := taskWith(t, files{"out/f": "new", "dump": "new", c.link: "-> " + c.target}, c.local)
-			said := ""
-			must(t, fetchFrom(t, &Session{Notify: func(text string) { said += text }}, task, strings.Fields(c.rules)...))
+			err := fetchFrom(t, &Session{}, task, strings.Fields(c.rules)...)
 			got := read(t, ".")
 			created := got[c.link] != "" || got["res/l"] != ""
-			if created != c.created || strings.Contains(said, "skipped ") == c.created {
-				t.Errorf("got %q and the notice %q; want the link created: %v, and a notice otherwise", got, said, c.created)
+			if created != c.created || (err == nil) != c.created || err != nil && !strings.Contains(err.Error(), "skipped ") {
+				t.Errorf("got %q and the error %v; want the link created: %v, and an error otherwise", got, err, c.created)
 			}
 		})
 	}
@@ -64,9 +63,9 @@ func TestNoLinkLeadsToWhatIsExcluded(t *testing.T) {
 	for target, want := range map[string]bool{".git": false, ".git/hooks": false, ".": false, "src": true} {
 		task := taskWith(t, map[string]string{"src/f": "new", "1": "-> " + target}, map[string]string{".git/config": "mine"})
 		session := &Session{Exclude: []string{".git"}, Notify: func(string) {}}
-		must(t, fetchFrom(t, session, task, "."))
-		if created := read(t, ".")["1"] != ""; created != want {
-			t.Errorf("a link to %s is created: %t, want %t", target, created, want)
+		err := fetchFrom(t, session, task, ".")
+		if created := read(t, ".")["1"] != ""; created != want || (err == nil) != want {
+			t.Errorf("a link to %s is created: %t, with the error %v; want %t", target, created, err, want)
 		}
 	}
 }
