@@ -43,9 +43,12 @@ func QuoteMeta(text string) string {
 }
 
 // Takes reports whether the filter takes a path, and whether it may take something below it.
-// Root is the directory that was asked for by name: Exclude applies only below it. A link is
-// no directory.
-func (f *Filter) Takes(root, name string, isDir bool) (takes, below bool) {
+// Root is the directory that was asked for by name: Exclude applies only below it.
+// Takes assumes that the path is a directory.
+func (f *Filter) Takes(root, name string) (takes, below bool) { return f.TakesEntry(root, name, true) }
+
+// TakesEntry is like Takes for a path that may also be a file or a link.
+func (f *Filter) TakesEntry(root, name string, isDir bool) (takes, below bool) {
 	if f == nil || f.Pattern == "" && len(f.Exclude) == 0 {
 		return true, true
 	}

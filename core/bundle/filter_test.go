@@ -30,7 +30,7 @@ func buildTree(t *testing.T) *os.Root {
 
 func TestAFinalSlashExcludesWhatRsyncDoes(t *testing.T) {
 	if _, err := exec.LookPath("rsync"); err != nil {
-		t.Skip("needs rsync")
+		t.Skip("SKIPPED: no rsync here, so the final slash is NOT tested against it")
 	}
 	root := buildTree(t)
 	for _, pattern := range []string{"build", "build/", "b*/", "/p/build/", "p/*/build/", "**/build/", "p/file/build/", "*.o/"} {

@@ -282,7 +282,7 @@ func (p *packer) directory(in source, at, shown string, h *tar.Header) error {
 		info, err := dir.Lstat(base)
 		// What has vanished may have been an excluded directory, and is then no error.
 		mayBeDir := err == nil && info.IsDir() || errors.Is(err, fs.ErrNotExist)
-		switch takes, below := p.Filter.Takes(root, filtered, mayBeDir); {
+		switch takes, below := p.Filter.TakesEntry(root, filtered, mayBeDir); {
 		case !takes && errors.Is(err, fs.ErrNotExist):
 			continue
 		case !takes && err == nil && !info.IsDir():

@@ -33,7 +33,7 @@ func TestFilter(t *testing.T) {
 		{Filter{Exclude: []string{"/a.o"}}, ".", "src/a.o", true, true},
 		{Filter{Exclude: []string{"build"}}, "build", "build/a", true, true},
 	} {
-		if takes, below := c.filter.Takes(c.root, c.name, true); takes != c.takes || below != c.below {
+		if takes, below := c.filter.Takes(c.root, c.name); takes != c.takes || below != c.below {
 			t.Errorf("%+v takes %s: %v, below: %v", c.filter, c.name, takes, below)
 		}
 	}

@@ -31,7 +31,7 @@ func (p Part) Covers(name string, isDir bool) bool {
 	if !isWithin(name, p.Path) {
 		return false
 	}
-	takes, _ := p.Filter.Takes(p.Path, name, isDir)
+	takes, _ := p.Filter.TakesEntry(p.Path, name, isDir)
 	return takes
 }
 
@@ -40,7 +40,7 @@ func (p Part) Overlaps(name string) bool {
 	if !isWithin(name, p.Path) {
 		return isWithin(p.Path, name)
 	}
-	_, below := p.Filter.Takes(p.Path, name, false) // a filter takes a file wherever it takes a directory
+	_, below := p.Filter.TakesEntry(p.Path, name, false) // a filter takes a file wherever it takes a directory
 	return below
 }
 
@@ -203,7 +203,7 @@ func (x *selector) selects(at string, isDir bool) bool {
 	if !isWithin(at, x.resolved) {
 		return false
 	}
-	takes, below := x.Filter.Takes(x.Path, x.shown(at), isDir)
+	takes, below := x.Filter.TakesEntry(x.Path, x.shown(at), isDir)
 	return takes || isDir && below || at == x.resolved
 }
 

@@ -105,7 +105,7 @@ func bringsDirectory(f File, dir string) bool {
 	if name == "." {
 		in, below = dir, true
 	}
-	if takes, _ := f.Filter.Takes(name, dir, true); !below || !takes || f.Path == "" {
+	if takes, _ := f.Filter.Takes(name, dir); !below || !takes || f.Path == "" {
 		return false
 	}
 	_, err := os.Stat(filepath.Join(f.Path, in))

@@ -74,7 +74,7 @@ func (s *scope) contains(resolved string) bool {
 		if !ok {
 			continue
 		}
-		if takes, _ := a.filter.Takes(a.source, path.Join(a.source, name), mayBeDir); takes {
+		if takes, _ := a.filter.TakesEntry(a.source, path.Join(a.source, name), mayBeDir); takes {
 			return true
 		}
 	}

@@ -125,7 +125,7 @@ func (x *transfer) entry(e *bundle.Entry) error {
 	if e.Mode.IsDir() && x.dirs[name] == nil {
 		x.dirs[name] = &directory{name: name, mode: e.Mode, modified: e.Modified}
 	}
-	if takes, _ := x.filter.Takes(x.target.Path, path.Join(x.target.Path, name), e.Mode.IsDir()); !takes {
+	if takes, _ := x.filter.TakesEntry(x.target.Path, path.Join(x.target.Path, name), e.Mode.IsDir()); !takes {
 		return nil
 	}
 	x.matched = true

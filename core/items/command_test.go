@@ -29,7 +29,7 @@ func eachShell(t *testing.T, shells string, test func(t *testing.T, shell string
 	for shell := range strings.FieldsSeq(shells) {
 		t.Run(shell, func(t *testing.T) {
 			if _, err := exec.LookPath(shell); err != nil {
-				t.Skipf("needs %s", shell)
+				t.Skipf("SKIPPED: no %s here, so its scripts are NOT tested", shell)
 			}
 			test(t, shell)
 		})

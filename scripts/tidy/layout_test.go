@@ -41,7 +41,7 @@ func allowedSideways() []sideways {
 		{"fetch files/replace", "files/planted", "they write where other users may, too"},
 		{"bundle fetch files/planted files/replace", "linux/platform", "they build for other systems, too"},
 		{"bundle text/hostlist", "text/glob", "they select by patterns"},
-		{"bundle fetch", "text/shellwords", "their hints have words to paste"},
+		{"fetch", "text/shellwords", "its hints have words to paste"},
 		{"fetch", "core bundle items files/replace text/glob", "it writes what bundles bring, for each line"},
 
 		{detect + " membership/spread", member, "evidence and news are about rows of the table"},
