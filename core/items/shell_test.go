@@ -48,3 +48,12 @@ func FuzzShellArgumentsLeaveNoMark(f *testing.F) {
 		}
 	})
 }
+
+// A file of schedules that is applied again must give the command that the cluster has stored.
+func TestPlainCodeReadsPositionalParameters(t *testing.T) {
+	for _, start := range []string{"", "set -e; ", "set -euo pipefail\n", "set -o pipefail +x && ", "x=$(date); "} {
+		if got, _ := ShellArguments(start + "rm {}"); got != start+`rm "${1}"` {
+			t.Errorf("got %q, want %q", got, start+`rm "${1}"`)
+		}
+	}
+}
