@@ -1,31 +1,16 @@
 package taskopt
 
 import (
-	"path"
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
 
+	"hb/commands/call"
 	"hb/commands/console"
 	"hb/core/items"
 	"hb/core/text/hostlist"
 )
-
-// shellCode returns the index of the word that a shell runs as code, as in
-// sh -c CODE, or -1.
-func shellCode(argv []string) int {
-	for i, word := range argv {
-		if !slices.Contains([]string{"sh", "bash", "dash", "ash", "ksh", "zsh"}, path.Base(word)) {
-			continue
-		}
-		for j := i + 1; j+1 < len(argv); j++ {
-			if option := argv[j]; strings.HasPrefix(option, "-") && !strings.HasPrefix(option, "--") && strings.Contains(option, "c") {
-				return j + 1
-			}
-		}
-	}
-	return -1
-}
 
 // warnOfParallelHabits warns of words that mean something else to GNU parallel.
 // It is called before hb adds {} to a command that has no place for the line.
@@ -38,25 +23,60 @@ func warnOfParallelHabits(c *console.Console, words []string) {
 			break
 		}
 	}
-	code := shellCode(words)
-	switch {
-	case code < 0:
-	case items.Marked(strings.ReplaceAll(words[code], "{#}", "")):
-		c.Warn("the shell reads each line as code: a space, a quote or a ; in a line changes the command", `pass the line as an argument: sh -c 'COMMAND "$1"' sh {}`)
-	case code == len(words)-1 && !slices.ContainsFunc(words, items.Marked) && regexp.MustCompile(`\$\{?[1@*]`).MatchString(words[code]):
-		c.Warn("the shell gets the line as $0, and $1 is empty", "give the shell a name first: sh -c 'COMMAND' sh {}")
+	_, script := items.FindScript(words)
+	lineIsName := script == len(words)-1 && !slices.ContainsFunc(words, items.Marked)
+	if script >= 0 && lineIsName && regexp.MustCompile(`\$\{?[1@*]`).MatchString(words[script]) {
+		c.Warn("the shell gets the line as $0, and $1 is empty", "write {} in the script, or give the shell a name first: sh -c 'COMMAND' sh {}")
 	}
 }
 
-// warnOfPlaceholders warns of placeholders that hb leaves as they are, so that all elements
-// would use the same name.
+// checkPlaceholders refuses placeholders that hb would leave as they are, so that all elements would
+// use the same name. A {} alone may be JSON or belong to the command, and gets only a warning.
+func (o *Options) checkPlaceholders() error {
+	if o.Each == "" && o.Array == "" {
+		return nil
+	}
+	variable := "$HB_ARRAY_INDEX"
+	const unmistakable = `(?:^|[^$])(\{(?:#|\.|/|//|/\.)\})`
+	const partOfPath = `|[-_./](\{\})|(\{\})[-_./]`
+	inSettings := unmistakable
+	if o.Each != "" {
+		variable = "$HB_ARRAY_ITEM"
+		inSettings += partOfPath
+	}
+	if mark := findMark(inSettings, o.Env...); mark != "" {
+		return call.Usagef("hb does not fill in %s in --env", mark).WithHint(`set it in a shell: -- sh -c 'NAME="%s" COMMAND'`, variable)
+	}
+	if mark := findMark(inSettings, o.Cwd); mark != "" {
+		return call.Usagef("hb does not fill in %s in --cwd", mark).WithHint(`change it in a shell: -- sh -c 'cd "%s" && COMMAND'`, variable)
+	}
+	if o.Each != "" || regexp.MustCompile(`\b(parallel|fd|fdfind|hb)\s`).MatchString(strings.Join(o.Command, " ")) {
+		return nil // those programs have the same placeholders
+	}
+	if mark := findMark(unmistakable, o.Command...); mark != "" {
+		return call.Usagef("--array does not fill in %s, so all elements would run the same command", mark).
+			WithHint(`a shell has the number: -- sh -c 'COMMAND "%s"'; --each fills in placeholders: seq N | hb run --each - -- COMMAND`, variable)
+	}
+	return nil
+}
+
+// findMark returns the text of the group by which a pattern first matches one of the words, or "".
+func findMark(pattern string, words ...string) string {
+	m := regexp.MustCompile(pattern).FindStringSubmatch(strings.Join(words, "\n"))
+	if m == nil {
+		return ""
+	}
+	return cmp.Or(m[1:]...)
+}
+
+// warnOfPlaceholders warns of words that may be meant as placeholders, and that hb leaves as they are.
 func (o *Options) warnOfPlaceholders(c *console.Console) {
 	if o.Each == "" && o.Array == "" && !o.All && !hostlist.IsList(o.On) {
 		return
 	}
 	warn := func(where, pattern, hint string, words ...string) {
-		if m := regexp.MustCompile(pattern).FindStringSubmatch(strings.Join(words, "\n")); m != nil {
-			c.Warn(m[1]+" in "+where+" stays as it is", hint)
+		if mark := findMark(pattern, words...); mark != "" {
+			c.Warn(mark+" in "+where+" stays as it is", hint)
 		}
 	}
 	const marks = `(?:^|[^$])(\{(?:#|\.|/|//|/\.)?\})`
@@ -81,7 +101,7 @@ func (o *Options) warnOfPlaceholders(c *console.Console) {
 	if o.Array != "" {
 		warn("the command", `[-_./](%[aAj])(?:[-_./\n]|$)`, inShell, o.Command...)
 	}
-	if shellCode(o.Command) < 0 {
+	if _, script := items.FindScript(o.Command); script < 0 {
 		warn("the command", `(\$\{?HB_(?:ARRAY_\w+|NODE)\}?)`, "only "+inShell, o.Command...)
 	}
 }
