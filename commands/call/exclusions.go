@@ -5,62 +5,97 @@ import (
 	"slices"
 	"strings"
 
-	"hb/core/api"
 	"hb/core/client"
 	"hb/core/text/hostlist"
+	"hb/core/text/shellwords"
 )
 
-// WarnOfExclusions warns if an exclusion in a list of machines looks mistaken.
-func (c *Call) WarnOfExclusions(cl *client.Client, list string) {
-	if c.Quiet || !strings.Contains(list, "!") {
-		return
+// CheckExclusions returns an error if a list of machines has an exclusion that may be meant to cover
+// the parts behind it. The usual cause is "!$skip", where the variable holds a list. It only warns
+// of an exclusion that has no effect, and no other meaning.
+func (c *Call) CheckExclusions(cl *client.Client, list string) error {
+	if !strings.Contains(list, "!") {
+		return nil
 	}
 	members, err := Ask(c, cl.Members)
 	if err != nil {
-		return // the command's next request reports the error
+		return err
 	}
-	if doubt := doubtExclusions(list, MachinesOfPool(members, c.String("pool"))); doubt != "" {
-		c.Warn(doubt, "a ! covers one name, range or pattern, and is clearest at the end of the list; hb exec --dry-run shows what a list selects")
-	}
-}
-
-// doubtExclusions describes the first exclusion of a list that looks mistaken, or returns "".
-// The usual cause is "!$skip", where the variable holds a list.
-func doubtExclusions(list string, machines []api.Member) string {
 	parts := hostlist.Split(list)
 	matches := make([][]string, len(parts))
+	for i, part := range parts {
+		word := strings.TrimPrefix(part, "!")
+		matches[i], _ = SelectListed(word, MachinesOfPool(members, c.String("pool")))
+		if len(matches[i]) == 0 { // a name may be that of a worker, or of a machine that has left
+			matches[i], _ = SelectListed(word, members.All())
+		}
+		if len(matches[i]) == 0 {
+			return nil // the command rejects the list itself
+		}
+	}
+	at, doubt, idle := doubtExclusions(parts, matches)
+	switch {
+	case doubt == "":
+	case slices.ContainsFunc(parts[at:], isSelecting):
+		return ambiguousList(parts, at, doubt, idle)
+	default:
+		c.Warn(doubt, "hb exec --dry-run shows what a list selects")
+	}
+	return nil
+}
+
+// isSelecting reports whether a part of a list is no exclusion.
+func isSelecting(part string) bool { return !strings.HasPrefix(part, "!") }
+
+// ambiguousList returns the error for a list whose exclusion at an index has two meanings.
+func ambiguousList(parts []string, at int, doubt string, idle bool) error {
+	var leavingOut, selecting, exclusions []string
+	for i, part := range parts {
+		if isSelecting(part) {
+			selecting = append(selecting, part)
+		} else if i != at || !idle {
+			exclusions = append(exclusions, part)
+		}
+		if i > at && isSelecting(part) {
+			part = "!" + part
+		}
+		leavingOut = append(leavingOut, part)
+	}
+	spell := func(parts []string) string { return shellwords.Quote(strings.Join(parts, ",")) }
+	return Usagef("a ! covers only one part of a list: %s", doubt).
+		WithHint("to leave out what follows it, too, write %s; to select what follows it, write %s", spell(leavingOut), spell(append(selecting, exclusions...)))
+}
+
+// doubtExclusions returns the index and a description of the first exclusion of a list that looks
+// mistaken, or "". Idle says that it leaves nobody out. Matches has the IDs of the machines of each part.
+func doubtExclusions(parts []string, matches [][]string) (at int, doubt string, idle bool) {
 	selections := map[string]int{} // how many parts select each machine
 	excluded := map[string]bool{}
 	for i, part := range parts {
-		word, excludes := strings.CutPrefix(part, "!")
-		matches[i], _ = SelectListed(word, machines)
-		if len(matches[i]) == 0 {
-			return "" // the command's next request rejects the list
-		}
 		for _, id := range matches[i] {
-			if excludes {
-				excluded[id] = true
-			} else {
+			if isSelecting(part) {
 				selections[id]++
+			} else {
+				excluded[id] = true
 			}
 		}
 	}
 	if len(selections) == 0 { // the list starts from all machines
-		return ""
+		return 0, "", false
 	}
 	isSelected := func(id string) bool { return selections[id] > 0 }
 	needsPart := func(id string) bool { return selections[id] == 1 || excluded[id] }
-	exclusion := "" // the latest
+	latest := -1 // the index of the latest exclusion
 	for i, part := range parts {
-		if strings.HasPrefix(part, "!") {
-			exclusion = part
+		if !isSelecting(part) {
+			latest = i
 			if !slices.ContainsFunc(matches[i], isSelected) {
-				others := slices.DeleteFunc(parts, func(part string) bool { return part[0] == '!' })
-				return fmt.Sprintf("%s leaves out no machine, because the list selects only %s", part, hostlist.Some(others))
+				others := slices.DeleteFunc(slices.Clone(parts), func(part string) bool { return !isSelecting(part) })
+				return i, fmt.Sprintf("%s leaves out no machine, because the list selects only %s", part, hostlist.Some(others)), true
 			}
-		} else if exclusion != "" && !slices.ContainsFunc(matches[i], needsPart) {
-			return fmt.Sprintf("%s is selected, and not left out like %s before it", part, exclusion)
+		} else if latest >= 0 && !slices.ContainsFunc(matches[i], needsPart) {
+			return latest, fmt.Sprintf("%s is selected, and not left out like %s before it", part, parts[latest]), false
 		}
 	}
-	return ""
+	return 0, "", false
 }

@@ -1,6 +1,7 @@
 package call
 
 import (
+	"strings"
 	"testing"
 
 	"hb/core/api"
@@ -20,8 +21,13 @@ func TestOnlyMistakenExclusionsAreDoubted(t *testing.T) {
 		false: {"!db1", "!db1,!db2", "web*,!web1", "!web1,web*", "web*,!web1,db1", "web[2-3],!web[1-2]", "web*,web1,!web2", "[!d]*"},
 	} {
 		for _, list := range lists {
-			if got := doubtExclusions(list, fleet()); (got != "") != want {
-				t.Errorf("%q: got %q, want a warning: %t", list, got, want)
+			parts := hostlist.Split(list)
+			matches := make([][]string, len(parts))
+			for i, part := range parts {
+				matches[i], _ = SelectListed(strings.TrimPrefix(part, "!"), fleet())
+			}
+			if _, got, _ := doubtExclusions(parts, matches); (got != "") != want {
+				t.Errorf("%q: got %q, want a doubt: %t", list, got, want)
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/text/glob"
 	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 )
@@ -33,6 +34,69 @@ func CheckWhere(where []string) error {
 			WithHint(`to compare with a value, write %[1]sVALUE; to select all machines %[2]s the tag %[3]s, write '%[1]s""'`, w, which, w.Tag)
 	}
 	return nil
+}
+
+// CheckSelection returns an error if the values of --on or --where have two meanings in this cluster.
+// Otherwise it warns of those that look mistaken.
+func (c *Call) CheckSelection(cl *client.Client, on string, where []string) error {
+	if err := c.CheckExclusions(cl, on); err != nil {
+		return err
+	}
+	if err := c.CheckExcludedValues(cl, where); err != nil {
+		return err
+	}
+	c.WarnOfConditions(cl, where)
+	return nil
+}
+
+// CheckExcludedValues returns an error if a TAG!=VALUE excludes no machine, but would as a list or a
+// pattern. A value in quotes is taken as it stands.
+func (c *Call) CheckExcludedValues(cl *client.Client, where []string) error {
+	conditions, _ := hostlist.ParseConditions(where) // CheckWhere reports an error
+	for _, w := range conditions {
+		if !w.Differs || w.Quoted || !strings.ContainsAny(w.Value, valueSeparators+"*?[") {
+			continue
+		}
+		list, err := Ask(c, cl.Members)
+		if err != nil {
+			return err
+		}
+		values := tagValues(list, w.Tag)
+		if slices.Contains(values, w.Value) {
+			continue
+		}
+		parts := strings.FieldsFunc(w.Value, func(r rune) bool { return strings.ContainsRune(valueSeparators, r) })
+		var meant []string
+		for _, value := range values {
+			matches := func(part string) bool {
+				ok, _ := glob.Match(part, value) // a malformed pattern matches nothing
+				return ok
+			}
+			if slices.ContainsFunc(parts, matches) {
+				meant = append(meant, "--where", w.Tag+"!="+value)
+			}
+		}
+		if len(meant) > 0 {
+			return Usagef("--where %s excludes no member, because its value is not read as a list or a pattern", w).
+				WithHint("to leave out each value, write %s; to compare with the whole text, write --where %s",
+					shellwords.Join(meant...), shellwords.Quote(w.Tag+`!="`+w.Value+`"`))
+		}
+	}
+	return nil
+}
+
+// valueSeparators are the bytes with which people write a list of values.
+const valueSeparators = ",;| \t"
+
+// tagValues returns the values that machines have for a tag, sorted and each once.
+func tagValues(list *api.Members, tag string) (values []string) {
+	for _, m := range list.All() {
+		if value := m.Tags[tag]; value != "" && m.Status != "left" {
+			values = append(values, value)
+		}
+	}
+	slices.Sort(values)
+	return slices.Compact(values)
 }
 
 // WarnOfConditions warns of conditions of --where that select more machines than they seem to.
@@ -124,14 +188,7 @@ func (c *Call) warnOfNamedButUnmatched(conditions []hostlist.Condition, machines
 // doubtCondition returns a reason and a hint if TAG!=VALUE excludes nobody and looks mistaken.
 // A value that merely has no machine at present, as in state!=repair, is no mistake.
 func doubtCondition(w hostlist.Condition, list *api.Members) (why, hint string) {
-	var values []string
-	for _, m := range list.All() {
-		if value := m.Tags[w.Tag]; value != "" && m.Status != "left" {
-			values = append(values, value)
-		}
-	}
-	slices.Sort(values)
-	values = slices.Compact(values)
+	values := tagValues(list, w.Tag)
 	repeat := fmt.Sprintf("give --where once for each value to leave out; the tag %s has %s", w.Tag, hostlist.Some(values))
 	switch {
 	case slices.Contains(values, w.Value):
@@ -142,7 +199,7 @@ func doubtCondition(w hostlist.Condition, list *api.Members) (why, hint string) 
 		return "none has the tag " + w.Tag, "hb members shows the tags"
 	case strings.ContainsAny(w.Value, "*?[^$"):
 		return "its value is not read as a pattern", repeat
-	case strings.ContainsAny(w.Value, ",;| \t"):
+	case strings.ContainsAny(w.Value, valueSeparators):
 		return "its value is not read as a list", repeat
 	}
 	for _, value := range values {

@@ -3,10 +3,10 @@ package cluster
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -97,9 +97,10 @@ Each part must match a machine. With --on, a pattern matches only members, or
 the workers of --pool. --where narrows a selection by tags. For the machines
 without a tag, write --where 'TAG=""'; hb refuses TAG= alone.
 
-A ! covers only one part, so '!db1,db2' selects db2 alone. The value of --where
-is neither a list nor a pattern. hb warns of an exclusion that looks mistaken in
-these ways, or misspelt, and then goes on.
+A ! covers only one part, so write '!db1,!db2' to leave out both. hb refuses
+'!db1,db2'. The value of --where is neither a list nor a pattern, so hb also
+refuses role!=db,web if a machine has one of these roles. It warns of an
+exclusion that leaves nobody out, or looks misspelt, and then goes on.
 
 With --parallel or --drain, machines take their turns in the order of --on.
 Those of a pattern go by name, but 'db*,db1' takes db1 last.
@@ -156,6 +157,13 @@ func runMembers(c *call.Call) error {
 	if err := checkConditions(c); err != nil {
 		return err
 	}
+	if c.Bool("watch") && selectsSome(c) {
+		// A watch waits for a node that does not answer, so only a mistake in the selection ends it.
+		err := c.WithNode(func(_ context.Context, cl *client.Client) error { return checkSelection(c, cl) })
+		if errors.Is(err, core.CodeError(core.CodeUsage)) {
+			return err
+		}
+	}
 	if c.Bool("watch") && live.InPlace(c.Console()) {
 		c.Stderr = io.Discard // it would be drawn over
 		return c.Live(&membersView{c: c}, call.WatchInterval)
@@ -182,8 +190,9 @@ func runMembers(c *call.Call) error {
 	if err != nil {
 		return err
 	}
-	c.WarnOfConditions(cl, c.StringSlice("where"))
-	c.WarnOfExclusions(cl, strings.Join(c.Words, ","))
+	if err := checkSelection(c, cl); err != nil {
+		return err
+	}
 	if err := filterMembers(c, list); err != nil {
 		return err
 	}

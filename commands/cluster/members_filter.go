@@ -7,6 +7,7 @@ import (
 	"hb/commands/call"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/client"
 	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 )
@@ -27,6 +28,11 @@ func checkConditions(c *call.Call) error {
 		}
 	}
 	return call.CheckWhere(c.StringSlice("where"))
+}
+
+// checkSelection refuses arguments and conditions that have two meanings.
+func checkSelection(c *call.Call, cl *client.Client) error {
+	return c.CheckSelection(cl, strings.Join(c.Words, ","), c.StringSlice("where"))
 }
 
 // namedMembers returns the IDs of the machines that the arguments select.

@@ -216,7 +216,7 @@ func probeTargets(ctx context.Context, c *call.Call, cl *client.Client) ([]strin
 		return nil, err
 	}
 	if len(c.Words) > 0 {
-		return namedTargets(c, list, func(word string) string { return withDefaultPort(ctx, word) })
+		return namedTargets(c, cl, list, func(word string) string { return withDefaultPort(ctx, word) })
 	}
 	var ids []string
 	for _, m := range list.Members {
@@ -229,7 +229,7 @@ func probeTargets(ctx context.Context, c *call.Call, cl *client.Client) ([]strin
 
 // namedTargets returns the targets that the arguments name, in order. It passes each word that is not a
 // member through complete.
-func namedTargets(c *call.Call, list *api.Members, complete func(word string) string) (targets []string, _ error) {
+func namedTargets(c *call.Call, cl *client.Client, list *api.Members, complete func(word string) string) (targets []string, _ error) {
 	present := slices.DeleteFunc(slices.Clone(list.Members), func(m api.Member) bool { return m.Status == "left" })
 	var words []string // of all selections
 	single := func(word string) ([]string, error) {
@@ -247,6 +247,9 @@ func namedTargets(c *call.Call, list *api.Members, complete func(word string) st
 	isSingle := func(word string) bool { return !selects || strings.Contains(word, ":") && !isSelection(word) }
 	// The selections are resolved together, in the place of the first, so that each exclusion covers all.
 	selections := slices.DeleteFunc(slices.Clone(c.Words), isSingle)
+	if err := c.CheckExclusions(cl, strings.Join(selections, ",")); err != nil {
+		return nil, err
+	}
 	words, err := call.ExpandArguments(selections)
 	if err != nil {
 		return nil, err
@@ -323,7 +326,7 @@ func meshMembers(ctx context.Context, c *call.Call, cl *client.Client) (ids, dea
 		return nil, nil, err
 	}
 	if len(c.Words) > 0 {
-		ids, err = namedTargets(c, list, func(word string) string { return word })
+		ids, err = namedTargets(c, cl, list, func(word string) string { return word })
 		return ids, nil, err
 	}
 	for _, m := range list.Members {

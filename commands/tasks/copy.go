@@ -83,8 +83,9 @@ func runCopy(c *call.Call) error {
 	if err != nil {
 		return err
 	}
-	c.WarnOfConditions(cl, job.Spec.Where)
-	c.WarnOfExclusions(cl, job.Spec.On)
+	if err := c.CheckSelection(cl, job.Spec.On, job.Spec.Where); err != nil {
+		return err
+	}
 	if job.Spec.Parallel > 0 {
 		warnOfIgnoredOrder(c, cl, &job.Spec)
 	}

@@ -184,8 +184,11 @@ func withSchedules(run func(*call.Call, *schedule.Command) error) func(*call.Cal
 			Console: c.Console(), Client: cl, Flags: scheduleAddCommand().Flags,
 			Deadline:         func() (context.Context, context.CancelFunc, error) { return copyContext(c) },
 			WarnOfConditions: func(where []string) { c.WarnOfConditions(cl, where) },
-			Upload:           func(job *client.Job) error { return upload(c, cl, job, false) },
-			Define:           func(e *schedule.Entry) (*schedule.Definition, error) { return defineEntry(c.Console(), e) },
+			Check: func(spec *api.Spec) error {
+				return cmp.Or(checkHook(c, cl, spec.OnFailure), c.CheckExcludedValues(cl, spec.Where))
+			},
+			Upload: func(job *client.Job) error { return upload(c, cl, job, false) },
+			Define: func(e *schedule.Entry) (*schedule.Definition, error) { return defineEntry(c.Console(), e) },
 		})
 	}
 }
@@ -206,7 +209,9 @@ func runScheduleAdd(c *call.Call) error {
 		return err
 	}
 	return withSchedules(func(c *call.Call, s *schedule.Command) error {
-		warnOfUnrunnableHook(c, s.Client, d.Spec.OnFailure)
+		if err := s.Check(&d.Spec); err != nil {
+			return err
+		}
 		c.WarnOfConditions(s.Client, d.Spec.Where)
 		warnOfTimeout(c, &d.Spec)
 		warnOfRelativeProgram(c, d.Job)

@@ -103,9 +103,12 @@ func submitWith(c *call.Call, o *taskopt.Options) (err error) {
 		}
 	}
 	defer func() { hintAtUndefined(c, cl, o, err) }()
-	warnOfUnrunnableHook(c, cl, o.OnFailure)
-	c.WarnOfConditions(cl, o.Where)
-	c.WarnOfExclusions(cl, o.On)
+	if err := checkHook(c, cl, o.OnFailure); err != nil {
+		return err
+	}
+	if err := c.CheckSelection(cl, o.On, o.Where); err != nil {
+		return err
+	}
 	if o.Parallel > 0 || o.Drain {
 		warnOfIgnoredOrder(c, cl, &job.Spec)
 	}

@@ -16,27 +16,34 @@ import (
 	"hb/core/text/shellwords"
 )
 
-// warnOfUnrunnableHook warns if no member may run an --on-failure command now.
-func warnOfUnrunnableHook(c *call.Call, cl *client.Client, command string) {
-	if command == "" || c.Quiet {
-		return
+// checkHook returns an error if no member may run an --on-failure command, which would wait for ever.
+func checkHook(c *call.Call, cl *client.Client, command string) error {
+	if command == "" {
+		return nil
 	}
-	ctx, cancel, err := c.RequestContext()
+	list, err := call.Ask(c, cl.Defined)
 	if err != nil {
-		return // the request that follows reports it
+		return err
 	}
-	defer cancel()
-	list, err := cl.Defined(ctx)
-	takesArgs := func(d api.Definition) bool { return d.Name == command && d.Args }
+	machines, err := call.Ask(c, cl.Members)
+	if err != nil {
+		return err
+	}
+	// A hook has no pool, so what workers may run does not count.
+	members := &api.Members{Members: call.MachinesOfPool(machines, "")}
+	isMember := func(name string) bool { return call.HasMember(members, name) }
+	takesArgs := func(d api.Definition) bool {
+		return d.Name == command && d.Args && slices.ContainsFunc(d.Members, isMember)
+	}
 	switch {
-	case err != nil:
 	case list.Has(command) && !slices.ContainsFunc(list.Tasks, takesArgs):
-		c.Warn(fmt.Sprintf("no member may run --on-failure %s, so it would wait for ever: it gets three arguments", command),
-			fmt.Sprintf("set args = true under [tasks.%s] in hb.toml", command))
-	case !list.Has(command) && len(list.Free) == 0:
-		c.Warn(fmt.Sprintf("no member may run --on-failure %s, so it would wait for ever: none defines it, or runs any command", command),
-			"define it under [tasks.NAME] in hb.toml, with args = true, or set allow_exec = true under [node]")
+		return core.Faultf(core.CodeDenied, "no member may run --on-failure %s with the three arguments that it gets", command).
+			WithHint("set args = true under [tasks.%s] in hb.toml", command)
+	case !list.Has(command) && !slices.ContainsFunc(list.Free, isMember):
+		return core.Faultf(core.CodeDenied, "no member may run --on-failure %s: none defines it, or runs any command", command).
+			WithHint("define it under [tasks.NAME] in hb.toml, with args = true, or set allow_exec = true under [node]")
 	}
+	return nil
 }
 
 // warnOfShortened warns of the options of a spec that members would shorten.

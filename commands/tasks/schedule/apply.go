@@ -242,6 +242,9 @@ func (f *File) compareOne(c *Command, name string) (*api.NewSchedule, *api.Sched
 	change, err := ask(c, func(ctx context.Context) (*api.ScheduleChange, error) {
 		return c.Client.CheckScheduleOfBatch(ctx, *made.NewSchedule)
 	})
+	if err == nil && change.Change != ledger.ScheduleSame {
+		err = c.Check(&made.Spec)
+	}
 	var fault *core.Fault
 	if errors.As(err, &fault) && !console.EndsCommand(err) {
 		told := f.fault("schedules."+name, strings.TrimPrefix(fault.Message, "schedule "+name+": "))

@@ -23,6 +23,8 @@ type Command struct {
 	Deadline func() (context.Context, context.CancelFunc, error)
 	// Upload sends the files and input of a job.
 	Upload func(*client.Job) error
+	// Check refuses a task that would not do in this cluster what its options say.
+	Check func(*api.Spec) error
 	// WarnOfConditions warns of values of --where that look mistaken.
 	WarnOfConditions func(where []string)
 	// Flags are those of hb schedule add, and so the keys of a schedule in a file.
