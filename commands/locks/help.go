@@ -53,11 +53,11 @@ watchdog kills them half a second before the lease ends. The hung hb is then
 killed, too, so that the lock becomes free. For what happens when you press ^Z,
 see TERMINALS AND SIGNALS.
 
-If both hb and hb-watchdog are killed, the kernel kills CMD. But processes that
-CMD has started may survive. They have inherited hb's connection to the node,
-and the lock stays taken as long as that connection is open. To free the lock,
-kill these processes. With --via, they cannot keep the lock: it expires even
-while they run.
+If both hb and hb-watchdog are killed, the kernel kills CMD, or the daemon that
+is the service. But other processes that CMD has started may survive. They have
+inherited hb's connection to the node, and the lock stays taken as long as that
+connection is open. To free the lock, kill these processes. With --via, they
+cannot keep the lock: it expires even while they run.
 
 hb cannot end a process that systemd or Docker has started for CMD. Nor does it
 end a task that CMD has submitted to the cluster, for example with hb run. To
@@ -87,9 +87,10 @@ ignores SIGHUP. Likewise, if the program that starts hb tells it to ignore
 SIGINT or SIGQUIT, CMD ignores that signal.
 
 CMD may leave background processes behind when it exits. hb ends those that are
-still in CMD's process group, and says so. Daemons keep running, because they
-leave that group. A process that reads CMD's output from a pipe, such as a
-logger, gets ten seconds to finish.
+still in CMD's process group, and says so. A process that reads CMD's output
+from a pipe, such as a logger, gets ten seconds to finish. A daemon is a process
+that has left that group. Unless CMD is a service, a daemon keeps running without
+the lock, and hb says so.
 
 A SERVICE
 
@@ -97,6 +98,14 @@ hb treats CMD as a service if you give --service, --address, --check, --ready or
 --prefer. When a service loses its lock, hb does not exit, but queues for the
 lock again. hb does exit when CMD exits by itself, or when a signal tells hb to
 stop. Each change of the holder appears in hb events, with the reason.
+
+A service never runs on without its lock. If CMD exits with code 0 within its
+first minute and leaves a daemon, as nginx and pg_ctl start do, the daemon is the
+service and keeps the lock. If CMD leaves no daemon, a background job takes that
+role, as in nohup server &. hb sends the daemon the signals that CMD would get,
+and exits with the daemon's exit code. If CMD leaves several daemons, the service
+lasts until the last one has ended. After any other exit of CMD, hb ends all that
+is left before it releases the lock. These rules also apply with --standby.
 
 Use --service in a systemd unit. hb then forwards the reload signals (SIGHUP,
 SIGUSR1, SIGUSR2 and SIGWINCH) only to CMD's main process, not to its children.
@@ -155,9 +164,9 @@ that has restarted begins to count that time again.
 
 They also report it if the last three starts of CMD have failed. A start fails if
 CMD exits with an error within a minute. With --service, it also fails if CMD is
-missing, or exits with code 0 within five seconds. That report stays until CMD
-keeps running, even if nothing starts it any more. If you have stopped the
-service for good, end the report with hb lock NAME -- true.
+missing, or exits with code 0 within five seconds and leaves no daemon. That
+report stays until CMD keeps running, even if nothing starts it any more. If you
+have stopped the service for good, end the report with hb lock NAME -- true.
 
 Normally hb splits the check into words at spaces, and runs it without a shell.
 It uses sh -c only if one of the words is a shell operator: | || & && ; < > >>

@@ -161,6 +161,8 @@ func holdLock(c *call.Call, cfg holdd.Config, conflict call.Exit) (err error) {
 	if cfg.Options.Prefer != "" {
 		warnOfUnknownMember(c, cfg.Client, cfg.Options.Prefer)
 	}
+	isService := cfg.Unit != nil || cfg.Request.Service || cfg.Options.Service
+	cfg.Options.WholeTree = isService
 	console.SurviveSIGPIPE()
 	r := holdd.Run(c.Context.Context, cfg)
 	if r.Expired {
@@ -180,7 +182,7 @@ func holdLock(c *call.Call, cfg holdd.Config, conflict call.Exit) (err error) {
 	case r.Status.ExitStatus() != 0:
 		err = call.Exit(r.Status.ExitStatus())
 	}
-	isUnit := cfg.Unit != nil || cfg.Request.Service || cfg.Options.Service || os.Getenv("SYSTEMD_EXEC_PID") == strconv.Itoa(os.Getpid())
+	isUnit := isService || os.Getenv("SYSTEMD_EXEC_PID") == strconv.Itoa(os.Getpid())
 	if isUnit && r.Signal == syscall.SIGTERM && errors.Is(err, console.SignalError(syscall.SIGTERM)) {
 		console.Raise(syscall.SIGTERM) // a shell sees 143 either way, but to systemd only this is a clean stop
 	}

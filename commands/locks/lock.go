@@ -150,7 +150,8 @@ If the node stops leading while CMD runs, hb ends CMD and all processes that CMD
 has started, and exits 125. These processes get SIGTERM first, and then SIGKILL.
 They are all gone within twelve seconds. hb leader run holds a lock until they
 are gone, so CMD cannot start on the new leader before then. hb help lock
-explains leases, HB_FENCE and --service.
+explains leases, HB_FENCE and --service. With --wait or --service, CMD is a
+service, so a daemon that it leaves runs only while this node leads.
 
 Several commands of hb leader run may run on the leader at once. So a run from
 cron can overlap the run before it, unless CMD uses flock(1).

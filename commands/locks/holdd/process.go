@@ -38,6 +38,7 @@ func (h *holder) start(f hold.Start) {
 		return
 	case hold.Command:
 		c.Env, c.Deadline, c.KeepOpen = environ(append(h.Env, "HB_FENCE="+f.Fence.String())), h.processes.deadline, h.conn
+		c.DaemonsUntil = f.DaemonsUntil
 		h.Notify(h.processes.jobControl, syscall.SIGTSTP, syscall.SIGTTIN, syscall.SIGTTOU, syscall.SIGCONT)
 	}
 	w, err := p.start(c)
@@ -146,6 +147,8 @@ func (h *holder) reported(role hold.Role, r proc.Report) {
 	switch {
 	case r.Stuck != 0:
 		h.warn(fmt.Errorf("process %d of %s cannot be killed; hb waits for it to end", r.Stuck, h.Programs[role].Args[0]))
+	case r.Daemonized:
+		h.Note(hold.Note{Text: h.Programs[role].Args[0] + " has left a daemon, which is the service now; hb keeps the lock while it runs"})
 	case r.Stopped && role == hold.Command:
 		h.step(hold.Suspended{})
 	}
@@ -167,11 +170,24 @@ func (h *holder) exited(role hold.Role, r proc.Result) {
 		default:
 			h.Note(hold.Note{Text: fmt.Sprintf("%s has ended; %d processes that it had left running under the lock ended with it", name, r.Cleared)})
 		}
+		h.noteLeft(name, r.Left)
 	}
 	if r.Unguarded {
 		h.warn(fmt.Errorf("the watchdog of %s was killed, and %[1]s with it", name))
 	}
 	h.step(hold.Exited{Role: role, Failure: failure(r.Status)})
+}
+
+// noteLeft tells the user of the processes that outlive a command which is no service.
+func (h *holder) noteLeft(name string, n int) {
+	if n == 0 {
+		return
+	}
+	what := "a process"
+	if n > 1 {
+		what = fmt.Sprintf("%d processes", n)
+	}
+	h.Note(hold.Note{Text: fmt.Sprintf("%s has ended, and has left %s running without the lock; with --service, a daemon keeps the lock", name, what)})
 }
 
 func (h *holder) setDeadline(f hold.Deadline) {

@@ -16,9 +16,14 @@
 // Start runs a command as the child of a watchdog, which is the subreaper of all
 // descendants. Guard sets a watchdog over processes that the caller starts itself.
 //
+// The command of a service may put itself in the background, as with Type=forking in
+// systemd.service(5). The watchdog then treats its daemons as it did the command: they get
+// the signals, and the rest of the tree ends when the last of them has.
+//
 // If the watchdog alone is killed, its owner ends the tree. If both are killed at
-// once, the kernel kills the command of Start and its process group, but processes
-// outside that group run on. A frozen or suspended machine runs no watchdog either.
+// once, the kernel kills the process groups of the command of Start and of the daemons
+// that have taken its place, but other processes run on. A frozen or suspended machine
+// runs no watchdog either.
 // Work that is handed to another daemon, such as systemd or Docker, is not part of
 // any tree.
 package proc

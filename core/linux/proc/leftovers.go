@@ -23,21 +23,34 @@ const (
 	endingFilters              // they have had SIGTERM, too
 )
 
-// clearGroup ends the processes that the command has left in its group, and reports whether that is
-// done. Each stage lasts until clearBy, or until the processes that it waits for have ended.
+// doomed returns the processes that must end with a command that has exited by itself.
+func (w *watchdog) doomed() []int {
+	if w.isService() {
+		return w.Tree.Pids()
+	}
+	return w.members()
+}
+
+// clearGroup ends the doomed processes, unless daemons take the command's place, and reports whether
+// they are gone. Each stage lasts until clearBy, or until the processes that it waits for
+// have ended.
 func (w *watchdog) clearGroup() bool {
 	l := &w.leftovers
 	due := !time.Now().Before(w.clearBy)
 	if l.stage == leaving && !due {
 		return false
 	}
-	left := w.members()
+	left := w.doomed()
 	if len(left) == 0 {
 		return true
 	}
 	switch l.stage {
 	case leaving:
 		if time.Since(w.clearBy) < StartTime && AnyStarting(left) {
+			return false
+		}
+		w.followDaemons()
+		if !w.hasEnded() {
 			return false
 		}
 		_, others := SplitFilters(left, Descriptor(os.Getpid(), 0))

@@ -36,6 +36,9 @@ const (
 	opCleared // the argument counts the processes killed after the command ended by itself
 	opExpired // the deadline has passed
 	opExited  // the argument is the command's wait status
+
+	opDaemonized // daemons have taken the command's place
+	opLeft       // the argument counts the processes that outlive the watchdog
 )
 
 const noFD = -1

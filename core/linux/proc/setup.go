@@ -17,6 +17,8 @@ type setup struct {
 	Deadline  core.Instant
 	Ignored   []syscall.Signal
 	Tree      Tree
+
+	DaemonsUntil core.Instant
 }
 
 // encodedSetup is a setup in JSON. A command's words go as bytes, because they

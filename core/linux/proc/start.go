@@ -35,6 +35,9 @@ type Command struct {
 	Service bool
 	// Deadline is when the watchdog kills the tree; 0: never.
 	Deadline core.Instant
+	// DaemonsUntil, unless 0, makes the whole tree end with the command. But if the command exits with
+	// status 0 before this instant, the daemons that it leaves take its place. The same then holds for them.
+	DaemonsUntil core.Instant
 	// KeepOpen, if not nil, is inherited by the command, and stays open until the
 	// tree is gone.
 	KeepOpen syscall.Conn
@@ -54,7 +57,8 @@ type Watchdog struct {
 // error is a syscall.Errno. The caller must call Wait.
 func Start(c Command) (*Watchdog, error) {
 	name := "hb-tree-" + strings.ToLower(rand.Text()[:12])
-	s := setup{Path: c.Path, Args: c.Args, OwnGroup: c.OwnGroup, Service: c.Service, Deadline: c.Deadline, Ignored: ignoredSignals()}
+	s := setup{Path: c.Path, Args: c.Args, OwnGroup: c.OwnGroup, Service: c.Service, Deadline: c.Deadline, Ignored: ignoredSignals(os.Getpid())}
+	s.DaemonsUntil = c.DaemonsUntil
 	s.Env = slices.DeleteFunc(slices.Clone(c.Env), func(v string) bool { return strings.HasPrefix(v, markVariable+"=") })
 	s.Env = append(s.Env, markVariable+"="+name)
 	kept := noFD
@@ -176,9 +180,9 @@ func duplicate(conn syscall.Conn) (copied int) {
 	return copied
 }
 
-// ignoredSignals returns the signals that this process ignores.
-func ignoredSignals() (ignored []syscall.Signal) {
-	status, err := os.ReadFile("/proc/self/status")
+// ignoredSignals returns the signals that a process ignores.
+func ignoredSignals(pid int) (ignored []syscall.Signal) {
+	status, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/status")
 	if err != nil {
 		return nil
 	}
@@ -263,13 +267,16 @@ func (w *Watchdog) Dismiss() (expired bool) {
 type Report struct {
 	Stopped bool // the terminal has stopped it
 	Stuck   int  // unless 0, a process that cannot be killed
+	// Daemonized says that it has exited, and that its daemons have taken its place.
+	Daemonized bool
 }
 
 // A Result is how a command has ended.
 type Result struct {
+	// Status is that of the command, or of the last daemon that has taken its place.
 	Status syscall.WaitStatus
-	// Cleared counts the processes that the command left in its group, and that were killed.
-	Cleared int
+	// Cleared counts the processes that the command left, and that were killed. Left counts those that run on.
+	Cleared, Left int
 	// Unguarded says that the watchdog was killed, and the tree with it.
 	Unguarded bool
 }
@@ -278,7 +285,8 @@ type Result struct {
 // reports on meanwhile.
 //
 // If the command ends by itself, only its process group ends with it: it may have
-// started a daemon on purpose. If it was told to end, the whole tree ends.
+// started a daemon on purpose. If it was told to end, or has DaemonsUntil, the whole
+// tree ends.
 func (w *Watchdog) Wait(report func(Report)) (r Result) {
 	defer w.reap()
 	for {
@@ -294,6 +302,10 @@ func (w *Watchdog) Wait(report func(Report)) (r Result) {
 			report(Report{Stopped: true})
 		case m.op == opStuck:
 			report(Report{Stuck: int(m.arg)})
+		case m.op == opDaemonized:
+			report(Report{Daemonized: true})
+		case m.op == opLeft:
+			r.Left = int(m.arg)
 		case m.op == opCleared:
 			r.Cleared = int(m.arg)
 		case m.op == opExited:

@@ -47,6 +47,7 @@ type watchdog struct {
 	kept     int
 
 	child
+	daemons   daemons
 	suspended bool
 	sameStop  bool  // the command has not run since opSuspend
 	frozen    []int // the processes that were stopped at the deadline
@@ -84,6 +85,9 @@ func Main(args []string) int {
 	go w.listen()
 	w.watch()
 	if w.Path != "" {
+		if !w.reap() {
+			w.owner.tell(opLeft, int64(len(w.Tree.Pids())))
+		}
 		w.Tree.Cgroup.dissolve()
 		if w.tether.tie(0) != nil {
 			return int(core.CodeInternal)
@@ -187,7 +191,10 @@ func (w *watchdog) listen() {
 func (w *watchdog) watch() {
 	for {
 		childless := w.reap()
-		if w.exited && (childless || w.clear()) {
+		if len(w.daemons.pids) > 0 { // otherwise clear looks for them, once they have had time to leave the group
+			w.followDaemons()
+		}
+		if w.hasEnded() && (childless || w.clear()) {
 			return
 		}
 		var wake <-chan time.Time
@@ -202,7 +209,7 @@ func (w *watchdog) watch() {
 			w.kill()
 			return
 		}
-		if w.exited {
+		if w.hasEnded() {
 			wake = time.After(pollEvery)
 		}
 		select {
@@ -236,10 +243,10 @@ func (w *watchdog) obey(m message) {
 		}
 		w.kept = m.fd
 	case opSignal:
-		sig := syscall.Signal(m.arg)
+		sig := w.daemons.stopSignal(syscall.Signal(m.arg))
 		if w.Service && IsReload(sig) {
-			if !w.exited {
-				send(w.pid, sig)
+			for _, pid := range w.mainPids() {
+				send(pid, sig)
 			}
 			return
 		}
@@ -248,6 +255,9 @@ func (w *watchdog) obey(m message) {
 		w.signalGroup(sig)
 	case opInterrupt:
 		w.interrupted = true
+		if len(w.daemons.pids) > 0 { // the terminal does not reach them
+			w.obey(message{op: opSignal, arg: int64(unix.SIGTERM)})
+		}
 	case opSuspend:
 		w.reap()
 		w.suspended = true
@@ -298,14 +308,17 @@ func (w *watchdog) signalGroup(sig syscall.Signal) {
 	}
 }
 
-// members returns the processes of the tree that are in the command's group.
+// members returns the processes of the tree that are in the group of the command or of its daemons.
 func (w *watchdog) members() []int {
 	return slices.DeleteFunc(w.Tree.Pids(), func(pid int) bool { return !w.inGroup(pid) })
 }
 
 func (w *watchdog) inGroup(pid int) bool {
 	s, ok := StatOf(pid)
-	return ok && s.Group == w.group
+	if !ok {
+		return false
+	}
+	return s.Group == w.group || w.daemons.hasGroup(s.Group) || slices.Contains(w.daemons.pids, pid)
 }
 
 // reap collects the children that have ended, and reports whether none is left.
@@ -317,11 +330,11 @@ func (w *watchdog) reap() (childless bool) {
 		case errors.Is(err, syscall.EINTR):
 		case err != nil || pid == 0:
 			return err != nil
-		case pid != w.pid:
+		case !slices.Contains(w.mainPids(), pid):
 		case status.Continued():
 			w.sameStop = false
 		case !status.Stopped():
-			w.exited, w.status = true, status
+			w.mainExited(pid, status)
 		default:
 			w.sameStop = false
 			if status.StopSignal() != unix.SIGSTOP {
@@ -345,9 +358,11 @@ func (w *watchdog) clear() bool {
 		}
 	}
 	switch {
-	case !w.wholeTree:
-		return w.clearGroup()
-	case time.Now().Before(w.clearBy):
+	case !w.wholeTree && !w.clearGroup():
+		return false
+	case !w.wholeTree && !w.isService():
+		return true
+	case w.wholeTree && time.Now().Before(w.clearBy):
 		return false
 	}
 	w.kill()

@@ -12,7 +12,7 @@
 //	exiting    the standby and the checks end
 //
 // The lock is released only after the command's process tree and the addresses
-// are gone.
+// are gone. Only a command that is no service may exit and leave a daemon running.
 //
 // # The lease
 //

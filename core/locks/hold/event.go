@@ -131,6 +131,10 @@ type (
 	Start struct {
 		Role  Role
 		Fence core.Fence
+		// DaemonsUntil, unless 0, says that Exited must wait for the whole process tree. If the
+		// process exits with status 0 before this instant, the daemons that it leaves take its
+		// place. Otherwise the driver ends them.
+		DaemonsUntil core.Instant
 	}
 
 	// Terminate asks a process tree to end.

@@ -38,6 +38,8 @@ type Options struct {
 	Service bool
 	// Daemon says that the command is not meant to exit, even with code 0.
 	Daemon bool
+	// WholeTree says that no process of the command may outlive the lock. It is for services.
+	WholeTree bool
 	// Remote makes the holder renew unasked: its node cannot see whether it is alive.
 	Remote bool
 	// StartUnconfirmed starts the work before the node has the confirmation of its grant. It is
@@ -396,7 +398,11 @@ func (m *Machine) processExited(ev Exited) {
 
 func (m *Machine) start(role Role) {
 	m.procs[role] = process{running: true}
-	m.put(Start{Role: role, Fence: m.lease.fence})
+	start := Start{Role: role, Fence: m.lease.fence}
+	if role == Command && m.opt.WholeTree {
+		start.DaemonsUntil = m.now.Add(startsWithin)
+	}
+	m.put(start)
 }
 
 // terminate asks a running process to end, once.
