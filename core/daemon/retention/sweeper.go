@@ -225,7 +225,8 @@ func (s *Sweeper) Sweep(urgent bool) error {
 		_, err = s.sweepOutput(summary.Bytes, space.Amount{}, false)
 		s.rested = s.Now().Add(sweepRest * s.Now().Sub(began))
 	}
-	dropped, failed := s.Records.Shrink(max(min(leastHistory, u.Share().Bytes), room.Bytes), s.Now().UnixNano(), history.LastRunsOf(view.Schedules))
+	recordsRoom := min(u.Share().Bytes, max(leastHistory, room.Bytes))
+	dropped, failed := s.Records.Shrink(recordsRoom, s.Now().UnixNano(), history.LastRunsOf(view.Schedules))
 	s.tellDropped("records", dropped)
 	return cmp.Or(err, failed)
 }

@@ -1,8 +1,8 @@
 // Package space accounts for the blocks and inodes of the file system that holds a node's data.
 //
 // A part of both is the log's reserve. The files of tasks are stored only while the reserve stays
-// free, and a task that eats into half of it is stopped. The results of tasks leave three times the
-// reserve free.
+// free, and a task that eats into half of it is stopped. The results of tasks may take a tenth of the
+// file system, and more while a fifth of it stays free. They always leave three times the reserve free.
 package space
 
 import (
@@ -26,8 +26,10 @@ const (
 const minFreeBytes = 64 << 20
 
 // Results may take one resultShare-th of a file system, and leave resultReserves times the reserve free.
+// Beyond their share, they leave one roomyShare-th of it free.
 const (
 	resultShare    = 10
+	roomyShare     = 5
 	resultReserves = 3
 )
 
@@ -81,7 +83,7 @@ func Exhausted(dir string) bool {
 	return err == nil && u.Free.Bytes+u.Privileged < min(u.Floor().Bytes, minFreeBytes)
 }
 
-// Share returns the most that the results of tasks may take, however much is free.
+// Share returns how much the results of tasks may take of a disk that is not roomy. Their records never take more.
 func (u Usage) Share() Amount {
 	return Amount{cmp.Or(u.Total.Bytes, Unlimited) / resultShare, cmp.Or(u.Total.Inodes, Unlimited) / resultShare}
 }
@@ -90,9 +92,14 @@ func (u Usage) Share() Amount {
 func (u Usage) Room(used Amount) Amount {
 	share, reserve := u.Share(), u.Reserve()
 	return Amount{
-		max(0, min(share.Bytes, used.Bytes+u.Free.Bytes-resultReserves*reserve.Bytes)),
-		max(0, min(share.Inodes, used.Inodes+u.Free.Inodes-resultReserves*reserve.Inodes)),
+		room(u.Total.Bytes, used.Bytes+u.Free.Bytes, share.Bytes, reserve.Bytes),
+		room(u.Total.Inodes, used.Inodes+u.Free.Inodes, share.Inodes, reserve.Inodes),
 	}
+}
+
+// room is Room in bytes or in inodes. Available is what would be free without any results.
+func room(total, available, share, reserve int64) int64 {
+	return max(0, min(share, available-resultReserves*reserve), available-total/roomyShare)
 }
 
 // Reserve returns how much has to stay free for the log.

@@ -35,10 +35,12 @@ func TestAFileSystemWithoutInodesHasRoom(t *testing.T) {
 	}
 }
 
-func TestResultsTakeATenthAndLeaveTheDiskFree(t *testing.T) {
+func TestResultsTakeATenthOrLeaveAFifthFree(t *testing.T) {
 	for _, c := range []struct{ size, free, used, room int64 }{
-		{1000 << 20, 900 << 20, 0, 100 << 20},       // an empty disk
-		{1000 << 20, 200 << 20, 10 << 20, 60 << 20}, // 15 % stay free
+		{1000 << 20, 900 << 20, 0, 700 << 20},         // an empty disk
+		{1000 << 20, 150 << 20, 500 << 20, 450 << 20}, // they give way until a fifth is free
+		{1000 << 20, 150 << 20, 120 << 20, 100 << 20}, // or until they have their tenth
+		{1000 << 20, 200 << 20, 10 << 20, 60 << 20},   // 15 % stay free
 		{1000 << 20, 100 << 20, 80 << 20, 30 << 20},
 		{1000 << 20, 10 << 20, 20 << 20, 0},      // others have filled it
 		{4000 << 30, 20 << 30, 1 << 30, 9 << 30}, // but no more than 12 GiB
