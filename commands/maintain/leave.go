@@ -28,14 +28,15 @@ announces that it is leaving, and stops. hb moves the node's files to a
 subdirectory of the data directory, such as aside-1. If ^C or --timeout ends hb
 leave before the node has announced that it is leaving, the node stays a member.
 
-Before you run hb leave, fetch any results that you still need. When a member
-leaves, the output and files of its tasks go with it. They survive only if other
-members have copies. hb makes such copies for tasks with --replicate, and for
-all tasks that run on workers.
+Before the node leaves, it hands over the output and the --fetch files of its
+tasks, and the copies that it keeps for other machines. hb logs and hb fetch then
+read them from other members, until the tasks expire. Files that --fetch did not
+name stay behind. On a member, hb leave names the tasks that have such files. If
+you need those files, fetch them before you run hb leave.
 
-Before the node leaves, it hands over such results, and the copies that it keeps
-for other machines. If it has the only copy of a result and no member takes it,
-hb leave names the tasks and exits with status 1, and the node stays. With
+If the node has the only copy of a result and no member takes it, hb leave names
+the tasks and exits with status 1, and the node stays. The same happens while
+another member runs hb 0.12 or older, and so could not read the copies. With
 --force, the node tries for ten seconds and then leaves, and hb names what is
 lost. If a command such as hb run is still reading results from the node, the
 node waits for that command. The node also stays if it has the only copy of a
@@ -43,8 +44,8 @@ file that was sent with an open task or a schedule.
 
 If a task runs hb leave, the command returns once the other tasks have ended and
 the node has handed over its roles. The node leaves when that task has ended,
-too, or when the task stops the node. The task's own results get only one try at
-a hand-over. So with --replicate, or with --fetch on a worker, it needs --force.
+too, or when the task stops the node. The task's own results get at most one try
+at a hand-over. So with --replicate or --fetch, it needs --force.
 
 The last voter can leave only if another member can take its vote. To dissolve
 the whole cluster, stop the last voter's node and move its data directory away.
@@ -93,6 +94,8 @@ func runLeave(c *call.Call) error {
 	defer cancel()
 	departure, err := cl.LeaveWith(ctx, api.LeaveBody{Force: c.Bool("force")})
 	warnOfResults(c, departure, "the results of %s are lost to the cluster")
+	listLost(c.Stderr, departure)
+	noteOtherFiles(c.Stderr, departure)
 	switch {
 	case errors.Is(err, client.ErrTimeout):
 		return core.Faultf(core.CodeTimeout, "gave up waiting: this node stays a member, unless the cluster already knows that it leaves").WithHint("hb members shows whether it does")

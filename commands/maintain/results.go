@@ -22,6 +22,25 @@ func listLost(stderr io.Writer, d *api.Departure) {
 	}
 }
 
+// noteOtherFiles names the tasks whose files have not all been handed over, also with --quiet.
+func noteOtherFiles(stderr io.Writer, d *api.Departure) {
+	if d == nil || d.OtherFiles == nil {
+		return
+	}
+	set := d.OtherFiles
+	if set.Count > 0 {
+		fmt.Fprintln(stderr, "hb: files that --fetch did not name stay behind on this machine, for "+render.Safe(set.Names(namedTasks)))
+	}
+	if len(set.Tasks) > namedTasks {
+		for _, task := range set.Tasks {
+			fmt.Fprintln(stderr, "hb: files stay behind: "+render.Safe(task))
+		}
+	}
+	if set.Why != "" {
+		fmt.Fprintln(stderr, "hb: not all tasks are known whose files stay behind: "+render.Safe(set.Why))
+	}
+}
+
 // warnOfResults names the results that no other machine has. The format has a %s for their tasks.
 // Like an error, the warning is printed despite --quiet.
 func warnOfResults(c *call.Call, d *api.Departure, format string) {

@@ -35,6 +35,8 @@ type Results interface {
 	// Release hands over the results that are only on a machine, and returns those that still are. The
 	// caller calls stay, which is never nil, unless the machine leaves.
 	Release(context.Context, Release) (sole api.ResultSet, stay func(), err error)
+	// OtherFiles returns the tasks that have left files on this member which a Release does not hand over.
+	OtherFiles(context.Context) (api.ResultSet, error)
 	// LostWith returns the results that have gone with a machine, which has just been forgotten.
 	LostWith(context.Context, status.MemberView) (api.ResultSet, error)
 	// NewCensus returns a Census that waits only once for a machine that does not answer.
@@ -46,6 +48,7 @@ type Release struct {
 	Machine core.NodeID
 	Leaving bool          // it is this one, and counts as no copy from now on
 	Limit   time.Duration // for the hand-over; 0: none
+	Force   bool          // the machine goes even if results remain
 }
 
 // release has a machine hand its results over. Without force, it fails if some remain.
@@ -56,6 +59,7 @@ func (s server) release(ctx context.Context, q Release, force bool) (_ api.Depar
 	}
 	if force {
 		q.Limit = forceLimit
+		q.Force = true
 	}
 	sole, stay, err := results.Release(ctx, q)
 	switch {
@@ -89,7 +93,7 @@ func (s server) leave(r *http.Request) (any, error) {
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel() // which undoes a leave that is not confirmed
-	_, keepsResults := s.backend.(Results)
+	results, keepsResults := s.backend.(Results)
 	replies := s.backend.Ask(ctx, lifecycle.Leave{Caller: callerOf(ctx).attempt(), Confirm: keepsResults, Force: want.Force})
 	if !keepsResults {
 		return api.Departure{}, awaitReply(ctx, replies)
@@ -103,6 +107,10 @@ func (s server) leave(r *http.Request) (any, error) {
 	}
 	departure, stay, err := s.release(ctx, Release{Machine: self, Leaving: true}, want.Force)
 	if err == nil {
+		departure.OtherFiles = otherFiles(ctx, results, want.Force)
+		err = ctx.Err()
+	}
+	if err == nil {
 		s.backend.Ask(ctx, lifecycle.ConfirmLeave{})
 		err = awaitReply(ctx, replies)
 	}
@@ -110,6 +118,23 @@ func (s server) leave(r *http.Request) (any, error) {
 		stay()
 	}
 	return departure, err
+}
+
+// otherFiles returns api.Departure.OtherFiles for this member.
+func otherFiles(ctx context.Context, results Results, force bool) *api.ResultSet {
+	if force {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, forceLimit)
+		defer cancel()
+	}
+	set, err := results.OtherFiles(ctx)
+	switch {
+	case err != nil:
+		set.Why = err.Error()
+	case set.Count == 0:
+		return nil
+	}
+	return &set
 }
 
 // leaveBodyOf decodes the body of a leave. Like noFields, it ignores one that is not a JSON object.

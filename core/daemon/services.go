@@ -81,6 +81,11 @@ func (d *daemon) LostWith(ctx context.Context, machine status.MemberView) (api.R
 	return d.handover.LostWith(ctx, machine)
 }
 
+// OtherFiles implements control.Results.
+func (d *daemon) OtherFiles(ctx context.Context) (api.ResultSet, error) {
+	return d.handover.OtherFiles(ctx)
+}
+
 // NewCensus implements control.Results.
 func (d *daemon) NewCensus() control.Census { return d.handover.NewCensus() }
 

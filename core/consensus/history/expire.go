@@ -47,6 +47,9 @@ func (h *Tasks) expireRecord(r head, applied uint64, last LastRuns) error {
 	if mayBeLast || last.Outlasts(core.TaskID(t.Id), ledger.Expires(t)) {
 		return nil
 	}
+	if err := h.indexCopies(t, ownerOf(t)); err != nil {
+		return err
+	}
 	return h.remove(r)
 }
 
@@ -77,7 +80,8 @@ func (h *Tasks) delete(id core.TaskID) error {
 	if err != nil {
 		return err
 	}
-	if err := h.indexOutputs(t, owner{task: id, expires: 1, written: true}); err != nil {
+	expired := owner{task: id, expires: 1, written: true}
+	if err := cmp.Or(h.indexOutputs(t, expired), h.indexCopies(t, expired)); err != nil {
 		return err
 	}
 	return h.remove(r)

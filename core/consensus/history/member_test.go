@@ -150,7 +150,7 @@ func (m *member) sweep(room int64, urgent bool) Verdict {
 	m.apply(&wire.Command{Body: &wire.Command_Expire{Expire: expire}})
 	m.check(m.records.Expire(m.now, m.state.Applied(), LastRunsOf(m.state.Schedules())))
 	for i, o := range m.outputs {
-		m.outputs[i] = Output{Fence: o.Fence, Bytes: o.Bytes, Inodes: 1, Written: o.Written}
+		m.outputs[i] = Output{Fence: o.Fence, Bytes: o.Bytes, Inodes: 1, Written: o.Written, Copy: o.Copy}
 	}
 	slices.SortFunc(m.outputs, func(a, b Output) int { return cmp.Compare(a.Fence, b.Fence) })
 	v, err := m.records.Judge(Sweep{

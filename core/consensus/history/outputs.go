@@ -189,6 +189,9 @@ func (h *Tasks) Judge(s Sweep) (v Verdict, err error) {
 	if err := h.ownByHistory(&s); err != nil {
 		return v, err
 	}
+	if err := h.ownBySearch(&s); err != nil {
+		return v, err
+	}
 	doubt, unknown := h.Fetching(), unique.Make("tasks without a record")
 	v.Next, v.Kept = 1<<63-1, s.Outputs[:0]
 	for _, o := range s.Outputs {
@@ -241,7 +244,7 @@ func (s *Sweep) ownByLedger(self uint64) {
 			by, open = ownerOf(t), !ledger.IsFinal(t.Status)
 		}
 		for _, a := range t.Attempts {
-			if o := s.find(a.Fence); o != nil && (a.Node == self || ledger.MayHaveCopies(t, a)) {
+			if o := s.find(a.Fence); o != nil && (o.Copy || a.Node == self || ledger.MayHaveCopies(t, a)) {
 				if s.own(o, by); open {
 					o.pinned, o.expires = true, 1<<63-1
 				}

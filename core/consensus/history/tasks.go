@@ -72,6 +72,10 @@ type Tasks struct {
 	searching sync.Mutex   // held by Find
 	shrinking sync.Mutex   // held by Shrink
 	lists     listIndexes
+
+	copies    atomic.Pointer[Copies]
+	owning    sync.Mutex          // held by ownBySearch
+	ownerless map[core.Fence]bool // the copies for which it has found no record; guarded by owning
 }
 
 // Summary describes the stored records.

@@ -1,6 +1,7 @@
 // Package handover copies the results of attempts to the members, so that they outlive the machine
 // that produced them. Workers hand over every result that does not fit into its task's record.
-// Members do so for tasks with --replicate. Package copies decides; this package moves the bytes.
+// Members do so for tasks with --replicate, and for all tasks when they leave. Package copies decides;
+// this package moves the bytes.
 //
 //	move.go      carries out the effects of the copies.Machine
 //	originals.go the results of this machine's own attempts that need copies; unmarked.go finds more
@@ -13,7 +14,7 @@
 //	read.go      output and files, read from a copy
 //	survey.go    who has which results now; question.go asks one machine
 //	audit.go     reports of results that are lost, or have too few copies
-//	release.go   hb drain and hb leave
+//	release.go   hb drain and hb leave; leave.go adds the results that have no copies otherwise
 //	evict.go     what retention must know
 //	archive/     the format
 //

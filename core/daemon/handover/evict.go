@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net/http"
+	"os"
 	"slices"
 	"time"
 
@@ -22,6 +23,18 @@ func (s *Service) List() ([]runnerd.Left, error) { return s.store.List() }
 
 // IsOriginal implements results.Copies.
 func (s *Service) IsOriginal(f core.Fence) bool { return s.originals.has(f) }
+
+// HasMemberCopies implements results.Copies.
+func (s *Service) HasMemberCopies() bool {
+	pools, err := s.store.pools()
+	return err != nil || slices.Contains(pools, membersPool)
+}
+
+// HasMemberCopy implements results.Copies.
+func (s *Service) HasMemberCopy(f core.Fence) bool {
+	_, err := os.Lstat(s.store.path(membersPool, f))
+	return err == nil
+}
 
 // Drop implements results.Copies.
 func (s *Service) Drop(f core.Fence) error {

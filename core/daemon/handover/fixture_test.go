@@ -56,7 +56,9 @@ type machine struct {
 	listener *nettest.MemoryListener
 
 	down      atomic.Bool
-	free      atomic.Int64 // bytes on its disk
+	left      atomic.Bool
+	row       atomic.Pointer[wire.Agreed] // of a member
+	free      atomic.Int64                // bytes on its disk
 	intercept atomic.Pointer[func(w http.ResponseWriter, r *http.Request, next http.Handler)]
 }
 
@@ -159,12 +161,16 @@ func (f *fixture) answer(self *machine, q node.Request) any {
 		var view status.MembersView
 		for _, m := range append(f.members[:3:3], f.worker) {
 			v := status.MemberView{ID: m.id, Name: fmt.Sprint("m", uint64(m.id)), Addr: m.addr, Self: m == self, Role: "voter", Status: core.Alive}
+			v.Record = m.row.Load()
 			if m == f.worker {
 				v.Role, v.Pool = "worker", "spot"
 				v.Record = f.workerRow.Load()
 			}
 			if m.down.Load() && m != self {
 				v.Status = core.Dead
+			}
+			if m.left.Load() {
+				v.Status = core.Left
 			}
 			if len(q.Of) == 0 && (m != f.worker || m == self) || len(q.Of) > 0 && q.Of[0] == m.id {
 				view.Members = append(view.Members, v)

@@ -52,14 +52,15 @@ func (s *Service) planOf(ctx context.Context, g *wire.Grant, ended int64) (*plan
 }
 
 // originals are the results of this machine's own attempts whose copies it must see to: on a worker
-// those that no member has, and on a member all of --replicate. Each has a mark on the disk.
+// those that no member has, and on a member all of --replicate. Each has a mark on the disk. While a
+// member leaves, all its results count.
 type originals struct {
 	dataDir string
 	owner   core.NodeID // 0 on a member
 
 	mu      sync.Mutex
 	marked  map[core.Fence]bool  // false: it is stranded
-	unsaved map[core.Fence]*plan // the plans for which the disk had no room
+	unsaved map[core.Fence]*plan // the plans that are not on the disk
 	loaded  bool
 }
 
@@ -132,6 +133,14 @@ func (o *originals) add(f core.Fence, p *plan) error {
 		o.unsaved[f] = p
 	}
 	return err
+}
+
+// addUnsaved is add without a mark on the disk, so it lasts only while the node runs.
+func (o *originals) addUnsaved(f core.Fence, p *plan) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.marked[f] = true
+	o.unsaved[f] = p
 }
 
 // strand marks results that a worker may not read. It can neither hand them over nor give them to a

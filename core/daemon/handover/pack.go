@@ -41,16 +41,22 @@ func (l *packList) noteUnreadable(err error) {
 	}
 }
 
-// listResults returns the output of an attempt, and the paths that a fetch will ask for. It fails if
-// the output or the files are damaged, or if less is left than was handed over.
-func (s *Service) listResults(p *plan) (list *packList, err error) {
-	list = &packList{fence: core.Fence(p.Fence)}
+// newPackList returns the list of a plan, without the output.
+func newPackList(p *plan) *packList {
+	list := &packList{fence: core.Fence(p.Fence)}
 	for _, word := range p.Paths {
 		list.targets = append(list.targets, targetsOf(word, fetch.Element{Item: items.Item{N: p.Element, Line: p.Line}})...)
 	}
 	for _, pattern := range p.Exclude {
 		list.exclude = append(list.exclude, glob.Normalize(pattern))
 	}
+	return list
+}
+
+// listResults returns the output of an attempt, and the paths that a fetch will ask for. It fails if
+// the output or the files are damaged, or if less is left than was handed over.
+func (s *Service) listResults(p *plan) (list *packList, err error) {
+	list = newPackList(p)
 	if len(p.Paths) > 0 && s.files.IsDamaged(list.fence, p.Digest) {
 		return list, taskfiles.ErrDamaged
 	}

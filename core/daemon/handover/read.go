@@ -93,13 +93,18 @@ func (s *Service) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (
 	return src.selectFiles(path, q, noOriginal)
 }
 
-// leftOrLateCopy is Left for an attempt that has ended without copies. It may have got some since.
+// leftOrLateCopy is Left for an attempt that has ended without copies. It may have got some since,
+// at the latest when its member left.
 func (s *Service) leftOrLateCopy(ctx context.Context, t *wire.Task, a *wire.Attempt, q control.FileQuery) (io.ReadCloser, error) {
 	body, noOriginal := s.files.Left(ctx, t, q)
-	if !isUnavailable(noOriginal) || !ledger.MayHaveCopies(t, a) {
+	memberLeft := noOriginal == taskfiles.ErrLeft && a.Pool == ""
+	if !isUnavailable(noOriginal) || !ledger.MayHaveCopies(t, a) && !memberLeft {
 		return body, noOriginal
 	}
 	src, err := s.locateNearest(ctx, core.Fence(a.Fence))
+	if memberLeft && errors.Is(err, core.CodeError(core.CodeBusy)) {
+		return nil, err // a member that is down may have them
+	}
 	if err != nil {
 		return nil, withReason(noOriginal, a.Result.GetNotCopied())
 	}

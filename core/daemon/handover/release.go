@@ -36,6 +36,8 @@ func addTask(set *api.ResultSet, name string) {
 type remainder struct {
 	Fences []uint64 `json:"fences"`
 	Why    string   `json:"why"`
+	// Unlisted says that a member which leaves may have more of them than Fences lists.
+	Unlisted bool `json:"-"`
 }
 
 // unknownRemainder is the remainder of a machine whose unmarked originals could not be looked for.
@@ -45,7 +47,11 @@ func unknownRemainder(cause error) remainder {
 
 // release passes on the results that are only on this machine. See taskfiles.Copier.Release.
 func (s *Service) release(ctx context.Context, leaving bool) (left remainder, stay func()) {
-	unsearched := s.searchBeforeRelease(ctx, s.adoptUnmarked)
+	return s.passOn(ctx, leaving, s.searchBeforeRelease(ctx, s.adoptUnmarked))
+}
+
+// passOn is release after the search for unmarked originals, whose error is unsearched.
+func (s *Service) passOn(ctx context.Context, leaving bool, unsearched error) (left remainder, stay func()) {
 	released, stay, err := s.copier.Release(ctx, leaving)
 	if err != nil {
 		return remainder{Why: "the hand-over has not finished"}, stay
@@ -83,7 +89,9 @@ func (s *Service) Release(ctx context.Context, q control.Release) (sole api.Resu
 	defer cancel()
 	left := remainder{Why: machine.Name + " is down"}
 	var unchecked error
-	if machine.Self {
+	if q.Leaving && !s.worker {
+		left, stay = s.leave(work, q.Force)
+	} else if machine.Self {
 		unchecked = s.requestReminder(work)
 		left, stay = s.release(work, q.Leaving)
 	} else if machine.Status == core.Alive || machine.Status == core.Suspect {
@@ -97,8 +105,8 @@ func (s *Service) Release(ctx context.Context, q control.Release) (sole api.Resu
 	case left.Why == "":
 	case s.worker:
 		sole, err = s.nameOriginals()
-	case len(left.Fences) > 0:
-		sole, err = s.nameFences(ctx, machine, left.Fences)
+	case len(left.Fences) > 0, left.Unlisted:
+		sole, err = s.nameRemainder(ctx, machine, left, q.Leaving)
 	default:
 		sole, err = s.findSole(ctx, machine)
 	}
@@ -139,12 +147,43 @@ func (s *Service) nameOriginals() (sole api.ResultSet, err error) {
 	return sole, err
 }
 
-// nameFences returns the tasks that need the results of some attempts on a machine.
-func (s *Service) nameFences(ctx context.Context, machine status.MemberView, fences []uint64) (sole api.ResultSet, err error) {
+// nameRemainder returns the tasks that need the results which a machine could not pass on.
+func (s *Service) nameRemainder(ctx context.Context, machine status.MemberView, left remainder, leaving bool) (sole api.ResultSet, err error) {
+	fences := left.Fences
+	if left.Unlisted {
+		more, err := s.soleFences(ctx, machine.ID)
+		if err != nil {
+			return sole, err
+		}
+		fences = append(fences, more...)
+	}
 	slices.Sort(fences)
-	err = s.eachRecord(ctx, anyTask, func(page []*wire.Task) error {
+	roster, err := s.files.Roster(ctx)
+	if err != nil {
+		return sole, err
+	}
+	members := map[core.NodeID]bool{}
+	for _, m := range roster.Members {
+		members[m.ID] = true
+	}
+	isNeeded := func(t *wire.Task, a *wire.Attempt) bool {
+		switch origin := core.NodeID(a.Node); {
+		case ledger.IsFinal(t.Status) && ledger.AwaitsResults(t, a):
+			return mayHold(machine, t)
+		case a.Pool != "" || machine.Pool != "" || a.Outcome == "":
+			return false
+		case origin == machine.ID:
+			return leaving && isOnlyOnDisk(t, a)
+		default:
+			return !members[origin] // it has handed them over when it left
+		}
+	}
+	err = s.eachKept(ctx, anyTask, func(page []*wire.Task) error {
 		for _, t := range page {
-			if _, listed := slices.BinarySearch(fences, lastAttempt(t).Fence); listed && mayHold(machine, t) {
+			if slices.ContainsFunc(t.Attempts, func(a *wire.Attempt) bool {
+				_, listed := slices.BinarySearch(fences, a.Fence)
+				return listed && isNeeded(t, a)
+			}) {
 				addTask(&sole, ledger.Name(t))
 			}
 		}

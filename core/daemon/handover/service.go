@@ -47,6 +47,7 @@ type Service struct {
 	relaying  relaySlots
 	site      site
 	reminding chan struct{} // has an element for each request of a worker that serveRemind works on
+	leaving   chan struct{} // has an element while a leave holds the marks that it has added
 	evicting  atomic.Bool   // this member is deleting copies because others have them
 	dropped   atomic.Bool   // this member has deleted copies early, and has yet to tell the others
 	announced time.Time     // when it last did; only Run uses it
@@ -71,7 +72,7 @@ func New(env service.Env, o Options) *Service {
 		env: env, dataDir: o.DataDir, worker: o.Worker, store: o.Store, files: o.Files,
 		limits:    limits{silence: silenceLimit, forward: 10 * time.Second},
 		originals: newOriginals(o.DataDir, o.ID), sending: map[core.Fence]*handOver{},
-		reminding: make(chan struct{}, maxReminders),
+		reminding: make(chan struct{}, maxReminders), leaving: make(chan struct{}, 1),
 	}
 	affinity := copies.ResultKey(core.Fence(o.ID)) // IDs are random, so workers spread over the members
 	s.copier = o.Files.NewCopier(copies.Options{Kind: copies.Results, Worker: o.Worker, Affinity: affinity}, mover{s})

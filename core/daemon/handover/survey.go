@@ -118,15 +118,18 @@ func anyTask(*wire.Task) bool { return true }
 // pageSize is how many records are read at a time.
 const pageSize = 1000
 
-// eachRecord visits the tasks and elements that have ended and may have copies, a page at a time. It
-// leaves out those that are about to expire, whose copies may have gone first, and the tasks that do
-// not match, with their elements.
+// eachRecord is eachKept for the tasks and elements that have ended, and whose records announce copies.
 func (s *Service) eachRecord(ctx context.Context, match func(*wire.Task) bool, visit func([]*wire.Task) error) error {
-	visitEnded := func(page []*wire.Task) error {
+	return s.eachKept(ctx, match, func(page []*wire.Task) error {
 		return visit(slices.DeleteFunc(slices.Clone(page), func(t *wire.Task) bool {
 			return !ledger.IsFinal(t.Status) || len(t.Attempts) == 0 || !ledger.MayHaveCopies(t, lastAttempt(t))
 		}))
-	}
+	})
+}
+
+// eachKept visits the tasks and their elements, a page at a time. It leaves out those that are about to
+// expire, whose copies may have gone first, and the tasks that do not match, with their elements.
+func (s *Service) eachKept(ctx context.Context, match func(*wire.Task) bool, visit func([]*wire.Task) error) error {
 	retention, err := ask[tasks.RetentionView](ctx, s, tasks.GetRetention{})
 	if err != nil {
 		return err
@@ -146,11 +149,11 @@ func (s *Service) eachRecord(ctx context.Context, match func(*wire.Task) bool, v
 			return ledger.IsFinal(t.Status) && expires < soon && !last.Outlasts(core.TaskID(t.Id), expires)
 		})
 		kept = slices.DeleteFunc(kept, func(t *wire.Task) bool { return !match(t) })
-		if err := visitEnded(kept); err != nil {
+		if err := visit(kept); err != nil {
 			return err
 		}
 		for _, t := range kept {
-			if err := s.eachElement(ctx, t, visitEnded); err != nil {
+			if err := s.eachElement(ctx, t, visit); err != nil {
 				return err
 			}
 		}

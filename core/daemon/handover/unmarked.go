@@ -1,6 +1,7 @@
 package handover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -88,11 +89,24 @@ func withHalfTheTime(ctx context.Context) (context.Context, context.CancelFunc) 
 // plansOf returns the plans of tasks that have ended. It leaves out those whose lines cannot be had now.
 func (s *Service) plansOf(ctx context.Context, ended []*wire.Task) (plans []*plan) {
 	for _, t := range ended {
-		g := &wire.Grant{Task: t.Id, Fence: lastAttempt(t).Fence, Spec: proto.CloneOf(t.Spec)}
-		g.Spec.Env = []string{fmt.Sprintf("%s=%d", ledger.EnvArrayIndex, t.N)} // as in its grant
-		if p, err := s.planOf(ctx, g, t.EndedNanos); err == nil {
+		if p, err := s.planOfAttempt(ctx, t, lastAttempt(t)); err == nil {
 			plans = append(plans, p)
 		}
 	}
 	return plans
+}
+
+// planOfAttempt returns the plan of an attempt that is closed. Only the last one's has files.
+func (s *Service) planOfAttempt(ctx context.Context, t *wire.Task, a *wire.Attempt) (*plan, error) {
+	g := &wire.Grant{Task: t.Id, Fence: a.Fence}
+	if a == lastAttempt(t) {
+		g.Spec = proto.CloneOf(t.Spec)
+		g.Spec.Env = []string{fmt.Sprintf("%s=%d", ledger.EnvArrayIndex, t.N)} // as in its grant
+	}
+	p, err := s.planOf(ctx, g, cmp.Or(t.EndedNanos, time.Now().UnixNano()))
+	if err != nil {
+		return nil, err
+	}
+	p.Digest = a.Result.GetFilesDigest()
+	return p, nil
 }

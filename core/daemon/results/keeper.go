@@ -77,6 +77,7 @@ func (k *Keeper) Claim(self core.NodeID, cluster []byte) {
 // SetCopies adds the copies of results to what the Keeper deletes. It must be called before Start.
 func (k *Keeper) SetCopies(c Copies) {
 	k.sweeper.Disk, k.sweeper.Replicas = outputDisk{runnerd.OutputOf(k.dir), k.dir, k.live, c}, c
+	k.records.SetCopies(c)
 }
 
 // Start starts the goroutines, and adds the routes for other members to mux. Printed signals new output.

@@ -31,6 +31,7 @@ type Copies interface {
 	// IsOriginal reports whether this machine must see to the copies of one of its own results.
 	IsOriginal(core.Fence) bool
 	retention.Replicas
+	history.Copies
 }
 
 func (o outputDisk) Drop(f core.Fence) error {

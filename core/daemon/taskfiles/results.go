@@ -53,6 +53,8 @@ var (
 	ErrGone = core.Faultf(core.CodeUnheard, "the files of the task are no longer kept").WithHint("members keep them until the task expires, if their disks have room; hb status there says what was deleted early").WithCause(core.CauseOther)
 	// ErrDamaged means that it differs from what the attempt has left.
 	ErrDamaged = core.Faultf(core.CodeUnheard, "the files of the task are damaged, probably because their machine lost power before they had reached its disk").WithCause(core.CauseOther)
+	// ErrLeft means that its machine is no longer in the cluster.
+	ErrLeft = core.Faultf(core.CodeUnheard, "the files were on a member that has left the cluster").WithCause(core.CauseOther)
 	// ErrAbsent means that it lacks the file.
 	ErrAbsent = core.Faultf(core.CodeUnheard, "the task has left no such file").WithHint("hb fetch ID . copies all that it has left").WithCause(core.CauseNoSuchFile)
 )
@@ -73,7 +75,7 @@ func (m *Manager) openResults(ctx context.Context, at core.NodeID, fence core.Fe
 	case len(view.Members) > 0 && view.Members[0].Self:
 		return m.packResults(fence, q)
 	case len(view.Members) == 0 || view.Members[0].Status == core.Left:
-		return nil, core.Faultf(core.CodeUnheard, "the files were on a member that has left the cluster").WithCause(core.CauseOther)
+		return nil, ErrLeft
 	}
 	holder := view.Members[0]
 	if holder.Status != core.Alive && holder.Status != core.Suspect {

@@ -37,9 +37,9 @@ type Leave struct {
 }
 
 // CheckCaller refuses a leave from a task with this spec, which may be nil, if the task has asked for
-// copies of its results. They are made after the answer, when the leave can no longer fail.
+// its files or for copies of its results. Those come after the answer, when the leave can no longer fail.
 func (q Leave) CheckCaller(spec *wire.Spec) *core.Fault {
-	wantsCopies := spec.GetReplicate() || spec.GetPool() != "" && spec.GetFetch() != nil
+	wantsCopies := spec.GetReplicate() || spec.GetFetch() != nil
 	if q.Force || !wantsCopies {
 		return nil
 	}
