@@ -78,7 +78,8 @@ func (r *forkingRun) awaitAdoption() {
 
 func (r *forkingRun) wantExit(code int) {
 	r.Helper()
-	if err := r.hb.Wait(); r.hb.ProcessState.ExitCode() != code {
+	err := r.hb.Wait()
+	if r.hb.ProcessState.ExitCode() != code {
 		r.Errorf("hb ended with %v, want code %d; it said %q", err, code, r.read("stderr"))
 	}
 }
@@ -107,7 +108,8 @@ func TestADaemonKeepsTheLockOfAService(t *testing.T) {
 			r := startForking(t, socket, "lock --service "+name, "0")
 			r.awaitAdoption()
 			second := hbAt(t, socket, "lock", name, "-n", "-E", "9", "--", "true")
-			if err := second.Run(); second.ProcessState.ExitCode() != 9 || !r.daemonRuns() {
+			err := second.Run()
+			if second.ProcessState.ExitCode() != 9 || !r.daemonRuns() {
 				t.Errorf("a second client got %v, and the daemon runs: %t; want a conflict with a daemon that runs", err, r.daemonRuns())
 			}
 			end(r)
