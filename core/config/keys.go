@@ -65,7 +65,7 @@ func sections() []section {
 		{"detector", "How members notice that another member has failed."},
 		{"log", "The replicated log, which holds the cluster's members, tasks, schedules, locks and values."},
 		{"metrics", "Metrics for Prometheus. The local socket always serves them at /metrics. The packages install alerts and a dashboard in /usr/share/hb/monitoring."},
-		{"output", "How long hb keeps the results of tasks: their records, their --each lines, their output and their files. hb deletes results early if they take more than a tenth of the disk. It also deletes them early if the disk is nearly full, with less than 15 % and less than 12 GiB free. The results of the largest job go first; hb-design(7) has the rules."},
+		{"output", "How long hb keeps the results of tasks: their records, their --each lines, their output and their files. hb deletes output and files early if results take more than a tenth of the disk, but only until a fifth of the disk is free. Records never take more than a tenth. hb also deletes them early if the disk is nearly full, with less than 15 % and less than 12 GiB free. The results of the largest job go first; hb-design(7) has the rules."},
 		{"copy", "Where the command \"hb copy\" may write on this machine. If allow_exec is true, administrators on any member may write anywhere on this machine, whatever this section says."},
 		{tasksSection, "The named tasks of this machine. Each has a section of its own, [tasks.NAME]."},
 	}

@@ -3,6 +3,7 @@ package handover
 import (
 	"context"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	"hb/core/api"
 	"hb/core/bundle"
 	"hb/core/consensus/ledger"
+	"hb/core/files/blobs"
 	"hb/core/files/copies"
 	"hb/core/node/status"
 	"hb/core/tasks/runnerd"
@@ -147,6 +149,25 @@ func (s *Service) soleFences(ctx context.Context, self core.NodeID) (sole []uint
 		}
 	}
 	return sole, err
+}
+
+// Lines returns the blobs with the lines of all lists that have not expired, each once.
+func (s *Service) Lines(ctx context.Context) ([]blobs.ID, error) {
+	if s.worker || !s.files.HasBlobs() {
+		return nil, nil
+	}
+	found := map[blobs.ID]bool{}
+	isList := func(t *wire.Task) bool { return t.Spec.GetItems() != nil }
+	note := func(page []*wire.Task) error {
+		for _, t := range page {
+			if id := t.Spec.GetItems().GetId(); len(id) == len(blobs.ID{}) {
+				found[blobs.ID(id)] = true
+			}
+		}
+		return ctx.Err()
+	}
+	err := s.searchBeforeRelease(ctx, func(ctx context.Context) error { return s.eachKept(ctx, isList, note) })
+	return slices.Collect(maps.Keys(found)), err
 }
 
 // OtherFiles implements control.Results.

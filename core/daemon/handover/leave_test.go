@@ -127,3 +127,17 @@ func TestOnlyTasksWithOtherFilesAreNamed(t *testing.T) {
 		}
 	})
 }
+
+func TestAMemberKeepsTheCopyOnWhichAnotherRelies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		task := f.ranOn(f.members[2], 1, "a", "a")
+		f.members[0].free.Store(0)
+		if left, _ := f.members[2].leave(t.Context(), false); left.Why != "" { // and it has yet to depart
+			t.Fatalf("the first leave: got %+v, want nothing", left)
+		}
+		if sole := f.tryLeave(f.members[1], control.Release{}); !slices.Equal(sole.Tasks, []string{ledger.Name(task)}) {
+			t.Errorf("the second leave: got %+v, want %s", sole, ledger.Name(task))
+		}
+	})
+}

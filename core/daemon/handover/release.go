@@ -47,7 +47,8 @@ func unknownRemainder(cause error) remainder {
 
 // release passes on the results that are only on this machine. See taskfiles.Copier.Release.
 func (s *Service) release(ctx context.Context, leaving bool) (left remainder, stay func()) {
-	return s.passOn(ctx, leaving, s.searchBeforeRelease(ctx, s.adoptUnmarked))
+	unsearched := s.searchBeforeRelease(ctx, s.adoptUnmarked)
+	return s.passOn(ctx, leaving, unsearched)
 }
 
 // passOn is release after the search for unmarked originals, whose error is unsearched.
@@ -175,7 +176,8 @@ func (s *Service) nameRemainder(ctx context.Context, machine status.MemberView, 
 		case origin == machine.ID:
 			return leaving && isOnlyOnDisk(t, a)
 		default:
-			return !members[origin] // it has handed them over when it left
+			// Their member has handed them over to leave. It may still be leaving, and rely on this copy.
+			return leaving || !members[origin]
 		}
 	}
 	err = s.eachKept(ctx, anyTask, func(page []*wire.Task) error {

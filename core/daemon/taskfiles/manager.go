@@ -74,6 +74,7 @@ type Manager struct {
 	started   time.Time
 	deletions deletions
 	addresses addressBook
+	passing   atomic.Pointer[[]blobs.ID] // the lines that PassOn adds to the needed blobs
 
 	copier  *Copier       // of the blobs; nil on a worker
 	copiers []*Copier     // that one, and those of other services

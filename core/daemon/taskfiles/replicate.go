@@ -131,6 +131,12 @@ func (m blobMover) list(ctx context.Context) (listed copies.Listed) {
 		intact := here && (m.store.Checked(id) || m.store.Verify(ctx, id))
 		listed.Files = append(listed.Files, copies.File{Key: copies.Key(id), Size: size, Absent: !intact, Damaged: here && !intact})
 	}
+	for _, id := range *cmp.Or(m.passing.Load(), new([]blobs.ID)) {
+		size, here := m.store.Size(id)
+		if here && !open.Wanted[string(id[:])] {
+			listed.Files = append(listed.Files, copies.File{Key: copies.Key(id), Size: size})
+		}
+	}
 	return listed
 }
 
@@ -178,12 +184,18 @@ func (m *Manager) keep(id blobs.ID, p Peer) error {
 	return fs.ErrNotExist
 }
 
-// PassOn copies the files of open tasks and schedules to other members before this one leaves. It
-// fails if some are still only here. The caller calls stay if the member does not leave after all.
-func (m *Manager) PassOn(ctx context.Context) (stay func(), err error) {
+// HasBlobs reports whether any files that were sent with tasks are on this machine.
+func (m *Manager) HasBlobs() bool { return !m.store.Empty() }
+
+// PassOn copies the files of open tasks and schedules to other members before this one leaves, and
+// also these lines of lists, without which nobody can fetch their results. It fails if some are still
+// only here. The caller calls stay if the member does not leave after all.
+func (m *Manager) PassOn(ctx context.Context, lines ...blobs.ID) (stay func(), err error) {
 	if m.store.Empty() || m.o.Worker {
 		return func() {}, nil
 	}
+	m.passing.Store(&lines)
+	defer m.passing.CompareAndSwap(&lines, nil)
 	released, stay, err := m.copier.Release(ctx, true)
 	if err != nil {
 		released.Why = "the hand-over has not finished"
