@@ -7,7 +7,8 @@ If you give the name of a schedule, you get the files of its last run.
 
 Normally the machine that ran the task must be up. But if the task ran on a
 worker or had --replicate, members have a copy of its --fetch files. You can
-fetch these files even while that machine is down.
+fetch these files even while that machine is down. hb leave makes such copies for
+all tasks that ran on its member.
 
 If a machine loses power just after a task has ended, the task's files may not
 have reached its disk. hb then says that they are damaged, and copies none. What

@@ -47,9 +47,9 @@ ended. To change that time, submit the task with --keep, or set "keep" under
 [output] in the member's hb.toml(5). If a task's elements run on a worker,
 --keep can lengthen the time on that worker, but not shorten it.
 
-A member deletes old output early if output fills over 10 % of its disk, or if
-the disk is nearly full. The member begins with the job that uses the most
-space; hb-design(7) has the rules.
+A member deletes old output early if output fills over 10 % of its disk while
+less than 20 % is free, or if the disk is nearly full. The member begins with the
+job that uses the most space; hb-design(7) has the rules.
 
 If the output of one attempt exceeds 2.5 % of the disk, hb keeps only the
 beginning and the end. hb logs exits 125 if output was cut in this way, or if
@@ -60,6 +60,7 @@ elements of a task.
 
 If a task ran on a worker or has --replicate, its output is also copied to other
 members. You can then read the output while the task's machine is down or gone.
+hb leave makes such copies of all output on its member.
 
 Without a majority of the voters, hb still prints the output of a task that has
 ended, if you give its ID and a machine that has the output can be reached. For

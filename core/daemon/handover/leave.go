@@ -206,7 +206,7 @@ func (s *Service) hasOtherFiles(p *plan) (found bool) {
 			return nil
 		}
 		name, _ := filepath.Rel(dir, path)
-		if slices.ContainsFunc(parts, func(p bundle.Part) bool { return p.Covers(name) }) {
+		if slices.ContainsFunc(parts, func(p bundle.Part) bool { return p.Covers(name, false) }) {
 			return nil
 		}
 		if info, err := e.Info(); err == nil && sent != nil && sent.Unchanged(name, info) {
