@@ -20,7 +20,7 @@ func scheduleImportCommand() *cli.Command {
 		Usage:       "convert a crontab to a file of schedules",
 		ArgsUsage:   "CRONTAB",
 		Description: scheduleImportHelp,
-		Flags: []cli.Flag{
+		Flags: call.GroupFlags([][2]string{{"The crontab", "system user keep-users tasks group tz"}, {"Where the jobs run", "on all anywhere"}}, []cli.Flag{
 			&cli.BoolFlag{Name: "system", Usage: "each line names a user, as in /etc/cron.d"},
 			&cli.StringFlag{Name: "user", Usage: "the jobs of a user's crontab run as the user `NAME`"},
 			&cli.BoolFlag{Name: "keep-users", Usage: "jobs with a user become commands that run as that user, and need no definitions"},
@@ -30,7 +30,7 @@ func scheduleImportCommand() *cli.Command {
 			&cli.StringFlag{Name: "on", Usage: "run the jobs on `NODE` (default: this machine)"},
 			&cli.BoolFlag{Name: "all", Usage: "run the jobs on each member"},
 			&cli.BoolFlag{Name: "anywhere", Usage: "let hb choose a member for each run"},
-		},
+		}),
 		Action: call.PlainAction(1, runScheduleImport),
 	}
 }
@@ -97,5 +97,5 @@ func ownNode(c *call.Call) (*api.Status, error) {
 	if err != nil {
 		return nil, err
 	}
-	return call.Ask(c, cl.Status)
+	return call.Ask(c, cl.LocalStatus)
 }

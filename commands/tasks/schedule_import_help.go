@@ -11,8 +11,8 @@ WHERE THE JOBS RUN
 The jobs stay on this machine, as if you had given --on with the name of its
 node. To choose otherwise, give --on NODE, --all or --anywhere. With --anywhere,
 hb chooses a member for each run, so the jobs go on when a machine fails. If
-this machine has no running node, or with --via, you must give one of these
-three flags.
+this machine has no running node, or with --via or a forwarded socket, you must
+give one of these three flags.
 
 The file records this machine in the key "origin": the name of its node, or else
 its host name. hb schedule apply refuses to remove or replace the schedules of

@@ -46,5 +46,5 @@ func (e OlderNodeError) Unwrap() error { return e.Fault }
 // CauseNodeFull is the cause of an error with which a node refuses a request, because it has too many connections.
 const CauseNodeFull core.Cause = "node-full"
 
-// CauseForwarded is the cause of an error with which a node refuses a lock to a client behind a proxy. See NewLock.Direct.
+// CauseForwarded is the cause of an error with which a node refuses a client behind a proxy. See NewLock.Direct.
 const CauseForwarded core.Cause = "forwarded"

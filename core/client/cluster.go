@@ -29,6 +29,12 @@ func (c *Client) Status(ctx context.Context) (*api.Status, error) {
 	return get[api.Status](ctx, c, "/v1/status")
 }
 
+// LocalStatus is like Status, but fails with api.CauseForwarded if the socket is a proxy's, so that the
+// node may be another machine's. Nodes before hb 0.13 do not check that.
+func (c *Client) LocalStatus(ctx context.Context) (*api.Status, error) {
+	return get[api.Status](ctx, c, "/v1/status?direct=true")
+}
+
 // Leader tells who leads, confirmed by a quorum unless stale.
 func (c *Client) Leader(ctx context.Context, stale bool) (*api.Leader, error) {
 	if stale {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
 	"hb/core/client/clienttest"
@@ -131,5 +132,18 @@ func TestTheNodeTellsADirectClientFromAForwardedOne(t *testing.T) {
 		if served == c.refused {
 			t.Errorf("%s: got %v", c.name, err)
 		}
+	}
+}
+
+func TestLocalStatusFailsBehindAProxy(t *testing.T) {
+	ctx, _ := open(t)
+	node := clienttest.Start(t)
+	if _, err := node.Client.LocalStatus(ctx); err != nil {
+		t.Errorf("directly: got %v, want the status", err)
+	}
+	_, err := client.New(forward(ctx, t, node.Socket)).LocalStatus(ctx)
+	fault, ok := errors.AsType[*core.Fault](err)
+	if !ok || fault.Cause != api.CauseForwarded {
+		t.Errorf("behind a proxy: got %v, want the cause %s", err, api.CauseForwarded)
 	}
 }

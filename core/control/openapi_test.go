@@ -39,7 +39,7 @@ var (
 // operations has every route.
 var operations = map[string]operation{
 	"GET /v1/members":           {id: "members", summary: "list the members as this node sees them", query: []string{"agreed boolean: first wait until this node has applied everything that was committed when the request came"}, answer: Members{}},
-	"GET /v1/status":            {id: "status", summary: "describe this node and its cluster on one page", answer: Status{}},
+	"GET /v1/status":            {id: "status", summary: "describe this node and its cluster on one page", query: []string{"direct boolean: refuse the request, with the cause \"forwarded\", if it comes through a proxy; see POST /v1/locks"}, answer: Status{}},
 	"GET /v1/problems":          {id: "listProblems", summary: "list what this node knows to be wrong, as hb-problems(7) describes it", query: []string{"confirm boolean: count a leader only if a quorum confirms it, and wait longer for its answers"}, answer: api.Problems{}},
 	"GET /v1/load":              {id: "load", summary: "show the load of every member in each minute of the last hour, as far as this node has heard of it", answer: Load{}},
 	"GET /v1/leader":            {id: "leader", summary: "show which member leads, confirmed by a quorum", query: []string{staleQuery}, answer: Leader{}},

@@ -34,6 +34,9 @@ func (s server) members(r *http.Request) (any, error) {
 }
 
 func (s server) status(r *http.Request) (any, error) {
+	if err := checkDirect(r); err != nil {
+		return nil, err
+	}
 	v, err := one[status.View](r.Context(), s, status.Get{})
 	if err != nil {
 		return nil, err
