@@ -7,6 +7,7 @@ import (
 	"hb/commands/call"
 	"hb/core"
 	"hb/core/api"
+	"hb/core/client"
 	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 )
@@ -26,10 +27,12 @@ func checkConditions(c *call.Call) error {
 			c.Warn("--tag "+word+" matches no member, because --tag knows no !=", shellwords.Join("hb", "members", "--where", word))
 		}
 	}
-	if _, err := hostlist.ParseConditions(c.StringSlice("where")); err != nil {
-		return call.Usagef("%v", err)
-	}
-	return nil
+	return call.CheckWhere(c.StringSlice("where"))
+}
+
+// checkSelection refuses arguments and conditions that have two meanings.
+func checkSelection(c *call.Call, cl *client.Client) error {
+	return c.CheckSelection(cl, strings.Join(c.Words, ","), c.StringSlice("where"))
 }
 
 // namedMembers returns the IDs of the machines that the arguments select.
@@ -38,7 +41,7 @@ func namedMembers(c *call.Call, list *api.Members) ([]string, error) {
 	if wantsPending(c) {
 		all = slices.Concat(all, list.Pending)
 	}
-	words, err := c.ExpandArguments(c.Words, all)
+	words, err := call.ExpandArguments(c.Words)
 	if err != nil {
 		return nil, err
 	}

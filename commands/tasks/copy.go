@@ -83,8 +83,9 @@ func runCopy(c *call.Call) error {
 	if err != nil {
 		return err
 	}
-	c.WarnOfConditions(cl, job.Spec.Where)
-	c.WarnOfExclusions(cl, job.Spec.On)
+	if err := c.CheckSelection(cl, job.Spec.On, job.Spec.Where); err != nil {
+		return err
+	}
 	if job.Spec.Parallel > 0 {
 		warnOfIgnoredOrder(c, cl, &job.Spec)
 	}
@@ -137,6 +138,9 @@ func copySpec(c *call.Call) (*client.Job, error) {
 	}
 	if len(job.Send) > 1 && !strings.HasSuffix(to, "/") {
 		to += "/" // it must be a directory
+	}
+	if err := call.CheckWhere(c.StringSlice("where")); err != nil {
+		return nil, err
 	}
 	on := hostlist.Clean(c.String("on"))
 	job.Spec = api.Spec{

@@ -66,7 +66,9 @@ func (d *daemon) Release(ctx context.Context, q control.Release) (api.ResultSet,
 	}
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(q.Limit, math.MaxInt64))
 	defer cancel()
-	keepBlobs, err := d.PassOn(ctx)
+	lines, unlisted := d.handover.Lines(ctx)
+	keepBlobs, err := d.PassOn(ctx, lines...)
+	err = cmp.Or(err, unlisted)
 	if err != nil && sole.Count > 0 { // the caller names those results
 		sole.Why, err = sole.Why+"; also, "+err.Error(), nil
 	}
@@ -79,6 +81,11 @@ func (d *daemon) Release(ctx context.Context, q control.Release) (api.ResultSet,
 // LostWith implements control.Results.
 func (d *daemon) LostWith(ctx context.Context, machine status.MemberView) (api.ResultSet, error) {
 	return d.handover.LostWith(ctx, machine)
+}
+
+// OtherFiles implements control.Results.
+func (d *daemon) OtherFiles(ctx context.Context) (api.ResultSet, error) {
+	return d.handover.OtherFiles(ctx)
 }
 
 // NewCensus implements control.Results.
