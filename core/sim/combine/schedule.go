@@ -29,6 +29,9 @@ func (g *Generator) Schedule() *wire.Schedule {
 	if g.option("group") {
 		sc.Group = OneOf(g, "g", "h")
 	}
+	if sc.Group == "h" { // that of an imported crontab
+		sc.Origin = "n1"
+	}
 	if g.option("overdue-after") {
 		sc.OverdueAfterNanos = g.duration(10 * time.Second)
 	}
