@@ -41,6 +41,22 @@ differences from a shell or a systemd service.
 shell, limits and XDG_RUNTIME_DIR, use hb exec. It is made for the commands that
 an administrator would otherwise run over ssh.
 
+STANDARD INPUT
+
+CMD gets hb's standard input only with --stdin. Without that flag, hb runs
+nothing and exits 64 if its input is one of these:
+
+  - a regular file with data, of which nothing has been read
+  - a pipe for hb alone that has data, or has not ended after 5 seconds
+
+To run CMD without such input, add </dev/null. hb only warns of data in input
+that it shares with its caller: a loop's input, or a pipe that the calling shell
+has too.
+
+The input of a session, as under ssh, stays open also if nothing is sent. So hb
+waits half a second for data there, and then runs CMD. If data arrives while CMD
+runs, hb exits 65 instead of 0. ssh -n avoids that wait.
+
 YOUR DIRECTORY AND ENVIRONMENT
 
 With --here, CMD runs in your current directory, which must be on a file system
