@@ -60,8 +60,9 @@ connection is open. To free the lock, kill these processes. With --via, they
 cannot keep the lock: it expires even while they run.
 
 hb cannot end a process that systemd or Docker has started for CMD. Nor does it
-end a task that CMD has submitted to the cluster, for example with hb run. To
-keep such tasks from overlapping, submit them with --exclusive.
+end a task that CMD has submitted to the cluster. hb run cancels its task at
+SIGTERM, but that task can outlast a lock that is lost. To keep such tasks from
+overlapping, submit them with --exclusive.
 
 The lease can end while the whole machine is suspended. When the machine wakes
 up, CMD may then run for a moment without the lock. No lock can prevent that,

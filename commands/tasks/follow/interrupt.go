@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
 
@@ -89,15 +87,6 @@ func (r *run) leave(why detached) {
 // outlivesCaller reports whether the task goes on after SIGTERM and a closed pipe. A rolling run may
 // itself reboot the caller's machine.
 func (r *run) outlivesCaller() bool { return r.Turns != nil || IsShuttingDown() }
-
-// IsShuttingDown reports whether systemd is shutting this machine down. SIGTERM then goes to every
-// process, and says nothing about the user's tasks.
-func IsShuttingDown() bool {
-	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
-	defer cancel()
-	state, _ := exec.CommandContext(ctx, "systemctl", "is-system-running").Output() // it fails for all states but one
-	return strings.TrimSpace(string(state)) == "stopping"
-}
 
 // awaitCancellation reports whether the node confirms the cancellation soon. Exiting at once could lose
 // it, because timeout(1) sends its signal twice.
