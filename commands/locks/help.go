@@ -102,11 +102,12 @@ stop. Each change of the holder appears in hb events, with the reason.
 
 A service never runs on without its lock. If CMD exits with code 0 within its
 first minute and leaves a daemon, as nginx and pg_ctl start do, the daemon is the
-service and keeps the lock. If CMD leaves no daemon, a background job takes that
-role, as in nohup server &. hb sends the daemon the signals that CMD would get,
-and exits with the daemon's exit code. If CMD leaves several daemons, the service
-lasts until the last one has ended. After any other exit of CMD, hb ends all that
-is left before it releases the lock. These rules also apply with --standby.
+service and keeps the lock. With --service, a background job takes that role if
+CMD leaves no daemon, as in nohup server &. hb sends the daemon the signals that
+CMD would get, and exits with the daemon's exit code. If CMD leaves several
+daemons, the service lasts until the last one has ended. After any other exit of
+CMD, hb ends all that is left before it releases the lock. These rules also
+apply with --standby.
 
 Use --service in a systemd unit. hb then forwards the reload signals (SIGHUP,
 SIGUSR1, SIGUSR2 and SIGWINCH) only to CMD's main process, not to its children.

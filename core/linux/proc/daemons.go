@@ -12,7 +12,8 @@ import (
 
 // daemons is what a watchdog knows of the processes that have taken the place of its command. A daemon
 // is a child of the watchdog that has left the command's process group, or has a descendant that has.
-// If there is none, each child that is no filter counts, as after "nohup server &".
+// If a command with Command.Service leaves none, each child that is no filter counts, as after
+// "nohup server &". Other commands may be short jobs, whose background jobs are mere helpers.
 type daemons struct {
 	pids    []int          // those that have not ended
 	tethers map[int]tether // by their target, also of those that have ended
@@ -91,7 +92,8 @@ func (w *watchdog) findDaemons() map[int]int {
 			found[child] = -stats[pid].Group
 		}
 	}
-	if len(found) > 0 {
+	hasHadDaemons := w.daemons.tethers != nil
+	if len(found) > 0 || !w.Service || hasHadDaemons {
 		return found
 	}
 	_, others := SplitFilters(pids, Descriptor(os.Getpid(), 0))

@@ -121,15 +121,19 @@ until [ "$(wc -l <"$0")" = 2 ]; do sleep 0.01; done`
 	}
 }
 
-func TestABackgroundJobIsADaemonButAFilterIsNot(t *testing.T) {
-	for script, want := range map[string]bool{
-		"nohup sleep 600 >/dev/null 2>&1 &":        true,
-		"(sleep 600 | cat &)":                      true,
-		"exec > >(cat >/dev/null); echo the lines": false,
+func TestWhichBackgroundJobsAreDaemons(t *testing.T) {
+	for _, c := range []struct {
+		script        string
+		service, want bool
+	}{
+		{"nohup sleep 600 >/dev/null 2>&1 &", true, true},
+		{"(sleep 600 | cat &)", true, true},
+		{"exec > >(cat >/dev/null); echo the lines", true, false},
+		{"nohup sleep 600 >/dev/null 2>&1 &", false, false},
 	} {
 		w, err := Start(Command{
-			Path: "/bin/bash", Args: []string{"bash", "-c", script}, Env: os.Environ(), Stdio: [3]int{0, 1, 2},
-			OwnGroup: true, DaemonsUntil: now().Add(time.Hour),
+			Path: "/bin/bash", Args: []string{"bash", "-c", c.script}, Env: os.Environ(), Stdio: [3]int{0, 1, 2},
+			OwnGroup: true, Service: c.service, DaemonsUntil: now().Add(time.Hour),
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -139,8 +143,31 @@ func TestABackgroundJobIsADaemonButAFilterIsNot(t *testing.T) {
 			followed = r.Daemonized
 			w.Signal(syscall.SIGTERM)
 		})
-		if left := w.tree.Pids(); followed != want || len(left) > 0 {
-			t.Errorf("%s: followed %t, and %v live on; want %t, and none", script, followed, left, want)
+		if left := w.tree.Pids(); followed != c.want || len(left) > 0 {
+			t.Errorf("%+v: followed %t, and %v live on; want none", c, followed, left)
 		}
+	}
+}
+
+func TestABackgroundJobDoesNotSucceedADaemon(t *testing.T) {
+	const script = `sleep 600 &
+setsid sh -c 'echo up >"$0"; while [ -s "$0" ]; do sleep 0.01; done' "$0" &
+until [ -s "$0" ]; do sleep 0.01; done`
+	file := emptyFile(t)
+	w, err := Start(Command{
+		Path: "/bin/sh", Args: []string{"sh", "-c", script, file}, Env: os.Environ(), Stdio: [3]int{0, 1, 2},
+		OwnGroup: true, Service: true, DaemonsUntil: now().Add(time.Hour),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(w.Kill)
+	ended := awaitFollowed(t, w)
+	if err := os.Truncate(file, 0); err != nil {
+		t.Fatal(err)
+	}
+	nettest.Eventually(t, "the service ends with its daemon", func() bool { return len(ended) > 0 })
+	if r := <-ended; r.Status != 0 || r.Cleared == 0 {
+		t.Errorf("got %+v, want the daemon's success, and the background job cleared", r)
 	}
 }

@@ -31,7 +31,8 @@ type Command struct {
 	// OwnGroup gives it a process group of its own. Otherwise it stays in the
 	// caller's, and gets the signals of the caller's terminal.
 	OwnGroup bool
-	// Service sends the signals of IsReload to the command alone, and not to its group.
+	// Service sends the signals of IsReload to the command alone, and not to its group. With
+	// DaemonsUntil, it also lets a background job count as a daemon.
 	Service bool
 	// Deadline is when the watchdog kills the tree; 0: never.
 	Deadline core.Instant
