@@ -60,7 +60,8 @@ of hb on that machine. To end CMD, use ^C, hb task cancel or --time-limit.
 CMD also goes on if hb gets SIGTERM, or if the reader of its output exits, as
 grep -m1 does. hb then exits at once, with 143 or 141. With --parallel, the
 machines whose turn has not come are left out, and hb names them. After SIGHUP,
-or while your machine shuts down, they still get their turns.
+or while your machine shuts down, they still get their turns. If CMD then prints
+more than its machine can keep, it pauses once, for half a minute.
 
 If a machine is silent for 30 seconds, hb stops waiting for it. It prints the
 task's ID when the other machines are done, and exits 125. If silent machines

@@ -24,6 +24,8 @@ const (
 	pipelinePatience = 5 * time.Second
 	// sessionPatience is how long hb waits for data from a remote session. It covers one round trip.
 	sessionPatience = 500 * time.Millisecond
+	// socketPatience is the same for a program on this machine.
+	socketPatience = 20 * time.Millisecond
 )
 
 const (
@@ -41,7 +43,7 @@ type unusedInput struct {
 // checkInput returns an error if the command would miss input that was meant for it. It consumes none.
 func checkInput(c *call.Call, o *taskopt.Options) (*unusedInput, error) {
 	file, ok := c.App.Reader.(*os.File)
-	if !ok || o.Stdin {
+	if !ok || o.Stdin || o.DryRun {
 		return &unusedInput{}, nil
 	}
 	if term.IsTerminal(int(file.Fd())) && o.Script == "" && o.Defined == "" && isInteractive(o.Command) {
@@ -87,6 +89,9 @@ func (in *unusedInput) isForTask() bool {
 	case fromSession:
 		in.awaitData(sessionPatience)
 		return in.holdsData()
+	case fromSocket:
+		in.awaitData(socketPatience)
+		return in.holdsData()
 	}
 	return false
 }
@@ -129,7 +134,8 @@ func (in *unusedInput) warn(c *call.Call) {
 // if a command that has succeeded has missed data from a session.
 func (in *unusedInput) checkAfterwards(c *call.Call, err error) error {
 	in.warn(c)
-	if err != nil || in.origin != fromSession || !in.holdsData() {
+	staysOpen := in.origin == fromSession || in.origin == fromSocket
+	if err != nil || !staysOpen || !in.holdsData() {
 		return err
 	}
 	data := make([]byte, 4096)

@@ -23,6 +23,8 @@ const (
 	fromRedirection
 	// fromSession is input for hb alone that stays open also if nobody has anything to send, as that of ssh does.
 	fromSession
+	// fromSocket is like fromSession, but from a local program, such as one of Node.js.
+	fromSocket
 )
 
 var (
@@ -56,7 +58,7 @@ func originOf(file *os.File, info os.FileInfo, o *taskopt.Options) inputOrigin {
 	case caller.name == "" || slices.Contains(sessionServers, caller.name):
 		return fromSession // the first process of a container, and docker exec, have no visible parent
 	case info.Mode()&os.ModeSocket != 0 && !slices.Contains(shells, caller.name):
-		return fromSession // ksh makes pipelines of sockets; other programs use them for sessions
+		return fromSocket // ksh makes pipelines of sockets; other programs use them for sessions
 	}
 	return fromRedirection
 }

@@ -21,6 +21,7 @@ import (
 type detached struct {
 	sig       os.Signal
 	cancelled bool
+	failed    bool // hb has tried in vain to cancel it
 }
 
 // code returns hb's exit code.

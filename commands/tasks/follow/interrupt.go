@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hb/commands/console"
+	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
@@ -69,7 +70,7 @@ func (r *run) handleSignal(sig syscall.Signal) {
 	earlier := r.stoppedBy()
 	switch {
 	case earlier == syscall.SIGINT, earlier != 0 && sig == syscall.SIGINT:
-		r.leave(detached{sig, r.awaitCancellation()})
+		r.leave(detached{sig: sig, cancelled: r.awaitCancellation()})
 	case earlier != 0: // that wait has a limit, and timeout(1) sends SIGTERM twice
 	case sig == syscall.SIGINT, sig == syscall.SIGTERM && !r.outlivesCaller():
 		r.stop(stopSignal(sig))
@@ -131,8 +132,11 @@ func (r *run) stopOnSignal(ctx context.Context, task *client.TaskHandle) (end fu
 	go func() {
 		defer close(said)
 		cancelOn(runs, r.stopping, func() {
-			if r.isExec() && r.stoppedBy() != syscall.SIGINT {
-				r.stopTurns(task)
+			// A package upgrade under hb exec must survive the end of a grep that reads its output.
+			// And a task that --key has found is another caller's.
+			isSpared := r.isExec() || r.attached
+			if sig := r.stoppedBy(); isSpared && sig != syscall.SIGINT {
+				r.leave(detached{sig: sig})
 			} else {
 				r.cancelTask(runs, task)
 			}
@@ -153,12 +157,10 @@ func (r *run) cancelTask(runs context.Context, task *client.TaskHandle) {
 	c := r.console
 	sig := r.stoppedBy()
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
-	defer cancel()
 	id := task.Current()
 	answer := make(chan error, 1)
 	go func() {
-		err := task.Cancel(ctx)
+		err := insist(task.Cancel)
 		r.cancelled <- err == nil
 		answer <- err
 		if sig == syscall.SIGINT {
@@ -169,7 +171,7 @@ func (r *run) cancelTask(runs context.Context, task *client.TaskHandle) {
 		}
 		select {
 		case <-time.After(lastOutputWait):
-			r.leave(detached{sig, err == nil})
+			r.leave(detached{sig: sig, cancelled: err == nil, failed: err != nil && !hasEnded(err)})
 		case <-runs.Done():
 		}
 	}()
@@ -182,9 +184,35 @@ func (r *run) cancelTask(runs context.Context, task *client.TaskHandle) {
 	default:
 		c.Notef("hb: cancelling task %s", id)
 	}
-	if err := <-answer; err != nil {
-		console.Report(c.Stderr, err, c.Quiet)
+	if err := <-answer; err != nil && !hasEnded(err) {
+		c.Notef("hb: cannot cancel task %s: %s", id, render.Safe(err.Error()))
 	}
+}
+
+// cancelPause is the time between two tries of a cancellation.
+const cancelPause = 200 * time.Millisecond
+
+// insist repeats a cancellation while the node restarts or has no leader, for at most requestTimeout.
+func insist(request func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	defer cancel()
+	for {
+		err := request(ctx)
+		if !client.IsTemporary(err) && !errors.Is(err, client.ErrUnknownOutcome) {
+			return err
+		}
+		select {
+		case <-time.After(cancelPause):
+		case <-ctx.Done():
+			return err
+		}
+	}
+}
+
+// hasEnded reports whether a cancellation was refused because its task has already ended.
+func hasEnded(err error) bool {
+	fault, ok := errors.AsType[*core.Fault](err)
+	return ok && fault.Code == core.CodeNo
 }
 
 // AwaitCancelled waits for the end of a task that was cancelled at the given time. It returns early enough
@@ -213,36 +241,24 @@ func graceOf(ctx context.Context, cl *client.Client, spec *api.Spec) time.Durati
 	return cmp.Or(time.Duration(seconds*float64(time.Second)), ledger.DefaultGrace)
 }
 
-// stopTurns leaves out the machines of hb exec whose turn has not come, and detaches. The commands
-// that have started go on: a package upgrade must survive the end of a grep that reads its output.
-func (r *run) stopTurns(task *client.TaskHandle) {
-	if r.job.Spec.Parallel > 0 {
-		ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
-		defer cancel()
-		record, err := r.client.CancelQueued(ctx, task.ID)
-		r.stoppedTurns <- turnsOutcome{record, err}
+// stopTurns leaves out the machines of hb exec whose turn has not come, if SIGTERM or a closed pipe has
+// ended the wait.
+func (r *run) stopTurns(id string) {
+	sig := r.stoppedBy()
+	if !r.isExec() || r.job.Spec.Parallel == 0 || sig == 0 || sig == syscall.SIGINT {
+		return
 	}
-	r.leave(detached{sig: r.stoppedBy()})
-}
-
-// A turnsOutcome is the node's answer to the request of stopTurns.
-type turnsOutcome struct {
-	task *api.Task
-	err  error
-}
-
-// noteStoppedTurns says which machines stopTurns has left out, or why it could not.
-func (r *run) noteStoppedTurns() {
-	select {
-	case outcome := <-r.stoppedTurns:
-		fault, ok := errors.AsType[*core.Fault](outcome.err)
-		switch {
-		case outcome.err == nil:
-			noteUnstarted(r.console, outcome.task)
-		case !ok || fault.Code != core.CodeNo: // otherwise the task has ended
-			r.console.Notef("hb: the remaining machines may still get their turns: %v", outcome.err)
-		}
-	default:
+	var task *api.Task
+	err := insist(func(ctx context.Context) (err error) {
+		task, err = r.client.CancelQueued(ctx, id)
+		return err
+	})
+	switch {
+	case err == nil:
+		noteUnstarted(r.console, task)
+	case !hasEnded(err):
+		r.unstopped = true
+		r.console.Notef("hb: the remaining machines may still get their turns: %s", render.Safe(err.Error()))
 	}
 }
 
@@ -272,7 +288,8 @@ func (r *run) stopUnread(ctx context.Context, id string) error {
 var ErrStopped = errors.New("stopped")
 
 // stoppedError gives the result of a run the exit code of the signal that has stopped its task, if one has.
-func (r *run) stoppedError(err error) error {
+// If the cluster has not taken the request to stop it, the code is that of hb's own failures.
+func (r *run) stoppedError(ctx context.Context, err error) error {
 	sig := r.stoppedBy()
 	switch {
 	case sig == 0:
@@ -282,9 +299,13 @@ func (r *run) stoppedError(err error) error {
 	case sig == syscall.SIGINT:
 		return console.Interrupted{Err: err}
 	}
+	code := core.Code(128 + sig)
+	if d, _ := errors.AsType[detached](context.Cause(ctx)); d.failed || r.unstopped {
+		code = core.CodeTaskLost
+	}
 	fault, ok := errors.AsType[*core.Fault](err)
 	if !ok {
-		return fmt.Errorf("%w: %w", ErrStopped, console.SignalError(sig))
+		return fmt.Errorf("%w: %w", ErrStopped, console.Exit(code))
 	}
-	return fmt.Errorf("%w: %w", ErrStopped, &core.Fault{Code: core.Code(128 + sig), Message: fault.Message, Hint: fault.Hint})
+	return fmt.Errorf("%w: %w", ErrStopped, &core.Fault{Code: code, Message: fault.Message, Hint: fault.Hint})
 }

@@ -72,12 +72,12 @@ type run struct {
 	job     *client.Job // nil if the task was submitted earlier
 
 	// These are set only by Run.
-	stopping     context.Context // ends with a stopSignal when the task is to be stopped
-	stop         context.CancelCauseFunc
-	detach       context.CancelCauseFunc // ends the wait, with a detached as its cause
-	cancelled    chan bool               // receives whether the node has accepted the cancellation
-	stoppedTurns chan turnsOutcome
-	stopCancel   func() // after it, signals no longer cancel the task
+	stopping   context.Context // ends with a stopSignal when the task is to be stopped
+	stop       context.CancelCauseFunc
+	detach     context.CancelCauseFunc // ends the wait, with a detached as its cause
+	cancelled  chan bool               // receives whether the node has accepted the cancellation
+	unstopped  bool                    // stopTurns has failed
+	stopCancel func()                  // after it, signals no longer cancel the task
 
 	attached   bool // the task is older than this command
 	mayRetry   bool // the task has --retries, and has not ended
@@ -97,15 +97,12 @@ type run struct {
 func Run(ctx context.Context, c *console.Console, cl *client.Client, job *client.Job, o Options) error {
 	r := &run{Options: o, console: c, client: cl, job: job, noOutput: c.Quiet, mayRetry: job.Spec.Retries > 0}
 	r.cancelled = make(chan bool, 1)
-	r.stoppedTurns = make(chan turnsOutcome, 1)
 	r.stopping, r.stop = context.WithCancelCause(context.Background())
 	ctx, r.detach = context.WithCancelCause(ctx)
 	defer r.detach(nil)
 	console.SurviveSIGPIPE()
 	defer r.followSignals(ctx)()
-	err := r.submitAndFollow(ctx)
-	r.noteStoppedTurns()
-	return r.stoppedError(err)
+	return r.stoppedError(ctx, r.submitAndFollow(ctx))
 }
 
 func (r *run) submitAndFollow(ctx context.Context) error {
@@ -138,6 +135,7 @@ func (r *run) submitAndFollow(ctx context.Context) error {
 func (r *run) follow(ctx context.Context, task *client.TaskHandle) (err error) {
 	r.stopCancel = r.stopOnSignal(ctx, task)
 	defer r.stopCancel()
+	defer r.stopTurns(task.ID)
 	switch {
 	case task.IsLocal():
 		return r.followSteps(ctx, task)
@@ -179,6 +177,9 @@ func (r *run) print(ctx context.Context, task *client.TaskHandle, p printer) (la
 	}
 	r.chooseAttempts(&options)
 	for e, err := range task.FollowWith(ctx, options) {
+		if err != nil && ctx.Err() != nil && options.LastAttempt && !r.noOutput && !task.HasLines() {
+			c.Notef("hb: stdout lacks what the task has printed so far\nhint: hb logs %s", task.ID)
+		}
 		if err != nil {
 			return last, err
 		}
