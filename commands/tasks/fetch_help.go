@@ -41,8 +41,9 @@ for the input line without its extension. If PATH is "{.}.mp3" and a line is
 If some results are missing, hb copies the rest, and says how many it has
 fetched. hb also names the elements that have not succeeded, because their files
 may be incomplete. It then exits 75 if some elements have not ended yet, and 1 if
-some have failed. If the files of some elements are lost, hb prints a command that
-runs these elements again.
+some have failed. It also exits 1 if a task with --all has failed because it did
+not reach a member. If the files of some elements are lost, hb prints a command
+that runs these elements again.
 
 WHEN A FILE EXISTS ALREADY
 

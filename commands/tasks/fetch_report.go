@@ -14,6 +14,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/text/hostlist"
 )
 
 // maxNamed is how many missing results, or incomplete ones, are named one by one.
@@ -28,6 +29,8 @@ type fetchReporter struct {
 	later bool
 	// noDirectory says that the task keeps no files, and so neither would a retry.
 	noDirectory bool
+	// unreached are the members on which a task with --all did not run. It is set only with later.
+	unreached []string
 }
 
 func (r *fetchReporter) note(text string) { r.console.Notef("hb: %s", render.Safe(text)) }
@@ -49,6 +52,14 @@ func (r *fetchReporter) download(ctx context.Context, cl *client.Client, task *a
 	r.id, r.noDirectory = task.ID, task.Files == nil
 	report := wait(d)
 	bar.End()
+	if r.later {
+		for _, m := range task.Missing {
+			r.unreached = append(r.unreached, m.Node)
+		}
+		if task.Status != api.Succeeded { // otherwise it was allowed to skip them
+			report.Total += len(task.Missing) * len(o.Plan.Rules)
+		}
+	}
 	return r.conclude(ctx, report, len(task.Elements) > 0)
 }
 
@@ -61,7 +72,7 @@ func (r *fetchReporter) conclude(ctx context.Context, report client.DownloadRepo
 	if !elements && len(report.Partial) > 0 && (r.later || report.Partial[0].Status == api.Cancelled) {
 		r.note(fmt.Sprintf("the status of task %s is %s, so its files may be incomplete", r.id, report.Partial[0].Status))
 	}
-	faults, open, failed := r.faults(report)
+	faults, open, failed := r.faults(report, elements)
 	if report.Total == 1 && len(faults) == 1 && !elements {
 		return faults[0]
 	}
@@ -72,11 +83,18 @@ func (r *fetchReporter) conclude(ctx context.Context, report client.DownloadRepo
 	if len(faults) > maxNamed {
 		summary += fmt.Sprintf("; %d more errors are not shown", len(faults)-maxNamed)
 	}
+	noun := "elements"
+	if slices.ContainsFunc(report.Missing, isOfLine) {
+		noun = "lines"
+	}
 	if open > 0 {
-		summary += fmt.Sprintf("; %d missing from lines that have not ended", open)
+		summary += fmt.Sprintf("; %d missing from %s that have not ended", open, noun)
 	}
 	if failed > 0 {
-		summary += fmt.Sprintf("; %d missing from lines that failed", failed)
+		summary += fmt.Sprintf("; %d missing from %s that failed", failed, noun)
+	}
+	if len(r.unreached) > 0 {
+		summary += "; the task has not reached " + render.Safe(hostlist.Some(r.unreached))
 	}
 	if report.Skipped > 0 {
 		summary += "; the files of cancelled runs may be incomplete, and stay on their members"
@@ -99,7 +117,7 @@ func (r *fetchReporter) conclude(ctx context.Context, report client.DownloadRepo
 }
 
 // incomplete returns the error for the results of a task with elements that have not all succeeded.
-// Open is how many results are missing because their lines have not ended.
+// Open is how many results are missing because their elements have not ended.
 func (r *fetchReporter) incomplete(report client.DownloadReport, open int, summary string) error {
 	if open > 0 || slices.ContainsFunc(report.Partial, func(p client.Part) bool { return !api.IsFinal(p.Status) }) {
 		return core.Faultf(core.CodeBusy, "%s", summary).WithHint("hb task wait %s; %s", r.id, fetchLine(r.id, r.words))
@@ -108,19 +126,22 @@ func (r *fetchReporter) incomplete(report client.DownloadReport, open int, summa
 }
 
 // faults returns the errors of a report that make the command fail, and how many other results
-// are missing because their lines have not ended, or have failed.
-func (r *fetchReporter) faults(report client.DownloadReport) (faults []*core.Fault, open, failed int) {
+// are missing because their elements have not ended, or have failed.
+func (r *fetchReporter) faults(report client.DownloadReport, elements bool) (faults []*core.Fault, open, failed int) {
 	hints := map[string]bool{}
 	for _, m := range report.Missing {
 		fault := core.Faultf(core.CodeIO, "%v", m.Err)
 		if f, is := errors.AsType[*core.Fault](m.Err); is {
 			*fault = *f
 		}
-		switch isLine := m.Part.Element.Item.Line != nil; {
-		case isLine && !api.IsFinal(m.Part.Status) && (fault.Code == core.CodeBusy || m.Absent()):
+		// hb run names each missing result, unless the task is a list, which may be long.
+		isCounted := elements && (r.later || isOfLine(m))
+		isNotThere := fault.Code == core.CodeBusy || fault.Code == core.CodeUnheard
+		switch {
+		case isCounted && !api.IsFinal(m.Part.Status) && isNotThere:
 			open++
 			continue
-		case isLine && m.Part.Status != api.Succeeded && fault.Code == core.CodeUnheard:
+		case isCounted && m.Part.Status != api.Succeeded && fault.Code == core.CodeUnheard:
 			failed++
 			continue
 		case m.Absent() && strings.Contains(m.Path, ":"):
@@ -147,6 +168,9 @@ func (r *fetchReporter) faults(report client.DownloadReport) (faults []*core.Fau
 	}
 	return faults, open, failed
 }
+
+// isOfLine reports whether a result belongs to a line of --each.
+func isOfLine(m client.MissingResult) bool { return m.Part.Element.Item.Line != nil }
 
 // retryLost returns the command that runs again the elements whose files are lost, if there are any.
 func (r *fetchReporter) retryLost(report client.DownloadReport) string {
