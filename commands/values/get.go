@@ -112,7 +112,8 @@ func readValues(ctx context.Context, c *call.Call, cl *client.Client) (*api.Valu
 	}
 	values, err := cl.Values(ctx, c.Words, true)
 	fault, ok := errors.AsType[*core.Fault](err)
-	if !ok || fault.Code != core.CodeNoQuorum {
+	// A short --timeout ends the wait before the node says that it has no majority.
+	if !ok || fault.Code != core.CodeNoQuorum && fault.Code != core.CodeTimeout {
 		return values, err
 	}
 	hinted := *fault
