@@ -72,6 +72,11 @@ schedules keep it. If a file would remove or replace a schedule of another
 origin, hb changes nothing and exits 65. So give each crontab its own --group.
 A file with neither a group nor an origin may replace any schedule.
 
+To deploy the same crontab from another machine, keep its group, and set "origin"
+in the new file to the name that the refusal gives. A new group would run the
+jobs twice. A schedule may also have its own key "origin", which overrides the
+file's. The export writes it where the origins differ.
+
 A schedule has no origin if it was not imported, or was applied while a member
 ran hb 0.12 or older. An imported file may remove or replace such a schedule
 only if "on" names the file's origin, or if "on" and "all" are as in the file.
@@ -85,6 +90,10 @@ CHECKING AND EXPORTING
 
 --dry-run prints what would change, changes nothing, and exits 1 if there are
 differences. It reports the same errors as applying the file would.
+
+Like hb schedule add, hb refuses an option that would not do what it says, such
+as an --on-failure that no member may run. But if the stored schedule already has
+that option, hb lets it stay, here and in hb schedule edit.
 
 To export the current schedules in this format, run hb schedule list --toml.
 Some things cannot be exported: files that were sent with --send, the lines of

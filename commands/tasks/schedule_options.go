@@ -53,7 +53,8 @@ func (o *scheduleOptions) define(c *console.Console) (*schedule.Definition, erro
 	}
 	o.want.Within, o.want.OverdueAfter, o.want.Spec = o.within.Seconds(), o.overdueAfter.Seconds(), job.Spec
 	o.want.Jitter = o.jitter.Seconds()
-	return &schedule.Definition{NewSchedule: &o.want, Job: job}, nil
+	check := func(stored *api.Spec) error { return o.CheckMistakes(c, job, stored) }
+	return &schedule.Definition{NewSchedule: &o.want, Job: job, CheckMistakes: check}, nil
 }
 
 // scheduleFromFlags reads the flags, arguments and local files of hb schedule add. It leaves in
@@ -105,6 +106,7 @@ func scheduleFromFlags(c *call.Call) (_ *schedule.Definition, err error) {
 func defineEntry(c *console.Console, e *schedule.Entry) (*schedule.Definition, error) {
 	o := newScheduleOptions(strings.NewReader(e.Stdin))
 	o.want.Name, o.want.Cron, o.Defined, o.Command, o.Stdin = e.Name, e.Cron, e.Task, e.Command, e.Stdin != ""
+	o.ChecksLater = true
 	fields := o.fields()
 	for _, flag := range e.Flags {
 		if _, isBool := fields[flag.Name].(*bool); !isBool {

@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,8 +65,8 @@ func (c *Command) Apply(path string, dryRun bool) error {
 		return err
 	}
 	if status.Features.Cluster >= int(core.FeaturesOrigins) {
-		for _, sc := range wanted {
-			sc.Origin = file.origin
+		for name, sc := range wanted {
+			sc.Origin = file.originOf(name)
 		}
 	}
 	atomic, err := c.checkBatch(batchOf(changes, wanted), len(there.Schedules), len(staying)+len(wanted))
@@ -242,8 +243,14 @@ func (f *File) compareOne(c *Command, name string) (*api.NewSchedule, *api.Sched
 	change, err := ask(c, func(ctx context.Context) (*api.ScheduleChange, error) {
 		return c.Client.CheckScheduleOfBatch(ctx, *made.NewSchedule)
 	})
-	if err == nil && change.Change != ledger.ScheduleSame {
-		err = c.Check(&made.Spec)
+	switch {
+	case console.EndsCommand(err):
+	case err != nil: // a mistake may be the cause, and says more
+		err = cmp.Or(made.CheckMistakes(&c.peek(name).Spec), err)
+	case change.Change == ledger.ScheduleAdded:
+		err = c.checkChanges(made, nil)
+	case change.Change != ledger.ScheduleSame:
+		err = c.checkChanges(made, &c.peek(name).Spec)
 	}
 	var fault *core.Fault
 	if errors.As(err, &fault) && !console.EndsCommand(err) {

@@ -15,7 +15,9 @@ func TestASignalDuringAnUploadEndsApply(t *testing.T) {
 	uploads := 0
 	c := &Command{
 		Console: &console.Console{Stdin: strings.NewReader("[schedules.a]" + keys + "[schedules.b]" + keys), Stderr: io.Discard},
-		Define:  func(*Entry) (*Definition, error) { return &Definition{&api.NewSchedule{}, &client.Job{}}, nil },
+		Define: func(*Entry) (*Definition, error) {
+			return &Definition{NewSchedule: &api.NewSchedule{}, Job: &client.Job{}}, nil
+		},
 		Upload: func(*client.Job) error {
 			uploads++
 			return console.ErrInterrupted

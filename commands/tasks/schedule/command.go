@@ -9,6 +9,7 @@ import (
 	"hb/commands/console"
 	"hb/commands/render"
 	"hb/commands/tasks/follow"
+	"hb/commands/tasks/taskopt"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
@@ -29,7 +30,8 @@ type Command struct {
 	WarnOfConditions func(where []string)
 	// Flags are those of hb schedule add, and so the keys of a schedule in a file.
 	Flags []cli.Flag
-	// Define checks an entry as hb schedule add would, and reads the local files that it names.
+	// Define checks an entry as hb schedule add would, except for its mistakes, and reads the local files
+	// that it names.
 	Define func(*Entry) (*Definition, error)
 }
 
@@ -49,6 +51,8 @@ type Flag struct{ Name, Value string }
 type Definition struct {
 	*api.NewSchedule
 	Job *client.Job
+	// CheckMistakes refuses the mistakes in an entry's uploaded job that stored, which may be nil, does not have.
+	CheckMistakes func(stored *api.Spec) error
 }
 
 // Add adds a schedule. unknownTask is the hint if no member defines its task.
@@ -85,6 +89,15 @@ func (c *Command) Add(d *Definition, unknownTask string) error {
 	c.tellNext(sc)
 	c.tellUnknown(d.NewSchedule)
 	return nil
+}
+
+// checkChanges refuses the mistakes in the options that an entry changes. stored is the task that it
+// replaces, or nil.
+func (c *Command) checkChanges(d *Definition, stored *api.Spec) error {
+	if err := d.CheckMistakes(stored); err != nil {
+		return err
+	}
+	return c.Check(taskopt.Changed(&d.Spec, stored))
 }
 
 // warnOfShortened warns of the options of a schedule's task that members would shorten.

@@ -132,11 +132,6 @@ func (c *Command) applyEdit(old *api.Schedule, path string, text []byte) error {
 	if err != nil {
 		return err
 	}
-	if want.Spec.OnFailure != old.Spec.OnFailure || !slices.Equal(want.Spec.Where, old.Spec.Where) {
-		if err := c.Check(&want.Spec); err != nil {
-			return err
-		}
-	}
 	before := c.peek(old.Name) // runs may have failed while the editor was open
 	sc, err := ask(c, func(ctx context.Context) (*api.Schedule, error) { return c.Client.AddSchedule(ctx, *want) })
 	if fault, ok := errors.AsType[*core.Fault](err); ok && fault.Code == core.CodeUsage {

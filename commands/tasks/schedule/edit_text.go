@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"hb/commands/tasks/taskopt"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
@@ -108,6 +109,9 @@ func (c *Command) readEdit(old *api.Schedule, path string, text []byte) (*api.Ne
 		return nil, core.Faultf(core.CodeBadInput, "%s may describe only the schedule %s", path, old.Name).
 			WithHint("to add or rename schedules, use hb schedule apply")
 	}
+	if e.changes("origin") {
+		return nil, file.fault("schedules."+old.Name+".origin", "an edit keeps the origin")
+	}
 	keys := maps.Clone(e.after)
 	file.schedules[old.Name] = keys
 	if e.old.Escaped {
@@ -134,7 +138,11 @@ func (c *Command) readEdit(old *api.Schedule, path string, text []byte) (*api.Ne
 	if err := c.upload(d); err != nil {
 		return nil, err
 	}
-	e.restore(&d.Spec)
+	e.restore(&d.Job.Spec)
+	d.Spec = d.Job.Spec
+	if err := c.checkChanges(d, &old.Spec); err != nil {
+		return nil, file.blame("schedules."+old.Name, err)
+	}
 	d.Edits = versionOf(old)
 	return d.NewSchedule, nil
 }
@@ -156,7 +164,7 @@ func (e *edit) fillEscaped(keys map[string]any) {
 // conflict describes a change that does not fit the data which stays in the cluster, or returns "".
 func (e *edit) conflict(job *client.Job) string {
 	addsFiles := len(job.Send) > 0 && e.changes("script", "fetch")
-	addsScript := job.Script != "" && readsScriptFile(job.Spec.Argv)
+	addsScript := job.Script != "" && taskopt.ReadsScriptFile(job.Spec.Argv)
 	switch {
 	case e.keepsFiles() && addsScript:
 		return "this script travels among the sent files, so send must name them again, or be deleted"
@@ -174,12 +182,7 @@ func (e *edit) conflict(job *client.Job) string {
 
 // hasSentScript reports whether a task runs a script that was too long for its command line.
 func hasSentScript(t *api.Spec) bool {
-	return sendsFiles(t) && readsScriptFile(t.Argv)
-}
-
-// readsScriptFile reports whether a command starts a script that it does not hold itself.
-func readsScriptFile(argv []string) bool {
-	return slices.Contains(argv, api.ScriptPath) && len(argv) > 2 && !strings.HasPrefix(argv[2], api.ScriptPrefix)
+	return sendsFiles(t) && taskopt.ReadsScriptFile(t.Argv)
 }
 
 // restore copies into spec what the user has not changed, and the text could not express exactly.

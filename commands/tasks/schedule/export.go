@@ -17,7 +17,7 @@ import (
 )
 
 // Format writes schedules as a file that hb schedule apply reads to the same. The group
-// and the origin stand in it if all have the same one.
+// stands in it if all have the same one. A schedule has its own key origin if it differs from the file's.
 func Format(schedules []api.Schedule) string {
 	var b strings.Builder
 	if len(schedules) > 0 && schedules[0].Group != nil {
@@ -27,14 +27,20 @@ func Format(schedules []api.Schedule) string {
 		}
 	}
 	hasGroup := b.Len() > 0
-	if origin := commonOrigin(schedules, hasGroup); origin != "" {
+	origin := commonOrigin(schedules, hasGroup)
+	if origin != "" {
 		fmt.Fprintf(&b, "origin = %s\n", quoted(origin))
 	}
 	for i := range schedules {
 		if b.Len() > 0 {
 			b.WriteByte('\n')
 		}
-		b.WriteString(formatTable(schedules[i].Name, settings(&schedules[i])))
+		sc := &schedules[i]
+		lines := settings(sc)
+		if sc.Origin != origin {
+			lines = append(lines, "origin = "+quoted(sc.Origin))
+		}
+		b.WriteString(formatTable(sc.Name, lines))
 	}
 	return b.String()
 }

@@ -80,7 +80,7 @@ func (f *File) parse(data []byte) error {
 			}
 		case "origin":
 			if f.origin, is = tree[key].(string); !is || f.origin == "" || len(f.origin) > ledger.MaxOrigin {
-				faults = append(faults, f.fault(key, `must be the name of a machine, like "web1"`))
+				faults = append(faults, f.fault(key, originRule))
 			}
 		case "partial":
 			if f.partial, is = tree[key].(bool); !is {
@@ -103,6 +103,9 @@ func (f *File) parse(data []byte) error {
 	}
 	return f.command.tellAll(faults)
 }
+
+// originRule describes the value of the key origin.
+const originRule = `must be the name of a machine, like "web1"`
 
 // nameRule describes the names that ledger.IsScheduleName accepts.
 const nameRule = "it must begin with a letter or digit, and may have up to 100 letters, digits, dots, dashes and underscores"
@@ -172,19 +175,25 @@ func (f *File) Define(name string) (*Definition, error) {
 		l.keys[strings.ReplaceAll(key, "_", "-")] = value // as hb.toml has them
 	}
 	made, err := l.read()
-	var fault *core.Fault
-	switch {
-	case errors.As(err, &fault):
-		told := f.fault(cmp.Or(l.at, path), fault.Message)
-		if told.Hint = fault.Hint; fault.Code != core.CodeUsage {
-			told.Code = fault.Code
-		}
-		return nil, told
-	case err != nil:
-		return nil, err
+	if err != nil {
+		return nil, f.blame(cmp.Or(l.at, path), err)
 	}
 	made.Group, made.Replace = f.group, true
 	return made, nil
+}
+
+// blame returns err as a fault of the key at path.
+func (f *File) blame(path string, err error) error {
+	fault, ok := errors.AsType[*core.Fault](err)
+	if !ok {
+		return err
+	}
+	told := f.fault(path, fault.Message)
+	told.Hint = fault.Hint
+	if fault.Code != core.CodeUsage {
+		told.Code = fault.Code
+	}
+	return told
 }
 
 // scheduleEntry fills the options of a schedule from its keys in a file.
@@ -236,6 +245,12 @@ func (l *scheduleEntry) fill(flags []cli.Flag) error {
 		return l.fault("stdin", "is empty; fill it in, or leave it out")
 	}
 	l.o.Stdin = take("stdin")
+	if value, there := l.keys["origin"]; there { // originOf reads it
+		if origin, is := value.(string); !is || len(origin) > ledger.MaxOrigin {
+			return l.fault("origin", originRule)
+		}
+		delete(l.keys, "origin")
+	}
 	if value, there := l.keys["replaces"]; there {
 		names, ok := wordsOf(value)
 		if !ok {

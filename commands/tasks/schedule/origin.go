@@ -17,19 +17,22 @@ import (
 // node is the name of the node through which the file is applied.
 func (f *File) checkOrigins(changes []api.ScheduleChange, wanted map[string]*api.NewSchedule, there []api.Schedule, node string) error {
 	var names []string
-	var first string
+	var first conflict
+	hasOneRemedy := true
 	for _, change := range changes {
 		i := slices.IndexFunc(there, func(sc api.Schedule) bool { return sc.Name == change.Schedule.Name })
 		if i < 0 || change.Change == ledger.ScheduleJoined {
 			continue
 		}
-		why := f.otherOrigin(&there[i], wanted, node)
-		if why == "" && change.Change == removed && isLeftBehind(&there[i], wanted) {
-			why = placeOf(&there[i].Spec)
+		old := &there[i]
+		found := f.otherOrigin(old, wanted, node)
+		if found.why == "" && change.Change == removed && isLeftBehind(old, wanted) {
+			found = otherPlace(&old.Spec)
 		}
-		if why != "" {
-			names = append(names, there[i].Name)
-			first = cmp.Or(first, there[i].Name+" "+why)
+		if found.why != "" {
+			names = append(names, old.Name)
+			first = cmp.Or(first, found)
+			hasOneRemedy = hasOneRemedy && found.remedy == first.remedy
 		}
 	}
 	if len(names) == 0 {
@@ -40,33 +43,69 @@ func (f *File) checkOrigins(changes []api.ScheduleChange, wanted map[string]*api
 	if len(names) > most {
 		list += " and more"
 	}
-	return core.Faultf(core.CodeBadInput, "nothing was changed, because %s would remove or replace schedules of another origin: %s (%s)", f.name, list, first).
-		WithHint("to keep them, import each crontab with a --group of its own; if they are no longer needed, remove them first: hb schedule remove %s", names[0])
+	var hints []string
+	if hasOneRemedy {
+		hints = append(hints, "if they come from this same crontab, "+first.remedy)
+	}
+	hints = append(hints,
+		"if they come from another crontab, import each with a --group of its own",
+		"if they are no longer needed, or shall run elsewhere, remove each first: hb schedule remove "+names[0])
+	return core.Faultf(core.CodeBadInput, "nothing was changed, because %s would remove or replace schedules of another origin: %s (%s %s)", f.name, list, names[0], first.why).
+		WithHint("%s", strings.Join(hints, "; "))
 }
 
-// otherOrigin returns why a stored schedule does not have the file's origin, or "".
-func (f *File) otherOrigin(old *api.Schedule, wanted map[string]*api.NewSchedule, node string) string {
+// A conflict says why a stored schedule seems to belong to another crontab, and what to do if it does not.
+type conflict struct{ why, remedy string }
+
+// otherMachine returns the conflict with a schedule that was imported or applied, as verb says, on a machine.
+func otherMachine(verb, machine string) conflict {
+	return conflict{"was " + verb + " on " + machine, "set origin = " + quoted(machine) + " at the top of the file"}
+}
+
+// otherPlace returns the conflict with a schedule that runs elsewhere than those of the file.
+func otherPlace(spec *api.Spec) conflict {
 	switch {
-	case old.Origin == f.origin:
-		return ""
-	case f.origin == "" && f.group == "": // it changes only the schedules that it names
-		return ""
+	case spec.All:
+		return conflict{"runs on all members", "import it with --all"}
+	case spec.On == "":
+		return conflict{"runs on any member", "import it with --anywhere"}
+	}
+	return conflict{"runs on " + spec.On, "import it with --on " + spec.On}
+}
+
+// originOf returns the origin that the file gives a schedule: its own key, or else the file's.
+func (f *File) originOf(name string) string {
+	keys, _ := f.schedules[name].(map[string]any)
+	if origin, is := keys["origin"].(string); is {
+		return origin
+	}
+	return f.origin
+}
+
+// otherOrigin returns why a stored schedule does not have the origin that the file gives it, or the zero conflict.
+func (f *File) otherOrigin(old *api.Schedule, wanted map[string]*api.NewSchedule, node string) conflict {
+	origin := f.originOf(old.Name)
+	switch {
+	case old.Origin == origin:
+		return conflict{}
+	case origin == "" && f.group == "": // it changes only the schedules that it names
+		return conflict{}
 	case old.Origin != "":
-		return "was imported on " + old.Origin
-	case old.Spec.On == f.origin:
-		return ""
+		return otherMachine("imported", old.Origin)
+	case old.Spec.On == origin:
+		return conflict{}
 	case !hasPlace(wanted, &old.Spec):
-		return placeOf(&old.Spec)
+		return otherPlace(&old.Spec)
 	case isPinned(&old.Spec):
-		return ""
+		return conflict{}
 	}
 	// Neither side names a machine, so all that is known is where the schedule was applied.
 	by := render.Text(old.By)
 	member := by[strings.LastIndexByte(by, '@')+1:]
-	if by == "" || member == f.origin || member == node {
-		return ""
+	if by == "" || member == origin || member == node {
+		return conflict{}
 	}
-	return "was applied on " + member
+	return otherMachine("applied", member)
 }
 
 // isLeftBehind reports whether imported jobs would displace an imported job of a machine for which they have
@@ -97,14 +136,6 @@ func hasPlace(wanted map[string]*api.NewSchedule, spec *api.Spec) bool {
 
 // isPinned reports whether a task runs on one certain machine.
 func isPinned(spec *api.Spec) bool { return spec.On != "" && spec.On != ledger.OnLeader }
-
-// placeOf says where a task runs.
-func placeOf(spec *api.Spec) string {
-	if spec.All {
-		return "runs on all members"
-	}
-	return "runs on " + cmp.Or(spec.On, "any member")
-}
 
 // commonOrigin returns the origin that all schedules have, or "". In a group, those without one do not count.
 func commonOrigin(schedules []api.Schedule, grouped bool) string {

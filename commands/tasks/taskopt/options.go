@@ -3,7 +3,6 @@ package taskopt
 import (
 	"cmp"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"hb/commands/call"
@@ -27,14 +26,19 @@ func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
 	if o.Given["grace"] {
 		spec.Grace = max(spec.Grace, 0.001) // in the API, 0 is the default
 	}
-	if err := cmp.Or(call.CheckWhere(o.Where), o.readElements(spec), o.readNeeds(c, spec), o.readOrder(spec)); err != nil {
+	if err := cmp.Or(o.readElements(spec), o.readNeeds(c, spec), o.readOrder(spec)); err != nil {
 		return nil, err
 	}
 	if spec.At, err = o.startTime(time.Now()); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(o.readFiles(job), o.readCommand(job), o.checkPlaceholders()); err != nil {
+	if err := cmp.Or(o.readFiles(job), o.readCommand(job)); err != nil {
 		return nil, err
+	}
+	if !o.ChecksLater {
+		if err := o.checkOptions(spec, nil); err != nil {
+			return nil, err
+		}
 	}
 	o.warnOfShellLines(c)
 	if o.Each != "" {
@@ -45,8 +49,10 @@ func (o *Options) Job(c *console.Console) (_ *client.Job, err error) {
 	if err := job.Prepare(); err != nil {
 		return job, err
 	}
-	if err := o.checkSlurm(c, job); err != nil {
-		return nil, err
+	if !o.ChecksLater {
+		if err := o.checkSlurm(c, job, nil); err != nil {
+			return nil, err
+		}
 	}
 	o.warnOfPlaceholders(c)
 	o.warnOfLeftVariables(c, job)
@@ -112,8 +118,6 @@ func (o *Options) readCommand(job *client.Job) error {
 		return call.Usagef("nothing to run").WithHint("add the command at the end of the line: -- CMD...")
 	case o.Label != "" && (o.Defined != "" || o.Script == "" && len(o.Command) == 0):
 		return call.Usagef("--name is for a command or a script: a task that hb.toml defines has its name")
-	case !strings.Contains(o.OnFailure, " ") && shellwords.Syntax([]string{o.OnFailure}) != "":
-		return call.Usagef("--on-failure %s names a program, and no shell reads it", o.OnFailure).WithHint("a shell runs a line that contains a space")
 	case o.Given["signal"] && o.Signal == "":
 		return call.Usagef("--signal needs the name of a signal, like USR1")
 	case o.Defined != "" && o.Signal != "":

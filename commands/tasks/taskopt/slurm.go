@@ -10,6 +10,7 @@ import (
 
 	"hb/commands/call"
 	"hb/commands/console"
+	"hb/core/api"
 	"hb/core/client"
 )
 
@@ -20,25 +21,28 @@ type slurmForm struct {
 	given  bool // the user has given those flags
 }
 
-// slurmForms returns the options of sbatch that hb has as flags.
-func (o *Options) slurmForms() []slurmForm {
+// slurmForms returns the options of sbatch that hb has as flags, and whether spec has those flags.
+// An amount or a limit of zero is in no spec, so it counts if o has it.
+func (o *Options) slurmForms(spec *api.Spec) []slurmForm {
+	amounts := slices.Concat(spec.Need, splitNeeds(o.Need))
 	needs := func(name string) bool {
-		return slices.ContainsFunc(splitNeeds(o.Need), func(word string) bool { return strings.HasPrefix(word, name+"=") })
+		return slices.ContainsFunc(amounts, func(word string) bool { return strings.HasPrefix(word, name+"=") })
 	}
-	isPlaced := len(o.Where) > 0 || o.On != "" || o.Pool != ""
+	isPlaced := len(spec.Where) > 0 || spec.On != "" || spec.Pool != ""
+	impliesOnce := (spec.On != "" || spec.All) && !spec.Rerun
 	return []slurmForm{
 		{"--cpus-per-task|-c", "--need cpus=N", needs("cpus")},
 		{"--mem|--mem-per-cpu|--mem-per-gpu", "--need mem=SIZE", needs("mem")},
 		{"--gres|--gpus.*|-G", "--need gpu=N", needs("gpu")},
-		{"--time|-t", "--time-limit DURATION", o.Given["time-limit"]},
-		{"--array|-a", "--array 1-N", o.Array != "" || o.Each != ""},
+		{"--time|-t", "--time-limit DURATION", spec.TimeLimit > 0 || o.Given["time-limit"]},
+		{"--array|-a", "--array 1-N", spec.Array > 0},
 		{"--partition|-p|--constraint|-C", "--where TAG=VALUE", isPlaced},
 		{"--nodelist|-w", "--on NODE", isPlaced},
-		{"--dependency|-d", "--after ID", len(o.After)+len(o.AfterEnded) > 0},
-		{"--begin|-b", "--at TIME", o.At != "" || o.In > 0},
-		{"--chdir|-D", "--cwd DIR", o.Cwd != ""},
-		{"--signal", "--signal USR1 --grace DURATION", o.Signal != ""},
-		{"--no-requeue", "--once", o.Once},
+		{"--dependency|-d", "--after ID", len(spec.After)+len(spec.AfterEnded) > 0},
+		{"--begin|-b", "--at TIME", spec.At != nil},
+		{"--chdir|-D", "--cwd DIR", spec.Cwd != ""},
+		{"--signal", "--signal USR1 --grace DURATION", spec.Signal != ""},
+		{"--no-requeue", "--once", spec.Once || impliesOnce},
 	}
 }
 
@@ -86,12 +90,16 @@ func (o *Options) programTexts(job *client.Job) []string {
 func (o *Options) programText(job *client.Job) string { return strings.Join(o.programTexts(job), "\n") }
 
 // checkSlurm refuses a prepared job that was written for Slurm, and would do something else under hb.
-func (o *Options) checkSlurm(c *console.Console, job *client.Job) error {
+// It passes over what stored, which may be nil, has lacked with the same command.
+func (o *Options) checkSlurm(c *console.Console, job *client.Job, stored *api.Spec) error {
+	if !keepsCommand(&job.Spec, stored) {
+		stored = nil
+	}
 	var options []string
 	for _, text := range o.programTexts(job) {
 		options = append(options, directives(text)...)
 	}
-	if err := o.checkDirectives(c, options); err != nil {
+	if err := o.checkDirectives(c, options, &job.Spec, stored); err != nil {
 		return err
 	}
 	text := o.programText(job)
@@ -100,7 +108,9 @@ func (o *Options) checkSlurm(c *console.Console, job *client.Job) error {
 		if !strings.Contains(text, pair[0]) || sets(text) || slices.ContainsFunc(o.Env, sets) {
 			continue
 		}
-		if pair[1] == "HB_ARRAY_INDEX" && o.Array != "" && !strings.Contains(text, pair[1]) {
+		needsIndex := pair[1] == "HB_ARRAY_INDEX" && o.Array != "" && !strings.Contains(text, pair[1])
+		hasLacked := stored != nil && keepsElements(&job.Spec, stored) && !slices.ContainsFunc(stored.Env, sets)
+		if needsIndex && !hasLacked {
 			return call.Usagef("hb does not set %s, so all elements would do the same", pair[0]).WithHint("use %s", pair[1])
 		}
 		c.Warn("hb does not set "+pair[0], "use "+pair[1])
@@ -109,26 +119,30 @@ func (o *Options) checkSlurm(c *console.Console, job *client.Job) error {
 }
 
 // checkDirectives refuses the options of #SBATCH lines that matter, unless a flag takes their place.
-func (o *Options) checkDirectives(c *console.Console, options []string) error {
-	forms := o.slurmForms()
-	var harmless, unmet, flags, foreign []string
+// It only warns of those that stored, which may be nil, has run without.
+func (o *Options) checkDirectives(c *console.Console, options []string, spec, stored *api.Spec) error {
+	forms := o.slurmForms(spec)
+	var ignored, unmet, flags, foreign []string
 	for _, option := range options {
 		name, _, _ := strings.Cut(option, "=")
 		i := slices.IndexFunc(forms, func(f slurmForm) bool { return regexp.MustCompile("^(" + f.option + ")$").MatchString(name) })
 		switch {
 		case regexp.MustCompile(harmlessDirective).MatchString(option):
-			harmless = addOnce(harmless, name)
+			ignored = addOnce(ignored, name)
+		case i >= 0 && forms[i].given:
+		case stored != nil && (i < 0 || !o.slurmForms(stored)[i].given):
+			ignored = addOnce(ignored, name)
 		case i < 0:
 			unmet = addOnce(unmet, name)
 			foreign = addOnce(foreign, name)
-		case !forms[i].given:
+		default:
 			unmet = addOnce(unmet, name)
 			flags = addOnce(flags, forms[i].flags)
 		}
 	}
 	if len(unmet) == 0 {
-		if len(harmless) > 0 {
-			c.Warn("hb ignores these options of #SBATCH lines: "+strings.Join(harmless, ", "), "")
+		if len(ignored) > 0 {
+			c.Warn("hb ignores these options of #SBATCH lines: "+strings.Join(ignored, ", "), "")
 		}
 		return nil
 	}

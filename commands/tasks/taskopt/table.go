@@ -28,6 +28,7 @@ type Options struct {
 
 	CommandName string          // like "hb run", for hints
 	Schedule    bool            // the task is that of a schedule
+	ChecksLater bool            // the caller of Job calls CheckMistakes
 	Reader      io.Reader       // hb's standard input
 	Given       map[string]bool // the flags that were set
 	start       string          // the time of --at or --in, formatted

@@ -8,6 +8,7 @@ import (
 
 	"hb/commands/call"
 	"hb/commands/console"
+	"hb/core/api"
 	"hb/core/items"
 	"hb/core/text/hostlist"
 )
@@ -32,7 +33,8 @@ func warnOfParallelHabits(c *console.Console, words []string) {
 
 // checkPlaceholders refuses placeholders that hb would leave as they are, so that all elements would
 // use the same name. A {} alone may be JSON or belong to the command, and gets only a warning.
-func (o *Options) checkPlaceholders() error {
+// It looks at the variables and the directory of spec, and at command.
+func (o *Options) checkPlaceholders(spec *api.Spec, command []string) error {
 	if o.Each == "" && o.Array == "" {
 		return nil
 	}
@@ -44,16 +46,16 @@ func (o *Options) checkPlaceholders() error {
 		variable = "$HB_ARRAY_ITEM"
 		inSettings += partOfPath
 	}
-	if mark := findMark(inSettings, o.Env...); mark != "" {
+	if mark := findMark(inSettings, spec.Env...); mark != "" {
 		return call.Usagef("hb does not fill in %s in --env", mark).WithHint(`set it in a shell: -- sh -c 'NAME="%s" COMMAND'`, variable)
 	}
-	if mark := findMark(inSettings, o.Cwd); mark != "" {
+	if mark := findMark(inSettings, spec.Cwd); mark != "" {
 		return call.Usagef("hb does not fill in %s in --cwd", mark).WithHint(`change it in a shell: -- sh -c 'cd "%s" && COMMAND'`, variable)
 	}
-	if o.Each != "" || regexp.MustCompile(`\b(parallel|fd|fdfind|hb)\s`).MatchString(strings.Join(o.Command, " ")) {
+	if o.Each != "" || regexp.MustCompile(`\b(parallel|fd|fdfind|hb)\s`).MatchString(strings.Join(command, " ")) {
 		return nil // those programs have the same placeholders
 	}
-	if mark := findMark(unmistakable, o.Command...); mark != "" {
+	if mark := findMark(unmistakable, command...); mark != "" {
 		return call.Usagef("--array does not fill in %s, so all elements would run the same command", mark).
 			WithHint(`a shell has the number: -- sh -c 'COMMAND "%s"'; --each fills in placeholders: seq N | hb run --each - -- COMMAND`, variable)
 	}
