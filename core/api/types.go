@@ -258,6 +258,8 @@ type Element struct {
 	Uncopied bool `json:"uncopied,omitempty"`
 	// Worker is true if the machine is a worker, and not a member.
 	Worker bool `json:"worker,omitempty"`
+	// Retried is true if it has had more than one attempt.
+	Retried bool `json:"retried,omitempty"`
 }
 
 // Missing is a member that a task for all members could not reach.

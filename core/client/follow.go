@@ -258,10 +258,13 @@ func (s *taskStream) readOutput(ctx context.Context, element uint32) (task *api.
 	return r.run(ctx)
 }
 
-// isCheck reports whether an element is the check of a rolling run.
-func (s *taskStream) isCheck(element uint32) bool {
-	i, found := slices.BinarySearchFunc(s.elements, element, func(e api.Element, n uint32) int { return cmp.Compare(e.N, n) })
-	return found && s.elements[i].Step != nil && *s.elements[i].Step == "check"
+// listed returns an element as the task's record had it when the reading began. For 0, it is empty.
+func (s *taskStream) listed(n uint32) api.Element {
+	i, found := slices.BinarySearchFunc(s.elements, n, func(e api.Element, n uint32) int { return cmp.Compare(e.N, n) })
+	if !found {
+		return api.Element{}
+	}
+	return s.elements[i]
 }
 
 // elementsAtOnce is the most elements whose output is read at the same time.

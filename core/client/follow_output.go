@@ -22,7 +22,8 @@ type outputReader struct {
 // newOutputReader returns the reader for the task, or for an element that is not a line.
 func (s *taskStream) newOutputReader(ctx context.Context, element uint32) (*outputReader, error) {
 	r := &outputReader{taskStream: s, element: element}
-	if s.SkipEarlier {
+	listed := s.listed(element)
+	if s.SkipEarlier && (element == 0 || listed.Retried) {
 		record := s.record
 		if record == nil || element > 0 {
 			var err error
@@ -33,8 +34,9 @@ func (s *taskStream) newOutputReader(ctx context.Context, element uint32) (*outp
 		r.first = lastStarted(record)
 		r.attempt = r.first
 	}
+	isCheck := listed.Step != nil && *listed.Step == "check"
 	switch {
-	case s.LastAttempt, s.Resume && s.isCheck(element): // a check is repeated until it succeeds
+	case s.LastAttempt, s.Resume && isCheck: // a check is repeated until it succeeds
 		r.held = new(heldOutput)
 	case s.Resume:
 		r.resumed = new(resumedOutput)

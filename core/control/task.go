@@ -210,6 +210,7 @@ func elementsOf(v tasks.ListView, who names, runs work.RunsView) []Element {
 		if n := len(t.Attempts); n > 0 {
 			e.Node = known(who.of(core.NodeID(t.Attempts[n-1].Node)), true)
 			e.Worker = t.Attempts[n-1].Pool != ""
+			e.Retried = t.Attempts[n-1].N > 1
 		} else if t.Target != 0 {
 			e.Node = known(who.of(core.NodeID(t.Target)), true)
 		}
