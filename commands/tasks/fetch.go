@@ -77,6 +77,9 @@ func runFetch(c *call.Call) error {
 		if err := choosePlan(c, &o, task, c.Words[1:]); err != nil {
 			return err
 		}
+		if err := r.checkStarted(task); err != nil {
+			return err
+		}
 		return r.download(ctx, cl, task, o, func(d *client.Download) client.DownloadReport { return d.Wait(ctx) })
 	})
 }

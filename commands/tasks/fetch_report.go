@@ -63,6 +63,20 @@ func (r *fetchReporter) download(ctx context.Context, cl *client.Client, task *a
 	return r.conclude(ctx, report, len(task.Elements) > 0)
 }
 
+// checkStarted returns an error for a task whose elements do not exist, because it still waits for its time
+// or for other tasks, or has ended while it did.
+func (r *fetchReporter) checkStarted(task *api.Task) error {
+	isWhole := !strings.Contains(task.ID, ".")
+	hasParts := task.All || task.Array > 0 || task.Items != nil
+	if !isWhole || !hasParts || len(task.Elements) > 0 {
+		return nil
+	}
+	if task.Ended == nil {
+		return core.Faultf(core.CodeBusy, "task %s has not started", task.ID).WithHint("hb task wait %s; %s", task.ID, fetchLine(task.ID, r.words))
+	}
+	return core.Faultf(core.CodeNo, "task %s has ended as %s before it started", task.ID, task.Status).WithHint("hb task show %s", task.ID)
+}
+
 // conclude prints what is missing or may be incomplete. It returns an error if something is
 // missing that should be there.
 func (r *fetchReporter) conclude(ctx context.Context, report client.DownloadReport, elements bool) error {

@@ -1,6 +1,7 @@
 package tasks_test
 
 import (
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -94,6 +95,26 @@ func TestTheWaitAfterTerminateHasALimit(t *testing.T) {
 	c.Process.Signal(syscall.SIGTERM) // as timeout(1) does
 	if code := c.Code(); code != 143 || !strings.Contains(c.Errors.String(), "which is being cancelled") {
 		t.Errorf("exit code %d, want 143 and the task's ID: %s", code, c.Errors.String())
+	}
+}
+
+func TestTerminateDoesNotCallAnUnansweredSubmissionCancelled(t *testing.T) {
+	t.Parallel()
+	socket := filepath.Join(t.TempDir(), "s")
+	silent, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	c := apptest.StartChild(t, socket, "run", "--", "true")
+	conn, err := silent.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	c.Process.Signal(syscall.SIGTERM)
+	if code := c.Code(); code != 125 || !strings.Contains(c.Errors.String(), "may or may not have been submitted") {
+		t.Errorf("exit code %d, want 125 for an unknown outcome: %s", code, c.Errors.String())
 	}
 }
 

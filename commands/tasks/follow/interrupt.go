@@ -300,7 +300,8 @@ func (r *run) stoppedError(ctx context.Context, err error) error {
 		return console.Interrupted{Err: err}
 	}
 	code := core.Code(128 + sig)
-	if d, _ := errors.AsType[detached](context.Cause(ctx)); d.failed || r.unstopped {
+	mayStillArrive := r.stopCancel == nil // the submission has got no answer
+	if d, _ := errors.AsType[detached](context.Cause(ctx)); d.failed || r.unstopped || mayStillArrive {
 		code = core.CodeTaskLost
 	}
 	fault, ok := errors.AsType[*core.Fault](err)
