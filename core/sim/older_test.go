@@ -87,7 +87,6 @@ func newSpecs() map[protoreflect.Name]*wire.Spec {
 		"items":             {Array: 1, Items: blob},
 		"among":             {All: true, Among: []uint64{7}},
 		"turns":             {All: true, Turns: &wire.Turns{}},
-		"no_truncate":       {NoTruncate: true},
 		"pool":              {Pool: "spot"},
 		"here":              {Here: true},
 		"umask":             {Umask: 2},
@@ -113,6 +112,7 @@ var unsaid = map[protoreflect.Name]*wire.Spec{
 	"required": {Required: []uint64{7}},
 
 	"line_weights": {LineWeights: []byte{1}},
+	"no_truncate":  {NoTruncate: true},
 }
 
 // While a member runs the last release, the cluster takes nothing that this one could not

@@ -67,10 +67,10 @@ func TestResultsOutliveTheirWorkerAndAMember(t *testing.T) {
 	c.powerOff(l, leader)
 
 	check := func(m *node) {
-		c.script(m, `hb wait leader; hb fetch `+list+`
+		c.script(m, `hb wait leader; code=0; hb fetch `+list+` || code=$?; test $code = 1 # for line 4
 			for i in 1 2 3 4; do seq ${i}0000 | cmp - $i.out; grep -q note logs-$i/$i.txt; done
 			hb logs `+list+`.2 >out 2>err; seq 20000 | cmp - out; grep -qx 'warning 2' err
-			hb logs `+list+`.3 >out 2>err; test $(grep -cx 30000 out) = 2
+			hb logs --all-attempts `+list+`.3 >out 2>err; test $(grep -cx 30000 out) = 2
 			hb fetch `+list+`.1 logs/1.txt --to one; grep -qr note one
 			! hb fetch `+list+`.1 extra 2>err; grep -q 'fetch did not name them' err`)
 	}

@@ -47,6 +47,10 @@ func (p *Part) ifOffered(id uint64, spec *wire.Spec, then func(*wire.Spec)) {
 		spec = proto.CloneOf(spec)
 		spec.Rerun = false
 	}
+	if spec.GetNoTruncate() && p.view.Ledger().Features() < core.FeaturesBlobs { // a reader still notices a loss
+		spec = proto.CloneOf(spec)
+		spec.NoTruncate = false
+	}
 	if len(spec.GetAvoid()) > 0 && p.view.Ledger().Features() < core.FeaturesCheckpoints { // it is only a preference
 		spec = proto.CloneOf(spec)
 		spec.Avoid = nil
@@ -94,8 +98,6 @@ func (p *Part) checkFeatures(spec *wire.Spec) *core.Fault {
 		return cluster.Unsupported("how to bring files to tasks")
 	case len(spec.GetNeed())+len(spec.GetAtMost()) > 0 && level < core.FeaturesNeeds:
 		return cluster.Unsupported("what tasks can need")
-	case spec.GetNoTruncate() && level < core.FeaturesBlobs:
-		return cluster.Unsupported("how to hold a task back for who reads its output")
 	case spec.GetTurns() != nil && level < core.FeaturesTurns:
 		return cluster.Unsupported("how to go over the members in turns")
 	case ledger.Waits(spec) && level < core.FeaturesOrder:

@@ -91,7 +91,7 @@ func TestATaskThatNoMemberMayRunIsNotProposed(t *testing.T) {
 func TestATaskThatOlderMembersWouldMisreadIsNotProposed(t *testing.T) {
 	for _, extra := range []*wire.Spec{
 		{Escaped: true}, {Items: &wire.Blob{}}, {Files: &wire.Blob{}}, {Input: &wire.Blob{}}, {Need: []*wire.Amount{{}}},
-		{AtMost: []*wire.Amount{{}}}, {NoTruncate: true}, {Turns: &wire.Turns{}}, {AtNanos: 1}, {Among: []uint64{1}},
+		{AtMost: []*wire.Amount{{}}}, {Turns: &wire.Turns{}}, {AtNanos: 1}, {Among: []uint64{1}},
 	} {
 		f := newFixture(t)
 		f.downgrade(4)
