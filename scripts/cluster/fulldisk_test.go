@@ -211,7 +211,9 @@ func TestWhatTasksPrintLeavesRoomForTheLog(t *testing.T) {
 	array := strings.TrimSpace(c.must(n, "submit", "--array", "1-20", "--", "head", "-c", "4000000", "/dev/zero"))
 	c.must(n, "task", "wait", array, "--timeout", "90s")
 	c.eventually("output has room again", time.Minute, func() bool {
-		return len(c.hb(n, "run", "--", "head", "-c", "1000000", "/dev/zero").out) == 1000000
+		// hb run would get the output through memory, even without room.
+		id := strings.TrimSpace(c.hb(n, "submit", "--", "head", "-c", "1000000", "/dev/zero").out)
+		return len(c.hb(n, "logs", "-f", id).out) == 1000000
 	})
 	c.eventually("the node says what it has deleted", time.Minute, n.says("outputs before their time"))
 	if n.says("is full")() {
