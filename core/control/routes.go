@@ -82,9 +82,19 @@ func (s server) transfer(r *http.Request) (any, error) {
 			return nil, err
 		}
 	}
-	v, err := one[cluster.LeaderView](r.Context(), s, lifecycle.TransferLeader{To: to})
-	return leaderOf(v), err
+	for try := 1; ; try++ {
+		v, err := one[cluster.LeaderView](r.Context(), s, lifecycle.TransferLeader{To: to})
+		switch {
+		case err != nil || to == 0 || v.ID == to:
+			return leaderOf(v), err
+		case try == maxTransfers:
+			return nil, core.Faultf(core.CodeNo, "%s has won the election instead of %s", v.Name, want.To).WithHint("hb status shows whether %s is slow", want.To)
+		}
+	}
 }
+
+// maxTransfers is how often a transfer is tried. Another voter can win if the chosen one is slow for a moment.
+const maxTransfers = 3
 
 // tasks lists tasks. It asks the node for a page at a time, as the client reads.
 func (s server) tasks(r *http.Request) (*longList, error) {
