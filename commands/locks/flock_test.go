@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -94,17 +95,18 @@ func situations() map[string]situation {
 		}, all},
 		"a terminal that is closed ends it": {untilGo, "SCRIPT", func(s *sitting) {
 			s.Until("begun")
-			s.Control.Close()
+			s.hangUp()
 			if s.under != "run" {
 				s.awaitFile("stopped")
 				return
 			}
-			s.release() // hb run detaches
+			s.hear(func() bool { return false }) // hb run detaches
+			s.release()
 			s.awaitFile("ended")
 		}, begins},
 		"nohup outlives the terminal": {untilGo, "nohup SCRIPT >/dev/null 2>&1 &", func(s *sitting) {
 			s.awaitFile("begun")
-			s.Control.Close()
+			s.hangUp()
 			s.release()
 		}, all},
 		"a reader that has enough ends the command": {
@@ -176,6 +178,17 @@ func (s *sitting) release() {
 	if err := os.WriteFile(filepath.Join(s.dir, "go"), nil, 0o600); err != nil {
 		s.t.Fatal(err)
 	}
+}
+
+// hangUp closes the terminal, and waits for the shell to end. The kernel signals only the shell,
+// which passes SIGHUP on to its jobs before it ends.
+func (s *sitting) hangUp() {
+	s.t.Helper()
+	s.Control.Close()
+	nettest.Eventually(s.t, "the shell ends", func() bool {
+		status, err := os.ReadFile("/proc/" + strconv.Itoa(s.Process.Pid) + "/status")
+		return err != nil || strings.Contains(string(status), "\nState:\tZ")
+	})
 }
 
 // awaitShell waits until the terminal is the shell's again.
