@@ -64,11 +64,11 @@ func (r *fetchReporter) download(ctx context.Context, cl *client.Client, task *a
 }
 
 // checkStarted returns an error for a task whose elements do not exist, because it still waits for its time
-// or for other tasks, or has ended while it did.
+// or for other tasks, or has ended while it did. A task that keeps no files is left to the download, which says so.
 func (r *fetchReporter) checkStarted(task *api.Task) error {
 	isWhole := !strings.Contains(task.ID, ".")
 	hasParts := task.All || task.Array > 0 || task.Items != nil
-	if !isWhole || !hasParts || len(task.Elements) > 0 {
+	if !isWhole || !hasParts || len(task.Elements) > 0 || task.Files == nil {
 		return nil
 	}
 	if task.Ended == nil {
@@ -149,7 +149,7 @@ func (r *fetchReporter) faults(report client.DownloadReport, elements bool) (fau
 			*fault = *f
 		}
 		// hb run names each missing result, unless the task is a list, which may be long.
-		isCounted := elements && (r.later || isOfLine(m))
+		isCounted := elements && !r.noDirectory && (r.later || isOfLine(m))
 		isNotThere := fault.Code == core.CodeBusy || fault.Code == core.CodeUnheard
 		switch {
 		case isCounted && !api.IsFinal(m.Part.Status) && isNotThere:
