@@ -54,7 +54,9 @@ Examples:
 			ArgsUsage: "[NODE]",
 			Description: `Makes the voter NODE (a name or an ID) the leader, and prints the new leader.
 Without NODE, the present leader chooses the best voter. Other hb commands do
-not fail during the change.
+not fail during the change. If another voter wins the election, hb tries again,
+and exits 1 after the third try. It exits 124 if the leader does not change
+within five seconds; a change may then still happen.
 
 Examples:
 

@@ -355,8 +355,9 @@ SIGTERM cancels the task, too, and hb exits 143. If hb writes to a closed pipe,
 as in "hb run -- yes | head -1", it cancels the task and exits 141. In both
 cases hb waits for the task's end, at most for its grace period and ten seconds.
 It does not fetch the cancelled task's files. If the cluster does not take the
-cancellation within ten seconds, hb exits 125. An earlier task that --key has
-found is cancelled only by ^C.
+cancellation within ten seconds, hb exits 125. It also does if the submission
+still has no answer two seconds after SIGTERM. In both cases the task may run.
+An earlier task that --key has found is cancelled only by ^C.
 
 With --drain, or while systemd shuts your machine down, SIGTERM and a closed
 pipe leave the task running. SIGHUP always does so. After those two signals, hb
