@@ -44,7 +44,10 @@ func (f *fakeFiles) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			f.mutex.Lock()
 			f.specs[*spec.Task] = spec
 			f.mutex.Unlock()
-			spec.Files, spec.Input = nil, nil // the fake itself keeps none
+			spec.Input = nil // the fake itself keeps no data
+			if spec.Files != nil {
+				spec.Files = &control.Blob{} // but the task has a directory
+			}
 			b, _ = json.Marshal(spec)
 		}
 		r.Body = io.NopCloser(bytes.NewReader(b))

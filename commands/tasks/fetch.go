@@ -74,6 +74,9 @@ func runFetch(c *call.Call) error {
 				return err
 			}
 		}
+		if task.Files == nil {
+			return fetch.NoDirectory(task.ID)
+		}
 		if err := choosePlan(c, &o, task, c.Words[1:]); err != nil {
 			return err
 		}

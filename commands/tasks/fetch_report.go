@@ -27,8 +27,6 @@ type fetchReporter struct {
 	words   []string // with which hb fetch does the same
 	// later says that the user has not seen the task end, and so may not know that it has failed.
 	later bool
-	// noDirectory says that the task keeps no files, and so neither would a retry.
-	noDirectory bool
 	// unreached are the members on which a task with --all did not run. It is set only with later.
 	unreached []string
 }
@@ -49,7 +47,7 @@ func (r *fetchReporter) download(ctx context.Context, cl *client.Client, task *a
 	if err != nil {
 		return err
 	}
-	r.id, r.noDirectory = task.ID, task.Files == nil
+	r.id = task.ID
 	report := wait(d)
 	bar.End()
 	if r.later {
@@ -64,11 +62,11 @@ func (r *fetchReporter) download(ctx context.Context, cl *client.Client, task *a
 }
 
 // checkStarted returns an error for a task whose elements do not exist, because it still waits for its time
-// or for other tasks, or has ended while it did. A task that keeps no files is left to the download, which says so.
+// or for other tasks, or has ended while it did.
 func (r *fetchReporter) checkStarted(task *api.Task) error {
 	isWhole := !strings.Contains(task.ID, ".")
 	hasParts := task.All || task.Array > 0 || task.Items != nil
-	if !isWhole || !hasParts || len(task.Elements) > 0 || task.Files == nil {
+	if !isWhole || !hasParts || len(task.Elements) > 0 {
 		return nil
 	}
 	if task.Ended == nil {
@@ -149,7 +147,7 @@ func (r *fetchReporter) faults(report client.DownloadReport, elements bool) (fau
 			*fault = *f
 		}
 		// hb run names each missing result, unless the task is a list, which may be long.
-		isCounted := elements && !r.noDirectory && (r.later || isOfLine(m))
+		isCounted := elements && (r.later || isOfLine(m))
 		isNotThere := fault.Code == core.CodeBusy || fault.Code == core.CodeUnheard
 		switch {
 		case isCounted && !api.IsFinal(m.Part.Status) && isNotThere:
@@ -168,7 +166,7 @@ func (r *fetchReporter) faults(report client.DownloadReport, elements bool) (fau
 			fault.Hint += ": " + fetchLine(r.id, r.words)
 		case m.Away():
 			fault.Hint = "when that member is up: " + fetchLine(r.id, r.words)
-		case m.Lost() && !r.noDirectory && m.Part.N == 0 && !strings.Contains(r.id, "."):
+		case m.Lost() && m.Part.N == 0 && !strings.Contains(r.id, "."):
 			fault.Hint = retryAndFetch("hb task retry "+r.id, r.words)
 		}
 		if fault.Hint = strings.Replace(fault.Hint, "hb fetch ID ", "hb fetch "+r.id+" ", 1); hints[fault.Hint] {
@@ -190,7 +188,7 @@ func isOfLine(m client.MissingResult) bool { return m.Part.Element.Item.Line != 
 func (r *fetchReporter) retryLost(report client.DownloadReport) string {
 	var lost []uint32
 	for _, m := range report.Missing {
-		if m.Lost() && !r.noDirectory && m.Part.N > 0 {
+		if m.Lost() && m.Part.N > 0 {
 			lost = append(lost, m.Part.N)
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"hb/core"
 	"hb/core/bundle"
 	"hb/core/control"
+	"hb/core/fetch"
 	"hb/core/files/transfer"
 	"hb/core/linux"
 	"hb/core/node/lifecycle"
@@ -32,7 +33,7 @@ func (m *Manager) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (
 	attempts := t.GetAttempts()
 	switch {
 	case t.GetSpec().GetFiles() == nil:
-		return nil, core.Faultf(core.CodeUnheard, "task %s has no directory of its own, so it leaves no files", core.TaskID(t.Id)).WithHint("only tasks submitted with --send or --fetch keep files").WithCause(core.CauseOther)
+		return nil, fetch.NoDirectory(core.TaskID(t.Id).String())
 	case len(attempts) == 0:
 		return nil, core.Faultf(core.CodeUnheard, "task %s has left no files: it has not started", core.TaskID(t.Id)).WithCause(core.CauseNoSuchFile)
 	}
