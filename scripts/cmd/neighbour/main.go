@@ -94,22 +94,24 @@ func main() {
 		usage()
 		os.Exit(64)
 	}
-	ctx, stop := context.WithTimeout(context.Background(), *lasts)
+	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	var all sync.WaitGroup
-	for _, t := range chosen() {
-		if t.hears && c.ear == nil {
-			if err := c.hear(ctx, &all, *to, *record, *from); err != nil {
-				fmt.Fprintln(os.Stderr, "neighbour:", err)
-				os.Exit(69)
-			}
+	if slices.ContainsFunc(chosen(), func(t trick) bool { return t.hears }) {
+		if err := c.hear(ctx, &all, *to, *record, *from); err != nil {
+			fmt.Fprintln(os.Stderr, "neighbour:", err)
+			os.Exit(69)
 		}
+	}
+	time.AfterFunc(*lasts, stop) // only now, because opening --as can take longer than that
+	for _, t := range chosen() {
 		if t.try == nil {
 			hold(ctx, &all, *to, *most, &c)
 			continue
 		}
 		for range *at {
 			all.Go(func() {
+				t.try(ctx, *to, &c) // at least once, however late this starts
 				for ctx.Err() == nil {
 					t.try(ctx, *to, &c)
 				}
