@@ -46,7 +46,7 @@ func (f *fakeFiles) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			f.mutex.Unlock()
 			spec.Input = nil // the fake itself keeps no data
 			if spec.Files != nil {
-				spec.Files = &control.Blob{} // but the task has a directory
+				spec.Files = &control.Blob{Size: spec.Files.Size} // but the task has a directory
 			}
 			b, _ = json.Marshal(spec)
 		}
