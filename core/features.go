@@ -222,3 +222,7 @@ const FeaturesOrigins Features = 16
 
 // FeaturesStopTurns is the level from which a cancellation can spare the elements that have a machine.
 const FeaturesStopTurns Features = 16
+
+// FeaturesLeftResults is the level from which a member reads the copies that a leaving member has handed
+// over, and keeps them until their tasks expire.
+const FeaturesLeftResults Features = 16

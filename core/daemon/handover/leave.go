@@ -22,11 +22,9 @@ import (
 // A member that leaves treats all its results as if their tasks had --replicate. The log does not record
 // that: readers look for a copy of any attempt whose member has departed.
 
-// featuresLeftResults is the level from which members do so, and keep such a copy as long as its task.
-const featuresLeftResults core.Features = 16
-
-// leave is release for a member that leaves. It also passes on the results that have no copies
-// otherwise. Without force, it does not begin if some member could not read those copies.
+// leave is like release, for a member that leaves the cluster. It also hands over the results of tasks
+// without --replicate. Unless force is set, it hands over nothing if another member is too old to read
+// those copies.
 func (s *Service) leave(ctx context.Context, force bool) (left remainder, stay func()) {
 	// A leave that was interrupted may still be removing its marks.
 	select {
@@ -70,7 +68,7 @@ func (s *Service) leave(ctx context.Context, force bool) (left remainder, stay f
 	}
 }
 
-// olderMember returns the name of another member that is up and below featuresLeftResults, or "".
+// olderMember returns the name of another member that is up and below core.FeaturesLeftResults, or "".
 func (s *Service) olderMember(ctx context.Context) string {
 	view, _ := ask[status.MembersView](ctx, s, status.GetMembers{}) // if that fails, so does the release
 	for _, m := range view.Members {
@@ -78,15 +76,15 @@ func (s *Service) olderMember(ctx context.Context) string {
 		if m.Self || m.Pool != "" || m.Record == nil || !isUp {
 			continue
 		}
-		if core.Features(m.Record.GetRow().GetFeatures()) < featuresLeftResults {
+		if core.Features(m.Record.GetRow().GetFeatures()) < core.FeaturesLeftResults {
 			return m.Name
 		}
 	}
 	return ""
 }
 
-// isOnlyOnDisk reports whether an attempt that is closed may have output or --fetch files that the record
-// of its task lacks.
+// isOnlyOnDisk reports whether a finished attempt may have output or --fetch files that the record of
+// its task lacks.
 func isOnlyOnDisk(t *wire.Task, a *wire.Attempt) bool {
 	if a != lastAttempt(t) || t.Status != ledger.Succeeded {
 		return true
@@ -94,7 +92,8 @@ func isOnlyOnDisk(t *wire.Task, a *wire.Attempt) bool {
 	return ledger.NeedsCopy(t.Spec, t.Result) || t.Result.OutputBytes > uint64(len(t.Result.StdoutTail))
 }
 
-// ownFences returns the attempts of which something is on this machine's disk, apart from copies, in order.
+// ownFences returns the sorted fences of the attempts that ran here and still have output or files on
+// disk.
 func (s *Service) ownFences() (fences []uint64, err error) {
 	_, err = runnerd.OutputOf(s.dataDir).List(func(f core.Fence) bool {
 		fences = append(fences, uint64(f))
@@ -189,7 +188,8 @@ func (s *Service) OtherFiles(ctx context.Context) (set api.ResultSet, err error)
 	return set, err
 }
 
-// hasOtherFiles reports whether an attempt has made or changed a file that is not in its archive. In doubt it has.
+// hasOtherFiles reports whether an attempt has created or changed a file that is not in its archive.
+// It returns true if it cannot tell.
 func (s *Service) hasOtherFiles(p *plan) (found bool) {
 	list := newPackList(p)
 	var parts []bundle.Part

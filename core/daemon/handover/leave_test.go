@@ -105,7 +105,7 @@ func TestALeaveDoesNotRelyOnAnOlderMember(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFixture(t)
 			task := f.ranOn(f.members[2], 1, "a", "a")
-			f.members[1].row.Store(&wire.Agreed{Row: &wire.Row{Features: uint32(featuresLeftResults - 1)}})
+			f.members[1].row.Store(&wire.Agreed{Row: &wire.Row{Features: uint32(core.FeaturesLeftResults - 1)}})
 			f.wantSole(f.tryLeave(f.members[2], control.Release{Force: force}), task, "m2 runs an older hb")
 			if with, _ := f.holders(1); len(with) != want {
 				t.Errorf("force %t: got %d copies, want %d", force, len(with), want)
