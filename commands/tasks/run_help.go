@@ -43,17 +43,17 @@ an administrator would otherwise run over ssh.
 
 STANDARD INPUT
 
-CMD gets hb's standard input only with --stdin. Without that flag, hb runs
-nothing and exits 64 if its input is one of these:
+hb passes its own standard input on to CMD only if you give --stdin. Without that
+flag, hb runs nothing and exits 64 if its standard input is one of these:
 
   - a regular file with data, of which nothing has been read
-  - a pipe for hb alone that has data, or has not ended after 5 seconds
+  - a pipe that only hb reads, if it has data or is still open after 5 seconds
 
 To run CMD without such input, add </dev/null. hb only warns of data in input
 that it shares with its caller: a loop's input, or a pipe that the calling shell
 has too.
 
-The input of a session, as under ssh, stays open also if nothing is sent. So hb
+The input of a session, as under ssh, stays open even if nothing is sent. So hb
 waits half a second for data there, and then runs CMD. If data arrives while CMD
 runs, hb exits 65 instead of 0. ssh -n avoids that wait.
 
@@ -173,7 +173,8 @@ In the script of sh -c, bash -c and the like, a placeholder is plain text, with
 or without quotes around it. So sh -c 'gzip <{} >{}.gz' works for any file name.
 The script keeps its own $0, $1 and "$@". To run each line as a command, write
 sh -c {} with nothing else in the script. A program that starts a shell itself,
-like ssh or su -c, still reads the line as code.
+like ssh or su -c, still reads the line as code. So do eval and the arithmetic of
+bash, as in $(({} + 1)); use them only with lines that you trust.
 
 hb replaces every {} in CMD, even one that is meant for find -exec. To keep a
 literal {}, put the command into a file and run it with --script.
@@ -306,7 +307,8 @@ OUTPUT
 If CMD prints faster than you read, the member that runs CMD buffers the output
 on disk. When that buffer is full, hb pauses CMD until you have caught up. If hb
 run exits meanwhile and leaves the task running, CMD resumes after half a minute.
-On a full disk the output passes through memory, so you still get all of it.
+If that member's disk is full, the member buffers the output in memory instead,
+so you still get all of it.
 
 With --each, hb reads a line's output only after the line has ended. The member
 keeps all of that output as long as a quarter of its disk is free. Otherwise the
@@ -328,9 +330,10 @@ and so does the journal. A file or a pipe gets the stdout of one attempt:
     directory.
 
     Without --retries, hb prints stdout as it comes. If the task's machine fails
-    and the next attempt begins with the same bytes, hb goes on behind them. If
-    it prints other bytes, hb prints no more. It still waits and fetches, and
-    then exits 125. "hb logs ID" has the output of the last attempt.
+    and the next attempt begins with the same bytes, hb skips those and prints
+    the rest. If it begins with other bytes, hb prints no more. hb still waits
+    for the task, fetches its files, and then exits 125. "hb logs ID" has the
+    output of the last attempt.
 
 --last-attempt uses the temporary file in every case. --all-attempts prints the
 stdout of every attempt as it comes. Give it to a job that never ends, or that
@@ -360,8 +363,10 @@ still has no answer two seconds after SIGTERM. In both cases the task may run.
 An earlier task that --key has found is cancelled only by ^C.
 
 With --drain, or while systemd shuts your machine down, SIGTERM and a closed
-pipe leave the task running. SIGHUP always does so. After those two signals, hb
-then exits 125. Under nohup, hb ignores SIGHUP. ^Z suspends hb, but not the task.
+pipe leave the task running. SIGHUP always leaves it running. If SIGTERM or
+SIGHUP leaves a task running, hb exits 125. Under nohup, hb ignores SIGHUP. ^Z
+suspends hb, but not the task.
+
 To end a task that is still running, look up its ID with "hb tasks", and then
 use "hb task cancel". To start a task that outlives your script, use hb submit.
 

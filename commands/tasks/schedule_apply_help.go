@@ -74,8 +74,9 @@ A file with neither a group nor an origin may replace any schedule.
 
 To deploy the same crontab from another machine, keep its group, and set "origin"
 in the new file to the name that the refusal gives. A new group would run the
-jobs twice. A schedule may also have its own key "origin", which overrides the
-file's. The export writes it where the origins differ.
+jobs twice. The table of a single schedule may also have the key "origin". It
+overrides the "origin" at the top of the file. hb schedule list --toml writes
+that key if the schedules have different origins.
 
 A schedule has no origin if it was not imported, or was applied while a member
 ran hb 0.12 or older. An imported file may remove or replace such a schedule
@@ -92,8 +93,8 @@ CHECKING AND EXPORTING
 differences. It reports the same errors as applying the file would.
 
 Like hb schedule add, hb refuses an option that would not do what it says, such
-as an --on-failure that no member may run. But if the stored schedule already has
-that option, hb lets it stay, here and in hb schedule edit.
+as an --on-failure that no member may run. But hb schedule apply and
+hb schedule edit accept such an option if the stored schedule already has it.
 
 To export the current schedules in this format, run hb schedule list --toml.
 Some things cannot be exported: files that were sent with --send, the lines of

@@ -14,8 +14,9 @@ hb chooses a member for each run, so the jobs go on when a machine fails. If
 this machine has no running node, or with --via or a forwarded socket, you must
 give one of these three flags.
 
-The file records this machine in the key "origin": the name of its node, or else
-its host name. hb schedule apply refuses to remove or replace the schedules of
+The key "origin" in the printed file names the machine on which you ran the
+import. It is the name of that machine's node, or the host name if no node runs
+there. hb schedule apply refuses to remove or replace the schedules of
 another origin.
 
 WHAT STAYS AS UNDER CRON
