@@ -10,9 +10,9 @@ import (
 	"hb/core/text/shellwords"
 )
 
-// CheckExclusions returns an error if a list of machines has an exclusion that may be meant to cover
-// the parts behind it. The usual cause is "!$skip", where the variable holds a list. It only warns
-// of an exclusion that has no effect, and no other meaning.
+// CheckExclusions returns an error if an exclusion in a list of machines may be meant to cover the
+// parts that follow it, as in "!$skip" where the variable holds a list. An exclusion that merely has
+// no effect causes a warning.
 func (c *Call) CheckExclusions(cl *client.Client, list string) error {
 	if !strings.Contains(list, "!") {
 		return nil
@@ -44,10 +44,11 @@ func (c *Call) CheckExclusions(cl *client.Client, list string) error {
 	return nil
 }
 
-// isSelecting reports whether a part of a list is no exclusion.
+// isSelecting reports whether a part of a list selects machines rather than excluding them.
 func isSelecting(part string) bool { return !strings.HasPrefix(part, "!") }
 
-// ambiguousList returns the error for a list whose exclusion at an index has two meanings.
+// ambiguousList returns the error for a list in which the exclusion parts[at] is ambiguous. The hint
+// spells out both readings.
 func ambiguousList(parts []string, at int, doubt string, idle bool) error {
 	var leavingOut, selecting, exclusions []string
 	for i, part := range parts {
@@ -66,8 +67,9 @@ func ambiguousList(parts []string, at int, doubt string, idle bool) error {
 		WithHint("to leave out what follows it, too, write %s; to select what follows it, write %s", spell(leavingOut), spell(append(selecting, exclusions...)))
 }
 
-// doubtExclusions returns the index and a description of the first exclusion of a list that looks
-// mistaken, or "". Idle says that it leaves nobody out. Matches has the IDs of the machines of each part.
+// doubtExclusions finds the first exclusion in parts that looks mistaken, and returns its index, a
+// description, and whether it excludes no machine. The description is empty if there is none.
+// matches[i] holds the IDs of the machines that parts[i] matches.
 func doubtExclusions(parts []string, matches [][]string) (at int, doubt string, idle bool) {
 	selections := map[string]int{} // how many parts select each machine
 	excluded := map[string]bool{}

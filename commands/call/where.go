@@ -36,8 +36,8 @@ func CheckWhere(where []string) error {
 	return nil
 }
 
-// CheckSelection returns an error if the values of --on or --where have two meanings in this cluster.
-// Otherwise it warns of those that look mistaken.
+// CheckSelection returns an error if the values of --on or --where are ambiguous in this cluster.
+// Otherwise it warns about values that look mistaken.
 func (c *Call) CheckSelection(cl *client.Client, on string, where []string) error {
 	if err := c.CheckExclusions(cl, on); err != nil {
 		return err

@@ -30,7 +30,7 @@ func checkConditions(c *call.Call) error {
 	return call.CheckWhere(c.StringSlice("where"))
 }
 
-// checkSelection refuses arguments and conditions that have two meanings.
+// checkSelection returns an error if the arguments or the values of --where are ambiguous.
 func checkSelection(c *call.Call, cl *client.Client) error {
 	return c.CheckSelection(cl, strings.Join(c.Words, ","), c.StringSlice("where"))
 }

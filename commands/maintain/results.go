@@ -22,7 +22,7 @@ func listLost(stderr io.Writer, d *api.Departure) {
 	}
 }
 
-// noteOtherFiles names the tasks whose files have not all been handed over, also with --quiet.
+// noteOtherFiles names the tasks whose files have not all been handed over. It ignores --quiet.
 func noteOtherFiles(stderr io.Writer, d *api.Departure) {
 	if d == nil || d.OtherFiles == nil {
 		return

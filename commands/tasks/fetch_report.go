@@ -27,7 +27,7 @@ type fetchReporter struct {
 	words   []string // with which hb fetch does the same
 	// later says that the user has not seen the task end, and so may not know that it has failed.
 	later bool
-	// unreached are the members on which a task with --all did not run. It is set only with later.
+	// unreached lists the members on which a task with --all did not run. It is set only if later is true.
 	unreached []string
 }
 
@@ -61,8 +61,8 @@ func (r *fetchReporter) download(ctx context.Context, cl *client.Client, task *a
 	return r.conclude(ctx, report, len(task.Elements) > 0)
 }
 
-// checkStarted returns an error for a task whose elements do not exist, because it still waits for its time
-// or for other tasks, or has ended while it did.
+// checkStarted returns an error if the elements of task have not been created: the task is still
+// waiting for its start time or for other tasks, or it ended while waiting.
 func (r *fetchReporter) checkStarted(task *api.Task) error {
 	isWhole := !strings.Contains(task.ID, ".")
 	hasParts := task.All || task.Array > 0 || task.Items != nil

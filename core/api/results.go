@@ -30,8 +30,8 @@ type Departure struct {
 	// Results are those that no other machine has. It is absent if there are none. If the node could not
 	// find that out, the count is 0, and why has the reason.
 	Results *ResultSet `json:"results,omitempty"`
-	// OtherFiles are the tasks that have left files on a member that leaves, which their --fetch did not
-	// name. Those are not handed over. It is absent, or has the count 0, as Results is.
+	// OtherFiles lists the tasks with files that stay on the leaving member, because their --fetch did not
+	// name them. It is absent if there are none. If the search failed, Why has the reason.
 	OtherFiles *ResultSet `json:"other_files,omitempty"`
 }
 

@@ -25,8 +25,8 @@ type Part struct {
 	Open func() (io.ReadCloser, error)
 }
 
-// Covers reports whether the part has all that lay at a path, apart from what its filter excludes
-// below that path. IsDir says that the path is a directory, or may be one.
+// Covers reports whether the part has everything at the path name, apart from what its filter excludes
+// below that path. If the type of the file is unknown, isDir should be true.
 func (p Part) Covers(name string, isDir bool) bool {
 	if !isWithin(name, p.Path) {
 		return false

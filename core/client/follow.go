@@ -113,8 +113,8 @@ const (
 	CaughtUp
 	// Ended is the last event. It gives the Task.
 	Ended
-	// Diverged says that the standard output of Attempt does not begin with what has been reported, so
-	// none of it is. It comes only with FollowOptions.Resume.
+	// Diverged says that the standard output of Attempt does not begin with the bytes already reported, so
+	// none of that output is reported. It occurs only with FollowOptions.Resume.
 	Diverged
 )
 
@@ -258,7 +258,7 @@ func (s *taskStream) readOutput(ctx context.Context, element uint32) (task *api.
 	return r.run(ctx)
 }
 
-// listed returns an element as the task's record had it when the reading began. For 0, it is empty.
+// listed returns element n as it was when the reading began, or the zero Element if there is none.
 func (s *taskStream) listed(n uint32) api.Element {
 	i, found := slices.BinarySearchFunc(s.elements, n, func(e api.Element, n uint32) int { return cmp.Compare(e.N, n) })
 	if !found {

@@ -120,8 +120,8 @@ func heldError(err error) error {
 		WithHint("set TMPDIR to a directory with room; hb logs prints the output once the task has ended")
 }
 
-// maxHead is how many of the first bytes a resumedOutput compares one by one. Most attempts that differ
-// do so there, which can then be said at once.
+// maxHead is how many leading bytes a resumedOutput keeps to compare directly. Attempts usually differ
+// early, and this detects that without waiting for the checksum.
 const maxHead = 4 << 10
 
 // resumedOutput continues the standard output of one attempt with that of the next, for
@@ -137,7 +137,7 @@ type resumedOutput struct {
 	differs  bool
 }
 
-// begin makes attempt the current one, unless it is.
+// begin starts comparing the output of attempt. It does nothing if attempt is already the current one.
 func (o *resumedOutput) begin(attempt uint32) {
 	if o.passedSum == nil {
 		o.passedSum = xxhash.New()
@@ -167,7 +167,7 @@ func (o *resumedOutput) add(data []byte) []byte {
 	return data
 }
 
-// compare checks bytes that should repeat some of those that were passed on.
+// compare sets o.differs unless data repeats the next bytes that were already passed on.
 func (o *resumedOutput) compare(data []byte) {
 	head := o.head[min(o.repeated, uint64(len(o.head))):]
 	n := min(len(head), len(data))

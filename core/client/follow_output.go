@@ -163,8 +163,8 @@ func (r *outputReader) resume(ctx context.Context, piece *api.Output) error {
 	return r.print(ctx, &rest)
 }
 
-// finishStdout reports the standard output that was kept back, or that the last attempt has printed less than
-// was reported.
+// finishStdout emits the standard output that was held back. With Resume, it instead emits Diverged if
+// the last attempt printed fewer bytes than were already reported.
 func (r *outputReader) finishStdout(ctx context.Context, task *api.Task) error {
 	last := lastStarted(task)
 	switch {

@@ -164,8 +164,8 @@ func (c *Client) Cancel(ctx context.Context, id string) (*api.Task, error) {
 	return post[api.Task](ctx, c, taskPath(id, "/cancel"), nil)
 }
 
-// CancelQueued cancels those elements of a task for all machines that no machine has got yet. The others
-// go on. It needs hb 0.13 on all members.
+// CancelQueued cancels the elements that are not yet assigned to a machine; the others go on. The task
+// must have Spec.All. It needs hb 0.13 on all members.
 func (c *Client) CancelQueued(ctx context.Context, id string) (*api.Task, error) {
 	return post[api.Task](ctx, c, taskPath(id, "/cancel-queued"), nil)
 }

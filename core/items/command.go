@@ -50,8 +50,9 @@ func isShell(name string) bool {
 	return slices.Contains([]string{"sh", "ash", "bash", "dash", "ksh", "ksh93", "mksh", "posh", "rbash", "yash", "zsh"}, name)
 }
 
-// takesText reports whether a program is known not to run its arguments word for word. It may
-// search for the word bash, or join its arguments into one line.
+// takesText reports whether the named program is known to treat its arguments as text, so that "sh -c"
+// among them starts no shell with that script. For example, grep searches for them, and ssh joins
+// them.
 func takesText(name string) bool {
 	return slices.Contains([]string{"echo", "printf", "grep", "egrep", "fgrep", "zgrep", "pgrep", "rg", "ssh", "parallel"}, name)
 }

@@ -9,9 +9,9 @@ import (
 	"sync"
 )
 
-// ShellArguments rewrites a line of shell code that has no arguments of its own, so that it reads
-// the item from its positional parameters. It returns the new code, and the marks that are to
-// follow $0 as arguments. The shell then never reads an item as code.
+// ShellArguments rewrites shell code so that it reads each placeholder from a parameter, and so does
+// not parse the item as code. It returns the new code, and the placeholders to pass as arguments after
+// $0. The code must have no arguments of its own.
 func ShellArguments(code string) (rewritten string, marks []string) {
 	if !Marked(code) {
 		return code, nil
@@ -24,13 +24,14 @@ func ShellArguments(code string) (rewritten string, marks []string) {
 	return r.out.String(), r.marks
 }
 
-// changesParameters matches code in which $1 may have another value than at its start.
+// changesParameters matches shell code that may change $1, with shift, set or a function.
 var changesParameters = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`\b(shift|function)\s|\bshift;|\(\s*\)|\bset( +[-+][a-np-z]+| +[-+][a-z]*o +\w+)* +(--|[^-+\s;&|#])`)
 })
 
-// shellVariables is like ShellArguments, but the new code first moves the marks' arguments into
-// variables. The arguments that follow them are then $1 and so on.
+// shellVariables is like ShellArguments for code that has or changes positional parameters. The new
+// code first copies the placeholders into variables and shifts them away, so its own arguments are
+// again $1 and so on.
 func shellVariables(code string) (rewritten string, marks []string) {
 	r := shellRewriter{rest: code, named: true}
 	r.commands(0, false)
@@ -121,8 +122,8 @@ func leadingMark(code string) string {
 	return ""
 }
 
-// commands copies unquoted code, up to and with the byte end; 0 means all of it. Quoted says that
-// the code is a substitution in double quotes.
+// commands copies unquoted code up to and including the byte end, or all of it if end is 0. quoted is
+// true for a substitution inside double quotes.
 func (r *shellRewriter) commands(end byte, quoted bool) {
 	cases := 0 // that are open; a parenthesis ends each of their patterns
 	for r.rest != "" {
@@ -192,15 +193,15 @@ func (r *shellRewriter) escapedString() {
 	}
 }
 
-// quotedUntil copies text in double quotes, up to and with the closing quote.
+// quotedUntil copies text in double quotes, up to and including the closing quote.
 func (r *shellRewriter) quotedUntil(quote string) {
 	for r.rest != "" && !r.take(quote) {
 		r.quoted()
 	}
 }
 
-// pattern copies the rest of an expansion like "${name%pattern}". The double quotes around it do
-// not keep the pattern's wildcards from matching.
+// pattern copies the rest of an expansion like "${name%pattern}". Wildcards in the pattern match
+// despite the outer quotes, so a placeholder there needs quotes of its own.
 func (r *shellRewriter) pattern() {
 	for r.rest != "" && !r.take("}") {
 		if r.take(`"`) {

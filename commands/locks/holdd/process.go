@@ -178,7 +178,7 @@ func (h *holder) exited(role hold.Role, r proc.Result) {
 	h.step(hold.Exited{Role: role, Failure: failure(r.Status)})
 }
 
-// noteLeft tells the user of the processes that outlive a command which is no service.
+// noteLeft tells the user that n processes have outlived the command and run without the lock.
 func (h *holder) noteLeft(name string, n int) {
 	if n == 0 {
 		return

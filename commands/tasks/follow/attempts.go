@@ -14,7 +14,8 @@ func (r *run) showsAllAttempts() bool {
 	return r.AllAttempts || !r.LastAttempt && !r.console.IsJSON() && isDisplay(r.console.File)
 }
 
-// isDisplay reports whether a file is a terminal, /dev/null or the journal. No program takes a result from those.
+// isDisplay reports whether f is a character device, such as a terminal or /dev/null, or the journal.
+// No program reads a result from these.
 func isDisplay(f *os.File) bool {
 	if f == nil {
 		return false

@@ -78,8 +78,8 @@ func ExplainOpen(ctx context.Context, cl *client.Client, id string, refusal erro
 	return &explained
 }
 
-// noteUnreadAttempts points to the earlier attempts of a task. If they were asked for, it names those of which
-// nothing was printed, and whose machines are down.
+// noteUnreadAttempts tells the user about earlier attempts of t. Without --all-attempts it suggests
+// that flag. With it, it names the attempts that were not printed because their machines are down.
 func (r *run) noteUnreadAttempts(ctx context.Context, t *api.Task) {
 	if len(t.Attempts) < 2 {
 		return

@@ -26,7 +26,8 @@ const requestTimeout = 10 * time.Second
 const submitGrace = 2 * time.Second
 
 const (
-	// endMargin is how much longer than its grace period hb waits for a task that SIGTERM or a closed pipe has cancelled.
+	// endMargin is added to the grace period of a task to limit how long hb waits for it after SIGTERM or
+	// a closed pipe.
 	endMargin = 10 * time.Second
 	// lastOutputWait is the part of endMargin in which hb prints the last output of that task.
 	lastOutputWait = time.Second
@@ -124,8 +125,9 @@ func cancelOn(ctx, stopping context.Context, cancel func()) {
 	}
 }
 
-// stopOnSignal stops the task when r.stopping ends, until end is called. end waits for a cancellation
-// in progress, unless ctx has ended.
+// stopOnSignal starts a goroutine that cancels the task, or detaches from it, once r.stopping is done.
+// The returned function stops the goroutine. It waits for a cancellation in progress, unless ctx is
+// done.
 func (r *run) stopOnSignal(ctx context.Context, task *client.TaskHandle) (end func()) {
 	runs, ended := context.WithCancel(ctx)
 	said := make(chan struct{})
@@ -151,8 +153,9 @@ func (r *run) stopOnSignal(ctx context.Context, task *client.TaskHandle) (end fu
 	}
 }
 
-// cancelTask cancels a task. It sends the request before it prints, because the reader of the
-// message may be stopped. After a signal other than SIGINT it also limits the wait, unless runs ends first.
+// cancelTask cancels a task. It sends the request before it prints, because the reader of the message
+// may be stopped. Unless the signal was SIGINT, it detaches from a task that does not end in time. The
+// caller cancels runs when it no longer follows the task.
 func (r *run) cancelTask(runs context.Context, task *client.TaskHandle) {
 	c := r.console
 	sig := r.stoppedBy()
@@ -241,8 +244,8 @@ func graceOf(ctx context.Context, cl *client.Client, spec *api.Spec) time.Durati
 	return cmp.Or(time.Duration(seconds*float64(time.Second)), ledger.DefaultGrace)
 }
 
-// stopTurns leaves out the machines of hb exec whose turn has not come, if SIGTERM or a closed pipe has
-// ended the wait.
+// stopTurns cancels the elements of hb exec --parallel that have not started, if SIGTERM or a closed
+// pipe has ended the wait.
 func (r *run) stopTurns(id string) {
 	sig := r.stoppedBy()
 	if !r.isExec() || r.job.Spec.Parallel == 0 || sig == 0 || sig == syscall.SIGINT {
@@ -266,7 +269,7 @@ func (r *run) stopTurns(id string) {
 // make 2>&1 | tee log. A short task can also end by itself in that time.
 const interruptDelay = 200 * time.Millisecond
 
-// stopUnread stops a task whose output has no reader any more, and waits for that.
+// stopUnread stops a task whose output has lost its reader, and waits for the task to end.
 func (r *run) stopUnread(ctx context.Context, id string) error {
 	soon, cancel := context.WithTimeout(ctx, interruptDelay)
 	defer cancel()
@@ -287,8 +290,8 @@ func (r *run) stopUnread(ctx context.Context, id string) error {
 // ErrStopped matches the error of a run whose task SIGTERM or a closed pipe has stopped.
 var ErrStopped = errors.New("stopped")
 
-// stoppedError gives the result of a run the exit code of the signal that has stopped its task, if one has.
-// If the cluster has not taken the request to stop it, the code is that of hb's own failures.
+// stoppedError returns err with the exit code of the signal that stopped the run, or err itself if no
+// signal did. If the cluster has not accepted the cancellation, the code is core.CodeTaskLost.
 func (r *run) stoppedError(ctx context.Context, err error) error {
 	sig := r.stoppedBy()
 	switch {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// systemdPatience limits the question whether the machine shuts down.
+// systemdPatience is how long IsShuttingDown waits for systemctl.
 const systemdPatience = 5 * time.Second
 
 // systemBus is the socket through which ordinary users reach systemd.

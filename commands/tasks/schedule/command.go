@@ -24,14 +24,14 @@ type Command struct {
 	Deadline func() (context.Context, context.CancelFunc, error)
 	// Upload sends the files and input of a job.
 	Upload func(*client.Job) error
-	// Check refuses a task that would not do in this cluster what its options say.
+	// Check returns an error if an option of the task would not work as written in this cluster.
 	Check func(*api.Spec) error
 	// WarnOfConditions warns of values of --where that look mistaken.
 	WarnOfConditions func(where []string)
 	// Flags are those of hb schedule add, and so the keys of a schedule in a file.
 	Flags []cli.Flag
-	// Define checks an entry as hb schedule add would, except for its mistakes, and reads the local files
-	// that it names.
+	// Define checks an entry as hb schedule add would, and reads the local files that it names. It leaves
+	// some checks to Definition.CheckMistakes.
 	Define func(*Entry) (*Definition, error)
 }
 
@@ -51,7 +51,7 @@ type Flag struct{ Name, Value string }
 type Definition struct {
 	*api.NewSchedule
 	Job *client.Job
-	// CheckMistakes refuses the mistakes in an entry's uploaded job that stored, which may be nil, does not have.
+	// CheckMistakes calls taskopt.Options.CheckMistakes for Job, which must have been uploaded.
 	CheckMistakes func(stored *api.Spec) error
 }
 
@@ -91,8 +91,8 @@ func (c *Command) Add(d *Definition, unknownTask string) error {
 	return nil
 }
 
-// checkChanges refuses the mistakes in the options that an entry changes. stored is the task that it
-// replaces, or nil.
+// checkChanges returns an error if d adds or changes an option that would not work as written. stored
+// is the task of the schedule that d replaces, or nil for a new schedule.
 func (c *Command) checkChanges(d *Definition, stored *api.Spec) error {
 	if err := d.CheckMistakes(stored); err != nil {
 		return err

@@ -16,8 +16,8 @@ import (
 	"hb/core/client"
 )
 
-// Format writes schedules as a file that hb schedule apply reads to the same. The group
-// stands in it if all have the same one. A schedule has its own key origin if it differs from the file's.
+// Format returns schedules as a file for hb schedule apply. The file names a group if all schedules
+// share it. A schedule whose origin differs from that of the file gets its own "origin" key.
 func Format(schedules []api.Schedule) string {
 	var b strings.Builder
 	if len(schedules) > 0 && schedules[0].Group != nil {

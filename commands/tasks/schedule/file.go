@@ -182,7 +182,7 @@ func (f *File) Define(name string) (*Definition, error) {
 	return made, nil
 }
 
-// blame returns err as a fault of the key at path.
+// blame adds to err the position in the file of the key at path.
 func (f *File) blame(path string, err error) error {
 	fault, ok := errors.AsType[*core.Fault](err)
 	if !ok {

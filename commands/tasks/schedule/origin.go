@@ -57,7 +57,8 @@ func (f *File) checkOrigins(changes []api.ScheduleChange, wanted map[string]*api
 // A conflict says why a stored schedule seems to belong to another crontab, and what to do if it does not.
 type conflict struct{ why, remedy string }
 
-// otherMachine returns the conflict with a schedule that was imported or applied, as verb says, on a machine.
+// otherMachine returns the conflict with a schedule that comes from another machine. verb is
+// "imported" or "applied".
 func otherMachine(verb, machine string) conflict {
 	return conflict{"was " + verb + " on " + machine, "set origin = " + quoted(machine) + " at the top of the file"}
 }
@@ -73,7 +74,8 @@ func otherPlace(spec *api.Spec) conflict {
 	return conflict{"runs on " + spec.On, "import it with --on " + spec.On}
 }
 
-// originOf returns the origin that the file gives a schedule: its own key, or else the file's.
+// originOf returns the "origin" key of the named schedule, or that of the file if the schedule has
+// none.
 func (f *File) originOf(name string) string {
 	keys, _ := f.schedules[name].(map[string]any)
 	if origin, is := keys["origin"].(string); is {

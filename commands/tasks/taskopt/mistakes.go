@@ -17,8 +17,9 @@ import (
 // commands refuse it where the user writes it. A stored schedule may have one, as the API takes any,
 // and that must not prevent a change of its other options.
 
-// CheckMistakes refuses the mistakes of a job that Job has returned with ChecksLater, and whose files
-// are uploaded. It passes over the options that are as in stored, the task that the job replaces, or nil.
+// CheckMistakes returns an error for the first mistake in job. The job must come from Job with
+// ChecksLater set, and its files must have been uploaded. If stored is not nil, it is the task that
+// job replaces, and options that both share are not checked.
 func (o *Options) CheckMistakes(c *console.Console, job *client.Job, stored *api.Spec) error {
 	if err := o.checkOptions(&job.Spec, stored); err != nil {
 		return err
@@ -26,7 +27,7 @@ func (o *Options) CheckMistakes(c *console.Console, job *client.Job, stored *api
 	return o.checkSlurm(c, job, stored)
 }
 
-// checkOptions refuses the mistakes that show without reading a script.
+// checkOptions returns an error for the mistakes that can be found without reading a script.
 func (o *Options) checkOptions(spec, stored *api.Spec) error {
 	changed := Changed(spec, stored)
 	if err := call.CheckWhere(changed.Where); err != nil {
@@ -42,8 +43,8 @@ func (o *Options) checkOptions(spec, stored *api.Spec) error {
 	return o.checkPlaceholders(changed, command)
 }
 
-// Changed returns a copy of spec without the hook, conditions, variables and directory that stored
-// has, too. stored may be nil.
+// Changed returns a copy of spec without the --on-failure command, conditions, variables and directory
+// that it shares with stored. stored may be nil.
 func Changed(spec, stored *api.Spec) *api.Spec {
 	changed := *spec
 	if stored == nil {
@@ -86,7 +87,8 @@ func keepsElements(spec, stored *api.Spec) bool {
 	return (spec.Array > 0) == (stored.Array > 0) && (spec.Items == nil) == (stored.Items == nil)
 }
 
-// ReadsScriptFile reports whether a command starts a script that it does not hold itself.
+// ReadsScriptFile reports whether argv runs a script from a sent file rather than from its own
+// arguments.
 func ReadsScriptFile(argv []string) bool {
 	return slices.Contains(argv, api.ScriptPath) && len(argv) > 2 && !strings.HasPrefix(argv[2], api.ScriptPrefix)
 }

@@ -21,8 +21,8 @@ type slurmForm struct {
 	given  bool // the user has given those flags
 }
 
-// slurmForms returns the options of sbatch that hb has as flags, and whether spec has those flags.
-// An amount or a limit of zero is in no spec, so it counts if o has it.
+// slurmForms returns the options of sbatch that hb has flags for, and whether spec has each flag. A
+// spec omits amounts and limits of zero, so those are looked up in o.
 func (o *Options) slurmForms(spec *api.Spec) []slurmForm {
 	amounts := slices.Concat(spec.Need, splitNeeds(o.Need))
 	needs := func(name string) bool {
@@ -89,8 +89,9 @@ func (o *Options) programTexts(job *client.Job) []string {
 // programText returns all of programTexts as one text.
 func (o *Options) programText(job *client.Job) string { return strings.Join(o.programTexts(job), "\n") }
 
-// checkSlurm refuses a prepared job that was written for Slurm, and would do something else under hb.
-// It passes over what stored, which may be nil, has lacked with the same command.
+// checkSlurm returns an error if a prepared job was written for Slurm and would behave differently
+// under hb. If stored is not nil and runs the same command, what it already lacks causes only a
+// warning.
 func (o *Options) checkSlurm(c *console.Console, job *client.Job, stored *api.Spec) error {
 	if !keepsCommand(&job.Spec, stored) {
 		stored = nil
@@ -118,8 +119,8 @@ func (o *Options) checkSlurm(c *console.Console, job *client.Job, stored *api.Sp
 	return nil
 }
 
-// checkDirectives refuses the options of #SBATCH lines that matter, unless a flag takes their place.
-// It only warns of those that stored, which may be nil, has run without.
+// checkDirectives returns an error for #SBATCH options that affect the job and that no flag replaces.
+// An option that stored already runs without causes only a warning. stored may be nil.
 func (o *Options) checkDirectives(c *console.Console, options []string, spec, stored *api.Spec) error {
 	forms := o.slurmForms(spec)
 	var ignored, unmet, flags, foreign []string

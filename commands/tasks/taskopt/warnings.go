@@ -62,7 +62,7 @@ func (o *Options) checkPlaceholders(spec *api.Spec, command []string) error {
 	return nil
 }
 
-// findMark returns the text of the group by which a pattern first matches one of the words, or "".
+// findMark matches pattern against words, and returns the first submatch that is not empty, or "".
 func findMark(pattern string, words ...string) string {
 	m := regexp.MustCompile(pattern).FindStringSubmatch(strings.Join(words, "\n"))
 	if m == nil {

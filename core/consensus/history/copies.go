@@ -8,18 +8,19 @@ import (
 	"hb/core/wire"
 )
 
-// This file finds the owners of the copies that no record announces. A member that leaves hands
-// those over, usually long after their tasks were indexed.
+// This file finds the tasks that own copies which no record mentions. A leaving member hands such
+// copies over, usually long after their tasks were indexed.
 
 // Copies are the results that this member holds for other members.
 type Copies interface {
-	// HasMemberCopies reports whether there may be any. It must be quick.
+	// HasMemberCopies reports whether this member may hold any copy. It must be fast.
 	HasMemberCopies() bool
-	// HasMemberCopy reports whether that of an attempt is here.
+	// HasMemberCopy reports whether this member holds a copy of the results of an attempt.
 	HasMemberCopy(core.Fence) bool
 }
 
-// SetCopies makes the copies expire with their tasks, also if their records go before the next Judge.
+// SetCopies makes the copies in c expire with their tasks, even if a record is removed before the next
+// call of Judge.
 func (h *Tasks) SetCopies(c Copies) { h.copies.Store(&c) }
 
 // indexCopies records the owner of each unannounced copy of a task's results that is here.
@@ -31,7 +32,8 @@ func (h *Tasks) indexCopies(t *wire.Task, by owner) error {
 	return h.indexUnannounced(t, by, (*c).HasMemberCopy)
 }
 
-// indexUnannounced records the owner of the attempts of a task that indexOutputs leaves out, if they are wanted.
+// indexUnannounced records by as the owner of each attempt of t that indexOutputs skips and for which
+// wanted returns true.
 func (h *Tasks) indexUnannounced(t *wire.Task, by owner, wanted func(core.Fence) bool) error {
 	r := elementReader{db: h.db, of: t}
 	for n, e := 0, t; ; {
@@ -56,8 +58,8 @@ func (h *Tasks) indexUnannounced(t *wire.Task, by owner, wanted func(core.Fence)
 	}
 }
 
-// ownBySearch reads all records to find the owners of the copies that still lack one. It looks for
-// each copy once, unless records are missing.
+// ownBySearch reads all records to find the owners of the copies that still lack one. It searches for
+// each copy only once, unless this member is still fetching records.
 func (h *Tasks) ownBySearch(s *Sweep) error {
 	h.owning.Lock()
 	defer h.owning.Unlock()

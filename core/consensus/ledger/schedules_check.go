@@ -12,8 +12,8 @@ import (
 
 // This file checks that the definition and the record of a schedule are valid.
 
-// judgeSchedule says what keeps a definition from making sense. Whether the cron
-// line does is up to whoever proposes it: members may have different time zones.
+// judgeSchedule returns the refusal of an invalid definition, or nil. The proposer checks the cron
+// line, because members may know different time zones.
 func (s *State) judgeSchedule(sc *wire.Schedule) *wire.Verdict {
 	if err := checkDefinition(sc); err != nil {
 		return refuse(core.CodeBadInput, "schedule %q: %v", sc.Name, err)
@@ -51,10 +51,10 @@ func (s *State) judgeSchedule(sc *wire.Schedule) *wire.Verdict {
 	return nil
 }
 
-// maxScheduleName bounds a name, in bytes; maxCronLine a cron line.
+// Limits of a schedule, in bytes.
 const (
-	maxScheduleName = 100
-	maxCronLine     = 1000
+	maxScheduleName = 100  // of its name, and of its group's name
+	maxCronLine     = 1000 // of its cron line and time zone together
 )
 
 // MaxOrigin bounds the origin of a schedule, in bytes. It holds any host name.

@@ -36,7 +36,7 @@ func addTask(set *api.ResultSet, name string) {
 type remainder struct {
 	Fences []uint64 `json:"fences"`
 	Why    string   `json:"why"`
-	// Unlisted says that a member which leaves may have more of them than Fences lists.
+	// Unlisted says that Fences may be incomplete. It is set only for a leaving member.
 	Unlisted bool `json:"-"`
 }
 
@@ -51,7 +51,8 @@ func (s *Service) release(ctx context.Context, leaving bool) (left remainder, st
 	return s.passOn(ctx, leaving, unsearched)
 }
 
-// passOn is release after the search for unmarked originals, whose error is unsearched.
+// passOn is the part of release that follows the search for unmarked originals. unsearched is the
+// error of that search.
 func (s *Service) passOn(ctx context.Context, leaving bool, unsearched error) (left remainder, stay func()) {
 	released, stay, err := s.copier.Release(ctx, leaving)
 	if err != nil {

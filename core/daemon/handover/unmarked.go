@@ -96,7 +96,8 @@ func (s *Service) plansOf(ctx context.Context, ended []*wire.Task) (plans []*pla
 	return plans
 }
 
-// planOfAttempt returns the plan of an attempt that is closed. Only the last one's has files.
+// planOfAttempt returns the plan of a finished attempt. Only the plan of the last attempt includes
+// files.
 func (s *Service) planOfAttempt(ctx context.Context, t *wire.Task, a *wire.Attempt) (*plan, error) {
 	g := &wire.Grant{Task: t.Id, Fence: a.Fence}
 	if a == lastAttempt(t) {

@@ -187,9 +187,9 @@ func (m *Manager) keep(id blobs.ID, p Peer) error {
 // HasBlobs reports whether any files that were sent with tasks are on this machine.
 func (m *Manager) HasBlobs() bool { return !m.store.Empty() }
 
-// PassOn copies the files of open tasks and schedules to other members before this one leaves, and
-// also these lines of lists, without which nobody can fetch their results. It fails if some are still
-// only here. The caller calls stay if the member does not leave after all.
+// PassOn copies the files of open tasks and schedules to other members before this one leaves. It also
+// copies lines, the blobs with the input of --each tasks, which are needed to fetch their results. It
+// fails if some are still only here. The caller calls stay if the member does not leave after all.
 func (m *Manager) PassOn(ctx context.Context, lines ...blobs.ID) (stay func(), err error) {
 	if m.store.Empty() || m.o.Worker {
 		return func() {}, nil

@@ -83,7 +83,8 @@ func Exhausted(dir string) bool {
 	return err == nil && u.Free.Bytes+u.Privileged < min(u.Floor().Bytes, minFreeBytes)
 }
 
-// Share returns how much the results of tasks may take of a disk that is not roomy. Their records never take more.
+// Share returns the part of the disk that results may take even when little of it is free. The records
+// of tasks never take more.
 func (u Usage) Share() Amount {
 	return Amount{cmp.Or(u.Total.Bytes, Unlimited) / resultShare, cmp.Or(u.Total.Inodes, Unlimited) / resultShare}
 }
@@ -97,7 +98,8 @@ func (u Usage) Room(used Amount) Amount {
 	}
 }
 
-// room is Room in bytes or in inodes. Available is what would be free without any results.
+// room computes Room in one unit, bytes or inodes. available is what would be free without any
+// results.
 func room(total, available, share, reserve int64) int64 {
 	return max(0, min(share, available-resultReserves*reserve), available-total/roomyShare)
 }

@@ -10,10 +10,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// daemons is what a watchdog knows of the processes that have taken the place of its command. A daemon
-// is a child of the watchdog that has left the command's process group, or has a descendant that has.
-// If a command with Command.Service leaves none, each child that is no filter counts, as after
-// "nohup server &". Other commands may be short jobs, whose background jobs are mere helpers.
+// daemons tracks the processes that have replaced the command of a watchdog. A daemon is a child of
+// the watchdog that has left the process group of the command, or has a descendant that has left it.
+// If a command with Command.Service leaves no daemon, its background jobs count instead, as after
+// "nohup server &", except those that read its output. Other commands may be short jobs with helpers
+// in the background, so their background jobs do not count.
 type daemons struct {
 	pids    []int          // those that have not ended
 	tethers map[int]tether // by their target, also of those that have ended
@@ -28,7 +29,7 @@ func (w *watchdog) isService() bool { return w.DaemonsUntil != 0 }
 // hasEnded reports whether the command and its daemons have all exited.
 func (w *watchdog) hasEnded() bool { return w.exited && len(w.daemons.pids) == 0 }
 
-// mainPids returns the command, or the daemons that have taken its place.
+// mainPids returns the process ID of the command, or those of its daemons once it has exited.
 func (w *watchdog) mainPids() []int {
 	if !w.exited {
 		return []int{w.pid}
@@ -46,7 +47,7 @@ func (w *watchdog) mainExited(pid int, status syscall.WaitStatus) {
 	d.successors = d.successors || succeeded && now() < w.DaemonsUntil
 }
 
-// followDaemons makes the daemons that are there now the service, unless it was told to end.
+// followDaemons adopts the running daemons as the service, unless the service has been told to stop.
 func (w *watchdog) followDaemons() {
 	d := &w.daemons
 	if !d.successors || w.interrupted {
@@ -73,7 +74,8 @@ func (w *watchdog) followDaemons() {
 	}
 }
 
-// findDaemons returns the daemons of the tree, each with the target of its tether.
+// findDaemons maps the process ID of each daemon to the argument for tether.tie: a process ID, or a
+// negated process group ID.
 func (w *watchdog) findDaemons() map[int]int {
 	pids := w.Tree.Pids()
 	stats := map[int]Stat{}
@@ -116,7 +118,7 @@ func childAbove(pid int, stats map[int]Stat) int {
 	return 0
 }
 
-// tie has the kernel kill a target of tether.tie if the watchdog is killed.
+// tie arranges for the kernel to kill target, as in tether.tie, if the watchdog is killed.
 func (d *daemons) tie(target int) {
 	if _, tied := d.tethers[target]; tied {
 		return

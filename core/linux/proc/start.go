@@ -37,7 +37,8 @@ type Command struct {
 	// Deadline is when the watchdog kills the tree; 0: never.
 	Deadline core.Instant
 	// DaemonsUntil, unless 0, makes the whole tree end with the command. But if the command exits with
-	// status 0 before this instant, the daemons that it leaves take its place. The same then holds for them.
+	// status 0 before this instant, the daemons that it leaves replace it. A daemon can be replaced in the
+	// same way.
 	DaemonsUntil core.Instant
 	// KeepOpen, if not nil, is inherited by the command, and stays open until the
 	// tree is gone.

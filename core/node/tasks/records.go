@@ -132,7 +132,8 @@ type Cancel struct {
 	request
 	Task  core.TaskID
 	Admin bool // an administrator asks for it
-	// QueuedOnly spares the elements that a machine has got. The task must be one for all machines.
+	// QueuedOnly cancels only the elements that are not yet assigned to a machine. The task must have
+	// Spec.All.
 	QueuedOnly bool
 }
 
