@@ -62,7 +62,8 @@
 //	blobs/                           files sent with tasks               core/files/blobs
 //	deletions                        those that workers have missed      core/daemon/taskfiles
 //	results/                         copies of other machines' results   core/daemon/handover
-//	spool/, work/                    attempts' output and directories    core/tasks/runnerd
+//	spool/                           the output of attempts              core/tasks/spool
+//	work/                            the directories of attempts         core/tasks/workdir
 //	work/spares/                     sent files for the next element     core/files/spares
 //	scripts/                         scripts of running attempts         core/tasks/runnerd
 //	tasks.sock, tasks.lock           of the runner process               core/tasks/runnerd

@@ -8,4 +8,7 @@
 //	runner     the life of the tasks on one machine
 //	supervise  how long their processes may run, with or without a daemon
 //	runnerd    the process that starts tasks, keeps their output and outlives the daemon
+//	spool      the output of attempts, on disk
+//	workdir    the directories in which attempts run
+//	stored     lists and deletes what ended attempts have left in both
 package tasks

@@ -9,7 +9,8 @@ func floors() [][]string {
 		1: {"membership", "links", "consensus", "tasks", "locks", "trust", "files/copies"},
 		2: {"node"},
 		3: {
-			"api", "client", "control", "config", "enroll", "files/blobs", "files/spares", "files/transfer", "locks/lease", "tasks/runnerd", "trust/pki",
+			"api", "client", "control", "config", "enroll", "files/blobs", "files/spares", "files/transfer", "locks/lease", "trust/pki",
+			"tasks/runnerd", "tasks/spool", "tasks/stored", "tasks/workdir",
 			"consensus/store", "consensus/history", "consensus/recovery", "trust/machine", "daemon/retention", "linux", "problems",
 		},
 		4: {"daemon", "sim"},
@@ -67,6 +68,8 @@ func allowedSideways() []sideways {
 		{"node/worker", "node node/cluster node/requests node/admission node/lifecycle node/status node/tasks node/values node/work", "it has the events, requests and runner of a member"},
 		{"tasks/runnerd", "linux/proc linux/proc/program", "it finds commands, and ends what they have started"},
 		{"tasks/runnerd", "files/spares", "it deletes them before it stops a task that fills the disk"},
+		{"tasks/runnerd", "tasks/spool tasks/stored tasks/workdir", "its attempts write there"},
+		{"tasks/stored", "tasks/spool tasks/workdir", "results consist of both"},
 		{"tasks/runnerd", "api", "it recognizes the scripts that clients submit"},
 		{"problems", "api", "it judges those types, which nodes of all versions send"},
 		{"problems/gather", "problems api client", "it asks a node for the facts"},

@@ -14,7 +14,7 @@ import (
 	"hb/core/files/blobs"
 	"hb/core/files/space"
 	"hb/core/node"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/workdir"
 	"hb/core/wire"
 )
 
@@ -68,7 +68,7 @@ func (f *attemptFiles) fetch(order node.FetchFiles, as policy.Account) {
 // discard deletes what was prepared for an attempt that will not start.
 func (f *attemptFiles) discard(fence core.Fence) {
 	f.Spares.Recall(fence)
-	_ = runnerd.RemoveWorkDir(f.dataDir, fence) // or else it expires
+	_ = workdir.Remove(f.dataDir, fence) // or else it expires
 	f.ReleaseLine(fence)
 }
 
@@ -129,7 +129,7 @@ func (f *attemptFiles) withRoom(ctx context.Context, order node.FetchFiles, prep
 		if !lacksRoom(err) {
 			return outcome(fence, err), time.Since(began) + giveBackAfter
 		}
-		_ = runnerd.RemoveWorkDir(f.dataDir, fence) // the next try says if that fails
+		_ = workdir.Remove(f.dataDir, fence) // the next try says if that fails
 		f.evict(err, order.Grant.Spec)
 		if time.Since(began) < giveBackAfter && !order.NoWait {
 			select {

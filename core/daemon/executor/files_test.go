@@ -16,7 +16,7 @@ import (
 	"hb/core/files/blobs"
 	"hb/core/node"
 	"hb/core/node/status"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/workdir"
 	"hb/core/wire"
 )
 
@@ -61,7 +61,7 @@ func TestSharedFilesAreTakenBackBeforeTheRunnerDropsThem(t *testing.T) {
 	}
 	spares := make(chan int, 1)
 	f.cancel(1, func() {
-		entries, _ := os.ReadDir(runnerd.SparesDir(dir))
+		entries, _ := os.ReadDir(workdir.SparesDir(dir))
 		spares <- len(entries)
 	})
 	if got := <-spares; got != 1 {

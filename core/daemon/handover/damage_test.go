@@ -12,7 +12,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/daemon/service/servicetest"
 	"hb/core/node"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/workdir"
 	"hb/core/wire"
 )
 
@@ -59,7 +59,7 @@ func TestAWholeCopyCountsWhereverItsLastBlockEnds(t *testing.T) {
 func (f *fixture) replicated(m *machine) (g *wire.Grant, path string) {
 	g = f.leave(1, nil, "a")
 	g.Spec.Replicate = true
-	path = filepath.Join(runnerd.WorkDir(m.dataDir, 1), "a")
+	path = filepath.Join(workdir.Path(m.dataDir, 1), "a")
 	f.writeFile(path, []byte("A"))
 	result := &wire.Result{Copies: 2}
 	f.records.Store(&[]*wire.Task{{
@@ -116,7 +116,7 @@ func TestFilesThatAPowerFailureHasDamagedAreNotHandedOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
 		g := f.leave(1, map[string][]byte{"a": []byte("whole")}, "a")
-		digest := runnerd.DigestFiles(f.worker.dataDir, 1)
+		digest := workdir.DigestFiles(f.worker.dataDir, 1)
 		f.leave(1, map[string][]byte{"a": nil})
 		f.worker.Send(g, digest)
 		if result := f.awaitSent(g).Result; result.Copies > 0 || !strings.Contains(result.NotCopied, "damaged") {

@@ -13,13 +13,13 @@ import (
 	"hb/core/daemon/taskfiles"
 	"hb/core/files/copies"
 	"hb/core/node/status"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/stored"
 )
 
 // This file has what package retention needs to know before it deletes results.
 
 // List implements results.Copies.
-func (s *Service) List() ([]runnerd.Left, error) { return s.store.List() }
+func (s *Service) List() ([]stored.Result, error) { return s.store.List() }
 
 // IsOriginal implements results.Copies.
 func (s *Service) IsOriginal(f core.Fence) bool { return s.originals.has(f) }

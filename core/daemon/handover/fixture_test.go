@@ -30,7 +30,7 @@ import (
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/workdir"
 	"hb/core/wire"
 	"hb/netutil/nettest"
 )
@@ -227,7 +227,7 @@ func (f *fixture) spoolPath(fence core.Fence) string {
 func (f *fixture) leave(fence core.Fence, files map[string][]byte, fetch ...string) *wire.Grant {
 	f.Helper()
 	for name, data := range files {
-		f.writeFile(filepath.Join(runnerd.WorkDir(f.worker.dataDir, fence), name), data)
+		f.writeFile(filepath.Join(workdir.Path(f.worker.dataDir, fence), name), data)
 	}
 	spec := &wire.Spec{Files: &wire.Blob{}, Fetch: &wire.FetchPlan{Paths: fetch}}
 	return &wire.Grant{Task: bytes.Repeat([]byte{byte(fence)}, 16), Fence: uint64(fence), Spec: spec}

@@ -22,7 +22,7 @@ import (
 	"hb/core/control"
 	"hb/core/daemon/handover/archive"
 	"hb/core/daemon/taskfiles"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/stored"
 	"hb/core/wire"
 	"hb/netutil/nettest"
 )
@@ -239,7 +239,7 @@ func TestResultsThatFitNowhereStayOnTheWorkerAndAreCounted(t *testing.T) {
 		if own, stranded := rejoined.OnlyHere(), rejoined.Stranded(); own != 0 || stranded != 1 {
 			t.Errorf("under a new identity, %d results keep the worker and %d are stranded; want 0 and 1", own, stranded)
 		}
-		if err := runnerd.OutputOf(f.worker.dataDir).Drop(1); err != nil || f.worker.OnlyHere() != 0 {
+		if err := stored.In(f.worker.dataDir).Drop(1); err != nil || f.worker.OnlyHere() != 0 {
 			t.Errorf("a result that was deleted still counts: %v", err)
 		}
 	})

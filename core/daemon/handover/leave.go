@@ -14,7 +14,8 @@ import (
 	"hb/core/files/blobs"
 	"hb/core/files/copies"
 	"hb/core/node/status"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/stored"
+	"hb/core/tasks/workdir"
 	"hb/core/text/glob"
 	"hb/core/wire"
 )
@@ -95,7 +96,7 @@ func isOnlyOnDisk(t *wire.Task, a *wire.Attempt) bool {
 // ownFences returns the sorted fences of the attempts that ran here and still have output or files on
 // disk.
 func (s *Service) ownFences() (fences []uint64, err error) {
-	_, err = runnerd.OutputOf(s.dataDir).List(func(f core.Fence) bool {
+	_, err = stored.In(s.dataDir).List(func(f core.Fence) bool {
 		fences = append(fences, uint64(f))
 		return true // its size is not needed
 	})
@@ -119,7 +120,7 @@ func (s *Service) eachOwnAttempt(ctx context.Context, visit func(*wire.Task, *wi
 			for _, a := range t.Attempts {
 				_, listed := slices.BinarySearch(fences, a.Fence)
 				isOwn := listed && core.NodeID(a.Node) == roster.Self
-				if isOwn && a.Outcome != "" && runnerd.HasLeft(s.dataDir, core.Fence(a.Fence)) {
+				if isOwn && a.Outcome != "" && stored.Has(s.dataDir, core.Fence(a.Fence)) {
 					visit(t, a)
 				}
 			}
@@ -199,8 +200,8 @@ func (s *Service) hasOtherFiles(p *plan) (found bool) {
 			parts = append(parts, bundle.Part{Path: filepath.Clean(reading.Path), Filter: filter})
 		}
 	}
-	dir := runnerd.WorkDir(s.dataDir, list.fence)
-	sent := runnerd.ReadManifest(s.dataDir, list.fence)
+	dir := workdir.Path(s.dataDir, list.fence)
+	sent := workdir.ReadManifest(s.dataDir, list.fence)
 	_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error { // never fails
 		if e == nil || err == nil && e.IsDir() { // a task may remove its own directory
 			return nil

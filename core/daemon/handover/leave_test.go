@@ -12,7 +12,7 @@ import (
 	"hb/core/api"
 	"hb/core/consensus/ledger"
 	"hb/core/control"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/workdir"
 	"hb/core/wire"
 )
 
@@ -20,7 +20,7 @@ import (
 func (f *fixture) ranOn(m *machine, fence core.Fence, fetch string, files ...string) *wire.Task {
 	f.Helper()
 	for _, name := range files {
-		f.writeFile(filepath.Join(runnerd.WorkDir(m.dataDir, fence), name), []byte("A"))
+		f.writeFile(filepath.Join(workdir.Path(m.dataDir, fence), name), []byte("A"))
 	}
 	g := f.leave(fence, nil, fetch)
 	task := &wire.Task{

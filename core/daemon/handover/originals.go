@@ -10,7 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/files/copies"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/stored"
 	"hb/core/wire"
 )
 
@@ -73,7 +73,7 @@ func (o *originals) load() error {
 	if o.loaded {
 		return nil
 	}
-	fences, err := runnerd.MarkedOriginals(o.dataDir)
+	fences, err := stored.MarkedOriginals(o.dataDir)
 	for _, f := range fences {
 		o.marked[f] = o.owner == 0 || o.isOwn(f)
 	}
@@ -83,7 +83,7 @@ func (o *originals) load() error {
 
 // isOwn reports whether a mark is of the worker's present identity. In doubt it is.
 func (o *originals) isOwn(f core.Fence) bool {
-	owner, _ := runnerd.ReadMark(o.dataDir, f)
+	owner, _ := stored.ReadMark(o.dataDir, f)
 	return owner == "" || owner == o.owner.String()
 }
 
@@ -107,7 +107,7 @@ func (o *originals) list() (fences []core.Fence, stranded int, err error) {
 	o.mu.Unlock()
 	for f, own := range marked {
 		switch {
-		case !runnerd.HasLeft(o.dataDir, f):
+		case !stored.Has(o.dataDir, f):
 			o.remove(f)
 		case own:
 			fences = append(fences, f)
@@ -128,7 +128,7 @@ func (o *originals) add(f core.Fence, p *plan) error {
 	defer o.mu.Unlock()
 	o.marked[f] = true
 	delete(o.unsaved, f)
-	err := runnerd.MarkOriginal(o.dataDir, o.owner, f, encoded)
+	err := stored.MarkOriginal(o.dataDir, o.owner, f, encoded)
 	if err != nil {
 		o.unsaved[f] = p
 	}
@@ -150,14 +150,14 @@ func (o *originals) strand(f core.Fence) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.marked[f] = false
-	return runnerd.MarkOriginal(o.dataDir, nobody, f, nil)
+	return stored.MarkOriginal(o.dataDir, nobody, f, nil)
 }
 
 func (o *originals) remove(f core.Fence) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if _, marked := o.marked[f]; marked {
-		_ = runnerd.UnmarkOriginal(o.dataDir, f) // or else the next run of the node offers them again
+		_ = stored.UnmarkOriginal(o.dataDir, f) // or else the next run of the node offers them again
 	}
 	delete(o.marked, f)
 	delete(o.unsaved, f)
@@ -171,7 +171,7 @@ func (o *originals) plan(f core.Fence) *plan {
 	if p != nil {
 		return p
 	}
-	_, encoded := runnerd.ReadMark(o.dataDir, f)
+	_, encoded := stored.ReadMark(o.dataDir, f)
 	if json.Unmarshal(encoded, &p) != nil {
 		return nil
 	}
@@ -192,7 +192,7 @@ func (s *Service) adopt(plans []*plan) {
 			continue
 		}
 		f := core.Fence(p.Fence)
-		if !runnerd.HasLeft(s.dataDir, f) {
+		if !stored.Has(s.dataDir, f) {
 			continue
 		}
 		if !s.originals.plan(f).isUsable() {

@@ -17,14 +17,14 @@ import (
 	"hb/core/daemon/taskfiles"
 	"hb/core/fetch"
 	"hb/core/items"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/spool"
 	"hb/core/text/glob"
 )
 
 // A packList says what goes into the archive of an attempt.
 type packList struct {
 	fence   core.Fence
-	spool   []runnerd.SpoolFile
+	spool   []spool.File
 	targets []fetch.Target
 	exclude []string
 	// unreadable is why the archive lacks a file, or nil.
@@ -60,7 +60,7 @@ func (s *Service) listResults(p *plan) (list *packList, err error) {
 	if len(p.Paths) > 0 && s.files.IsDamaged(list.fence, p.Digest) {
 		return list, taskfiles.ErrDamaged
 	}
-	list.spool, err = runnerd.SpoolFiles(s.dataDir, list.fence)
+	list.spool, err = spool.Files(s.dataDir, list.fence)
 	if err == nil && s.hasShrunk(list, p) {
 		err = errors.New("a part of them is no longer on this machine's disk")
 	}
@@ -73,7 +73,7 @@ func (s *Service) hasShrunk(list *packList, p *plan) bool {
 	if p.Size > 0 {
 		return s.measure(list) < p.Size
 	}
-	return !s.worker && slices.ContainsFunc(list.spool, func(f runnerd.SpoolFile) bool { return f.Shortened })
+	return !s.worker && slices.ContainsFunc(list.spool, func(f spool.File) bool { return f.Shortened })
 }
 
 // targetsOf returns the target of one --fetch for an element. There is none if the element's line
@@ -149,7 +149,7 @@ func (p *packer) skip(size int64, err error) error {
 	return err
 }
 
-func (p *packer) addOutput(f runnerd.SpoolFile) error {
+func (p *packer) addOutput(f spool.File) error {
 	file, err := os.Open(f.Path)
 	if err != nil {
 		return err

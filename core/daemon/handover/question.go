@@ -11,7 +11,7 @@ import (
 	"hb/core"
 	"hb/core/daemon/taskfiles"
 	"hb/core/files/copies"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/stored"
 )
 
 // A question says how sure a machine must be that it has a result. It is the query of the request.
@@ -82,7 +82,7 @@ func (s *Service) serveHas(w http.ResponseWriter, r *http.Request) {
 }
 
 // has reports whether the results of an attempt are here, as a copy or as the original.
-func (s *Service) has(f core.Fence) bool { return s.store.has(f) || runnerd.HasLeft(s.dataDir, f) }
+func (s *Service) has(f core.Fence) bool { return s.store.has(f) || stored.Has(s.dataDir, f) }
 
 // verifyAll reads some results, and returns those that it has not found whole. It reports its progress to w.
 func (s *Service) verifyAll(ctx context.Context, w http.ResponseWriter, fences []uint64) (damaged map[uint64]bool) {
@@ -106,7 +106,7 @@ func (s *Service) verify(f core.Fence, progress *progressReport) bool {
 		p = &plan{Fence: uint64(f)}
 	}
 	list, err := s.listResults(p)
-	if err != nil || !runnerd.HasLeft(s.dataDir, f) {
+	if err != nil || !stored.Has(s.dataDir, f) {
 		return false
 	}
 	if p.Sum == 0 {

@@ -16,7 +16,7 @@ import (
 	"hb/core/daemon/handover/archive"
 	"hb/core/daemon/taskfiles"
 	"hb/core/node"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/spool"
 	"hb/core/wire"
 )
 
@@ -52,7 +52,7 @@ func (s *Service) readOutput(q *wire.RunnerRead) (*wire.RunnerOutput, error) {
 	if _, err := src.ReadAt(data, section.Offset+from-section.Start); err != nil {
 		return nil, err
 	}
-	out.Data, err = runnerd.WholeRecords(data)
+	out.Data, err = spool.WholeRecords(data)
 	if err != nil {
 		return nil, err
 	}

@@ -17,7 +17,7 @@ import (
 	"hb/core/daemon/service"
 	"hb/core/daemon/taskfiles"
 	"hb/core/files/copies"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/stored"
 	"hb/core/wire"
 )
 
@@ -100,7 +100,7 @@ func TestAnAuditReportsWhatIsLostAndWhatIsOnlyOnItsWorker(t *testing.T) {
 		f.handOver(f.leave(2, map[string][]byte{"a": nil}, "a"))
 		uncopied := f.refusedTask(3)
 		f.setDown(false, f.worker)
-		err := runnerd.OutputOf(f.worker.dataDir).Drop(1)
+		err := stored.In(f.worker.dataDir).Drop(1)
 		for _, m := range f.members {
 			err = errors.Join(err, m.Drop(1))
 		}

@@ -19,7 +19,7 @@ import (
 	"hb/core/files/copies"
 	"hb/core/node"
 	"hb/core/node/status"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/stored"
 	"hb/core/wire"
 )
 
@@ -168,7 +168,7 @@ func (s *Service) sendOriginal(ctx context.Context, e copies.Send, member taskfi
 func (s *Service) savedPlan(fence core.Fence) (*plan, error) {
 	p := s.originals.plan(fence)
 	switch {
-	case !s.originals.has(fence) || !runnerd.HasLeft(s.dataDir, fence):
+	case !s.originals.has(fence) || !stored.Has(s.dataDir, fence):
 		return nil, errDeleted
 	case p != nil && p.Partial:
 		return nil, errPartial

@@ -16,7 +16,7 @@ import (
 	"hb/core"
 	"hb/core/daemon/handover/archive"
 	"hb/core/files/space"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/stored"
 )
 
 const (
@@ -99,19 +99,19 @@ func (s *Store) eachFile(visit func(pool string, info fs.FileInfo)) error {
 	}
 	for _, pool := range pools {
 		if pool.IsDir() {
-			err = cmp.Or(err, runnerd.EachEntry(filepath.Join(s.dir, pool.Name()), func(info fs.FileInfo) { visit(pool.Name(), info) }))
+			err = cmp.Or(err, stored.EachEntry(filepath.Join(s.dir, pool.Name()), func(info fs.FileInfo) { visit(pool.Name(), info) }))
 		}
 	}
 	return err
 }
 
 // List returns all copies, in any order.
-func (s *Store) List() ([]runnerd.Left, error) {
-	var copies []runnerd.Left
+func (s *Store) List() ([]stored.Result, error) {
+	var copies []stored.Result
 	err := s.eachFile(func(_ string, info fs.FileInfo) {
 		fence, err := parseFence(info.Name())
 		if err == nil {
-			copies = append(copies, runnerd.Left{Fence: fence, Bytes: amountOf(info.Size()).Bytes, Inodes: 1, Written: info.ModTime().UnixNano()})
+			copies = append(copies, stored.Result{Fence: fence, Bytes: amountOf(info.Size()).Bytes, Inodes: 1, Written: info.ModTime().UnixNano()})
 		}
 	})
 	return copies, err

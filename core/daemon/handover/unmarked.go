@@ -11,7 +11,7 @@ import (
 	"hb/core"
 	"hb/core/consensus/ledger"
 	"hb/core/node/status"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/stored"
 	"hb/core/wire"
 )
 
@@ -37,7 +37,7 @@ func (s *Service) adoptUnmarked(ctx context.Context) error {
 	}
 	hasPlan := func(f core.Fence) bool { return s.originals.has(f) && s.originals.plan(f) != nil }
 	unmarked := map[uint64]bool{}
-	_, err := runnerd.OutputOf(s.dataDir).List(func(f core.Fence) bool {
+	_, err := stored.In(s.dataDir).List(func(f core.Fence) bool {
 		if !hasPlan(f) {
 			unmarked[uint64(f)] = true
 		}

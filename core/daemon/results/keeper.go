@@ -20,7 +20,8 @@ import (
 	"hb/core/files/spares"
 	"hb/core/node"
 	"hb/core/node/tasks"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/stored"
+	"hb/core/tasks/workdir"
 )
 
 // Options configures a Keeper.
@@ -56,7 +57,7 @@ func Open(env service.Env, o Options) *Keeper {
 	k.records.OverQuota = k.overQuota
 	k.records.Reclaimed = k.reportEviction
 	k.sweeper = retention.New(retention.Options{
-		Disk: outputDisk{runnerd.OutputOf(k.dir), k.dir, o.LiveFences, nil}, Records: k.records, Keep: o.Keep, Now: time.Now, Log: env.Log,
+		Disk: outputDisk{stored.In(k.dir), k.dir, o.LiveFences, nil}, Records: k.records, Keep: o.Keep, Now: time.Now, Log: env.Log,
 		View:        func() (tasks.RetentionView, error) { return k.view(env.Context) },
 		ClearSpares: k.clearSpares,
 	})
@@ -64,7 +65,7 @@ func Open(env service.Env, o Options) *Keeper {
 }
 
 // clearSpares deletes the copies of sent files that wait for the next element, and reports whether there were any.
-func (k *Keeper) clearSpares() bool { return spares.Clear(runnerd.SparesDir(k.dir)) }
+func (k *Keeper) clearSpares() bool { return spares.Clear(workdir.SparesDir(k.dir)) }
 
 // Claim sets the owner of the history. Cluster is empty if it is not known yet.
 func (k *Keeper) Claim(self core.NodeID, cluster []byte) {
@@ -76,7 +77,7 @@ func (k *Keeper) Claim(self core.NodeID, cluster []byte) {
 
 // SetCopies adds the copies of results to what the Keeper deletes. It must be called before Start.
 func (k *Keeper) SetCopies(c Copies) {
-	k.sweeper.Disk, k.sweeper.Replicas = outputDisk{runnerd.OutputOf(k.dir), k.dir, k.live, c}, c
+	k.sweeper.Disk, k.sweeper.Replicas = outputDisk{stored.In(k.dir), k.dir, k.live, c}, c
 	k.records.SetCopies(c)
 }
 

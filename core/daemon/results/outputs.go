@@ -11,12 +11,12 @@ import (
 	"hb/core/files/copies"
 	"hb/core/files/space"
 	"hb/core/node/tasks"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/stored"
 )
 
 // outputDisk implements retention.Disk on a data directory.
 type outputDisk struct {
-	*runnerd.Output
+	*stored.Results
 	dir    string
 	live   func() ([]core.Fence, bool)
 	copies Copies // nil if there are none
@@ -25,7 +25,7 @@ type outputDisk struct {
 // Copies holds the results of attempts that ran on other machines. They expire like this machine's own.
 type Copies interface {
 	// List returns all copies, in any order.
-	List() ([]runnerd.Left, error)
+	List() ([]stored.Result, error)
 	// Drop deletes a copy, if it is there.
 	Drop(core.Fence) error
 	// IsOriginal reports whether this machine must see to the copies of one of its own results.
@@ -35,7 +35,7 @@ type Copies interface {
 }
 
 func (o outputDisk) Drop(f core.Fence) error {
-	err := o.Output.Drop(f)
+	err := o.Results.Drop(f)
 	if o.copies != nil {
 		err = cmp.Or(err, o.copies.Drop(f))
 	}
@@ -50,11 +50,11 @@ func (o outputDisk) Outputs() ([]history.Output, bool, error) {
 		return nil, false, nil // what an earlier run of this node has left may still run
 	}
 	left, err := o.List(func(f core.Fence) bool { return slices.Contains(fences, f) })
-	var accepted []runnerd.Left
+	var accepted []stored.Result
 	if err == nil && o.copies != nil {
 		accepted, err = o.copies.List()
-		accepted = runnerd.Merge(accepted)
-		left = runnerd.Merge(append(left, accepted...))
+		accepted = stored.Merge(accepted)
+		left = stored.Merge(append(left, accepted...))
 	}
 	outputs := make([]history.Output, len(left))
 	for i, l := range left {

@@ -13,7 +13,8 @@ import (
 	"hb/core/daemon/retention"
 	"hb/core/files/space"
 	"hb/core/node/tasks"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/stored"
+	"hb/core/tasks/workdir"
 )
 
 func largeDisk(inodes, free int64) space.Usage {
@@ -31,7 +32,7 @@ func (d fixedDisk) Usage() (space.Usage, error) { return d.usage, nil }
 // testSweeper returns the sweeper of a node without records.
 func testSweeper(dir string, live func() ([]core.Fence, bool), keep time.Duration, usage space.Usage) *retention.Sweeper {
 	return retention.New(retention.Options{
-		Disk: fixedDisk{outputDisk{runnerd.OutputOf(dir), dir, live, nil}, usage}, Keep: keep, Records: history.NewTasks(history.Memory()),
+		Disk: fixedDisk{outputDisk{stored.In(dir), dir, live, nil}, usage}, Keep: keep, Records: history.NewTasks(history.Memory()),
 		View: func() (tasks.RetentionView, error) {
 			return tasks.RetentionView{Applied: uint64(time.Now().UnixNano()), Now: time.Now().UnixNano()}, nil
 		},
@@ -42,12 +43,12 @@ func testSweeper(dir string, live func() ([]core.Fence, bool), keep time.Duratio
 func TestOutputIsEvictedWhenInodesRunOut(t *testing.T) {
 	dir, live := t.TempDir(), func() ([]core.Fence, bool) { return nil, true }
 	for f := range core.Fence(5) {
-		root, err := runnerd.MakeWorkDir(dir, f+1, false)
+		root, err := workdir.Make(dir, f+1, false)
 		if err != nil {
 			t.Fatal(err)
 		}
 		at := time.Now().Add(-time.Duration(4-f) * 2 * time.Hour)
-		if err := errors.Join(root.Close(), os.Chtimes(runnerd.WorkDir(dir, f+1), at, at)); err != nil {
+		if err := errors.Join(root.Close(), os.Chtimes(workdir.Path(dir, f+1), at, at)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -56,8 +57,8 @@ func TestOutputIsEvictedWhenInodesRunOut(t *testing.T) {
 	s.Log = func(_ bool, text string) { said = append(said, text) }
 	want := func(err error, fences ...core.Fence) {
 		t.Helper()
-		left, failed := runnerd.OutputOf(dir).List(func(core.Fence) bool { return false })
-		if err != nil || failed != nil || !slices.EqualFunc(left, fences, func(l runnerd.Left, f core.Fence) bool { return l.Fence == f }) {
+		left, failed := stored.In(dir).List(func(core.Fence) bool { return false })
+		if err != nil || failed != nil || !slices.EqualFunc(left, fences, func(l stored.Result, f core.Fence) bool { return l.Fence == f }) {
 			t.Fatalf("%+v are left (%v, %v), want %v", left, err, failed, fences)
 		}
 	}
@@ -77,11 +78,11 @@ func TestOutputIsEvictedWhenInodesRunOut(t *testing.T) {
 func TestLiveAttemptsKeepTheirDirectories(t *testing.T) {
 	dir, old := t.TempDir(), time.Now().Add(-24*time.Hour)
 	for f := range core.Fence(4) {
-		root, err := runnerd.MakeWorkDir(dir, f+1, false)
+		root, err := workdir.Make(dir, f+1, false)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := errors.Join(root.Close(), os.Chtimes(runnerd.WorkDir(dir, f+1), old, old)); err != nil {
+		if err := errors.Join(root.Close(), os.Chtimes(workdir.Path(dir, f+1), old, old)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -94,7 +95,7 @@ func TestLiveAttemptsKeepTheirDirectories(t *testing.T) {
 			t.Fatal(err)
 		}
 		for f := range core.Fence(4) {
-			if _, err := os.Stat(runnerd.WorkDir(dir, f+1)); (err == nil) != slices.Contains(want, f+1) {
+			if _, err := os.Stat(workdir.Path(dir, f+1)); (err == nil) != slices.Contains(want, f+1) {
 				t.Errorf("directory %d: %v; want only %v", f+1, err, want)
 			}
 		}
@@ -112,12 +113,12 @@ func TestSparesGoBeforeOutput(t *testing.T) {
 		"make room": func(s *retention.Sweeper) error { return s.MakeRoom(0, 1) },
 	} {
 		dir := t.TempDir()
-		root, err := runnerd.MakeWorkDir(dir, 1, false)
+		root, err := workdir.Make(dir, 1, false)
 		if err != nil {
 			t.Fatal(err)
 		}
 		old := time.Now().Add(-2 * time.Hour)
-		if err := errors.Join(root.Close(), os.Chtimes(runnerd.WorkDir(dir, 1), old, old)); err != nil {
+		if err := errors.Join(root.Close(), os.Chtimes(workdir.Path(dir, 1), old, old)); err != nil {
 			t.Fatal(err)
 		}
 		s := testSweeper(dir, func() ([]core.Fence, bool) { return nil, true }, 24*time.Hour, largeDisk(100, 6))
@@ -125,8 +126,8 @@ func TestSparesGoBeforeOutput(t *testing.T) {
 			s.Disk = fixedDisk{s.Disk.(fixedDisk).outputDisk, largeDisk(100, 50)}
 			return true
 		}
-		if err := free(s); err != nil || !runnerd.HasLeft(dir, 1) {
-			t.Errorf("%s: got %v, and the output is kept: %v; want it kept", name, err, runnerd.HasLeft(dir, 1))
+		if err := free(s); err != nil || !stored.Has(dir, 1) {
+			t.Errorf("%s: got %v, and the output is kept: %v; want it kept", name, err, stored.Has(dir, 1))
 		}
 	}
 }

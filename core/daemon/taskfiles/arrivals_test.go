@@ -14,7 +14,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/files/blobs"
 	"hb/core/items"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/workdir"
 	"hb/core/wire"
 )
 
@@ -105,7 +105,7 @@ func (s *shipment) deliver() {
 		if err := to.node.Prepare(s.t.Context(), a); err != nil {
 			s.t.Errorf("attempt %d: %v", i, err)
 		}
-		path := filepath.Join(runnerd.WorkDir(to.dir, a.Fence), "data")
+		path := filepath.Join(workdir.Path(to.dir, a.Fence), "data")
 		if spec.Input != nil {
 			path = to.node.store.Path(blobs.ID(s.blob.Id))
 		}

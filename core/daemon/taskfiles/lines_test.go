@@ -14,7 +14,7 @@ import (
 	"hb/core/files/blobs"
 	"hb/core/items"
 	"hb/core/node/status"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/workdir"
 	"hb/core/wire"
 )
 
@@ -103,7 +103,7 @@ func TestTheFilesOfALineAreTheirUsers(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range []string{".", "sub", "sub/in"} {
-		info, err := os.Stat(filepath.Join(runnerd.WorkDir(dir, 9), path))
+		info, err := os.Stat(filepath.Join(workdir.Path(dir, 9), path))
 		if err != nil {
 			t.Fatal(err)
 		}

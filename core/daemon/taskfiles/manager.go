@@ -19,7 +19,7 @@ import (
 	"hb/core/files/spares"
 	"hb/core/node"
 	"hb/core/node/tasks"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/workdir"
 )
 
 const (
@@ -89,7 +89,7 @@ func New(o Options) *Manager {
 	m.interrupted.Store(new(time.Now()))
 	m.Fetcher = blobs.NewFetcher(o.Store, func() netip.AddrPort { return *m.addr.Load() }, o.Dial)
 	m.Fetcher.IsDown = m.isDownAt
-	m.Spares = spares.New(runnerd.SparesDir(o.DataDir))
+	m.Spares = spares.New(workdir.SparesDir(o.DataDir))
 	if !o.Worker {
 		m.copier = m.NewCopier(copies.Options{Kind: copies.Blobs}, blobMover{m, make(chan struct{}, maxSearches)})
 	}

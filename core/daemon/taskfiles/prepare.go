@@ -13,7 +13,7 @@ import (
 	"hb/core/files/blobs"
 	"hb/core/files/space"
 	"hb/core/files/spares"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/workdir"
 	"hb/core/wire"
 )
 
@@ -125,7 +125,7 @@ func (m *Manager) unpack(ctx context.Context, a Attempt, from source) error {
 	}
 	loan, err := m.Spares.Begin(ctx, spares.Attempt{
 		Fence:  a.Fence,
-		Dir:    runnerd.WorkDir(m.o.DataDir, a.Fence),
+		Dir:    workdir.Path(m.o.DataDir, a.Fence),
 		User:   fmt.Sprintf("%q %v", a.Spec.GetBy(), owner),
 		Bundle: string(a.Spec.GetFiles().GetId()),
 		Shared: int64(min(from.shared, blobs.MaxSize)),
@@ -137,7 +137,7 @@ func (m *Manager) unpack(ctx context.Context, a Attempt, from source) error {
 	err = m.fill(ctx, a.Fence, owner, from, loan)
 	loan.Finish()
 	if err == nil && owner != nil { // last, so that the user cannot interfere with the unpacking
-		err = os.Lchown(runnerd.WorkDir(m.o.DataDir, a.Fence), owner.UID, owner.GID)
+		err = os.Lchown(workdir.Path(m.o.DataDir, a.Fence), owner.UID, owner.GID)
 	}
 	if err != nil {
 		m.Spares.Recall(a.Fence)
@@ -153,7 +153,7 @@ func (m *Manager) fill(ctx context.Context, fence core.Fence, owner *bundle.Owne
 	if err := reserve(max(0, int64(min(from.size, blobs.MaxSize))-loan.SpareBytes())); err != nil {
 		return err
 	}
-	root, err := runnerd.MakeWorkDir(m.o.DataDir, fence, owner != nil)
+	root, err := workdir.Make(m.o.DataDir, fence, owner != nil)
 	if err != nil {
 		return err
 	}
@@ -166,7 +166,7 @@ func (m *Manager) fill(ctx context.Context, fence core.Fence, owner *bundle.Owne
 	if err := unpacker.Unpack(contextReader{ctx, from.r}, root); err != nil {
 		return err
 	}
-	return runnerd.WriteManifest(m.o.DataDir, fence, &sent)
+	return workdir.WriteManifest(m.o.DataDir, fence, &sent)
 }
 
 // A contextReader stops reading when its context ends.
@@ -194,7 +194,7 @@ func (c contextReader) Skip(n int64) error {
 // SetPaths sets the directory and the input file of a prepared attempt.
 func (m *Manager) SetPaths(e *wire.RunnerExec, spec *wire.Spec) {
 	if spec.GetFiles() != nil && e.Cwd == "" {
-		e.Cwd = runnerd.WorkDir(m.o.DataDir, core.Fence(e.Fence))
+		e.Cwd = workdir.Path(m.o.DataDir, core.Fence(e.Fence))
 	}
 	if id := spec.GetInput().GetId(); len(id) > 0 {
 		e.Input = m.store.Path(blobs.ID(id))

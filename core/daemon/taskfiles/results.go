@@ -24,7 +24,7 @@ import (
 	"hb/core/linux"
 	"hb/core/node/lifecycle"
 	"hb/core/node/status"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/workdir"
 	"hb/core/wire"
 )
 
@@ -150,7 +150,7 @@ func (m *Manager) findResults(fence core.Fence, q control.FileQuery) (_ []bundle
 		return nil, notBelow(path)
 	}
 	m.Spares.Wait(fence)
-	root, err := openWorkDir(runnerd.WorkDir(m.o.DataDir, fence))
+	root, err := openWorkDir(workdir.Path(m.o.DataDir, fence))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, ErrGone
 	}
@@ -172,9 +172,9 @@ func (m *Manager) findResults(fence core.Fence, q control.FileQuery) (_ []bundle
 	if err != nil {
 		return nil, core.Faultf(core.CodeIO, "%v", err)
 	}
-	results := &bundle.Results{Skip: q.Skip, Sent: runnerd.ReadManifest(m.o.DataDir, fence)}
+	results := &bundle.Results{Skip: q.Skip, Sent: workdir.ReadManifest(m.o.DataDir, fence)}
 	results.Dir, _ = filepath.EvalSymlinks(root.Name()) // as the task saw it; if unknown, no link is rewritten
-	items := []bundle.Item{{Path: path, In: root, Name: filepath.Base(path), User: runnerd.WorkDirUser(dir), Filter: &q.Filter, Results: results}}
+	items := []bundle.Item{{Path: path, In: root, Name: filepath.Base(path), User: workdir.User(dir), Filter: &q.Filter, Results: results}}
 	// An error that the bundle cannot carry as a note must be found before anything is sent.
 	if !q.Skip || !filepath.IsLocal(items[0].Name) {
 		if _, err := bundle.Size(items); err != nil {
@@ -190,14 +190,14 @@ func (m *Manager) IsDamaged(fence core.Fence, digest uint64) bool {
 	if digest == 0 {
 		return false
 	}
-	dir, err := os.Lstat(runnerd.WorkDir(m.o.DataDir, fence))
+	dir, err := os.Lstat(workdir.Path(m.o.DataDir, fence))
 	if err != nil {
 		return false // they are gone
 	}
 	if age := time.Since(dir.ModTime()); age >= 0 && age < time.Since(m.started) {
 		return false
 	}
-	now := runnerd.DigestFiles(m.o.DataDir, fence)
+	now := workdir.DigestFiles(m.o.DataDir, fence)
 	return now != 0 && now != digest
 }
 

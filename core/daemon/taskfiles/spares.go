@@ -7,7 +7,7 @@ import (
 	"hb/core/files/space"
 	"hb/core/files/spares"
 	"hb/core/node/tasks"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/workdir"
 )
 
 const (
@@ -18,7 +18,7 @@ const (
 )
 
 // clearSpares deletes all spares, and reports whether there were any.
-func (m *Manager) clearSpares() bool { return spares.Clear(runnerd.SparesDir(m.o.DataDir)) }
+func (m *Manager) clearSpares() bool { return spares.Clear(workdir.SparesDir(m.o.DataDir)) }
 
 // expireSpares deletes the spares that are no longer needed, and all of them when the node ends.
 func (m *Manager) expireSpares() {

@@ -15,7 +15,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/files/blobs"
 	"hb/core/node/status"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/workdir"
 	"hb/core/wire"
 )
 
@@ -49,7 +49,7 @@ func (a array) run(f core.Fence, by string) uint64 {
 	if err := a.Prepare(a.t.Context(), Attempt{Fence: f, Spec: spec, User: func() *wire.RunnerUser { return nil }}); err != nil {
 		a.t.Fatal(err)
 	}
-	info, err := os.Stat(runnerd.WorkDir(a.o.DataDir, f) + "/model")
+	info, err := os.Stat(workdir.Path(a.o.DataDir, f) + "/model")
 	if err != nil {
 		a.t.Fatal(err)
 	}
@@ -60,7 +60,7 @@ func (a array) run(f core.Fence, by string) uint64 {
 
 func (a array) wantSpares(want int) {
 	a.t.Helper()
-	if entries, _ := os.ReadDir(runnerd.SparesDir(a.o.DataDir)); len(entries) != want {
+	if entries, _ := os.ReadDir(workdir.SparesDir(a.o.DataDir)); len(entries) != want {
 		a.t.Fatalf("got %d spares, want %d", len(entries), want)
 	}
 }

@@ -12,7 +12,9 @@ import (
 	"hb/core"
 	"hb/core/linux"
 	"hb/core/linux/proc"
+	"hb/core/tasks/spool"
 	"hb/core/tasks/supervise"
+	"hb/core/tasks/workdir"
 	"hb/core/wire"
 )
 
@@ -20,7 +22,7 @@ import (
 type attempt struct {
 	fence  core.Fence
 	exec   *wire.RunnerExec
-	spool  *spool
+	spool  *spool.Spool
 	cgroup *cgroup
 	*surroundings
 	oomKillsBefore int
@@ -121,7 +123,7 @@ func (a *attempt) startTicks() uint64 {
 // run is the life of an attempt.
 func (a *attempt) run() {
 	result := &wire.Result{StartedNanos: time.Now().UnixNano(), Unlimited: unbound(a.exec, a.cgroups.limits)}
-	hasDir := a.exec.Cwd == WorkDir(a.dataDir, a.fence)
+	hasDir := a.exec.Cwd == workdir.Path(a.dataDir, a.fence)
 	if hasDir {
 		a.disk.watch(a)
 	}
@@ -144,29 +146,27 @@ func (a *attempt) run() {
 		a.note(result, "hb: this task's directory stays open to its user: "+linux.Errno(err).Error()+"\n")
 	}
 	if hasDir && !a.exec.KeepChildren && !result.Unstarted {
-		digest, err := secureFiles(a.dataDir, a.fence)
+		digest, err := workdir.SecureFiles(a.dataDir, a.fence)
 		result.FilesDigest = digest
 		if err != nil {
 			a.note(result, "hb: this task's files may not have reached the disk: "+linux.Errno(err).Error()+"\n")
 		}
 	}
-	printed := !a.spool.empty()
+	printed := !a.spool.Empty()
 	failed := result.Exit != 0 || result.Signal != 0
 	a.useDisk(func() {
 		if printed && failed {
-			if mark, err := createFile(a.spool.path + failedMark); err == nil { // it is only a preference
-				mark.Close()
-			}
+			a.spool.MarkFailed()
 		}
-		a.lasted(printed)
+		a.touchResults(printed)
 	})
-	truncated, why := a.spool.end()
+	truncated, why := a.spool.End()
 	result.Truncated = truncated
-	result.OutputBytes = a.spool.printed.Load()
+	result.OutputBytes = a.spool.Printed()
 	if why != nil {
 		result.OutputLost = linux.Errno(why).Error()
 	}
-	if a.exec.Detached && a.spool.inMemory() > 0 {
+	if a.exec.Detached && a.spool.InMemory() > 0 {
 		result.NotCopied = "the disk was too full or too slow for the output"
 	}
 	if a.late {
@@ -178,7 +178,7 @@ func (a *attempt) run() {
 
 // note adds to the error output of an attempt what the command cannot have said itself.
 func (a *attempt) note(result *wire.Result, text string) {
-	a.spool.write(2, []byte(text))
+	a.spool.Write(2, []byte(text))
 	result.StderrTail = append(result.StderrTail, text...)
 	result.StderrTail = result.StderrTail[max(0, len(result.StderrTail)-tailLength):]
 }

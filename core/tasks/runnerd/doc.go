@@ -24,17 +24,11 @@
 //	settings.go what tasks inherit from the node
 //	filters.go  what they do not inherit from its service
 //	elder.go    an earlier runner process that still has tasks
-//	spool.go    the output of one attempt, in files; segments.go
-//	overflow.go the same in memory, on a disk that is full or hangs
-//	held.go     the readers for whom a task waits
 //	hungdisk.go the other writes that hb exec does not wait for
 //	read.go     how the daemon reads output
 //	login.go    the home directory, limits and leftover processes of hb exec
-//	work.go     the directories of attempts that bring files, or leave some
-//	inputs.go   the list of what was sent into them
-//	digest.go   whether what an attempt has written there has survived a power failure
+//	work.go     what happens to the directory of an attempt at its end
 //	runaway.go  stops an attempt that fills the disk
-//	clear.go    how long both are kept
 //	proc.go     processes by /proc
 //
 // What must be decided, core/tasks/supervise decides; this package carries out, for

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/tasks/spool"
 	"hb/core/wire"
 )
 
@@ -166,7 +167,7 @@ func (r *runner) toElder(o wire.RunnerOrder) bool {
 	}
 	r.elder.link.Send(&wire.ToRunner{Body: o})
 	if _, is := o.(*wire.ToRunner_Release); is {
-		if _, err := os.Lstat(spoolPath(r.spools, f)); errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Lstat(spool.Path(r.options.DataDir, f)); errors.Is(err, fs.ErrNotExist) {
 			r.noteSilent(f)
 		}
 		r.without(f)

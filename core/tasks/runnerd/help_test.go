@@ -1,6 +1,7 @@
 package runnerd
 
 import (
+	"encoding/binary"
 	"os"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/linux/proc"
+	"hb/core/tasks/spool"
 	"hb/core/wire"
 )
 
@@ -230,9 +232,31 @@ func (w *workshop) letRun(f core.Fence, d time.Duration) {
 		got := w.read(f, from)
 		from += uint64(len(got.Data))
 		if len(got.Data) == 0 {
-			d -= spoolWait
+			d -= spool.ReadWait
 		}
 	}
 }
 
 func shell(script string) spec { return spec{argv: []string{"sh", "-c", script}} }
+
+// spoolHeader is the number of bytes before the output in a record.
+const spoolHeader = 4
+
+// piece is one record of output.
+type piece struct {
+	stream byte
+	data   string
+}
+
+// pieces takes a spool's bytes apart.
+func pieces(t interface{ Fatalf(string, ...any) }, b []byte) (out []piece) {
+	for len(b) > 0 {
+		n := int(binary.BigEndian.Uint32(b) & 0xffffff)
+		if len(b) < spoolHeader+n {
+			t.Fatalf("a torn record at the end: %x", b)
+		}
+		out = append(out, piece{b[0], string(b[spoolHeader : spoolHeader+n])})
+		b = b[spoolHeader+n:]
+	}
+	return out
+}

@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/api"
+	"hb/core/tasks/spool"
 )
 
 // diskPatience is how long a command of hb exec waits for a write that it can do without.
@@ -46,7 +47,7 @@ func (a *attempt) writeScriptWithin(c *command, limit time.Duration) error {
 		defer close(done)
 		writeErr = a.writeScript(draft)
 	}()
-	err := errDiskHangs
+	err := spool.ErrDiskHangs
 	select {
 	case <-done:
 		err = writeErr

@@ -2,9 +2,6 @@ package runnerd
 
 import (
 	"bytes"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -13,46 +10,6 @@ import (
 	"hb/core/wire"
 	"hb/netutil/stream"
 )
-
-// readAll returns the records of a finished spool, read in the smallest pieces.
-func readAll(t *testing.T, path string) []byte {
-	t.Helper()
-	var all []byte
-	for {
-		p, err := readSpool(path, int64(len(all)), -1, 1)
-		if err != nil {
-			t.Fatalf("after %d bytes: %v", len(all), err)
-		}
-		all = append(all, p.data...)
-		if p.eof {
-			return all
-		}
-	}
-}
-
-func TestALongNoteIsSplitIntoRecordsThatAllReleasesRead(t *testing.T) {
-	full := strings.Repeat("x", 32<<10)
-	s := newSpool(filepath.Join(t.TempDir(), "1"))
-	s.write(2, []byte(full+full+"end"))
-	if _, err := s.end(); err != nil {
-		t.Fatal(err)
-	}
-	want := slices.Concat(record(2, full), record(2, full), record(2, "end"))
-	if got := readAll(t, s.path); !bytes.Equal(got, want) {
-		t.Errorf("got %d bytes of records, want %d", len(got), len(want))
-	}
-}
-
-func TestTheLongNotesOfEarlierReleasesCanBeRead(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "1")
-	want := slices.Concat(record(1, "before"), record(2, strings.Repeat("x", 121<<10)), record(2, "after"))
-	if err := os.WriteFile(path, want, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if got := readAll(t, path); !bytes.Equal(got, want) {
-		t.Errorf("got %d bytes of records, want %d", len(got), len(want))
-	}
-}
 
 func TestTheLargestAndDensestOrdersReachTheRunner(t *testing.T) {
 	largest := &wire.RunnerExec{Fence: 1 << 20, PublicName: "{}", Argv: [][]byte{bytes.Repeat([]byte("x"), stream.MaxFrame)}}

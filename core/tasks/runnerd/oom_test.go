@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hb/core/linux"
+	"hb/core/tasks/spool"
 	"hb/core/wire"
 )
 
@@ -62,21 +63,21 @@ func TestAResultSaysWhenMemoryWasTheCause(t *testing.T) {
 		{oomUnknown, rose, 2, false, true},
 		{oomUnknown, same, 137, false, false},
 	} {
-		a := &attempt{surroundings: &surroundings{}, spool: newSpool(filepath.Join(t.TempDir(), "spool")), oomKillsBefore: c.before}
+		a := &attempt{surroundings: &surroundings{}, spool: spool.New(t.TempDir(), &wire.RunnerExec{}), oomKillsBefore: c.before}
 		r := &wire.Result{Exit: c.exit}
 		a.blameMemory(r, c.state)
-		if _, err := a.spool.end(); err != nil || r.MemoryExhausted != c.cause || bytes.Contains(r.StderrTail, []byte("memory")) != c.noted {
+		if _, err := a.spool.End(); err != nil || r.MemoryExhausted != c.cause || bytes.Contains(r.StderrTail, []byte("memory")) != c.noted {
 			t.Errorf("%+v: %v, %v", c, r, err)
 		}
 	}
 }
 
 func TestTheMachinesCountOfKillsProvesNothing(t *testing.T) {
-	a := &attempt{surroundings: &surroundings{}, spool: newSpool(filepath.Join(t.TempDir(), "spool")), oomKillsBefore: -1}
+	a := &attempt{surroundings: &surroundings{}, spool: spool.New(t.TempDir(), &wire.RunnerExec{}), oomKillsBefore: -1}
 	a.oom.dir, a.oom.file = "/proc", "vmstat"
 	r := &wire.Result{Exit: 137}
 	a.blameMemory(r, oomUnknown)
-	if _, err := a.spool.end(); err != nil || r.MemoryExhausted || !bytes.Contains(r.StderrTail, []byte("perhaps")) {
+	if _, err := a.spool.End(); err != nil || r.MemoryExhausted || !bytes.Contains(r.StderrTail, []byte("perhaps")) {
 		t.Error(r, err)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"hb/core/tasks/spool"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -53,7 +55,7 @@ func (o *outlet) close() {
 
 // keep puts output into the spool.
 func (o *outlet) keep(b []byte) {
-	o.a.spool.write(o.stream, b)
+	o.a.spool.Write(o.stream, b)
 	o.tail = append(o.tail, b...)
 	if over := len(o.tail) - tailLength; over > 0 {
 		o.tail = append(o.tail[:0], o.tail[over:]...)
@@ -61,7 +63,7 @@ func (o *outlet) keep(b []byte) {
 }
 
 // buffers are for reading: most tasks print little, and end soon.
-var buffers = sync.Pool{New: func() any { return new([maxRecord]byte) }}
+var buffers = sync.Pool{New: func() any { return new([spool.MaxRecord]byte) }}
 
 // most is the largest pipe; who finds more in one at a time reads what somebody is
 // still writing.
@@ -70,7 +72,7 @@ const most = 1 << 20
 // empty moves what is in a pipe that is not watched into the spool; true: nobody can
 // write into it any more.
 func (o *outlet) empty() bool {
-	buf := buffers.Get().(*[maxRecord]byte)
+	buf := buffers.Get().(*[spool.MaxRecord]byte)
 	defer buffers.Put(buf)
 	for total := 0; total < most; {
 		n, err := unix.Read(o.fd, buf[:])
@@ -105,7 +107,7 @@ func startPumps(stdout, stderr *outlet) (stop func(deadline time.Time)) {
 
 // pump moves a stream into the spool until it ends.
 func (o *outlet) pump() {
-	buf := buffers.Get().(*[maxRecord]byte)
+	buf := buffers.Get().(*[spool.MaxRecord]byte)
 	defer buffers.Put(buf)
 	for {
 		n, err := o.file.Read(buf[:])

@@ -7,27 +7,32 @@ import (
 	"slices"
 
 	"hb/core"
+	"hb/core/tasks/spool"
 	"hb/core/wire"
 )
 
 // silentMost is how many attempts without output are remembered. A reader of any other is told
-// errNoSpool, and takes that for the end once the log has it.
+// spool.ErrNotKept, and takes that for the end once the log has it.
 const silentMost = 4096
+
+// These limit the output that stays in memory after its attempts have ended: the number of those
+// attempts, and their bytes together.
+const (
+	maxInMemory      = 256
+	maxInMemoryBytes = 16 << 20
+)
 
 func (r *runner) noteSilent(f core.Fence) {
 	r.silent = append(r.silent[max(0, len(r.silent)+1-silentMost):], f)
 }
 
-// errNoSpool says that the attempt has not begun, or its output is deleted.
-var errNoSpool = errors.New("its output is not kept here")
-
 // read gives the daemon a piece of a spool, when there is one. It never waits for the disk, which may hang.
 // onDisk says that the spool's file was found before this call.
 func (r *runner) read(q *wire.RunnerRead, onDisk bool) {
-	l, a, path := r.daemon, r.withSpool(core.Fence(q.GetFence())), spoolPath(r.spools, core.Fence(q.GetFence()))
+	l, a, path := r.daemon, r.withSpool(core.Fence(q.GetFence())), spool.Path(r.options.DataDir, core.Fence(q.GetFence()))
 	out := &wire.RunnerOutput{Ticket: q.GetTicket()}
 	if a != nil {
-		a.spool.audience.heard(q.GetReader(), int64(q.GetFrom()))
+		a.spool.Heard(q.GetReader(), int64(q.GetFrom()))
 	}
 	if q.GetTicket() == 0 {
 		return
@@ -41,7 +46,7 @@ func (r *runner) read(q *wire.RunnerRead, onDisk bool) {
 	if a == nil && !onDisk {
 		go func() {
 			if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
-				out.Error = errNoSpool.Error()
+				out.Error = spool.ErrNotKept.Error()
 				answer()
 				return
 			}
@@ -52,29 +57,43 @@ func (r *runner) read(q *wire.RunnerRead, onDisk bool) {
 	}
 	go func() {
 		defer answer()
-		from, size, ended := int64(q.GetFrom()), int64(-1), true
+		var err error
 		if a != nil {
-			size, ended = a.spool.await(from, r.done)
-			if size <= from {
-				out.Eof = ended
-				return
-			}
-			stored, inMemory := a.spool.readOverflow(out, from, int(q.GetMaxBytes()))
-			if inMemory {
-				return
-			}
-			ended = ended && stored >= size
-			size = min(size, stored)
+			err = a.spool.Read(out, q, r.done)
+		} else {
+			err = spool.ReadEnded(r.options.DataDir, out, q)
 		}
-		p, err := readSpool(path, from, size, int(q.GetMaxBytes()))
-		if errors.Is(err, fs.ErrNotExist) {
-			err = errNoSpool
-		} else if errors.Is(err, errDamaged) {
+		if errors.Is(err, spool.ErrDamaged) {
 			r.put(input{note: err.Error()})
 		}
 		if err != nil {
 			out.Error = err.Error()
 		}
-		out.Data, out.Skipped, out.At, out.Eof = p.data, uint64(p.skipped), uint64(p.at), p.eof && ended
 	}()
+}
+
+// keepOverflow remembers an attempt that has ended, if it has output in memory. The oldest make room.
+func (r *runner) keepOverflow(a *attempt) {
+	if a == nil || a.spool.InMemory() == 0 {
+		return
+	}
+	r.inMemory = append(r.inMemory, a)
+	total := 0
+	for _, kept := range r.inMemory {
+		total += kept.spool.InMemory()
+	}
+	for total > maxInMemoryBytes || len(r.inMemory) > maxInMemory {
+		total -= r.inMemory[0].spool.InMemory()
+		r.inMemory = slices.Delete(r.inMemory, 0, 1)
+	}
+}
+
+// withSpool returns the attempt with this fence if it runs or has output in memory, and otherwise nil.
+func (r *runner) withSpool(f core.Fence) *attempt {
+	for _, a := range r.inMemory {
+		if a.fence == f {
+			return a
+		}
+	}
+	return r.attempts[f]
 }

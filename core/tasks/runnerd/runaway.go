@@ -11,6 +11,7 @@ import (
 
 	"hb/core/files/space"
 	"hb/core/files/spares"
+	"hb/core/tasks/workdir"
 	"hb/core/wire"
 )
 
@@ -80,7 +81,7 @@ func (g *diskGuard) check(dir string, watched map[*attempt]time.Time, stopping b
 		}
 		return max(minDiskPause, time.Duration(min(seconds, maxDiskPause.Seconds())*float64(time.Second)))
 	}
-	if stopping || spares.Clear(SparesDir(dir)) {
+	if stopping || spares.Clear(workdir.SparesDir(dir)) {
 		return minDiskPause
 	}
 	began := time.Now()
@@ -116,8 +117,8 @@ func runaway(u space.Usage, watched map[*attempt]time.Time) (worst *attempt, why
 
 // writtenSince returns what the files take that have changed in the attempt's directory.
 func (a *attempt) writtenSince(since time.Time) (sum space.Amount) {
-	sent := ReadManifest(a.dataDir, a.fence)
-	_ = fs.WalkDir(os.DirFS(WorkDir(a.dataDir, a.fence)), ".", func(name string, e fs.DirEntry, err error) error {
+	sent := workdir.ReadManifest(a.dataDir, a.fence)
+	_ = fs.WalkDir(os.DirFS(workdir.Path(a.dataDir, a.fence)), ".", func(name string, e fs.DirEntry, err error) error {
 		if err != nil {
 			return nil // what cannot be seen is not counted
 		}
@@ -155,7 +156,7 @@ func (g *diskGuard) release(a *attempt, result *wire.Result) {
 	if why == "" {
 		return
 	}
-	if err := RemoveWorkDir(a.dataDir, a.fence); err != nil {
+	if err := workdir.Remove(a.dataDir, a.fence); err != nil {
 		did = fmt.Sprint("its directory cannot be deleted: ", err)
 	}
 	a.note(result, fmt.Sprintf("hb: %s; %s\n", why, did))

@@ -15,6 +15,8 @@ import (
 
 	"hb/core"
 	"hb/core/linux"
+	"hb/core/tasks/spool"
+	"hb/core/tasks/stored"
 	"hb/core/tasks/supervise"
 	"hb/core/wire"
 	"hb/netutil"
@@ -52,7 +54,6 @@ const homeEvery = time.Second
 type runner struct {
 	options  Options
 	lock     *os.File
-	spools   string
 	home     os.FileInfo // of the socket
 	listener *net.UnixListener
 	around   surroundings
@@ -142,7 +143,7 @@ func open(o Options) (*runner, *core.Fault) {
 			return nil, core.Faultf(core.CodeBusy, "%v", err)
 		}
 	}
-	if r.spools, err = openSpools(o.DataDir); err != nil && !errors.Is(err, unix.ENOSPC) { // createFile tries again
+	if err := os.MkdirAll(spool.Dir(o.DataDir), 0o700); err != nil && !errors.Is(err, unix.ENOSPC) { // the first write tries again
 		return nil, core.Faultf(core.CodeIO, "%v", err)
 	}
 	nothing, err := unix.Open(os.DevNull, unix.O_RDONLY|unix.O_CLOEXEC, 0)
@@ -332,7 +333,7 @@ func (r *runner) asked(o wire.RunnerOrder) {
 
 func (r *runner) step(ev supervise.Event) {
 	if ended, is := ev.(supervise.Ended); is {
-		if a := r.attempts[ended.Fence]; a != nil && a.spool.empty() {
+		if a := r.attempts[ended.Fence]; a != nil && a.spool.Empty() {
 			r.noteSilent(ended.Fence)
 		}
 		r.keepOverflow(r.attempts[ended.Fence])
@@ -352,7 +353,7 @@ func (r *runner) carry(f supervise.Effect) {
 	switch f := f.(type) {
 	case supervise.Fork:
 		fence := core.Fence(f.Exec.GetFence())
-		a := &attempt{fence: fence, exec: f.Exec, spool: spoolFor(r.spools, f.Exec), surroundings: &r.around, unkillable: make(chan struct{})}
+		a := &attempt{fence: fence, exec: f.Exec, spool: spool.New(r.options.DataDir, f.Exec), surroundings: &r.around, unkillable: make(chan struct{})}
 		r.attempts[fence] = a
 		go a.run()
 	case supervise.Kill:
@@ -394,7 +395,7 @@ func (r *runner) reap(s *wire.Started) {
 
 // drop deletes the output and the directory of an attempt that has ended, or never began.
 func (r *runner) drop(f core.Fence) {
-	if err := drop(r.options.DataDir, f); err != nil {
+	if err := stored.Remove(r.options.DataDir, f); err != nil {
 		r.put(input{note: "deleting old output: " + err.Error()})
 	}
 }

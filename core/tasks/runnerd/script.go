@@ -10,6 +10,7 @@ import (
 
 	"hb/core/api"
 	"hb/core/bundle"
+	"hb/core/tasks/workdir"
 )
 
 // Clients submit a script as a shell command, the launcher, which any version of hb can run:
@@ -113,7 +114,7 @@ func (a *attempt) writeScript(c *command) error {
 // takeFile opens a regular file and deletes its name, with the rights of the attempt's user. The
 // submitter chooses the path, so it must be directly in the attempt's own directory.
 func (a *attempt) takeFile(path string) (f *os.File, err error) {
-	if filepath.Dir(path) != WorkDir(a.dataDir, a.fence) {
+	if filepath.Dir(path) != workdir.Path(a.dataDir, a.fence) {
 		return nil, errors.New("it is not among the task's files")
 	}
 	if userErr := a.asUser(func() {
@@ -140,6 +141,6 @@ func (s *script) remove() {
 		_ = s.file.Close()
 	}
 	if s.dir != "" {
-		_ = removeAll(s.dir)
+		_ = workdir.RemoveAll(s.dir)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"hb/core/files/planted"
+	"hb/core/tasks/workdir"
 )
 
 // A script must not lie below a directory like /tmp, because Node.js and other interpreters also load
@@ -64,13 +65,13 @@ func (a *attempt) openScriptParent(dir string) error {
 		return err
 	}
 	var unreachable error
-	err = errors.Join(passable(a.dataDir), passable(dir), a.asUser(func() { unreachable = enter(dir) }))
+	err = errors.Join(workdir.MakePassable(a.dataDir), workdir.MakePassable(dir), a.asUser(func() { unreachable = enter(dir) }))
 	return errors.Join(err, unreachable)
 }
 
 // removeScripts deletes the scripts that an earlier runner process has left.
 func removeScripts(dataDir string) {
 	for _, dir := range scriptParents(dataDir) {
-		_ = removeAll(dir)
+		_ = workdir.RemoveAll(dir)
 	}
 }

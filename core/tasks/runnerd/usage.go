@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core/linux/cgroupfs"
+	"hb/core/tasks/spool"
 	"hb/core/wire"
 )
 
@@ -199,7 +200,7 @@ func sumFields(f *os.File, names ...string) int64 {
 	if f == nil {
 		return 0
 	}
-	buf := buffers.Get().(*[maxRecord]byte)
+	buf := buffers.Get().(*[spool.MaxRecord]byte)
 	defer buffers.Put(buf)
 	n, _ := f.ReadAt(buf[:], 0)
 	return sumLines(buf[:n], names)

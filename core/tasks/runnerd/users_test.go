@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"hb/core/tasks/workdir"
 	"hb/core/wire"
 )
 
@@ -54,9 +55,9 @@ func TestATaskOpensItsStreamsByName(t *testing.T) {
 func TestALaterTaskCannotEnterAnEarlierTasksDirectory(t *testing.T) {
 	needRoot(t)
 	w := newWorkshop(t)
-	root, err := MakeWorkDir(w.dir, 1<<20, true)
+	root, err := workdir.Make(w.dir, 1<<20, true)
 	must(t, err)
-	dir := WorkDir(w.dir, 1<<20)
+	dir := workdir.Path(w.dir, 1<<20)
 	must(t, root.Close(), os.Chown(dir, otherUser, otherUser+1), os.Chmod(filepath.Dir(w.dir), 0o711))
 	if r := w.runAsOther("echo private >result; chmod 777 .; cat $PWD/result", &wire.RunnerExec{Cwd: dir}); !r.Good() {
 		t.Fatal(r)
@@ -65,8 +66,8 @@ func TestALaterTaskCannotEnterAnEarlierTasksDirectory(t *testing.T) {
 		t.Errorf("the next task got in: %v", r)
 	}
 	info, err := os.Stat(dir)
-	if must(t, err); WorkDirUser(info) != otherUser {
-		t.Errorf("the directory is of user %d, want %d", WorkDirUser(info), otherUser)
+	if must(t, err); workdir.User(info) != otherUser {
+		t.Errorf("the directory is of user %d, want %d", workdir.User(info), otherUser)
 	}
 }
 

@@ -30,7 +30,7 @@ func (a *attempt) wait(p *process, stdout, stderr *outlet) ending {
 	defer a.sampleMemory()()
 	p.awaitOr(a.unkillable)
 	exited := time.Now()
-	a.spool.audience.release()
+	a.spool.Release()
 	defer stopPumps(exited.Add(leaveTime))
 	return a.endOthers(exited)
 }

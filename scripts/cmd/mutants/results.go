@@ -8,10 +8,10 @@ var resultBugs = []bug{
 		"o.differs = sumsDiffer && ",
 	}}}, "core/client.TestResumedOutputIsWholeOnlyIfItIsThatOfTheLastAttempt"},
 	{mutant{"output: the memory drops what a reader lacks", []change{{
-		"core/tasks/runnerd/overflow.go",
+		"core/tasks/spool/overflow.go",
 		"if s.audience.lacks(place) && len",
 		"if false && len",
-	}}}, "core/tasks/runnerd.TestAReaderGetsAllOutputWithoutADisk"},
+	}}}, "core/tasks/spool.TestAReaderGetsAllOutputWithoutADisk"},
 	{mutant{"results: an attempt ends before its hand-over", []change{{
 		"core/tasks/runner/attempt.go",
 		"\tcase a.mustSend(r):\n\t\tm.beginSending(now, a, r)\n",

@@ -1,4 +1,4 @@
-package runnerd
+package workdir
 
 import (
 	"errors"
@@ -10,7 +10,7 @@ import (
 )
 
 // manifestPath is the file that lists what was unpacked into the directory of an attempt.
-func manifestPath(dataDir string, f core.Fence) string { return WorkDir(dataDir, f) + ".sent" }
+func manifestPath(dataDir string, f core.Fence) string { return Path(dataDir, f) + ".sent" }
 
 // WriteManifest stores what was unpacked into the directory of an attempt.
 func WriteManifest(dataDir string, f core.Fence, m *bundle.Manifest) error {
@@ -26,10 +26,10 @@ func ReadManifest(dataDir string, f core.Fence) *bundle.Manifest {
 	return bundle.ParseManifest(b)
 }
 
-// RemoveWorkDir deletes the directory of an attempt, and its manifest.
-func RemoveWorkDir(dataDir string, f core.Fence) error {
+// Remove deletes the directory of an attempt, and its manifest.
+func Remove(dataDir string, f core.Fence) error {
 	if err := os.Remove(manifestPath(dataDir, f)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return removeAll(WorkDir(dataDir, f))
+	return RemoveAll(Path(dataDir, f))
 }

@@ -1,4 +1,6 @@
-package runnerd
+// Package stored lists, measures and deletes the results that attempts have left on the machine that
+// ran them. The results of an attempt are its output (package spool) and its directory (package workdir).
+package stored
 
 import (
 	"cmp"
@@ -15,55 +17,41 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
-	"hb/core/files/space"
+	"hb/core/tasks/spool"
+	"hb/core/tasks/workdir"
 )
 
-// spoolsOne is the part of the results' share of the disk that one attempt may take: a quarter.
-const spoolsOne = 4
-
-// roomForOne is how much the output of one attempt may take behind its first part, if it
-// takes so much now.
-func roomForOne(dir string, now int64) int64 {
-	u, err := space.Of(dir)
-	if err != nil {
-		return 0
-	}
-	return min(u.Share().Bytes/spoolsOne, u.Room(space.Amount{Bytes: now}).Bytes)
-}
-
-func spoolsDir(dataDir string) string { return filepath.Join(dataDir, "spool") }
-
-// Left is what an attempt has left on this machine: what it printed, and its directory.
-type Left struct {
+// A Result describes the output and the directory of one attempt.
+type Result struct {
 	Fence         core.Fence
 	Bytes, Inodes int64
 	Written       int64 // when that was last changed, in Unix nanoseconds
-	Failed        bool  // the attempt
+	Failed        bool  // whether the attempt has failed
 }
 
-func (l *Left) add(other Left) {
+func (l *Result) add(other Result) {
 	l.Bytes, l.Inodes = l.Bytes+other.Bytes, l.Inodes+other.Inodes
 	l.Written, l.Failed = max(l.Written, other.Written), l.Failed || other.Failed
 }
 
-// Output is all that attempts have left in a data directory. One goroutine at a time may use it.
-type Output struct {
+// Results are those of all attempts in a data directory. One goroutine at a time may use it.
+type Results struct {
 	dataDir string
-	dirs    map[string]Left         // what was found below each directory, by its path
-	others  map[core.Fence][]string // files that drop would find only by listing their directory
+	dirs    map[string]Result       // what was found below each directory, by its path
+	others  map[core.Fence][]string // files that Remove would find only by listing their directory
 }
 
-// OutputOf returns the output in a data directory.
-func OutputOf(dataDir string) *Output { return &Output{dataDir: dataDir} }
+// In returns the results in a data directory.
+func In(dataDir string) *Results { return &Results{dataDir: dataDir} }
 
 // List returns what the attempts that are not live have left, sorted by fence.
-func (o *Output) List(live func(core.Fence) bool) ([]Left, error) {
-	var all []Left
-	dirs := map[string]Left{}
+func (o *Results) List(live func(core.Fence) bool) ([]Result, error) {
+	var all []Result
+	dirs := map[string]Result{}
 	o.others = map[core.Fence][]string{}
 	var st unix.Statfs_t
 	tmpfs := unix.Statfs(o.dataDir, &st) == nil && st.Type == unix.TMPFS_MAGIC
-	for _, dir := range []string{spoolsDir(o.dataDir), workDir(o.dataDir)} {
+	for _, dir := range []string{spool.Dir(o.dataDir), workdir.Dir(o.dataDir)} {
 		err := EachEntry(dir, func(info fs.FileInfo) {
 			name, suffix, _ := strings.Cut(info.Name(), ".")
 			number, err := strconv.ParseUint(name, 10, 64)
@@ -79,7 +67,7 @@ func (o *Output) List(live func(core.Fence) bool) ([]Left, error) {
 				left.Written = info.ModTime().UnixNano()
 				dirs[path] = left
 			}
-			left.Fence, left.Failed = core.Fence(number), "."+suffix == failedMark
+			left.Fence, left.Failed = core.Fence(number), "."+suffix == spool.FailedMark
 			if suffix != "" && !left.Failed {
 				o.others[left.Fence] = append(o.others[left.Fence], filepath.Join(dir, info.Name()))
 			}
@@ -94,8 +82,8 @@ func (o *Output) List(live func(core.Fence) bool) ([]Left, error) {
 }
 
 // Merge sorts a list by fence, and adds up the entries of each attempt. It overwrites the list.
-func Merge(all []Left) []Left {
-	slices.SortFunc(all, func(a, b Left) int { return cmp.Compare(a.Fence, b.Fence) })
+func Merge(all []Result) []Result {
+	slices.SortFunc(all, func(a, b Result) int { return cmp.Compare(a.Fence, b.Fence) })
 	merged := all[:0]
 	for _, left := range all {
 		if n := len(merged); n > 0 && merged[n-1].Fence == left.Fence {
@@ -108,12 +96,21 @@ func Merge(all []Left) []Left {
 }
 
 // Drop deletes what an attempt has left.
-func (o *Output) Drop(f core.Fence) error {
-	err := drop(o.dataDir, f)
+func (o *Results) Drop(f core.Fence) error {
+	err := Remove(o.dataDir, f)
 	for _, path := range o.others[f] {
-		err = cmp.Or(err, removeAll(path))
+		err = cmp.Or(err, workdir.RemoveAll(path))
 	}
 	return err
+}
+
+// Remove deletes the output and the directory of an attempt. Unlike Drop, it needs no earlier List,
+// and leaves the small files that only a List finds.
+func Remove(dataDir string, f core.Fence) error {
+	if err := spool.Remove(dataDir, f); err != nil {
+		return err
+	}
+	return workdir.RemoveAll(workdir.Path(dataDir, f))
 }
 
 // EachEntry visits what is in a directory, if that exists, without holding all names at once.
@@ -140,9 +137,9 @@ func EachEntry(path string, visit func(fs.FileInfo)) error {
 
 // usage returns what a file takes on disk. Holes take nothing, and hard links share,
 // except that tmpfs counts an inode for each.
-func usage(info fs.FileInfo, tmpfs bool) Left {
+func usage(info fs.FileInfo, tmpfs bool) Result {
 	stat := info.Sys().(*syscall.Stat_t)
-	left := Left{Bytes: 512 * stat.Blocks, Inodes: 1, Written: info.ModTime().UnixNano()}
+	left := Result{Bytes: 512 * stat.Blocks, Inodes: 1, Written: info.ModTime().UnixNano()}
 	if !info.IsDir() && stat.Nlink > 1 {
 		if left.Bytes /= int64(stat.Nlink); !tmpfs {
 			left.Inodes = 0
@@ -152,7 +149,7 @@ func usage(info fs.FileInfo, tmpfs bool) Left {
 }
 
 // usageBelow returns what a directory takes with all in it, as far as that can be seen.
-func usageBelow(dir string, tmpfs bool) (all Left) {
+func usageBelow(dir string, tmpfs bool) (all Result) {
 	_ = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error { // never fails
 		if err != nil {
 			return nil
@@ -163,4 +160,14 @@ func usageBelow(dir string, tmpfs bool) (all Left) {
 		return nil
 	})
 	return all
+}
+
+// Has reports whether the output or the directory of an attempt is in a data directory.
+func Has(dataDir string, f core.Fence) bool {
+	for _, path := range []string{spool.Path(dataDir, f), workdir.Path(dataDir, f)} {
+		if _, err := os.Lstat(path); err == nil {
+			return true
+		}
+	}
+	return false
 }

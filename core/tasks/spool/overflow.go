@@ -1,8 +1,7 @@
-package runnerd
+package spool
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"hb/core"
@@ -15,17 +14,15 @@ import (
 const (
 	// maxOverflow limits that for one attempt, in bytes.
 	maxOverflow = 4 << 20
-	// maxOverflows limits it for all attempts that have ended, and maxInMemory limits their number.
-	maxOverflows = 16 << 20
-	maxInMemory  = 256
 	// flushPatience is how long the result of a command waits for one write of its output.
 	flushPatience = 3 * time.Second
 )
 
-var errDiskHangs = errors.New("the disk does not answer")
+// ErrDiskHangs means that a write has taken too long.
+var ErrDiskHangs = errors.New("the disk does not answer")
 
 // writeBehind makes the spool write its files in the background.
-func (s *spool) writeBehind() {
+func (s *Spool) writeBehind() {
 	s.disk = newSpool(s.path)
 	s.disk.audience = s.audience
 	s.disk.isRoomy = s.isRoomy
@@ -33,14 +30,14 @@ func (s *spool) writeBehind() {
 
 // buffer keeps a record in memory. If that is full, it waits for a disk that is only slow. Without a
 // disk it drops the oldest records, once the audience has read them. The caller holds s.mu.
-func (s *spool) buffer(record []byte) {
+func (s *Spool) buffer(record []byte) {
 	fits := func() bool { return len(s.overflow)+len(record) <= maxOverflow }
 	s.awaitFlush(core.ExecPatience, func() bool { return fits() || s.diskErr != nil })
 	if !fits() && s.diskErr == nil {
-		s.diskErr = errDiskHangs
+		s.diskErr = ErrDiskHangs
 	}
 	for !fits() {
-		oldest := spoolHeader + recordLength(s.overflow)
+		oldest := headerSize + recordLength(s.overflow)
 		place := s.overflowStart() + int64(oldest)
 		// What was in the pipes when the process ended gets extra room.
 		if s.audience.lacks(place) && len(s.overflow) < 2*maxOverflow {
@@ -59,9 +56,9 @@ func (s *spool) buffer(record []byte) {
 }
 
 // overflowStart returns the place of the first record in memory. The caller holds s.mu.
-func (s *spool) overflowStart() int64 { return s.size - int64(len(s.overflow)) }
+func (s *Spool) overflowStart() int64 { return s.size - int64(len(s.overflow)) }
 
-func (s *spool) startFlushing() {
+func (s *Spool) startFlushing() {
 	if !s.flushing {
 		s.flushing = true
 		go s.flush()
@@ -70,14 +67,14 @@ func (s *spool) startFlushing() {
 
 // finishFlushing waits until the files of an ended spool are closed, unless the disk hangs. The caller
 // holds s.mu.
-func (s *spool) finishFlushing() {
+func (s *Spool) finishFlushing() {
 	s.startFlushing()
 	s.awaitFlush(flushPatience, func() bool { return false })
 }
 
 // awaitFlush waits until enough reports true, flush has returned, or nothing has happened for patience.
 // It releases s.mu meanwhile.
-func (s *spool) awaitFlush(patience time.Duration, enough func() bool) {
+func (s *Spool) awaitFlush(patience time.Duration, enough func() bool) {
 	for stalled := false; s.flushing && !enough() && !stalled; {
 		changed := s.changed
 		s.mu.Unlock()
@@ -91,11 +88,11 @@ func (s *spool) awaitFlush(patience time.Duration, enough func() bool) {
 }
 
 // flush moves records from memory to the disk. It never holds s.mu while it uses the disk.
-func (s *spool) flush() {
+func (s *Spool) flush() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(s.overflow) > 0 && s.diskErr == nil {
-		record := s.overflow[:spoolHeader+recordLength(s.overflow)]
+		record := s.overflow[:headerSize+recordLength(s.overflow)]
 		s.mu.Unlock()
 		s.disk.mu.Lock()
 		err := s.disk.store(record)
@@ -118,15 +115,15 @@ func (s *spool) flush() {
 	}
 	if s.ended {
 		s.mu.Unlock()
-		_, _ = s.disk.end() // the loop has copied both results
+		_, _ = s.disk.End() // the loop has copied both results
 		s.mu.Lock()
 	}
 	s.flushing = false
 	s.wake()
 }
 
-// inMemory returns how many bytes of the spool are in memory.
-func (s *spool) inMemory() int {
+// InMemory returns how many bytes of the spool are in memory.
+func (s *Spool) InMemory() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.overflow)
@@ -134,7 +131,7 @@ func (s *spool) inMemory() int {
 
 // readOverflow fills out with about limit bytes of the records in memory, from a place on, and returns
 // true. If that place is on the disk, it returns false, and the place at which the disk's records end.
-func (s *spool) readOverflow(out *wire.RunnerOutput, from int64, limit int) (stored int64, ok bool) {
+func (s *Spool) readOverflow(out *wire.RunnerOutput, from int64, limit int) (stored int64, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if from < s.stored {
@@ -161,33 +158,7 @@ func outputIn(records []byte) (n int64) {
 	for len(records) > 0 {
 		length := recordLength(records)
 		n += int64(length)
-		records = records[spoolHeader+length:]
+		records = records[headerSize+length:]
 	}
 	return n
-}
-
-// keepOverflow remembers an attempt that has ended, if it has output in memory. The oldest make room.
-func (r *runner) keepOverflow(a *attempt) {
-	if a == nil || a.spool.inMemory() == 0 {
-		return
-	}
-	r.inMemory = append(r.inMemory, a)
-	total := 0
-	for _, kept := range r.inMemory {
-		total += kept.spool.inMemory()
-	}
-	for total > maxOverflows || len(r.inMemory) > maxInMemory {
-		total -= r.inMemory[0].spool.inMemory()
-		r.inMemory = slices.Delete(r.inMemory, 0, 1)
-	}
-}
-
-// withSpool returns the attempt with this fence if it runs or has output in memory, and otherwise nil.
-func (r *runner) withSpool(f core.Fence) *attempt {
-	for _, a := range r.inMemory {
-		if a.fence == f {
-			return a
-		}
-	}
-	return r.attempts[f]
 }

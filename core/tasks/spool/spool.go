@@ -1,4 +1,4 @@
-package runnerd
+package spool
 
 import (
 	"encoding/binary"
@@ -16,17 +16,10 @@ import (
 	"hb/core/wire"
 )
 
-// A spool is the output of one attempt: records of one byte stream (1 stdout, 2
-// stderr), three bytes length, big endian, and the bytes, in the order in which
-// they were read from the pipes. A place in it is counted in bytes from the
-// first record on, whether those before it are still kept or not.
-//
-// Its first part is a file named after the fence; what comes when that is full
-// goes into segments, FENCE.more/PLACE-BYTES, of which the newest are kept. So a reader
-// finds, without asking anybody, what there is and what is missing.
 const (
-	spoolHeader = 4
-	maxRecord   = 32 << 10
+	headerSize = 4
+	// MaxRecord is the largest number of bytes of output that one record holds.
+	MaxRecord = 32 << 10
 	// maxOldRecord is the longest record that is read. Up to hb 0.6, a note that named a line
 	// of a list was one record, however long.
 	maxOldRecord = 256 << 10
@@ -38,13 +31,14 @@ const (
 	lastPart     = 32 << 20
 	// checkEvery is the number of bytes written between checks for free disk space.
 	checkEvery = 64 << 10
-	// spoolWait is how long a reader waits for output that is not there yet.
-	spoolWait = 500 * time.Millisecond
+	// alwaysStored is how many bytes are written even if only the log's reserve is left on the disk.
+	alwaysStored = 4 << 10
+	// ReadWait is how long a reader waits for output that is not there yet.
+	ReadWait = 500 * time.Millisecond
 )
 
-// spool is the output of an attempt that runs. Its two writers and its readers
-// share it.
-type spool struct {
+// A Spool is the output of a running attempt. Its two writers and its readers share it.
+type Spool struct {
 	path           string
 	first, segment int64 // how long the first part, and a segment, may be at least
 	// room is how many bytes behind the first part may be kept, if there are so many now.
@@ -70,30 +64,34 @@ type spool struct {
 	surplus int64
 
 	// See overflow.go for these.
-	disk     *spool // writes the files in the place of this spool, for hb exec
+	disk     *Spool // writes the files in the place of this spool, for hb exec
 	stored   int64  // the place at which the records on the disk end
 	overflow []byte // the newest records that are not on the disk
 	flushing bool   // a goroutine is moving them to the disk
 	diskErr  error  // why the disk takes no more
 }
 
-func spoolPath(dir string, f core.Fence) string { return filepath.Join(dir, f.String()) }
+// Dir returns the directory of all spools.
+func Dir(dataDir string) string { return filepath.Join(dataDir, "spool") }
 
-// newSpool is a spool without a file yet.
-func newSpool(path string) *spool {
-	s := &spool{path: path, first: firstPart, segment: lastPart / (lastSegments + 1), changed: make(chan struct{})}
+// Path returns the first file of an attempt's spool. An attempt that prints nothing has none.
+func Path(dataDir string, f core.Fence) string { return filepath.Join(Dir(dataDir), f.String()) }
+
+// newSpool returns a spool that has no file yet.
+func newSpool(path string) *Spool {
+	s := &Spool{path: path, first: firstPart, segment: lastPart / (lastSegments + 1), changed: make(chan struct{})}
 	s.room = func(now int64) int64 { return roomForOne(filepath.Dir(path), now) }
 	return s
 }
 
-// spoolFor returns the spool of an attempt.
-func spoolFor(dir string, e *wire.RunnerExec) *spool {
-	s := newSpool(spoolPath(dir, core.Fence(e.GetFence())))
+// New returns the spool of an attempt.
+func New(dataDir string, e *wire.RunnerExec) *Spool {
+	s := newSpool(Path(dataDir, core.Fence(e.GetFence())))
 	if e.GetNoTruncate() {
 		s.audience = newAudience()
 	}
 	if e.GetLateReader() {
-		s.isRoomy = func() bool { return isRoomy(dir) }
+		s.isRoomy = func() bool { return isRoomy(Dir(dataDir)) }
 	}
 	if e.GetDetached() {
 		s.writeBehind()
@@ -108,7 +106,8 @@ func isRoomy(dir string) bool {
 	return err == nil && u.Free.Bytes > u.Total.Bytes/4
 }
 
-func createFile(path string) (*os.File, error) {
+// CreateFile creates or empties a file in the directory of the spools, and that directory if it is missing.
+func CreateFile(path string) (*os.File, error) {
 	const flags = os.O_WRONLY | os.O_CREATE | os.O_TRUNC
 	file, err := os.OpenFile(path, flags, 0o600)
 	if !errors.Is(err, os.ErrNotExist) {
@@ -121,20 +120,20 @@ func createFile(path string) (*os.File, error) {
 	return os.OpenFile(path, flags, 0o600)
 }
 
-// write appends output. When the disk is full, the rest is dropped or passes through memory: a
+// Write appends output. When the disk is full, the rest is dropped or passes through memory: a
 // task is not ended for its output.
-func (s *spool) write(stream byte, data []byte) {
+func (s *Spool) Write(stream byte, data []byte) {
 	s.printed.Add(uint64(len(data)))
-	for len(data) > maxRecord {
-		s.writeRecord(stream, data[:maxRecord])
-		data = data[maxRecord:]
+	for len(data) > MaxRecord {
+		s.writeRecord(stream, data[:MaxRecord])
+		data = data[MaxRecord:]
 	}
 	s.writeRecord(stream, data)
 }
 
-// writeRecord appends one record of at most maxRecord bytes.
-func (s *spool) writeRecord(stream byte, data []byte) {
-	record := make([]byte, spoolHeader, spoolHeader+len(data))
+// writeRecord appends one record of at most MaxRecord bytes.
+func (s *Spool) writeRecord(stream byte, data []byte) {
+	record := make([]byte, headerSize, headerSize+len(data))
 	binary.BigEndian.PutUint32(record, uint32(len(data)))
 	record[0] = stream
 	record = append(record, data...)
@@ -157,7 +156,7 @@ func (s *spool) writeRecord(stream byte, data []byte) {
 }
 
 // store writes a record to the disk. After an error, the disk takes no more. The caller holds s.mu.
-func (s *spool) store(record []byte) error {
+func (s *Spool) store(record []byte) error {
 	if err := s.put(record); err != nil {
 		s.closeFile()
 		return err
@@ -168,15 +167,15 @@ func (s *spool) store(record []byte) error {
 }
 
 // count adds a record to the spool's size.
-func (s *spool) count(record []byte) {
+func (s *Spool) count(record []byte) {
 	s.size += int64(len(record))
-	s.bytes += int64(len(record) - spoolHeader)
+	s.bytes += int64(len(record) - headerSize)
 }
 
 // put writes a record behind the others.
-func (s *spool) put(record []byte) error {
+func (s *Spool) put(record []byte) error {
 	if s.file == nil { // most tasks print nothing, and need none
-		file, err := createFile(s.path)
+		file, err := CreateFile(s.path)
 		if err != nil {
 			return err
 		}
@@ -185,7 +184,7 @@ func (s *spool) put(record []byte) error {
 	if err := s.makeRoom(int64(len(record))); err != nil {
 		return err
 	}
-	if s.size+int64(len(record)) > max(s.checkAt, tailLength) {
+	if s.size+int64(len(record)) > max(s.checkAt, alwaysStored) {
 		if space.Exhausted(s.path) {
 			return &os.PathError{Op: "write", Path: s.file.Name(), Err: syscall.ENOSPC} // the rest is the log's
 		}
@@ -202,7 +201,7 @@ func (s *spool) put(record []byte) error {
 
 // fits reports whether the present file takes so many more bytes. Segments grow with the
 // output, so that they stay few.
-func (s *spool) fits(more int64) bool {
+func (s *Spool) fits(more int64) bool {
 	most := max(s.segment, s.size/manySegments)
 	if s.start == 0 {
 		most = s.first
@@ -212,7 +211,7 @@ func (s *spool) fits(more int64) bool {
 
 // tooMuch reports whether the share of one attempt would be kept without the oldest segment,
 // too, and not only its end.
-func (s *spool) tooMuch() bool {
+func (s *Spool) tooMuch() bool {
 	expectsReader := s.isRoomy != nil && !s.dropped && !s.audience.hasArrived()
 	if expectsReader && s.isRoomy() {
 		return false
@@ -222,7 +221,7 @@ func (s *spool) tooMuch() bool {
 
 // makeRoom begins a segment when the present file is full, and drops the oldest
 // ones beyond what is kept, unless somebody is to read them.
-func (s *spool) makeRoom(more int64) error {
+func (s *Spool) makeRoom(more int64) error {
 	if s.fits(more) {
 		return nil
 	}
@@ -240,7 +239,7 @@ func (s *spool) makeRoom(more int64) error {
 		return err
 	}
 	next := segment{start: s.size, at: s.bytes}
-	file, err := createFile(next.path(s.path))
+	file, err := CreateFile(next.path(s.path))
 	if err != nil {
 		return err
 	}
@@ -250,8 +249,9 @@ func (s *spool) makeRoom(more int64) error {
 	return nil
 }
 
-// end says that no more will come; whether something was dropped, and why.
-func (s *spool) end() (truncated bool, why error) {
+// End closes the spool for writing. It reports whether output was dropped, and the disk's error if
+// that was the reason.
+func (s *Spool) End() (truncated bool, why error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ended = true
@@ -268,28 +268,44 @@ func (s *spool) end() (truncated bool, why error) {
 	return true, s.diskErr
 }
 
-// empty says whether nothing was written, and nothing lost.
-func (s *spool) empty() bool {
+// Printed returns how many bytes the attempt has printed, including those that were not kept.
+func (s *Spool) Printed() uint64 { return s.printed.Load() }
+
+// Touch sets the time from which the output is kept.
+func (s *Spool) Touch(now time.Time) {
+	_ = os.Chtimes(s.path, now, now) // or else it counts from the last write
+}
+
+// MarkFailed records that the attempt has failed, so that its output is deleted later than others.
+func (s *Spool) MarkFailed() {
+	mark, err := CreateFile(s.path + FailedMark)
+	if err == nil { // it is only a preference
+		_ = mark.Close()
+	}
+}
+
+// Empty reports whether nothing was written, and nothing lost.
+func (s *Spool) Empty() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.size == 0 && s.diskErr == nil
 }
 
-func (s *spool) wake() {
+func (s *Spool) wake() {
 	close(s.changed)
 	s.changed = make(chan struct{})
 }
 
-func (s *spool) state() (size int64, ended bool, changed <-chan struct{}) {
+func (s *Spool) state() (size int64, ended bool, changed <-chan struct{}) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.size, s.ended, s.changed
 }
 
-// await waits until there is more than the first bytes, or no more will come,
-// or the time is up; it gives how far whole records reach.
-func (s *spool) await(from int64, quit <-chan struct{}) (size int64, ended bool) {
-	late := time.NewTimer(spoolWait)
+// await waits until the spool is longer than from, has ended, or ReadWait has passed. It returns
+// the place at which its records end.
+func (s *Spool) await(from int64, quit <-chan struct{}) (size int64, ended bool) {
+	late := time.NewTimer(ReadWait)
 	defer late.Stop()
 	for {
 		size, ended, changed := s.state()
@@ -306,8 +322,15 @@ func (s *spool) await(from int64, quit <-chan struct{}) (size int64, ended bool)
 	}
 }
 
-// openSpools makes the directory of the spools.
-func openSpools(dataDir string) (string, error) {
-	dir := spoolsDir(dataDir)
-	return dir, os.MkdirAll(dir, 0o700)
+// shareOfOne is the part of the results' share of the disk that one attempt may take: a quarter.
+const shareOfOne = 4
+
+// roomForOne returns how many bytes the output of one attempt may take after its first part, given
+// how many it takes now.
+func roomForOne(dir string, now int64) int64 {
+	u, err := space.Of(dir)
+	if err != nil {
+		return 0
+	}
+	return min(u.Share().Bytes/shareOfOne, u.Room(space.Amount{Bytes: now}).Bytes)
 }

@@ -1,4 +1,4 @@
-package runnerd
+package spool
 
 import (
 	"bytes"
@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -34,11 +35,11 @@ func record(stream byte, data string) []byte {
 func pieces(t interface{ Fatalf(string, ...any) }, b []byte) (out []piece) {
 	for len(b) > 0 {
 		n := int(binary.BigEndian.Uint32(b) & 0xffffff)
-		if len(b) < spoolHeader+n {
+		if len(b) < headerSize+n {
 			t.Fatalf("a torn record at the end: %x", b)
 		}
-		out = append(out, piece{b[0], string(b[spoolHeader : spoolHeader+n])})
-		b = b[spoolHeader+n:]
+		out = append(out, piece{b[0], string(b[headerSize : headerSize+n])})
+		b = b[headerSize+n:]
 	}
 	return out
 }
@@ -48,15 +49,15 @@ func TestASpoolGivesBackItsRecordsWhole(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		path := filepath.Join(dir, "1")
 		s := newSpool(path)
-		s.write(1, nil)
+		s.Write(1, nil)
 		want := []piece{{1, ""}}
 		for range rapid.IntRange(0, 20).Draw(t, "records") {
 			p := piece{byte(rapid.IntRange(1, 2).Draw(t, "stream")), string(rapid.SliceOfN(rapid.Byte(), 0, 300).Draw(t, "data"))}
 			want = append(want, p)
-			s.write(p.stream, []byte(p.data))
+			s.Write(p.stream, []byte(p.data))
 		}
 		size, _, _ := s.state()
-		s.end()
+		s.End()
 		max := rapid.IntRange(0, 2000).Draw(t, "max")
 		var got []piece
 		for from, eof := int64(0), false; !eof; {
@@ -133,10 +134,10 @@ func TestOfALongOutputTheFirstAndTheLastPartAreKept(t *testing.T) {
 		for i := range n {
 			size, _, _ := s.state()
 			places = append(places, size)
-			s.write(byte(1+i%2), fmt.Appendf(nil, "record %d", i))
+			s.Write(byte(1+i%2), fmt.Appendf(nil, "record %d", i))
 		}
 		size, _, _ := s.state()
-		truncated, why := s.end()
+		truncated, why := s.End()
 		from, last, missing, bytes := int64(0), -1, int64(0), int64(0)
 		for eof := false; !eof; {
 			p, err := readSpool(path, from, size, 50)
@@ -152,10 +153,10 @@ func TestOfALongOutputTheFirstAndTheLastPartAreKept(t *testing.T) {
 				if piece.data != fmt.Sprint("record ", i) || p.skipped == 0 && i != last+1 {
 					t.Fatalf("at %d of %d: %+v after record %d", from, size, piece, last)
 				}
-				if bytes != from-int64(spoolHeader*i) {
+				if bytes != from-int64(headerSize*i) {
 					t.Fatalf("%d bytes of output are said to come before record %d at %d", bytes, i, from)
 				}
-				from, bytes = from+int64(spoolHeader+len(piece.data)), bytes+int64(len(piece.data))
+				from, bytes = from+int64(headerSize+len(piece.data)), bytes+int64(len(piece.data))
 				last, p.skipped = i, 0
 			}
 		}
@@ -177,9 +178,9 @@ func TestAnOutputThatIsGoneIsGoneWhole(t *testing.T) {
 	s := newSpool(filepath.Join(dir, "1"))
 	s.first, s.segment = 30, 30
 	for range 100 {
-		s.write(1, []byte("ten bytes."))
+		s.Write(1, []byte("ten bytes."))
 	}
-	s.end()
+	s.End()
 	for range 2 {
 		if err := dropSpool(s.path); err != nil {
 			t.Fatal(err)
@@ -200,9 +201,9 @@ func TestWithAFullDiskTheRestIsDroppedAndTheReasonKept(t *testing.T) {
 	}
 	s := newSpool(filepath.Join(t.TempDir(), "1"))
 	s.file = full
-	s.write(1, []byte("x"))
-	s.write(1, []byte("y"))
-	if truncated, why := s.end(); !truncated || !errors.Is(why, syscall.ENOSPC) || s.size != 0 {
+	s.Write(1, []byte("x"))
+	s.Write(1, []byte("y"))
+	if truncated, why := s.End(); !truncated || !errors.Is(why, syscall.ENOSPC) || s.size != 0 {
 		t.Fatalf("truncated %t, %v, %d bytes", truncated, why, s.size)
 	}
 }
@@ -224,13 +225,13 @@ func TestAReaderWaitsForOutputOrTheEnd(t *testing.T) {
 		}
 	}
 	go look(0)
-	s.write(1, []byte("x"))
-	if got := await(t, came, "output"); got != (state{5, false}) {
+	s.Write(1, []byte("x"))
+	if got := <-came; got != (state{5, false}) {
 		t.Fatalf("got %+v", got)
 	}
 	go look(5)
-	s.end()
-	if got := await(t, came, "the end"); got != (state{5, true}) {
+	s.End()
+	if got := <-came; got != (state{5, true}) {
 		t.Fatalf("got %+v", got)
 	}
 }
@@ -255,16 +256,16 @@ func TestAReaderIsToldThatAFinishedSpoolHasChanged(t *testing.T) {
 	whole := append(record(1, "one"), record(1, "two")...)
 	for i, now := range [][]byte{whole, whole[:9], slices.Concat(whole, whole), bytes.Replace(whole, []byte("one"), []byte("onf"), 1)} {
 		s := newSpool(filepath.Join(t.TempDir(), "1"))
-		s.write(1, []byte("one"))
-		s.write(1, []byte("two"))
-		_, _ = s.end()
+		s.Write(1, []byte("one"))
+		s.Write(1, []byte("two"))
+		_, _ = s.End()
 		if err := unix.Setxattr(s.path, "user.test", nil, 0); err != nil {
 			t.Skipf("SKIPPED: no extended attributes, so checksums of output are NOT tested in this run: %v", err)
 		}
 		if err := os.WriteFile(s.path, now, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if p, err := readSpool(s.path, 0, -1, 1000); errors.Is(err, errDamaged) != (i >= 2) || (len(p.data) == 0) != (i >= 2) {
+		if p, err := readSpool(s.path, 0, -1, 1000); errors.Is(err, ErrDamaged) != (i >= 2) || (len(p.data) == 0) != (i >= 2) {
 			t.Errorf("%q gives %q, %v", now, p.data, err)
 		}
 	}
@@ -273,8 +274,8 @@ func TestAReaderIsToldThatAFinishedSpoolHasChanged(t *testing.T) {
 func TestOutputIsStoredAfterItsDirectoryWasDeleted(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "spool", "1")
 	s := newSpool(path)
-	s.write(1, []byte("text"))
-	s.end()
+	s.Write(1, []byte("text"))
+	s.End()
 	if p, err := readSpool(path, 0, -1, 1000); err != nil || !bytes.Equal(p.data, record(1, "text")) {
 		t.Errorf("read %q, %v", p.data, err)
 	}
@@ -282,12 +283,12 @@ func TestOutputIsStoredAfterItsDirectoryWasDeleted(t *testing.T) {
 
 func TestAShortenedSpoolHasNoEnd(t *testing.T) {
 	s := newSpool(filepath.Join(t.TempDir(), "1"))
-	s.write(1, []byte("same"))
-	s.write(1, []byte("same"))
-	if _, err := s.end(); err != nil || s.printed.Load() != 8 {
+	s.Write(1, []byte("same"))
+	s.Write(1, []byte("same"))
+	if _, err := s.End(); err != nil || s.printed.Load() != 8 {
 		t.Fatalf("counted %d bytes, %v; want 8", s.printed.Load(), err)
 	}
-	sizes := []int64{spoolHeader + 4, 0}
+	sizes := []int64{headerSize + 4, 0}
 	if _, err := syscall.Getxattr(s.path, sumAttribute, nil); err != nil {
 		sizes = sizes[1:] // this file system keeps no length
 	}
@@ -301,5 +302,45 @@ func TestAShortenedSpoolHasNoEnd(t *testing.T) {
 		if _, err := readSpool(s.path, size, -1, 1000); err != errShortened {
 			t.Errorf("after %d bytes: %v, want %v", size, err, errShortened)
 		}
+	}
+}
+
+// readAll returns the records of a finished spool, read in the smallest pieces.
+func readAll(t *testing.T, path string) []byte {
+	t.Helper()
+	var all []byte
+	for {
+		p, err := readSpool(path, int64(len(all)), -1, 1)
+		if err != nil {
+			t.Fatalf("after %d bytes: %v", len(all), err)
+		}
+		all = append(all, p.data...)
+		if p.eof {
+			return all
+		}
+	}
+}
+
+func TestALongNoteIsSplitIntoRecordsThatAllReleasesRead(t *testing.T) {
+	full := strings.Repeat("x", 32<<10)
+	s := newSpool(filepath.Join(t.TempDir(), "1"))
+	s.Write(2, []byte(full+full+"end"))
+	if _, err := s.End(); err != nil {
+		t.Fatal(err)
+	}
+	want := slices.Concat(record(2, full), record(2, full), record(2, "end"))
+	if got := readAll(t, s.path); !bytes.Equal(got, want) {
+		t.Errorf("got %d bytes of records, want %d", len(got), len(want))
+	}
+}
+
+func TestTheLongNotesOfEarlierReleasesCanBeRead(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "1")
+	want := slices.Concat(record(1, "before"), record(2, strings.Repeat("x", 121<<10)), record(2, "after"))
+	if err := os.WriteFile(path, want, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := readAll(t, path); !bytes.Equal(got, want) {
+		t.Errorf("got %d bytes of records, want %d", len(got), len(want))
 	}
 }

@@ -1,4 +1,4 @@
-package runnerd
+package spool
 
 import (
 	"cmp"
@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"hb/core"
 )
 
 // segment is one file of a spool: the place at which it begins, and how many
@@ -108,7 +110,7 @@ func readOnce(path string, from, size int64, max int) (p pieceOf, err error) {
 	return p, nil
 }
 
-// segmentsOf are the files of a spool, sorted.
+// segmentsOf returns the files of a spool, sorted.
 func segmentsOf(path string) ([]segment, error) {
 	first, err := os.Stat(path)
 	if err != nil {
@@ -116,7 +118,7 @@ func segmentsOf(path string) ([]segment, error) {
 	}
 	files, prefix, beside := []segment{{}}, "", false
 	entries, err := os.ReadDir(path + segmentsDir)
-	if errors.Is(err, fs.ErrNotExist) && first.Size() > firstPart-maxRecord-spoolHeader {
+	if errors.Is(err, fs.ErrNotExist) && first.Size() > firstPart-MaxRecord-headerSize {
 		prefix, beside = filepath.Base(path)+".", true
 		entries, err = os.ReadDir(filepath.Dir(path))
 	}
@@ -135,7 +137,7 @@ func segmentsOf(path string) ([]segment, error) {
 	return files, nil
 }
 
-// endOf is the place at which a file of a spool ends.
+// endOf returns the place at which a file of a spool ends.
 func endOf(path string, s segment) (int64, error) {
 	info, err := os.Stat(s.path(path))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -158,7 +160,7 @@ func readRecords(path string, from, end int64, max int) (data []byte, torn bool,
 		return nil, false, err
 	}
 	defer file.Close()
-	room := int64(maxRecord + spoolHeader)
+	room := int64(MaxRecord + headerSize)
 	if int64(max) > room {
 		room = int64(max)
 	}
@@ -172,8 +174,8 @@ func readRecords(path string, from, end int64, max int) (data []byte, torn bool,
 	if err != nil {
 		return nil, false, err
 	}
-	if whole == 0 && int64(n) == room { // the first record is longer than maxRecord
-		return readRecords(path, from, end, spoolHeader+recordLength(data))
+	if whole == 0 && int64(n) == room { // the first record is longer than MaxRecord
+		return readRecords(path, from, end, headerSize+recordLength(data))
 	}
 	return data[:whole], whole == 0, nil
 }
@@ -181,16 +183,16 @@ func readRecords(path string, from, end int64, max int) (data []byte, torn bool,
 // recordLength returns the length of the output in the record that b begins with.
 func recordLength(b []byte) int { return int(binary.BigEndian.Uint32(b) & 0xffffff) }
 
-// wholeRecords is how many bytes of whole records data begins with, within max
-// where that is possible.
+// wholeRecords returns how many bytes of whole records data begins with. That is at most max,
+// unless the first record alone is longer.
 func wholeRecords(data []byte, max int) (int, error) {
 	n := 0
-	for len(data)-n >= spoolHeader {
+	for len(data)-n >= headerSize {
 		stream, length := data[n], recordLength(data[n:])
 		if stream != 1 && stream != 2 || length > maxOldRecord {
 			return 0, errors.New("no record of output begins there")
 		}
-		end := n + spoolHeader + length
+		end := n + headerSize + length
 		if end > len(data) || n > 0 && end > max {
 			break
 		}
@@ -199,17 +201,20 @@ func wholeRecords(data []byte, max int) (int, error) {
 	return n, nil
 }
 
-// failedMark is behind the name of a spool in that of an empty file which says that the
-// attempt failed: its output is worth more to somebody.
-const failedMark = ".failed"
+// FailedMark is appended to a spool's name to form that of an empty file, which says that the
+// attempt has failed.
+const FailedMark = ".failed"
 
-// dropSpool deletes a spool.
+// Remove deletes the spool of an attempt.
+func Remove(dataDir string, f core.Fence) error { return dropSpool(Path(dataDir, f)) }
+
+// dropSpool deletes the spool with the given first file.
 func dropSpool(path string) error {
 	files, err := segmentsOf(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	paths := []string{path + failedMark}
+	paths := []string{path + FailedMark}
 	for _, file := range slices.Backward(files) { // the first file last: with it the spool is found
 		paths = append(paths, file.path(path))
 	}

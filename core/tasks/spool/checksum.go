@@ -1,4 +1,4 @@
-package runnerd
+package spool
 
 import (
 	"bytes"
@@ -23,7 +23,7 @@ func encodeSum(size int64, sum uint32) []byte {
 }
 
 // closeFile stores the checksum of the present file, if there is one, and closes it.
-func (s *spool) closeFile() {
+func (s *Spool) closeFile() {
 	if s.file == nil {
 		return
 	}
@@ -32,7 +32,8 @@ func (s *spool) closeFile() {
 	s.file = nil
 }
 
-var errDamaged = errors.New("is damaged, so this node withholds the output in it")
+// ErrDamaged means that a file of a spool contradicts its checksum.
+var ErrDamaged = errors.New("is damaged, so this node withholds the output in it")
 
 // errShortened is what a reader gets in place of the end of a spool that has lost its last bytes.
 var errShortened = errors.New("the rest of the output is no longer on this machine's disk")
@@ -47,7 +48,7 @@ func isShortened(path string, size int64) bool {
 	return uint64(size) < binary.BigEndian.Uint64(stored)
 }
 
-// verify returns errDamaged if a file contradicts its checksum. One that is only shorter passes:
+// verify returns ErrDamaged if a file contradicts its checksum. One that is only shorter passes:
 // a power cut does that, and what is left can still be read.
 func verify(path string, size int64) error {
 	want := encodeSum(0, 0)
@@ -61,7 +62,7 @@ func verify(path string, size int64) error {
 	defer func() { _ = file.Close() }()
 	sum := crc32.New(castagnoli())
 	if _, err = io.Copy(sum, file); err == nil && !bytes.Equal(encodeSum(size, sum.Sum32()), want) {
-		return fmt.Errorf("%s %w", path, errDamaged)
+		return fmt.Errorf("%s %w", path, ErrDamaged)
 	}
 	return err
 }

@@ -1,11 +1,15 @@
-package runnerd
+package workdir
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"slices"
 	"testing"
 	"time"
+
+	"hb/core"
+	"hb/core/bundle"
 )
 
 func TestADigestShowsWhatAPowerFailureDoes(t *testing.T) {
@@ -60,4 +64,23 @@ func TestWhatADigestDoesNotCoverIsSynced(t *testing.T) {
 	if err := syncFiles(dir, []string{"absent", "patched"}); err == nil {
 		t.Error("syncFiles has hidden that it could not sync a file")
 	}
+}
+
+func check(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// unpacked makes the directory of an attempt with a copy of the files in from.
+func unpacked(t *testing.T, data string, f core.Fence, from string) string {
+	t.Helper()
+	var b bytes.Buffer
+	var sent bundle.Manifest
+	root, err := Make(data, f, false)
+	check(t, err, bundle.Pack(&b, []bundle.Item{{Path: from, Name: "."}}))
+	check(t, bundle.Unpacker{Sent: &sent}.Unpack(&b, root), root.Close())
+	check(t, WriteManifest(data, f, &sent))
+	return Path(data, f)
 }

@@ -10,6 +10,8 @@ import (
 	"hb/core"
 	"hb/core/bundle"
 	"hb/core/files/space"
+	"hb/core/tasks/spool"
+	"hb/core/tasks/workdir"
 	"hb/core/wire"
 )
 
@@ -25,11 +27,11 @@ func unpacked(t *testing.T, data string, f core.Fence, from string) string {
 	t.Helper()
 	var b bytes.Buffer
 	var sent bundle.Manifest
-	root, err := MakeWorkDir(data, f, false)
+	root, err := workdir.Make(data, f, false)
 	check(t, err, bundle.Pack(&b, []bundle.Item{{Path: from, Name: "."}}))
 	check(t, bundle.Unpacker{Sent: &sent}.Unpack(&b, root), root.Close())
-	check(t, WriteManifest(data, f, &sent))
-	return WorkDir(data, f)
+	check(t, workdir.WriteManifest(data, f, &sent))
+	return workdir.Path(data, f)
 }
 
 func TestTheTaskThatWroteMostIsStopped(t *testing.T) {
@@ -39,7 +41,7 @@ func TestTheTaskThatWroteMostIsStopped(t *testing.T) {
 	g := diskGuard{usage: func(string) (space.Usage, error) { return usage, nil }, watching: true}
 	var all []*attempt
 	for i, size := range []int{0, 512 << 10, 1 << 20} {
-		a := &attempt{fence: core.Fence(i + 1), surroundings: &surroundings{dataDir: data}, spool: newSpool(t.TempDir() + "/spool")}
+		a := &attempt{fence: core.Fence(i + 1), surroundings: &surroundings{dataDir: data}, spool: spool.New(t.TempDir(), &wire.RunnerExec{})}
 		all = append(all, a)
 		g.watch(a)
 		if size == 0 {
@@ -52,7 +54,7 @@ func TestTheTaskThatWroteMostIsStopped(t *testing.T) {
 		t.Fatalf("stopped above the floor: %v", g.stopped)
 	}
 	usage.Free.Bytes--
-	check(t, os.Mkdir(SparesDir(data), 0o700), os.WriteFile(SparesDir(data)+"/spare", nil, 0o600))
+	check(t, os.Mkdir(workdir.SparesDir(data), 0o700), os.WriteFile(workdir.SparesDir(data)+"/spare", nil, 0o600))
 	if g.check(data, g.watched, false); len(g.stopped) > 0 {
 		t.Fatalf("stopped while there were spares to delete: %v", g.stopped)
 	}
@@ -61,7 +63,7 @@ func TestTheTaskThatWroteMostIsStopped(t *testing.T) {
 	}
 	result := &wire.Result{Exit: 137}
 	g.release(all[2], result)
-	if _, err := os.Stat(WorkDir(data, 3)); err == nil || !strings.Contains(string(result.StderrTail), "hb stopped it") {
+	if _, err := os.Stat(workdir.Path(data, 3)); err == nil || !strings.Contains(string(result.StderrTail), "hb stopped it") {
 		t.Errorf("its directory: %v; it says %q", err, result.StderrTail)
 	}
 }

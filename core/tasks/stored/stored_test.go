@@ -1,18 +1,23 @@
-package runnerd
+package stored
 
 import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"hb/core"
+	"hb/core/tasks/spool"
+	"hb/core/tasks/workdir"
 )
 
 func TestWhatAttemptsHaveLeftIsListedAndDropped(t *testing.T) {
 	data, now := t.TempDir(), time.Now().Truncate(time.Second)
-	output, live := OutputOf(data), func(f core.Fence) bool { return f == 7 }
+	output, live := In(data), func(f core.Fence) bool { return f == 7 }
 	if left, err := output.List(live); err != nil || len(left) > 0 {
 		t.Fatalf("before any task has run: %v, %v", left, err)
 	}
@@ -51,12 +56,71 @@ func TestHardLinksOnTmpfsCountAsInodes(t *testing.T) {
 		t.Skipf("SKIPPED: no /dev/shm, so inodes of tmpfs are NOT tested in this run: %v", err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) }) // only empty files would stay
-	work := WorkDir(dir, 1<<20)
+	work := workdir.Path(dir, 1<<20)
 	if err := errors.Join(os.MkdirAll(work, 0o700), os.WriteFile(work+"/a", nil, 0o600), os.Link(work+"/a", work+"/b")); err != nil {
 		t.Fatal(err)
 	}
-	left, err := OutputOf(dir).List(func(core.Fence) bool { return false })
+	left, err := In(dir).List(func(core.Fence) bool { return false })
 	if err != nil || len(left) != 1 || left[0].Inodes != 3 {
 		t.Errorf("a directory with two links takes %+v (%v), want 3 inodes", left, err)
+	}
+}
+
+// asNobody calls a function that root's rights over files do not help.
+func asNobody(f func()) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		runtime.LockOSThread() // never unlocked: the thread ends with its rights
+		_, _ = unix.SetfsuidRetUid(65534)
+		f()
+	}()
+	<-done
+}
+
+// The module cache of Go, among others, is read-only. One such directory must neither stay
+// for ever, nor keep others.
+func TestADirectoryThatATaskHasMadeReadOnlyGoes(t *testing.T) {
+	data := t.TempDir()
+	for _, dir := range []string{data, filepath.Dir(data)} {
+		if err := os.Chmod(dir, 0o777); err != nil {
+			t.Fatal(err)
+		}
+	}
+	long := time.Now().Add(-time.Hour)
+	asNobody(func() {
+		if err := os.MkdirAll(spool.Dir(data), 0o700); err != nil {
+			t.Error(err)
+		}
+		for f := range core.Fence(2) {
+			root, err := workdir.Make(data, f+1, false)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			defer root.Close()
+			if err := root.MkdirAll("cache/module", 0o755); err != nil {
+				t.Error(err)
+			}
+			if err := root.WriteFile("cache/module/file", nil, 0o444); err != nil {
+				t.Error(err)
+			}
+			for _, dir := range []string{"cache/module", "cache", "."} {
+				if err := root.Chmod(dir, 0o555); err != nil {
+					t.Error(err)
+				}
+			}
+			if err := os.Chtimes(workdir.Path(data, f+1), long, long); err != nil {
+				t.Error(err)
+			}
+		}
+		for f := range core.Fence(2) {
+			if err := In(data).Drop(f + 1); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	if left, err := os.ReadDir(workdir.Dir(data)); err != nil || len(left) > 0 {
+		t.Errorf("%v are left, %v", left, err)
 	}
 }

@@ -1,4 +1,4 @@
-package runnerd
+package workdir
 
 import (
 	"errors"
@@ -34,19 +34,19 @@ func DigestFiles(dataDir string, f core.Fence) uint64 {
 	return digest
 }
 
-// secureFiles returns DigestFiles for an attempt that has just ended, and syncs what that does not cover.
+// SecureFiles returns DigestFiles for an attempt that has just ended, and syncs what that does not cover.
 // The error is that of the sync. The digest is valid in either case.
-func secureFiles(dataDir string, f core.Fence) (uint64, error) {
+func SecureFiles(dataDir string, f core.Fence) (uint64, error) {
 	digest, uncovered := digestFiles(dataDir, f)
 	if len(uncovered) == 0 {
 		return digest, nil
 	}
-	return digest, syncFiles(WorkDir(dataDir, f), uncovered)
+	return digest, syncFiles(Path(dataDir, f), uncovered)
 }
 
 // digestFiles is like DigestFiles, but also returns the written files whose contents the digest lacks.
 func digestFiles(dataDir string, f core.Fence) (digest uint64, uncovered []string) {
-	root, err := os.OpenRoot(WorkDir(dataDir, f))
+	root, err := os.OpenRoot(Path(dataDir, f))
 	if err != nil {
 		return 0, nil
 	}

@@ -1,4 +1,4 @@
-package runnerd
+package spool
 
 import (
 	"sync"
@@ -104,7 +104,7 @@ func (a *audience) await(place int64) bool {
 }
 
 // awaitReaders is audience.await for a caller that holds s.mu, which readers need meanwhile.
-func (s *spool) awaitReaders(place int64) bool {
+func (s *Spool) awaitReaders(place int64) bool {
 	if !s.audience.lacks(place) {
 		return true
 	}
@@ -112,3 +112,9 @@ func (s *spool) awaitReaders(place int64) bool {
 	defer s.mu.Lock()
 	return s.audience.await(place)
 }
+
+// Heard notes that a reader is there, and has read up to a place.
+func (s *Spool) Heard(reader uint64, at int64) { s.audience.heard(reader, at) }
+
+// Release stops waiting for readers, so that the rest in the pipes of an ended process can be written.
+func (s *Spool) Release() { s.audience.release() }

@@ -1,0 +1,107 @@
+// Package workdir keeps the directories in which attempts run, if they bring files or leave some.
+// They are in the directory work of the data directory, which may be a file system of its own:
+//
+//	FENCE/       the directory of an attempt
+//	FENCE.sent   the list of what was unpacked into it
+//	spares/      see package spares
+package workdir
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"hb/core"
+)
+
+// Dir returns the parent of the directories of all attempts.
+func Dir(dataDir string) string { return filepath.Join(dataDir, "work") }
+
+// Path returns the directory of an attempt.
+func Path(dataDir string, f core.Fence) string { return filepath.Join(Dir(dataDir), f.String()) }
+
+// SparesDir returns the directory of the copies that wait for the next element; see package spares.
+func SparesDir(dataDir string) string { return filepath.Join(Dir(dataDir), "spares") }
+
+// Make creates the directory of an attempt, empty and owned by this process's user. If given is set,
+// it lets other users pass through the parents, so that the directory can be given to one of them.
+func Make(dataDir string, f core.Fence, given bool) (*os.Root, error) {
+	if err := os.MkdirAll(Dir(dataDir), 0o711); err != nil {
+		return nil, err
+	}
+	if given {
+		// The user may pass through the data directory; whatever else is in there, only
+		// this process's user can open.
+		for _, dir := range []string{dataDir, Dir(dataDir)} {
+			if err := MakePassable(dir); err != nil {
+				return nil, err
+			}
+		}
+	}
+	dir := Path(dataDir, f)
+	if err := RemoveAll(dir); err != nil {
+		return nil, err
+	}
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return nil, err
+	}
+	return os.OpenRoot(dir)
+}
+
+// MakePassable lets everybody through a directory, but not look into it.
+func MakePassable(dir string) error {
+	info, err := os.Stat(dir)
+	if err != nil || info.Mode()&0o011 == 0o011 {
+		return err
+	}
+	return os.Chmod(dir, info.Mode().Perm()|0o011)
+}
+
+// RemoveAll is like os.RemoveAll, but also deletes directories that a task has made read-only,
+// as some build tools do with their caches.
+func RemoveAll(dir string) error {
+	err := os.RemoveAll(dir)
+	if !errors.Is(err, fs.ErrPermission) || os.Chmod(dir, 0o700) != nil {
+		return err
+	}
+	root, bad := os.OpenRoot(dir) // out of which no link leads
+	if bad != nil {
+		return err
+	}
+	defer root.Close()
+	_ = fs.WalkDir(root.FS(), ".", func(path string, e fs.DirEntry, _ error) error {
+		if e != nil && e.IsDir() {
+			_ = root.Chmod(path, 0o700) // before it is read
+		}
+		return nil
+	})
+	return os.RemoveAll(dir)
+}
+
+// sealedMode marks the directory of an attempt that has ended. Root owns such a directory, and
+// its group ID, which the mode gives no rights, records the ID of the user that the attempt ran as.
+const sealedMode = fs.ModeDir | fs.ModeSticky | 0o700
+
+// Seal closes the directory of an attempt that has ended to the user that it ran as, because the tasks
+// of other submitters may run as that user, too. A directory that does not exist is no error.
+func Seal(dataDir string, f core.Fence, uid int) error {
+	dir := Path(dataDir, f)
+	switch err := os.Chown(dir, 0, uid); {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	}
+	return os.Chmod(dir, sealedMode)
+}
+
+// User returns the ID of the user whose attempt runs, or ran, in a directory.
+func User(dir fs.FileInfo) int {
+	stat := dir.Sys().(*syscall.Stat_t)
+	if stat.Uid == 0 && dir.Mode() == sealedMode {
+		return int(stat.Gid)
+	}
+	return int(stat.Uid)
+}
