@@ -27,6 +27,7 @@ import (
 	"hb/core"
 	"hb/core/linux/proc"
 	"hb/core/tasks/runnerd"
+	"hb/core/tasks/runnerlink"
 )
 
 // App returns the application with all commands, in the order of the help.
@@ -149,7 +150,7 @@ func asUsage(_ *cli.Context, err error, _ bool) error { return call.Usagef("%v",
 
 // Main runs a command line and returns its exit code.
 func Main(version string, args []string) int {
-	if len(args) > 1 && args[1] == runnerd.Word { // started by a node
+	if len(args) > 1 && args[1] == runnerlink.Word { // started by a node
 		return runnerd.Main(args[2:])
 	}
 	if len(args) > 1 && args[1] == proc.Word { // started by hb lock and the runner

@@ -15,7 +15,7 @@ import (
 	"hb/core/api"
 	"hb/core/problems"
 	"hb/core/problems/gather"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/confine"
 	"hb/core/text/hostlist"
 )
 
@@ -121,10 +121,10 @@ func statusPage(s *api.Status) [][2]string {
 	}
 	page = append(page, render.StateMachines(s.StateMachines)...)
 	if s.Unconfined != nil {
-		page = append(page, [2]string{"no cgroups", *s.Unconfined}, [2]string{effectLabel, runnerd.Unconfined})
+		page = append(page, [2]string{"no cgroups", *s.Unconfined}, [2]string{effectLabel, confine.Unconfined})
 	}
 	if len(s.Unlimited) > 0 {
-		page = append(page, [2]string{"no limits", runnerd.NoLimits(s.Unlimited)})
+		page = append(page, [2]string{"no limits", confine.NoLimits(s.Unlimited)})
 	}
 	if s.RunOnce != nil {
 		page = append(page, [2]string{"run once", "no task is run again by itself, by run_once in the hb.toml of " + *s.RunOnce})

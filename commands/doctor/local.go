@@ -25,7 +25,7 @@ import (
 	"hb/core/files/space"
 	"hb/core/linux"
 	"hb/core/linux/proc"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/runnerlink"
 	"hb/core/text/shellwords"
 	"hb/core/trust/pki"
 )
@@ -238,7 +238,7 @@ func tasksOf(data string) (n int) {
 	all, _ := procfs.AllProcs()
 	for _, p := range all {
 		words, err := p.CmdLine()
-		runners[p.PID] = err == nil && len(words) > 3 && words[1] == runnerd.Word && slices.Contains(words, data)
+		runners[p.PID] = err == nil && len(words) > 3 && words[1] == runnerlink.Word && slices.Contains(words, data)
 	}
 	for _, p := range all {
 		if s, err := p.Stat(); err == nil && runners[s.PPID] && s.State != "Z" && s.Comm != proc.Name {

@@ -17,7 +17,7 @@ import (
 	"hb/commands/tasks/taskopt"
 	"hb/core/api"
 	"hb/core/client"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/confine"
 	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 )
@@ -105,7 +105,7 @@ func printTask(c *call.Call, t *api.Task, problems []string) error {
 			add("left running", render.Processes(int(n))+", which ended with it")
 		}
 		if len(t.Result.Unlimited) > 0 {
-			add("no limits", runnerd.NoLimits(t.Result.Unlimited))
+			add("no limits", confine.NoLimits(t.Result.Unlimited))
 		}
 	}
 	errs := []error{render.Pairs(c.Stdout, facts, c.Width(), c.Color(), "command"), printChanges(c, t.Changes), printAttempts(c, t), printElements(c, t), printCandidates(c, t)}

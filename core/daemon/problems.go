@@ -5,8 +5,8 @@ import (
 
 	"hb/core/api"
 	"hb/core/control"
+	"hb/core/linux/systemd"
 	"hb/core/problems"
-	"hb/core/tasks/runnerd"
 )
 
 // watchProblems keeps the node's list of problems until the node ends.
@@ -16,8 +16,8 @@ func (d *daemon) watchProblems() {
 	m.Delays = func() (paused, late time.Duration) {
 		return time.Duration(d.figures.paused.Load()), time.Duration(d.slack.delay.Load())
 	}
-	var filters runnerd.ServiceFilters
-	m.ServiceLimits = func() []string { return append(runnerd.ServiceLimits(), filters.Names()...) }
+	var filters systemd.ServiceFilters
+	m.ServiceLimits = func() []string { return append(systemd.ServiceLimits(), filters.Names()...) }
 	if o.Reload != nil {
 		m.Config = o.Reload.Watch
 	}

@@ -17,6 +17,7 @@ import (
 	"hb/core/control"
 	"hb/core/linux/proc"
 	"hb/core/tasks/runnerd"
+	"hb/core/tasks/runnerlink"
 	"hb/netutil/nettest"
 )
 
@@ -29,7 +30,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == proc.Word {
 		os.Exit(proc.Main(os.Args[2:]))
 	}
-	if len(os.Args) > 1 && os.Args[1] == runnerd.Word {
+	if len(os.Args) > 1 && os.Args[1] == runnerlink.Word {
 		os.Exit(runnerd.Main(os.Args[2:]))
 	}
 	if len(os.Args) > 2 && os.Args[1] == asUser {
@@ -157,7 +158,7 @@ func TestOneNodeFoundsLeadsRunsAndRemembers(t *testing.T) {
 	if first.Cluster.IsZero() || first.Node == 0 || !first.Addr.Addr().IsLoopback() {
 		t.Fatalf("ready as %+v", first)
 	}
-	if runnerd.Been(o.Config.Node.Data) {
+	if runnerlink.Been(o.Config.Node.Data) {
 		t.Error("there is a runner process before there is a task")
 	}
 	task := n.run("sh", "-c", "echo out; echo err >&2; exit 7")

@@ -26,7 +26,7 @@ import (
 	"hb/core/files/blobs"
 	"hb/core/linux"
 	"hb/core/node/status"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 )
 
@@ -178,7 +178,7 @@ func (d *daemon) openTasks(id core.NodeID, journalDamaged bool) *core.Fault {
 	d.handover = handover.New(d.env(), results)
 	d.results.SetCopies(d.handover)
 	d.tasks = executor.New(d.env(), executor.Options{
-		Runner: runnerd.Options{DataDir: dir, Linger: lingering(o), Build: o.Version, Untuned: !tuned()},
+		Runner: runnerlink.Options{DataDir: dir, Linger: lingering(o), Build: o.Version, Untuned: !tuned()},
 		Policy: d.policy, Name: name, ID: id, JournalDamaged: journalDamaged, Noop: o.Nothing, Files: d.Manager, MakeRoom: d.results.MakeRoom,
 		Worker:     d.credentials.IsWorker(),
 		MemoryLeft: resources.MemoryLeft,

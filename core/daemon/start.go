@@ -23,7 +23,7 @@ import (
 	"hb/core/linux"
 	"hb/core/locks/lease"
 	"hb/core/node"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/confine"
 	"hb/core/trust/pki"
 )
 
@@ -96,9 +96,9 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 		return d, fault
 	}
 	unconfined := ""
-	if err := runnerd.Confine(o.Config.Node.Data); err != nil {
+	if err := confine.Check(o.Config.Node.Data); err != nil {
 		unconfined = err.Error()
-		d.logger.line(false, "this node cannot put tasks into control groups: "+unconfined+"; "+runnerd.Unconfined)
+		d.logger.line(false, "this node cannot put tasks into control groups: "+unconfined+"; "+confine.Unconfined)
 	}
 	conf := &o.Config
 	boot, err := linux.BootID()
@@ -107,7 +107,7 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 	}
 	d.machine = d.newMachine(node.Options{
 		Name: conf.Node.Name, Version: o.Version, Addr: d.network.Addr(), Tags: conf.Node.Tags, Offer: d.policy.Offer(),
-		Detector: conf.Detector.Kind, Spread: conf.Detector.Spread, Period: conf.Detector.Period, Slots: conf.Node.Slots, Unconfined: unconfined, Unlimited: runnerd.Unlimited(),
+		Detector: conf.Detector.Kind, Spread: conf.Detector.Spread, Period: conf.Detector.Period, Slots: conf.Node.Slots, Unconfined: unconfined, Unlimited: confine.Unlimited(),
 		Overload: &d.slack.gauge, Boot: boot, Clock: lease.Clock(), Plain: d.credentials == nil, Vault: d.credentials.Vault(),
 		Notary: d.credentials.Notary(), CertifiedUntil: d.credentials.Expiry(), RenewBefore: pki.RenewBefore,
 		Seeds: len(conf.Cluster.Seeds) > 0 || o.Reload != nil, Beacons: d.network.HasBeacons(), Rand: newRand(), History: d.results.Records(), Events: d.results.Events(),

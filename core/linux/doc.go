@@ -5,4 +5,5 @@
 //	cgroupfs    the files of control groups
 //	platform    what the Go library needs of Linux, with stand-ins for other systems
 //	proc        finding programs, and ending processes with all that they have started
+//	systemd     a scope for tasks, and what they do not inherit from the service
 package linux

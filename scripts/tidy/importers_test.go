@@ -15,6 +15,7 @@ type reserved struct {
 func reservedPackages() []reserved {
 	return []reserved{
 		{"hb/core/daemon", []string{"commands/host/node.go", "commands/host/ephemeral.go", "commands/demo/demo.go", "scripts/cmd/bench/workers_sessions.go", "scripts/cmd/badworker/", "core/daemon/"}, "only these commands run a node"},
+		{"hb/core/tasks/runnerd", []string{"commands/app.go"}, "it is a program, which only the entry point starts; a daemon uses core/tasks/runnerlink"},
 		{"hb/core/consensus/store", []string{"core/", "scripts/", "commands/host/", "commands/doctor/", "commands/call/startup.go"}, "other commands ask a node, and leave its files alone"},
 		{"hb/core/trust/pki", []string{"core/", "scripts/", "commands/host/", "commands/doctor/", "commands/call/startup.go"}, "other commands ask a node, and leave its keys alone"},
 		{"hb/core/control", []string{"core/", "scripts/", "commands/fakenode/"}, "commands use core/client and core/api, like any other program"},

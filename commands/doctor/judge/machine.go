@@ -11,7 +11,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/problems"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/confine"
 	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 	"hb/core/trust/pki"
@@ -248,7 +248,7 @@ func (f *Facts) cgroups() []Finding {
 		return nil
 	}
 	return []Finding{warn("no-cgroups", "tasks get no cgroups here: %s", *f.Node.Status.Unconfined).
-		because("%s", runnerd.Unconfined).
+		because("%s", confine.Unconfined).
 		mend(f.asService()+", which may make cgroups (Delegate=yes)", "if systemd still uses cgroup version 1, boot with systemd.unified_cgroup_hierarchy=1")}
 }
 
@@ -265,7 +265,7 @@ func (f *Facts) controllers() []Finding {
 	if !f.answers() || len(f.Node.Status.Unlimited) == 0 {
 		return nil
 	}
-	finding := warn("no-limits", "%s", runnerd.NoLimits(f.Node.Status.Unlimited)).
+	finding := warn("no-limits", "%s", confine.NoLimits(f.Node.Status.Unlimited)).
 		because("the kernel limits tasks by the controllers of cgroup v2, which systemd gives to its units")
 	if f.Process == nil || !f.Process.Service {
 		finding = finding.mend(f.asService())

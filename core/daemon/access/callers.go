@@ -12,8 +12,9 @@ import (
 	"hb/core/control"
 	"hb/core/daemon/service"
 	"hb/core/linux"
+	"hb/core/linux/proc"
 	"hb/core/node/tasks"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 	"hb/netutil"
 )
@@ -63,9 +64,9 @@ func (s *Socket) audit(text string) { s.env.Log(false, "audit: "+text) }
 // belongs to none. The process's environment only says where to look: the task counts if the
 // process is in the session of its attempt, or descends from a process that is.
 func (s *Socket) submitterOfProcess(pid int) string {
-	id, err := core.ParseTaskID(runnerd.Getenv(pid, "HB_TASK_ID"))
+	id, err := core.ParseTaskID(proc.Getenv(pid, "HB_TASK_ID"))
 	if err != nil {
-		if id, err = core.ParseTaskID(runnerd.Getenv(runnerd.Session(pid), "HB_TASK_ID")); err != nil {
+		if id, err = core.ParseTaskID(proc.Getenv(proc.Session(pid), "HB_TASK_ID")); err != nil {
 			return ""
 		}
 	}
@@ -73,7 +74,7 @@ func (s *Socket) submitterOfProcess(pid int) string {
 	if t == nil || ledger.OpenAttempt(t) == nil {
 		return ""
 	}
-	if leader := s.awaitPID(core.Fence(ledger.OpenAttempt(t).Fence)); leader == 0 || !runnerd.InSession(pid, leader) {
+	if leader := s.awaitPID(core.Fence(ledger.OpenAttempt(t).Fence)); leader == 0 || !proc.InSession(pid, leader) {
 		return ""
 	}
 	return t.Spec.GetBy()
@@ -81,9 +82,9 @@ func (s *Socket) submitterOfProcess(pid int) string {
 
 // attemptOfProcess returns the attempt of this node that a process belongs to, or 0.
 func (s *Socket) attemptOfProcess(pid int) core.Fence {
-	for _, f := range runnerd.ClaimedFences(pid) {
+	for _, f := range runnerlink.ClaimedFences(pid) {
 		leader := s.awaitPID(f)
-		if leader != 0 && runnerd.InSession(pid, leader) {
+		if leader != 0 && proc.InSession(pid, leader) {
 			return f
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"hb/core/daemon/policy"
 	"hb/core/linux"
 	"hb/core/node"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 )
 
@@ -100,7 +100,7 @@ func (e *Executor) buildExec(start node.StartAttempt) *wire.RunnerExec {
 	}
 	policy.LimitToShares(exec, grant.Has)
 	e.files.SetPaths(exec, spec)
-	if err := runnerd.CheckExec(exec); err != nil {
+	if err := runnerlink.CheckExec(exec); err != nil {
 		e.refuse(fence, err)
 		return nil
 	}

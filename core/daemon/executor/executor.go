@@ -8,13 +8,13 @@ import (
 	"hb/core/daemon/service"
 	"hb/core/daemon/taskfiles"
 	"hb/core/node"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 )
 
 // Options configures an Executor.
 type Options struct {
-	Runner         runnerd.Options
+	Runner         runnerlink.Options
 	Policy         policy.Policy
 	Name           string // of the node
 	ID             core.NodeID
@@ -31,7 +31,7 @@ type Options struct {
 type Executor struct {
 	env     service.Env
 	noop    *noopRunner // nil unless Options.Noop
-	runner  runnerd.Options
+	runner  runnerlink.Options
 	policy  policy.Policy
 	name    string
 	id      core.NodeID

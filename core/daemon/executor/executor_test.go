@@ -11,6 +11,7 @@ import (
 	"hb/core/linux/proc"
 	"hb/core/node"
 	"hb/core/tasks/runnerd"
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 )
 
@@ -19,7 +20,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == proc.Word {
 		os.Exit(proc.Main(os.Args[2:]))
 	}
-	if len(os.Args) > 1 && os.Args[1] == runnerd.Word {
+	if len(os.Args) > 1 && os.Args[1] == runnerlink.Word {
 		os.Exit(runnerd.Main(os.Args[2:]))
 	}
 	os.Exit(m.Run())
@@ -27,7 +28,7 @@ func TestMain(m *testing.M) {
 
 func TestAdoptedAndWaitingAttemptsAreLive(t *testing.T) {
 	env, _ := servicetest.NewEnv(t, nil)
-	e := New(env, Options{Runner: runnerd.Options{DataDir: t.TempDir()}, Files: taskfiles.New(taskfiles.Options{})})
+	e := New(env, Options{Runner: runnerlink.Options{DataDir: t.TempDir()}, Files: taskfiles.New(taskfiles.Options{})})
 	check := func(wantKnown bool, want ...core.Fence) {
 		t.Helper()
 		got, known := e.LiveFences()

@@ -6,7 +6,7 @@ import (
 
 	"hb/core"
 	"hb/core/node"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/confine"
 	"hb/core/wire"
 )
 
@@ -34,7 +34,7 @@ func (e *Executor) memoryOfAttempt(f core.Fence) uint64 {
 	if pid == 0 {
 		return 0
 	}
-	return runnerd.MemoryOfAttempt(e.runner.DataDir, pid)
+	return confine.MemoryOfAttempt(e.runner.DataDir, pid)
 }
 
 // measureMemory answers a query in the background.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"hb/core/node"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 )
 
@@ -56,7 +56,7 @@ func (e *Executor) supervise() {
 // awaitNeed waits until a session needs a runner process, or returns false when the node ends. A
 // runner is as large as an idle node, so the first one starts only with the first task.
 func (e *Executor) awaitNeed(s *session) bool {
-	if e.journalDamaged || s.adopted > 0 || runnerd.Been(e.runner.DataDir) {
+	if e.journalDamaged || s.adopted > 0 || runnerlink.Been(e.runner.DataDir) {
 		return true
 	}
 	select {
@@ -68,7 +68,7 @@ func (e *Executor) awaitNeed(s *session) bool {
 }
 
 // connect retries tryConnect until it succeeds. It returns nil when the node ends.
-func (e *Executor) connect() *runnerd.Link {
+func (e *Executor) connect() *runnerlink.Link {
 	logged := ""
 	for {
 		link, err := e.tryConnect()
@@ -89,18 +89,18 @@ func (e *Executor) connect() *runnerd.Link {
 
 // tryConnect connects to the runner process, or starts one. A runner with another version or other
 // settings is replaced: it ends if it is idle, and otherwise keeps only its current attempts.
-func (e *Executor) tryConnect() (*runnerd.Link, error) {
+func (e *Executor) tryConnect() (*runnerlink.Link, error) {
 	options := e.runner
-	options.Settings = runnerd.Settings()
-	link, hello, err := runnerd.Dial(e.runner.DataDir, e.runner.Build)
+	options.Settings = runnerlink.Settings()
+	link, hello, err := runnerlink.Dial(e.runner.DataDir, e.runner.Build)
 	e.fitness.runner.Store(hello.GetPid())
-	if err == nil && hello.GetVersion() == runnerd.Version && hello.GetBuild() == e.runner.Build && hello.GetSettings() == options.Settings {
+	if err == nil && hello.GetVersion() == runnerlink.Version && hello.GetBuild() == e.runner.Build && hello.GetSettings() == options.Settings {
 		return link, nil
 	}
 	switch {
-	case err != nil && !runnerd.Absent(err):
+	case err != nil && !runnerlink.Absent(err):
 		return nil, fmt.Errorf("the runner process does not answer: %w", err)
-	case err == nil && hello.GetAttempts() > 0 && hello.GetVersion() == runnerd.Version:
+	case err == nil && hello.GetAttempts() > 0 && hello.GetVersion() == runnerlink.Version:
 		defer link.Close() // it is never without a daemon
 		options.TakeOver = true
 	case err == nil && hello.GetAttempts() > 0:
@@ -110,10 +110,10 @@ func (e *Executor) tryConnect() (*runnerd.Link, error) {
 		link.Send(&wire.ToRunner{Body: &wire.ToRunner_Quit{Quit: true}})
 		awaitEOF(link)
 	}
-	if err := runnerd.Start(options); err != nil {
+	if err := runnerlink.Start(options); err != nil {
 		return nil, fmt.Errorf("the runner process does not start: %w", err)
 	}
-	if link, hello, err = runnerd.Dial(e.runner.DataDir, e.runner.Build); err != nil {
+	if link, hello, err = runnerlink.Dial(e.runner.DataDir, e.runner.Build); err != nil {
 		return nil, fmt.Errorf("the runner process has just been started and does not answer: %w", err)
 	}
 	e.fitness.runner.Store(hello.GetPid())
@@ -121,7 +121,7 @@ func (e *Executor) tryConnect() (*runnerd.Link, error) {
 }
 
 // awaitEOF waits until the other side has ended.
-func awaitEOF(l *runnerd.Link) {
+func awaitEOF(l *runnerlink.Link) {
 	gone := make(chan struct{})
 	go func() {
 		defer close(gone)
@@ -136,7 +136,7 @@ func awaitEOF(l *runnerd.Link) {
 }
 
 // receive passes a runner's messages to the node until the connection ends.
-func (e *Executor) receive(s *session, l *runnerd.Link) {
+func (e *Executor) receive(s *session, l *runnerlink.Link) {
 	for {
 		m := &wire.FromRunner{}
 		if l.Receive(m) != nil {
@@ -157,7 +157,7 @@ func (e *Executor) receive(s *session, l *runnerd.Link) {
 
 // disconnectOnStop closes the link when Stop is called. If the stop is final, it first ends the
 // runner.
-func (e *Executor) disconnectOnStop(l *runnerd.Link, disconnected <-chan struct{}) {
+func (e *Executor) disconnectOnStop(l *runnerlink.Link, disconnected <-chan struct{}) {
 	select {
 	case final := <-e.stop:
 		if final {
@@ -177,7 +177,7 @@ func (e *Executor) disconnectOnStop(l *runnerd.Link, disconnected <-chan struct{
 // dropped once it is gone.
 type session struct {
 	mu      sync.Mutex
-	link    *runnerd.Link
+	link    *runnerlink.Link
 	waiting []*wire.ToRunner
 	closed  bool
 	reads   map[uint64]bool // tickets without an answer yet
@@ -241,7 +241,7 @@ func (s *session) answered(ticket uint64) {
 }
 
 // open sends the queued orders to a connected runner.
-func (s *session) open(l *runnerd.Link) {
+func (s *session) open(l *runnerlink.Link) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.link = l

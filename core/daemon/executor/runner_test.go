@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"hb/core/daemon/policy"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 	"hb/netutil/nettest"
 	"hb/netutil/stream"
@@ -56,17 +56,17 @@ func TestANewDaemonKeepsTheTasksOfAnEarlierRunnerProcess(t *testing.T) {
 		refuses  string // what it says to one that it cannot take
 		replaces bool   // it ends it, and starts another
 	}{
-		{"of the same program", &wire.RunnerHello{Version: runnerd.Version, Build: "new", Settings: runnerd.Settings(), Attempts: 1}, "", false},
-		{"with other settings", &wire.RunnerHello{Version: runnerd.Version, Build: "new", Settings: "other"}, "", true},
-		{"that it does not understand, with tasks", &wire.RunnerHello{Version: runnerd.Version + 1, Build: "old", Attempts: 3, Pid: 77},
+		{"of the same program", &wire.RunnerHello{Version: runnerlink.Version, Build: "new", Settings: runnerlink.Settings(), Attempts: 1}, "", false},
+		{"with other settings", &wire.RunnerHello{Version: runnerlink.Version, Build: "new", Settings: "other"}, "", true},
+		{"that it does not understand, with tasks", &wire.RunnerHello{Version: runnerlink.Version + 1, Build: "old", Attempts: 3, Pid: 77},
 			"the runner process 77 belongs to another version of hb, which this one does not understand, and still runs 3 tasks", false},
-		{"of an earlier one, without tasks", &wire.RunnerHello{Version: runnerd.Version, Build: "old"}, "", true},
-		{"that it does not understand, without tasks", &wire.RunnerHello{Version: runnerd.Version + 1, Build: "old"}, "", true},
+		{"of an earlier one, without tasks", &wire.RunnerHello{Version: runnerlink.Version, Build: "old"}, "", true},
+		{"that it does not understand, without tasks", &wire.RunnerHello{Version: runnerlink.Version + 1, Build: "old"}, "", true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
 			told := fakeRunner(t, dir, c.hello)
-			tasks := &Executor{runner: runnerd.Options{DataDir: dir, Build: "new"}}
+			tasks := &Executor{runner: runnerlink.Options{DataDir: dir, Build: "new"}}
 			link, err := tasks.tryConnect()
 			if (err != nil) != (c.refuses != "") || err != nil && !strings.Contains(err.Error(), c.refuses) {
 				t.Fatalf("it finds %v, %v", link, err)
@@ -89,8 +89,8 @@ func TestANewDaemonKeepsTheTasksOfAnEarlierRunnerProcess(t *testing.T) {
 
 func TestAnEarlierRunnerProcessWithTasksGetsNoNewOnes(t *testing.T) {
 	dir := t.TempDir()
-	told := fakeRunner(t, dir, &wire.RunnerHello{Version: runnerd.Version, Build: "old", Attempts: 1})
-	tasks := &Executor{runner: runnerd.Options{DataDir: dir, Build: "new"}}
+	told := fakeRunner(t, dir, &wire.RunnerHello{Version: runnerlink.Version, Build: "old", Attempts: 1})
+	tasks := &Executor{runner: runnerlink.Options{DataDir: dir, Build: "new"}}
 	link, err := tasks.tryConnect()
 	if err != nil {
 		t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/linux/allocation"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 )
 
@@ -43,9 +43,9 @@ func Environment(g *wire.Grant, own, user []string, name string, id core.NodeID)
 	for _, kv := range slices.Concat(shareVariables(g.Has), []string{
 		"HB_TASK_ID=" + core.TaskID(g.Task).String(),
 		"HB_ATTEMPT=" + strconv.FormatUint(uint64(g.Attempt), 10),
-		runnerd.FenceVariable(core.Fence(g.Fence)),
+		runnerlink.FenceVariable(core.Fence(g.Fence)),
 		"HB_NODE=" + name,
-		runnerd.NodeVariable(id),
+		runnerlink.NodeVariable(id),
 	}) {
 		key, _, _ := strings.Cut(kv, "=")
 		env = SetVariable(env, key, kv)

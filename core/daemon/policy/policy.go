@@ -22,7 +22,7 @@ import (
 	"hb/core/consensus/ledger"
 	"hb/core/linux"
 	"hb/core/node/status"
-	"hb/core/tasks/runnerd"
+	"hb/core/tasks/runnerlink"
 	"hb/core/tasks/supervise"
 	"hb/core/wire"
 )
@@ -234,7 +234,7 @@ func (p *Policy) applyCopy(e *wire.RunnerExec, spec *wire.Spec) (Account, error)
 	if slices.ContainsFunc(spec.Env, isUserVariable) {
 		e.Warning = "a copy takes no variables, so they were ignored"
 	}
-	e.Argv = ByteSlices(runnerd.PlaceCommand(spec.Place, below))
+	e.Argv = ByteSlices(runnerlink.PlaceCommand(spec.Place, below))
 	return p.own, nil
 }
 

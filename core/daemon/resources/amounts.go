@@ -9,7 +9,7 @@ import (
 
 	"hb/core/config"
 	"hb/core/linux/cgroupfs"
-	"hb/core/tasks/runnerd"
+	"hb/core/linux/systemd"
 	"hb/core/wire"
 )
 
@@ -63,4 +63,4 @@ func slotsFor(cores int, granted float64) int {
 func DefaultSlots() int { return slotsFor(runtime.NumCPU(), taskLimits().Processors()) }
 
 // taskLimits returns the limits that this process shares with its tasks.
-func taskLimits() cgroupfs.Limits { return cgroupfs.OwnLimits(runnerd.Apart()) }
+func taskLimits() cgroupfs.Limits { return cgroupfs.OwnLimits(systemd.Apart()) }

@@ -13,7 +13,7 @@ import (
 
 	"hb/core"
 	"hb/core/linux/cgroupfs"
-	"hb/core/tasks/runnerd"
+	"hb/core/linux/proc"
 )
 
 // userHz is how many ticks /proc counts in a second, the same on every Linux.
@@ -210,7 +210,7 @@ func cpuTime(pids []int) time.Duration {
 			continue
 		}
 		total += stat.UTime + stat.STime + uint(max(stat.CUTime, 0)) + uint(max(stat.CSTime, 0))
-		queue = append(queue, runnerd.Offspring(pid)...)
+		queue = append(queue, proc.Offspring(pid)...)
 	}
 	return time.Duration(total) * time.Second / userHz
 }

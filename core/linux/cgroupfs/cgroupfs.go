@@ -216,3 +216,17 @@ func number(word string) float64 {
 	}
 	return n
 }
+
+// Fields returns the words in a file of the group at dir, or none on error.
+func Fields(dir, file string) []string { return strings.Fields(Read(dir, file)) }
+
+// Write writes to a file of the group at dir. It does not create the file.
+func Write(dir, file, value string) error {
+	f, err := os.OpenFile(filepath.Join(dir, file), os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	_, err = f.WriteString(value)
+	return err
+}

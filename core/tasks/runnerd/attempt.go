@@ -12,6 +12,7 @@ import (
 	"hb/core"
 	"hb/core/linux"
 	"hb/core/linux/proc"
+	"hb/core/tasks/confine"
 	"hb/core/tasks/spool"
 	"hb/core/tasks/supervise"
 	"hb/core/tasks/workdir"
@@ -23,7 +24,7 @@ type attempt struct {
 	fence  core.Fence
 	exec   *wire.RunnerExec
 	spool  *spool.Spool
-	cgroup *cgroup
+	cgroup *confine.Group
 	*surroundings
 	oomKillsBefore int
 	stdin          string // the proc.Descriptor of its input, if it has any
@@ -55,7 +56,7 @@ type surroundings struct {
 	private privateMounts
 	oom     oomPolicy
 	family  *family
-	cgroups *cgroups
+	cgroups *confine.Pool
 	started func(*wire.Started)
 	ended   func(supervise.Ended)
 	unable  func(core.Fence)
@@ -122,7 +123,7 @@ func (a *attempt) startTicks() uint64 {
 
 // run is the life of an attempt.
 func (a *attempt) run() {
-	result := &wire.Result{StartedNanos: time.Now().UnixNano(), Unlimited: unbound(a.exec, a.cgroups.limits)}
+	result := &wire.Result{StartedNanos: time.Now().UnixNano(), Unlimited: a.cgroups.Unbound(a.exec)}
 	hasDir := a.exec.Cwd == workdir.Path(a.dataDir, a.fence)
 	if hasDir {
 		a.disk.watch(a)
@@ -247,9 +248,9 @@ func (a *attempt) live(result *wire.Result) *core.Fault {
 // start makes the process, in a cgroup if there can be one.
 func (a *attempt) start(c *command, stdout, stderr int) (*process, *core.Fault) {
 	if a.exec.KeepChildren {
-		a.cgroup = a.cgroups.apart()
+		a.cgroup = a.cgroups.Apart()
 	} else {
-		a.cgroup = a.cgroups.take()
+		a.cgroup = a.cgroups.Take()
 	}
 	p, fault := a.family.born(a, func() (*process, *core.Fault) {
 		if fault := a.startGuard(); fault != nil {
@@ -268,7 +269,7 @@ func (a *attempt) start(c *command, stdout, stderr int) (*process, *core.Fault) 
 	})
 	if fault != nil {
 		a.dismissGuard()
-		a.cgroups.give(a.cgroup)
+		a.cgroups.Give(a.cgroup)
 	}
 	return p, fault
 }
@@ -276,20 +277,20 @@ func (a *attempt) start(c *command, stdout, stderr int) (*process, *core.Fault) 
 // finish releases what the attempt holds, and fills in the result. It reaps the process last, so
 // that its ID cannot be reused while signals may be sent to it.
 func (a *attempt) finish(p *process, end ending, result *wire.Result) *core.Fault {
-	oom := a.cgroup.oomState()
+	oom := a.cgroup.OOMState()
 	a.usage.readCgroup(a.cgroup)
 	expired := a.dismissGuard()
 	if expired && a.cgroup != nil {
-		a.cgroup.killed.Store(true)
+		a.cgroup.Retire()
 	}
 	a.mu.Lock()
 	a.reaped = true
 	a.mu.Unlock()
 	switch { // no signal is on its way there any more: it may be the next one's
 	case end.kept:
-		a.cgroups.leave(a.cgroup)
+		a.cgroups.Leave(a.cgroup)
 	case end.empty:
-		a.cgroups.give(a.cgroup)
+		a.cgroups.Give(a.cgroup)
 	}
 	if p.stuck != nil {
 		a.usage.report(result)

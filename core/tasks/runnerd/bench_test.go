@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 )
 
@@ -15,10 +16,10 @@ import (
 func BenchmarkTrue(b *testing.B) {
 	const abreast = 8
 	dir := b.TempDir()
-	if err := Start(Options{DataDir: dir, Build: "test"}); err != nil {
+	if err := runnerlink.Start(runnerlink.Options{DataDir: dir, Build: "test"}); err != nil {
 		b.Fatal(err)
 	}
-	link, hello, err := Dial(dir, "test")
+	link, hello, err := runnerlink.Dial(dir, "test")
 	if err != nil {
 		b.Fatal(err)
 	}

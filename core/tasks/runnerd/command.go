@@ -58,12 +58,12 @@ func (a *attempt) execute(c *command, stdout, stderr int) (*process, *core.Fault
 			return nil, startFault("cannot give the task's user its standard streams: %v", err)
 		}
 	}
-	a.cgroup.enter(attr.Sys)
+	a.cgroup.Enter(attr.Sys)
 	p, err := a.forkLimited(c, attr)
 	switch {
 	case err == nil:
 		return p, nil
-	case a.cgroup != nil && !a.cgroup.exists():
+	case a.cgroup != nil && !a.cgroup.Exists():
 		return nil, startFault("the cgroup that it was to run in was removed")
 	}
 	return nil, c.program.Fault(err)

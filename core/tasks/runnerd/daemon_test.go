@@ -12,11 +12,12 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 )
 
 func TestATaskOutlivesItsDaemonAndIsAdopted(t *testing.T) {
-	w := newWith(t, Options{Linger: time.Hour})
+	w := newWith(t, options{Options: runnerlink.Options{Linger: time.Hour}})
 	f := w.start(shell("echo one; while ! [ -e " + w.dir + "/go ]; do sleep 0.01; done; echo two; exit 7"))
 	started := w.started()
 	stray := w.start(shell("sleep 1000"))
@@ -71,7 +72,7 @@ func TestWithoutADaemonOrAHomeTasksEnd(t *testing.T) {
 			if what == "the daemon is gone" {
 				linger = 0
 			}
-			w := newWith(t, Options{Linger: linger})
+			w := newWith(t, options{Options: runnerlink.Options{Linger: linger}})
 			w.start(shell("trap '' TERM; sleep 1000"))
 			pid := w.started().Pid
 			upset(w)
@@ -87,7 +88,7 @@ func TestWithoutADaemonOrAHomeTasksEnd(t *testing.T) {
 
 func TestOnlyOneRunnerProcessWorksForADirectory(t *testing.T) {
 	w := newWorkshop(t)
-	err := Serve(Options{DataDir: w.dir})
+	err := serve(options{Options: runnerlink.Options{DataDir: w.dir}})
 	var f *core.Fault
 	if !errors.As(err, &f) || f.Code != core.CodeBusy {
 		t.Fatalf("the second says %v", err)
@@ -96,12 +97,12 @@ func TestOnlyOneRunnerProcessWorksForADirectory(t *testing.T) {
 
 func TestARunnerProcessOfItsOwnIsStartedAndItsEndTakesItsTasks(t *testing.T) {
 	dir := t.TempDir()
-	if err := Start(Options{DataDir: dir, Linger: time.Hour, Build: "test"}); err != nil {
+	if err := runnerlink.Start(runnerlink.Options{DataDir: dir, Linger: time.Hour, Build: "test"}); err != nil {
 		t.Fatal(err)
 	}
 	w := &workshop{t: t, dir: dir}
 	w.connect()
-	_, hello, err := Dial(dir, "test")
+	_, hello, err := runnerlink.Dial(dir, "test")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,7 +116,7 @@ func TestARunnerProcessOfItsOwnIsStartedAndItsEndTakesItsTasks(t *testing.T) {
 	}
 	awaitGone(t, int(started.Pid))
 	awaitGone(t, int(hello.Pid)) // it holds the directory's lock until its last thread has ended
-	if err := Start(Options{DataDir: dir, Linger: time.Hour, Build: "test"}); err != nil {
+	if err := runnerlink.Start(runnerlink.Options{DataDir: dir, Linger: time.Hour, Build: "test"}); err != nil {
 		t.Fatal(err)
 	}
 	w.connect(started)

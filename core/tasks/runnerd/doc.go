@@ -1,8 +1,7 @@
 // Package runnerd is the runner process: the one process that forks all tasks of
 // a node, keeps their output, and learns how they end. It outlives the daemon.
 //
-//	runner.go   Serve: the one goroutine that owns the supervisor
-//	link.go     how a daemon finds it, and what the two say to each other
+//	runner.go   the one goroutine that owns the supervisor
 //	fork.go     a process, from its fork to its end
 //	command.go  what is forked: the command, its environment, its directory, its user
 //	lookup.go   finds its program without hanging on a dead mount
@@ -18,11 +17,6 @@
 //	targets.go  which of them a cancellation or a time limit ends
 //	keyring.go  its session keyring
 //	guard.go    the watchdog of an attempt that has a lease
-//	cgroup.go   the same, where the kernel keeps count
-//	controllers.go  what limits there are in them
-//	scope.go    a unit of systemd for this process
-//	settings.go what tasks inherit from the node
-//	filters.go  what they do not inherit from its service
 //	elder.go    an earlier runner process that still has tasks
 //	hungdisk.go the other writes that hb exec does not wait for
 //	read.go     how the daemon reads output
@@ -30,6 +24,9 @@
 //	work.go     what happens to the directory of an attempt at its end
 //	runaway.go  stops an attempt that fills the disk
 //	proc.go     processes by /proc
+//
+// It is a program, and exports only Main. What a daemon needs to start it and talk to it is in
+// core/tasks/runnerlink. What both read or write is in core/tasks/spool, workdir and confine.
 //
 // What must be decided, core/tasks/supervise decides; this package carries out, for
 // the daemon and for the supervisor.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/tasks/runnerlink"
 	"hb/core/tasks/spool"
 	"hb/core/wire"
 )
@@ -18,27 +19,21 @@ import (
 // them, such as a watchdog. This process starts them, and relays between the elder and the
 // daemon for those that the elder has.
 type elder struct {
-	link *Link
+	link *runnerlink.Link
 	has  map[core.Fence]bool // what it was asked about; its other attempts have ended
 	gone chan struct{}       // closed when it has ended
 	ends bool                // it was told to end
 }
 
-// The files of a runner process of hb 0.1 in the data directory.
-const (
-	elderSocket = "runner.sock"
-	elderLock   = "runner.lock"
-)
-
 // takeOver makes the runner process of the data directory the elder, and frees the lock
 // file for this one. Once this process listens on the socket, the elder can be reached only
 // through it: should this process die, the elder finds its socket gone and ends its attempts.
-func takeOver(o Options) (*elder, error) {
-	e, err := meetElder(o.DataDir, socketName, o.Build)
+func takeOver(o options) (*elder, error) {
+	e, err := meetElder(o.DataDir, runnerlink.SocketName, o.Build)
 	if e == nil {
 		return nil, err
 	}
-	if err := os.Remove(filepath.Join(o.DataDir, lockName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(filepath.Join(o.DataDir, runnerlink.LockName)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		e.leave()
 		return nil, err
 	}
@@ -48,16 +43,16 @@ func takeOver(o Options) (*elder, error) {
 // meetElder finds the elder on a socket of a data directory, nil if there is none or it has
 // nothing to do, for then it is ended.
 func meetElder(dataDir, socket, build string) (*elder, error) {
-	l, hello, err := dial(dataDir, socket, build)
+	l, hello, err := runnerlink.DialSocket(dataDir, socket, build)
 	switch {
-	case Absent(err):
+	case runnerlink.Absent(err):
 		return nil, nil
 	case err != nil:
 		return nil, fmt.Errorf("the runner process of an earlier version does not answer: %w", err)
 	}
 	e := &elder{link: l, has: map[core.Fence]bool{}, gone: make(chan struct{})}
 	switch {
-	case hello.GetAttempts() > 0 && hello.GetVersion() != Version:
+	case hello.GetAttempts() > 0 && hello.GetVersion() != runnerlink.Version:
 		l.Close()
 		return nil, fmt.Errorf("the runner process %d of an earlier version, which this one does not understand, still runs %d tasks", hello.GetPid(), hello.GetAttempts())
 	case hello.GetAttempts() > 0:
@@ -74,7 +69,7 @@ func (r *runner) meetLate() (err error) {
 	if r.elder != nil || r.options.elder {
 		return nil
 	}
-	if r.elder, err = meetElder(r.options.DataDir, elderSocket, r.options.Build); r.elder != nil {
+	if r.elder, err = meetElder(r.options.DataDir, runnerlink.ElderSocket, r.options.Build); r.elder != nil {
 		r.hearElder()
 	}
 	return err

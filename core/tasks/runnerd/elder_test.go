@@ -7,14 +7,15 @@ import (
 
 	"hb/core"
 	"hb/core/linux/proc"
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 )
 
 // beside is a workshop with a new runner process, and another of hb 0.1 that runs a
 // task of a daemon which has gone.
-func beside(t *testing.T, o Options, script string) (w *workshop, old *wire.Started, elder chan error) {
+func beside(t *testing.T, o options, script string) (w *workshop, old *wire.Started, elder chan error) {
 	t.Helper()
-	first := newWith(t, Options{Linger: time.Hour, elder: true, bare: true})
+	first := newWith(t, options{Options: runnerlink.Options{Linger: time.Hour}, elder: true, bare: true})
 	first.start(shell(script))
 	old = first.started()
 	first.link.Abort()
@@ -25,7 +26,7 @@ func beside(t *testing.T, o Options, script string) (w *workshop, old *wire.Star
 }
 
 func TestAnElderRunnerProcessKeepsItsTasksAndGetsNoOthers(t *testing.T) {
-	w, old, elder := beside(t, Options{Linger: time.Hour}, "echo one; while ! [ -e go ]; do sleep 0.01; done; echo two; exit 7")
+	w, old, elder := beside(t, options{Options: runnerlink.Options{Linger: time.Hour}}, "echo one; while ! [ -e go ]; do sleep 0.01; done; echo two; exit 7")
 	if s := w.started(); s.Pid != old.Pid {
 		t.Fatalf("%v is adopted as %v", old, s)
 	}
@@ -66,13 +67,13 @@ func TestAnElderRunnerProcessKeepsItsTasksAndGetsNoOthers(t *testing.T) {
 }
 
 func TestAnElderOutlivesTheProcessThatStandsBeforeIt(t *testing.T) {
-	w, old, elder := beside(t, Options{Linger: 0}, "sleep 1000")
+	w, old, elder := beside(t, options{Options: runnerlink.Options{Linger: 0}}, "sleep 1000")
 	w.started()
 	w.link.Abort()
 	if err := await(t, w.ended, "the end of a process without a daemon"); err != nil {
 		t.Fatal(err)
 	}
-	w.serve(Options{Linger: time.Hour})
+	w.serve(options{Options: runnerlink.Options{Linger: time.Hour}})
 	w.connect(old)
 	if s := w.started(); s.Pid != old.Pid {
 		t.Errorf("%v is adopted as %v", old, s)
@@ -88,10 +89,10 @@ func TestAnElderOutlivesTheProcessThatStandsBeforeIt(t *testing.T) {
 // Whoever goes back to hb 0.1 and then installs this one again has a runner process of
 // both: the later one of 0.1 has the tasks.
 func TestAnElderThatBeganLaterKeepsItsTasks(t *testing.T) {
-	w := newWith(t, Options{Linger: time.Hour})
+	w := newWith(t, options{Options: runnerlink.Options{Linger: time.Hour}})
 	w.link.Abort()
 	later := &workshop{t: t, dir: w.dir, ended: make(chan error, 1)}
-	later.serve(Options{Linger: time.Hour, elder: true, bare: true})
+	later.serve(options{Options: runnerlink.Options{Linger: time.Hour}, elder: true, bare: true})
 	later.connect()
 	later.start(shell("sleep 1000"))
 	old := later.started()
@@ -115,7 +116,7 @@ func TestAnElderThatBeganLaterKeepsItsTasks(t *testing.T) {
 // takeOver starts another runner process in the place of the workshop's, and connects to it.
 func (w *workshop) takeOver(left ...*wire.Started) {
 	w.t.Helper()
-	if err := Start(Options{DataDir: w.dir, Build: "test", Linger: time.Hour, TakeOver: true}); err != nil {
+	if err := runnerlink.Start(runnerlink.Options{DataDir: w.dir, Build: "test", Linger: time.Hour, TakeOver: true}); err != nil {
 		w.t.Fatal(err)
 	}
 	w.connect(left...)

@@ -33,7 +33,7 @@ type family struct {
 }
 
 func newFamily() *family {
-	orphans, _ := os.Open(childrenPath(os.Getpid(), os.Getpid()))
+	orphans, _ := os.Open(proc.ChildrenPath(os.Getpid(), os.Getpid()))
 	return &family{orphans: orphans, leaders: map[int]*attempt{}, owners: map[int]*attempt{}, unknown: map[int][]*attempt{}, left: map[int]bool{}, guards: map[int]bool{}}
 }
 
@@ -72,7 +72,7 @@ func (f *family) strays() []int {
 		return nil
 	}
 	self := os.Getpid()
-	children := numbersIn(f.orphans)
+	children := proc.PidsIn(f.orphans)
 	if len(children) == 0 {
 		return nil
 	}
@@ -102,7 +102,7 @@ func (f *family) strays() []int {
 // returns those that would be in one.
 func (f *family) contained(a *attempt) []int {
 	if a.cgroup != nil {
-		return slices.DeleteFunc(a.cgroup.pids(), func(pid int) bool { return pid == a.pid })
+		return slices.DeleteFunc(a.cgroup.Pids(), func(pid int) bool { return pid == a.pid })
 	}
 	pids := slices.DeleteFunc(f.strays(), func(pid int) bool { return !f.owns(a, pid) })
 	f.mu.Lock()
@@ -120,7 +120,7 @@ func withOffspring(pids []int) (all []int) {
 		if pid := queue[0]; !seen[pid] {
 			seen[pid] = true
 			all = append(all, pid)
-			queue = append(queue, Offspring(pid)...)
+			queue = append(queue, proc.Offspring(pid)...)
 		}
 	}
 	return all
@@ -129,7 +129,7 @@ func withOffspring(pids []int) (all []int) {
 // descendants are the children of a leader that lives, and theirs.
 func (f *family) descendants(pid int) (pids []int) {
 	for queue := []int{pid}; len(queue) > 0; queue = queue[1:] {
-		more := Offspring(queue[0])
+		more := proc.Offspring(queue[0])
 		pids, queue = append(pids, more...), append(queue, more...)
 	}
 	return pids

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -34,7 +33,7 @@ var hidden = map[string]string{
 // both tries something with cgroups, where there are any, and without.
 func both(t *testing.T, name string, try func(*testing.T, *workshop)) {
 	for where, bare := range map[string]bool{"": false, " without cgroups": true} {
-		t.Run(strings.ReplaceAll(name+where, " ", "-"), func(t *testing.T) { try(t, newWith(t, Options{bare: bare})) })
+		t.Run(strings.ReplaceAll(name+where, " ", "-"), func(t *testing.T) { try(t, newWith(t, options{bare: bare})) })
 	}
 }
 
@@ -217,34 +216,6 @@ func TestReapEndsTheOldProcessAndNoOther(t *testing.T) {
 func zombie(pid int) bool {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	return err != nil || bytes.Contains(b, []byte(") Z "))
-}
-
-func TestWhetherThereAreCgroupsIsKnownBeforeAndAsksNobodyToLeave(t *testing.T) {
-	dir := t.TempDir()
-	places := openCgroups(dir, false)
-	defer places.close()
-	if err := Confine(dir); (err == nil) != (places.root != "") {
-		t.Fatalf("it says %v, and their root is %q", err, places.root)
-	}
-	if places.root == "" {
-		return
-	}
-	g := places.take()
-	runs := exec.Command("sleep", "1000")
-	runs.SysProcAttr = &syscall.SysProcAttr{}
-	g.enter(runs.SysProcAttr)
-	if err := runs.Start(); err != nil {
-		t.Fatal(err)
-	}
-	if err := Confine(dir); err != nil || zombie(runs.Process.Pid) {
-		t.Errorf("it says %v, and what runs has ended: %v", err, zombie(runs.Process.Pid))
-	}
-	g.kill()
-	runs.Wait()
-	own := strings.TrimPrefix(filepath.Base(places.root), "hb-") // others may be trying, too
-	if _, err := os.Stat(filepath.Join(filepath.Dir(places.root), "hb-try-"+own)); err == nil {
-		t.Errorf("it leaves hb-try-%s", own)
-	}
 }
 
 func TestNoProcessOfATaskIsLeftWhenItsEndIsTold(t *testing.T) {

@@ -15,13 +15,14 @@ import (
 
 	"hb/core"
 	"hb/core/linux/proc/program"
+	"hb/core/tasks/runnerlink"
 )
 
 // A FUSE mount without allow_other admits only processes whose real, effective and saved IDs are
 // all its owner's. A thread of the runner must not take those: the user could then signal it. So
 // the command of a user with such a mount is looked up by a child process.
 
-// lookupWord follows Word in the arguments of that process.
+// lookupWord follows runnerlink.Word in the arguments of that process.
 const lookupWord = "lookup"
 
 // privateMounts knows which users have FUSE mounts that only they can enter. The zero value is
@@ -122,7 +123,7 @@ func (a *attempt) askChild(request lookupRequest) (answer lookupAnswer, err erro
 		return answer, err
 	}
 	var out bytes.Buffer
-	child := &exec.Cmd{Path: self, Args: []string{"hb", Word, lookupWord}, Env: []string{}, Dir: "/", Stdin: bytes.NewReader(in), Stdout: &out}
+	child := &exec.Cmd{Path: runnerlink.Self, Args: []string{"hb", runnerlink.Word, lookupWord}, Env: []string{}, Dir: "/", Stdin: bytes.NewReader(in), Stdout: &out}
 	a.clean.do(func() { err = child.Start() }) // a child of the first thread would count as an orphan
 	if err != nil {
 		return answer, err

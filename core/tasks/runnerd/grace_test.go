@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 )
 
@@ -20,7 +21,7 @@ func (w *workshop) startScript(script string, change func(*wire.RunnerExec)) (f 
 	dir = w.t.TempDir()
 	e := &wire.RunnerExec{
 		Fence: uint64(w.fence), Cwd: dir, Argv: [][]byte{[]byte("sh"), []byte("-c"), []byte(script)},
-		Env: [][]byte{[]byte("PATH=/usr/bin:/bin"), []byte(FenceVariable(w.fence)), []byte(NodeVariable(someNode))},
+		Env: [][]byte{[]byte("PATH=/usr/bin:/bin"), []byte(runnerlink.FenceVariable(w.fence)), []byte(runnerlink.NodeVariable(someNode))},
 	}
 	change(e)
 	w.send(&wire.ToRunner{Body: &wire.ToRunner_Exec{Exec: e}})
@@ -35,7 +36,7 @@ func contentOf(dir, name string) string {
 // inBothWays runs a test with cgroups, where there are any, and without.
 func inBothWays(t *testing.T, test func(*testing.T, *workshop)) {
 	for name, bare := range map[string]bool{"cgroups": false, "bare": true} {
-		t.Run(name, func(t *testing.T) { test(t, newWith(t, Options{bare: bare})) })
+		t.Run(name, func(t *testing.T) { test(t, newWith(t, options{bare: bare})) })
 	}
 }
 
@@ -162,13 +163,6 @@ open /mnt fuse rw,user_id=1001,group_id=1001,allow_other 0 0
 fusectl /sys/fs/fuse/connections fusectl rw 0 0
 `)
 	if !slices.Equal(got, []uint32{1000}) {
-		t.Errorf("got %v", got)
-	}
-}
-
-func TestWhichFiltersAServiceHas(t *testing.T) {
-	got := setFilters("IPAddressDeny=127.0.0.9/32\nDevicePolicy=auto\nRestrictNetworkInterfaces=~\nBPFProgram=\nSocketBindDeny=any\nSocketBindDeny=80\n")
-	if !slices.Equal(got, []string{"IPAddressDeny", "SocketBindDeny"}) {
 		t.Errorf("got %v", got)
 	}
 }

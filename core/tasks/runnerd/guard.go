@@ -5,6 +5,7 @@ import (
 
 	"hb/core"
 	"hb/core/linux/proc"
+	"hb/core/tasks/runnerlink"
 )
 
 // guardAfter is how long after the end of a lease the watchdog acts, so that a runner
@@ -17,7 +18,7 @@ func (a *attempt) startGuard() *core.Fault {
 	if a.exec.Until == 0 {
 		return nil
 	}
-	tree := proc.Tree{Cgroup: a.cgroup.path(), Env: []string{FenceVariable(a.fence), NodeVariable(a.family.node())}}
+	tree := proc.Tree{Cgroup: a.cgroup.Path(), Env: []string{runnerlink.FenceVariable(a.fence), runnerlink.NodeVariable(a.family.node())}}
 	guard, err := proc.Guard(tree, core.Instant(a.exec.Until).Add(guardAfter))
 	if err != nil {
 		return startFault("%v", err)

@@ -12,6 +12,8 @@ import (
 	"hb/core"
 	"hb/core/linux/cgroupfs"
 	"hb/core/linux/proc"
+	"hb/core/tasks/confine"
+	"hb/core/tasks/runnerlink"
 	"hb/core/tasks/supervise"
 	"hb/core/wire"
 )
@@ -22,7 +24,7 @@ func TestAnAttemptWithALeaseEndsWhateverHappensToTheRunner(t *testing.T) {
 		t.Run(sig.String(), func(t *testing.T) {
 			// The watchdog of a killed runner may outlive the test, so no other uses this fence.
 			w := &workshop{t: t, dir: t.TempDir(), fence: core.Fence(time.Now().UnixNano())}
-			if err := Start(Options{DataDir: w.dir, Build: "test", Linger: supervise.Forever}); err != nil {
+			if err := runnerlink.Start(runnerlink.Options{DataDir: w.dir, Build: "test", Linger: supervise.Forever}); err != nil {
 				t.Fatal(err)
 			}
 			w.connect()
@@ -41,7 +43,7 @@ func TestAnAttemptWithALeaseEndsWhateverHappensToTheRunner(t *testing.T) {
 			if sig == syscall.SIGKILL { // the next runner removes the cgroups
 				proc.AwaitEnd(int(w.pid), patience)
 				w.ended = make(chan error, 1)
-				w.serve(Options{})
+				w.serve(options{})
 				w.connect()
 				return
 			}
@@ -57,31 +59,10 @@ func TestAnAttemptWithALeaseEndsWhateverHappensToTheRunner(t *testing.T) {
 	}
 }
 
-// The watchdog of a killed runner kills its attempt's cgroup by name, perhaps after the
-// next runner has started.
-func TestTheNextRunnerReusesNoCgroupName(t *testing.T) {
-	dir := t.TempDir()
-	if err := Confine(dir); err != nil {
-		t.Skipf("SKIPPED: the names of cgroups are NOT tested in this run: %v", err)
-	}
-	used := map[proc.Cgroup]bool{}
-	for range 2 {
-		c := openCgroups(dir, false)
-		for _, g := range []*cgroup{c.take(), c.apart()} {
-			if g == nil || used[g.path()] {
-				t.Errorf("cgroup %q is missing or was used before", g.path())
-			}
-			used[g.path()] = true
-			c.give(g)
-		}
-		c.close()
-	}
-}
-
 func TestAProcessInANestedCgroupEndsWithItsAttempt(t *testing.T) {
 	own, err := cgroupfs.OwnDir()
 	if err == nil {
-		err = Confine(t.TempDir())
+		err = confine.Check(t.TempDir())
 	}
 	if err != nil {
 		t.Skipf("SKIPPED: nested cgroups are NOT tested in this run: %v", err)

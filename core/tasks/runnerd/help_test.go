@@ -9,6 +9,7 @@ import (
 
 	"hb/core"
 	"hb/core/linux/proc"
+	"hb/core/tasks/runnerlink"
 	"hb/core/tasks/spool"
 	"hb/core/wire"
 )
@@ -23,7 +24,7 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == proc.Word {
 		os.Exit(proc.Main(os.Args[2:]))
 	}
-	if len(os.Args) > 1 && os.Args[1] == Word {
+	if len(os.Args) > 1 && os.Args[1] == runnerlink.Word {
 		os.Exit(Main(os.Args[2:]))
 	}
 	os.Exit(m.Run())
@@ -34,20 +35,20 @@ func TestMain(m *testing.M) {
 type workshop struct {
 	t     *testing.T
 	dir   string
-	link  *Link
+	link  *runnerlink.Link
 	pid   int64 // as it says
 	told  chan *wire.FromRunner
 	ended chan error // of Serve
 	fence core.Fence
-	names Options // by which it is found
+	names options // by which it is found
 }
 
 func newWorkshop(t *testing.T) *workshop {
 	t.Helper()
-	return newWith(t, Options{})
+	return newWith(t, options{})
 }
 
-func newWith(t *testing.T, o Options) *workshop {
+func newWith(t *testing.T, o options) *workshop {
 	t.Helper()
 	w := &workshop{t: t, dir: t.TempDir(), ended: make(chan error, 1)}
 	w.serve(o)
@@ -56,13 +57,13 @@ func newWith(t *testing.T, o Options) *workshop {
 }
 
 // serve begins a runner process, which ends with the test.
-func (w *workshop) serve(o Options) {
+func (w *workshop) serve(o options) {
 	w.t.Helper()
 	w.names = o
 	ready := make(chan struct{})
 	go func() {
 		o.DataDir, o.Build, o.Ready = w.dir, "test", func() { close(ready) }
-		w.ended <- Serve(o)
+		w.ended <- serve(o)
 	}()
 	select {
 	case <-ready:
@@ -87,8 +88,8 @@ func (w *workshop) serve(o Options) {
 // connect is a daemon that comes.
 func (w *workshop) connect(left ...*wire.Started) {
 	w.t.Helper()
-	link, hello, err := dial(w.dir, w.names.socketName(), "test")
-	if err != nil || hello.Version != Version || hello.Build != "test" {
+	link, hello, err := runnerlink.DialSocket(w.dir, w.names.socketName(), "test")
+	if err != nil || hello.Version != runnerlink.Version || hello.Build != "test" {
 		w.t.Fatalf("it says %v, %v", hello, err)
 	}
 	w.link, w.pid, w.told = link, hello.Pid, make(chan *wire.FromRunner, 1000)
@@ -126,7 +127,7 @@ func (w *workshop) start(s spec) core.Fence {
 		}
 		return list
 	}
-	env := append([]string{"PATH=/usr/local/bin:/usr/bin:/bin", FenceVariable(w.fence), NodeVariable(someNode)}, s.env...)
+	env := append([]string{"PATH=/usr/local/bin:/usr/bin:/bin", runnerlink.FenceVariable(w.fence), runnerlink.NodeVariable(someNode)}, s.env...)
 	if len(s.env) > 0 && strings.HasPrefix(s.env[0], "PATH=") {
 		env = s.env
 	}

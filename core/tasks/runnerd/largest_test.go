@@ -7,13 +7,14 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 	"hb/netutil/stream"
 )
 
 func TestTheLargestAndDensestOrdersReachTheRunner(t *testing.T) {
 	largest := &wire.RunnerExec{Fence: 1 << 20, PublicName: "{}", Argv: [][]byte{bytes.Repeat([]byte("x"), stream.MaxFrame)}}
-	if err := CheckExec(largest); err == nil {
+	if err := runnerlink.CheckExec(largest); err == nil {
 		t.Fatal("CheckExec accepts more than a frame")
 	}
 	over := proto.Size(&wire.ToRunner{Body: &wire.ToRunner_Exec{Exec: largest}}) - stream.MaxFrame
@@ -23,7 +24,7 @@ func TestTheLargestAndDensestOrdersReachTheRunner(t *testing.T) {
 
 	w := newWorkshop(t)
 	for name, e := range map[string]*wire.RunnerExec{"largest": largest, "densest": densest} {
-		if err := CheckExec(e); err != nil {
+		if err := runnerlink.CheckExec(e); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		w.send(&wire.ToRunner{Body: &wire.ToRunner_Exec{Exec: e}})

@@ -16,6 +16,8 @@ import (
 	"hb/core"
 	"hb/core/linux"
 	"hb/core/linux/proc/program"
+	"hb/core/tasks/confine"
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 )
 
@@ -28,20 +30,13 @@ import (
 //	helper  writes a byte when it needs no more threads
 //	runner  limits the cgroup's processes, and writes a byte
 //	helper  executes the command, which closes the socket, or writes an errno
-//	runner  lowers a memory limit that is below helperMemory
+//	runner  lowers a memory limit that is below confine.HelperMemory
 const (
-	// helperWord follows Word in the helper's arguments. Then come SOCKET FILES PROCESSES UMASK RLIMITS ARGV…
-	helperWord   = "limited"
-	helperMemory = 32 << 20
+	// helperWord follows runnerlink.Word in the helper's arguments. Then come SOCKET FILES PROCESSES UMASK RLIMITS ARGV…
+	helperWord = "limited"
 	// keepUmask, as UMASK, tells the helper to leave the umask as it is.
 	keepUmask = 0o1000
 )
-
-// self is this program, as hb.
-const self = "/proc/self/exe"
-
-// cpuPeriod is the period of a cgroup's processor quota, in microseconds.
-const cpuPeriod = 100_000
 
 // forkLimited starts a command within the attempt's limits. The caller must call awaitExec.
 func (a *attempt) forkLimited(c *command, attr *syscall.ProcAttr) (p *process, err error) {
@@ -50,7 +45,7 @@ func (a *attempt) forkLimited(c *command, attr *syscall.ProcAttr) (p *process, e
 		umask = a.exec.Umask
 	}
 	needsHelper := umask != keepUmask || len(a.exec.Rlimits) > 0
-	files, processes := a.cgroup.setLimits(a.exec.Limits, needsHelper)
+	files, processes := a.cgroup.SetLimits(a.exec.Limits, needsHelper)
 	if files == 0 && processes == 0 && !needsHelper {
 		err = c.program.Exec(c.argv, func(path string, argv []string) (err error) {
 			p, err = a.fork(path, argv, attr)
@@ -63,53 +58,14 @@ func (a *attempt) forkLimited(c *command, attr *syscall.ProcAttr) (p *process, e
 		return nil, err
 	}
 	defer func() { _ = unix.Close(pair[1]) }()
-	argv := append([]string{"hb", Word, helperWord, fmt.Sprint(len(attr.Files)), fmt.Sprint(files), fmt.Sprint(processes), fmt.Sprint(umask), formatRlimits(a.exec.Rlimits)}, c.argv...)
+	argv := append([]string{"hb", runnerlink.Word, helperWord, fmt.Sprint(len(attr.Files)), fmt.Sprint(files), fmt.Sprint(processes), fmt.Sprint(umask), formatRlimits(a.exec.Rlimits)}, c.argv...)
 	attr.Files = append(attr.Files, uintptr(pair[1]))
-	if p, err = a.fork(self, argv, attr); err != nil {
+	if p, err = a.fork(runnerlink.Self, argv, attr); err != nil {
 		_ = unix.Close(pair[0])
 		return nil, err
 	}
 	p.helper = os.NewFile(uintptr(pair[0]), "helper")
 	return p, nil
-}
-
-// setLimits sets the limits of a cgroup, which may be nil, and returns those that need the helper.
-// If there are any, or needsHelper is set, it leaves room for the helper.
-//
-// Without its controller, memory is not limited. RLIMIT_AS would be no substitute, because many
-// runtimes reserve far more address space than they use.
-func (g *cgroup) setLimits(l *wire.RunnerLimits, needsHelper bool) (files, processes uint32) {
-	if l == nil {
-		return 0, 0
-	}
-	if l.Processes > 0 && !g.limit("pids.max", fmt.Sprint(l.Processes)) {
-		processes = l.Processes
-	} else if l.Processes > 0 && (l.Files > 0 || needsHelper) {
-		g.limit("pids.max", "max")
-	}
-	memory := l.MemoryBytes
-	if l.Files > 0 || processes > 0 || needsHelper {
-		memory = max(memory, helperMemory)
-	}
-	if l.MemoryBytes > 0 && g.limit("memory.max", fmt.Sprint(memory)) {
-		g.capped = true
-		g.limit("memory.swap.max", "0")  // swapped memory counts, too
-		g.limit("memory.oom.group", "1") // half of a task is of no use
-	}
-	if l.CpuPercent > 0 {
-		g.limit("cpu.max", fmt.Sprintf("%d %d", int64(l.CpuPercent)*cpuPeriod/100, cpuPeriod))
-	}
-	return l.Files, processes
-}
-
-// limit sets one limit, and reports whether the kernel enforces it.
-func (g *cgroup) limit(file, value string) bool {
-	if g == nil || set(g.dir.Name(), file, value) != nil {
-		return false
-	}
-	g.narrow = true
-	taken := words(g.dir.Name(), file) // memory in whole pages
-	return len(taken) > 0 && taken[0] != "max"
 }
 
 // awaitExec takes the runner's turns with a helper, and returns the error of its exec.
@@ -121,15 +77,15 @@ func (a *attempt) awaitExec(p *process) error {
 	l, b := cmp.Or(a.exec.Limits, &wire.RunnerLimits{}), make([]byte, 1)
 	_, _ = p.helper.Read(b) // a helper that dies is reported like a command that does
 	if l.Processes > 0 {
-		a.cgroup.limit("pids.max", fmt.Sprint(l.Processes))
+		a.cgroup.Limit("pids.max", fmt.Sprint(l.Processes))
 	}
 	a.raiseHardLimits(p.pid)
 	_, _ = p.helper.Write(b)
 	if _, err := io.ReadFull(p.helper, b); err == nil {
 		return syscall.Errno(b[0])
 	}
-	if l.MemoryBytes > 0 && l.MemoryBytes < helperMemory {
-		a.cgroup.limit("memory.max", fmt.Sprint(l.MemoryBytes))
+	if l.MemoryBytes > 0 && l.MemoryBytes < confine.HelperMemory {
+		a.cgroup.Limit("memory.max", fmt.Sprint(l.MemoryBytes))
 	}
 	return nil
 }

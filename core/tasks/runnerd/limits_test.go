@@ -2,7 +2,6 @@ package runnerd
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 
 	"hb/core"
 	"hb/core/linux"
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 )
 
@@ -25,7 +25,7 @@ func (w *workshop) as(user *wire.RunnerUser, limits *wire.RunnerLimits, argv ...
 	w.fence += 1 << 20
 	e := &wire.RunnerExec{
 		Fence: uint64(w.fence), User: user, Limits: limits,
-		Env: [][]byte{[]byte("PATH=/usr/local/bin:/usr/bin:/bin"), []byte(FenceVariable(w.fence)), []byte(NodeVariable(someNode))},
+		Env: [][]byte{[]byte("PATH=/usr/local/bin:/usr/bin:/bin"), []byte(runnerlink.FenceVariable(w.fence)), []byte(runnerlink.NodeVariable(someNode))},
 	}
 	for _, word := range argv {
 		e.Argv = append(e.Argv, []byte(word))
@@ -106,44 +106,6 @@ func TestAProcessIsLimitedBeforeItIsTheCommand(t *testing.T) {
 	}
 }
 
-// TestACgroupLimitsAllOfAnAttempt uses a directory in the place of a cgroup, for
-// few machines that tests run on have controllers to give away.
-func TestACgroupLimitsAllOfAnAttempt(t *testing.T) {
-	path := t.TempDir()
-	for _, file := range []string{"memory.max", "pids.max", "cpu.max"} {
-		if err := os.WriteFile(filepath.Join(path, file), nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	dir, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer dir.Close()
-	g := &cgroup{dir: dir}
-	files, processes := g.setLimits(&wire.RunnerLimits{MemoryBytes: 64 << 20, Processes: 7, CpuPercent: 150}, false)
-	if files != 0 || processes != 0 || !g.narrow || !g.capped {
-		t.Errorf("left to the helper: %d files, %d processes; %+v", files, processes, g)
-	}
-	for file, want := range map[string]string{"memory.max": "67108864", "pids.max": "7", "cpu.max": "150000 100000"} {
-		if got, err := os.ReadFile(filepath.Join(path, file)); err != nil || string(got) != want {
-			t.Errorf("%s: %q, %v", file, got, err)
-		}
-	}
-	if err := os.Remove(filepath.Join(path, "memory.max")); err != nil {
-		t.Fatal(err)
-	}
-	if files, processes = g.setLimits(&wire.RunnerLimits{MemoryBytes: 64 << 20, Processes: 7, Files: 9}, false); files != 9 || processes != 0 {
-		t.Errorf("without a memory controller, the helper limits %d files and %d processes", files, processes)
-	}
-	if err := os.Remove(filepath.Join(path, "pids.max")); err != nil {
-		t.Fatal(err)
-	}
-	if files, processes = g.setLimits(&wire.RunnerLimits{Processes: 7, Files: 9}, false); files != 9 || processes != 7 {
-		t.Errorf("without a pids controller, the helper limits %d files and %d processes", files, processes)
-	}
-}
-
 func TestALimitedCommandThatCannotStartIsUnstarted(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "foreign")
 	if err := os.WriteFile(path, []byte("\x00\x01"), 0o755); err != nil {
@@ -153,18 +115,6 @@ func TestALimitedCommandThatCannotStartIsUnstarted(t *testing.T) {
 	for _, limits := range []*wire.RunnerLimits{nil, {Files: 64}} {
 		if r := w.as(nil, limits, path); r.Exit != 126 || !r.Unstarted || r.Error != path+": exec format error" {
 			t.Errorf("with limits %v: %v", limits, r)
-		}
-	}
-}
-
-func TestWhatDoesNotBindIsNamed(t *testing.T) {
-	for able, want := range map[string]string{
-		"cpuset cpu io memory hugetlb pids": "",
-		"hugetlb":                           "cpu memory processes",
-		"memory pids":                       "cpu",
-	} {
-		if got := strings.Join(without(strings.Fields(able)), " "); got != want {
-			t.Errorf("with %s, %q do not bind, want %q", able, got, want)
 		}
 	}
 }
@@ -183,42 +133,6 @@ func offFirst(do func()) {
 		do()
 	}()
 	<-done
-}
-
-func TestARunnerProcessIsAsPunctualAsTheFirstThread(t *testing.T) {
-	want, err := os.ReadFile("/proc/self/timerslack_ns")
-	if os.IsPermission(err) {
-		t.Skip("SKIPPED: only CAP_SYS_NICE shows the slack of another thread: that tasks get it is NOT tested in this run")
-	} else if err != nil {
-		t.Fatal(err)
-	}
-	slack := func() (ns int) {
-		if ns, err = unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0); err != nil {
-			t.Error(err)
-		}
-		return ns
-	}
-	hidden := false
-	offFirst(func() {
-		usual := slack()
-		defer unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(usual), 0, 0, 0)
-		if err := unix.Prctl(unix.PR_SET_TIMERSLACK, 1_000_000, 0, 0, 0); err != nil {
-			t.Error(err)
-		}
-		if _, err := os.ReadFile("/proc/self/timerslack_ns"); err != nil {
-			hidden = true
-			return
-		}
-		_ = punctual(func() error {
-			if got := fmt.Sprintln(slack()); got != string(want) {
-				t.Errorf("a process is made with a slack of %s instead of %s", got, want)
-			}
-			return nil
-		})
-	})
-	if hidden {
-		t.Skip("SKIPPED: only CAP_SYS_NICE shows the slack of another thread: that tasks get it is NOT tested in this run")
-	}
 }
 
 func TestTasksAreAsPunctualAsTheyAreToldWhateverThreadMakesThem(t *testing.T) {

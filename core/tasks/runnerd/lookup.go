@@ -11,6 +11,7 @@ import (
 	"hb/core"
 	"hb/core/linux"
 	"hb/core/linux/proc/program"
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 )
 
@@ -103,7 +104,7 @@ func (a *attempt) lookUp(result *wire.Result) (*command, *core.Fault) {
 	var fault *core.Fault
 	if a.lookups.do(name, timeout, func() {
 		a.resolveHome(c)
-		if e.User != nil && name != self && a.private.ownedBy(e.User.Uid) {
+		if e.User != nil && name != runnerlink.Self && a.private.ownedBy(e.User.Uid) {
 			fault = a.locateInChild(c)
 		} else if err := a.asUser(func() { fault = c.locate() }); err != nil {
 			fault = startFault("cannot act as the task's user: %v", err)
@@ -142,7 +143,7 @@ func (c *command) locate() (fault *core.Fault) {
 		return fault
 	}
 	c.program, fault = program.Find(c.argv[0], c.dir, c.env)
-	if c.argv[0] == self {
+	if c.argv[0] == runnerlink.Self {
 		c.argv[0] = "hb"
 	}
 	return fault

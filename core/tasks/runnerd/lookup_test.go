@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hb/core/linux/cgroupfs"
 	"hb/core/linux/proc"
 	"hb/core/wire"
 )
@@ -66,8 +67,8 @@ func TestAnAttemptEndsAlthoughItsProcessCannotBeKilled(t *testing.T) {
 	f := w.start(spec{argv: []string{"sleep", "100"}})
 	pid := int(w.started().Pid)
 	defer proc.AwaitEnd(pid, patience)
-	defer func() { _ = set(freezer, "freezer.state", "THAWED") }()
-	if err := errors.Join(set(freezer, "cgroup.procs", strconv.Itoa(pid)), set(freezer, "freezer.state", "FROZEN")); err != nil {
+	defer func() { _ = cgroupfs.Write(freezer, "freezer.state", "THAWED") }()
+	if err := errors.Join(cgroupfs.Write(freezer, "cgroup.procs", strconv.Itoa(pid)), cgroupfs.Write(freezer, "freezer.state", "FROZEN")); err != nil {
 		t.Fatal(err)
 	}
 	w.terminate(f, 0)

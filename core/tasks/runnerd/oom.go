@@ -2,8 +2,6 @@ package runnerd
 
 import (
 	"os"
-	"slices"
-	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -11,6 +9,7 @@ import (
 	"hb/core"
 	"hb/core/linux"
 	"hb/core/linux/cgroupfs"
+	"hb/core/tasks/confine"
 	"hb/core/wire"
 )
 
@@ -37,7 +36,7 @@ func (o *oomPolicy) open() {
 	o.gate.Score = linux.OOMScore(os.Getpid())
 	for _, o.dir = range cgroupfs.Dirs(os.Getpid()) {
 		for _, o.file = range []string{"memory.events", "memory.oom_control"} { // cgroup v2 and v1
-			if _, ok := counter(o.dir, o.file, "oom_kill"); ok {
+			if _, ok := confine.Counter(o.dir, o.file, "oom_kill"); ok {
 				return
 			}
 		}
@@ -50,7 +49,7 @@ func (o *oomPolicy) kills(maxAge time.Duration) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if t := now(); t.Sub(o.read) >= maxAge {
-		o.count, _ = counter(o.dir, o.file, "oom_kill")
+		o.count, _ = confine.Counter(o.dir, o.file, "oom_kill")
 		o.read = t
 	}
 	return o.count
@@ -62,7 +61,7 @@ func (a *attempt) raiseOOMScore(pid int) {
 		linux.SetOOMScore(pid, max(a.oom.gate.Inherited(), 0))
 		return
 	}
-	if a.cgroup == nil || !a.cgroup.capped {
+	if !a.cgroup.LimitsMemory() {
 		linux.SetOOMScore(pid, min(a.oom.gate.Inherited()+unlimitedPenalty, 1000))
 	}
 }
@@ -83,61 +82,22 @@ func (a *attempt) raiseOOMScores() {
 	}
 }
 
-// counter returns a value from a kernel file of names and numbers.
-func counter(dir, file, name string) (n int, ok bool) {
-	fields := words(dir, file)
-	i := slices.Index(fields, name)
-	if i < 0 || i+1 == len(fields) {
-		return 0, false
-	}
-	n, err := strconv.Atoi(fields[i+1])
-	return n, err == nil
-}
-
-// An oomState says whether the kernel has killed processes of an attempt for lack of memory.
-type oomState int
-
-const (
-	oomNone    oomState = iota
-	oomUnknown          // its cgroup does not count them
-	oomMachine          // the machine, or a cgroup above the attempt's, ran out
-	oomLimit            // it reached its own limit
-)
-
-// oomState reads the cgroup's counters. A cgroup with kills is not used again, so they start at zero.
-func (g *cgroup) oomState() oomState {
-	if g == nil {
-		return oomUnknown
-	}
-	switch kills, ok := counter(g.dir.Name(), "memory.events", "oom_kill"); {
-	case !ok:
-		return oomUnknown
-	case kills == 0:
-		return oomNone
-	}
-	g.killed.Store(true)
-	if own, _ := counter(g.dir.Name(), "memory.events", "oom"); own > 0 && g.capped {
-		return oomLimit
-	}
-	return oomMachine
-}
-
 // blameMemory marks the result of an attempt that has ended by itself if memory was the cause.
 // Without a cgroup that counts, the evidence is a SIGKILL while the count of the runner's rose.
-func (a *attempt) blameMemory(result *wire.Result, state oomState) {
+func (a *attempt) blameMemory(result *wire.Result, state confine.OOMState) {
 	failed := result.Exit != 0
-	if state == oomUnknown && failed && a.oom.kills(0) > a.oomKillsBefore {
+	if state == confine.OOMUnknown && failed && a.oom.kills(0) > a.oomKillsBefore {
 		if result.Exit != 128+int32(syscall.SIGKILL) || a.oom.file == machineKills {
 			a.note(result, "hb: while the task ran, the kernel killed a process on its member for lack of memory, perhaps of another program\n")
 			return
 		}
-		state = oomMachine
+		state = confine.OOMMachine
 	}
 	switch {
-	case state == oomMachine:
+	case state == confine.OOMMachine:
 		result.MemoryExhausted = failed
 		a.note(result, "hb: the kernel killed a process of the task because its member ran out of memory\nhint: --need mem=SIZE reserves memory for a task\n")
-	case state == oomLimit && failed:
+	case state == confine.OOMLimit && failed:
 		result.OutOfMemory = true
 		result.MaxRssBytes, result.MemoryComplete = a.exec.Limits.GetMemoryBytes(), true
 		limit := &wire.Amount{Name: wire.Memory, Amount: uint64(a.exec.Limits.GetMemoryBytes())}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hb/core/linux"
+	"hb/core/tasks/confine"
 	"hb/core/tasks/spool"
 	"hb/core/wire"
 )
@@ -51,17 +52,17 @@ func TestTheKernelKillsKeptChildrenFirst(t *testing.T) {
 func TestAResultSaysWhenMemoryWasTheCause(t *testing.T) {
 	const rose, same = -1, 1 << 30 // the runner's count of kills at the start
 	for _, c := range []struct {
-		state        oomState
+		state        confine.OOMState
 		before       int
 		exit         int32
 		cause, noted bool
 	}{
-		{oomMachine, same, 2, true, true},
-		{oomMachine, same, 0, false, true},
-		{oomNone, rose, 137, false, false},
-		{oomUnknown, rose, 137, true, true},
-		{oomUnknown, rose, 2, false, true},
-		{oomUnknown, same, 137, false, false},
+		{confine.OOMMachine, same, 2, true, true},
+		{confine.OOMMachine, same, 0, false, true},
+		{confine.OOMNone, rose, 137, false, false},
+		{confine.OOMUnknown, rose, 137, true, true},
+		{confine.OOMUnknown, rose, 2, false, true},
+		{confine.OOMUnknown, same, 137, false, false},
 	} {
 		a := &attempt{surroundings: &surroundings{}, spool: spool.New(t.TempDir(), &wire.RunnerExec{}), oomKillsBefore: c.before}
 		r := &wire.Result{Exit: c.exit}
@@ -76,7 +77,7 @@ func TestTheMachinesCountOfKillsProvesNothing(t *testing.T) {
 	a := &attempt{surroundings: &surroundings{}, spool: spool.New(t.TempDir(), &wire.RunnerExec{}), oomKillsBefore: -1}
 	a.oom.dir, a.oom.file = "/proc", "vmstat"
 	r := &wire.Result{Exit: 137}
-	a.blameMemory(r, oomUnknown)
+	a.blameMemory(r, confine.OOMUnknown)
 	if _, err := a.spool.End(); err != nil || r.MemoryExhausted || !bytes.Contains(r.StderrTail, []byte("perhaps")) {
 		t.Error(r, err)
 	}

@@ -15,18 +15,7 @@ import (
 	"hb/core"
 	"hb/core/files/replace"
 	"hb/core/linux"
-	"hb/core/wire"
 )
-
-// placeWord is the first argument, behind Word, by which the program puts the files of its
-// working directory where they belong: BELOW TO OWNER MODE BACKUP.
-const placeWord = "place"
-
-// PlaceCommand is the command that does so for a task. Nothing is written but below a
-// directory, whatever links others make in it.
-func PlaceCommand(p *wire.Place, below string) []string {
-	return []string{self, Word, placeWord, below, p.To, p.Owner, strconv.FormatUint(uint64(p.Mode), 8), strconv.FormatBool(p.Backup)}
-}
 
 // placing is where files belong, and as what.
 type placing struct {

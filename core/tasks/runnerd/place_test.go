@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 )
 
@@ -23,7 +24,7 @@ func placed(t *testing.T, files map[string]string, below string, p *wire.Place) 
 		}
 	}
 	var out strings.Builder
-	err := place(PlaceCommand(p, below)[3:], &out)
+	err := place(runnerlink.PlaceCommand(p, below)[3:], &out)
 	if left, bad := os.ReadDir("."); err == nil && (bad != nil || len(left) > 0) {
 		t.Errorf("%v are kept beside their places, %v", left, bad)
 	}

@@ -1,10 +1,7 @@
 package runnerd
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 	"strconv"
@@ -15,6 +12,7 @@ import (
 
 	"hb/core"
 	"hb/core/linux/proc"
+	"hb/core/tasks/runnerlink"
 	"hb/core/wire"
 )
 
@@ -23,93 +21,11 @@ import (
 // the node must come up.
 const reapPatience = 10 * time.Second
 
-// FenceVariable and NodeVariable stand in the environment of every process of an
-// attempt, which is how one that was lost is found again.
-func FenceVariable(f core.Fence) string { return "HB_FENCE=" + f.String() }
-
-// NodeVariable is for a node what FenceVariable is for an attempt.
-func NodeVariable(id core.NodeID) string { return "HB_NODE_ID=" + id.String() }
-
-// readShort reads the beginning of a file of the kernel's, with no more calls
-// than that takes.
-func readShort(path string, room []byte) ([]byte, error) {
-	fd, err := unix.Open(path, unix.O_RDONLY|unix.O_CLOEXEC, 0)
-	if err != nil {
-		return nil, err
-	}
-	defer unix.Close(fd)
-	n, err := unix.Read(fd, room)
-	if err != nil {
-		return nil, err
-	}
-	return room[:n], nil
-}
-
 // startTicks is when a process started; with its ID and the boot's it names the
 // process for all time. Zero: it is gone.
 func startTicks(pid int) uint64 {
 	s, _ := proc.StatOf(pid)
 	return s.Start
-}
-
-// Children are the direct children that one thread of a process has made or
-// taken over, none where the kernel was built without that file. The first
-// thread of a process has the process's number.
-func Children(pid, thread int) []int {
-	path := childrenPath(pid, thread)
-	return numbers(path, func(room []byte) (int, error) {
-		b, err := readShort(path, room)
-		return len(b), err
-	})
-}
-
-func childrenPath(pid, thread int) string {
-	return fmt.Sprintf("/proc/%d/task/%d/children", pid, thread)
-}
-
-// Offspring are the direct children of a process, whichever of its threads made them.
-func Offspring(pid int) (pids []int) {
-	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
-	if err != nil {
-		return nil
-	}
-	for _, t := range threads {
-		if thread, err := strconv.Atoi(t.Name()); err == nil {
-			pids = append(pids, Children(pid, thread)...)
-		}
-	}
-	return pids
-}
-
-// numbersIn are the process IDs in a list of the kernel's that stays open.
-func numbersIn(list *os.File) []int {
-	return numbers(list.Name(), func(room []byte) (int, error) {
-		n, err := list.ReadAt(room, 0)
-		if errors.Is(err, io.EOF) {
-			err = nil
-		}
-		return n, err
-	})
-}
-
-// numbers are the process IDs in a list of the kernel's. Most are so short that one
-// read, with what room a new goroutine's stack has, is enough.
-func numbers(path string, read func(room []byte) (int, error)) (pids []int) {
-	var room [512]byte
-	n, err := read(room[:])
-	list := room[:max(n, 0)]
-	if n == len(room) {
-		list, err = os.ReadFile(path)
-	}
-	if err != nil {
-		return nil
-	}
-	for word := range bytes.FieldsSeq(list) {
-		if pid, err := strconv.Atoi(string(word)); err == nil {
-			pids = append(pids, pid)
-		}
-	}
-	return pids
 }
 
 // fenceOf is the fence of the attempt of a node that a process belongs to by its
@@ -120,7 +36,7 @@ func fenceOf(pid int, node core.NodeID) (fence string) {
 		return ""
 	}
 	env := strings.Split(string(b), "\x00")
-	if !slices.Contains(env, NodeVariable(node)) {
+	if !slices.Contains(env, runnerlink.NodeVariable(node)) {
 		return ""
 	}
 	for _, v := range env {
@@ -145,7 +61,7 @@ func reap(s *wire.Started, id core.NodeID, boot string) string {
 		ended = append(ended, int(s.Pid))
 	}
 	// Its children may live on, and the leader may never have been noted.
-	tree := proc.Tree{Env: []string{FenceVariable(core.Fence(s.Fence)), NodeVariable(id)}}
+	tree := proc.Tree{Env: []string{runnerlink.FenceVariable(core.Fence(s.Fence)), runnerlink.NodeVariable(id)}}
 	if left := tree.Pids(); len(left) > 0 {
 		tree.Kill(reapPatience)
 		ended = append(ended, left...)

@@ -15,6 +15,8 @@ import (
 
 	"hb/core"
 	"hb/core/linux"
+	"hb/core/tasks/confine"
+	"hb/core/tasks/runnerlink"
 	"hb/core/tasks/spool"
 	"hb/core/tasks/stored"
 	"hb/core/tasks/supervise"
@@ -22,21 +24,9 @@ import (
 	"hb/netutil"
 )
 
-// Options says for whom a runner process works.
-type Options struct {
-	// DataDir is the data directory of its node.
-	DataDir string
-	// Linger is how long tasks go on without a daemon.
-	Linger time.Duration
-	// Build is the program's own version.
-	Build string
-	// Settings is what the function of that name returned in the node that started the process.
-	Settings string
-	// Untuned says that the Go runtime is to watch over this process as closely as over any.
-	Untuned bool
-	// TakeOver says that a runner process of another version runs, which is to keep its
-	// attempts and leave all new ones to this one.
-	TakeOver bool
+// options are those of the command line, and what only this process knows.
+type options struct {
+	runnerlink.Options
 	// Ready is called once, when a daemon can connect; nil is allowed.
 	Ready func()
 	// Stop, when it is closed, says that the machine stops; nil: never.
@@ -50,9 +40,9 @@ type Options struct {
 // data directory is still there, and one with attempts for orphans that ended.
 const homeEvery = time.Second
 
-// runner is the process. One goroutine, that of serve, owns it.
+// runner is the process. One goroutine, that of loop, owns it.
 type runner struct {
-	options  Options
+	options  options
 	lock     *os.File
 	home     os.FileInfo // of the socket
 	listener *net.UnixListener
@@ -63,10 +53,10 @@ type runner struct {
 	in       chan input
 	done     chan struct{} // closed when nothing is taken any more
 	attempts map[core.Fence]*attempt
-	inMemory []*attempt   // the last that ended with output in memory
-	silent   []core.Fence // the last silentMost that ended without output
-	daemon   *Link        // nil: there is none
-	elder    *elder       // nil: there is none
+	inMemory []*attempt       // the last that ended with output in memory
+	silent   []core.Fence     // the last silentMost that ended without output
+	daemon   *runnerlink.Link // nil: there is none
+	elder    *elder           // nil: there is none
 	exited   bool
 	orphans  bool // attempts have left processes, which are to be reaped
 }
@@ -75,18 +65,18 @@ type runner struct {
 // of a daemon.
 type input struct {
 	ev     supervise.Event
-	from   *Link
+	from   *runnerlink.Link
 	frame  *wire.ToRunner   // nil with a from: that daemon is gone
 	found  *wire.RunnerRead // with a from: its request, whose spool is on the disk
-	came   *Link
+	came   *runnerlink.Link
 	note   string // for the operator
 	elder  *elder // who says something, or, with no answer, is gone
 	answer wire.RunnerAnswer
 }
 
-// Serve is the runner process, until nothing is left to run. It gives nil or a
+// serve is the runner process, until nothing is left to run. It gives nil or a
 // *core.Fault.
-func Serve(o Options) error {
+func serve(o options) error {
 	r, fault := open(o)
 	if fault != nil {
 		return fault
@@ -100,7 +90,7 @@ func Serve(o Options) error {
 	}
 	r.step(supervise.Went{Relaying: r.elder != nil}) // the wait for a daemon begins only now
 	go r.accept()
-	r.serve()
+	r.loop()
 	return nil
 }
 
@@ -118,7 +108,7 @@ func lock(dir, name string) (*os.File, *core.Fault) {
 	return file, nil
 }
 
-func open(o Options) (*runner, *core.Fault) {
+func open(o options) (*runner, *core.Fault) {
 	var old *elder
 	var err error
 	if o.TakeOver {
@@ -139,7 +129,7 @@ func open(o Options) (*runner, *core.Fault) {
 		machine: supervise.New(now(), supervise.Options{Linger: o.Linger}),
 	}
 	if !o.elder && old == nil {
-		if r.elder, err = meetElder(o.DataDir, elderSocket, o.Build); err != nil {
+		if r.elder, err = meetElder(o.DataDir, runnerlink.ElderSocket, o.Build); err != nil {
 			return nil, core.Faultf(core.CodeBusy, "%v", err)
 		}
 	}
@@ -150,9 +140,9 @@ func open(o Options) (*runner, *core.Fault) {
 	if err != nil {
 		return nil, core.Faultf(core.CodeIO, "%s: %v", os.DevNull, err)
 	}
-	places := &cgroups{}
+	places := &confine.Pool{}
 	if !o.bare {
-		places = openCgroups(o.DataDir, old != nil)
+		places = confine.Open(o.DataDir, old != nil)
 	}
 	r.around = surroundings{
 		dataDir: r.options.DataDir,
@@ -170,7 +160,7 @@ func open(o Options) (*runner, *core.Fault) {
 	if err := adoptOrphans(); err != nil {
 		return nil, core.Faultf(core.CodeIO, "this process cannot adopt the children of ended tasks: %v", err)
 	}
-	if r.listener, err = listen(o.DataDir, o.socketName()); err != nil {
+	if r.listener, err = runnerlink.Listen(o.DataDir, o.socketName()); err != nil {
 		return nil, core.Faultf(core.CodeIO, "%v", err)
 	}
 	if r.home, err = os.Stat(r.socket()); err != nil {
@@ -199,13 +189,13 @@ func (r *runner) accept() {
 		if err != nil {
 			return
 		}
-		l := newLink(conn.(*net.UnixConn))
+		l := runnerlink.New(conn.(*net.UnixConn))
 		r.put(input{came: l})
 		go r.hear(l)
 	}
 }
 
-func (r *runner) hear(l *Link) {
+func (r *runner) hear(l *runnerlink.Link) {
 	for {
 		frame := &wire.ToRunner{}
 		if l.Receive(frame) != nil {
@@ -216,8 +206,8 @@ func (r *runner) hear(l *Link) {
 	}
 }
 
-// serve is the one goroutine.
-func (r *runner) serve() {
+// loop is the one goroutine.
+func (r *runner) loop() {
 	defer close(r.done)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -283,7 +273,7 @@ func (r *runner) take(i input) {
 			r.elder.ends = false // it has stayed
 		}
 		late := r.meetLate()
-		hello := ourHello(r.options.Build, r.busy())
+		hello := runnerlink.Hello(r.options.Build, r.busy())
 		hello.Settings = r.options.Settings
 		r.send(&wire.FromRunner_Hello{Hello: hello})
 		if late != nil {
@@ -411,11 +401,25 @@ func (r *runner) close() {
 	if r.elder != nil {
 		r.elder.leave()
 	}
-	r.around.cgroups.close()
+	r.around.cgroups.Close()
 	if info, err := os.Stat(r.socket()); err == nil && os.SameFile(info, r.home) {
 		_ = os.Remove(r.socket())
 		for _, dir := range scriptParents(r.options.DataDir) {
 			_ = os.Remove(dir) // unless an elder still has scripts there
 		}
 	}
+}
+
+func (o *options) socketName() string {
+	if o.elder {
+		return runnerlink.ElderSocket
+	}
+	return runnerlink.SocketName
+}
+
+func (o *options) lockName() string {
+	if o.elder {
+		return runnerlink.ElderLock
+	}
+	return runnerlink.LockName
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"hb/core/files/planted"
+	"hb/core/tasks/confine"
 	"hb/core/tasks/workdir"
 )
 
@@ -16,7 +17,7 @@ import (
 
 // scriptParents returns the directories that can hold those of scripts, best first.
 func scriptParents(dataDir string) []string {
-	name, _ := nodeName(dataDir) // without the directory, no task runs
+	name, _ := confine.NodeName(dataDir) // without the directory, no task runs
 	inData := filepath.Join(dataDir, "scripts")
 	inRun := "/run/hb-scripts-" + name // for users who cannot reach the data directory
 	if planted.SharedParent(dataDir) == "" {

@@ -65,23 +65,3 @@ func TestTheProgramThatLackedItsRightsIsFound(t *testing.T) {
 		}
 	}
 }
-
-func TestOnlyAKillAtTheOwnLimitIsOutOfMemory(t *testing.T) {
-	dir, err := os.Open(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer dir.Close()
-	for events, want := range map[string]bool{
-		"low 0\nhigh 0\nmax 35\noom 1\noom_kill 2\noom_group_kill 1\n": true,
-		"low 0\nhigh 0\nmax 35\noom 0\noom_kill 0\noom_group_kill 0\n": false, // it was reclaimed
-		"low 0\nhigh 0\nmax 0\noom 0\noom_kill 1\noom_group_kill 1\n":  false, // the machine ran out
-	} {
-		if err := os.WriteFile(filepath.Join(dir.Name(), "memory.events"), []byte(events), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		if got := (&cgroup{dir: dir, capped: true}).oomState() == oomLimit; got != want {
-			t.Errorf("%q: got %v", events, got)
-		}
-	}
-}

@@ -120,6 +120,6 @@ func (a *attempt) sparesDaemons() bool {
 // killCgroup kills all processes in the attempt's cgroup at once, unless daemons are among them.
 func (a *attempt) killCgroup() {
 	if !a.sparesDaemons() {
-		a.cgroup.kill()
+		a.cgroup.Kill()
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"hb/core/tasks/confine"
 	"hb/core/wire"
 )
 
@@ -56,7 +57,13 @@ func TestEndingExecSparesOnlyDaemons(t *testing.T) {
 }
 
 func TestCancellationReachesProcessesInOtherCgroups(t *testing.T) {
-	outside := filepath.Join(someCgroups(t).take().dir.Name(), "cgroup.procs")
+	pool := confine.Open(t.TempDir(), false)
+	t.Cleanup(pool.Close)
+	group := pool.Take()
+	if group == nil {
+		t.Skip("SKIPPED: no cgroups can be made, so what they do is NOT tested in this run")
+	}
+	outside := filepath.Join(string(group.Path()), "cgroup.procs")
 	for _, signal := range []unix.Signal{0, unix.SIGUSR1} {
 		t.Run(signal.String(), func(t *testing.T) {
 			w := newWorkshop(t)

@@ -1,19 +1,13 @@
 package runnerd
 
 import (
-	"bytes"
-	"os"
-	"path/filepath"
 	"runtime"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"golang.org/x/sys/unix"
 
-	"hb/core/linux/cgroupfs"
-	"hb/core/tasks/spool"
+	"hb/core/tasks/confine"
 	"hb/core/wire"
 )
 
@@ -54,18 +48,15 @@ func (m *meter) add(r *unix.Rusage) {
 }
 
 // readCgroup takes the final figures of an attempt's cgroup, which may be nil.
-func (m *meter) readCgroup(g *cgroup) {
+func (m *meter) readCgroup(g *confine.Group) {
 	if g == nil {
 		return
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if total := time.Duration(sumFields(g.cpuStat, "usage_usec ")) * time.Microsecond; total > 0 {
-		m.counted, g.cpuBefore = total-g.cpuBefore, total
-	}
-	if left := sumFields(g.memoryStat, "shmem "); left > 0 {
-		m.peak, g.charged = max(m.peak, left), true
-	}
+	cpu, shared := g.FinalUsage()
+	m.counted = cpu
+	m.peak = max(m.peak, shared)
 }
 
 // report fills in a result.
@@ -109,113 +100,22 @@ func (a *attempt) sampleMemory() (stop func()) {
 	return func() { close(done) }
 }
 
-// unreclaimable are the lines of memory.stat that count as memory in use.
-var unreclaimable = []string{"anon ", "shmem ", "kernel_stack ", "pagetables ", "sock ", "slab_unreclaimable "}
-
 // memoryInUse returns the bytes that a memory limit must allow the attempt now: without cached
 // files, and with shared pages counted once. A result up to floor may be too high.
 func (a *attempt) memoryInUse(floor int64) int64 {
-	if g := a.cgroup; g != nil && g.memoryStat != nil {
-		return sumFields(g.memoryStat, unreclaimable...)
+	if used, ok := a.cgroup.Memory(); ok {
+		return used
 	}
-	return memoryOf(append(a.family.of(a), a.pid), floor)
-}
-
-// MemoryOfAttempt is memoryInUse for the daemon, which knows only the first process of an attempt.
-// Only a cgroup shows the attempt's files in a tmpfs. Without one, its processes are measured.
-func MemoryOfAttempt(dataDir string, pid int) uint64 {
-	node, nodeErr := nodeName(dataDir)
-	dir, dirErr := cgroupfs.DirOf(pid)
-	if nodeErr == nil && dirErr == nil {
-		if used, ok := memoryOfCgroup(dir, node); ok {
-			return used
-		}
-	}
-	return memoryOfTree(pid)
-}
-
-// memoryOfCgroup returns the bytes in use by the attempt whose cgroup is dir or contains it. It reports
-// false if dir belongs to no attempt of the node, or if the cgroup does not count memory.
-func memoryOfCgroup(dir, node string) (used uint64, ok bool) {
-	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		parent := filepath.Base(filepath.Dir(dir))
-		if strings.TrimSuffix(parent, keepSuffix) == rootPrefix+"-"+node {
-			stat, err := os.ReadFile(filepath.Join(dir, "memory.stat"))
-			return uint64(sumLines(stat, unreclaimable)), err == nil
-		}
-	}
-	return 0, false
-}
-
-// memoryOfTree returns the bytes that a process and its descendants use, without cached files. It
-// looks at no more than 1,000 processes.
-func memoryOfTree(pid int) uint64 {
-	const most = 1000
-	pids := []int{pid}
-	for i := 0; i < len(pids) && len(pids) < most; i++ {
-		pids = append(pids, Offspring(pids[i])...)
-	}
-	return uint64(memoryOf(pids[:min(len(pids), most)], 0))
-}
-
-// memoryOf is memoryInUse for a list of processes.
-func memoryOf(pids []int, floor int64) int64 {
-	var resident, proportional int64
-	each := make([]int64, len(pids))
-	for i, pid := range pids {
-		each[i] = procBytes(pid, "status", "RssAnon:", "RssShmem:")
-		resident += each[i]
-	}
-	if resident <= floor || len(pids) == 1 {
-		return resident
-	}
-	for i, pid := range pids { // this walks their page tables
-		if n := procBytes(pid, "smaps_rollup", "Pss_Anon:", "Pss_Shmem:"); n > 0 {
-			proportional += n
-		} else if each[i] > 0 { // it has exited, or the kernel does not tell
-			proportional += procBytes(pid, "status", "RssAnon:", "RssShmem:")
-		}
-	}
-	return proportional
+	return confine.MemoryOf(append(a.family.of(a), a.pid), floor)
 }
 
 // largestMapping returns the most bytes of mapped files that one of the attempt's processes has in
 // memory. A cgroup would not tell: it lacks the pages that others have read first.
 func (a *attempt) largestMapping() (most int64) {
 	for _, pid := range append(a.family.of(a), a.pid) {
-		most = max(most, procBytes(pid, "status", "RssFile:"))
+		most = max(most, confine.MappedBytes(pid))
 	}
 	return most
-}
-
-// procBytes is sumFields for a file of a process that counts in KiB.
-func procBytes(pid int, file string, names ...string) int64 {
-	var buf [4096]byte
-	text, _ := readShort("/proc/"+strconv.Itoa(pid)+"/"+file, buf[:]) // empty if it has exited
-	return sumLines(text, names) << 10
-}
-
-// sumFields adds up the named numbers in a kernel file. It returns 0 if f is nil or closed.
-func sumFields(f *os.File, names ...string) int64 {
-	if f == nil {
-		return 0
-	}
-	buf := buffers.Get().(*[spool.MaxRecord]byte)
-	defer buffers.Put(buf)
-	n, _ := f.ReadAt(buf[:], 0)
-	return sumLines(buf[:n], names)
-}
-
-func sumLines(text []byte, names []string) (sum int64) {
-	for line := range bytes.Lines(text) {
-		for _, name := range names {
-			if rest, ok := bytes.CutPrefix(line, []byte(name)); ok {
-				n, _ := strconv.ParseInt(string(bytes.Trim(rest, " \t\nkB")), 10, 64)
-				sum += n
-			}
-		}
-	}
-	return sum
 }
 
 // cpuCost returns the processor time that f takes.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"hb/core/tasks/runnerlink"
 	"hb/core/tasks/workdir"
 	"hb/core/wire"
 )
@@ -75,7 +76,7 @@ func TestACopyReadsNoLinkThatWasSent(t *testing.T) {
 	to, secret := t.TempDir(), filepath.Join(t.TempDir(), "secret")
 	t.Chdir(t.TempDir())
 	must(t, os.WriteFile(secret, []byte("secret"), 0o600), os.Symlink(secret, "a"))
-	err := place(PlaceCommand(&wire.Place{To: to}, to)[3:], &strings.Builder{})
+	err := place(runnerlink.PlaceCommand(&wire.Place{To: to}, to)[3:], &strings.Builder{})
 	if _, absent := os.Lstat(to + "/a"); absent == nil || err == nil || !strings.Contains(err.Error(), "sent as a link") {
 		t.Errorf("place returned %v, Lstat %v", err, absent)
 	}

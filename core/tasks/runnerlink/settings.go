@@ -1,4 +1,4 @@
-package runnerd
+package runnerlink
 
 import (
 	"crypto/sha256"
@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core/linux"
-	"hb/core/linux/cgroupfs"
+	"hb/core/linux/systemd"
 )
 
 // Settings returns a digest of what tasks would inherit from this process: resource limits,
@@ -29,7 +29,7 @@ func Settings() string {
 	ioPriority, _, _ := unix.RawSyscall(unix.SYS_IOPRIO_GET, whoProcess, 0, 0)
 	mounts, _ := os.Readlink("/proc/self/ns/mnt")
 	initMounts, _ := os.Readlink("/proc/1/ns/mnt")
-	_, _ = fmt.Fprintln(digest, string(limits), files, nice, policy, ioPriority, linux.OOMScore(os.Getpid()), mounts == initMounts, ownScope(nil))
+	_, _ = fmt.Fprintln(digest, string(limits), files, nice, policy, ioPriority, linux.OOMScore(os.Getpid()), mounts == initMounts, systemd.OwnScope(nil))
 
 	inherited := []string{"Umask", "Uid", "Gid", "Groups", "CapBnd", "CapAmb", "NoNewPrivs", "Seccomp", "Seccomp_filters", "Cpus_allowed_list"}
 	status, _ := os.ReadFile("/proc/self/status")
@@ -39,25 +39,4 @@ func Settings() string {
 		}
 	}
 	return hex.EncodeToString(digest.Sum(nil)[:8])
-}
-
-// ServiceLimits returns the limits on this process's service that do not reach its tasks, by the
-// names of systemd's settings. It omits TasksMax, which systemd sets by default.
-func ServiceLimits() (names []string) {
-	if !Apart() {
-		return nil
-	}
-	dir, err := cgroupfs.OwnDir()
-	if err != nil {
-		return nil
-	}
-	for _, limit := range [][2]string{
-		{"MemoryMax", "memory.max"}, {"MemoryHigh", "memory.high"}, {"CPUQuota", "cpu.max"},
-		{"AllowedCPUs", "cpuset.cpus"}, {"IO limits", "io.max"},
-	} {
-		if value := words(dir, limit[1]); len(value) > 0 && value[0] != "max" {
-			names = append(names, limit[0])
-		}
-	}
-	return names
 }

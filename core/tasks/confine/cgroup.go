@@ -1,4 +1,11 @@
-package runnerd
+// Package confine puts attempts into control groups, where cgroup v2 can be written, and limits and
+// measures them there.
+//
+//	cgroup.go       a cgroup for each attempt
+//	controllers.go  which limits the kernel can enforce in them
+//	limits.go       setting limits, and kills for lack of memory
+//	usage.go        processor time and memory, also without a cgroup
+package confine
 
 import (
 	"bytes"
@@ -23,22 +30,24 @@ import (
 	"hb/core/linux/proc"
 )
 
-// cgroups are the places for attempts in the unified hierarchy, below the cgroup
-// of this process, where that can be written. A place is used again and again:
-// making one takes longer than many a task.
-type cgroups struct {
+// killPatience is how long processes may take to end after SIGKILL.
+const killPatience = 10 * time.Second
+
+// A Pool has the cgroups for attempts, below the cgroup of this process. It reuses them, because
+// creating one takes longer than many tasks. The zero Pool has none.
+type Pool struct {
 	root   string   // "": there are none
 	tag    string   // begins the names of this process's cgroups; see newName
 	limits []string // of hb.toml that do not bind in them
 
 	mu   sync.Mutex
-	free []*cgroup
+	free []*Group
 	made int
 	left []string // those of attempts that have left processes in them
 }
 
-// cgroup is the place of one attempt; nil is none.
-type cgroup struct {
+// A Group is the cgroup of one attempt. It is nil for an attempt that has none.
+type Group struct {
 	dir    *os.File
 	procs  *os.File
 	killed atomic.Bool
@@ -55,17 +64,17 @@ type cgroup struct {
 	apart bool
 }
 
-// Unconfined is what it costs that attempts get no cgroups, behind the reason.
+// Unconfined tells users what follows if attempts get no cgroups.
 const Unconfined = "a process that leaves its task's session and hides its environment may outlive the task, and memory and processor time are not limited"
 
-// Confine says why attempts of a data directory would get no cgroups, if they were
-// begun by this process or a child of it; nil: they get some.
-func Confine(dataDir string) error {
+// Check returns an error if attempts that this process or its children start for a data directory
+// would get no cgroups.
+func Check(dataDir string) error {
 	c, err := makeCgroups(dataDir, trial, false)
 	if err == nil {
 		removeTrials(filepath.Dir(c.root))
 	}
-	c.close()
+	c.Close()
 	return err
 }
 
@@ -91,10 +100,10 @@ func removeTrials(own string) {
 	}
 }
 
-// openCgroups finds or makes the root of a data directory's cgroups, and ends
+// Open finds or makes the root of a data directory's cgroups, and ends
 // every process that is left below it. Where there can be none, there are none.
 // With shared it ends nothing, because an elder's attempts may run there.
-func openCgroups(dataDir string, shared bool) *cgroups {
+func Open(dataDir string, shared bool) *Pool {
 	c, err := makeCgroups(dataDir, rootPrefix, shared)
 	var able []string
 	if err == nil {
@@ -106,58 +115,58 @@ func openCgroups(dataDir string, shared bool) *cgroups {
 	return c
 }
 
-func makeCgroups(dataDir, prefix string, shared bool) (*cgroups, error) {
+func makeCgroups(dataDir, prefix string, shared bool) (*Pool, error) {
 	own, err := cgroupfs.OwnDir()
 	if err != nil {
-		return &cgroups{}, err
+		return &Pool{}, err
 	}
-	name, err := nodeName(dataDir)
+	name, err := NodeName(dataDir)
 	if err != nil {
-		return &cgroups{}, err
+		return &Pool{}, err
 	}
-	c := &cgroups{root: filepath.Join(own, prefix+"-"+name), tag: rand.Text()[:8] + "-"}
+	c := &Pool{root: filepath.Join(own, prefix+"-"+name), tag: rand.Text()[:8] + "-"}
 	if err := os.Mkdir(c.root, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
-		return &cgroups{}, err
+		return &Pool{}, err
 	}
 	if !shared {
 		c.clear()
-		c.close()
+		c.Close()
 		err = os.Mkdir(c.root, 0o755)
 	}
 	if err == nil {
 		err = c.bear()
 	}
 	if err != nil {
-		c.close()
-		return &cgroups{}, err
+		c.Close()
+		return &Pool{}, err
 	}
 	return c, nil
 }
 
 // bear tries whether a process can be born in a cgroup here: that shows only when one
 // is. Without cgroup.kill, what forks faster than it is killed would escape.
-func (c *cgroups) bear() error {
+func (c *Pool) bear() error {
 	if _, err := os.Stat(filepath.Join(c.root, "cgroup.kill")); err != nil {
 		return errors.New("this kernel cannot kill a whole cgroup; Linux 5.14 and later can")
 	}
-	g := c.take()
+	g := c.Take()
 	if g == nil {
 		return errors.New("hb cannot create a cgroup below " + c.root)
 	}
-	defer c.give(g)
+	defer c.Give(g)
 	g.charged = true              // the first attempt must not pay for the probe, and controllers come later
 	probe := exec.Command("true") // where there is none, the other ways must do
 	probe.SysProcAttr = &syscall.SysProcAttr{}
-	g.enter(probe.SysProcAttr)
+	g.Enter(probe.SysProcAttr)
 	if err := probe.Run(); err != nil {
 		return fmt.Errorf("hb cannot start a process in a cgroup below %s: %w", c.root, err)
 	}
 	return nil
 }
 
-// nodeName tells the node of a data directory from every other on the machine: those
-// in containers may have theirs under the same path.
-func nodeName(dataDir string) (string, error) {
+// NodeName returns a name for the node of a data directory that is unique on this machine. The path
+// would not do, because nodes in containers may have the same one.
+func NodeName(dataDir string) (string, error) {
 	info, err := os.Stat(dataDir)
 	if err != nil {
 		return "", err
@@ -170,20 +179,20 @@ func nodeName(dataDir string) (string, error) {
 }
 
 // clear ends every process below the root, and waits for that.
-func (c *cgroups) clear() {
+func (c *Pool) clear() {
 	proc.Cgroup(c.root).Kill()
-	for deadline := time.Now().Add(reapPatience); c.populated() && time.Now().Before(deadline); {
+	for deadline := time.Now().Add(killPatience); c.populated() && time.Now().Before(deadline); {
 		time.Sleep(10 * time.Millisecond)
 	}
 }
 
-func (c *cgroups) populated() bool {
+func (c *Pool) populated() bool {
 	b, err := os.ReadFile(filepath.Join(c.root, "cgroup.events"))
 	return err == nil && bytes.Contains(b, []byte("populated 1"))
 }
 
-// close removes the cgroups; those that are not empty stay for the next.
-func (c *cgroups) close() {
+// Close removes the cgroups; those that are not empty stay for the next.
+func (c *Pool) Close() {
 	if c.root == "" {
 		return
 	}
@@ -196,10 +205,10 @@ func (c *cgroups) close() {
 }
 
 // keep is the cgroup for attempts whose children may outlive them. Nobody clears it.
-func (c *cgroups) keep() string { return c.root + keepSuffix }
+func (c *Pool) keep() string { return c.root + keepSuffix }
 
-// apart returns a place there.
-func (c *cgroups) apart() *cgroup {
+// Apart returns a cgroup for an attempt whose children may outlive it, or nil.
+func (c *Pool) Apart() *Group {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.root == "" {
@@ -213,7 +222,7 @@ func (c *cgroups) apart() *cgroup {
 	if err := os.Mkdir(path, 0o755); err != nil {
 		return nil
 	}
-	g := openPlace(path)
+	g := openGroup(path)
 	if g != nil {
 		g.apart = true
 	}
@@ -223,13 +232,13 @@ func (c *cgroups) apart() *cgroup {
 // newName returns a cgroup name that no other runner process has used. An earlier runner
 // may still have attempts under the same root, and its watchdogs kill cgroups by name.
 // The caller holds c.mu.
-func (c *cgroups) newName() string {
+func (c *Pool) newName() string {
 	c.made++
 	return c.tag + strconv.Itoa(c.made)
 }
 
-// leave gives up a place and lets what is in it go on.
-func (c *cgroups) leave(g *cgroup) {
+// Leave releases a cgroup whose processes run on.
+func (c *Pool) Leave(g *Group) {
 	if g == nil {
 		return
 	}
@@ -239,15 +248,15 @@ func (c *cgroups) leave(g *cgroup) {
 	c.left = append(c.left, g.dir.Name())
 }
 
-// take returns a place that nobody is in, nil if there is none. The manager of the
-// machine may have removed places that were empty, so each is checked before use.
-func (c *cgroups) take() *cgroup {
+// Take returns an empty cgroup, or nil if there is none. The service manager may have
+// removed cgroups that were empty, so each is checked before use.
+func (c *Pool) Take() *Group {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for n := len(c.free); n > 0; n = len(c.free) {
 		g := c.free[n-1]
 		c.free = c.free[:n-1]
-		if g.exists() {
+		if g.Exists() {
 			return g
 		}
 		g.close()
@@ -265,11 +274,11 @@ func (c *cgroups) take() *cgroup {
 	if err := os.Mkdir(path, 0o755); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil
 	}
-	return openPlace(path)
+	return openGroup(path)
 }
 
-// openPlace opens a cgroup that was made, nil if that fails.
-func openPlace(path string) *cgroup {
+// openGroup opens a cgroup that was made, nil if that fails.
+func openGroup(path string) *Group {
 	dir, err := os.Open(path)
 	if err != nil {
 		return nil
@@ -279,22 +288,22 @@ func openPlace(path string) *cgroup {
 		dir.Close()
 		return nil
 	}
-	g := &cgroup{dir: dir, procs: procs}
+	g := &Group{dir: dir, procs: procs}
 	g.cpuStat, _ = os.Open(filepath.Join(path, "cpu.stat"))
 	g.memoryStat, _ = os.Open(filepath.Join(path, "memory.stat"))
 	return g
 }
 
-// give returns a place that is empty.
-func (c *cgroups) give(g *cgroup) {
+// Give puts an empty cgroup back into the pool.
+func (c *Pool) Give(g *Group) {
 	switch {
 	case g == nil:
 		return
-	case g.killed.Load(), g.narrow, g.charged, g.apart, len(g.path().Nested()) > 0:
+	case g.killed.Load(), g.narrow, g.charged, g.apart, len(g.Path().Nested()) > 0:
 		// Linux kills what is cloned into a cgroup that was ever killed from
 		// one that was not.
 		g.close()
-		g.path().Remove()
+		g.Path().Remove()
 		return
 	}
 	c.mu.Lock()
@@ -302,49 +311,52 @@ func (c *cgroups) give(g *cgroup) {
 	c.free = append(c.free, g)
 }
 
-// exists reports whether the kernel still has the cgroup.
-func (g *cgroup) exists() bool {
+// Exists reports whether the kernel still has the cgroup.
+func (g *Group) Exists() bool {
 	_, err := g.procs.ReadAt(make([]byte, 1), 0)
 	return err == nil || errors.Is(err, io.EOF)
 }
 
-func (g *cgroup) close() {
+func (g *Group) close() {
 	g.dir.Close()
 	g.procs.Close()
 	_, _ = g.cpuStat.Close(), g.memoryStat.Close() // either may be nil
 }
 
-// enter has a process be born in the cgroup.
-func (g *cgroup) enter(attr *syscall.SysProcAttr) {
+// Enter makes a new process start in the cgroup.
+func (g *Group) Enter(attr *syscall.SysProcAttr) {
 	if g != nil {
 		attr.UseCgroupFD, attr.CgroupFD = true, int(g.dir.Fd())
 	}
 }
 
-// path returns the cgroup's directory; empty for none.
-func (g *cgroup) path() proc.Cgroup {
+// Path returns the cgroup's directory; empty for none.
+func (g *Group) Path() proc.Cgroup {
 	if g == nil {
 		return ""
 	}
 	return proc.Cgroup(g.dir.Name())
 }
 
-// pids are the processes in it and in cgroups nested in it; none once its place was given up.
-func (g *cgroup) pids() (pids []int) {
+// Pids returns the processes in the cgroup and in those below it, or none after it was released.
+func (g *Group) Pids() (pids []int) {
 	if g == nil {
 		return nil
 	}
-	pids = numbersIn(g.procs)
-	for _, inner := range g.path().Nested() {
+	pids = proc.PidsIn(g.procs)
+	for _, inner := range g.Path().Nested() {
 		pids = append(pids, inner.Pids()...)
 	}
 	return pids
 }
 
-// kill ends all that is in it, however fast it forks.
-func (g *cgroup) kill() {
+// Retire keeps the cgroup from being used again, after another process has killed it.
+func (g *Group) Retire() { g.killed.Store(true) }
+
+// Kill ends all processes in the cgroup, however fast they fork.
+func (g *Group) Kill() {
 	if g != nil {
 		g.killed.Store(true)
-		g.path().Kill()
+		g.Path().Kill()
 	}
 }

@@ -1,4 +1,11 @@
-package runnerd
+// Package runnerlink starts the runner process (core/tasks/runnerd) and carries the messages between
+// it and its daemon. It has all that the two programs must agree on.
+//
+//	start.go      the arguments of the process, and how a daemon starts it
+//	link.go       its socket, and the stream of messages
+//	settings.go   whether a running process must be replaced
+//	variables.go  the variables by which the processes of an attempt are recognized
+package runnerlink
 
 import (
 	"fmt"
@@ -27,11 +34,13 @@ const helloTime = 10 * time.Second
 // lazyDelay is how long SendLater may hold a message.
 const lazyDelay = 250 * time.Millisecond
 
-// The files in the data directory by which a runner process is found. Those of hb 0.1
-// had other names (elderSocket).
+// The files in the data directory by which a runner process is found. That of hb 0.1
+// used ElderSocket and ElderLock.
 const (
-	socketName = "tasks.sock"
-	lockName   = "tasks.lock"
+	SocketName  = "tasks.sock"
+	LockName    = "tasks.lock"
+	ElderSocket = "runner.sock"
+	ElderLock   = "runner.lock"
 )
 
 // Link is a stream of messages between a daemon and its runner process: frames
@@ -48,7 +57,8 @@ type Link struct {
 	written chan struct{} // closed when the writer has ended
 }
 
-func newLink(conn *net.UnixConn) *Link {
+// New returns a link over a connection.
+func New(conn *net.UnixConn) *Link {
 	l := &Link{conn: conn, frames: stream.NewFrameReader(conn), wake: make(chan struct{}, 1), written: make(chan struct{})}
 	l.lazy = time.AfterFunc(lazyDelay, l.nudge)
 	go l.write()
@@ -65,7 +75,7 @@ func CheckExec(e *wire.RunnerExec) error {
 	return nil
 }
 
-// Send puts a message on its way, and never waits.
+// Send queues a message for the other process. It never waits.
 func (l *Link) Send(m proto.Message) {
 	l.mu.Lock()
 	if !l.closed {
@@ -126,7 +136,7 @@ func (l *Link) Receive(into proto.Message) error {
 	return wire.UnmarshalLong(frame, into)
 }
 
-// Close lets what was sent leave, within reason, and ends the stream.
+// Close writes the queued messages, for up to a second, and closes the connection.
 func (l *Link) Close() {
 	l.mu.Lock()
 	l.closed = true
@@ -137,14 +147,14 @@ func (l *Link) Close() {
 	l.conn.Close()
 }
 
-// Abort ends the stream as it stands.
+// Abort closes the connection and drops the queued messages.
 func (l *Link) Abort() {
 	l.conn.Close()
 	l.Close()
 }
 
-// inDir runs something with a path for a file in a directory that is short
-// enough for a socket, however long the directory's own is.
+// inDir calls do with a path of a file in dir that is short enough for a socket, however long
+// dir is.
 func inDir(dir, name string, do func(path string) error) error {
 	d, err := os.Open(dir)
 	if err != nil {
@@ -154,7 +164,8 @@ func inDir(dir, name string, do func(path string) error) error {
 	return do(fmt.Sprintf("/proc/self/fd/%d/%s", d.Fd(), name))
 }
 
-func listen(dir, name string) (l *net.UnixListener, err error) {
+// Listen creates the socket with the given name in a directory, and replaces an old one.
+func Listen(dir, name string) (l *net.UnixListener, err error) {
 	if err := os.Remove(filepath.Join(dir, name)); err != nil && !os.IsNotExist(err) {
 		return nil, err
 	}
@@ -170,24 +181,25 @@ func listen(dir, name string) (l *net.UnixListener, err error) {
 }
 
 // Dial connects a daemon to the runner process of a data directory, if there is
-// one, and gives what that says of itself.
+// one, and returns its hello.
 // If the process does not answer, hello has only its PID, beside the error.
 func Dial(dataDir, build string) (*Link, *wire.RunnerHello, error) {
-	return dial(dataDir, socketName, build)
+	return DialSocket(dataDir, SocketName, build)
 }
 
-func dial(dataDir, name, build string) (l *Link, hello *wire.RunnerHello, err error) {
+// DialSocket is like Dial, for the socket with the given name.
+func DialSocket(dataDir, name, build string) (l *Link, hello *wire.RunnerHello, err error) {
 	err = inDir(dataDir, name, func(path string) error {
 		conn, err := net.DialTimeout("unix", path, helloTime)
 		if err == nil {
-			l = newLink(conn.(*net.UnixConn))
+			l = New(conn.(*net.UnixConn))
 		}
 		return err
 	})
 	if err != nil {
 		return nil, nil, err
 	}
-	l.Send(&wire.ToRunner{Body: &wire.ToRunner_Hello{Hello: ourHello(build, 0)}})
+	l.Send(&wire.ToRunner{Body: &wire.ToRunner_Hello{Hello: Hello(build, 0)}})
 	l.conn.SetReadDeadline(time.Now().Add(helloTime))
 	first := &wire.FromRunner{}
 	if err = l.Receive(first); err == nil && first.GetHello() == nil {
@@ -202,20 +214,7 @@ func dial(dataDir, name, build string) (l *Link, hello *wire.RunnerHello, err er
 	return l, first.GetHello(), nil
 }
 
-func (o *Options) socketName() string {
-	if o.elder {
-		return elderSocket
-	}
-	return socketName
-}
-
-func (o *Options) lockName() string {
-	if o.elder {
-		return elderLock
-	}
-	return lockName
-}
-
-func ourHello(build string, attempts int) *wire.RunnerHello {
+// Hello returns the first message of this process on a link.
+func Hello(build string, attempts int) *wire.RunnerHello {
 	return &wire.RunnerHello{Version: Version, Build: build, Pid: int64(os.Getpid()), Attempts: uint32(attempts)}
 }

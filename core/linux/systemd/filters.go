@@ -1,4 +1,4 @@
-package runnerd
+package systemd
 
 import (
 	"context"
@@ -40,7 +40,7 @@ func (f *ServiceFilters) Names() []string {
 }
 
 func askFilters() []string {
-	s := ownScope(nil)
+	s := OwnScope(nil)
 	if s == nil {
 		return nil
 	}

@@ -1,4 +1,6 @@
-package runnerd
+// Package systemd gives the runner process a scope beside the service of its node, and finds the
+// limits and filters of that service which therefore do not reach tasks.
+package systemd
 
 import (
 	"crypto/rand"
@@ -11,18 +13,18 @@ import (
 	"hb/core/linux/cgroupfs"
 )
 
-// scope is a transient unit for a runner process that a service of systemd starts.
+// A Scope is a transient unit for a runner process that a service of systemd starts.
 // Without one the process would live in the service's own cgroup, and systemd removes
 // the empty cgroups below that whenever the service ends.
-type scope struct {
+type Scope struct {
 	service string // whose daemon starts the process, like hb.service
 	slice   string // that the service is in
 	user    bool   // its manager is a user's
 }
 
-// ownScope returns nil unless this process is the main process of a service, and
-// systemd-run can make a scope for a child of it.
-func ownScope(args []string) *scope {
+// OwnScope returns nil unless this process is the main process of a service, and
+// systemd-run can make a scope for a child of it with these arguments.
+func OwnScope(args []string) *Scope {
 	if !isMain() {
 		return nil
 	}
@@ -54,12 +56,12 @@ func isMain() bool {
 
 // Apart reports whether tasks get a scope beside the service of this process: what
 // limits the service does not limit them.
-func Apart() bool { return ownScope(nil) != nil }
+func Apart() bool { return OwnScope(nil) != nil }
 
 // scopeFor reads a service and its slice from the path of a cgroup, nil if there is
 // no service in it.
-func scopeFor(path string) *scope {
-	s := &scope{slice: "-.slice"}
+func scopeFor(path string) *Scope {
+	s := &Scope{slice: "-.slice"}
 	for name := range strings.SplitSeq(path, "/") {
 		switch {
 		case strings.HasSuffix(name, ".slice"):
@@ -76,10 +78,10 @@ func scopeFor(path string) *scope {
 	return s
 }
 
-// wrap returns the command that starts a program in the scope, as the same process.
+// Wrap returns the command that starts a program in the scope, as the same process.
 // The service is ordered after the scope, so at shutdown the daemon ends first, and
 // its tasks in order with it.
-func (s *scope) wrap(program string, args []string) (string, []string) {
+func (s *Scope) Wrap(program string, args []string) (string, []string) {
 	var random [4]byte
 	rand.Read(random[:])
 	words := []string{
@@ -93,18 +95,17 @@ func (s *scope) wrap(program string, args []string) (string, []string) {
 	return "systemd-run", append(append(words, "--", program), args...)
 }
 
-// executable returns a path of this program's own file. Its usual name shows in lists of
-// processes, but may be another version's by now.
-func executable() string {
-	own := "/proc/" + strconv.Itoa(os.Getpid()) + "/exe"
-	path, err := os.Executable()
+// Delegated returns the cgroup whose controllers the scope can get: the top of the hierarchy, or
+// the service of a user's manager. The argument is the cgroup of this process.
+func (s *Scope) Delegated(own string) string {
+	path, err := cgroupfs.OwnPath()
 	if err != nil {
 		return own
 	}
-	a, errA := os.Stat(path)
-	b, errB := os.Stat(own)
-	if errA != nil || errB != nil || !os.SameFile(a, b) {
-		return own
+	top := strings.TrimSuffix(own, path)
+	if before, after, is := strings.Cut(path, "/user@"); s.user && is {
+		name, _, _ := strings.Cut(after, "/")
+		return top + before + "/user@" + name
 	}
-	return path
+	return top
 }

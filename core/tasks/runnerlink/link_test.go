@@ -1,4 +1,4 @@
-package runnerd
+package runnerlink
 
 import (
 	"net"
@@ -12,7 +12,7 @@ import (
 func TestARunnerThatDoesNotAnswerIsKnownByItsPID(t *testing.T) {
 	dir := t.TempDir()
 	var listener net.Listener
-	err := inDir(dir, socketName, func(path string) (err error) {
+	err := inDir(dir, SocketName, func(path string) (err error) {
 		listener, err = net.Listen("unix", path)
 		return err
 	})
@@ -40,14 +40,14 @@ func TestAFailedWriteKeepsWhatThePeerSent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	link := newLink(conn)
+	link := New(conn)
 	defer link.Abort()
 	accepted, err := listener.AcceptUnix()
 	if err != nil {
 		t.Fatal(err)
 	}
-	peer := newLink(accepted)
-	peer.Send(&wire.FromRunner{Body: &wire.FromRunner_Hello{Hello: ourHello("last", 0)}})
+	peer := New(accepted)
+	peer.Send(&wire.FromRunner{Body: &wire.FromRunner_Hello{Hello: Hello("last", 0)}})
 	peer.Close()
 
 	link.Send(&wire.ToRunner{})
