@@ -6,5 +6,5 @@
 //	replace   replacing a file: whole, synced, with its ACL and attributes
 //	space     the blocks and inodes of a disk, and the log's reserve
 //	spares    the sent files of ended attempts: kept once, and used again by later elements
-//	transfer  requests to other machines, and when they are given up
+//	transfer  requests to other machines: their compression, and when they are given up
 package files

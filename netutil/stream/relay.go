@@ -167,32 +167,38 @@ func socketOf(conn net.Conn) *net.TCPConn {
 
 // unwrap is socketOf, and also reports whether one of the layers paces its writes.
 func unwrap(conn net.Conn) (tcp *net.TCPConn, paced bool) {
-	for {
+	for ; conn != nil; conn = layerBelow(conn) {
 		switch c := conn.(type) {
 		case *net.TCPConn:
 			return c, false
 		case *pacedConn:
 			return c.tcp, true
-		case *tls.Conn:
-			conn = c.NetConn()
-		case Guest:
-			conn = c.Conn
-		case *tunnelConn:
-			conn = c.Conn
-		case *dialledCall:
-			conn = c.Conn
-		case *acceptedCall:
-			conn = c.Conn
-		case *limitedConn:
-			conn = c.Conn
-		case *queuedConn:
-			conn = c.Conn
-		case *noticeConn:
-			conn = c.Conn
-		case *peekedConn:
-			conn = c.Conn
-		default:
-			return nil, false
 		}
 	}
+	return nil, false
+}
+
+// layerBelow returns the connection that a connection of this package wraps, or nil.
+func layerBelow(conn net.Conn) net.Conn {
+	switch c := conn.(type) {
+	case *tls.Conn:
+		return c.NetConn()
+	case Guest:
+		return c.Conn
+	case *tunnelConn:
+		return c.Conn
+	case *dialledCall:
+		return c.Conn
+	case *acceptedCall:
+		return c.Conn
+	case *limitedConn:
+		return c.Conn
+	case *queuedConn:
+		return c.Conn
+	case *noticeConn:
+		return c.Conn
+	case *peekedConn:
+		return c.Conn
+	}
+	return nil
 }

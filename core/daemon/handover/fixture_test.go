@@ -27,6 +27,7 @@ import (
 	"hb/core/daemon/taskfiles"
 	"hb/core/files/blobs"
 	"hb/core/files/space"
+	"hb/core/files/transfer"
 	"hb/core/node"
 	"hb/core/node/status"
 	"hb/core/node/tasks"
@@ -120,6 +121,7 @@ func (f *fixture) newMachine(id core.NodeID, worker bool) *machine {
 		}
 		mux.ServeHTTP(w, r)
 	})}
+	transfer.Compress(server)
 	go func() { _ = server.Serve(m.listener) }() // until Close
 	f.Cleanup(func() {
 		_ = server.Close()

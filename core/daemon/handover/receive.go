@@ -16,6 +16,7 @@ import (
 	"hb/core/consensus/ledger/authority"
 	"hb/core/daemon/handover/archive"
 	"hb/core/files/copies"
+	"hb/core/files/transfer"
 	"hb/netutil/stream"
 )
 
@@ -27,7 +28,7 @@ func (s *Service) serveUpload(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	progress := reportProgress(w, s.limits)
-	made, err := s.takeUpload(r.Context(), a, progress.reader(r.Body), progress)
+	made, err := s.takeUpload(r.Context(), a, transfer.WatchBody(r, progress.reader), progress)
 	progress.stop()
 	if err != nil {
 		refuse(w, err)
@@ -127,7 +128,7 @@ func (s *Service) serveCopy(w http.ResponseWriter, r *http.Request) {
 	}
 	defer part.close()
 	progress := reportProgress(w, s.limits)
-	file, err := s.accept(part, progress.reader(r.Body))
+	file, err := s.accept(part, transfer.WatchBody(r, progress.reader))
 	if err == nil {
 		s.copier.Tell(copies.Added{File: file, Forwarded: true})
 		err = s.store.sync(a.pool, a.fence)

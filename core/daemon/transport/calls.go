@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/files/transfer"
 	"hb/core/node"
 	"hb/netutil/stream"
 )
@@ -46,6 +47,7 @@ func (n *Network) serveCalls(mux *http.ServeMux) {
 		ConnContext: stream.WithCaller, ReadHeaderTimeout: time.Minute, IdleTimeout: time.Minute,
 		ErrorLog: log.New(io.Discard, "", 0), // the caller reports errors
 	}
+	transfer.Compress(server)
 	n.env.Go(func() { _ = server.Serve(n.calls) })
 	n.env.Go(func() {
 		<-n.env.Context.Done()

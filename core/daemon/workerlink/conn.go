@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hb/core/daemon/service"
+	"hb/core/files/transfer"
 	"hb/core/node"
 	"hb/netutil/stream"
 )
@@ -42,6 +43,7 @@ func serveHTTP(env service.Env, calls *stream.Calls, h http.Handler, writeTimeou
 		ReadHeaderTimeout: idleTimeout, IdleTimeout: idleTimeout, WriteTimeout: writeTimeout,
 		ErrorLog: log.New(io.Discard, "", 0), // the caller reports errors
 	}
+	transfer.Compress(server)
 	env.Go(func() {
 		defer context.AfterFunc(env.Context, func() { _ = server.Close() })()
 		_ = server.Serve(calls)

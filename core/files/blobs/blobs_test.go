@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/files/transfer"
 	"hb/netutil/nettest"
 )
 
@@ -247,6 +248,7 @@ func newLab(t *testing.T, n int) *lab {
 // serve gives a handler an address that the members can dial.
 func (l *lab) serve(t *testing.T, h http.Handler) netip.AddrPort {
 	listener, server := nettest.ListenInMemory(), &http.Server{Handler: h}
+	transfer.Compress(server)
 	go func() { _ = server.Serve(listener) }() // until Close
 	t.Cleanup(func() {
 		synctest.Wait() // for dials that are no longer needed

@@ -1,11 +1,3 @@
-// Package transfer makes the HTTP requests with which machines move files, results and records. It has the one
-// rule for giving up on them: a request ends when its peer has made no progress for a while, and after a few
-// seconds without progress if the peer is also down. The kernel does not end it, because a process that hangs
-// keeps its connections open.
-//
-// Progress is any byte of the response, including a status 102, which a peer sends while it takes an upload or
-// hashes a file. Only the time for which the caller waits for the peer counts. So neither a reader that pauses
-// nor a request that waits behind others for a connection has stalled.
 package transfer
 
 import (
@@ -47,7 +39,7 @@ type Network struct {
 	IsDown func(host string) bool
 }
 
-// NewClient returns a client that follows the rule, with at most so many connections to each host.
+// NewClient returns a client that follows the rule and compresses, with at most so many connections to each host.
 func NewClient(n Network, conns int) *http.Client {
 	dial := func(ctx context.Context, _, host string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, Patience) // net/http lets a dial outlive its request
@@ -55,14 +47,18 @@ func NewClient(n Network, conns int) *http.Client {
 		if w, ok := ctx.Value(watchKey{}).(*watch); ok {
 			w.leaveQueue()
 		}
-		return n.Dial(ctx, host)
+		conn, err := n.Dial(ctx, host)
+		if err != nil {
+			return nil, err
+		}
+		return &linkConn{Conn: conn, link: newLink(conn)}, nil
 	}
 	inner := &http.Transport{
 		DialContext: dial, MaxConnsPerHost: conns, MaxIdleConnsPerHost: conns, IdleConnTimeout: 10 * time.Second,
 		DisableCompression: true, MaxResponseHeaderBytes: 4 << 10, ExpectContinueTimeout: Patience,
 	}
 	return &http.Client{
-		Transport:     &transport{Transport: inner, isDown: n.IsDown},
+		Transport:     &compressor{transport: &transport{Transport: inner, isDown: n.IsDown}, codec: newCodec()},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }
