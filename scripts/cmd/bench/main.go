@@ -104,6 +104,7 @@ func figures() []figure {
 		{name: "uneven", measure: (*bench).unevenLink, long: true},
 		{name: "sizes", measure: (*bench).unequalFiles, long: true},
 		{name: "lines", measure: (*bench).listToWorker, long: true},
+		{name: "network", measure: (*bench).listsOnANetwork, long: true},
 		{name: "spares", measure: (*bench).sharedFiles, long: true},
 		{name: "retention", measure: (*bench).retention, long: true},
 		{name: "page", measure: (*bench).page, long: true},
@@ -140,7 +141,7 @@ func main() {
 	strict := flag.Bool("strict", false, "exit 1 when a goal is missed")
 	flag.IntVar(&b.ended, "ended", 100_000, "for the figures retention and page, how many tasks have ended")
 	flag.StringVar(&b.serf, "serf", os.Getenv("SERF"), "put as many agents of serf, this `PROGRAM`, beside the crowd (default: $SERF)")
-	part := flag.String("part", ".", "take only the parts ("+partNames()+") of the crowd's table, the workloads of balance, or the scenes of busy, thin, uneven, sizes and spares, that match this `REGEXP`")
+	part := flag.String("part", ".", "take only the parts ("+partNames()+") of the crowd's table, the workloads of balance, or the scenes of busy, thin, uneven, sizes, network and spares, that match this `REGEXP`")
 	flag.StringVar(&b.plot, "plot", "", "draw the figure balance into this SVG `FILE`")
 	flag.Usage = tellUsage
 	flag.Parse()

@@ -22,7 +22,21 @@ type sites struct {
 }
 
 // withSites sets the sites up, calls measure, and removes them.
-func (b *bench) withSites(ctx context.Context, measure func(context.Context, *sites) ([]row, error)) (rows []row, err error) {
+func (b *bench) withSites(ctx context.Context, measure func(context.Context, *sites) ([]row, error)) ([]row, error) {
+	return b.withMembers(ctx, func(ctx context.Context, s *sites) ([]row, error) {
+		err := errors.Join(
+			s.far.run(func() error { return s.ssh.serve(s.far.host.addr) }),
+			s.restartWithSlots(ctx, s.far, 16),
+		)
+		if err != nil {
+			return nil, err
+		}
+		return measure(ctx, s)
+	})
+}
+
+// withMembers is withSites without sshd, and with the default number of slots.
+func (b *bench) withMembers(ctx context.Context, measure func(context.Context, *sites) ([]row, error)) (rows []row, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	s := &sites{lane: lane{cast: cast{program: "hb"}}}
@@ -50,12 +64,7 @@ func (b *bench) withSites(ctx context.Context, measure func(context.Context, *si
 	s.near = s.nodes[0]
 	s.far = s.nodes[2]
 	s.work = filepath.Join(s.dir, "work")
-	err = errors.Join(
-		os.Mkdir(s.work, 0o755),
-		s.far.run(func() error { return s.ssh.serve(s.far.host.addr) }),
-		s.restartWithSlots(ctx, s.far, 16),
-	)
-	if err != nil {
+	if err := os.Mkdir(s.work, 0o755); err != nil {
 		return nil, err
 	}
 	return measure(ctx, s)
@@ -87,7 +96,13 @@ func (s *sites) startWorker(ctx context.Context) error {
 
 // shell times a command on the leader's host. $FAR is the name of the far member, and $SSH logs in there.
 func (s *sites) shell(ctx context.Context, command string) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
+	took, _, err := s.shellWithin(ctx, 3*time.Minute, command)
+	return took, err
+}
+
+// shellWithin is shell with a time limit. It also returns the processor time of the command and its children.
+func (s *sites) shellWithin(ctx context.Context, limit time.Duration, command string) (took, cpu time.Duration, err error) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var said strings.Builder
 	ssh := "ssh -F " + s.ssh.path("config")
@@ -99,7 +114,7 @@ func (s *sites) shell(ctx context.Context, command string) (time.Duration, error
 		"FAR_HOST="+s.far.host.addr, "RSYNC_RSH="+ssh, "SSH="+ssh+" "+s.far.host.addr)
 	began := time.Now()
 	if err := s.near.run(cmd.Run); err != nil {
-		return 0, fmt.Errorf("%s: %w: %s", command, err, &said)
+		return 0, 0, fmt.Errorf("%s: %w: %s", command, err, &said)
 	}
-	return time.Since(began), nil
+	return time.Since(began), cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), nil
 }

@@ -59,11 +59,12 @@ func (b *bench) sshMachines(n int, needs ...string) (*machines, error) {
 	return m, nil
 }
 
-// serve starts one more server, in the network of the calling thread.
-func (m *machines) serve(address string) error {
+// serve starts one more server, in the network of the calling thread. Flags are further ones for sshd.
+func (m *machines) serve(address string, flags ...string) error {
 	server := exec.Command("/usr/sbin/sshd", "-D", "-f", "/dev/null", "-h", m.path("host"), "-o", fmt.Sprint("Port=", sshPort),
 		"-o", "ListenAddress="+address, "-o", "AuthorizedKeysFile="+m.path("id.pub"), "-o", "StrictModes=no",
 		"-o", "PermitRootLogin=yes", "-o", "PidFile=none", "-o", "MaxStartups=100", "-o", "UsePAM=no", "-o", "Subsystem=sftp internal-sftp")
+	server.Args = append(server.Args, flags...)
 	server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	if err := server.Start(); err != nil {
 		return err
