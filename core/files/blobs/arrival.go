@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -17,6 +18,12 @@ type arrival struct {
 	sums sums
 	out  pieceWriter
 	done chan struct{} // closed at its end, however that was
+
+	// interrupt ends a transfer that runs aside. It is nil for any other.
+	interrupt   context.CancelCauseFunc
+	isAwaited   atomic.Bool  // a second caller of Fetch waits for it
+	isAbandoned bool         // see Store.abandon; Store.mu guards it
+	partial     atomic.Int64 // the bytes that have come of the pieces under way
 
 	mu      sync.Mutex
 	file    *os.File // nil until it is open

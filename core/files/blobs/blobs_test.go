@@ -170,7 +170,8 @@ func TestWhatIsOnItsWayIsNotDroppedAsUnused(t *testing.T) {
 		t.Fatal(err)
 	}
 	to := Open(t.TempDir())
-	a, _ := to.begin(id, all)
+	a := newArrival(all, to.disk)
+	to.begin(id, a)
 	if err := errors.Join(a.open(context.Background(), to, id), a.add(0, b[:PieceSize])); err != nil {
 		t.Fatal(err)
 	}

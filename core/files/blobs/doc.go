@@ -8,6 +8,8 @@
 //	archive.go  blobs in a backup
 //	arrival.go  one that is on its way here
 //	fetch.go    where its pieces come from
+//	keep.go     having another member fetch one
+//	aside.go    a copy that yields to other transfers
 //	runs.go     how many of them are asked for at once
 //	index.go    the files in a blob, by their contents
 //	reuse.go    pieces that are put together from blobs that are here
@@ -42,8 +44,8 @@
 //
 // Nobody keeps a list. Of the members that are up, a blob belongs to those for whom the
 // hash of its ID and of theirs is highest (Thaler and Ravishankar, "Using name-based
-// mappings to increase hit rates", 1998), and is looked for there first. Package copies
-// decides how many of them keep it.
+// mappings to increase hit rates", 1998), and is looked for there first. The member
+// to which a client has sent it keeps it, too. Package copies decides how many others do.
 //
 // # One link, many members
 //

@@ -35,19 +35,21 @@ const (
 	callsToOne = 24
 	// planLimit is how long it may take to hear who gives some pieces.
 	planLimit = 10 * time.Second
-	// keepPatience is how long a member may take to keep a whole blob. It gives up itself if the pieces stall.
-	keepPatience = 12 * time.Hour
 )
 
 // Fetcher moves blobs between this member's store and others'.
 type Fetcher struct {
 	// IsDown, if it is set before the first use, reports whether the member at an address is down.
 	IsDown func(netip.AddrPort) bool
+	// Yield, if it is set before the first use, returns for how long this member must have sent no other
+	// piece before it sends one of a blob to a member that fetches it aside. With 0 it does not wait.
+	Yield func(ID) time.Duration
 
 	store  *Store
 	self   func() netip.AddrPort // where others reach this member
 	client *http.Client          // for pieces
 	calls  *http.Client          // for what may take long: it must not keep pieces waiting
+	aside  *http.Client          // for the pieces that may be held back, for the same reason
 	came   atomic.Int64          // bytes
 	given  atomic.Int64
 
@@ -55,6 +57,7 @@ type Fetcher struct {
 	incoming tally[netip.AddrPort] // see Source
 	meters   tally[int64]          // see Meter
 	metered  atomic.Int64
+	traffic  traffic
 }
 
 // NewFetcher makes one for a store. Dial opens a stream to another member, on which both
@@ -76,6 +79,7 @@ func NewFetcher(s *Store, self func() netip.AddrPort, dial func(context.Context,
 	}
 	f.client = transfer.NewClient(network, fromOne)
 	f.calls = transfer.NewClient(network, callsToOne)
+	f.aside = transfer.NewClient(network, fromOne)
 	return f
 }
 
@@ -90,6 +94,7 @@ func (f *Fetcher) Close() {
 	f.DropRanges()
 	f.client.CloseIdleConnections()
 	f.calls.CloseIdleConnections()
+	f.aside.CloseIdleConnections()
 }
 
 // Absent says that none of those who were asked gave a blob.
@@ -120,6 +125,7 @@ func (f *Fetcher) Fetch(ctx context.Context, id ID, sources []netip.AddrPort) er
 		if a == nil {
 			return f.fetch(ctx, id, sources)
 		}
+		a.join(ctx)
 		select {
 		case <-a.done: // it is here now, or this one's own sources are tried
 		case <-ctx.Done():
@@ -183,6 +189,10 @@ func (f *Fetcher) get(ctx context.Context, id ID, from netip.AddrPort, path stri
 	if head != nil {
 		r.Header = head
 	}
+	if isAside(ctx) {
+		r.Header.Set(asideHeader, "1")
+		return ask(f.aside, r)
+	}
 	return ask(f.client, r)
 }
 
@@ -207,14 +217,22 @@ var errNot = errors.New("does not have it")
 
 // arrive fetches the pieces of a blob whose sums are known, unless somebody else has begun.
 func (f *Fetcher) arrive(ctx context.Context, id ID, all sums, sources []netip.AddrPort) error {
-	a, mine := f.store.begin(id, all)
-	if !mine {
+	ctx, interrupt := context.WithCancelCause(ctx)
+	defer interrupt(nil)
+	a := newArrival(all, f.store.disk)
+	if isAside(ctx) {
+		a.interrupt = interrupt
+	}
+	if !f.store.begin(id, a) {
 		return f.Fetch(ctx, id, sources)
 	}
 	err := a.open(ctx, f.store, id)
 	if err == nil {
 		f.reuse(ctx, id, a, sources[0])
 		err = f.pieces(ctx, id, a, sources)
+	}
+	if err != nil && context.Cause(ctx) == errNeeded {
+		err = errNeeded
 	}
 	return f.store.finish(id, a, err)
 }
@@ -229,7 +247,7 @@ type wish struct {
 
 // pieces fetches what is missing, several runs at a time.
 func (f *Fetcher) pieces(ctx context.Context, id ID, a *arrival, sources []netip.AddrPort) error {
-	d := &download{Fetcher: f, id: id, sums: a.sums, add: a.add, givers: &givers{all: sources}}
+	d := &download{Fetcher: f, id: id, sums: a.sums, add: a.add, givers: &givers{all: sources}, partial: &a.partial}
 	runs := make(chan run)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -259,6 +277,9 @@ func (f *Fetcher) plan(ctx context.Context, id ID, some []int, from *givers) []w
 	wishes, words := make([]wish, len(some)), make([]string, len(some))
 	for i, piece := range some {
 		wishes[i].piece, words[i] = piece, strconv.Itoa(piece)
+	}
+	if isAside(ctx) {
+		return wishes
 	}
 	ctx, cancel := context.WithTimeout(ctx, planLimit)
 	defer cancel()
@@ -301,9 +322,14 @@ func (g *givers) update(sources []netip.AddrPort) {
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	all := slices.DeleteFunc(slices.Clone(g.all), func(at netip.AddrPort) bool { return !slices.Contains(sources, at) })
+	unlisted := map[netip.AddrPort]bool{}
 	for _, at := range sources {
-		if !slices.Contains(all, at) {
+		unlisted[at] = true
+	}
+	var all []netip.AddrPort
+	for _, at := range slices.Concat(g.all, sources) {
+		if unlisted[at] {
+			delete(unlisted, at)
 			all = append(all, at)
 		}
 	}
@@ -364,6 +390,11 @@ func readEnd(body io.Reader) { _, _ = io.Copy(io.Discard, io.LimitReader(body, 1
 // readPiece reads a piece from a member's answer, and checks it.
 func (d *download) readPiece(body io.Reader, from netip.AddrPort, piece int, buf []byte) ([]byte, error) {
 	b := buf[:d.sums.length(piece)]
+	if d.partial != nil {
+		counted := &countingReader{Reader: body, total: d.partial}
+		defer counted.subtract()
+		body = counted
+	}
 	if _, err := io.ReadFull(body, b); err != nil {
 		return nil, err
 	}
@@ -375,52 +406,28 @@ func (d *download) readPiece(body io.Reader, from netip.AddrPort, piece int, buf
 	return b, nil
 }
 
-// Keep has another member fetch a blob that is here, and returns when that has it on disk, so
-// that it outlives a loss of power.
-func (f *Fetcher) Keep(ctx context.Context, id ID, member netip.AddrPort) error {
-	defer f.Meter(id)() // the copies of other clients may be queued behind this one
-	return f.post(ctx, id, member, "keep")
-}
-
-// Send has another member fetch a blob that is here, which a task will soon need there.
-func (f *Fetcher) Send(ctx context.Context, id ID, member netip.AddrPort) error {
-	return f.post(ctx, id, member, "fetch")
-}
-
-func (f *Fetcher) post(ctx context.Context, id ID, member netip.AddrPort, what string) error {
-	ctx = transfer.WithOptions(ctx, transfer.Options{Patience: keepPatience})
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+member.String()+"/blobs/"+id.String()+"/"+what, nil)
-	if err != nil {
-		return err
-	}
-	r.Header.Set(fromHeader, f.self().String())
-	answer, err := ask(f.calls, r)
-	if err != nil {
-		return err
-	}
-	return answer.Body.Close()
-}
-
-// begin makes a blob one that arrives; mine is false if it does already.
-func (s *Store) begin(id ID, all sums) (a *arrival, mine bool) {
+// begin makes a the arrival of a blob. It reports false if the blob has one already.
+func (s *Store) begin(id ID, a *arrival) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if a := s.arriving[id]; a != nil {
-		return a, false
+	if s.arriving[id] != nil {
+		return false
 	}
-	a = newArrival(all, s.disk)
 	s.arriving[id] = a
-	return a, true
+	return true
 }
 
 // finish ends the arrival of a blob. Without an error it is here now; else what has come is
-// kept for the next try.
+// kept for the next try, unless it was abandoned.
 func (s *Store) finish(id ID, a *arrival, err error) error {
 	if err == nil {
 		err = s.settle(id, a.sums, a.file)
 	}
 	s.mu.Lock()
 	delete(s.arriving, id)
+	if err != nil && a.isAbandoned && !a.isAwaited.Load() {
+		_ = os.Remove(s.Path(id) + partOf) // or else it expires
+	}
 	s.mu.Unlock()
 	close(a.done)
 	if a.file != nil {
@@ -429,12 +436,12 @@ func (s *Store) finish(id ID, a *arrival, err error) error {
 	return err
 }
 
-// known are the sums of a blob that is here or arriving.
+// known are the sums of a blob that is here, or arriving other than aside.
 func (s *Store) known(id ID) (sums, error) {
 	s.mu.Lock()
 	a := s.arriving[id]
 	s.mu.Unlock()
-	if a != nil {
+	if a != nil && !a.isAside() {
 		return a.sums, nil
 	}
 	if _, err := os.Lstat(s.Path(id)); err != nil {

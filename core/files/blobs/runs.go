@@ -39,6 +39,8 @@ type download struct {
 	sums   sums
 	add    func(piece int, b []byte) error // stores a piece that was checked
 	givers *givers
+	// partial, unless it is nil, counts the bytes that have come of the pieces under way.
+	partial *atomic.Int64
 
 	trip   atomic.Int64 // the shortest time until an answer has begun, in nanoseconds; 0 before the first
 	length atomic.Int64 // of the next runs; 0 means 1

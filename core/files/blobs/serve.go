@@ -1,6 +1,7 @@
 package blobs
 
 import (
+	"context"
 	"errors"
 	"io"
 	"io/fs"
@@ -35,6 +36,7 @@ const (
 //	GET  /blobs/ID/N/parts?of=FROM-TO,FROM-TO  these bytes of a piece
 //	POST /blobs/ID/fetch        fetch it from the asker; the answer comes when it is there
 //	POST /blobs/ID/keep         the same; the answer comes when it outlives a loss of power
+//	DELETE /blobs/ID/part       delete what has come of it, unless an attempt waits for it
 type server struct {
 	*Fetcher
 	mu     sync.Mutex
@@ -60,6 +62,7 @@ func (f *Fetcher) Handler() http.Handler {
 	mux.HandleFunc("GET /blobs/{id}/{piece}/parts", s.parts)
 	mux.HandleFunc("POST /blobs/{id}/fetch", s.keep(func(ID) error { return nil }))
 	mux.HandleFunc("POST /blobs/{id}/keep", s.keep(f.store.Last))
+	mux.HandleFunc("DELETE /blobs/{id}/part", s.abandon)
 	return mux
 }
 
@@ -123,21 +126,31 @@ func (s *server) piece(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// send writes a piece as soon as one of the server's slots is free.
+// send writes a piece as soon as one of the server's slots is free. For a member that fetches aside,
+// it yields to all other pieces instead.
 func (s *server) send(w http.ResponseWriter, r *http.Request, id ID, piece []byte) (err error) {
 	s.given.Add(int64(len(piece)))
 	step := PieceSize
 	if isMetered := s.count(id, 0); isMetered {
 		step = meterStep
 	}
-	s.slots.run(r.Context(), func() {
+	write := func(before func()) {
 		for part := range slices.Chunk(piece, step) {
+			before()
 			if _, err = w.Write(part); err != nil {
 				return
 			}
 			s.count(id, len(part))
 		}
-	})
+	}
+	if r.Header.Get(asideHeader) != "" {
+		ctx, cancel := context.WithTimeout(r.Context(), maxYield)
+		defer cancel()
+		write(func() { s.yield(ctx, id) })
+		return err
+	}
+	defer s.traffic.begin()()
+	s.slots.run(r.Context(), func() { write(func() {}) })
 	return err
 }
 
@@ -184,27 +197,4 @@ func (s *server) crowd(id ID, pieces int) *crowd {
 	}
 	g.last = now
 	return g.crowd
-}
-
-// keep fetches a blob from the asker, and sees to it that it lasts.
-func (s *server) keep(last func(ID) error) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		id, err := ParseID(r.PathValue("id"))
-		from, bad := netip.ParseAddrPort(r.Header.Get(fromHeader))
-		if err != nil || bad != nil {
-			http.Error(w, "expected an ID and an address", http.StatusBadRequest)
-			return
-		}
-		if !s.store.Intact(r.Context(), id) {
-			err = s.Fetch(r.Context(), id, []netip.AddrPort{from})
-		}
-		if err == nil {
-			err = last(id)
-		}
-		if err != nil {
-			refuse(w, err)
-			return
-		}
-		w.WriteHeader(http.StatusNoContent)
-	}
 }

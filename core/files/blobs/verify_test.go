@@ -12,7 +12,8 @@ func TestASlowerTransferDoesNotReplaceASyncedCopy(t *testing.T) {
 	id := mustPut(t, s, contents)
 	synced, _ := os.Stat(s.Path(id))
 	all, _ := s.sumsOf(id)
-	late, _ := s.begin(id, all) // it asked for the sums before the blob was here
+	late := newArrival(all, s.disk)
+	s.begin(id, late) // it asked for the sums before the blob was here
 	if err := s.finish(id, late, errors.Join(late.open(t.Context(), s, id), late.add(0, contents))); err != nil {
 		t.Fatal(err)
 	}
