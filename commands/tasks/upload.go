@@ -98,6 +98,9 @@ func checkArguments(spec *api.Spec) *core.Fault {
 func runJob(c *call.Call, cl *client.Client, job *client.Job, o follow.Options) error {
 	ctx, cancel := c.WaitContext()
 	defer cancel()
+	if c.Command.Name == "run" {
+		ctx = client.WithDeferredCopies(ctx)
+	}
 	job.Spec.NoTruncate = job.Spec.NoTruncate || follow.ReadsOutput(c.Console())
 	return follow.Run(ctx, c.Console(), cl, job, o)
 }

@@ -245,7 +245,7 @@ func (c *Client) roundTrip(ctx context.Context, method, path string, body []byte
 		return nil, err
 	}
 	markStale(req)
-	askForProgress(req)
+	markCopying(req)
 	return c.transport.RoundTrip(req)
 }
 

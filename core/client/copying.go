@@ -27,8 +27,21 @@ func WithCopyProgress(ctx context.Context, report func(copied, total int64)) con
 	})
 }
 
-// askForProgress marks a request to which WithCopyProgress applies.
-func askForProgress(r *http.Request) {
+type deferCopiesKey struct{}
+
+// WithDeferredCopies returns a context for a caller that submits a task and then follows it, as hb run does.
+// The task starts once this node has its files. The node copies those of over 1 MiB to other members while
+// the task runs, and lets other transfers go first for as long as the task is followed with this context.
+// Until that has finished, the task depends on this member. Nodes before hb 0.13 make the copies first.
+func WithDeferredCopies(ctx context.Context) context.Context {
+	return context.WithValue(ctx, deferCopiesKey{}, true)
+}
+
+// markCopying marks a request to which WithCopyProgress or WithDeferredCopies applies.
+func markCopying(r *http.Request) {
+	if r.Context().Value(deferCopiesKey{}) != nil {
+		r.Header.Set(api.DeferHeader, "1")
+	}
 	if r.Method == http.MethodPost && r.Context().Value(copyProgressKey{}) != nil {
 		r.Header.Set(api.CopiedHeader, "report")
 	}

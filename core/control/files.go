@@ -34,6 +34,8 @@ type Files interface {
 type Shared struct {
 	Copies int    // of the blob that has the fewest; 0 if the task has no files
 	AtRisk string // why there are too few, or ""
+	// Deferred says that Deferrer.CopyLater must make the other copies.
+	Deferred bool
 }
 
 // submitted returns the answer for a task whose files were shared.

@@ -79,6 +79,9 @@ func (s server) retryChanged(ctx context.Context, id, as core.TaskID, want api.R
 		again.Schedule = t.Schedule
 	}
 	v, err := one[tasks.Submitted](ctx, s, again)
+	if err == nil {
+		s.copyLater(shared, v.Task, again.Spec)
+	}
 	return shared.submitted(v), err
 }
 

@@ -192,6 +192,7 @@ func (s server) submit(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, inWordsOf(want, err)
 	}
+	s.copyLater(shared, v.Task, spec)
 	return shared.submitted(v), err
 }
 

@@ -46,6 +46,7 @@ func NewServer(b Backend) http.Handler {
 		if takesStale(pattern) {
 			r.handle = withStale(r.handle)
 		}
+		r.handle = server{b}.deferring(pattern, r.handle)
 		mux.Handle(pattern, revocable(pattern, r.right, r.right.needs(whole(onHangUp.apply(takingTurns(computing, r.handle))))))
 	}
 	mux.Handle("/", Read.needs(whole(nothing(mux))))

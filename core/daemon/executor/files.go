@@ -76,9 +76,12 @@ func (f *attemptFiles) discard(fence core.Fence) {
 func outcome(fence core.Fence, err error) node.FilesFetched {
 	got := node.FilesFetched{Fence: fence}
 	var absent *blobs.Absent
+	var away *taskfiles.Away
 	var fault *core.Fault
 	switch {
 	case err == nil:
+	case errors.As(err, &away):
+		got.Why = away.Error()
 	case errors.As(err, &absent) && absent.Sure:
 		got.Why, got.Lost = "its files are lost: no member has them any more", true
 	case errors.Is(err, bundle.ErrVoided):

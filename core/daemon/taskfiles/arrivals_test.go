@@ -93,7 +93,7 @@ func (s *shipment) asList(size int) {
 // firstSource returns the machine that the third one asks first.
 func (s *shipment) firstSource() *site {
 	c, _ := s.all[2].node.cluster(s.t.Context(), false)
-	sources, _ := c.sources(blobs.ID(s.blob.Id))
+	sources := c.sources(blobs.ID(s.blob.Id))
 	return s.all[slices.IndexFunc(s.all, func(one *site) bool { return one.at == sources[0] })]
 }
 

@@ -77,9 +77,9 @@ func (m *Manager) downCheck(p Peer) func() bool {
 	}
 }
 
-// contextFor returns the context for a request that the Fetcher sends to a peer in the background.
-func (m *Manager) contextFor(p Peer) context.Context {
-	return transfer.WithOptions(m.o.Context, transfer.Options{IsDown: m.downCheck(p)})
+// contextFor returns the context for a request that the Fetcher sends to a peer.
+func (m *Manager) contextFor(ctx context.Context, p Peer) context.Context {
+	return transfer.WithOptions(ctx, transfer.Options{IsDown: m.downCheck(p)})
 }
 
 // addressBook caches the members by their addresses, because many pieces may wait at once.

@@ -2,6 +2,7 @@ package taskfiles
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"sync"
@@ -33,8 +34,12 @@ type Copier struct {
 	peers    map[core.NodeID]Peer
 	rosterAt time.Time
 	ticket   uint64
-	waiting  map[uint64]chan copies.Effect // by ticket
+	waiting  map[uint64]chan copies.Effect      // by ticket
+	sends    map[uint64]context.CancelCauseFunc // by the ID of each open Send
 }
+
+// errAborted is the cause with which copies.Abort ends the context of a Send.
+var errAborted = errors.New("the copy is no longer needed")
 
 // rosterAge is for how long a roster is used again. A list of short tasks needs one for each result.
 const rosterAge = 500 * time.Millisecond
@@ -45,6 +50,7 @@ func (m *Manager) NewCopier(o copies.Options, mover Mover) *Copier {
 	c := &Copier{
 		files: m, mover: mover, zero: time.Now().Add(-time.Second), machine: copies.New(o),
 		timer: time.NewTimer(math.MaxInt64), waiting: map[uint64]chan copies.Effect{},
+		sends: map[uint64]context.CancelCauseFunc{},
 	}
 	m.copiers = append(m.copiers, c)
 	return c
@@ -78,8 +84,18 @@ func (c *Copier) step(ev copies.Event) {
 	if c.peers == nil || ctx.Err() != nil {
 		return
 	}
+	if sent, ok := ev.(copies.Sent); ok {
+		c.sends[sent.ID](nil)
+		delete(c.sends, sent.ID)
+	}
 	for _, e := range c.machine.Step(now, ev) {
 		switch e := e.(type) {
+		case copies.Send:
+			ctx, cancel := context.WithCancelCause(ctx)
+			c.sends[e.ID] = cancel
+			c.files.o.Spawn(func() { c.Tell(c.mover.Move(ctx, e)) })
+		case copies.Abort:
+			c.sends[e.ID](errAborted)
 		case copies.Placed:
 			c.waiting[e.Ticket] <- e
 		case copies.Released:

@@ -177,7 +177,7 @@ func (m *Manager) unpackItem(ctx context.Context, a Attempt, common uint64, item
 		common += bundle.End
 	}
 	ranges := []blobs.Range{{Size: common, Shared: true}, {From: item.From, Size: item.Size}}
-	return m.search(ctx, c, id, func(sources []netip.AddrPort) error {
+	return m.search(c, id, func(sources []netip.AddrPort) error {
 		r, err := m.Fetcher.ReadRanges(ctx, id, sources, ranges...)
 		if err != nil {
 			return err

@@ -50,6 +50,7 @@ type plug struct {
 	dead     bool
 	ends     []*end
 	sent     int64
+	downRate float64 // unless 0, it replaces the rate of the links for what this machine receives
 }
 
 // plugIn connects a machine, perhaps again.
@@ -237,7 +238,11 @@ func (e *end) send(b []byte) {
 	time.AfterFunc(arrives.Sub(now), func() {
 		e.locked(func() {
 			down := &e.peer.plug.down
-			*down = later(*down, time.Now()).Add(l.takes(b))
+			takes := l.takes(b)
+			if rate := e.peer.plug.downRate; rate > 0 {
+				takes = 1 + time.Duration(float64(len(b))/rate*float64(time.Second))
+			}
+			*down = later(*down, time.Now()).Add(takes)
 			time.AfterFunc(time.Until(*down), func() { e.locked(func() { e.peer.arrive(b) }) })
 		})
 	})

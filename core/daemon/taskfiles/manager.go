@@ -76,6 +76,8 @@ type Manager struct {
 	addresses addressBook
 	passing   atomic.Pointer[[]blobs.ID] // the lines that PassOn adds to the needed blobs
 
+	deferred deferredCopies
+
 	copier  *Copier       // of the blobs; nil on a worker
 	copiers []*Copier     // that one, and those of other services
 	changed chan struct{} // see MembersChanged
@@ -89,6 +91,7 @@ func New(o Options) *Manager {
 	m.interrupted.Store(new(time.Now()))
 	m.Fetcher = blobs.NewFetcher(o.Store, func() netip.AddrPort { return *m.addr.Load() }, o.Dial)
 	m.Fetcher.IsDown = m.isDownAt
+	m.Fetcher.Yield = m.deferred.pause
 	m.Spares = spares.New(workdir.SparesDir(o.DataDir))
 	if !o.Worker {
 		m.copier = m.NewCopier(copies.Options{Kind: copies.Blobs}, blobMover{m, make(chan struct{}, maxSearches)})

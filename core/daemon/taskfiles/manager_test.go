@@ -71,7 +71,7 @@ func TestNobodyWaitsForEverForAMemberThatHangs(t *testing.T) {
 			t.Fatal(err)
 		}
 		kept, left := make(chan error, 1), make(chan error, 1)
-		go func() { kept <- f.keep(id, Peer{ID: hangs.ID, Addr: hangs.Addr}) }()
+		go func() { kept <- f.keep(t.Context(), id, Peer{ID: hangs.ID, Addr: hangs.Addr}) }()
 		go func() {
 			_, err := f.openResults(t.Context(), hangs.ID, 1, control.FileQuery{})
 			left <- err

@@ -3,17 +3,16 @@ package taskfiles
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"hb/core"
 	"hb/core/files/blobs"
 	"hb/core/files/copies"
 	"hb/core/node/status"
 )
-
-// maxAsked is how many members are asked to give a blob.
-const maxAsked = 16
 
 // A Peer is a machine that is up.
 type Peer struct {
@@ -31,8 +30,9 @@ func (p Peer) isCalled(word string) bool {
 
 // A cluster is this node's view of the members.
 type cluster struct {
-	up              []Peer // including this member
-	members, voters int    // including those that are down
+	up              []Peer   // including this member
+	members, voters int      // including those that are down
+	down            []string // the names of those
 	isolated        bool
 	roster          copies.Roster
 }
@@ -61,6 +61,8 @@ func (m *Manager) cluster(ctx context.Context, agreed bool) (cluster, error) {
 		up := p.self || v.Status == core.Alive || v.Status == core.Suspect
 		if up {
 			c.up = append(c.up, p)
+		} else {
+			c.down = append(c.down, p.name)
 		}
 		if !p.self || !m.o.Worker {
 			c.roster.Members = append(c.roster.Members, copies.Member{ID: p.ID, Instance: v.Instance, Up: up, Voter: p.voter, Drained: v.Drained})
@@ -129,31 +131,43 @@ func rank(id blobs.ID, peers []Peer, n int, voters bool) (first, rest []Peer) {
 	return first, rest
 }
 
-// sources returns the members to ask for a blob, the likeliest first, and the others that are up.
-func (c cluster) sources(id blobs.ID) (likely, others []netip.AddrPort) {
+// sources returns the other members that are up, first those that are likeliest to have a blob.
+// Any of them may have the only copy, since a client may have sent the blob there.
+func (c cluster) sources(id blobs.ID) (addrs []netip.AddrPort) {
 	peers, rest := rank(id, withoutSelf(c.up), c.largeCopies(), true)
-	var addrs []netip.AddrPort
 	for _, p := range append(peers, rest...) {
 		addrs = append(addrs, p.Addr)
 	}
-	n := min(maxAsked, len(addrs))
-	return addrs[:n:n], addrs[n:]
+	return addrs
 }
 
-// search calls get with the likely sources of a blob. If the error is a *blobs.Absent, its Sure
-// means that every member has denied having the blob. An unlikely member that has it is not
-// fetched from: its next repair copies the blob to the likely ones.
-func (m *Manager) search(ctx context.Context, c cluster, id blobs.ID, get func(sources []netip.AddrPort) error) error {
-	likely, others := c.sources(id)
-	err := get(likely)
+// An Away is the error for a blob that only members which are down may have.
+type Away struct{ Members []string }
+
+// Error implements error.
+func (a *Away) Error() string {
+	const maxNamed = 3
+	if len(a.Members) == 1 {
+		return fmt.Sprintf("no member that is up has its files, so it waits for %s, and fails if that member is forgotten", a.Members[0])
+	}
+	names := strings.Join(a.Members[:min(maxNamed, len(a.Members))], ", ")
+	if len(a.Members) > maxNamed {
+		names += ", ..."
+	}
+	return fmt.Sprintf("no member that is up has its files, so it waits for those that are down (%s), and fails if they are forgotten", names)
+}
+
+// search calls get with the sources of a blob. If the error is a *blobs.Absent, its Sure means that
+// every member has denied having the blob. If all have that are up, the error is an *Away.
+func (m *Manager) search(c cluster, id blobs.ID, get func(sources []netip.AddrPort) error) error {
+	err := get(c.sources(id))
 	absent, ok := errors.AsType[*blobs.Absent](err)
 	switch {
 	case !ok || !absent.Sure:
-	case c.isolated || len(likely)+len(others) != c.members-1:
+	case c.isolated:
 		absent.Sure = false
-	default:
-		rest, ok := errors.AsType[*blobs.Absent](m.Fetcher.Locate(ctx, id, others))
-		absent.Sure = ok && rest.Sure
+	case len(c.down) > 0:
+		return &Away{c.down}
 	}
 	return err
 }

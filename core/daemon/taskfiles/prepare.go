@@ -106,7 +106,7 @@ func (m *Manager) withSources(ctx context.Context, id blobs.ID, get func(sources
 	if err != nil {
 		return err
 	}
-	return m.search(ctx, c, id, get)
+	return m.search(c, id, get)
 }
 
 // A source is the bundle of one attempt. The zero value stands for no files.

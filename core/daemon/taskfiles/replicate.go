@@ -24,6 +24,8 @@ const (
 	maxAhead = 256
 	// maxSearches is how many missing blobs a member looks for at a time.
 	maxSearches = 4
+	// askLimit is how long a member may take to say whether it has a blob, or to delete a part of one.
+	askLimit = 5 * time.Second
 )
 
 // Share implements control.Files.
@@ -42,7 +44,9 @@ func (m *Manager) Share(ctx context.Context, spec *wire.Spec) (least control.Sha
 			if err != nil {
 				return control.Shared{}, err
 			}
-			least = control.Shared{Copies: min(s.Copies, cmp.Or(least.Copies, s.Copies)), AtRisk: cmp.Or(least.AtRisk, s.AtRisk)}
+			least.Copies = min(s.Copies, cmp.Or(least.Copies, s.Copies))
+			least.AtRisk = cmp.Or(least.AtRisk, s.AtRisk)
+			least.Deferred = least.Deferred || s.Deferred
 		}
 		if time.Since(began) < blobs.AtLeast/2 {
 			break
@@ -66,29 +70,40 @@ func (m *Manager) share(ctx context.Context, id blobs.ID, spec *wire.Spec) (cont
 		return control.Shared{}, err
 	}
 	defer m.reportCopying(ctx, id, c.largeCopies()-1)()
-	sources, _ := c.sources(id)
 	if !m.store.Intact(ctx, id) {
-		if err := m.Fetcher.Fetch(ctx, id, sources); err != nil {
+		if err := m.Fetcher.Fetch(ctx, id, c.sources(id)); err != nil {
 			return control.Shared{}, core.Faultf(core.CodeUnheard, "this member does not have the files %v: %v", id, err).WithHint("send them first")
 		}
 	}
 	size, _ := m.store.Size(id) // if it has just gone, no copy succeeds
-	place := copies.Place{File: copies.File{Key: copies.Key(id), Size: size}}
-	if i := slices.IndexFunc(c.up, func(p Peer) bool { return p.isCalled(spec.On) }); i >= 0 {
-		place.Prefer = c.up[i].ID
+	if control.DefersCopies(ctx) && isDeferrable(spec, size) && m.store.Last(id) == nil {
+		return control.Shared{Copies: 1, Deferred: true}, nil
 	}
+	defer m.deferred.hurry(id)()
 	if spec.All {
-		_, rest := rank(id, withoutSelf(c.up), copies.MinCopies, size <= blobs.MaxSmall) // the first get copies anyway
+		rest := withoutSelf(c.up)
+		if size <= blobs.MaxSmall {
+			_, rest = rank(id, rest, copies.MinCopies, true) // the first get copies anyway
+		}
 		for _, p := range rest[:min(maxAhead, len(rest))] {
-			m.o.Spawn(func() { _ = m.Fetcher.Send(m.contextFor(p), id, p.Addr) })
+			m.o.Spawn(func() { _ = m.Fetcher.Send(m.contextFor(m.o.Context, p), id, p.Addr) })
 		}
 	}
 	m.copier.setCluster(c)
-	placed, err := m.copier.Place(ctx, place)
+	placed, err := m.copier.Place(ctx, c.placeFor(id, size, spec))
 	if err == nil && placed.Copies == 0 {
 		err = core.Faultf(core.CodeIO, "the files %v were damaged on this member's disk: %s", id, placed.Why).WithHint("send them again")
 	}
 	return control.Shared{Copies: placed.Copies, AtRisk: placed.Why}, err
+}
+
+// placeFor returns the request for the first copies of a task's blob.
+func (c cluster) placeFor(id blobs.ID, size int64, spec *wire.Spec) copies.Place {
+	place := copies.Place{File: copies.File{Key: copies.Key(id), Size: size}}
+	if i := slices.IndexFunc(c.up, func(p Peer) bool { return p.isCalled(spec.On) }); i >= 0 {
+		place.Prefer = c.up[i].ID
+	}
+	return place
 }
 
 // blobMover implements Mover for the blobs that open tasks and schedules need.
@@ -105,8 +120,10 @@ func (m blobMover) Move(ctx context.Context, e copies.Effect) copies.Event {
 	switch e := e.(type) {
 	case copies.List:
 		return m.list(ctx)
+	case copies.Ask:
+		return m.ask(ctx, e)
 	case copies.Send:
-		return m.send(e)
+		return m.send(ctx, e)
 	case copies.Search:
 		return m.find(ctx, e)
 	case copies.Missing:
@@ -140,19 +157,50 @@ func (m blobMover) list(ctx context.Context) (listed copies.Listed) {
 	return listed
 }
 
-func (m blobMover) send(e copies.Send) copies.Sent {
+// ask asks a member which of some blobs it has, or is fetching for an attempt.
+func (m blobMover) ask(ctx context.Context, e copies.Ask) copies.Answered {
 	p, err := m.copier.Peer(e.To)
-	if err == nil {
-		err = m.keep(blobs.ID(e.Key), p)
+	if err != nil {
+		return copies.Answered{ID: e.ID, Why: err.Error()}
 	}
+	has := make([]bool, len(e.Keys))
+	for i, key := range e.Keys {
+		ctx, cancel := context.WithTimeout(ctx, askLimit)
+		has[i], err = m.Fetcher.IsAt(m.contextFor(ctx, p), blobs.ID(key), p.Addr)
+		cancel()
+		if err != nil {
+			return copies.Answered{ID: e.ID, Why: err.Error()}
+		}
+	}
+	return copies.Answered{ID: e.ID, Has: has}
+}
+
+func (m blobMover) send(ctx context.Context, e copies.Send) copies.Sent {
+	id := blobs.ID(e.Key)
+	if e.Rival || m.deferred.pause(id) > 0 {
+		ctx = blobs.Aside(ctx)
+	}
+	ctx = blobs.WithProgress(ctx, func(bytes int64, yielding bool) {
+		m.copier.Tell(copies.Progress{ID: e.ID, Bytes: bytes, Yielding: yielding})
+	})
+	p, err := m.copier.Peer(e.To)
+	if err != nil {
+		return copies.Sent{ID: e.ID, Outcome: copies.Refused, Why: err.Error()}
+	}
+	err = m.keep(ctx, id, p)
 	if err == nil {
 		return copies.Sent{ID: e.ID}
+	}
+	if context.Cause(ctx) == errAborted {
+		ctx, cancel := context.WithTimeout(m.o.Context, askLimit)
+		defer cancel()
+		_ = m.Fetcher.Abandon(ctx, id, p.Addr) // or else the member deletes the part after an hour
 	}
 	sent := copies.Sent{ID: e.ID, Outcome: copies.Refused, Why: err.Error()}
 	if _, silent := errors.AsType[net.Error](err); silent && !p.self {
 		sent.Outcome = copies.Failed
 	}
-	if !m.store.Has(blobs.ID(e.Key)) { // sending it has shown that it is damaged
+	if !m.store.Has(id) { // sending it has shown that it is damaged
 		sent.Outcome = copies.Gone
 	}
 	return sent
@@ -167,18 +215,18 @@ func (m blobMover) find(ctx context.Context, e copies.Search) copies.Searched {
 	}
 	c, err := m.cluster(ctx, false)
 	if err == nil {
-		err = m.search(ctx, c, id, func(sources []netip.AddrPort) error { return get(ctx, id, sources) })
+		err = m.search(c, id, func(sources []netip.AddrPort) error { return get(ctx, id, sources) })
 	}
 	absent, ok := errors.AsType[*blobs.Absent](err)
 	return copies.Searched{Key: e.Key, Found: err == nil, Denied: ok && absent.Sure}
 }
 
 // keep returns when a peer has a blob of this member on disk.
-func (m *Manager) keep(id blobs.ID, p Peer) error {
+func (m *Manager) keep(ctx context.Context, id blobs.ID, p Peer) error {
 	switch {
 	case !p.self:
-		return m.Fetcher.Keep(m.contextFor(p), id, p.Addr)
-	case m.store.Intact(m.o.Context, id):
+		return m.Fetcher.Keep(m.contextFor(ctx, p), id, p.Addr)
+	case m.store.Intact(ctx, id):
 		return m.store.Last(id)
 	}
 	return fs.ErrNotExist
@@ -194,6 +242,7 @@ func (m *Manager) PassOn(ctx context.Context, lines ...blobs.ID) (stay func(), e
 	if m.store.Empty() || m.o.Worker {
 		return func() {}, nil
 	}
+	defer m.deferred.hurry(allBlobs)()
 	m.passing.Store(&lines)
 	defer m.passing.CompareAndSwap(&lines, nil)
 	released, stay, err := m.copier.Release(ctx, true)

@@ -82,7 +82,7 @@ func TestLargeFilesSurviveTheLossOfTheirHoldersOneByOne(t *testing.T) {
 			id, _ := s.submit(contents)
 			for lost := range 4 {
 				have := holders(s.all, id, contents)
-				if len(have) < copies || len(have) > copies+2 {
+				if len(have) < copies || len(have) > copies {
 					t.Fatalf("%d voters, %d holders lost: %d copies, want %d", voters, lost, len(have), copies)
 				}
 				have[0].stop()
@@ -308,7 +308,7 @@ func TestALossIsReportedOnceTheLastMemberCanBeAsked(t *testing.T) {
 }
 
 func TestALargeClusterAsksEveryMemberBeforeItReportsALoss(t *testing.T) {
-	withSites(t, maxAsked+4, 3, func(t *testing.T, s *sites) {
+	withSites(t, 20, 3, func(t *testing.T, s *sites) {
 		contents := noise(1, 5*blobs.PieceSize)
 		id, _ := s.submit(contents)
 		pass(2 * cleanEvery)
@@ -323,20 +323,20 @@ func TestALargeClusterAsksEveryMemberBeforeItReportsALoss(t *testing.T) {
 			return slices.ContainsFunc(s.all, func(one *site) bool { return one.lost.Load() > 0 })
 		}
 
-		// The only copy is on a member that a voter does not ask first.
+		// The only copy is on a member that a voter asks last.
 		voter := s.all[0].node
 		c, err := voter.cluster(t.Context(), false)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, others := c.sources(id)
+		others := c.sources(id)
 		unlikely := s.all[slices.IndexFunc(s.all, func(one *site) bool { return one.at == others[len(others)-1] })]
 		remove()
 		if _, err := unlikely.node.Keep(bytes.NewReader(contents), int64(len(contents))); err != nil {
 			t.Fatal(err)
 		}
-		if absent, ok := errors.AsType[*blobs.Absent](voter.fetch(t.Context(), id)); !ok || absent.Sure {
-			t.Errorf("fetch = %+v, want an Absent that is not sure", absent)
+		if err := voter.fetch(t.Context(), id); err != nil {
+			t.Errorf("before the repair: %v", err)
 		}
 		pass(3 * cleanEvery)
 		if reported() {

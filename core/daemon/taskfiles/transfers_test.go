@@ -35,6 +35,7 @@ type sites struct {
 
 	ended    map[string]bool // the blobs of ended tasks that have a record
 	noQuorum bool
+	taskEnd  chan struct{} // closed when the task ends for which a node waits
 }
 
 // site is a machine.
@@ -46,6 +47,8 @@ type site struct {
 	disk   *platter
 	starts core.Instance
 	lost   atomic.Int32 // how often it has reported a blob as lost
+	// isForgotten takes it out of the cluster. The lock of the sites guards it.
+	isForgotten bool
 	// withholdsPieces is a blob for whose pieces it never answers, although it stays up.
 	withholdsPieces atomic.Pointer[blobs.ID]
 
@@ -56,7 +59,7 @@ type site struct {
 }
 
 func newSites(t *testing.T, seed uint64, n int) *sites {
-	s := &sites{links: newLinks(seed), t: t, wanted: map[string]bool{}, voters: min(n, 3)}
+	s := &sites{links: newLinks(seed), t: t, wanted: map[string]bool{}, voters: min(n, 3), taskEnd: make(chan struct{})}
 	for i := range n {
 		at := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)}), 7117)
 		s.all = append(s.all, &site{of: s, id: core.NodeID(i + 1), at: at, dir: t.TempDir()})
@@ -108,7 +111,7 @@ func (s *site) stop() {
 }
 
 // ask answers what a node would.
-func (s *site) ask(_ context.Context, q node.Request) <-chan node.Reply {
+func (s *site) ask(ctx context.Context, q node.Request) <-chan node.Reply {
 	out := make(chan node.Reply, 1)
 	s.of.mu.Lock()
 	defer s.of.mu.Unlock()
@@ -116,7 +119,7 @@ func (s *site) ask(_ context.Context, q node.Request) <-chan node.Reply {
 	case status.GetMembers:
 		view := status.MembersView{}
 		for _, one := range s.of.all {
-			if q.Of != nil && !slices.Contains(q.Of, one.id) {
+			if one.isForgotten || q.Of != nil && !slices.Contains(q.Of, one.id) {
 				continue
 			}
 			believed, role := core.Alive, "member"
@@ -129,6 +132,15 @@ func (s *site) ask(_ context.Context, q node.Request) <-chan node.Reply {
 			view.Members = append(view.Members, status.MemberView{ID: one.id, Name: one.id.String(), Addr: one.at, Status: believed, Self: one == s, Role: role, Instance: one.starts})
 		}
 		out <- node.Reply{Body: view, Last: true}
+	case tasks.Wait:
+		go func() {
+			select {
+			case <-s.of.taskEnd:
+				out <- node.Reply{Body: &wire.Task{}, Last: true}
+			case <-ctx.Done():
+				close(out)
+			}
+		}()
 	case tasks.GetBlobs:
 		if s.of.noQuorum {
 			out <- node.Reply{Body: core.Faultf(core.CodeNoQuorum, "no quorum"), Last: true}

@@ -9,6 +9,7 @@
 //	round.go    one try to give a file its copies
 //	peer.go     the requests to each member, and the pauses after failures
 //	place.go    the first copies, for which a caller waits
+//	rival.go    passing over a member that takes them slowly
 //	release.go  passing files on before a drain or a leave
 //	budget.go   what a member accepts, and what it deletes first
 //	survey.go   who has which results now
@@ -16,10 +17,10 @@
 //
 // # Kinds of files
 //
-// A node runs one Machine for the blobs that were sent with tasks, and one for results. Readers look
-// for a blob only on the members that Rank puts first, so it must be there. Sending it to a member
-// that has it costs nothing. A result counts on any member, and is large, so the Machine first asks
-// who has it. A worker counts as no copy: it is done when one member has taken a result.
+// A node runs one Machine for the blobs that were sent with tasks, and one for results. A small blob
+// goes to all voters, and sending it to a member that has it costs nothing. A result or a large blob
+// counts on any member, also on this one, so the Machine first asks who has it. A worker counts as no
+// copy: it is done when one member has taken a result.
 //
 // # Rounds
 //

@@ -47,7 +47,12 @@ type (
 		// HandOver marks the results of this machine's own attempt. They go to one member, which
 		// makes the other copies.
 		HandOver bool
+		// Late says that the blob's task has begun, so a member may have fetched the blob for an attempt.
+		// The Machine asks the members first, and such a member takes the copy.
+		Late bool
 	}
+	// Unneeded says that the task of a blob has ended. Unless a caller waits, the copying ends.
+	Unneeded struct{ Key Key }
 	// Release asks that no file be only here. The answer is Released. With Leaving, this machine
 	// counts as no copy until Cancel.
 	Release struct {
@@ -63,7 +68,12 @@ type (
 		Why string
 	}
 	// Progress says that the bytes of a Send are arriving.
-	Progress struct{ ID uint64 }
+	Progress struct {
+		ID    uint64
+		Bytes int64 // of a blob, that the member has so far
+		// Yielding says that this machine holds the bytes of a blob back for other transfers.
+		Yielding bool
+	}
 	// Sent answers Send.
 	Sent struct {
 		ID      uint64
@@ -97,7 +107,7 @@ type Effect interface{ effect() }
 type (
 	// List asks for all files whose copies this machine looks after.
 	List struct{}
-	// Ask asks a member which of some results it has.
+	// Ask asks a member which of some results or large blobs it has. A blob may still be arriving there.
 	Ask struct {
 		ID   uint64
 		To   core.NodeID
@@ -112,7 +122,11 @@ type (
 		Key      Key
 		Delegate bool // the member is to make the other copies
 		Repair   bool // nobody waits for the copy
+		// Rival says that the member must get all bytes from this machine, so that its speed is its own.
+		Rival bool
 	}
+	// Abort ends a Send of a blob, and has the member delete what it has got. Sent still answers the Send.
+	Abort struct{ ID uint64 }
 	// Search looks for a blob on the other members, and with Fetch brings it here.
 	Search struct {
 		Key   Key
@@ -141,6 +155,7 @@ func (Listed) event()   {}
 func (Added) event()    {}
 func (Removed) event()  {}
 func (Place) event()    {}
+func (Unneeded) event() {}
 func (Release) event()  {}
 func (Cancel) event()   {}
 func (Answered) event() {}
@@ -151,6 +166,7 @@ func (Searched) event() {}
 func (List) effect()     {}
 func (Ask) effect()      {}
 func (Send) effect()     {}
+func (Abort) effect()    {}
 func (Search) effect()   {}
 func (Missing) effect()  {}
 func (Placed) effect()   {}

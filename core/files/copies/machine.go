@@ -70,6 +70,8 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		m.removed(m.items[ev.Key], "they were deleted")
 	case Place:
 		m.place(ev)
+	case Unneeded:
+		m.unneeded(m.items[ev.Key])
 	case Release:
 		m.release(ev)
 	case Cancel:
@@ -79,12 +81,14 @@ func (m *Machine) Step(now core.Instant, ev Event) []Effect {
 		m.answered(ev)
 	case Progress:
 		m.progressed(ev.ID)
+		m.measure(ev)
 	case Sent:
 		m.sent(ev)
 	case Searched:
 		m.searched(ev)
 	}
 	m.endStalled()
+	m.beginTrials()
 	m.wakeRested()
 	m.advanceScan()
 	m.dispatch()
@@ -99,7 +103,7 @@ func (m *Machine) Next() core.Instant {
 		next = min(next, at)
 	}
 	for _, p := range m.placing {
-		next = min(next, m.stallsAt(p))
+		next = min(next, m.stallsAt(p), p.nextTrial())
 	}
 	for _, r := range m.releases {
 		if r.hurryAt > m.now {

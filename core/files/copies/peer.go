@@ -85,6 +85,10 @@ type request struct {
 	began                core.Instant
 	delegate, progressed bool
 	verify               bool
+
+	id      uint64
+	aborted bool // its answer says nothing about the member
+	pace    pace // of a large blob
 }
 
 type requests struct {
@@ -217,6 +221,7 @@ func (m *Machine) start(l *lane) {
 	}
 	m.requests.lastID++
 	id := m.requests.lastID
+	q.id = id
 	m.requests.open[id] = q
 	m.occupy(l, 1)
 	if l.class == question {
@@ -231,7 +236,8 @@ func (m *Machine) start(l *lane) {
 	it.set(l.peer, sending)
 	q.delegate = m.delegates(it)
 	m.noteStart(it)
-	m.put(Send{ID: id, To: l.peer.ID, Key: it.Key, Delegate: q.delegate, Repair: l.class > rescue && !m.Leaving()})
+	rival := m.beginTransfer(q)
+	m.put(Send{ID: id, To: l.peer.ID, Key: it.Key, Delegate: q.delegate, Repair: l.class > rescue && !m.Leaving(), Rival: rival})
 }
 
 func (m *Machine) occupy(l *lane, n int) {
@@ -282,6 +288,9 @@ func (m *Machine) answered(ev Answered) {
 			it.why = ev.Why
 		case !q.verify && m.isReleasing():
 			it.set(p, unknown) // the question is older than the release
+		case ev.Has[i] && m.opt.Kind == Blobs:
+			it.set(p, unknown)
+			m.offer(it, p) // it counts once the member has checked and synced it
 		case ev.Has[i]:
 			it.set(p, holds)
 		default:
@@ -294,7 +303,8 @@ func (m *Machine) answered(ev Answered) {
 func (m *Machine) sent(ev Sent) {
 	q := m.finish(ev.ID)
 	p, it, took := q.lane.peer, q.items[0], m.now.Sub(q.began)
-	if it.state(p) != sending {
+	it.endTransfer(q)
+	if q.aborted || it.state(p) != sending {
 		return
 	}
 	if ev.Outcome == Stored && p.departed {

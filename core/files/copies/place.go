@@ -29,12 +29,15 @@ type placement struct {
 	started  bool         // it has had a slot
 	progress core.Instant // from which the stall limit counts
 	broken   int
+
+	late  bool // see Place.Late
+	trial trial
 }
 
 func (m *Machine) place(ev Place) {
 	it := m.itemFor(ev.File)
 	if it.first == nil {
-		it.first = &placement{item: it, prefer: ev.Prefer, handOver: ev.HandOver, progress: m.now}
+		it.first = &placement{item: it, prefer: ev.Prefer, handOver: ev.HandOver, late: ev.Late, progress: m.now}
 		m.placing = append(m.placing, it.first)
 	}
 	if len(it.first.tickets) == 0 {
@@ -129,6 +132,17 @@ func (m *Machine) cancelPlacement(ticket uint64) {
 	for _, p := range m.placing {
 		p.tickets = slices.DeleteFunc(p.tickets, func(t uint64) bool { return t == ticket })
 	}
+}
+
+// unneeded gives up the copies of a blob, which may be nil. If another task needs the blob, the
+// next scan begins them again.
+func (m *Machine) unneeded(it *item) {
+	if it == nil || it.first != nil && len(it.first.tickets) > 0 || it.Absent || m.enough(it) {
+		return
+	}
+	m.endPlacement(it, 0, "")
+	m.drop(it)
+	m.scanWithin(rescanAfter)
 }
 
 // retryPlacement reports whether the callers wait for another round. If not, it ends the placement.

@@ -12,7 +12,8 @@ import (
 const (
 	// maxAsked is how many members a round asks whether they have a result.
 	maxAsked = 8
-	// maxRanked is how many members are considered for a result until a round has failed.
+	// maxRanked is how many members are considered for a result until a round has failed, and how
+	// many a round asks whether they have a large blob.
 	maxRanked = 16
 	// The pause after a failure doubles from minPause to maxPause. It grows further, up to DownWait,
 	// if the tries are expensive: to restFactor times their duration, and to restPerFile for each file.
@@ -49,6 +50,7 @@ type item struct {
 	first     *placement // set while it gets its first copies
 	delegated int        // the copies that the member has made which took it over
 	forwarded bool       // its sender is making the other copies
+	transfers []*request // the open Sends of a large blob to other members, the oldest first
 
 	active bool          // a round is under way
 	wake   core.Instant  // when the next begins, or 0
@@ -112,6 +114,7 @@ func (m *Machine) itemFor(f File) *item {
 
 // drop forgets an item. Its open requests end without an effect.
 func (m *Machine) drop(it *item) {
+	m.abortTransfers(it)
 	it.active, it.wake, it.links = false, 0, nil
 	delete(m.items, it.Key)
 	if len(m.items) == 0 {
@@ -159,10 +162,13 @@ func (m *Machine) advance(it *item) {
 			it.ranked = slices.Clone(it.ranked[:maxRanked])
 		}
 	}
-	if m.opt.Kind == Blobs {
-		m.advanceBlob(it)
-	} else {
-		m.advanceResult(it)
+	switch {
+	case m.opt.Kind == Results:
+		m.fillQuota(it)
+	case m.isLargeBlob(it):
+		m.advanceLargeBlob(it)
+	default:
+		m.advanceSmallBlob(it)
 	}
 	if m.isPlaced(it) {
 		m.answerPlacement(it, cmp.Or(it.delegated, m.have(it).copies), "")
@@ -173,12 +179,14 @@ func (m *Machine) advance(it *item) {
 	}
 }
 
-// advanceBlob sends a blob to the best members that take it, and a small one to all voters.
-func (m *Machine) advanceBlob(it *item) {
+func (m *Machine) isLargeBlob(it *item) bool { return m.opt.Kind == Blobs && it.Size > MaxSmall }
+
+// advanceSmallBlob sends a small blob to all voters, and to the best members that take it.
+func (m *Machine) advanceSmallBlob(it *item) {
 	q := m.quota(it)
 	places := q.copies
 	if it.first != nil {
-		places = max(MinCopies, q.copies-1) // so that one slow member does not hold up the task
+		places = MinCopies // so that one slow member does not hold up the task
 	}
 	for _, p := range m.order(it) {
 		self := p.ID == m.roster.Self
@@ -193,19 +201,38 @@ func (m *Machine) advanceBlob(it *item) {
 	}
 }
 
-// advanceResult counts the copies of a result, and then makes those that are missing.
-func (m *Machine) advanceResult(it *item) {
+// advanceLargeBlob syncs this member's own copy of a large blob, and makes those that are missing.
+func (m *Machine) advanceLargeBlob(it *item) {
+	if self := m.peers[m.roster.Self]; self != nil && !m.Leaving() {
+		m.offer(it, self)
+	}
+	if m.enough(it) && !m.needsRescue(it) {
+		m.abortTransfers(it)
+		return
+	}
+	m.fillQuota(it)
+}
+
+// fillQuota counts the copies of a result or a large blob, and then makes those that are missing.
+func (m *Machine) fillQuota(it *item) {
 	missing := m.quota(it).copies - m.have(it).copies
 	switch {
 	case it.delegated > 0:
 		return
 	case m.delegates(it), missing <= 0 && m.needsRescue(it):
 		missing = 1
+	case it.first != nil && it.first.trial.isRunning:
+		missing++
 	}
 	missing -= it.count(queued, sending)
-	if it.first == nil && !m.opt.Worker {
-		for _, p := range it.ranked[:min(len(it.ranked), maxAsked)] {
-			if it.count(asking) < missing && it.state(p) == unknown {
+	isOther := func(p *peer) bool { return p.ID != m.roster.Self }
+	if (it.first == nil || it.first.late) && !m.opt.Worker {
+		asked := maxAsked
+		if m.opt.Kind == Blobs {
+			asked = maxRanked
+		}
+		for _, p := range it.ranked[:min(len(it.ranked), asked)] {
+			if it.count(asking) < missing && it.state(p) == unknown && isOther(p) {
 				m.ask(it, p)
 			}
 		}
@@ -214,7 +241,9 @@ func (m *Machine) advanceResult(it *item) {
 		}
 	}
 	for _, p := range m.order(it) {
-		if s := it.state(p); missing > 0 && (s == unknown || s == lacks) && m.offer(it, p) {
+		s := it.state(p)
+		mayTake := isOther(p) && (s == unknown || s == lacks)
+		if missing > 0 && mayTake && m.offer(it, p) {
 			missing--
 		}
 	}

@@ -14,6 +14,7 @@ const (
 	copiesReturn  = "copies return to their number"
 	lossReported  = "every loss is reported"
 	littleWaste   = "few bytes are sent in vain"
+	noSurplus     = "a large blob gets no more copies than it needs"
 )
 
 // These repeat the manual, so that the code under test does not supply its own limits.
@@ -34,6 +35,9 @@ type file struct {
 	reported             bool // as lost
 
 	sent, useful int64 // the bytes of its transfers, and those that have filled a gap on a disk
+
+	faults int  // how many there had been when it was made
+	isCalm bool // none of them lasted until then
 
 	hit      time.Duration // when it last lost a copy
 	orphaned time.Duration // when a member with a copy departed, or 0 if it has lost another since
@@ -149,6 +153,8 @@ func (w *world) checkEnd() {
 			w.fail(copiesReturn, "the worker n%d has not handed file %d over", f.origin.id, f.Key.Fence())
 		case len(holders) < want:
 			w.fail(copiesReturn, "file %d has %d copies, want %d", f.Key.Fence(), len(holders), want)
+		case f.kind == copies.Blobs && f.Size > 2<<20 && f.faults == w.faults && f.isCalm && len(holders) > want:
+			w.fail(noSurplus, "file %d has %d copies without any fault, want %d", f.Key.Fence(), len(holders), want)
 		}
 	}
 	for _, h := range members {

@@ -34,7 +34,7 @@ func TestSeeds(t *testing.T) {
 		for name, count := range map[string]int{
 			"repairs": r.Repairs, "refusals": r.Refusals, "timeouts": r.Timeouts, "late hand-overs": r.LateHandOvers,
 			"evictions": r.Evictions, "refused departures": r.KeptBack, "losses": r.Lost,
-			"damaged copies": r.Damaged, "unmarked originals": r.Adopted,
+			"damaged copies": r.Damaged, "unmarked originals": r.Adopted, "aborted transfers": r.Aborts,
 		} {
 			reached[name] += count
 		}

@@ -35,6 +35,7 @@ type host struct {
 	ticks    [2]core.Instant
 	auditor  copies.Auditor
 	waiting  []func(copies.Effect) // by ticket
+	aborted  map[uint64]bool       // by the ID of a Send of a blob
 }
 
 func (h *host) start() {
@@ -45,6 +46,7 @@ func (h *host) start() {
 	h.up, h.drained, h.changed = true, false, h.w.now
 	h.instance++
 	h.ticks, h.auditor, h.waiting = [2]core.Instant{}, copies.Auditor{}, nil
+	h.aborted = map[uint64]bool{}
 	for _, kind := range []copies.Kind{copies.Blobs, copies.Results} {
 		h.machines[kind] = copies.New(copies.Options{Kind: kind, Worker: h.worker, Affinity: copies.Key{byte(h.id)}})
 	}
@@ -110,9 +112,11 @@ func (h *host) perform(kind copies.Kind, e copies.Effect) {
 	case copies.List:
 		h.list(kind)
 	case copies.Ask:
-		h.ask(e)
+		h.ask(kind, e)
 	case copies.Send:
 		h.send(e)
+	case copies.Abort:
+		h.abort(e)
 	case copies.Search:
 		h.search(e)
 	case copies.Missing:
@@ -142,6 +146,8 @@ func (h *host) list(kind copies.Kind) {
 // answers reports whether the host can be called, and counts as a copy.
 func (h *host) answers() bool { return h.up && !h.udpOnly && !h.machines[copies.Results].Leaving() }
 
+func (h *host) isTroubled() bool { return !h.up || h.drained || h.full || h.udpOnly || h.slow }
+
 func (h *host) reaches(to *host) bool { return h == to || !h.udpOnly && to.answers() }
 
 // call returns the answer to a question.
@@ -157,13 +163,13 @@ func (h *host) call(e copies.Ask) copies.Answered {
 	return answer
 }
 
-func (h *host) ask(e copies.Ask) {
+func (h *host) ask(kind copies.Kind, e copies.Ask) {
 	answer := h.call(e)
 	delay := askTimeout
 	if answer.Has != nil {
 		delay = h.w.upTo(100 * time.Millisecond)
 	}
-	h.after(delay, func() { h.step(copies.Results, answer) })
+	h.after(delay, func() { h.step(kind, answer) })
 }
 
 // census runs a survey for some files.
@@ -223,6 +229,11 @@ func (h *host) accepts(f *file) bool {
 	return own+f.Size <= budget.Share(own, others)
 }
 
+func (h *host) abort(e copies.Abort) {
+	h.w.report.Aborts++
+	h.aborted[e.ID] = true
+}
+
 // send carries out a transfer. It fails when the receiver stops, or has long been out of reach.
 func (h *host) send(e copies.Send) {
 	w, f, to := h.w, h.w.file(e.Key), h.w.hosts[e.To-1]
@@ -257,11 +268,18 @@ func (h *host) send(e copies.Send) {
 	if h.slow && h.worker {
 		takes = w.upTo(90 * time.Second)
 	}
-	flows := func() bool { return !ended && h.reaches(to) && to.instance == instance }
+	if to.slow && to != h && f.kind == copies.Blobs {
+		takes = w.upTo(90 * time.Second)
+	}
+	began := w.now
+	flows := func() bool {
+		isAborted := f.kind == copies.Blobs && h.aborted[e.ID]
+		return !ended && !isAborted && h.reaches(to) && to.instance == instance
+	}
 	var watch func()
 	watch = func() {
 		if flows() {
-			h.step(f.kind, copies.Progress{ID: e.ID})
+			h.step(f.kind, copies.Progress{ID: e.ID, Bytes: int64(float64(f.Size) * float64(w.now-began) / float64(takes+1))})
 			h.after(2*time.Second, watch)
 		} else if !ended {
 			w.report.Timeouts++

@@ -45,6 +45,8 @@ type Report struct {
 	Repairs, Refusals, Timeouts, LateHandOvers, Evictions, KeptBack, Lost int
 	// These count the damaged copies and the unmarked originals that were found.
 	Damaged, Adopted int
+	// Aborts counts the transfers of blobs that were ended early.
+	Aborts int
 }
 
 type event struct {
@@ -159,6 +161,8 @@ func (w *world) produce() {
 	if !h.worker && w.rand.IntN(3) == 0 {
 		f.kind = copies.Blobs
 	}
+	f.faults = w.faults
+	f.isCalm = !slices.ContainsFunc(w.members(), func(h *host) bool { return h.isTroubled() || w.now-h.changed < watchEvery })
 	w.files = append(w.files, f)
 	h.store(f)
 	h.place(f, copies.Place{HandOver: f.kind == copies.Results}, func(p copies.Placed) { w.record(f, p) })
