@@ -3,6 +3,7 @@ package cluster
 import (
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -21,12 +22,12 @@ socket = %q
 `
 
 // batchBoot starts a node in the mount namespace that ip netns exec has made, with the files in
-// the directory $0. The machine gets the user hb and a new boot ID. It also seems idle, so that the
+// the directory $0. The machine gets the user hb, and a boot ID unless it has one. It also seems idle, so that the
 // other clusters on this computer do not affect where tasks run.
 const batchBoot = `
 { echo 'hb:x:64999:64999::/:/bin/false'; grep -v ^hb: /etc/passwd; } >"$0/passwd"
 { echo 'cpu  0 0 0 100 0 0 0 0 0 0'; tail -n +2 /proc/stat; } >"$0/stat"
-cat /proc/sys/kernel/random/uuid >"$0/boot_id"
+[ -e "$0/boot_id" ] || cat /proc/sys/kernel/random/uuid >"$0/boot_id"
 mount --bind "$0/passwd" /etc/passwd
 mount --bind "$0/stat" /proc/stat
 mount --bind "$0/boot_id" /proc/sys/kernel/random/boot_id
@@ -105,6 +106,31 @@ func (c *batchCluster) sentBytes() int64 {
 	return int64(devices["eth0"].TxBytes)
 }
 
+// holdsInputs reports whether the blobs on a host's disk include a whole copy of the inputs. That is
+// a file of at least their size without holes.
+func (c *batchCluster) holdsInputs(host int, size int64) bool {
+	found := false
+	// The walk skips what it cannot read, because the node renames and deletes files meanwhile.
+	_ = filepath.WalkDir(filepath.Join(c.nodes[host].Data(), "blobs"), func(path string, _ fs.DirEntry, _ error) error {
+		var stat syscall.Stat_t
+		if syscall.Lstat(path, &stat) == nil && min(stat.Size, 512*stat.Blocks) >= size {
+			found = true
+		}
+		return nil
+	})
+	return found
+}
+
+// onlyCallerHoldsInputs reports whether the caller's node has the inputs, and their safety copy is unfinished.
+func (c *batchCluster) onlyCallerHoldsInputs(size int64) bool {
+	for host := range batchWorker {
+		if c.holdsInputs(host, size) != (host == c.plan.caller) {
+			return false
+		}
+	}
+	return true
+}
+
 // victimLeads reports whether the caller's node takes the victim for the leader. It asks no other node,
 // because their answers would queue behind the results and delay the fault.
 func (c *batchCluster) victimLeads() bool {
@@ -141,6 +167,8 @@ func (c *batchCluster) strike() {
 			// The disk loses all that was not synced.
 			c.disk.cut()
 		}
+	case batchRestart:
+		c.kill(c.nodes[host])
 	case batchFreeze:
 		c.lan.signalAll(host, syscall.SIGSTOP)
 	case batchCut:
@@ -159,6 +187,11 @@ func (c *batchCluster) restore() {
 		c.lan.create(host)
 		c.lan.limit(host, c.plan.rate)
 		c.disk.remount()
+		if err := os.RemoveAll(filepath.Join(c.nodes[host].Dir, "boot_id")); err != nil {
+			c.t.Fatal(err)
+		}
+		c.start(c.nodes[host])
+	case batchRestart:
 		c.start(c.nodes[host])
 	case batchFreeze:
 		c.lan.signalAll(host, syscall.SIGCONT)

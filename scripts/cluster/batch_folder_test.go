@@ -40,8 +40,12 @@ type batchFolder struct {
 	dir        string // holds the inputs, and receives the results
 	local      string // holds copies of the inputs, and the results of a local gzip
 	inputSize  int64
+	gzipSize   int64 // of all compressed inputs
 	resultSize int64
 }
+
+// batchParts is the number of files in the folder that each line writes.
+const batchParts = 8
 
 // newBatchFolder fills a folder with 40 logs that the seed draws from the sources. Five logs have 1 to 4 MiB,
 // ten have some hundred KiB, one is empty, and each of the others is a single source file.
@@ -78,7 +82,8 @@ func newBatchFolder(t *testing.T, sources []string, seed uint64) *batchFolder {
 		}
 		f.inputSize += int64(len(data))
 	}
-	f.resultSize = resultBytes(f.local)
+	f.gzipSize = resultBytes(f.local)
+	f.resultSize = 2 * f.gzipSize // The parts hold the same bytes again.
 	return f
 }
 
@@ -91,13 +96,15 @@ func writeWithTime(t *testing.T, path string, data []byte, modified time.Time) {
 	}
 }
 
-// resultBytes returns the size of all files in dir but the inputs. It includes results that are still arriving.
+// resultBytes returns the size of all files below dir but the inputs. It includes results that are still arriving.
 func resultBytes(dir string) int64 {
 	var sum int64
 	entries, _ := os.ReadDir(dir) // The final comparison reports a folder that cannot be read.
 	for _, entry := range entries {
 		info, err := entry.Info()
-		if err == nil && filepath.Ext(entry.Name()) != ".log" {
+		if entry.IsDir() {
+			sum += resultBytes(filepath.Join(dir, entry.Name()))
+		} else if err == nil && filepath.Ext(entry.Name()) != ".log" {
 			sum += info.Size()
 		}
 	}
@@ -112,17 +119,59 @@ func (f *batchFolder) differences() []string {
 		return []string{err.Error()}
 	}
 	var found []string
+	expected := map[string]bool{}
 	for _, entry := range want {
+		expected[entry.Name()] = true
 		if err := f.compare(entry.Name()); err != nil {
+			found = append(found, err.Error())
+		}
+		if filepath.Ext(entry.Name()) != ".log" {
+			continue
+		}
+		expected[entry.Name()+".parts"] = true
+		if err := f.compareParts(entry.Name()); err != nil {
 			found = append(found, err.Error())
 		}
 	}
 	for _, entry := range got {
-		if !slices.ContainsFunc(want, func(wanted fs.DirEntry) bool { return wanted.Name() == entry.Name() }) {
+		if !expected[entry.Name()] {
 			found = append(found, entry.Name()+" is left over")
 		}
 	}
 	return found
+}
+
+// compareParts checks that the folder of an input holds the parts of one run and nothing else,
+// and that they add up to the result of the local gzip.
+func (f *batchFolder) compareParts(input string) error {
+	dir := input + ".parts"
+	entries, err := os.ReadDir(filepath.Join(f.dir, dir))
+	if err != nil || len(entries) == 0 {
+		return fmt.Errorf("%s is missing or empty: %v", dir, err)
+	}
+	var names, wantNames []string
+	for _, entry := range entries {
+		names = append(names, entry.Name())
+	}
+	for n := range batchParts {
+		wantNames = append(wantNames, fmt.Sprintf("part-%02d%s", n, filepath.Ext(names[0])))
+	}
+	if !slices.Equal(names, wantNames) {
+		return fmt.Errorf("%s holds %v, want the %d parts of one run", dir, names, batchParts)
+	}
+	var got []byte
+	for _, name := range names {
+		part, err := os.ReadFile(filepath.Join(f.dir, dir, name))
+		if err != nil {
+			return err
+		}
+		got = append(got, part...)
+	}
+	want, err := os.ReadFile(filepath.Join(f.local, input+".gz"))
+	if err == nil && !bytes.Equal(got, want) {
+		return fmt.Errorf("%s differs: its parts have %d bytes, want the %d of %s.gz", dir, len(got), len(want), input)
+	}
+	return err
 }
 
 // compare checks the bytes of a file against the local run. An input must also have kept its mode and time.
@@ -164,8 +213,17 @@ func TestABatchFolderReportsEachDifference(t *testing.T) {
 	}
 	writeWithTime(t, filepath.Join(f.dir, "b.log"), []byte("right"), then.Add(time.Second))
 	writeWithTime(t, filepath.Join(f.dir, "b.log.gz"), []byte("wrong"), then)
+	for _, dir := range []string{"a.log.parts", "b.log.parts"} {
+		if err := os.Mkdir(filepath.Join(f.dir, dir), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		for n := range batchParts {
+			writeWithTime(t, filepath.Join(f.dir, dir, fmt.Sprintf("part-%02d.second", n)), nil, then)
+		}
+	}
+	writeWithTime(t, filepath.Join(f.dir, "a.log.parts/part-00.first"), nil, then)
 	got := f.differences()
-	want := []string{"b.log has the mode", "b.log.gz differs at offset 0", "c.log.gz is missing", "a.log.gz~ is left over"}
+	want := []string{"a.log.parts holds", "b.log has the mode", "b.log.parts differs", "b.log.gz differs at offset 0", "c.log.gz is missing", "a.log.gz~ is left over"}
 	if !slices.EqualFunc(got, want, strings.HasPrefix) {
 		t.Errorf("the differences are %q, want them to begin with %q", got, want)
 	}

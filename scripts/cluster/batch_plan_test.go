@@ -14,6 +14,9 @@ const (
 	batchKill   batchFault = "kill"   // The machine loses its power.
 	batchFreeze batchFault = "freeze" // All processes of the machine stop.
 	batchCut    batchFault = "cut"    // The machine loses its network.
+
+	// batchRestart kills the caller's own node early in the batch, and starts it again.
+	batchRestart batchFault = "restart"
 )
 
 // batchWorker is the worker's host number. The members have the numbers below it.
@@ -33,28 +36,36 @@ type batchPlan struct {
 
 	// The moment of the fault is a point of the batch's progress, so that it falls into the batch
 	// however fast the computer is. If upload is set, the fault comes when the caller's machine has sent
-	// so many percent of the inputs' size. Otherwise it comes when so many percent of the results have arrived.
+	// so many percent of the inputs' compressed size. Otherwise it comes when so many percent of the results have arrived.
 	upload  bool
 	percent int64
 
 	outage time.Duration // how long the fault lasts; 0 means until hb has exited
 }
 
-// drawBatchPlan returns the plan for a seed. Any nine consecutive seeds
+// drawBatchPlan returns the plan for a seed. Any twelve consecutive seeds
 // aim each kind of fault once at the leader, and twice at another machine.
 func drawBatchPlan(seed uint64) batchPlan {
 	random := rand.New(rand.NewPCG(seed, 1))
 	members := random.Perm(batchWorker)
-	faults := []batchFault{batchKill, batchFreeze, batchCut}
+	faults := []batchFault{batchKill, batchFreeze, batchCut, batchRestart}
 	// A slow link keeps the victim's results under way for seconds.
 	rates := []string{"2mbit", "2mbit", "4mbit", "8mbit"}
 	p := batchPlan{
 		seed:    seed,
-		fault:   faults[seed/3%3],
+		fault:   faults[seed/3%4],
 		caller:  members[0],
 		victim:  members[1],
 		rate:    rates[random.IntN(len(rates))],
 		percent: 1 + random.Int64N(90),
+	}
+	if p.fault == batchRestart {
+		// The slow link is now the caller's, so the safety copy of the inputs takes seconds.
+		p.victim = p.caller
+		p.leader = members[seed%3]
+		p.percent = 1 + p.percent/6
+		p.outage = time.Duration(100+random.IntN(8000)) * time.Millisecond
+		return p
 	}
 	switch {
 	case seed%3 == 0:
@@ -91,7 +102,7 @@ func batchHostName(host int) string {
 func (p batchPlan) String() string {
 	moment := fmt.Sprintf("%d%% of the results have arrived", p.percent)
 	if p.upload {
-		moment = fmt.Sprintf("%d%% of the inputs' size is sent", p.percent)
+		moment = fmt.Sprintf("%d%% of the inputs' compressed size is sent", p.percent)
 	}
 	outage := "good"
 	if p.outage > 0 {
@@ -101,20 +112,20 @@ func (p batchPlan) String() string {
 		p.seed, p.fault, batchHostName(p.victim), p.rate, outage, moment, batchHostName(p.caller), batchHostName(p.leader))
 }
 
-func TestBatchPlansSpareTheCallerAndAimAThirdAtTheLeader(t *testing.T) {
+func TestBatchPlansOnlyRestartTheCallerAndAimAThirdAtTheLeader(t *testing.T) {
 	leaders := map[batchFault]int{}
-	for seed := range uint64(900) {
+	for seed := range uint64(1200) {
 		p := drawBatchPlan(seed)
-		if p.victim == p.caller {
-			t.Errorf("%v: the victim is the caller, want another machine", p)
+		if (p.victim == p.caller) != (p.fault == batchRestart) {
+			t.Errorf("%v: want the caller as the victim of restarts, and of no other fault", p)
 		}
 		if p.victim == p.leader {
 			leaders[p.fault]++
 		}
 	}
-	for _, fault := range []batchFault{batchKill, batchFreeze, batchCut} {
+	for _, fault := range []batchFault{batchKill, batchFreeze, batchCut, batchRestart} {
 		if leaders[fault] != 100 {
-			t.Errorf("%d of 900 plans aim a %s at the leader, want 100", leaders[fault], fault)
+			t.Errorf("%d of 1200 plans aim a %s at the leader, want 100", leaders[fault], fault)
 		}
 	}
 }

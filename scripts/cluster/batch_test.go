@@ -19,8 +19,12 @@ var (
 	batchClusters = flag.Int("batch-clusters", 8, "run batches on `N` clusters side by side")
 )
 
-// batchCommand is the batch as the README shows it.
-const batchCommand = "ls *.log | hb run --each - --send {} --fetch {}.gz -- gzip {}"
+// batchCommand is the batch of the README with a second result. Each line also cuts its compressed
+// file into a folder of parts, whose names differ from run to run, like those that Spark writes.
+var batchCommand = fmt.Sprintf(`ls *.log | hb run --each - --send {} --fetch {}.gz --fetch {}.parts -- sh -ec '
+	gzip "$1"
+	mkdir "$1.parts"
+	split -d -n %d --additional-suffix ".$(cut -c1-8 /proc/sys/kernel/random/uuid)" "$1.gz" "$1.parts/part-"' sh {}`, batchParts)
 
 // batchLimit is how long a batch may take. It leaves room for several of hb's waits of 30 s.
 const batchLimit = 4 * time.Minute
@@ -35,6 +39,8 @@ type batchOutcome struct {
 	hit      bool          // results were still due when the fault was in place
 	led      bool          // the victim was the leader just before the fault
 	returned bool          // the victim returned while hb ran
+	restart  bool          // the fault was a restart of the caller's node
+	uncopied bool          // that node was killed while no other member had all inputs
 	passed   bool
 }
 
@@ -47,6 +53,9 @@ func (o batchOutcome) String() string {
 	text := fmt.Sprintf("fault at %.1fs, exit %d at %.1fs", o.moment.Seconds(), o.code, o.took.Seconds())
 	if !o.hit {
 		text += ", the fault missed the batch"
+	}
+	if o.uncopied {
+		text += ", the safety copy was unfinished"
 	}
 	if o.returned {
 		text += ", the victim returned"
@@ -92,7 +101,7 @@ func (c *batchCluster) run(folder *batchFolder) batchOutcome {
 			return arrived >= c.plan.percent
 		}
 		// Results end the wait, too, because nothing obliges hb to send a certain amount.
-		sent := 100 * (c.sentBytes() - sentBefore) / folder.inputSize
+		sent := 100 * (c.sentBytes() - sentBefore) / folder.gzipSize
 		return sent >= c.plan.percent || arrived >= 50
 	}
 
@@ -104,6 +113,8 @@ func (c *batchCluster) run(folder *batchFolder) batchOutcome {
 		o.led = c.victimLeads()
 		c.strike()
 		o.moment = time.Since(start)
+		o.restart = c.plan.fault == batchRestart
+		o.uncopied = o.restart && c.onlyCallerHoldsInputs(folder.inputSize)
 		o.hit = resultBytes(folder.dir) < folder.resultSize && !endsWithin(time.Millisecond)
 		if c.plan.outage > 0 && !endsWithin(c.plan.outage) {
 			c.restore()
@@ -181,6 +192,12 @@ func summarizeBatches(t *testing.T, outcomes []batchOutcome) {
 		count(func(o batchOutcome) bool { return o.led }),
 		count(func(o batchOutcome) bool { return o.returned }),
 		count(batchOutcome.repeated))
+	restarts := count(func(o batchOutcome) bool { return o.restart })
+	uncopied := count(func(o batchOutcome) bool { return o.uncopied })
+	t.Logf("the caller's node was killed in %d runs, and the safety copy was unfinished in %d of them", restarts, uncopied)
+	if uncopied < restarts/2 {
+		t.Errorf("the safety copy was unfinished at %d of %d restarts, want at least half", uncopied, restarts)
+	}
 	if ended < len(outcomes) {
 		t.Errorf("%d runs were skipped or could not be carried out, want none", len(outcomes)-ended)
 	}
