@@ -21,7 +21,8 @@ var (
 
 // batchCommand is the batch of the README with a second result. Each line also cuts its compressed
 // file into a folder of parts, whose names differ from run to run, like those that Spark writes.
-var batchCommand = fmt.Sprintf(`ls *.log | hb run --each - --send {} --fetch {}.gz --fetch {}.parts -- sh -ec '
+// The parts are fetched first, so that most interrupted lines have delivered some of them.
+var batchCommand = fmt.Sprintf(`ls *.log | hb run --each - --send {} --fetch {}.parts --fetch {}.gz -- sh -ec '
 	gzip "$1"
 	mkdir "$1.parts"
 	split -d -n %d --additional-suffix ".$(cut -c1-8 /proc/sys/kernel/random/uuid)" "$1.gz" "$1.parts/part-"' sh {}`, batchParts)
