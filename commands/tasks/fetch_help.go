@@ -51,8 +51,9 @@ WHEN A FILE EXISTS ALREADY
 hb replaces an existing file only once the new file is complete and on disk. The
 replaced file keeps its permissions, ACL and extended attributes. But if the
 task's version is executable, hb adds u+x. A file that you did not have before
-gets the permissions of the task's version, restricted by your umask. hb never
-deletes other files from a directory that it copies into.
+gets the permissions of the task's version, restricted by your umask. hb
+deletes no other files from a directory that it copies into, except as described
+under WHEN A TASK HAS RUN AGAIN.
 
 hb keeps your file, and tells you, in these two cases:
 
@@ -71,12 +72,32 @@ not succeed, because the task's version may be incomplete. A backup is called
 NAME.~1~, or NAME.~2~ if that name is taken, and so on. hb tells you about each
 backup.
 
-If a retry succeeds, its file replaces such an incomplete one without a backup,
-unless you have changed that. hb recognizes the incomplete file by the extended
-attribute user.hb.mark. On a file system without these, hb makes the backup.
-
 If one fetch would write two different files to the same path, hb keeps the
 first, and reports an error for the second.
+
+WHEN A TASK HAS RUN AGAIN
+
+A directory may hold files that hb has fetched from a run that did not succeed,
+or whose results arrived only in part. Before hb fetches a successful run of the
+same task, line or element to the same place, it removes those files, and says
+so. It also removes the directories that it has made for them, if they are empty
+then. So the results come from one run, even if their names differ from run to
+run. This applies to retries, and to the lines that hb run repeats.
+
+hb does not remove a file in these cases:
+
+    1. You have changed it, or it has replaced a file of yours. hb names it.
+    2. Another line has the same file as its result.
+    3. It comes from a successful run whose results have all arrived.
+    4. It comes from a task that was submitted separately.
+
+If the new run has a file of the same name, that replaces an incomplete one
+without a backup, unless you have changed that.
+
+hb lists the incomplete files in $XDG_CACHE_HOME/hb/fetched, by default below
+~/.cache, for 90 days. Without that list, a later hb fetch removes nothing. It
+then still recognizes the file of a failed run by the extended attribute
+user.hb.mark, and needs no backup for it.
 
 HOW HB DETECTS YOUR CHANGES
 

@@ -112,7 +112,7 @@ func (r *fetchReporter) conclude(ctx context.Context, report client.DownloadRepo
 		summary += "; the files of cancelled runs may be incomplete, and stay on their members"
 	}
 	if elements && len(report.Partial) > 0 {
-		summary += "; those of " + labelsOf(report.Partial) + " may be incomplete: their tasks have not succeeded"
+		summary += "; the files of " + nameParts(report.Partial) + " may be incomplete: their tasks have not succeeded"
 	}
 	if len(faults) > 0 {
 		return &core.Fault{Code: faults[0].Code, Message: summary, Hint: r.retryLost(report)}
@@ -203,6 +203,21 @@ func (r *fetchReporter) retryLost(report client.DownloadReport) string {
 // retry that fails, and ends with its exit code.
 func retryAndFetch(retry string, words []string) string {
 	return fmt.Sprintf("id=$(%s); hb task wait $id || hb logs $id; %s; hb task wait $id", retry, fetchLine("$id", words))
+}
+
+// nameParts returns the labels of some parts after a noun that says what they are, as in "the line 3".
+func nameParts(parts []client.Part) string {
+	noun := "element"
+	switch e := parts[0].Element; {
+	case len(e.Item.Line) > 0:
+		noun = "line"
+	case e.Member != "":
+		noun = "machine"
+	}
+	if len(parts) > 1 {
+		noun += "s"
+	}
+	return "the " + noun + " " + labelsOf(parts)
 }
 
 func labelsOf(parts []client.Part) string {

@@ -16,6 +16,7 @@ import (
 	"hb/core/api"
 	"hb/core/bundle"
 	"hb/core/fetch"
+	"hb/core/fetch/journal"
 )
 
 const (
@@ -125,6 +126,7 @@ func (m MissingResult) Lost() bool {
 func (c *Client) NewDownload(o DownloadOptions) *Download {
 	d := &Download{options: o, slots: make(chan struct{}, downloadsAtOnce), outcomes: map[resultKey]outcome{}}
 	d.session.Exclude, d.session.Stdout, d.session.Force, d.session.Notify = o.Plan.Exclude, cmp.Or(o.Stdout, io.Discard), o.Force, o.Notify
+	d.session.Journal.Path = journal.PathFor(o.Sent)
 	d.session.Source = func(ctx context.Context, task, path string, filter bundle.Filter) (io.ReadCloser, error) {
 		words := url.Values{"skip": {"true"}, "exclude": filter.Exclude}
 		if filter.Pattern != "" {
@@ -249,13 +251,14 @@ func (d *Download) Wait(ctx context.Context) DownloadReport {
 	}
 	d.late = nil
 	d.until = time.Time{}
+	d.session.Journal.Close()
 	return d.report()
 }
 
 // resultOf describes a part with the given targets to the session.
 func (d *Download) resultOf(p Part, targets []fetch.Target) fetch.Result {
 	return fetch.Result{
-		Task: p.ID, Repeats: p.Repeats, Partial: p.Status != api.Succeeded, HasInputs: p.HasInputs,
+		Task: p.ID, Repeats: p.Repeats, Line: p.identity(), Partial: p.Status != api.Succeeded, HasInputs: p.HasInputs,
 		Submitted: d.options.Sent, Started: p.Started, Targets: targets,
 	}
 }
@@ -301,6 +304,22 @@ func (d *Download) count(p Part, rule int, t fetch.Target, err error) {
 	if d.options.Absent != nil && p.Status == api.Succeeded && o.Absent() {
 		d.options.Absent(o.MissingResult)
 	}
+	if p.Status == api.Succeeded && d.hasAll(p) {
+		d.session.Complete(d.resultOf(p, nil))
+	}
+}
+
+// hasAll reports whether each result of a part has arrived from this very run, or was printed before.
+// The caller holds d.mu.
+func (d *Download) hasAll(p Part) bool {
+	for rule := range d.options.Plan.Rules {
+		o := d.outcomes[keyOf(p, rule)]
+		arrived := o.Part.ID == p.ID && o.Err == nil
+		if !arrived && !o.printed {
+			return false
+		}
+	}
+	return true
 }
 
 // report sums up the outcomes.

@@ -27,7 +27,32 @@ type Part struct {
 	// its results take the place of that element's. N and Element stay those of that element.
 	Repeats string
 
-	fault error // why it is not fetched
+	fault error  // why it is not fetched
+	line  string // overrides the result of identity
+}
+
+// identity returns a name for the part's work that is the same in all retries of its task.
+func (p Part) identity() string {
+	switch {
+	case p.line != "":
+		return p.line
+	case p.Element.Member != "":
+		return "on " + p.Element.Member
+	}
+	return fmt.Sprint("number ", cmp.Or(p.Element.Item.N, p.N))
+}
+
+// elementIdentity returns the identity of an element. A retry numbers its elements anew, so if the
+// original number is unknown, the element shares its identity with no other.
+func elementIdentity(task *api.Task, e api.Element) string {
+	p := Part{N: cmp.Or(e.ItemN, e.N)}
+	switch {
+	case task.All && e.Node != nil:
+		p.Element.Member = *e.Node
+	case task.All, task.Items != nil && e.ItemN == 0:
+		return fmt.Sprint(task.ID, ".", e.N)
+	}
+	return p.identity()
 }
 
 // Label returns the line, member or number of an element; "" for a task without elements.
@@ -78,10 +103,13 @@ func partsOf(task *api.Task, o DownloadOptions) ([]Part, error) {
 			whole.Element.Worker = whole.Element.Worker || task.Attempts[n-1].Worker
 		}
 		n, _ := strconv.ParseUint(number, 10, 32) // 0 unless it is an element
+		elements = []api.Element{{N: uint32(n), Node: node, Status: task.Status, Item: task.Item, ItemN: task.ItemN}}
+		if isElement {
+			whole.line = elementIdentity(task, elements[0])
+		}
 		if !isElement || o.Alone && (!marked || task.Item == nil) {
 			return []Part{whole}, nil
 		}
-		elements = []api.Element{{N: uint32(n), Node: node, Status: task.Status, Item: task.Item, ItemN: task.ItemN}}
 	}
 	if err := checkNumbers(task, elements[0], marked, o); err != nil {
 		return nil, err
@@ -91,6 +119,7 @@ func partsOf(task *api.Task, o DownloadOptions) ([]Part, error) {
 	for i, e := range elements {
 		p := whole
 		p.ID, p.N, p.Status = fmt.Sprint(parent, ".", e.N), e.N, e.Status
+		p.line = elementIdentity(task, e)
 		p.Element.Item.N = cmp.Or(e.ItemN, e.N)
 		p.Element.Worker = p.Element.Worker || e.Worker
 		if task.All && e.Node != nil {

@@ -28,6 +28,7 @@ type arrival struct {
 	group  *replace.Group // nil if the file is synced alone
 
 	resolved time.Time // of dir
+	readOnly bool      // the bundle gives no write permission for dir
 }
 
 func (a *arrival) discard() {
@@ -45,6 +46,7 @@ func (x *transfer) receive(e *bundle.Entry, name, source string) error {
 		return nil
 	}
 	a := &arrival{transfer: x, entry: e, name: name, source: source, dir: dir, resolved: x.dirs[path.Dir(name)].resolved}
+	a.readOnly = x.inReadOnlyDir(name)
 	var done bool
 	switch {
 	case e.SameAs != "":
@@ -101,6 +103,7 @@ func (a *arrival) hardLink() (done bool, err error) {
 		return false, core.Faultf(core.CodeBadInput, "%s is a hard link to %s, which was not fetched", a.source, a.entry.SameAs).WithHint("fetch it by its name")
 	}
 	if a.top.Link(first, a.name) == nil {
+		a.noteArrival(place{a.dir.device, a.dir.inode, path.Base(a.name)}, nil)
 		return true, nil
 	}
 	from, err := a.top.Open(first)
@@ -140,6 +143,8 @@ func (a *arrival) commit() error {
 	default:
 		c := a.conflict(old)
 		c.localOwn = a.isOwn(old, written)
+		e, isUnchanged := a.ownEntry(at, old)
+		c.superseded = isUnchanged && a.result.supersedes(e)
 		todo, why = c.decide()
 	}
 	if todo == keep && !same && a.Force {
@@ -152,6 +157,7 @@ func (a *arrival) commit() error {
 		a.notify("kept %s: %s (hb fetch --force replaces it)", shown, why)
 		return nil
 	case todo == keep:
+		a.noteFound(at, old, a.source)
 	case a.file == nil:
 		var created bool
 		created, err = a.symlink(old, todo, why)
@@ -160,6 +166,9 @@ func (a *arrival) commit() error {
 		}
 	default:
 		err = a.replace(old, todo, why)
+	}
+	if err == nil && todo != keep {
+		a.noteArrival(at, old)
 	}
 	if err == nil {
 		a.record(at, version{cmp.Or(earlier, me), a.entry.Modified})

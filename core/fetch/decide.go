@@ -20,6 +20,7 @@ type conflict struct {
 	localTouched  bool // the file here has changed since the task was submitted
 	localMoved    bool // it may have come here since then, with a directory or link
 	localOwn      bool // hb has written it for an earlier run of the same work, and it is unchanged
+	superseded    bool // also, that was for this line, which has now succeeded, and the journal lists the file
 }
 
 // action is what happens to the file here.
@@ -41,6 +42,8 @@ func (c conflict) isInput() bool { return c.origin == bundle.Changed && c.samePa
 func (c conflict) decide() (action, string) {
 	newer := c.localModified.After(c.modified)
 	switch {
+	case c.superseded:
+		return overwrite, ""
 	case c.origin == bundle.Unchanged && c.sameSize && c.localModified.Equal(c.modified):
 		return backUp, "its contents differ, although its size and time do not"
 	case c.origin == bundle.Unchanged && (c.samePath || c.localTouched || c.localMoved):

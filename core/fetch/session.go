@@ -12,6 +12,7 @@ import (
 
 	"hb/core"
 	"hb/core/bundle"
+	"hb/core/fetch/journal"
 	"hb/core/text/glob"
 )
 
@@ -21,10 +22,13 @@ type Source func(ctx context.Context, task, path string, filter bundle.Filter) (
 
 // Result describes the task, or the element, whose files are fetched.
 type Result struct {
-	Task      string // ID or ID.N
-	Repeats   string // the element whose lost results it has made anew, or ""
-	Partial   bool   // it has not succeeded
-	HasInputs bool   // files were sent with it
+	Task    string // ID or ID.N
+	Repeats string // the element whose lost results it has made anew, or ""
+	// Line identifies the line or element among all runs of the task and its retries. If it is
+	// empty, the files of earlier runs are not removed.
+	Line      string
+	Partial   bool // it has not succeeded
+	HasInputs bool // files were sent with it
 	// Submitted is when the task, or the one that it retries, was submitted; Started when its last
 	// attempt began, by its member's clock.
 	Submitted, Started time.Time
@@ -42,8 +46,11 @@ type Session struct {
 	// Force replaces the files here that would be kept, with a backup.
 	Force bool
 	// Notify gets a sentence about each file that was kept, backed up, or has lost an attribute,
-	// and about each link or hidden entry that was skipped. It is called by one goroutine at a time.
+	// about each link or hidden entry that was skipped, and about the removal of an earlier run's files.
+	// It is called by one goroutine at a time.
 	Notify func(string)
+	// Journal lists the files of the lines that are not complete. The caller may give it a Path, and must then close it.
+	Journal journal.Journal
 
 	mu      sync.Mutex // guards written and named, and is held during Notify
 	written map[place]version

@@ -61,6 +61,7 @@ type directory struct {
 
 func (x *transfer) run(body io.Reader) error {
 	x.dirs, x.here, x.slots = map[string]*directory{}, map[string]bool{}, make(chan struct{}, replace.MaxSyncs)
+	kept := x.removeEarlierRuns()
 	err := bundle.Walk(body, x.entry)
 	if err == nil && x.top == nil && x.target.Pattern == "" && !x.target.Printed() && x.target.Path == "." {
 		err = x.openTop(x.target.To, true) // the task's directory is empty
@@ -79,6 +80,7 @@ func (x *transfer) run(body io.Reader) error {
 	case len(x.faults) > 0:
 		return &Incomplete{x.faults}
 	}
+	x.reportKept(kept)
 	return nil
 }
 
@@ -242,7 +244,7 @@ func (x *transfer) makeDir(name string) bool {
 	if d.ready || d.failed || !x.makeDir(path.Dir(name)) {
 		return d.ready
 	}
-	err := x.top.Mkdir(name, d.mode.Perm()|0o700)
+	err := x.mkdir(name, d.mode.Perm()|0o700)
 	if d.created = err == nil; err != nil {
 		switch info, absent := x.top.Lstat(name); {
 		case absent != nil:
