@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/files/sparse"
 	"hb/core/wire/alloctest"
 )
 
@@ -199,9 +200,9 @@ func partsOf(t *testing.T, name string) string {
 	info, err := f.Stat()
 	do(t, err)
 	text := fmt.Sprint(info.Size(), info.ModTime().UnixNano())
-	for _, e := range dataOf(f, info.Sys().(*syscall.Stat_t)) {
-		b := make([]byte, e.length)
-		_, err := f.ReadAt(b, e.offset)
+	for _, e := range sparse.Scan(f, info).Data {
+		b := make([]byte, e.Length)
+		_, err := f.ReadAt(b, e.Offset)
 		if err != nil && err != io.EOF {
 			t.Fatal(err)
 		}

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"hb/core"
+	"hb/core/files/sparse"
 )
 
 // voidNote is the note in a voided bundle. It names no file, because all users can read why a task has failed.
@@ -25,7 +26,8 @@ type Layout struct {
 
 	items   []Item
 	files   []fileSize
-	changed error // a file has changed during the first pass
+	lists   map[string][]sparse.Extent // see packer
+	changed error                      // a file has changed during the first pass
 }
 
 // A fileSize has the path of an entry as the user knows it. The size is 0 unless it is a regular file.
@@ -58,7 +60,7 @@ func (e changeError) Unwrap() []error { return []error{e.Fault, ErrChanged} }
 // Measure returns the layout of items. Its error is a *FileError. A file that changes meanwhile is
 // no error here: Pack and PackOrVoid report it.
 func Measure(items []Item) (*Layout, error) {
-	p := packer{records: true}
+	p := packer{records: true, lists: map[string][]sparse.Extent{}}
 	err := p.all(items)
 	switch {
 	case errors.Is(err, ErrChanged):
@@ -66,7 +68,7 @@ func Measure(items []Item) (*Layout, error) {
 	case err != nil:
 		return nil, &FileError{p.current, err}
 	}
-	return &Layout{Size: p.size, items: items, files: p.files}, nil
+	return &Layout{Size: p.size, items: items, files: p.files, lists: p.lists}, nil
 }
 
 // Pack writes the bundle. If that would not have the measured size, or a file changes while it is
@@ -100,7 +102,7 @@ func (l *Layout) PackOrVoid(w io.Writer) (changed []string, err error) {
 }
 
 func (l *Layout) newPacker(w io.Writer) *packer {
-	return &packer{w: w, buffer: make([]byte, min(l.Size, copyBuffer)), limited: true, limit: l.Size - End, records: true}
+	return &packer{w: w, buffer: make([]byte, min(l.Size, copyBuffer)), limited: true, limit: l.Size - End, records: true, lists: l.lists}
 }
 
 // packEntries writes the entries of the bundle, but not the blocks that mark its end.

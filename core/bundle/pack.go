@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"hb/core"
+	"hb/core/files/sparse"
 	"hb/core/linux/platform"
 )
 
@@ -76,6 +77,8 @@ type packer struct {
 	current  string     // the path of the file that is packed now
 	records  bool       // files is filled in
 	files    []fileSize // the entries so far
+	// lists has the parts of each sparse file, by its name, as the first pass has found them.
+	lists map[string][]sparse.Extent
 
 	Item // that is packed now
 }
@@ -350,10 +353,11 @@ func (p *packer) file(in source, at, shown string, h *tar.Header, info fs.FileIn
 		p.linked[id] = h.Name
 	}
 	if same(f, info) {
-		if data := dataOf(f, stat); data != nil {
-			err = p.sparse(f, h, data)
+		scanned := sparse.Scan(f, info)
+		if data := p.listFor(h.Name, scanned); data != nil {
+			err = p.sparse(scanned, h, data)
 		} else if err = p.header(h); err == nil {
-			err = p.contents(f, []extent{{0, h.Size}})
+			err = p.contents(scanned, []sparse.Extent{{Length: h.Size}})
 		}
 	}
 	switch {
@@ -386,6 +390,7 @@ func vanished(doing, shown string, err error) error {
 }
 
 func (p *packer) header(h *tar.Header) error {
+	p.tally().add(h, 0)
 	b, err := p.encode(h)
 	if err != nil {
 		return err
@@ -412,15 +417,15 @@ func (p *packer) encode(h *tar.Header) ([]byte, error) {
 }
 
 // contents writes parts of a file, and fills the last block.
-func (p *packer) contents(f *os.File, parts []extent) error {
+func (p *packer) contents(f *sparse.File, parts []sparse.Extent) error {
 	var sum int64
 	for _, part := range parts {
-		sum += part.length
+		sum += part.Length
 		if p.w == nil {
 			continue
 		}
-		n, err := io.CopyBuffer(struct{ io.Writer }{p.w}, io.NewSectionReader(f, part.offset, part.length), p.buffer)
-		if err == nil && n < part.length {
+		n, err := io.CopyBuffer(p.tally().tee(p.w, part.Offset), io.NewSectionReader(f, part.Offset, part.Length), p.buffer)
+		if err == nil && n < part.Length {
 			err = io.EOF
 		}
 		if err != nil {

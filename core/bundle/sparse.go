@@ -4,16 +4,17 @@ import (
 	"archive/tar"
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 
-	"hb/core/linux/platform"
+	"hb/core/files/sparse"
 )
 
 // A sparse file travels in GNU tar's format 1.0: its contents are a list of where it has
@@ -24,10 +25,7 @@ import (
 // the format's version is written as 01.0, which is the same to GNU tar: archive/tar does
 // not know it, and leaves the contents as they are.
 
-// extent is a part of a file that has data.
-type extent struct{ offset, length int64 }
-
-// maxExtents bounds the list: what lies behind so many parts is sent with its holes.
+// maxExtents bounds the list. Of a file with more parts, the smallest holes are sent as zeros.
 const maxExtents = 10000
 
 const (
@@ -36,60 +34,78 @@ const (
 	hbMajor     = "01"
 )
 
-// dataOf lists where a sparse file has data. It gives nil for a file without holes. The
-// last extent may be empty: the file ends there.
-func dataOf(f *os.File, stat *platform.Inode) (data []extent) {
-	if stat.Blocks*512 >= stat.Size {
+// dataOf returns the list with which a file is sent, or nil for a file without holes. The last
+// extent is empty if the file ends in a hole.
+func dataOf(f *sparse.File) []sparse.Extent {
+	if f.Holes() == 0 {
 		return nil
 	}
-	for end := int64(0); end < stat.Size; {
-		start, err := f.Seek(end, platform.SeekData)
-		switch {
-		case errors.Is(err, syscall.ENXIO): // there is only a hole
-			return append(data, extent{stat.Size, 0})
-		case err != nil:
-			return nil
-		}
-		if end, err = f.Seek(start, platform.SeekHole); err != nil || len(data) == maxExtents-1 {
-			end = stat.Size
-		}
-		end = min(end, stat.Size)
-		data = append(data, extent{start, end - start})
+	data := slices.Clone(f.Data)
+	if len(data) == 0 || data[len(data)-1].End() < f.Size {
+		data = append(data, sparse.Extent{Offset: f.Size})
 	}
-	if data[0] == (extent{0, stat.Size}) {
-		return nil
+	if len(data) <= maxExtents {
+		return data
 	}
-	return data
+	// Only the sparse.Extents behind the largest holes begin a part.
+	holeBefore := func(i int) int64 { return data[i].Offset - data[i-1].End() }
+	var starts []int
+	for i := 1; i < len(data); i++ {
+		starts = append(starts, i)
+	}
+	slices.SortStableFunc(starts, func(a, b int) int { return cmp.Compare(holeBefore(b), holeBefore(a)) })
+	starts = append(starts[:maxExtents-1], len(data))
+	slices.Sort(starts)
+	var parts []sparse.Extent
+	offset := data[0].Offset
+	for _, next := range starts {
+		parts = append(parts, sparse.Extent{Offset: offset, Length: data[next-1].End() - offset})
+		if next < len(data) {
+			offset = data[next].Offset
+		}
+	}
+	return parts
+}
+
+// listFor is like dataOf for the entry called name. A Layout repeats the list of its first pass as long as
+// that covers the file's contents, because holes may have come or gone without any change to the file.
+func (p *packer) listFor(name string, f *sparse.File) []sparse.Extent {
+	if list := p.lists[name]; p.limited && covers(list, f) {
+		return list
+	}
+	list := dataOf(f)
+	if list != nil && p.records && !p.limited {
+		p.lists[name] = list
+	}
+	return list
+}
+
+// covers reports whether a list ends where a file does, and the file has only zeros between its
+// parts. A nil list stands for the whole file.
+func covers(list []sparse.Extent, f *sparse.File) bool {
+	end := int64(0)
+	for _, e := range list {
+		if !f.IsZero(sparse.Extent{Offset: end, Length: e.Offset - end}) {
+			return false
+		}
+		end = e.End()
+	}
+	return list == nil || end == f.Size
 }
 
 // CopyFile copies a regular file to an empty one, and keeps its holes.
-func CopyFile(to, from *os.File) error {
-	info, err := from.Stat()
-	if err != nil {
-		return err
-	}
-	data := dataOf(from, platform.Stat(info))
-	if data == nil {
-		data = []extent{{0, info.Size()}}
-	}
-	for _, e := range data {
-		_, err := io.Copy(io.NewOffsetWriter(to, e.offset), io.NewSectionReader(from, e.offset, e.length))
-		if err != nil {
-			return err
-		}
-	}
-	return to.Truncate(info.Size())
-}
+func CopyFile(to, from *os.File) error { return sparse.Copy(to, from) }
 
 // sparse packs a file that has data only here and there.
-func (p *packer) sparse(f *os.File, h *tar.Header, data []extent) error {
+func (p *packer) sparse(f *sparse.File, h *tar.Header, data []sparse.Extent) error {
 	list := strconv.AppendInt(nil, int64(len(data)), 10)
 	list = append(list, '\n')
+	p.tally().add(h, f.Holes())
 	size := h.Size
 	h.Size = 0
 	for _, e := range data {
-		list = fmt.Appendf(list, "%d\n%d\n", e.offset, e.length)
-		h.Size += e.length
+		list = fmt.Appendf(list, "%d\n%d\n", e.Offset, e.Length)
+		h.Size += e.Length
 	}
 	list = append(list, make([]byte, padding(int64(len(list))))...)
 	h.Size += int64(len(list))
@@ -136,9 +152,9 @@ var errList = errors.New("its list of holes is damaged")
 
 // writeSparse writes what an entry of a sparse file holds, and leaves its holes out.
 func writeSparse(f File, h *tar.Header, contents io.Reader) error {
-	return parts(h, contents, f.Truncate, func(e extent, data io.Reader) error {
-		n, err := io.Copy(io.NewOffsetWriter(f, e.offset), data)
-		if err == nil && n < e.length {
+	return parts(h, contents, f.Truncate, func(e sparse.Extent, data io.Reader) error {
+		n, err := io.Copy(io.NewOffsetWriter(f, e.Offset), data)
+		if err == nil && n < e.Length {
 			err = errList
 		}
 		return err
@@ -148,9 +164,9 @@ func writeSparse(f File, h *tar.Header, contents io.Reader) error {
 // expand writes the same with zeros for the holes.
 func expand(w io.Writer, h *tar.Header, contents io.Reader) error {
 	written, size := int64(0), int64(0)
-	err := parts(h, contents, func(n int64) error { size = n; return nil }, func(e extent, data io.Reader) error {
-		n, err := io.Copy(w, io.MultiReader(io.LimitReader(zeros{}, e.offset-written), data))
-		if written += n; err == nil && written < e.offset+e.length {
+	err := parts(h, contents, func(n int64) error { size = n; return nil }, func(e sparse.Extent, data io.Reader) error {
+		n, err := io.Copy(w, io.MultiReader(io.LimitReader(zeros{}, e.Offset-written), data))
+		if written += n; err == nil && written < e.Offset+e.Length {
 			err = errList
 		}
 		return err
@@ -171,7 +187,7 @@ func (zeros) Read(b []byte) (int, error) {
 
 // parts calls the first function with the size of a sparse file, and the other for each
 // part that has data.
-func parts(h *tar.Header, contents io.Reader, sized func(int64) error, part func(extent, io.Reader) error) error {
+func parts(h *tar.Header, contents io.Reader, sized func(int64) error, part func(sparse.Extent, io.Reader) error) error {
 	size, err := strconv.ParseInt(h.PAXRecords[sparseSize], 10, 64)
 	if err != nil || size < 0 {
 		return errList
@@ -185,7 +201,7 @@ func parts(h *tar.Header, contents io.Reader, sized func(int64) error, part func
 		return err
 	}
 	for _, e := range data {
-		if err := part(e, io.LimitReader(in, e.length)); err != nil {
+		if err := part(e, io.LimitReader(in, e.Length)); err != nil {
 			return err
 		}
 	}
@@ -196,7 +212,7 @@ func parts(h *tar.Header, contents io.Reader, sized func(int64) error, part func
 }
 
 // readList reads the list of a file's data: in order, and within its size.
-func readList(in *bufio.Reader, size int64) (data []extent, err error) {
+func readList(in *bufio.Reader, size int64) (data []sparse.Extent, err error) {
 	read := int64(0)
 	number := func(most int64) int64 {
 		line, e := in.ReadSlice('\n')
@@ -209,15 +225,15 @@ func readList(in *bufio.Reader, size int64) (data []extent, err error) {
 	}
 	end := int64(0)
 	for range number(maxExtents) {
-		e := extent{offset: number(size)}
-		e.length = number(size - e.offset)
-		if err == nil && e.offset < end {
+		e := sparse.Extent{Offset: number(size)}
+		e.Length = number(size - e.Offset)
+		if err == nil && e.Offset < end {
 			err = errList
 		}
 		if err != nil {
 			return nil, err
 		}
-		end = e.offset + e.length
+		end = e.Offset + e.Length
 		data = append(data, e)
 	}
 	if err == nil {

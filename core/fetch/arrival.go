@@ -3,7 +3,6 @@ package fetch
 import (
 	"cmp"
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -14,6 +13,7 @@ import (
 	"hb/core"
 	"hb/core/bundle"
 	"hb/core/files/replace"
+	"hb/core/files/sparse"
 	"hb/core/linux/platform"
 )
 
@@ -114,7 +114,7 @@ func (a *arrival) hardLink() (done bool, err error) {
 	if a.file, err = replace.Create(a.dir.Root, path.Base(a.name), a.shown(a.name), a.entry.Mode.Perm()); err != nil {
 		return false, err
 	}
-	if _, err := io.Copy(a.file.File, from); err != nil {
+	if err := sparse.Copy(a.file.File, from); err != nil {
 		return false, unwritable(a.shown(a.name), err)
 	}
 	return false, nil

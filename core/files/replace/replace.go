@@ -11,10 +11,9 @@
 package replace
 
 import (
-	"bytes"
+	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -22,6 +21,7 @@ import (
 	"syscall"
 
 	"hb/core"
+	"hb/core/files/sparse"
 	"hb/core/linux/platform"
 )
 
@@ -160,17 +160,7 @@ func Equal(file *os.File, dir *os.Root, name string) bool {
 	if err != nil || otherErr != nil || !theirs.Mode().IsRegular() || mine.Size() != theirs.Size() {
 		return false
 	}
-	size := mine.Size()
-	a, b := make([]byte, min(size, 64<<10)), make([]byte, min(size, 64<<10))
-	for at := int64(0); at < size; at += int64(len(a)) {
-		n := min(int64(len(a)), size-at)
-		_, err := file.ReadAt(a[:n], at)
-		_, otherErr := io.ReadFull(other, b[:n])
-		if err != nil || otherErr != nil || !bytes.Equal(a[:n], b[:n]) {
-			return false
-		}
-	}
-	return true
+	return sparse.Equal(context.Background(), sparse.Scan(file, mine), sparse.Scan(other, theirs))
 }
 
 // Backup says whether Commit keeps the old file, and under which name.
@@ -281,7 +271,7 @@ func (f *File) linkOrCopy(name string, old fs.FileInfo) (err error) {
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(to, from)
+	err = sparse.Copy(to, from)
 	if err = errors.Join(err, to.Sync(), to.Close()); err != nil {
 		return errors.Join(err, f.dir.Remove(name))
 	}

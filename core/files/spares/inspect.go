@@ -1,7 +1,6 @@
 package spares
 
 import (
-	"io"
 	"io/fs"
 	"os"
 	"strings"
@@ -10,6 +9,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sys/unix"
+
+	"hb/core/files/sparse"
 )
 
 // minWatched is the size from which a watch is cheaper than a checksum.
@@ -20,12 +21,14 @@ const readFlags = os.O_RDONLY | syscall.O_LARGEFILE | syscall.O_NONBLOCK | sysca
 
 // A fileCopy is one inode with the contents of a shared file. It passes from element to element.
 type fileCopy struct {
-	packed int64  // its size in the bundle
-	path   string // while it is a spare
-	stamp  stamp  // since hb last moved it
-	watch  int    // 0 if it has none
-	sum    uint64
-	hasSum bool
+	packed   int64  // its size in the bundle
+	path     string // while it is a spare
+	stamp    stamp  // since hb last moved it
+	watch    int    // 0 if it has none
+	sum      uint64
+	hasSum   bool
+	flags    uint32 // those of chattr(1), as they were before any task had it
+	hasFlags bool
 }
 
 // attributes are what two files must agree in, apart from their contents, to become one.
@@ -56,14 +59,23 @@ func (c *fileCopy) guard(w *watcher, path string) bool {
 	if c.stamp.size >= minWatched {
 		c.watch = w.add(path)
 	}
-	if c.watch != 0 || c.hasSum {
+	needsSum := c.watch == 0 && !c.hasSum
+	if c.hasFlags && !needsSum {
 		return true
 	}
 	f, err := os.OpenFile(path, readFlags, 0)
 	if err != nil {
+		c.unwatch(w)
 		return false
 	}
 	defer func() { _ = f.Close() }() // it was only read
+	if !c.hasFlags {
+		c.flags = flagsOf(f)
+		c.hasFlags = true
+	}
+	if !needsSum {
+		return true
+	}
 	c.sum, err = checksum(f)
 	c.hasSum = err == nil
 	return c.hasSum
@@ -98,7 +110,14 @@ func (c *fileCopy) hasContents(w *watcher, f *os.File) bool {
 
 func (c *fileCopy) hasStamp(f *os.File) bool {
 	info, err := f.Stat()
-	return err == nil && stampOf(info) == c.stamp
+	return err == nil && stampOf(info) == c.stamp && flagsOf(f) == c.flags
+}
+
+// flagsOf returns the flags of a file's inode, or 0 if its file system has none. A change to them
+// causes no inotify event, and the time of change may be too coarse to show it.
+func flagsOf(f *os.File) uint32 {
+	flags, _ := unix.IoctlGetUint32(int(f.Fd()), unix.FS_IOC_GETFLAGS) // it returns 0 with an error
+	return flags
 }
 
 // isIntactSpare reports whether the spare still exists, has an unchanged inode, and is open in no process.
@@ -140,12 +159,17 @@ var buffers = sync.Pool{New: func() any { return new(buffer) }}
 
 // checksum returns a hash of the contents and the extended attributes of a file.
 func checksum(f *os.File) (uint64, error) {
-	buf := buffers.Get().(*buffer)
-	defer buffers.Put(buf)
-	hash := xxhash.New()
-	if _, err := io.CopyBuffer(hash, io.NewSectionReader(f, 0, 1<<62), buf[:]); err != nil {
+	info, err := f.Stat()
+	if err != nil {
 		return 0, err
 	}
+	contents, err := sparse.Scan(f, info).Sum64()
+	if err != nil {
+		return 0, err
+	}
+	hash := xxhash.NewWithSeed(contents)
+	buf := buffers.Get().(*buffer)
+	defer buffers.Put(buf)
 	n, err := unix.Flistxattr(int(f.Fd()), buf[:])
 	if err == unix.ENOTSUP {
 		return hash.Sum64(), nil

@@ -5,12 +5,11 @@ import (
 	"errors"
 	"hash/maphash"
 	"os"
-	"path/filepath"
 	"sync"
 
 	"golang.org/x/sys/unix"
 
-	"hb/core/files/replace"
+	"hb/core/files/sparse"
 )
 
 // maxVariants is how many files that differ only in their contents can be kept once at a time.
@@ -66,6 +65,7 @@ func (h *holders) swap(v variant, former, next holder) bool {
 // A keeper replaces the unchanged files of one ended attempt by links to kept copies.
 type keeper struct {
 	*Loan
+	ctx        context.Context
 	own, other directory
 	hasPoolDir bool
 }
@@ -77,7 +77,7 @@ func (l *Loan) keep(ctx context.Context) {
 	if err != nil || int(stampOf(info).uid) != os.Geteuid() {
 		return
 	}
-	k := keeper{Loan: l, own: directory{root: l.attempt.Dir}}
+	k := keeper{Loan: l, ctx: ctx, own: directory{root: l.attempt.Dir}}
 	defer k.own.close()
 	defer k.other.close()
 	for _, f := range l.files {
@@ -115,7 +115,7 @@ func (k *keeper) keepFile(f *file) {
 // before the link would let another attempt link to this one's private copy and keep it on the disk.
 func (k *keeper) link(f *file, open *os.File, v variant) {
 	var unusable holder
-	for {
+	for k.ctx.Err() == nil {
 		h := k.pool.holders.get(v)
 		if h == (holder{}) || h == unusable {
 			if k.hold(f, open, v, h) {
@@ -216,7 +216,7 @@ func (k *keeper) compare(f *file, open *os.File, want attributes, kept string, s
 			return nil
 		}
 	}
-	if !isEqual(open, kept) {
+	if !isEqual(k.ctx, open, kept) {
 		return errDifferent
 	}
 	if f.copy != nil {
@@ -225,13 +225,16 @@ func (k *keeper) compare(f *file, open *os.File, want attributes, kept string, s
 	return nil
 }
 
-func isEqual(open *os.File, path string) bool {
-	dir, err := os.OpenRoot(filepath.Dir(path))
+// isEqual reports whether an open file has the contents of the one at path. It reports false once ctx is done.
+func isEqual(ctx context.Context, open *os.File, path string) bool {
+	other, err := os.OpenFile(path, readFlags, 0)
 	if err != nil {
 		return false
 	}
-	defer func() { _ = dir.Close() }() // it is only a handle
-	return replace.Equal(open, dir, filepath.Base(path))
+	defer func() { _ = other.Close() }() // it was only read
+	mine, err := open.Stat()
+	theirs, otherErr := other.Stat()
+	return err == nil && otherErr == nil && sparse.Equal(ctx, sparse.Scan(open, mine), sparse.Scan(other, theirs))
 }
 
 // replace gives all names of an open file to the one at the path kept, which loses that path.
