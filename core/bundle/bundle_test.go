@@ -18,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
-	"hb/core/files/sparse"
+	"hb/core/bundle/sparse"
 	"hb/core/wire/alloctest"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"hb/core"
-	"hb/core/files/sparse"
+	"hb/core/bundle/sparse"
 )
 
 // voidNote is the note in a voided bundle. It names no file, because all users can read why a task has failed.

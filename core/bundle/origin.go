@@ -45,8 +45,6 @@ type Results struct {
 	Skip bool
 	// Unreadable, if it is not nil, gets the error of each file that was skipped because it cannot be read.
 	Unreadable func(error)
-	// Tally, if it is not nil, counts each entry.
-	Tally *Tally
 }
 
 // relative returns the target of the link at name. A target within r.Dir is made relative.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"hb/core"
-	"hb/core/files/sparse"
+	"hb/core/bundle/sparse"
 	"hb/core/linux/platform"
 )
 
@@ -69,6 +69,8 @@ type packer struct {
 	encoded bytes.Buffer     // the last header
 	items   map[string]bool  // the names of all items
 	linked  map[inode]string // the first name of each file that has several
+
+	tally *Tally // nil unless the entries are counted
 
 	// These fields serve a Layout.
 	limited  bool       // the items were measured before
@@ -390,7 +392,7 @@ func vanished(doing, shown string, err error) error {
 }
 
 func (p *packer) header(h *tar.Header) error {
-	p.tally().add(h, 0)
+	p.tally.add(h, 0)
 	b, err := p.encode(h)
 	if err != nil {
 		return err
@@ -424,7 +426,7 @@ func (p *packer) contents(f *sparse.File, parts []sparse.Extent) error {
 		if p.w == nil {
 			continue
 		}
-		n, err := io.CopyBuffer(p.tally().tee(p.w, part.Offset), io.NewSectionReader(f, part.Offset, part.Length), p.buffer)
+		n, err := io.CopyBuffer(p.tally.tee(p.w, part.Offset), io.NewSectionReader(f, part.Offset, part.Length), p.buffer)
 		if err == nil && n < part.Length {
 			err = io.EOF
 		}

@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"strings"
 
-	"hb/core/files/sparse"
+	"hb/core/bundle/sparse"
 )
 
 // A sparse file travels in GNU tar's format 1.0: its contents are a list of where it has
@@ -100,7 +100,7 @@ func CopyFile(to, from *os.File) error { return sparse.Copy(to, from) }
 func (p *packer) sparse(f *sparse.File, h *tar.Header, data []sparse.Extent) error {
 	list := strconv.AppendInt(nil, int64(len(data)), 10)
 	list = append(list, '\n')
-	p.tally().add(h, f.Holes())
+	p.tally.add(h, f.Holes())
 	size := h.Size
 	h.Size = 0
 	for _, e := range data {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"hb/core/files/sparse"
+	"hb/core/bundle/sparse"
 )
 
 // A Tally sums up the entries of some bundles. Unlike the size and the checksum of a bundle's bytes,
@@ -26,6 +26,19 @@ type Tally struct {
 
 // NewTally returns an empty Tally.
 func NewTally() *Tally { return &Tally{digest: xxhash.New()} }
+
+// Pack is like the function Pack, and adds the entries to t, unless that is nil.
+func (t *Tally) Pack(w io.Writer, items []Item) error {
+	p := packer{w: w, buffer: make([]byte, copyBuffer), tally: t}
+	return p.all(items)
+}
+
+// Size is like the function Size, and adds the entries without their contents to t, unless that is nil.
+func (t *Tally) Size(items []Item) (int64, error) {
+	p := packer{tally: t}
+	err := p.all(items)
+	return p.size, err
+}
 
 // Write adds bytes that are not part of a bundle to the checksum. It never fails.
 func (t *Tally) Write(b []byte) (int, error) {
@@ -72,12 +85,4 @@ func (t *Tally) endFile() {
 		_, _ = fmt.Fprintf(t.digest, "%x\n", t.file.Sum64()) // a hash never fails
 		t.file = nil
 	}
-}
-
-// tally returns the Tally of the item that is packed, or nil.
-func (p *packer) tally() *Tally {
-	if p.Results == nil {
-		return nil
-	}
-	return p.Results.Tally
 }

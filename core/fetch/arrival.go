@@ -12,8 +12,8 @@ import (
 
 	"hb/core"
 	"hb/core/bundle"
+	"hb/core/bundle/sparse"
 	"hb/core/files/replace"
-	"hb/core/files/sparse"
 	"hb/core/linux/platform"
 )
 

@@ -5,7 +5,6 @@
 //	copies    how many members keep a file, which, and the repair of lost copies
 //	replace   replacing a file: whole, synced, with its ACL and attributes
 //	space     the blocks and inodes of a disk, and the log's reserve
-//	sparse    reading, comparing and hashing files without their holes
 //	spares    the sent files of ended attempts: kept once, and used again by later elements
 //	transfer  requests to other machines: their compression, and when they are given up
 package files

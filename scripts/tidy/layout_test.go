@@ -40,8 +40,8 @@ func allowedSideways() []sideways {
 	return []sideways{
 		{"text/cron bundle delta files/replace links/quorum machinekit/overload machinekit/ticket wire", "core", "they use its IDs and faults"},
 		{"fetch files/replace", "files/planted", "they write where other users may, too"},
-		{"bundle fetch fetch/journal files/planted files/replace files/sparse", "linux/platform", "they build for other systems, too"},
-		{"bundle fetch files/replace", "files/sparse", "they read no holes"},
+		{"bundle fetch fetch/journal files/planted files/replace bundle/sparse", "linux/platform", "they build for other systems, too"},
+		{"bundle fetch files/replace", "bundle/sparse", "they read no holes"},
 		{"bundle text/hostlist", "text/glob", "they select by patterns"},
 		{"fetch", "text/shellwords", "its hints have words to paste"},
 		{"fetch", "core bundle items fetch/journal files/replace text/glob", "it writes what bundles bring, for each line"},

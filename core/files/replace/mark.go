@@ -10,7 +10,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"hb/core/files/sparse"
+	"hb/core/bundle/sparse"
 	"hb/core/linux/platform"
 )
 

@@ -21,7 +21,7 @@ import (
 	"syscall"
 
 	"hb/core"
-	"hb/core/files/sparse"
+	"hb/core/bundle/sparse"
 	"hb/core/linux/platform"
 )
 

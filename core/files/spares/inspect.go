@@ -10,7 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"golang.org/x/sys/unix"
 
-	"hb/core/files/sparse"
+	"hb/core/bundle/sparse"
 )
 
 // minWatched is the size from which a watch is cheaper than a checksum.

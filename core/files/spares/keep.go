@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"hb/core/files/sparse"
+	"hb/core/bundle/sparse"
 )
 
 // maxVariants is how many files that differ only in their contents can be kept once at a time.

@@ -22,6 +22,16 @@ var fileBugs = []bug{
 		"partial: r.Partial,\n",
 		"partial: false,\n",
 	}}}, "core/fetch.TestNoFileIsLostOrMislabelled"},
+	{mutant{"a repetition leaves the files of the first run", []change{{
+		"core/fetch/repetition.go",
+		"(e.Partial || e.Run != r.Task)",
+		"e.Partial",
+	}}}, "core/fetch.TestALinesResultsComeFromOneRun"},
+	{mutant{"a repetition removes a file that the user has changed", []change{{
+		"core/fetch/repetition.go",
+		"l.Replaced || !describes(l.Entry, l.info)",
+		"l.Replaced",
+	}}}, "core/fetch.TestARepetitionRemovesNothingThatOthersHaveWrittenOrChanged"},
 	{mutant{"a replaced file loses its ACL", []change{{
 		"core/files/replace/inherit.go",
 		"		err = copyAttribute(f.File, old, accessACL)\n",

@@ -30,6 +30,7 @@ var guarantees = map[string][]string{
 	"If hb run or hb logs exits 0":    {"output: an attempt is continued", "output: the memory drops"},
 	"Results that were handed over":   {"results: an attempt ends", "results: a restart skips", "results: one member keeps", "results: a damaged copy"},
 	"A machine that returns":          {"return: the machine's attempts", "return: a late result never", "return: the machine gets its"},
+	"A line's results come":           {"a repetition leaves", "a repetition removes"},
 	"A fetch loses no file":           {"a fetch overwrites", "a fetch overlooks", "a fetch takes a partial"},
 	"Every replica applies":           {"a state machine stores a batch twice"},
 	"The next holder of a lock":       {"holder: it releases before", "holder: the watchdog", "holder: the lease counts", "inherit: ", "after: a verdict"},
