@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -106,25 +107,25 @@ func (c *batchCluster) sentBytes() int64 {
 	return int64(devices["eth0"].TxBytes)
 }
 
-// holdsInputs reports whether the blobs on a host's disk include a whole copy of the inputs. That is
-// a file of at least their size without holes.
-func (c *batchCluster) holdsInputs(host int, size int64) bool {
-	found := false
-	// The walk skips what it cannot read, because the node renames and deletes files meanwhile.
-	_ = filepath.WalkDir(filepath.Join(c.nodes[host].Data(), "blobs"), func(path string, _ fs.DirEntry, _ error) error {
-		var stat syscall.Stat_t
-		if syscall.Lstat(path, &stat) == nil && min(stat.Size, 512*stat.Blocks) >= size {
-			found = true
-		}
-		return nil
-	})
-	return found
-}
-
-// onlyCallerHoldsInputs reports whether the caller's node has the inputs, and their safety copy is unfinished.
+// onlyCallerHoldsInputs reports whether the caller's node has the inputs, and their safety copy is
+// unfinished. The inputs are the only blob of at least the given size. A copy has its full size from
+// the start, but gets the blob's name only once it is whole.
 func (c *batchCluster) onlyCallerHoldsInputs(size int64) bool {
+	blobs := func(host int) string { return filepath.Join(c.nodes[host].Data(), "blobs") }
+	entries, err := os.ReadDir(blobs(c.plan.caller))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	i := slices.IndexFunc(entries, func(entry fs.DirEntry) bool {
+		info, err := entry.Info()
+		return err == nil && info.Size() >= size
+	})
+	if i < 0 {
+		return false
+	}
 	for host := range batchWorker {
-		if c.holdsInputs(host, size) != (host == c.plan.caller) {
+		_, err := os.Stat(filepath.Join(blobs(host), entries[i].Name()))
+		if err == nil && host != c.plan.caller {
 			return false
 		}
 	}

@@ -111,6 +111,15 @@ func resultBytes(dir string) int64 {
 	return sum
 }
 
+// isMidLine reports whether some parts that a machine has written are here, and their line's compressed file is not.
+func (f *batchFolder) isMidLine(machine string) bool {
+	parts, _ := filepath.Glob(filepath.Join(f.dir, "*.parts", "part-00."+machine+"-*")) // The pattern is valid.
+	return slices.ContainsFunc(parts, func(part string) bool {
+		_, err := os.Stat(strings.TrimSuffix(filepath.Dir(part), ".parts") + ".gz")
+		return err != nil
+	})
+}
+
 // differences describes each way in which the folder differs from that of the local run.
 func (f *batchFolder) differences() []string {
 	got, gotErr := os.ReadDir(f.dir)

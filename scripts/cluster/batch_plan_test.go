@@ -39,6 +39,8 @@ type batchPlan struct {
 	// so many percent of the inputs' compressed size. Otherwise it comes when so many percent of the results have arrived.
 	upload  bool
 	percent int64
+	// If midLine is set, the fault also waits until a line of the victim has delivered only a part of its results.
+	midLine bool
 
 	outage time.Duration // how long the fault lasts; 0 means until hb has exited
 }
@@ -80,6 +82,9 @@ func drawBatchPlan(seed uint64) batchPlan {
 		// The inputs go to several machines, so the caller's machine sends more than their size.
 		p.upload = true
 		p.percent *= 2
+	} else if p.victim != batchWorker && random.IntN(4) > 0 {
+		p.midLine = true
+		p.percent = 1 + p.percent/2
 	}
 	// Some victims return before the end of hb's wait of 30 s, and some return just after it.
 	switch random.IntN(6) {
@@ -103,6 +108,9 @@ func (p batchPlan) String() string {
 	moment := fmt.Sprintf("%d%% of the results have arrived", p.percent)
 	if p.upload {
 		moment = fmt.Sprintf("%d%% of the inputs' compressed size is sent", p.percent)
+	}
+	if p.midLine {
+		moment += " and one of its lines is half here"
 	}
 	outage := "good"
 	if p.outage > 0 {

@@ -22,10 +22,12 @@ var (
 // batchCommand is the batch of the README with a second result. Each line also cuts its compressed
 // file into a folder of parts, whose names differ from run to run, like those that Spark writes.
 // The parts are fetched first, so that most interrupted lines have delivered some of them.
+// Without the sleep, the caller's machine would run most lines before the others have any input.
 var batchCommand = fmt.Sprintf(`ls *.log | hb run --each - --send {} --fetch {}.parts --fetch {}.gz -- sh -ec '
+	sleep 0.5
 	gzip "$1"
 	mkdir "$1.parts"
-	split -d -n %d --additional-suffix ".$(cut -c1-8 /proc/sys/kernel/random/uuid)" "$1.gz" "$1.parts/part-"' sh {}`, batchParts)
+	split -d -n %d --additional-suffix ".$HB_NODE-$(cut -c1-8 /proc/sys/kernel/random/uuid)" "$1.gz" "$1.parts/part-"' sh {}`, batchParts)
 
 // batchLimit is how long a batch may take. It leaves room for several of hb's waits of 30 s.
 const batchLimit = 4 * time.Minute
@@ -98,6 +100,9 @@ func (c *batchCluster) run(folder *batchFolder) batchOutcome {
 	}
 	due := func() bool {
 		arrived := 100 * resultBytes(folder.dir) / folder.resultSize
+		if c.plan.midLine && arrived < 85 { // The victim may get no line that is large enough.
+			return arrived >= c.plan.percent && folder.isMidLine(batchHostName(c.plan.victim))
+		}
 		if !c.plan.upload {
 			return arrived >= c.plan.percent
 		}
