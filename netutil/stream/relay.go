@@ -3,7 +3,6 @@ package stream
 import (
 	"bufio"
 	"context"
-	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
@@ -178,13 +177,11 @@ func unwrap(conn net.Conn) (tcp *net.TCPConn, paced bool) {
 	return nil, false
 }
 
-// layerBelow returns the connection that a connection of this package wraps, or nil.
+// layerBelow returns the connection that a connection wraps, or nil.
 func layerBelow(conn net.Conn) net.Conn {
 	switch c := conn.(type) {
-	case *tls.Conn:
+	case interface{ NetConn() net.Conn }: // such as a tls.Conn or a Guest
 		return c.NetConn()
-	case Guest:
-		return c.Conn
 	case *tunnelConn:
 		return c.Conn
 	case *dialledCall:

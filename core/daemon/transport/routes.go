@@ -95,6 +95,9 @@ type routedConn struct {
 	release func() bool
 }
 
+// NetConn returns the call, so that stream.DeliveryRate finds its socket.
+func (c *routedConn) NetConn() net.Conn { return c.Conn }
+
 // Close closes the call.
 func (c *routedConn) Close() error {
 	c.release()

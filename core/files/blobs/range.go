@@ -191,10 +191,15 @@ func (p *prefetcher) pass() {
 	p.ahead = p.ahead[1:]
 }
 
-// readAhead starts runs for the first of the remaining cuts, two for each connection.
+// readAhead starts runs for the first of the remaining cuts. On a far link, there are two for each connection.
 func (p *prefetcher) readAhead(rest []cut) {
 	length := p.excerpt.download.runLength(len(rest) + fromOne - 1)
-	for len(p.ahead)+length <= 2*fromOne*length {
+	window := 2 * fromOne * length
+	if p.excerpt.download.isNear() {
+		// Two connections fill a near link, and longer runs save the processor time of their requests.
+		length = window / 2
+	}
+	for len(p.ahead)+length <= window {
 		next := rest[len(p.ahead):]
 		// The reader needs room to unpack the rest.
 		held, missing := p.excerpt.cache.hold(next[:min(length, len(next))], int64(len(rest))*PieceSize)

@@ -52,6 +52,12 @@ func (d *download) runLength(missing int) int {
 	return max(min(int(d.length.Load()), missing/fromOne), 1)
 }
 
+// isNear reports whether the round trip is known to be shorter than nearTrip.
+func (d *download) isNear() bool {
+	trip := time.Duration(d.trip.Load())
+	return trip > 0 && trip < nearTrip
+}
+
 func (d *download) noteTrip(took time.Duration) {
 	d.trip.Store(min(int64(took), cmp.Or(d.trip.Load(), int64(took))))
 }

@@ -48,9 +48,9 @@ func networkScenes() []networkScene {
 		{name: "60 logs of 4 MiB, 0.5 s a line, 100 Mbit/s", files: 60, size: 4 << 20, mbit: 100,
 			job: `"$SLEEP" 0.5`, suffix: ".out", goal: 0.8, firstGoal: 2 * time.Second},
 		{name: "1,024 logs of 100 KiB through gzip, 1 Gbit/s", files: 1024, size: 100 << 10, mbit: 1000,
-			job: "gzip -k", suffix: ".gz", goal: 0.35},
+			job: "gzip", suffix: ".gz", goal: 0.35},
 		{name: "200 logs of 4 MiB through gzip -1, processor time", files: 200, size: 4 << 20,
-			job: "gzip -k -1", suffix: ".gz", goal: 2, isCPU: true},
+			job: "gzip -1", suffix: ".gz", goal: 2, isCPU: true},
 	}
 }
 
@@ -99,11 +99,11 @@ func (n networkScene) play(ctx context.Context, s *sites) (rows []row, err error
 		if err := n.writeFiles(s.work, seed); err != nil { // new ones, so that no member has any of them
 			return nil, err
 		}
-		other, err := n.run(ctx, s, withOther)
+		our, err := n.run(ctx, s, withHB)
 		if err != nil {
 			return nil, err
 		}
-		our, err := n.run(ctx, s, withHB)
+		other, err := n.run(ctx, s, withOther) // last, because its gzip deletes the files here
 		if err != nil {
 			return nil, err
 		}
