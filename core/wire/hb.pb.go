@@ -4349,6 +4349,7 @@ type Refused struct {
 	Fence         uint64                 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	NoRoom        bool                   `protobuf:"varint,2500,opt,name=no_room,json=noRoom,proto3" json:"no_room,omitempty"` // its files do not fit on the runner's disk; since hb 0.12
+	Awaits        []uint64               `protobuf:"fixed64,2900,rep,packed,name=awaits,proto3" json:"awaits,omitempty"`       // only these members, which are down, may have its files; since hb 0.13
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4409,6 +4410,13 @@ func (x *Refused) GetNoRoom() bool {
 		return x.NoRoom
 	}
 	return false
+}
+
+func (x *Refused) GetAwaits() []uint64 {
+	if x != nil {
+		return x.Awaits
+	}
+	return nil
 }
 
 // Done reports the end of an attempt; repeated until acknowledged.
@@ -18145,12 +18153,13 @@ const file_hb_proto_rawDesc = "" +
 	"\x06fences\x18\x02 \x03(\x04R\x06fences\x12\x15\n" +
 	"\x05locks\x18\xc0\x02 \x03(\fR\x05locks\x12 \n" +
 	"\vlock_fences\x18\xc1\x02 \x03(\x04R\n" +
-	"lockFences\"e\n" +
+	"lockFences\"~\n" +
 	"\aRefused\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x18\n" +
-	"\ano_room\x18\xc4\x13 \x01(\bR\x06noRoom\"T\n" +
+	"\ano_room\x18\xc4\x13 \x01(\bR\x06noRoom\x12\x17\n" +
+	"\x06awaits\x18\xd4\x16 \x03(\x06R\x06awaits\"T\n" +
 	"\x04Done\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\"\n" +
