@@ -84,7 +84,11 @@ func (p *Part) HandleRefused(from core.NodeID, r *wire.Refused) {
 	if len(r.Task) != len(core.TaskID{}) {
 		return
 	}
-	p.StepDispatcher(dispatch.Refused{Node: from, Task: core.TaskID(r.Task), Fence: core.Fence(r.Fence), Reason: r.Reason, NoRoom: r.NoRoom})
+	refused := dispatch.Refused{Node: from, Task: core.TaskID(r.Task), Fence: core.Fence(r.Fence), Reason: r.Reason, NoRoom: r.NoRoom}
+	for _, id := range r.Awaits {
+		refused.Awaits = append(refused.Awaits, core.NodeID(id))
+	}
+	p.StepDispatcher(refused)
 }
 
 // HandleRunning passes a runner's list of its attempts to the dispatcher.

@@ -63,6 +63,7 @@
 // The leader measures neither disks nor links, but learns from the attempts. A host that has had no room
 // for a task's files gets only smaller ones for a while (disks.go). A line whose files arrive too slowly
 // moves to an idle host (links.go). Both hosts then take their lines from the small end of the list (smallest.go).
+// A task whose files are only on a member that is down takes no slot until that member is back or gone (absence.go).
 //
 // core/sim/balance searches generated clusters for tasks that starve and slots that stay empty. After a
 // change of these rules, run scripts/soak placement.

@@ -62,6 +62,8 @@ type (
 		Reason string
 		// NoRoom says that the attempt's files do not fit on the runner's disk.
 		NoRoom bool
+		// Awaits lists the members that the runner takes to be down, if no other member has those files.
+		Awaits []core.NodeID
 	}
 
 	// Dropped says that the log did not take these proposals.

@@ -195,6 +195,9 @@ func (m *Machine) waits(now core.Instant, p *placement, t *wire.Task, candidates
 	if m.backlog.incomplete() {
 		return "the leader is still reading the queue", core.CauseOther
 	}
+	if m.awaitsFiles(t) {
+		return m.absenceText(t), core.CauseOther
+	}
 	if t.Spec.Leased() && m.opt.Ledger().Locks().OldLeasesMayLast() {
 		return "a task from before the restore or recovery may hold its key for a few more seconds", core.CauseOther
 	}

@@ -99,6 +99,7 @@ type Machine struct {
 	nextScan   core.Instant                 // see scanEvery
 	nextSearch core.Instant                 // see searchEvery
 	traffic    map[core.TaskID]*listTraffic // by list
+	absences   map[core.TaskID]absence      // by task; for elements, by their parent
 
 	model      *estimate.Model
 	firstRuns  map[estimate.Key]*grant // an early one of the open grants of each job
@@ -157,6 +158,7 @@ func (m *Machine) reset() {
 	m.backlog = backlog{}
 	m.freed = nil
 	m.traffic = map[core.TaskID]*listTraffic{}
+	m.absences = map[core.TaskID]absence{}
 }
 
 // Step takes an event and gives what is to be done, in order. The slice is
@@ -276,6 +278,9 @@ func (m *Machine) applied(now core.Instant, o *ledger.Outcome) {
 	for _, row := range o.Members {
 		m.memberChanged(now, row)
 	}
+	if len(o.Members) > 0 {
+		m.endAbsences(now)
+	}
 	granted := m.unplan(now, o.Command.GetAssign())
 	m.learnFinish(now, o)
 	m.notTaken(o)
@@ -319,6 +324,7 @@ func (m *Machine) lookAtDue(now core.Instant) {
 	if now >= m.expiry {
 		m.proposeExpiry(now)
 		m.forgetTraffic()
+		m.endAbsences(now)
 		for _, h := range m.hosts {
 			h.forgetShortages(now)
 		}

@@ -12,13 +12,18 @@ import (
 
 // A task that its schedule holds back is parked outside its lane, where it would be in the way of the
 // schedule's other runs. It returns when the run that it waits for changes, or when any schedule does.
+// A task whose files are on a member that is down is parked in the same way; see absence.go.
 
 // gate reports whether a queued task waits for another run of its schedule, which it returns, or for
-// the end of a pause. Elements that wait for another run stay in their lane; but see gateIn.
+// the end of a pause. Elements that wait for another run stay in their lane; but see gateIn. For a task
+// that waits for its files, it returns the task itself.
 func (m *Machine) gate(t *wire.Task) (run core.TaskID, closed bool) {
 	l := m.opt.Ledger()
 	if (ledger.Runs{Of: l}).IsHeld(t) {
 		return core.TaskID{}, true
+	}
+	if m.awaitsFiles(t) {
+		return ledger.WholeID(t), true
 	}
 	if t.Schedule == "" {
 		return core.TaskID{}, false
@@ -44,7 +49,7 @@ func (m *Machine) gateIn(l *lane, t *wire.Task) (run core.TaskID, closed bool) {
 	return core.TaskID(earlier.Id), true
 }
 
-// isGated reports whether a task's schedule holds it back.
+// isGated reports whether a task's schedule, or the absence of its files, holds it back.
 func (m *Machine) isGated(t *wire.Task) bool {
 	_, closed := m.gate(t)
 	return closed

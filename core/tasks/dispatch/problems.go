@@ -54,7 +54,7 @@ func (m *Machine) Stalled() (elements []string) {
 		if t.N == 0 || came(t) > until || seen[core.TaskID(t.Parent)] {
 			continue
 		}
-		if t.Spec.Turns != nil || m.isGated(t) {
+		if t.Spec.Turns != nil || m.isGated(t) && !m.awaitsFiles(t) {
 			continue
 		}
 		id := core.TaskID(t.Parent)
