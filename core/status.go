@@ -60,6 +60,9 @@ type Load struct {
 // DiskStall is how long a job may find no room for its files on a machine before its attempts fail there.
 const DiskStall = 10 * time.Minute
 
+// FilesLost is the error of an attempt whose sent files no member has. The attempt's machine is not at fault.
+const FilesLost = "its files are lost: no member has them any more"
+
 // MaxSlots is how many slots of a machine the leader uses, however many the machine reports.
 const MaxSlots = 1024
 

@@ -185,7 +185,7 @@ func (f *runFetcher) after(c *call.Call, end error) error {
 			f.note("nothing was fetched, because the command did not start")
 			return nil
 		}
-		wait := func(d *client.Download) client.DownloadReport { return f.waitAndRepeat(ctx, task, d) }
+		wait := func(d *client.Download) client.DownloadReport { return f.waitAndRepeat(deferCopies(ctx, c), task, d) }
 		if stopped || errors.As(end, new(console.Interrupted)) {
 			wait = func(d *client.Download) client.DownloadReport { return d.Wait(ctx) }
 		}

@@ -98,9 +98,15 @@ func checkArguments(spec *api.Spec) *core.Fault {
 func runJob(c *call.Call, cl *client.Client, job *client.Job, o follow.Options) error {
 	ctx, cancel := c.WaitContext()
 	defer cancel()
-	if c.Command.Name == "run" {
-		ctx = client.WithDeferredCopies(ctx)
-	}
 	job.Spec.NoTruncate = job.Spec.NoTruncate || follow.ReadsOutput(c.Console())
-	return follow.Run(ctx, c.Console(), cl, job, o)
+	return follow.Run(deferCopies(ctx, c), c.Console(), cl, job, o)
+}
+
+// deferCopies returns the context with which a command submits and follows its task. Only hb run lets the
+// task start before other members have its files.
+func deferCopies(ctx context.Context, c *call.Call) context.Context {
+	if c.Command.Name != "run" {
+		return ctx
+	}
+	return client.WithDeferredCopies(ctx)
 }

@@ -28,20 +28,23 @@ func WithDeferredCopies(ctx context.Context) context.Context {
 	return context.WithValue(ctx, deferKey{}, true)
 }
 
-// deferring returns a handler that obeys api.DeferHeader, if the route of the pattern takes it.
-func (s server) deferring(pattern string, inner http.Handler) http.Handler {
-	submits := pattern == "POST /v1/tasks" || pattern == "POST /v1/tasks/{id}/retry"
-	follows := strings.HasPrefix(pattern, "GET /v1/tasks/{id}")
+// deferIfAsked returns a request that submits a task, with deferred copies if it has api.DeferHeader.
+func deferIfAsked(r *http.Request) *http.Request {
+	if r.Header.Get(api.DeferHeader) == "" {
+		return r
+	}
+	return r.WithContext(WithDeferredCopies(r.Context()))
+}
+
+// following returns a handler that calls Deferrer.Follow for requests with api.DeferHeader, if the route
+// of the pattern reads a task.
+func (s server) following(pattern string, inner http.Handler) http.Handler {
 	d, ok := s.backend.(Deferrer)
-	if !ok || !submits && !follows {
+	if !ok || !strings.HasPrefix(pattern, "GET /v1/tasks/{id}") {
 		return inner
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case r.Header.Get(api.DeferHeader) == "":
-		case submits:
-			r = r.WithContext(WithDeferredCopies(r.Context()))
-		default:
+		if r.Header.Get(api.DeferHeader) != "" {
 			task, _, _ := strings.Cut(r.PathValue("id"), ".")
 			defer d.Follow(task)()
 		}

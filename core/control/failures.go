@@ -11,12 +11,13 @@ import (
 	"hb/core/wire"
 )
 
-// countAttempts adds the attempts of tasks to a tally, except those that were cut short.
+// countAttempts adds the attempts of tasks to a tally, except those that were cut short or whose files are lost.
 func countAttempts(tally exclude.Tally, tasks ...*wire.Task) {
 	for _, t := range tasks {
 		for _, a := range t.Attempts {
 			r := a.Result
-			if r != nil && !r.Lost && (!r.Cancelled || r.Unstarted) {
+			hasEnded := r != nil && !r.Lost && (!r.Cancelled || r.Unstarted)
+			if hasEnded && r.Error != core.FilesLost {
 				tally.Add(core.NodeID(a.Node), !r.Good())
 			}
 		}

@@ -33,6 +33,9 @@ func (s server) retry(r *http.Request) (any, error) {
 	if want.Repetition && (want.Failed || len(want.Elements) == 0) {
 		return nil, core.Faultf(core.CodeUsage, "repetition needs elements, and excludes failed")
 	}
+	if want.Repetition {
+		r = deferIfAsked(r)
+	}
 	if err := s.mayRetry(r.Context(), id); err != nil {
 		return nil, err
 	}

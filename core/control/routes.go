@@ -181,7 +181,7 @@ func (s server) submit(r *http.Request) (any, error) {
 			return nil, core.Faultf(core.CodeUsage, "%v", err)
 		}
 	}
-	shared, err := s.safe(r.Context(), spec)
+	shared, err := s.safe(deferIfAsked(r).Context(), spec)
 	if err != nil {
 		return nil, err
 	}

@@ -46,7 +46,7 @@ func NewServer(b Backend) http.Handler {
 		if takesStale(pattern) {
 			r.handle = withStale(r.handle)
 		}
-		r.handle = server{b}.deferring(pattern, r.handle)
+		r.handle = server{b}.following(pattern, r.handle)
 		mux.Handle(pattern, revocable(pattern, r.right, r.right.needs(whole(onHangUp.apply(takingTurns(computing, r.handle))))))
 	}
 	mux.Handle("/", Read.needs(whole(nothing(mux))))
