@@ -49,7 +49,8 @@ These are results of workers, and of tasks with --replicate. If no other member
 takes them, hb drain names the tasks and exits with status 1, and the machine
 stays drained. With --force, hb drain tries for ten seconds, and then only
 warns. It also only warns if the cluster has no other member. With --no-wait, it
-does not look at results.
+does not look at results. hb drain also waits while the member copies the files
+of an hb run to another member.
 
 Examples:
 

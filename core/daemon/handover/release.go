@@ -48,7 +48,9 @@ func unknownRemainder(cause error) remainder {
 // release passes on the results that are only on this machine. See taskfiles.Copier.Release.
 func (s *Service) release(ctx context.Context, leaving bool) (left remainder, stay func()) {
 	unsearched := s.searchBeforeRelease(ctx, s.adoptUnmarked)
-	return s.passOn(ctx, leaving, unsearched)
+	left, stay = s.passOn(ctx, leaving, unsearched)
+	s.files.Secure(ctx) // hb run may have left the only copy of its files here
+	return left, stay
 }
 
 // passOn is the part of release that follows the search for unmarked originals. unsearched is the
