@@ -226,6 +226,11 @@ something that you are sending, too. A task's files can total up to 64 GiB. Each
 member downloads the files only once, from any member that already has them. If
 you send the same files again, hb transfers only those that have changed.
 
+The task starts as soon as your own node has the files. If they exceed 1 MiB,
+another member gets a safety copy while the task runs. Until then, the task
+needs your member: if that fails, whatever has not started waits for it. hb
+submit makes the safety copy first.
+
 --exclude leaves files out of --send and --fetch. A pattern without a slash,
 like '*.o', matches names at any depth. A pattern with a slash, like 'src/*.o',
 matches paths relative to the task's directory. The wildcards are those of

@@ -306,7 +306,7 @@ func TestAttemptsWaitForTheCallersMemberUntilItIsForgotten(t *testing.T) {
 		pass(time.Minute)
 		runner := b.ranked()[0].node
 		away, ok := errors.AsType[*Away](runner.fetch(t.Context(), b.id))
-		if !ok || !slices.Equal(away.Members, []string{b.origin.id.String()}) {
+		if !ok || len(away.Members) != 1 || away.Members[0].ID != b.origin.id {
 			t.Errorf("fetch = %v, want that it waits for the caller's member", away)
 		}
 		b.mu.Lock()
@@ -344,6 +344,20 @@ func TestSmallFilesAndThoseForAllMembersAreNeverDeferred(t *testing.T) {
 			if err != nil || shared.Deferred || len(have) < 2 {
 				t.Errorf("%d bytes: Share = %+v, %v, with %d copies", spec.Input.Size, shared, err, len(have))
 			}
+		}
+	})
+}
+
+// A member does not sync what it fetches for an attempt, and hb run may send the same files there.
+func TestTheOnlyCopyThatCountsIsSyncedBeforeTheSubmit(t *testing.T) {
+	withBatch(t, 3, func(t *testing.T, b *batch) {
+		caller := b.all[0]
+		if err := caller.node.fetch(t.Context(), b.id); err != nil {
+			t.Fatal(err)
+		}
+		shared, err := caller.node.Share(control.WithDeferredCopies(t.Context()), b.spec)
+		if synced := caller.disk.hasHad(b.id, b.contents); err != nil || !shared.Deferred || !synced {
+			t.Errorf("Share = %+v, %v; synced: %v", shared, err, synced)
 		}
 	})
 }

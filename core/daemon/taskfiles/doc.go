@@ -8,6 +8,7 @@
 //	upload.go     files from clients
 //	copier.go     the driver of a copies.Machine
 //	replicate.go  what it does for blobs
+//	deferred.go   the copies that follow the submit
 //	prepare.go    the directory of an attempt; lines.go the line of an element
 //	spares.go     when the copies that wait for the next element are deleted
 //	environment.go  the variables of --all-env
@@ -19,9 +20,12 @@
 //
 // The log holds only the IDs of blobs, so its readers cannot see the contents. Before a task or
 // schedule is proposed, a blob of up to blobs.MaxSmall is synced on a majority of the voters, like
-// an entry of the log. A larger one is synced on one member more than voters may fail. Both have
-// at least two copies. If members lack the room, the task is still accepted, with a warning.
+// an entry of the log. A larger one is synced on one member more than voters may fail, including this
+// one. Both have at least two copies. If members lack the room, the task is still accepted, with a warning.
 // A member that the task names takes one of the copies of a large blob.
+//
+// A caller that follows its task may defer the copies of a large blob. The task is then proposed once
+// this member has synced the blob, and the other copies yield to the transfers of its attempts.
 //
 // # The cost of a byte
 //
@@ -39,7 +43,7 @@
 //	         the client saves         1     1                           1
 //
 // A step also copies the byte in memory, up to three times. The upload, the copies and the
-// unpacking follow each other: a copy needs the blob's ID, and a task needs its copies. The steps
+// unpacking follow each other, unless the copies are deferred: a copy needs the blob's ID. The steps
 // within each run at once, as do those of a fetch.
 //
 // A node without a copy unpacks while it stores, and does not sync. Input is checked but not

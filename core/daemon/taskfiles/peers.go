@@ -3,15 +3,14 @@ package taskfiles
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"hb/core"
 	"hb/core/files/blobs"
 	"hb/core/files/copies"
 	"hb/core/node/status"
+	"hb/core/text/hostlist"
 )
 
 // A Peer is a machine that is up.
@@ -30,9 +29,9 @@ func (p Peer) isCalled(word string) bool {
 
 // A cluster is this node's view of the members.
 type cluster struct {
-	up              []Peer   // including this member
-	members, voters int      // including those that are down
-	down            []string // the names of those
+	up              []Peer // including this member
+	members, voters int    // including those that are down
+	down            []Peer
 	isolated        bool
 	roster          copies.Roster
 }
@@ -62,7 +61,7 @@ func (m *Manager) cluster(ctx context.Context, agreed bool) (cluster, error) {
 		if up {
 			c.up = append(c.up, p)
 		} else {
-			c.down = append(c.down, p.name)
+			c.down = append(c.down, p)
 		}
 		if !p.self || !m.o.Worker {
 			c.roster.Members = append(c.roster.Members, copies.Member{ID: p.ID, Instance: v.Instance, Up: up, Voter: p.voter, Drained: v.Drained})
@@ -142,19 +141,15 @@ func (c cluster) sources(id blobs.ID) (addrs []netip.AddrPort) {
 }
 
 // An Away is the error for a blob that only members which are down may have.
-type Away struct{ Members []string }
+type Away struct{ Members []Peer }
 
 // Error implements error.
 func (a *Away) Error() string {
-	const maxNamed = 3
-	if len(a.Members) == 1 {
-		return fmt.Sprintf("no member that is up has its files, so it waits for %s, and fails if that member is forgotten", a.Members[0])
+	var names []string
+	for _, p := range a.Members {
+		names = append(names, p.name)
 	}
-	names := strings.Join(a.Members[:min(maxNamed, len(a.Members))], ", ")
-	if len(a.Members) > maxNamed {
-		names += ", ..."
-	}
-	return fmt.Sprintf("no member that is up has its files, so it waits for those that are down (%s), and fails if they are forgotten", names)
+	return "no member that is up has the files; down: " + hostlist.Some(names)
 }
 
 // search calls get with the sources of a blob. If the error is a *blobs.Absent, its Sure means that

@@ -5,6 +5,21 @@ const copyDrill = "core/sim/copydrill.TestSeeds"
 
 // copyBugs break the repair of copies, or the reports of their loss.
 var copyBugs = []bug{
+	plant("copies: the caller's copy does not count", "core/files/copies/round.go",
+		"\t\tasked = maxRanked\n", "\t\tasked = 0\n",
+		copyDrill),
+	plant("copies: a slow member holds up the submit", "core/files/copies/round.go",
+		"\t\tmissing++\n", "",
+		"core/daemon/taskfiles.TestASlowOrSilentMemberIsPassedOver"),
+	plant("copies: hb run submits before the sync", "core/daemon/taskfiles/replicate.go",
+		" && m.store.Last(id) == nil {", " {",
+		"core/daemon/taskfiles.TestTheOnlyCopyThatCountsIsSyncedBeforeTheSubmit"),
+	plant("copies: the safety copy does not yield", "core/daemon/taskfiles/manager.go",
+		"\tm.Fetcher.Yield = m.deferred.pause\n", "",
+		"core/daemon/taskfiles.TestTheSafetyCopyYieldsToTheLinesAndThenIsMade"),
+	plant("copies: a list takes slots while its files are away", "core/tasks/dispatch/grants.go",
+		"\tm.noteAbsence(now, g, ev.Awaits)\n", "",
+		"core/tasks/dispatch.TestAListWhoseFilesAreAwayTakesNoSlotAndSaysWhy"),
 	plant("copies: a departure waits for members that are down", "core/files/copies/scan.go",
 		"if departure || m.opt.Kind == Blobs {", "if m.opt.Kind == Blobs {",
 		copyDrill),
