@@ -86,7 +86,7 @@ func (m *Manager) Secure(ctx context.Context) {
 	if m.store.Empty() || m.o.Worker {
 		return
 	}
-	defer m.deferred.hurry(allBlobs)()
+	defer m.deferred.hurryAll()()
 	_, stay, _ := m.copier.Release(ctx, false) // this member stays, and so keeps trying
 	stay()
 }
@@ -95,11 +95,8 @@ func (m *Manager) Secure(ctx context.Context) {
 type deferredCopies struct {
 	mu      sync.Mutex
 	copies  map[*deferredCopy]bool
-	hurried map[blobs.ID]int // how many callers wait for the copies of each blob, or of allBlobs
+	hurried map[blobs.ID]int // how many callers wait for the copies of each blob; the zero ID stands for all
 }
-
-// allBlobs stands for every blob in deferredCopies.hurry.
-var allBlobs blobs.ID
 
 // A deferredCopy is a blob of an open task that lacks copies.
 type deferredCopy struct {
@@ -165,11 +162,14 @@ func (d *deferredCopies) hurry(blob blobs.ID) (end func()) {
 	}
 }
 
+// hurryAll is like hurry for all blobs.
+func (d *deferredCopies) hurryAll() (end func()) { return d.hurry(blobs.ID{}) }
+
 // pause implements blobs.Fetcher.Yield. A copy yields only while all tasks that wait for it are followed.
 func (d *deferredCopies) pause(blob blobs.ID) (pause time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.hurried[blob]+d.hurried[allBlobs] > 0 {
+	if d.hurried[blob]+d.hurried[blobs.ID{}] > 0 {
 		return 0
 	}
 	for c := range d.copies { // in any order

@@ -242,7 +242,7 @@ func (m *Manager) PassOn(ctx context.Context, lines ...blobs.ID) (stay func(), e
 	if m.store.Empty() || m.o.Worker {
 		return func() {}, nil
 	}
-	defer m.deferred.hurry(allBlobs)()
+	defer m.deferred.hurryAll()()
 	m.passing.Store(&lines)
 	defer m.passing.CompareAndSwap(&lines, nil)
 	released, stay, err := m.copier.Release(ctx, true)

@@ -39,7 +39,7 @@ var copyBugs = []bug{
 		"Verify: q.verify}", "Verify: false}",
 		copyDrill),
 	plant("copies: results are sent without asking who has them", "core/files/copies/round.go",
-		"if it.first == nil && !m.opt.Worker {", "if false {",
+		"if (it.first == nil || it.first.late) && !m.opt.Worker {", "if false {",
 		copyDrill),
 	plant("copies: a truncated copy counts", "core/daemon/handover/store.go",
 		"if hasEnd(s.path(pool, f)) {", "if pool != \"\" {",
