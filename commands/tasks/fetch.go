@@ -27,7 +27,7 @@ func FetchCommand() *cli.Command {
 			&cli.StringFlag{Name: "to", Usage: "put the files into `DIR`, which is created if needed (default: the current directory); - prints them"},
 			&cli.StringSliceFlag{Name: "fetch", KeepSpace: true, Usage: "copy `PATH[:TO]` as hb run --fetch does; may be repeated"},
 			taskopt.Flag("exclude"),
-			&cli.BoolFlag{Name: "force", Usage: "also replace the files that hb would keep, with a backup"},
+			&cli.BoolFlag{Name: "force", Usage: "also replace the files that hb would keep, with a backup, and copy files that may be damaged"},
 		},
 		Action: call.PlainAction(2, runFetch),
 	}

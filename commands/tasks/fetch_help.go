@@ -11,9 +11,9 @@ worker or had --replicate, members have a copy of its --fetch files. You can
 fetch these files even while that machine is down. hb leave makes such copies for
 all tasks that ran on its member.
 
-If a machine loses power just after a task has ended, the task's files may not
-have reached its disk. hb then says that they are damaged, and copies none. What
-is left of them is in the directory "work" of that machine's data directory.
+hb writes a task's files to the disk a few seconds after the task has ended. If
+the machine loses power before that, hb says that the files may be damaged, and
+copies none. With --force it copies what is left of them, and still exits 66.
 
 You may fetch a task's files if you submitted the task (on any machine), if it
 ran as your user, or if you are an administrator. Other users get exit code 77.

@@ -32,7 +32,8 @@ type DownloadOptions struct {
 	// Sent is when the task's files were sent. A local file that has changed since is replaced only
 	// with a backup. Client.Download takes it from the task if it is zero.
 	Sent time.Time
-	// Force replaces, with a backup, the local files that would be kept.
+	// Force replaces, with a backup, the local files that would be kept. It also takes results that a
+	// power cut may have damaged. The report still counts those as missing.
 	Force bool
 	// Alone says that a task ID.N is fetched like a task without elements, into no directory of
 	// its own.
@@ -60,6 +61,7 @@ type Download struct {
 	session fetch.Session
 	slots   chan struct{}
 	running sync.WaitGroup
+	damaged sync.Map  // the IDs of the tasks whose files were taken although they may be damaged
 	until   time.Time // of the patience; zero: no member has been waited for yet
 
 	mu       sync.Mutex
@@ -135,7 +137,7 @@ func (c *Client) NewDownload(o DownloadOptions) *Download {
 		if path == "." {
 			path = ""
 		}
-		body, err := c.openBundle(ctx, task, path, words)
+		body, err := d.openResults(ctx, c, task, path, words)
 		if err != nil || o.Progress == nil {
 			return body, err
 		}
@@ -267,7 +269,7 @@ func (d *Download) fetch(ctx context.Context, result fetch.Result, t fetch.Targe
 	if ctx.Err() != nil {
 		return ended(ctx)
 	}
-	return d.session.Fetch(ctx, result, t)
+	return d.noteDamage(result.Task, d.session.Fetch(ctx, result, t))
 }
 
 // fetchPatiently tries again while the member is down, unless a part of the result was printed.

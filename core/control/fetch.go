@@ -44,14 +44,23 @@ type FileQuery struct {
 	Path string // empty: all of it
 	bundle.Filter
 	Skip bool // as in bundle.Results
+	// Damaged asks for the files even if a power cut may have damaged them.
+	Damaged bool
 	// Digest is the FilesDigest of the attempt's result, or 0. The node that has the record sets it.
+	// Only a machine with hb 0.12 checks its files against it.
 	Digest uint64
 }
 
 // ParseFileQuery reads the query of GET /v1/tasks/{id}/files, which members also send each other.
 func ParseFileQuery(v url.Values) FileQuery {
 	digest, _ := strconv.ParseUint(v.Get("digest"), 16, 64) // older members send none
-	return FileQuery{v.Get("path"), bundle.Filter{Pattern: v.Get("match"), Exclude: v["exclude"]}, v.Get("skip") == "true", digest}
+	return FileQuery{
+		Path:    v.Get("path"),
+		Filter:  bundle.Filter{Pattern: v.Get("match"), Exclude: v["exclude"]},
+		Skip:    v.Get("skip") == "true",
+		Damaged: v.Get("damaged") == "true",
+		Digest:  digest,
+	}
 }
 
 // Encode returns the query that ParseFileQuery reads.
@@ -59,6 +68,9 @@ func (q FileQuery) Encode() string {
 	v := url.Values{"path": {q.Path}, "match": {q.Pattern}, "exclude": q.Exclude}
 	if q.Skip {
 		v.Set("skip", "true")
+	}
+	if q.Damaged {
+		v.Set("damaged", "true")
 	}
 	if q.Digest != 0 {
 		v.Set("digest", strconv.FormatUint(q.Digest, 16))

@@ -135,12 +135,16 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	writing.Wait()
 	closeServer(server)
 	closeServer(scraped)
-	d.tasks.Stop(fault == nil && !restarting(ctx))
+	final := fault == nil && !restarting(ctx)
+	d.tasks.Stop(final)
 	d.network.Close(farewell)
 	d.group.Wait()
 	close(over)
 	late.Wait()
 	d.results.Close()
+	if final { // otherwise the next daemon or the runner process does it
+		d.tasks.SyncFiles()
+	}
 	if d.options.Stopped != nil {
 		d.options.Stopped(d.handover.OnlyHere() + d.handover.Stranded())
 	}
@@ -192,7 +196,7 @@ func (d *daemon) carry(f node.Effect) {
 	case node.FetchFiles:
 		d.tasks.FetchFiles(f)
 	case node.SendResults:
-		d.handover.Send(f.Grant, f.Digest)
+		d.handover.Send(f.Grant)
 	case node.AbortResults:
 		d.handover.Abort(f.Fence)
 	case node.ReadCopy:

@@ -64,6 +64,7 @@
 //	results/                         copies of other machines' results   core/daemon/handover
 //	spool/                           the output of attempts              core/tasks/spool
 //	work/                            the directories of attempts         core/tasks/workdir
+//	work/*synced, work/.mount        which of them are on the disk       core/tasks/synced
 //	work/spares/                     sent files for the next element     core/files/spares
 //	scripts/                         scripts of running attempts         core/tasks/runnerd
 //	tasks.sock, tasks.lock           of the runner process               core/tasks/runnerlink
@@ -78,7 +79,7 @@
 //
 // # Stopping
 //
-// A graceful shutdown ends the tasks, and then the runner process. After ErrRestart or a
+// A graceful shutdown ends the tasks, and then the runner process, and syncs their files. After ErrRestart or a
 // fault, both are left to the next start. A panic while the node applies a log entry becomes
 // such a fault (node.Node.Abort).
 package daemon

@@ -10,7 +10,8 @@
 //	runnerd     the process that starts tasks, keeps their output and outlives the daemon
 //	spool       the output of attempts, on disk
 //	workdir     the directories in which attempts run
-//	stored      lists and deletes what ended attempts have left in both
+//	synced      which of those directories have reached the disk
+//	stored      lists and deletes what ended attempts have left on the disk
 //	confine     the control groups of attempts
 //	runnerlink  how a daemon starts runnerd and talks to it
 package tasks

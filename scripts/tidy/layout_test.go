@@ -10,7 +10,7 @@ func floors() [][]string {
 		2: {"node"},
 		3: {
 			"api", "client", "control", "config", "enroll", "files/blobs", "files/spares", "files/transfer", "locks/lease", "trust/pki",
-			"tasks/confine", "tasks/runnerd", "tasks/runnerlink", "tasks/spool", "tasks/stored", "tasks/workdir",
+			"tasks/confine", "tasks/runnerd", "tasks/runnerlink", "tasks/spool", "tasks/stored", "tasks/synced", "tasks/workdir",
 			"consensus/store", "consensus/history", "consensus/recovery", "trust/machine", "daemon/retention", "linux", "problems",
 		},
 		4: {"daemon", "sim"},
@@ -72,6 +72,8 @@ func allowedSideways() []sideways {
 		{"tasks/runnerd", "tasks/spool tasks/stored tasks/workdir", "its attempts write there"},
 		{"tasks/runnerd", "tasks/runnerlink tasks/confine", "it shares them with the daemon"},
 		{"tasks/runnerlink tasks/confine", "linux/proc", "they look at the processes of attempts"},
+		{"tasks/runnerd tasks/stored", "tasks/synced", "they write or count its marks"},
+		{"tasks/synced", "tasks/workdir", "it syncs those directories"},
 		{"tasks/stored", "tasks/spool tasks/workdir", "results consist of both"},
 		{"tasks/runnerd", "api", "it recognizes the scripts that clients submit"},
 		{"problems", "api", "it judges those types, which nodes of all versions send"},

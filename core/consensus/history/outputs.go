@@ -319,6 +319,9 @@ func (s *Sweep) trim(v *Verdict, room int64, size func(Output) int64, counts fun
 	})
 	v.Kept = slices.DeleteFunc(v.Kept, func(o Output) bool {
 		fresh := !s.Urgent && s.Now-o.Written <= int64(grace)
+		if size(o) == 0 && o.Inodes == 0 {
+			return false // it is on another disk, so deleting it frees nothing
+		}
 		if excess <= 0 || !counts(o) || sizes[o.job] <= share || o.pinned || fresh {
 			return false
 		}

@@ -9,6 +9,7 @@ import (
 	"hb/core/daemon/taskfiles"
 	"hb/core/node"
 	"hb/core/tasks/runnerlink"
+	"hb/core/tasks/synced"
 	"hb/core/wire"
 )
 
@@ -22,9 +23,10 @@ type Options struct {
 	Noop           bool // attempts succeed without running, for benchmarks
 	Worker         bool // this machine is a worker
 	Files          *taskfiles.Manager
-	MakeRoom       func(bytes, inodes int64) error        // evicts old results
 	OpenSecret     func(key string) ([]byte, *core.Fault) // called on the loop's goroutine
 	MemoryLeft     func() uint64                          // in bytes; if it is nil, no task waits for memory
+	// MakeRoom evicts old results from the disk that holds dir, or from each disk if dir is empty.
+	MakeRoom func(dir string, bytes, inodes int64) error
 }
 
 // Executor passes the node's orders to the runner process, and its answers back.
@@ -42,6 +44,7 @@ type Executor struct {
 	printed chan struct{} // signaled when an attempt with output has ended
 
 	memory *memoryGauge
+	marker *synced.Marker
 
 	// journalDamaged says that the journal may have forgotten attempts.
 	journalDamaged bool
@@ -57,12 +60,14 @@ func New(env service.Env, o Options) *Executor {
 	dir := o.Runner.DataDir
 	e := &Executor{
 		env: env, runner: o.Runner, policy: o.Policy, name: o.Name, id: o.ID, journalDamaged: o.JournalDamaged,
-		files:   &attemptFiles{Manager: o.Files, env: env, dataDir: dir, makeRoom: o.MakeRoom},
+		files:   &attemptFiles{Manager: o.Files, env: env, dataDir: dir, makeRoom: func(bytes, inodes int64) error { return o.MakeRoom("", bytes, inodes) }},
 		secrets: secrets{open: o.OpenSecret, data: dir, dirs: map[core.Fence]string{}},
 		fitness: fitness{dir: dir, log: env.Log, worker: o.Worker, urgent: make(chan struct{}, 1)}, live: attempts{pids: map[core.Fence]int{}},
 		sessions: service.NewMailbox[*session](), stop: make(chan bool, 1), done: make(chan struct{}), printed: make(chan struct{}, 1),
 	}
 	e.memory = newMemoryGauge(o.MemoryLeft, e.memoryOfAttempt)
+	e.marker = e.newMarker()
+	o.Files.Marker = e.marker
 	if o.Noop {
 		e.noop = &noopRunner{service.NewMailbox[node.Event]()}
 	}
@@ -139,6 +144,7 @@ func (e *Executor) FetchFiles(order node.FetchFiles) {
 // current one is still open, as on a worker whose cluster was restored.
 func (e *Executor) adopt(o *wire.ToRunner_Adopt) {
 	o.Adopt.Node = uint64(e.id)
+	isFirst := e.session == nil
 	if e.session != nil && !e.session.isClosed() {
 		e.session.send(o)
 	} else {
@@ -153,6 +159,9 @@ func (e *Executor) adopt(o *wire.ToRunner_Adopt) {
 		left[i] = core.Fence(s.GetFence())
 	}
 	e.live.reset(left)
+	if isFirst {
+		go e.marker.Run(e.env.Context.Done(), left) // not awaited, because the disk may hang
+	}
 }
 
 // noOutput answers a Read that the runner process does not.
@@ -172,9 +181,11 @@ func (e *Executor) Observe(ev node.Event) {
 	case *wire.FromRunner_Unbegun:
 		e.drop(core.Fence(a.Unbegun), 0)
 	case *wire.FromRunner_Gone:
+		e.marker.Add(core.Fence(a.Gone))
 		e.drop(core.Fence(a.Gone), 0)
 		e.files.leave(core.Fence(a.Gone))
 	case *wire.FromRunner_Ended:
+		e.marker.Add(core.Fence(a.Ended.Fence))
 		e.drop(core.Fence(a.Ended.Fence), time.Duration(a.Ended.Result.GetCpuNanos()))
 		e.files.ended(core.Fence(a.Ended.Fence))
 		if r := a.Ended.Result; len(r.GetStdoutTail())+len(r.GetStderrTail()) > 0 {

@@ -96,7 +96,7 @@ func TestADrainDoesNotRelyOnADamagedOriginal(t *testing.T) {
 		f.setDown(true, f.members[2])
 		origin.free.Store(0)
 		g, path := f.replicated(origin)
-		origin.Send(g, 0)
+		origin.Send(g)
 		servicetest.AwaitEvent[node.ResultsSent](t, origin.events)
 		if sole := f.drain(holder, holder); sole.Count != 0 {
 			t.Errorf("beside a whole original: got %+v, want nothing", sole)
@@ -115,10 +115,9 @@ func TestADrainDoesNotRelyOnADamagedOriginal(t *testing.T) {
 func TestFilesThatAPowerFailureHasDamagedAreNotHandedOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
-		g := f.leave(1, map[string][]byte{"a": []byte("whole")}, "a")
-		digest := workdir.DigestFiles(f.worker.dataDir, 1)
-		f.leave(1, map[string][]byte{"a": nil})
-		f.worker.Send(g, digest)
+		g := f.leave(1, map[string][]byte{"a": nil}, "a")
+		f.writeFile(filepath.Join(workdir.Dir(f.worker.dataDir), ".mount"), []byte("an earlier boot"))
+		f.worker.Send(g)
 		if result := f.awaitSent(g).Result; result.Copies > 0 || !strings.Contains(result.NotCopied, "damaged") {
 			t.Errorf("got %v, want no copies of the damaged files", result)
 		}
@@ -146,7 +145,7 @@ func TestADrainDoesNotRelyOnAnOriginalWithoutAChecksum(t *testing.T) {
 		holder := f.members[1]
 		f.setDown(true, f.members[2])
 		g, path := f.replicated(origin)
-		origin.Send(g, 0)
+		origin.Send(g)
 		servicetest.AwaitEvent[node.ResultsSent](t, origin.events)
 		origin.mark(1, &plan{Fence: 1, Task: g.Task, Paths: []string{"a"}}) // as hb 0.8 wrote it
 		f.writeFile(path, nil)

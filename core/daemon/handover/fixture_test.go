@@ -238,7 +238,7 @@ func (f *fixture) leave(fence core.Fence, files map[string][]byte, fetch ...stri
 // handOver has the worker send an attempt's results, and returns the task as the log would have it.
 func (f *fixture) handOver(g *wire.Grant) *wire.Task {
 	f.Helper()
-	f.worker.Send(g, 0)
+	f.worker.Send(g)
 	return f.awaitSent(g)
 }
 

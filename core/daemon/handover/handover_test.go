@@ -305,7 +305,7 @@ func TestAnUploadWithoutProgressGoesToAnotherMember(t *testing.T) {
 			next.ServeHTTP(w, r)
 		})
 		g := f.leave(1, map[string][]byte{"a": nil}, "a")
-		f.worker.Send(g, 0)
+		f.worker.Send(g)
 		<-time.After(f.worker.limits.silence)
 		if task := f.awaitSent(g); task.Result.Copies != 2 {
 			t.Errorf("got %v, want two copies", task.Result)
@@ -338,7 +338,7 @@ func TestASlowUploadThatGetsOnIsNotGivenUp(t *testing.T) {
 			next.ServeHTTP(w, r)
 		})
 		g := f.leave(1, map[string][]byte{"a": randomBytes(256 << 10)}, "a")
-		f.worker.Send(g, 0)
+		f.worker.Send(g)
 		<-time.After(5 * time.Minute) // reading it takes more than a minute
 		if task := f.awaitSent(g); task.Result.Copies != 1 {
 			t.Errorf("got %v", task.Result)
@@ -380,7 +380,7 @@ func TestAnAbortedHandOverIsNotReported(t *testing.T) {
 			}
 			next.ServeHTTP(w, r)
 		})
-		f.worker.Send(f.leave(1, map[string][]byte{"a": nil}, "a"), 0)
+		f.worker.Send(f.leave(1, map[string][]byte{"a": nil}, "a"))
 		nettest.Await(t, arrived, "the upload")
 		if sending := f.worker.Sending(); !slices.Equal(sending, []core.Fence{1}) || f.worker.OnlyHere() != 1 {
 			t.Errorf("sending %v", sending)

@@ -28,8 +28,6 @@ type plan struct {
 	Size int64 `json:"size,omitempty"`
 	// Sum is the checksum of that archive, or 0 if it is unknown.
 	Sum uint32 `json:"sum,omitempty"`
-	// Digest is the FilesDigest of the attempt's result, or 0 if it is unknown.
-	Digest uint64 `json:"digest,omitempty"`
 	// Partial says that the members have an archive that lacks a file. Another cannot replace it.
 	Partial bool `json:"partial,omitempty"`
 }

@@ -18,6 +18,7 @@ import (
 	"hb/core/fetch"
 	"hb/core/items"
 	"hb/core/tasks/spool"
+	"hb/core/tasks/synced"
 	"hb/core/text/glob"
 )
 
@@ -57,7 +58,7 @@ func newPackList(p *plan) *packList {
 // the output or the files are damaged, or if less is left than was handed over.
 func (s *Service) listResults(p *plan) (list *packList, err error) {
 	list = newPackList(p)
-	if len(p.Paths) > 0 && s.files.IsDamaged(list.fence, p.Digest) {
+	if len(p.Paths) > 0 && synced.IsDoubtful(s.dataDir, list.fence) {
 		return list, taskfiles.ErrDamaged
 	}
 	list.spool, err = spool.Files(s.dataDir, list.fence)

@@ -35,8 +35,8 @@ type handOver struct {
 }
 
 // Send begins to hand over the results of an attempt, and tells the node the outcome. After a
-// failure the copying goes on. The digest is the FilesDigest of the attempt's result.
-func (s *Service) Send(g *wire.Grant, digest uint64) {
+// failure the copying goes on.
+func (s *Service) Send(g *wire.Grant) {
 	fence, h := core.Fence(g.Fence), &handOver{}
 	// Not below the node's context: a stalled upload may go on after this goroutine.
 	h.ctx, h.cancel = context.WithCancel(context.Background())
@@ -45,7 +45,7 @@ func (s *Service) Send(g *wire.Grant, digest uint64) {
 	s.mu.Unlock()
 	s.env.Go(func() {
 		defer context.AfterFunc(s.env.Context, h.cancel)()
-		sent := s.handOver(h, g, digest)
+		sent := s.handOver(h, g)
 		s.mu.Lock()
 		delete(s.sending, fence)
 		s.mu.Unlock()
@@ -55,12 +55,11 @@ func (s *Service) Send(g *wire.Grant, digest uint64) {
 	})
 }
 
-func (s *Service) handOver(h *handOver, g *wire.Grant, digest uint64) node.ResultsSent {
+func (s *Service) handOver(h *handOver, g *wire.Grant) node.ResultsSent {
 	fence := core.Fence(g.Fence)
 	var placed copies.Placed
 	p, err := s.planOf(h.ctx, g, time.Now().UnixNano())
 	if err == nil {
-		p.Digest = digest
 		h.plan.Store(p)
 		placed, err = s.copier.Place(h.ctx, copies.Place{File: originalFile(fence), HandOver: true, Prefer: s.nearMember()})
 	}

@@ -104,10 +104,5 @@ func (s *Service) planOfAttempt(ctx context.Context, t *wire.Task, a *wire.Attem
 		g.Spec = proto.CloneOf(t.Spec)
 		g.Spec.Env = []string{fmt.Sprintf("%s=%d", ledger.EnvArrayIndex, t.N)} // as in its grant
 	}
-	p, err := s.planOf(ctx, g, cmp.Or(t.EndedNanos, time.Now().UnixNano()))
-	if err != nil {
-		return nil, err
-	}
-	p.Digest = a.Result.GetFilesDigest()
-	return p, nil
+	return s.planOf(ctx, g, cmp.Or(t.EndedNanos, time.Now().UnixNano()))
 }

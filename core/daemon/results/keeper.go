@@ -56,8 +56,9 @@ func Open(env service.Env, o Options) *Keeper {
 	k.records.Replay = o.Replay
 	k.records.OverQuota = k.overQuota
 	k.records.Reclaimed = k.reportEviction
+	disk := outputDisk{stored.In(k.dir), k.dir, o.LiveFences, nil}
 	k.sweeper = retention.New(retention.Options{
-		Disk: outputDisk{stored.In(k.dir), k.dir, o.LiveFences, nil}, Records: k.records, Keep: o.Keep, Now: time.Now, Log: env.Log,
+		Disk: disk, Work: workDisk{disk}, Records: k.records, Keep: o.Keep, Now: time.Now, Log: env.Log,
 		View:        func() (tasks.RetentionView, error) { return k.view(env.Context) },
 		ClearSpares: k.clearSpares,
 	})
@@ -77,7 +78,10 @@ func (k *Keeper) Claim(self core.NodeID, cluster []byte) {
 
 // SetCopies adds the copies of results to what the Keeper deletes. It must be called before Start.
 func (k *Keeper) SetCopies(c Copies) {
-	k.sweeper.Disk, k.sweeper.Replicas = outputDisk{stored.In(k.dir), k.dir, k.live, c}, c
+	disk := outputDisk{stored.In(k.dir), k.dir, k.live, c}
+	k.sweeper.Disk = disk
+	k.sweeper.Work = workDisk{disk}
+	k.sweeper.Replicas = c
 	k.records.SetCopies(c)
 }
 
@@ -110,8 +114,28 @@ func (k *Keeper) Archive(f node.Archive) {
 // Recall reads records in the background, and sends them to the node.
 func (k *Keeper) Recall(f node.Recall) { k.env.Go(func() { k.env.Tell(f.Read(k.records)) }) }
 
-// MakeRoom evicts old results to free the given space.
-func (k *Keeper) MakeRoom(bytes, inodes int64) error { return k.sweeper.MakeRoom(bytes, inodes) }
+// MakeRoom evicts old results to free the given space on the disk that holds dir. If dir is empty, it does
+// so on each disk that may lack the space.
+func (k *Keeper) MakeRoom(dir string, bytes, inodes int64) error {
+	lack := space.Amount{Bytes: bytes, Inodes: inodes}
+	switch {
+	case !workdir.IsApart(k.dir):
+	case dir == workdir.Dir(k.dir):
+		return k.sweeper.MakeRoomForWork(lack)
+	case dir == "":
+		return errors.Join(makeRoomIfShort(k.dir, lack, func() error { return k.sweeper.MakeRoom(bytes, inodes) }),
+			makeRoomIfShort(workdir.Dir(k.dir), lack, func() error { return k.sweeper.MakeRoomForWork(lack) }))
+	}
+	return k.sweeper.MakeRoom(bytes, inodes)
+}
+
+// makeRoomIfShort calls evict unless the disk that holds dir has the space beside its reserve.
+func makeRoomIfShort(dir string, need space.Amount, evict func() error) error {
+	if u, err := space.Of(dir); err == nil && u.Check(need) == nil {
+		return nil
+	}
+	return evict()
+}
 
 const (
 	// minFetchPause and maxFetchPause bound the pause between two attempts to get missing records.

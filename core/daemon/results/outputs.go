@@ -12,6 +12,7 @@ import (
 	"hb/core/files/space"
 	"hb/core/node/tasks"
 	"hb/core/tasks/stored"
+	"hb/core/tasks/workdir"
 )
 
 // outputDisk implements retention.Disk on a data directory.
@@ -45,6 +46,28 @@ func (o outputDisk) Drop(f core.Fence) error {
 func (o outputDisk) Usage() (space.Usage, error) { return space.Of(o.dir) }
 
 func (o outputDisk) Outputs() ([]history.Output, bool, error) {
+	isApart := workdir.IsApart(o.dir)
+	return o.outputs(func(r stored.Result) space.Amount {
+		if isApart {
+			return space.Amount{Bytes: r.Bytes - r.Work.Bytes, Inodes: r.Inodes - r.Work.Inodes}
+		}
+		return space.Amount{Bytes: r.Bytes, Inodes: r.Inodes}
+	})
+}
+
+// workDisk implements retention.WorkDisk on the directory work.
+type workDisk struct{ outputDisk }
+
+func (w workDisk) IsApart() bool { return workdir.IsApart(w.dir) }
+
+func (w workDisk) Usage() (space.Usage, error) { return space.Of(workdir.Dir(w.dir)) }
+
+func (w workDisk) Outputs() ([]history.Output, bool, error) {
+	return w.outputs(func(r stored.Result) space.Amount { return r.Work })
+}
+
+// outputs implements Outputs, given a function that returns what a result takes on the disk in question.
+func (o outputDisk) outputs(size func(stored.Result) space.Amount) ([]history.Output, bool, error) {
 	fences, known := o.live()
 	if !known {
 		return nil, false, nil // what an earlier run of this node has left may still run
@@ -58,7 +81,8 @@ func (o outputDisk) Outputs() ([]history.Output, bool, error) {
 	}
 	outputs := make([]history.Output, len(left))
 	for i, l := range left {
-		out := history.Output{Fence: l.Fence, Bytes: l.Bytes, Inodes: l.Inodes, Written: l.Written, Failed: l.Failed}
+		taken := size(l)
+		out := history.Output{Fence: l.Fence, Bytes: taken.Bytes, Inodes: taken.Inodes, Written: l.Written, Failed: l.Failed}
 		if len(accepted) > 0 && accepted[0].Fence == l.Fence {
 			out.Copy, accepted = true, accepted[1:]
 		}

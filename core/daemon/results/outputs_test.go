@@ -21,18 +21,18 @@ func largeDisk(inodes, free int64) space.Usage {
 	return space.Usage{Total: space.Amount{Bytes: 1 << 42, Inodes: inodes}, Free: space.Amount{Bytes: 1 << 42, Inodes: free}}
 }
 
-// fixedDisk is a data directory on a disk whose usage does not change.
+// fixedDisk is a data directory on a disk whose usage only the test changes.
 type fixedDisk struct {
 	outputDisk
-	usage space.Usage
+	usage *space.Usage
 }
 
-func (d fixedDisk) Usage() (space.Usage, error) { return d.usage, nil }
+func (d fixedDisk) Usage() (space.Usage, error) { return *d.usage, nil }
 
 // testSweeper returns the sweeper of a node without records.
 func testSweeper(dir string, live func() ([]core.Fence, bool), keep time.Duration, usage space.Usage) *retention.Sweeper {
 	return retention.New(retention.Options{
-		Disk: fixedDisk{outputDisk{stored.In(dir), dir, live, nil}, usage}, Keep: keep, Records: history.NewTasks(history.Memory()),
+		Disk: fixedDisk{outputDisk{stored.In(dir), dir, live, nil}, &usage}, Keep: keep, Records: history.NewTasks(history.Memory()),
 		View: func() (tasks.RetentionView, error) {
 			return tasks.RetentionView{Applied: uint64(time.Now().UnixNano()), Now: time.Now().UnixNano()}, nil
 		},
@@ -123,7 +123,7 @@ func TestSparesGoBeforeOutput(t *testing.T) {
 		}
 		s := testSweeper(dir, func() ([]core.Fence, bool) { return nil, true }, 24*time.Hour, largeDisk(100, 6))
 		s.ClearSpares = func() bool {
-			s.Disk = fixedDisk{s.Disk.(fixedDisk).outputDisk, largeDisk(100, 50)}
+			*s.Disk.(fixedDisk).usage = largeDisk(100, 50)
 			return true
 		}
 		if err := free(s); err != nil || !stored.Has(dir, 1) {

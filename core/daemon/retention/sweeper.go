@@ -44,6 +44,13 @@ type Disk interface {
 	Drop(core.Fence) error
 }
 
+// A WorkDisk holds the directories of attempts. While it is apart from the Disk, each of the two lists all
+// outputs with what they take on it, and has its own share and reserve.
+type WorkDisk interface {
+	Disk
+	IsApart() bool
+}
+
 // Replicas knows the copies that other members have.
 type Replicas interface {
 	// Worth returns the worth of this machine's copy of each of some results. It asks other members.
@@ -56,6 +63,7 @@ type Replicas interface {
 // Options connect a Sweeper to its member.
 type Options struct {
 	Disk     Disk
+	Work     WorkDisk // may be nil
 	Replicas Replicas // is used only if Disk has outputs of the worth copies.Last
 	Records  *history.Tasks
 	Keep     time.Duration // for output whose expiry the log does not have
@@ -70,15 +78,35 @@ type Options struct {
 // A Sweeper enforces the retention of one member. It is safe for concurrent use.
 type Sweeper struct {
 	Options
-	kept atomic.Pointer[Kept]
 	urge chan struct{} // asks Run for a sweep now
 
-	mu      sync.Mutex // held during a sweep
-	applied uint64     // of the ledger at the last sweep
-	next    int64      // when an output expires next, in Unix nanoseconds
-	rested  time.Time  // when the next sweep may list the outputs
+	mu         sync.Mutex // held during a sweep
+	data, work diskState
+}
+
+// A diskState is what a Sweeper remembers of one disk. Only kept may be used without the Sweeper's lock.
+type diskState struct {
+	kept    atomic.Pointer[Kept]
+	applied uint64    // of the ledger at the last sweep
+	next    int64     // when an output expires next, in Unix nanoseconds
+	rested  time.Time // when the next sweep may list the outputs
 	policy  policy
 }
+
+// A sweptDisk is a disk together with its state.
+type sweptDisk struct {
+	Disk
+	*diskState
+	name string // for the log
+}
+
+func (s *Sweeper) dataDisk() sweptDisk { return sweptDisk{s.Disk, &s.data, "the data directory"} }
+
+func (s *Sweeper) workDisk() sweptDisk { return sweptDisk{s.Work, &s.work, `the directory "work"`} }
+
+func (s *Sweeper) hasWorkDisk() bool { return s.Work != nil && s.Work.IsApart() }
+
+func (d *diskState) lastKept() Kept { return *cmp.Or(d.kept.Load(), &Kept{}) }
 
 // New returns a Sweeper that has not swept yet.
 func New(o Options) *Sweeper { return &Sweeper{Options: o, urge: make(chan struct{}, 1)} }
@@ -98,7 +126,15 @@ func (k Kept) room(u space.Usage, records int64) space.Amount {
 }
 
 // Kept returns what the last sweep has left. It does not wait for the disk.
-func (s *Sweeper) Kept() Kept { return *cmp.Or(s.kept.Load(), &Kept{}) }
+func (s *Sweeper) Kept() Kept {
+	kept := s.data.lastKept()
+	work := s.work.lastKept()
+	kept.Bytes += work.Bytes
+	kept.Inodes += work.Inodes
+	kept.Own.Bytes += work.Own.Bytes
+	kept.Own.Inodes += work.Own.Inodes
+	return kept
+}
 
 // Soon asks Run for a sweep, and does not wait for it.
 func (s *Sweeper) Soon() {
@@ -124,7 +160,8 @@ func (s *Sweeper) Run(ctx context.Context, printed <-chan struct{}) {
 		case <-ctx.Done():
 			return
 		}
-		if err = cmp.Or(err, s.MakeRoom(0, 0)); err != nil && !errors.Is(err, ErrStopping) && err.Error() != said {
+		err = cmp.Or(err, s.MakeRoom(0, 0), s.MakeRoomForWork(space.Amount{}))
+		if err != nil && !errors.Is(err, ErrStopping) && err.Error() != said {
 			said = err.Error()
 			s.Log(true, "this node cannot delete old results of tasks: "+said)
 		}
@@ -136,14 +173,24 @@ var ErrStopping = errors.New("the node is stopping")
 
 // MakeRoom evicts output of any age until so many bytes and inodes are freed and the log's reserve
 // is free. If less than that can be evicted, it evicts nothing.
-func (s *Sweeper) MakeRoom(bytes, inodes int64) error {
+func (s *Sweeper) MakeRoom(bytes, inodes int64) error { return s.makeRoom(s.dataDisk(), bytes, inodes) }
+
+// MakeRoomForWork is like MakeRoom for the WorkDisk. It does nothing unless that is apart.
+func (s *Sweeper) MakeRoomForWork(lack space.Amount) error {
+	if !s.hasWorkDisk() {
+		return nil
+	}
+	return s.makeRoom(s.workDisk(), lack.Bytes, lack.Inodes)
+}
+
+func (s *Sweeper) makeRoom(d sweptDisk, bytes, inodes int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	began, lack := s.Now(), space.Amount{Bytes: bytes, Inodes: inodes}
-	if !s.policy.due(began, lack) {
+	if !d.policy.due(began, lack) {
 		return nil
 	}
-	spared, err := s.freeSpares(lack)
+	spared, err := s.freeSpares(d, lack)
 	if err != nil {
 		return err
 	}
@@ -151,28 +198,28 @@ func (s *Sweeper) MakeRoom(bytes, inodes int64) error {
 	inodes -= spared.Inodes
 	var freed space.Amount
 	for _, margin := range []bool{true, false} {
-		u, err := s.Disk.Usage()
+		u, err := d.Usage()
 		evict := goal(u, space.Amount{Bytes: bytes - freed.Bytes, Inodes: inodes - freed.Inodes}, margin)
 		if err != nil || evict == (space.Amount{}) {
 			return err
 		}
-		if freed, err = s.sweepOutput(0, evict, margin); err != nil {
+		if freed, err = s.sweepOutput(d, 0, evict, margin); err != nil {
 			return err
 		}
 	}
 	if freed == (space.Amount{}) {
-		s.policy = policy{s.Now(), s.Now().Sub(began)}
+		d.policy = policy{s.Now(), s.Now().Sub(began)}
 	}
 	return nil
 }
 
 // freeSpares deletes the spares if anything would have to be evicted, and returns what that has freed.
-func (s *Sweeper) freeSpares(lack space.Amount) (space.Amount, error) {
-	before, err := s.Disk.Usage()
+func (s *Sweeper) freeSpares(d sweptDisk, lack space.Amount) (space.Amount, error) {
+	before, err := d.Usage()
 	if err != nil || goal(before, lack, true) == (space.Amount{}) || !s.clearSpares() {
 		return space.Amount{}, err
 	}
-	after, err := s.Disk.Usage()
+	after, err := d.Usage()
 	return space.Amount{Bytes: max(0, after.Free.Bytes-before.Free.Bytes), Inodes: max(0, after.Free.Inodes-before.Free.Inodes)}, err
 }
 
@@ -186,7 +233,7 @@ func (s *Sweeper) Delete(match func(core.Fence) bool) error {
 	if !known || err != nil {
 		return err
 	}
-	s.kept.Store(total(slices.DeleteFunc(outputs, func(o history.Output) bool {
+	s.data.kept.Store(total(slices.DeleteFunc(outputs, func(o history.Output) bool {
 		if !match(o.Fence) {
 			return false
 		}
@@ -217,29 +264,46 @@ func (s *Sweeper) Sweep(urgent bool) error {
 	if err != nil {
 		return err
 	}
-	kept := s.Kept().Own
-	room := s.Kept().room(u, summary.Bytes)
-	short := kept.Bytes > max(0, room.Bytes-summary.Bytes) || kept.Inodes > room.Inodes
-	changed := view.Applied != s.applied || view.Now > s.next
-	if began := s.Now(); short || changed && (urgent || !began.Before(s.rested)) {
-		_, err = s.sweepOutput(summary.Bytes, space.Amount{}, false)
-		s.rested = s.Now().Add(sweepRest * s.Now().Sub(began))
+	room := s.data.lastKept().room(u, summary.Bytes)
+	err = s.sweepIfDue(s.dataDisk(), view, summary.Bytes, urgent)
+	if s.hasWorkDisk() {
+		err = cmp.Or(err, s.sweepIfDue(s.workDisk(), view, 0, urgent))
+	} else {
+		s.work.kept.Store(nil)
 	}
 	recordsRoom := min(u.Share().Bytes, max(leastHistory, room.Bytes))
 	dropped, failed := s.Records.Shrink(recordsRoom, s.Now().UnixNano(), history.LastRunsOf(view.Schedules))
-	s.tellDropped("records", dropped)
+	s.tellDropped(s.dataDisk(), "records", dropped)
 	return cmp.Or(err, failed)
+}
+
+// sweepIfDue sweeps the outputs on a disk that also holds records of the given size, if the disk is short or
+// something may have expired.
+func (s *Sweeper) sweepIfDue(d sweptDisk, view tasks.RetentionView, records int64, urgent bool) error {
+	u, err := d.Usage()
+	if err != nil {
+		return err
+	}
+	kept := d.lastKept()
+	room := kept.room(u, records)
+	short := kept.Own.Bytes > max(0, room.Bytes-records) || kept.Own.Inodes > room.Inodes
+	changed := view.Applied != d.applied || view.Now > d.next
+	if began := s.Now(); short || changed && (urgent || !began.Before(d.rested)) {
+		_, err = s.sweepOutput(d, records, space.Amount{}, false)
+		d.rested = s.Now().Add(sweepRest * s.Now().Sub(began))
+	}
+	return err
 }
 
 // sweepOutput deletes the outputs that have expired, and those beyond the room that a history of
 // that size leaves them. If evict is not zero, it frees that much instead, or nothing. Margin says
 // that evict is more than is needed.
-func (s *Sweeper) sweepOutput(records int64, evict space.Amount, margin bool) (freed space.Amount, err error) {
-	outputs, known, err := s.Disk.Outputs()
+func (s *Sweeper) sweepOutput(d sweptDisk, records int64, evict space.Amount, margin bool) (freed space.Amount, err error) {
+	outputs, known, err := d.Outputs()
 	if !known || err != nil {
 		return freed, err
 	}
-	u, err := s.Disk.Usage()
+	u, err := d.Usage()
 	if err != nil {
 		return freed, err
 	}
@@ -251,7 +315,7 @@ func (s *Sweeper) sweepOutput(records int64, evict space.Amount, margin bool) (f
 	room := used.room(u, records)
 	isOver := used.Own.Bytes > max(0, room.Bytes-records) || used.Own.Inodes > room.Inodes
 	if isOver && s.clearSpares() {
-		u, err = s.Disk.Usage()
+		u, err = d.Usage()
 		if err != nil {
 			return freed, err
 		}
@@ -273,9 +337,9 @@ func (s *Sweeper) sweepOutput(records int64, evict space.Amount, margin bool) (f
 		return freed, err
 	}
 	kept := total(verdict.Kept)
-	s.applied, s.next = view.Applied, verdict.Next
-	s.kept.Store(kept)
-	return space.Amount{Bytes: used.Bytes - kept.Bytes, Inodes: used.Inodes - kept.Inodes}, s.carryOut(verdict)
+	d.applied, d.next = view.Applied, verdict.Next
+	d.kept.Store(kept)
+	return space.Amount{Bytes: used.Bytes - kept.Bytes, Inodes: used.Inodes - kept.Inodes}, s.carryOut(d, verdict)
 }
 
 // appraise finds out the worth of the originals that should have copies, and with all also that of the copies.
@@ -298,9 +362,9 @@ func (s *Sweeper) appraise(outputs []history.Output, all bool) (done func()) {
 	return done
 }
 
-func (s *Sweeper) carryOut(v history.Verdict) (err error) {
+func (s *Sweeper) carryOut(d sweptDisk, v history.Verdict) (err error) {
 	for _, o := range slices.Concat(v.Expired, v.Early) {
-		err = cmp.Or(err, s.Disk.Drop(o.Fence)) // the others go nevertheless
+		err = cmp.Or(err, d.Drop(o.Fence)) // the others go nevertheless
 	}
 	dropped := map[string]int64{}
 	for _, o := range v.Early {
@@ -309,12 +373,12 @@ func (s *Sweeper) carryOut(v history.Verdict) (err error) {
 			s.Replicas.DroppedEarly()
 		}
 	}
-	s.tellDropped("outputs", dropped)
+	s.tellDropped(d, "outputs", dropped)
 	return cmp.Or(err, s.Records.NoteDropped(s.Now().UnixNano(), v.Early))
 }
 
 // tellDropped logs a warning about evictions, which are counted by job.
-func (s *Sweeper) tellDropped(what string, byJob map[string]int64) {
+func (s *Sweeper) tellDropped(d sweptDisk, what string, byJob map[string]int64) {
 	if len(byJob) == 0 {
 		return
 	}
@@ -323,7 +387,7 @@ func (s *Sweeper) tellDropped(what string, byJob map[string]int64) {
 		all += n
 	}
 	most := slices.MaxFunc(slices.Sorted(maps.Keys(byJob)), func(a, b string) int { return cmp.Compare(byJob[a], byJob[b]) })
-	s.Log(true, fmt.Sprintf("the disk of the data directory is short of room: this node has deleted %d %s before their time, %d of them of %s", all, what, byJob[most], most))
+	s.Log(true, fmt.Sprintf("the disk of %s is short of room: this node has deleted %d %s before their time, %d of them of %s", d.name, all, what, byJob[most], most))
 }
 
 func total(outputs []history.Output) *Kept {

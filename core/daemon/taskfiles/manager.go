@@ -19,6 +19,7 @@ import (
 	"hb/core/files/spares"
 	"hb/core/node"
 	"hb/core/node/tasks"
+	"hb/core/tasks/synced"
 	"hb/core/tasks/workdir"
 )
 
@@ -56,6 +57,8 @@ type Options struct {
 type Manager struct {
 	Fetcher *blobs.Fetcher
 	Spares  *spares.Pool
+	// Marker, unless nil, is told of each directory before it is created. The executor sets it.
+	Marker *synced.Marker
 
 	o       Options
 	store   *blobs.Store
@@ -71,7 +74,6 @@ type Manager struct {
 	interrupted atomic.Pointer[time.Time]
 
 	lastFetch atomic.Pointer[time.Time] // when this machine was last sending files of an attempt
-	started   time.Time
 	deletions deletions
 	addresses addressBook
 	passing   atomic.Pointer[[]blobs.ID] // the lines that PassOn adds to the needed blobs
@@ -86,7 +88,6 @@ type Manager struct {
 // New returns a Manager. The caller serves its Routes and calls Run.
 func New(o Options) *Manager {
 	m := &Manager{o: o, store: o.Store, workers: workerClient(o.DialWorker), changed: make(chan struct{}, 1)}
-	m.started = time.Now()
 	m.addr.Store(&o.Addr)
 	m.interrupted.Store(new(time.Now()))
 	m.Fetcher = blobs.NewFetcher(o.Store, func() netip.AddrPort { return *m.addr.Load() }, o.Dial)

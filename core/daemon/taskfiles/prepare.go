@@ -147,11 +147,19 @@ func (m *Manager) unpack(ctx context.Context, a Attempt, from source) error {
 
 // fill makes the directory of an attempt, with its files. It leaves the log's reserve of blocks and inodes free.
 func (m *Manager) fill(ctx context.Context, fence core.Fence, owner *bundle.Owner, from source, loan *spares.Loan) error {
-	room := m.budget.Begin(m.o.DataDir)
+	if err := workdir.MakeDir(m.o.DataDir); err != nil {
+		return err
+	}
+	room := m.budget.Begin(workdir.Dir(m.o.DataDir))
 	defer room.Release()
 	reserve := func(bytes int64) error { return room.Next(space.Amount{Bytes: bytes, Inodes: 1}) }
 	if err := reserve(max(0, int64(min(from.size, blobs.MaxSize))-loan.SpareBytes())); err != nil {
 		return err
+	}
+	if m.Marker != nil {
+		if err := m.Marker.Begin(fence); err != nil {
+			return err
+		}
 	}
 	root, err := workdir.Make(m.o.DataDir, fence, owner != nil)
 	if err != nil {

@@ -24,6 +24,7 @@ import (
 	"hb/core/linux"
 	"hb/core/node/lifecycle"
 	"hb/core/node/status"
+	"hb/core/tasks/synced"
 	"hb/core/tasks/workdir"
 	"hb/core/wire"
 )
@@ -41,7 +42,10 @@ func (m *Manager) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (
 		return nil, notBelow(q.Path)
 	}
 	last := attempts[len(attempts)-1]
-	q.Digest = last.Result.GetFilesDigest()
+	q.Digest = 0
+	if !q.Damaged {
+		q.Digest = last.Result.GetFilesDigest()
+	}
 	return m.openResults(ctx, core.NodeID(last.Node), core.Fence(last.Fence), q)
 }
 
@@ -52,8 +56,8 @@ func notBelow(path string) error {
 var (
 	// ErrGone means that the directory of an attempt was deleted.
 	ErrGone = core.Faultf(core.CodeUnheard, "the files of the task are no longer kept").WithHint("members keep them until the task expires, if their disks have room; hb status there says what was deleted early").WithCause(core.CauseOther)
-	// ErrDamaged means that it differs from what the attempt has left.
-	ErrDamaged = core.Faultf(core.CodeUnheard, "the files of the task are damaged, probably because their machine lost power before they had reached its disk").WithCause(core.CauseOther)
+	// ErrDamaged means that it was not known to be on the disk when its machine lost power.
+	ErrDamaged = core.Faultf(core.CodeUnheard, "the files of the task may be damaged, because their machine went down before hb had synced them; hb fetch --force copies what is left").WithCause(core.CauseOther)
 	// ErrLeft means that its machine is no longer in the cluster.
 	ErrLeft = core.Faultf(core.CodeUnheard, "the files were on a member that has left the cluster").WithCause(core.CauseOther)
 	// ErrAbsent means that it lacks the file.
@@ -162,7 +166,7 @@ func (m *Manager) findResults(fence core.Fence, q control.FileQuery) (_ []bundle
 			_ = root.Close()
 		}
 	}()
-	if m.IsDamaged(fence, q.Digest) {
+	if !q.Damaged && synced.IsDoubtful(m.o.DataDir, fence) {
 		return nil, ErrDamaged
 	}
 	if _, err := root.Stat(path); err != nil && !errors.Is(err, fs.ErrPermission) {
@@ -182,23 +186,6 @@ func (m *Manager) findResults(fence core.Fence, q control.FileQuery) (_ []bundle
 		}
 	}
 	return items, nil
-}
-
-// IsDamaged reports whether the files of an attempt no longer have the digest of its result, which
-// is 0 if it is unknown. It trusts the files of an attempt that has ended while this node ran.
-func (m *Manager) IsDamaged(fence core.Fence, digest uint64) bool {
-	if digest == 0 {
-		return false
-	}
-	dir, err := os.Lstat(workdir.Path(m.o.DataDir, fence))
-	if err != nil {
-		return false // they are gone
-	}
-	if age := time.Since(dir.ModTime()); age >= 0 && age < time.Since(m.started) {
-		return false
-	}
-	now := workdir.DigestFiles(m.o.DataDir, fence)
-	return now != 0 && now != digest
 }
 
 // openWorkDir opens the directory of an attempt. A task that runs as the node's user may have closed

@@ -44,7 +44,7 @@ func (m *Manager) expireSpares() {
 
 // spareExpiry returns a function that reports whether the spares of a bundle are to be deleted now.
 func (m *Manager) spareExpiry() func(bundle string, unused time.Duration) bool {
-	if u, err := space.Of(m.o.DataDir); err == nil && u.Check(space.Amount{}) != nil {
+	if u, err := space.Of(workdir.Dir(m.o.DataDir)); err == nil && u.Check(space.Amount{}) != nil {
 		return func(string, time.Duration) bool { return true }
 	}
 	if m.o.Worker {

@@ -119,7 +119,7 @@ func (u Usage) Floor() Amount {
 func (u Usage) Check(need Amount) error {
 	reserve := u.Reserve()
 	if u.Total.Bytes > 0 && u.Free.Bytes-need.Bytes < reserve.Bytes || u.Total.Inodes > 0 && u.Free.Inodes-need.Inodes < reserve.Inodes {
-		return &Shortage{u, need}
+		return &Shortage{Usage: u, Need: need}
 	}
 	return nil
 }
@@ -128,6 +128,7 @@ func (u Usage) Check(need Amount) error {
 type Shortage struct {
 	Usage
 	Need Amount
+	Dir  string // that of the Reservation, if it is from one
 }
 
 // Error describes the shortage.
@@ -173,8 +174,8 @@ func (r *Reservation) Next(need Amount) error {
 		return err
 	}
 	all := Amount{b.held.Bytes + need.Bytes, b.held.Inodes + need.Inodes}
-	if err := usage.Check(all); err != nil {
-		return err
+	if usage.Check(all) != nil {
+		return &Shortage{Usage: usage, Need: all, Dir: r.dir}
 	}
 	b.held, r.held = all, need
 	return nil

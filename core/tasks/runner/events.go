@@ -144,10 +144,7 @@ type (
 
 	// SendResults wants the output of an attempt, and the files that the grant's Spec.fetch
 	// names, handed over to the members. ResultsSent follows, unless AbortResults comes first.
-	SendResults struct {
-		Grant  *wire.Grant
-		Digest uint64 // the FilesDigest of the result
-	}
+	SendResults struct{ Grant *wire.Grant }
 
 	// AbortResults gives up a SendResults.
 	AbortResults struct{ Fence core.Fence }

@@ -64,7 +64,7 @@ func (m *Machine) send(a *attempt) {
 	if runsAgain {
 		spec = &wire.Spec{}
 	}
-	m.put(SendResults{a.grant(spec), a.result.GetFilesDigest()})
+	m.put(SendResults{a.grant(spec)})
 }
 
 // resumeSending starts the hand-overs again that an earlier run of the node has not finished.

@@ -15,7 +15,6 @@ import (
 	"hb/core/tasks/confine"
 	"hb/core/tasks/spool"
 	"hb/core/tasks/supervise"
-	"hb/core/tasks/workdir"
 	"hb/core/wire"
 )
 
@@ -68,6 +67,7 @@ type surroundings struct {
 func (a *attempt) signal(sig syscall.Signal) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.noticeExit()
 	if a.pid == 0 || a.reaped || a.finished && sig != syscall.SIGKILL {
 		return
 	}
@@ -87,6 +87,7 @@ func (a *attempt) signal(sig syscall.Signal) {
 func (a *attempt) signalCommand(sig syscall.Signal) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	a.noticeExit()
 	if a.pid == 0 || a.reaped || a.finished || a.sent == syscall.SIGKILL {
 		return
 	}
@@ -96,11 +97,22 @@ func (a *attempt) signalCommand(sig syscall.Signal) {
 	a.family.signal(a, syscall.SIGCONT) // a stopped process handles no signal
 }
 
+// noticeExit does the work of markFinished if the command has exited, and its goroutine has not seen that
+// yet. The caller holds a.mu.
+func (a *attempt) noticeExit() {
+	if a.pid == 0 || a.reaped || a.sent != 0 {
+		return
+	}
+	if stat, ok := proc.StatOf(a.pid); ok && !stat.Alive() {
+		a.finished = true
+	}
+}
+
 // markFinished records that the command's result stands, unless it was sent a signal.
 func (a *attempt) markFinished() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.finished = a.sent == 0
+	a.finished = a.finished || a.sent == 0
 }
 
 // signaled returns the most severe signal that the attempt was sent, or 0.
@@ -124,7 +136,7 @@ func (a *attempt) startTicks() uint64 {
 // run is the life of an attempt.
 func (a *attempt) run() {
 	result := &wire.Result{StartedNanos: time.Now().UnixNano(), Unlimited: a.cgroups.Unbound(a.exec)}
-	hasDir := a.exec.Cwd == workdir.Path(a.dataDir, a.fence)
+	hasDir := a.hasDir()
 	if hasDir {
 		a.disk.watch(a)
 	}
@@ -145,13 +157,6 @@ func (a *attempt) run() {
 	}
 	if err := a.sealWorkDir(); err != nil {
 		a.note(result, "hb: this task's directory stays open to its user: "+linux.Errno(err).Error()+"\n")
-	}
-	if hasDir && !a.exec.KeepChildren && !result.Unstarted {
-		digest, err := workdir.SecureFiles(a.dataDir, a.fence)
-		result.FilesDigest = digest
-		if err != nil {
-			a.note(result, "hb: this task's files may not have reached the disk: "+linux.Errno(err).Error()+"\n")
-		}
 	}
 	printed := !a.spool.Empty()
 	failed := result.Exit != 0 || result.Signal != 0

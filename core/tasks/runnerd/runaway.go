@@ -2,9 +2,7 @@ package runnerd
 
 import (
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
 	"sync"
 	"syscall"
 	"time"
@@ -70,7 +68,7 @@ func (g *diskGuard) run(dir string) {
 
 // check stops an attempt if needed, unless one is being stopped, and returns when to look again.
 func (g *diskGuard) check(dir string, watched map[*attempt]time.Time, stopping bool) time.Duration {
-	u, err := g.usage(dir)
+	u, err := g.usage(workdir.Dir(dir))
 	if err != nil {
 		return maxDiskPause
 	}
@@ -118,16 +116,13 @@ func runaway(u space.Usage, watched map[*attempt]time.Time) (worst *attempt, why
 // writtenSince returns what the files take that have changed in the attempt's directory.
 func (a *attempt) writtenSince(since time.Time) (sum space.Amount) {
 	sent := workdir.ReadManifest(a.dataDir, a.fence)
-	_ = fs.WalkDir(os.DirFS(workdir.Path(a.dataDir, a.fence)), ".", func(name string, e fs.DirEntry, err error) error {
-		if err != nil {
-			return nil // what cannot be seen is not counted
+	_ = workdir.Walk(workdir.Path(a.dataDir, a.fence), func(e workdir.Entry) { // what cannot be seen is not counted
+		stat := e.Sys().(*syscall.Stat_t)
+		isInput := sent != nil && sent.Unchanged(e.Path, e)
+		if !isInput && time.Unix(stat.Ctim.Unix()).After(since) {
+			sum.Bytes += 512 * stat.Blocks
+			sum.Inodes++
 		}
-		if info, err := e.Info(); err == nil && (sent == nil || !sent.Unchanged(name, info)) {
-			if stat := info.Sys().(*syscall.Stat_t); time.Unix(stat.Ctim.Unix()).After(since) {
-				sum.Bytes, sum.Inodes = sum.Bytes+512*stat.Blocks, sum.Inodes+1
-			}
-		}
-		return nil
 	})
 	return sum
 }
@@ -148,7 +143,7 @@ func (g *diskGuard) release(a *attempt, result *wire.Result) {
 		return
 	}
 	did := "hb stopped it and deleted its directory"
-	if u, err := g.usage(a.dataDir); why == "" && err == nil { // it may have run into the end of the disk first
+	if u, err := g.usage(workdir.Dir(a.dataDir)); why == "" && err == nil { // it may have run into the end of the disk first
 		if full, reason := runaway(u, map[*attempt]time.Time{a: since}); full != nil {
 			why, did = reason, "hb deleted its directory"
 		}

@@ -47,7 +47,8 @@ func TestTheTaskThatWroteMostIsStopped(t *testing.T) {
 		if size == 0 {
 			unpacked(t, data, a.fence, from) // big, but it has written nothing
 		} else {
-			check(t, os.WriteFile(unpacked(t, data, a.fence, t.TempDir())+"/log", make([]byte, size), 0o644))
+			dir := unpacked(t, data, a.fence, t.TempDir()) + "/Entw\xfcrfe" // names need not be UTF-8
+			check(t, os.Mkdir(dir, 0o700), os.WriteFile(dir+"/log", make([]byte, size), 0o644))
 		}
 	}
 	if g.check(data, g.watched, false); len(g.stopped) > 0 {

@@ -55,9 +55,11 @@ type runner struct {
 	attempts map[core.Fence]*attempt
 	inMemory []*attempt       // the last that ended with output in memory
 	silent   []core.Fence     // the last silentMost that ended without output
+	withDirs []core.Fence     // the last maxWithDirs that ended with a directory
 	daemon   *runnerlink.Link // nil: there is none
 	elder    *elder           // nil: there is none
 	exited   bool
+	stopping bool // the machine stops
 	orphans  bool // attempts have left processes, which are to be reaped
 }
 
@@ -81,6 +83,7 @@ func serve(o options) error {
 	if fault != nil {
 		return fault
 	}
+	defer r.markDirectories() // last, so that the next runner process need not wait for the disk
 	defer r.close()
 	if o.Ready != nil {
 		o.Ready()
@@ -237,6 +240,7 @@ func (r *runner) loop() {
 			r.lookAround()
 		case <-stop:
 			stop = nil
+			r.stopping = true
 			r.step(supervise.Stop{})
 		}
 	}
@@ -326,6 +330,7 @@ func (r *runner) step(ev supervise.Event) {
 		if a := r.attempts[ended.Fence]; a != nil && a.spool.Empty() {
 			r.noteSilent(ended.Fence)
 		}
+		r.noteDirectory(r.attempts[ended.Fence])
 		r.keepOverflow(r.attempts[ended.Fence])
 		delete(r.attempts, ended.Fence)
 		r.orphans = true // perhaps

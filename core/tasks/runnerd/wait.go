@@ -37,6 +37,7 @@ func (a *attempt) wait(p *process, stdout, stderr *outlet) ending {
 
 // endOthers ends the processes that have outlived the leader, unless they may stay.
 func (a *attempt) endOthers(exited time.Time) (end ending) {
+	a.markFinished()
 	if end.byItself = a.signaled() == 0; end.byItself && a.exec.KeepChildren {
 		a.raiseOOMScores()
 		a.family.leave(a)
@@ -44,9 +45,6 @@ func (a *attempt) endOthers(exited time.Time) (end ending) {
 		return end
 	}
 	left := a.family.living(a)
-	if len(left) > 0 {
-		a.markFinished()
-	}
 	for len(left) > 0 && mayLeave(left, exited) && a.signaled() != syscall.SIGKILL {
 		proc.AwaitEnd(left[0], pollOthers)
 		left = a.family.living(a)

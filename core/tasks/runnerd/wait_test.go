@@ -1,9 +1,14 @@
 package runnerd
 
 import (
+	"os"
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
+
+	"hb/core/tasks/spool"
 )
 
 func isReady(output string) bool { return strings.Contains(output, "ready") }
@@ -29,4 +34,23 @@ func TestALoggerFinishesAfterItsScript(t *testing.T) {
 			t.Error(r)
 		}
 	})
+}
+
+func TestACancellationAfterTheExitDoesNotChangeTheResult(t *testing.T) {
+	for _, keepsChildren := range []bool{false, true} {
+		w := newWorkshop(t)
+		// The runner process hangs in opening this mark, as on a slow disk, until the test opens it too.
+		mark := spool.Path(w.dir, 1<<20) + spool.FailedMark
+		must(t, unix.Mkfifo(mark, 0o600))
+		f := w.start(spec{argv: []string{"sh", "-c", "echo done; exit 3"}, keep: keepsChildren})
+		awaitGone(t, int(w.started().Pid))
+		w.terminate(f, time.Millisecond)
+		w.read(f, 0) // the answer shows that the order has been taken
+		reader, err := os.OpenFile(mark, os.O_RDWR, 0)
+		must(t, err)
+		if r := w.result(); r.Exit != 3 || r.Cancelled {
+			t.Errorf("keep_children %t: got %v, want the command's own result", keepsChildren, r)
+		}
+		must(t, reader.Close())
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"os"
 	"time"
 
+	"hb/core/tasks/synced"
 	"hb/core/tasks/workdir"
 )
 
@@ -25,4 +26,25 @@ func (a *attempt) sealWorkDir() error {
 		return nil
 	}
 	return workdir.Seal(a.dataDir, a.fence, int(a.exec.User.Uid))
+}
+
+// hasDir reports whether the attempt runs in a directory of its own.
+func (a *attempt) hasDir() bool { return a.exec.Cwd == workdir.Path(a.dataDir, a.fence) }
+
+// maxWithDirs is more attempts than end while the daemon syncs the directories of earlier ones.
+const maxWithDirs = 1 << 14
+
+// noteDirectory remembers an attempt that has ended for markDirectories. The attempt may be nil.
+func (r *runner) noteDirectory(a *attempt) {
+	if a != nil && a.hasDir() && !a.late {
+		r.withDirs = append(r.withDirs[max(0, len(r.withDirs)+1-maxWithDirs):], a.fence)
+	}
+}
+
+// markDirectories syncs and marks the directories that a daemon may never get to, because it is gone or the
+// machine stops. They would count as damaged after the reboot, however orderly that was.
+func (r *runner) markDirectories() {
+	if r.daemon == nil || r.stopping {
+		_ = synced.MarkEnded(r.options.DataDir, r.withDirs) // nobody is left to hear of an error
+	}
 }

@@ -1,11 +1,13 @@
 package runnerd
 
 import (
+	"os"
 	"testing"
 	"time"
 
 	"hb/core"
 	"hb/core/tasks/stored"
+	"hb/core/tasks/synced"
 	"hb/core/tasks/workdir"
 )
 
@@ -28,5 +30,23 @@ func TestWhatATaskHasLeftIsKeptFromItsEndOn(t *testing.T) {
 	}
 	if out := w.output(f); len(out) != 1 || out[0].data != "out\n" {
 		t.Errorf("%v is left of its output", out)
+	}
+}
+
+func TestARunnerMarksItsDirectoriesWhenTheMachineStops(t *testing.T) {
+	stop := make(chan struct{})
+	w := newWith(t, options{Stop: stop})
+	const fence = 1 << 20
+	marker := synced.NewMarker(synced.Options{DataDir: w.dir, IsLive: func(core.Fence) bool { return true }})
+	must(t, marker.Begin(fence))
+	must(t, os.Mkdir(workdir.Path(w.dir, fence), 0o700))
+	w.start(spec{argv: []string{"sh", "-c", "echo done >result"}, cwd: workdir.Path(w.dir, fence)})
+	w.result()
+	close(stop) // the daemon is still there, but is killed before it has synced anything
+	err := await(t, w.ended, "its end")
+	w.ended <- err // for the cleanup
+	must(t, os.WriteFile(workdir.Dir(w.dir)+"/.mount", []byte("an earlier boot"), 0o600))
+	if err != nil || synced.IsDoubtful(w.dir, fence) {
+		t.Errorf("the runner process has ended with %v, and the directory is doubtful: %t", err, synced.IsDoubtful(w.dir, fence))
 	}
 }

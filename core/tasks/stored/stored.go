@@ -17,7 +17,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"hb/core"
+	"hb/core/files/space"
 	"hb/core/tasks/spool"
+	"hb/core/tasks/synced"
 	"hb/core/tasks/workdir"
 )
 
@@ -25,12 +27,15 @@ import (
 type Result struct {
 	Fence         core.Fence
 	Bytes, Inodes int64
-	Written       int64 // when that was last changed, in Unix nanoseconds
-	Failed        bool  // whether the attempt has failed
+	Work          space.Amount // how much of that is in the directory work
+	Written       int64        // when that was last changed, in Unix nanoseconds
+	Failed        bool         // whether the attempt has failed
 }
 
 func (l *Result) add(other Result) {
 	l.Bytes, l.Inodes = l.Bytes+other.Bytes, l.Inodes+other.Inodes
+	l.Work.Bytes += other.Work.Bytes
+	l.Work.Inodes += other.Work.Inodes
 	l.Written, l.Failed = max(l.Written, other.Written), l.Failed || other.Failed
 }
 
@@ -49,9 +54,9 @@ func (o *Results) List(live func(core.Fence) bool) ([]Result, error) {
 	var all []Result
 	dirs := map[string]Result{}
 	o.others = map[core.Fence][]string{}
-	var st unix.Statfs_t
-	tmpfs := unix.Statfs(o.dataDir, &st) == nil && st.Type == unix.TMPFS_MAGIC
 	for _, dir := range []string{spool.Dir(o.dataDir), workdir.Dir(o.dataDir)} {
+		var st unix.Statfs_t
+		tmpfs := unix.Statfs(dir, &st) == nil && st.Type == unix.TMPFS_MAGIC
 		err := EachEntry(dir, func(info fs.FileInfo) {
 			name, suffix, _ := strings.Cut(info.Name(), ".")
 			number, err := strconv.ParseUint(name, 10, 64)
@@ -59,10 +64,13 @@ func (o *Results) List(live func(core.Fence) bool) ([]Result, error) {
 				return
 			}
 			left := usage(info, tmpfs)
+			if synced.IsMark(info.Name()) {
+				left.Written = 0 // a mark can be much younger than its results
+			}
 			if info.IsDir() {
 				path := filepath.Join(dir, info.Name())
 				if left = o.dirs[path]; left.Written != info.ModTime().UnixNano() {
-					left = usageBelow(path, tmpfs)
+					left = usageBelow(path, info, tmpfs)
 				}
 				left.Written = info.ModTime().UnixNano()
 				dirs[path] = left
@@ -70,6 +78,9 @@ func (o *Results) List(live func(core.Fence) bool) ([]Result, error) {
 			left.Fence, left.Failed = core.Fence(number), "."+suffix == spool.FailedMark
 			if suffix != "" && !left.Failed {
 				o.others[left.Fence] = append(o.others[left.Fence], filepath.Join(dir, info.Name()))
+			}
+			if dir == workdir.Dir(o.dataDir) {
+				left.Work = space.Amount{Bytes: left.Bytes, Inodes: left.Inodes}
 			}
 			all = append(all, left)
 		})
@@ -148,20 +159,6 @@ func usage(info fs.FileInfo, tmpfs bool) Result {
 	return left
 }
 
-// usageBelow returns what a directory takes with all in it, as far as that can be seen.
-func usageBelow(dir string, tmpfs bool) (all Result) {
-	_ = filepath.WalkDir(dir, func(_ string, e fs.DirEntry, err error) error { // never fails
-		if err != nil {
-			return nil
-		}
-		if info, err := e.Info(); err == nil {
-			all.add(usage(info, tmpfs))
-		}
-		return nil
-	})
-	return all
-}
-
 // Has reports whether the output or the directory of an attempt is in a data directory.
 func Has(dataDir string, f core.Fence) bool {
 	for _, path := range []string{spool.Path(dataDir, f), workdir.Path(dataDir, f)} {
@@ -170,4 +167,11 @@ func Has(dataDir string, f core.Fence) bool {
 		}
 	}
 	return false
+}
+
+// usageBelow returns what a directory takes with all in it, as far as that can be seen.
+func usageBelow(path string, dir fs.FileInfo, tmpfs bool) Result {
+	all := usage(dir, tmpfs)
+	_ = workdir.Walk(path, func(e workdir.Entry) { all.add(usage(e, tmpfs)) })
+	return all
 }

@@ -99,13 +99,13 @@ func TestADirectoryThatATaskHasMadeReadOnlyGoes(t *testing.T) {
 				return
 			}
 			defer root.Close()
-			if err := root.MkdirAll("cache/module", 0o755); err != nil {
+			if err := root.MkdirAll("cache/m\xf6dule", 0o755); err != nil {
 				t.Error(err)
 			}
-			if err := root.WriteFile("cache/module/file", nil, 0o444); err != nil {
+			if err := root.WriteFile("cache/m\xf6dule/file", nil, 0o444); err != nil {
 				t.Error(err)
 			}
-			for _, dir := range []string{"cache/module", "cache", "."} {
+			for _, dir := range []string{"cache/m\xf6dule", "cache", "."} {
 				if err := root.Chmod(dir, 0o555); err != nil {
 					t.Error(err)
 				}
@@ -122,5 +122,23 @@ func TestADirectoryThatATaskHasMadeReadOnlyGoes(t *testing.T) {
 	})
 	if left, err := os.ReadDir(workdir.Dir(data)); err != nil || len(left) > 0 {
 		t.Errorf("%v are left, %v", left, err)
+	}
+}
+
+func TestALateMarkDoesNotProlongResults(t *testing.T) {
+	data := t.TempDir()
+	dir := workdir.Path(data, 1)
+	ended := time.Now().Add(-time.Hour).Truncate(time.Second)
+	if err := errors.Join(os.MkdirAll(dir, 0o700), os.Chtimes(dir, ended, ended), os.WriteFile(dir+".synced", nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	results := In(data)
+	list, err := results.List(func(core.Fence) bool { return false })
+	if err != nil || len(list) != 1 || list[0].Written != ended.UnixNano() {
+		t.Errorf("got %+v and %v, want one result from %v", list, err, ended)
+	}
+	err = results.Drop(1)
+	if rest, _ := os.ReadDir(workdir.Dir(data)); err != nil || len(rest) > 0 {
+		t.Errorf("Drop returns %v and leaves %v, want nothing", err, rest)
 	}
 }

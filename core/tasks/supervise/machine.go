@@ -71,8 +71,8 @@ type (
 	Ended struct {
 		Fence  core.Fence
 		Result *wire.Result
-		// Finished says that the command had exited before any signal, and that only processes
-		// which it had left behind were still being ended. Its result then stands.
+		// Finished says that the command had exited before any signal. Its result then stands,
+		// even if a time limit or a cancellation came while the runner process was cleaning up.
 		Finished bool
 	}
 

@@ -3,6 +3,7 @@
 //
 //	FENCE/       the directory of an attempt
 //	FENCE.sent   the list of what was unpacked into it
+//	FENCE.*      other names are those of package synced
 //	spares/      see package spares
 package workdir
 
@@ -19,6 +20,9 @@ import (
 // Dir returns the parent of the directories of all attempts.
 func Dir(dataDir string) string { return filepath.Join(dataDir, "work") }
 
+// MakeDir creates Dir, unless it exists.
+func MakeDir(dataDir string) error { return os.MkdirAll(Dir(dataDir), 0o711) }
+
 // Path returns the directory of an attempt.
 func Path(dataDir string, f core.Fence) string { return filepath.Join(Dir(dataDir), f.String()) }
 
@@ -28,7 +32,7 @@ func SparesDir(dataDir string) string { return filepath.Join(Dir(dataDir), "spar
 // Make creates the directory of an attempt, empty and owned by this process's user. If given is set,
 // it lets other users pass through the parents, so that the directory can be given to one of them.
 func Make(dataDir string, f core.Fence, given bool) (*os.Root, error) {
-	if err := os.MkdirAll(Dir(dataDir), 0o711); err != nil {
+	if err := MakeDir(dataDir); err != nil {
 		return nil, err
 	}
 	if given {
@@ -66,16 +70,10 @@ func RemoveAll(dir string) error {
 	if !errors.Is(err, fs.ErrPermission) || os.Chmod(dir, 0o700) != nil {
 		return err
 	}
-	root, bad := os.OpenRoot(dir) // out of which no link leads
-	if bad != nil {
-		return err
-	}
-	defer root.Close()
-	_ = fs.WalkDir(root.FS(), ".", func(path string, e fs.DirEntry, _ error) error {
-		if e != nil && e.IsDir() {
-			_ = root.Chmod(path, 0o700) // before it is read
+	_ = Walk(dir, func(e Entry) { // if it fails, so does the second try
+		if e.IsDir() {
+			_ = e.Parent.Chmod(e.Name(), 0o700) // Walk reads it afterwards
 		}
-		return nil
 	})
 	return os.RemoveAll(dir)
 }
@@ -104,4 +102,13 @@ func User(dir fs.FileInfo) int {
 		return int(stat.Gid)
 	}
 	return int(stat.Uid)
+}
+
+// IsApart reports whether Dir is on another file system than the data directory.
+func IsApart(dataDir string) bool {
+	var data, work syscall.Stat_t
+	if syscall.Stat(dataDir, &data) != nil || syscall.Stat(Dir(dataDir), &work) != nil {
+		return false
+	}
+	return data.Dev != work.Dev
 }

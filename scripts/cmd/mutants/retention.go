@@ -12,6 +12,21 @@ var retentionBugs = []bug{
 		"sizes[o.job] <= share || o.pinned",
 		"share < 0 || o.pinned",
 	}}}, "core/consensus/history.TestTheLargestJobGivesWayFirst"},
+	{mutant{"power cut: a second restart clears the doubt", []change{{
+		"core/tasks/synced/marks.go",
+		"	return exists(dir + unsyncedMark)\n",
+		"	return false\n",
+	}}}, "core/tasks/synced.TestWhatWasNotSyncedBeforeAPowerCutStaysDoubtful"},
+	{mutant{"power cut: an orderly stop marks nothing", []change{{
+		"core/tasks/synced/marker.go",
+		"state != sameMount {\n		return nil // nothing",
+		"state == sameMount {\n		return nil // nothing",
+	}}}, "core/tasks/synced.TestAnOrderlyStopMarksEverything"},
+	{mutant{"power cut: doubtful files are handed over", []change{{
+		"core/daemon/handover/pack.go",
+		"len(p.Paths) > 0 && synced.",
+		"len(p.Paths) < 0 && synced.",
+	}}}, "core/daemon/handover.TestFilesThatAPowerFailureHasDamagedAreNotHandedOver"},
 	{mutant{"a key is forgotten with its record", []change{{
 		"core/consensus/ledger/retention.go",
 		"		a.keys.add(heldKey(s.features, p, keyUntil(p)))\n",
