@@ -24,10 +24,13 @@ type plan struct {
 	Exclude []string `json:"exclude,omitempty"`
 	Element uint32   `json:"element,omitempty"`
 	Line    []byte   `json:"line"`
-	// Size is that of the archive which a member has handed over, or 0 if it is unknown.
-	Size int64 `json:"size,omitempty"`
-	// Sum is the checksum of that archive, or 0 if it is unknown.
-	Sum uint32 `json:"sum,omitempty"`
+	// Length and Contents describe the results that a member has handed over, wherever their files have
+	// holes. They are the length and the checksum of a bundle.Tally, or 0 if they are unknown.
+	Length   int64  `json:"length,omitempty"`
+	Contents uint64 `json:"contents,omitempty"`
+	// Size and Sum are what hb 0.12 has stored instead: the size and the checksum of the archive, or 0.
+	Size int64  `json:"size,omitempty"`
+	Sum  uint32 `json:"sum,omitempty"`
 	// Partial says that the members have an archive that lacks a file. Another cannot replace it.
 	Partial bool `json:"partial,omitempty"`
 }

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
-	"hash/crc32"
 	"io"
 	"io/fs"
 	"os"
@@ -30,8 +29,8 @@ type packList struct {
 	exclude []string
 	// unreadable is why the archive lacks a file, or nil.
 	unreadable error
-	// sum is the checksum of the archive, once all of it has been packed.
-	sum uint32
+	// contents is the checksum of the results, once a member has packed all of them.
+	contents uint64
 }
 
 // noteUnreadable records that the archive lacks a file. It keeps an error that may pass in
@@ -71,8 +70,13 @@ func (s *Service) listResults(p *plan) (list *packList, err error) {
 // hasShrunk reports whether an original has lost a part, so that it must not pass for a copy. A worker
 // hands over whatever it still has, because no better copy exists.
 func (s *Service) hasShrunk(list *packList, p *plan) bool {
+	if p.Length > 0 {
+		return s.measure(list).length < p.Length
+	}
 	if p.Size > 0 {
-		return s.measure(list) < p.Size
+		// Any of the holes may have counted as data when that size was measured.
+		now := s.measure(list)
+		return now.archive+now.holes < p.Size
 	}
 	return !s.worker && slices.ContainsFunc(list.spool, func(f spool.File) bool { return f.Shortened })
 }
@@ -94,10 +98,12 @@ type packer struct {
 	*packList
 	files   *taskfiles.Manager
 	archive *archive.Writer
+	tally   *bundle.Tally      // nil on a worker that packs, because it stores no checksum
 	present map[[2]string]bool // by path and pattern: whether a section that was written has anything
 
 	measuring bool  // the contents are only counted
 	skipped   int64 // their bytes
+	output    int64 // those of them that are output
 }
 
 func (s *Service) newPacker(w io.Writer, list *packList) *packer {
@@ -106,27 +112,37 @@ func (s *Service) newPacker(w io.Writer, list *packList) *packer {
 
 // pack writes the archive with what a list names.
 func (s *Service) pack(w io.Writer, list *packList) error {
-	sum := crc32.NewIEEE() // not CRC-32C, which the same sum in the trailer could cancel out
-	buffered := bufio.NewWriterSize(io.MultiWriter(w, sum), bundle.BufferSize)
-	if err := s.newPacker(buffered, list).addAll(); err != nil {
+	buffered := bufio.NewWriterSize(w, bundle.BufferSize)
+	p := s.newPacker(buffered, list)
+	if !s.worker {
+		p.tally = bundle.NewTally()
+	}
+	if err := p.addAll(); err != nil {
 		return err
 	}
-	if err := buffered.Flush(); err != nil {
-		return err
+	if p.tally != nil {
+		list.contents = p.tally.Sum64()
 	}
-	list.sum = sum.Sum32()
-	return nil
+	return buffered.Flush()
 }
 
-// measure returns how many bytes pack would write, or 0 if it would fail. It reads no contents.
-func (s *Service) measure(list *packList) int64 {
+// A measurement has the sizes of an attempt's results, in bytes.
+type measurement struct {
+	archive int64 // what pack would write now
+	holes   int64 // what that leaves out
+	length  int64 // the output, and the files with their holes
+}
+
+// measure returns the sizes of what a list names, or zeros if pack would fail. It reads no contents.
+func (s *Service) measure(list *packList) measurement {
 	var index bytes.Buffer
 	p := s.newPacker(&index, list)
 	p.measuring = true
+	p.tally = bundle.NewTally()
 	if p.addAll() != nil {
-		return 0
+		return measurement{}
 	}
-	return p.skipped + int64(index.Len())
+	return measurement{archive: p.skipped + int64(index.Len()), holes: p.tally.Holes, length: p.output + p.tally.Length}
 }
 
 func (p *packer) addAll() error {
@@ -158,9 +174,15 @@ func (p *packer) addOutput(f spool.File) error {
 	defer func() { _ = file.Close() }() // it was only read
 	p.archive.BeginOutput(f.Start, f.At)
 	if p.measuring {
-		return p.skip(file.Seek(0, io.SeekEnd))
+		size, err := file.Seek(0, io.SeekEnd)
+		p.output += size
+		return p.skip(size, err)
 	}
-	_, err = io.Copy(p.archive, file)
+	var w io.Writer = p.archive
+	if p.tally != nil {
+		w = io.MultiWriter(w, p.tally)
+	}
+	_, err = io.Copy(w, file)
 	return err
 }
 
@@ -184,9 +206,9 @@ func (p *packer) addFiles(path, pattern string) (present bool, err error) {
 	p.archive.BeginFiles(path, pattern)
 	query := control.FileQuery{Path: path, Filter: bundle.Filter{Pattern: pattern, Exclude: p.exclude}, Skip: true}
 	if p.measuring {
-		err = p.skip(p.files.ResultsSize(p.fence, query))
+		err = p.skip(p.files.ResultsSize(p.fence, query, p.tally))
 	} else {
-		err = p.files.WriteResults(p.archive, p.fence, query, p.noteUnreadable)
+		err = p.files.WriteResults(p.archive, p.fence, query, p.tally, p.noteUnreadable)
 	}
 	p.present[key] = err == nil
 	if errors.Is(err, taskfiles.ErrAbsent) || errors.Is(err, taskfiles.ErrGone) { // a task may remove its own directory

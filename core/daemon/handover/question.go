@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
+	"io"
 	"net/http"
 	"slices"
 	"time"
@@ -109,10 +111,15 @@ func (s *Service) verify(f core.Fence, progress *progressReport) bool {
 	if err != nil || !stored.Has(s.dataDir, f) {
 		return false
 	}
+	if p.Contents != 0 {
+		return s.pack(progress, list) == nil && list.contents == p.Contents
+	}
 	if p.Sum == 0 {
 		// hb 0.8 stored no checksum, so this original cannot be checked. A member answers no, which makes the asker
 		// keep or make another copy. A worker answers yes, because it is asked only when no other copy is left.
 		return s.worker
 	}
-	return s.pack(progress, list) == nil && list.sum == p.Sum
+	// The checksum of hb 0.12 also differs if holes have moved. The asker then keeps or makes another copy, too.
+	sum := crc32.NewIEEE()
+	return s.pack(io.MultiWriter(progress, sum), list) == nil && sum.Sum32() == p.Sum
 }

@@ -43,7 +43,7 @@ func TestAnArchiveIsAsLongAsAnnounced(t *testing.T) {
 		if err := errors.Join(err, f.worker.pack(&packed, list)); err != nil {
 			t.Fatal(err)
 		}
-		if got := f.worker.measure(list); got != int64(packed.Len()) {
+		if got := f.worker.measure(list).archive; got != int64(packed.Len()) {
 			t.Errorf("measured %d bytes, packed %d", got, packed.Len())
 		}
 	})

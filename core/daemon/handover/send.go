@@ -149,8 +149,8 @@ func (s *Service) sendOriginal(ctx context.Context, e copies.Send, member taskfi
 	}
 	if err == nil && !s.worker {
 		measured := *p
-		measured.Size = s.measure(list)
-		measured.Sum = list.sum
+		measured.Length = s.measure(list).length
+		measured.Contents = list.contents
 		h.plan.Store(&measured)
 	}
 	switch {
@@ -220,7 +220,7 @@ func (s *Service) packAndUpload(ctx context.Context, t delivery, list *packList)
 	t.body = r
 	var size int64
 	t.size = func() int64 {
-		size = s.measure(list)
+		size = s.measure(list).archive
 		return size
 	}
 	answer, err = s.upload(ctx, t)

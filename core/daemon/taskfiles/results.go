@@ -124,26 +124,26 @@ func printable(r rune) rune {
 }
 
 // WriteResults writes the bundle of the files that an attempt has left on this machine.
-// It calls unreadable for each file that it skips because it cannot read it.
-func (m *Manager) WriteResults(w io.Writer, fence core.Fence, q control.FileQuery, unreadable func(error)) error {
+// It calls unreadable for each file that it skips because it cannot read it. The tally may be nil.
+func (m *Manager) WriteResults(w io.Writer, fence core.Fence, q control.FileQuery, tally *bundle.Tally, unreadable func(error)) error {
 	items, err := m.findResults(fence, q)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = items[0].In.Close() }() // it is only a handle
 	items[0].Results.Unreadable = unreadable
-	return bundle.Pack(w, items)
+	return tally.Pack(w, items)
 }
 
-// ResultsSize returns how many bytes WriteResults would write. It reads no contents.
-func (m *Manager) ResultsSize(fence core.Fence, q control.FileQuery) (int64, error) {
+// ResultsSize returns how many bytes WriteResults would write, and adds the files to tally. It reads no contents.
+func (m *Manager) ResultsSize(fence core.Fence, q control.FileQuery, tally *bundle.Tally) (int64, error) {
 	items, err := m.findResults(fence, q)
 	if err != nil {
 		return 0, err
 	}
 	defer func() { _ = items[0].In.Close() }()   // it is only a handle
 	items[0].Results.Unreadable = func(error) {} // WriteResults reports those
-	return bundle.Size(items)
+	return tally.Size(items)
 }
 
 // findResults returns the one item that a query selects of an attempt's directory. The caller must
