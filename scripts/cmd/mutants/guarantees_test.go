@@ -27,7 +27,7 @@ var guarantees = map[string][]string{
 	"A task that was reported as":     {"a cancelled task starts"},
 	"A task or schedule keeps":        {"small files miss the voters", "copies: a slow member holds up the submit", "copies: the caller's copy does not count"},
 	"Under hb run, a task starts":     {"copies: hb run submits before the sync", "copies: the safety copy does not yield", "copies: a list takes slots while its files are away"},
-	"A task's record":                 {"a result expires early", "a result of a small job", "a key is forgotten"},
+	"A task's record":                 {"a result expires early", "a result of a small job", "a key is forgotten", "power cut: "},
 	"If hb run or hb logs exits 0":    {"output: an attempt is continued", "output: the memory drops"},
 	"Results that were handed over":   {"results: an attempt ends", "results: a restart skips", "results: one member keeps", "results: a damaged copy"},
 	"A machine that returns":          {"return: the machine's attempts", "return: a late result never", "return: the machine gets its"},
