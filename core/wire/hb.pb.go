@@ -13562,7 +13562,7 @@ type Result struct {
 	GraceNanos      int64                  `protobuf:"varint,1750,opt,name=grace_nanos,json=graceNanos,proto3" json:"grace_nanos,omitempty"`                // the grace that it got, if that was cut short, as by a stop of its node; since feature level 10
 	Copies          uint32                 `protobuf:"varint,1600,opt,name=copies,proto3" json:"copies,omitempty"`                                          // how many members got its output and files; since feature level 10
 	NotCopied       string                 `protobuf:"bytes,1601,opt,name=not_copied,json=notCopied,proto3" json:"not_copied,omitempty"`                    // why none did, although they should have; since feature level 10
-	FilesDigest     uint64                 `protobuf:"fixed64,2700,opt,name=files_digest,json=filesDigest,proto3" json:"files_digest,omitempty"`            // of what it has written into its directory, see runnerd.DigestFiles; 0: unknown; since feature level 15
+	FilesDigest     uint64                 `protobuf:"fixed64,2700,opt,name=files_digest,json=filesDigest,proto3" json:"files_digest,omitempty"`            // a digest of the files in its directory, which only hb 0.12 sets and checks; 0: none; since feature level 15
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
