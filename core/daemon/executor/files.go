@@ -82,8 +82,11 @@ func outcome(fence core.Fence, err error) node.FilesFetched {
 	case err == nil:
 	case errors.As(err, &away):
 		got.Why = away.Error()
+		for _, p := range away.Members {
+			got.Awaits = append(got.Awaits, p.ID)
+		}
 	case errors.As(err, &absent) && absent.Sure:
-		got.Why, got.Lost = "its files are lost: no member has them any more", true
+		got.Why, got.Lost = core.FilesLost, true
 	case errors.Is(err, bundle.ErrVoided):
 		got.Why = bundle.ErrVoided.Message
 		got.Lost = true

@@ -70,9 +70,10 @@ type attempt struct {
 	lease    core.Instant // of an exclusive attempt: until when it may run
 	cause    cause
 
-	shortOfMemory bool // a measurement has shown too little memory for it
-	lacksRoom     bool // its files do not fit on the disk
-	roomElsewhere bool // see wire.Grant
+	shortOfMemory bool     // a measurement has shown too little memory for it
+	lacksRoom     bool     // its files do not fit on the disk
+	awaits        []uint64 // see Fetched.Awaits
+	roomElsewhere bool     // see wire.Grant
 
 	handsOver bool         // its results go to the members before it counts as ended
 	stopBy    core.Instant // if its cause is byStop: when the node will end

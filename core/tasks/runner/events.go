@@ -69,6 +69,8 @@ type (
 		Why    string
 		Lost   bool
 		NoRoom bool
+		// Awaits lists the members that are down, if no other member has the files.
+		Awaits []core.NodeID
 	}
 
 	// ResultsSent answers SendResults: so many members have the results, or why none has.

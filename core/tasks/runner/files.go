@@ -29,6 +29,9 @@ func (m *Machine) fetched(now core.Instant, ev Fetched) {
 	case ev.NoRoom:
 		m.lackedRoom(now, a, ev.Why)
 	case ev.Why != "":
+		for _, id := range ev.Awaits {
+			a.awaits = append(a.awaits, uint64(id))
+		}
 		m.withdraw(a, ev.Why)
 	default:
 		m.stalls.end(a)

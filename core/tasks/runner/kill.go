@@ -123,7 +123,7 @@ func (m *Machine) withdraw(a *attempt, why string) {
 	m.forget(a)
 	m.remove(a)
 	m.past.add(a.fence, a.task, a.n)
-	m.put(Refuse{&wire.Refused{Task: a.task[:], Fence: uint64(a.fence), Reason: why, NoRoom: a.lacksRoom}})
+	m.put(Refuse{&wire.Refused{Task: a.task[:], Fence: uint64(a.fence), Reason: why, NoRoom: a.lacksRoom, Awaits: a.awaits}})
 	m.changed()
 }
 
