@@ -17,7 +17,7 @@ func ReadShort(path string, room []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer unix.Close(fd)
+	defer closeFD(fd)
 	n, err := unix.Read(fd, room)
 	if err != nil {
 		return nil, err

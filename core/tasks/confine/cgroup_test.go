@@ -131,7 +131,7 @@ func TestWhetherThereAreCgroupsIsKnownBeforeAndAsksNobodyToLeave(t *testing.T) {
 		t.Errorf("it says %v, and what runs has ended: %v", err, !isAlive(runs.Process.Pid))
 	}
 	g.Kill()
-	runs.Wait()
+	_ = runs.Wait()                                              // it was killed
 	own := strings.TrimPrefix(filepath.Base(places.root), "hb-") // others may be trying, too
 	if _, err := os.Stat(filepath.Join(filepath.Dir(places.root), "hb-try-"+own)); err == nil {
 		t.Errorf("it leaves hb-try-%s", own)

@@ -84,11 +84,11 @@ func start(path string, argv []string) error {
 	cmd.ExtraFiles = []*os.File{say} // ReadyFD; the rest is /dev/null
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	err = punctual(cmd.Start)
-	say.Close()
+	_ = say.Close() // the child has its own
 	if err != nil {
 		return err
 	}
-	go cmd.Wait()
+	go func() { _ = cmd.Wait() }() // it only reaps the process
 	if err = awaitReady(said); err != nil {
 		_ = cmd.Process.Kill()
 	}

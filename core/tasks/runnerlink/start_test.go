@@ -25,7 +25,7 @@ func TestARunnerProcessIsAsPunctualAsTheFirstThread(t *testing.T) {
 	hidden := false
 	offFirst(func() {
 		usual := slack()
-		defer unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(usual), 0, 0, 0)
+		defer func() { _ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(usual), 0, 0, 0) }()
 		if err := unix.Prctl(unix.PR_SET_TIMERSLACK, 1_000_000, 0, 0, 0); err != nil {
 			t.Error(err)
 		}
