@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -92,9 +91,6 @@ func covers(list []sparse.Extent, f *sparse.File) bool {
 	}
 	return list == nil || end == f.Size
 }
-
-// CopyFile copies a regular file to an empty one, and keeps its holes.
-func CopyFile(to, from *os.File) error { return sparse.Copy(to, from) }
 
 // sparse packs a file that has data only here and there.
 func (p *packer) sparse(f *sparse.File, h *tar.Header, data []sparse.Extent) error {

@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"hb/core/api"
-	"hb/core/bundle"
+	"hb/core/bundle/sparse"
 	"hb/core/tasks/workdir"
 )
 
@@ -94,7 +94,7 @@ func (a *attempt) writeScript(c *command) error {
 		return err
 	}
 	if sent != nil {
-		err = bundle.CopyFile(f, sent) // only its data has been counted against the room for tasks
+		err = sparse.Copy(f, sent) // only its data has been counted against the room for tasks
 	} else {
 		_, err = f.WriteString(s.text)
 	}
