@@ -60,7 +60,7 @@ func New(env service.Env, o Options) *Executor {
 	dir := o.Runner.DataDir
 	e := &Executor{
 		env: env, runner: o.Runner, policy: o.Policy, name: o.Name, id: o.ID, journalDamaged: o.JournalDamaged,
-		files:   &attemptFiles{Manager: o.Files, env: env, dataDir: dir, makeRoom: func(bytes, inodes int64) error { return o.MakeRoom("", bytes, inodes) }},
+		files:   &attemptFiles{Manager: o.Files, env: env, dataDir: dir, makeRoom: o.MakeRoom},
 		secrets: secrets{open: o.OpenSecret, data: dir, dirs: map[core.Fence]string{}},
 		fitness: fitness{dir: dir, log: env.Log, worker: o.Worker, urgent: make(chan struct{}, 1)}, live: attempts{pids: map[core.Fence]int{}},
 		sessions: service.NewMailbox[*session](), stop: make(chan bool, 1), done: make(chan struct{}), printed: make(chan struct{}, 1),

@@ -27,7 +27,7 @@ type attemptFiles struct {
 	*taskfiles.Manager
 	env      service.Env
 	dataDir  string
-	makeRoom func(bytes, inodes int64) error // evicts old results
+	makeRoom func(dir string, bytes, inodes int64) error // see Options.MakeRoom
 
 	preparing sync.Map // the context.CancelFunc of each attempt that is being prepared, by core.Fence
 }
@@ -151,10 +151,12 @@ func (f *attemptFiles) withRoom(ctx context.Context, order node.FetchFiles, prep
 // evict evicts old results to free the space that an attempt's files need.
 func (f *attemptFiles) evict(lack error, spec *wire.Spec) {
 	bytes, inodes := int64(spec.GetFiles().GetSize()+spec.GetInput().GetSize()), int64(0)
+	dir := ""
 	if s, is := errors.AsType[*space.Shortage](lack); is {
+		dir = s.Dir
 		bytes, inodes = s.Need.Bytes+s.Reserve().Bytes-s.Free.Bytes, s.Need.Inodes+s.Reserve().Inodes-s.Free.Inodes
 	}
-	if err := f.makeRoom(bytes, inodes); err != nil && f.env.Context.Err() == nil {
+	if err := f.makeRoom(dir, bytes, inodes); err != nil && f.env.Context.Err() == nil {
 		f.env.Log(true, "this node cannot delete old results of tasks: "+err.Error())
 	}
 }
