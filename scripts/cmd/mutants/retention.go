@@ -26,6 +26,10 @@ var retentionBugs = []bug{
 		"core/daemon/handover/pack.go",
 		"len(p.Paths) > 0 && synced.",
 		"len(p.Paths) < 0 && synced.",
+	}, { // packing checks once more
+		"core/daemon/taskfiles/results.go",
+		"!q.Damaged && synced.",
+		"q.Damaged && synced.",
 	}}}, "core/daemon/handover.TestFilesThatAPowerFailureHasDamagedAreNotHandedOver"},
 	{mutant{"a key is forgotten with its record", []change{{
 		"core/consensus/ledger/retention.go",
