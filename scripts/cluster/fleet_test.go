@@ -122,8 +122,9 @@ func TestASpotFleetLosesNoResult(t *testing.T) {
 	}
 	const faults = 12
 	c, lines := newCloud(t), *fleetLines
+	// The results must hardly compress, or else the slow lines would keep up with their tasks.
 	id := c.script(c.member, fmt.Sprintf(`seq %d | hb submit --pool spot --each - --fetch {}.out -- \
-		sh -c 'sleep 1; seq -f "$0 %%g" 2000 | tee $0.out' {}`, lines))
+		sh -c 'sleep 1; seq -f "$0 %%g" 7000 | gzip -n | base64 | tee $0.out' {}`, lines))
 	c.lan.more(len(c.nodes))
 	c.netns = c.lan.host(len(c.nodes))
 	c.launch("autoscale", "HB_SOCKET="+c.member.Socket, "INTERVAL=1", "autoscale", "spot", "4", "5")
@@ -157,9 +158,9 @@ func TestASpotFleetLosesNoResult(t *testing.T) {
 	// The output of an attempt that lost its power is missing, and hb logs says so. The last attempt's must be there.
 	c.script(c.member, fmt.Sprintf(`hb task wait %[1]s; hb fetch %[1]s
 		for i in $(seq %[2]d); do
-			seq -f "$i %%g" 2000 >want
+			seq -f "$i %%g" 7000 | gzip -n | base64 >want
 			cmp want $i.out
-			hb logs %[1]s.$i 2>/dev/null | tail -n 2000 | cmp want -
+			hb logs %[1]s.$i 2>/dev/null | tail -n "$(wc -l <want)" | cmp want -
 		done`, id, lines))
 	t.Logf("%d lines on %d machines, half of them on slow lines, after full disks, 6 power cuts, 5 notices and the loss of the leader: all files and all output are there", lines, c.started)
 }
