@@ -56,6 +56,8 @@ type Selection struct {
 	Skip   bool // as in Results
 	// Warning, unless empty, is put into the bundle as a note if the parts may lack some of its files.
 	Warning string
+	// Whole makes Select return ErrNotCovered if the parts may lack some of the files.
+	Whole bool
 }
 
 // The errors of Select if the parts have nothing at the path. It has written nothing then.
@@ -159,6 +161,9 @@ func (x *selector) isComplete(p Part) bool {
 func (x *selector) markFound() error {
 	if x.found {
 		return nil
+	}
+	if x.Whole && !slices.ContainsFunc(x.parts, x.isComplete) {
+		return ErrNotCovered
 	}
 	x.found = true
 	if x.Warning == "" || !x.Skip || slices.ContainsFunc(x.parts, x.isComplete) {

@@ -19,8 +19,11 @@ func (d *Download) openResults(ctx context.Context, c *Client, task, path string
 		return body, err
 	}
 	words.Set("damaged", "true")
-	body, again := c.openBundle(ctx, task, path, words)
-	if again != nil {
+	body, err = c.openBundle(ctx, task, path, words)
+	if errorCause(err) == core.CauseNoSuchFile {
+		return nil, core.Faultf(core.CodeUnheard, "the files of the task may be damaged, and nothing is left at this path").WithCause(core.CauseOther)
+	}
+	if err != nil {
 		return nil, err
 	}
 	d.damaged.Store(task, true)

@@ -10,6 +10,7 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
+	"hb/core/control"
 	"hb/core/daemon/service/servicetest"
 	"hb/core/node"
 	"hb/core/tasks/workdir"
@@ -164,6 +165,28 @@ func TestAnEmptiedOutputIsNotPassedOnAsACopy(t *testing.T) {
 		sole := f.drain(f.members[1], origin)
 		if with, _ := f.holders(1); len(with) != 0 || sole.Count != 1 {
 			t.Errorf("got %d copies and %+v, want none and the task", len(with), sole)
+		}
+	})
+}
+
+func TestACopyOfSomeFilesDoesNotPassForAllOfADamagedDirectory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		m := f.members[0]
+		g, path := f.replicated(m)
+		f.writeFile(filepath.Join(filepath.Dir(path), "b"), []byte("B"))
+		m.Send(g)
+		servicetest.AwaitEvent[node.ResultsSent](t, m.events)
+		f.writeFile(filepath.Join(workdir.Dir(m.dataDir), ".mount"), []byte("an earlier boot"))
+		task := (*f.records.Load())[0]
+		if files, _, err := f.fetch(m, task, control.FileQuery{}); err == nil || !strings.Contains(err.Error(), "damaged") {
+			t.Errorf("all files: got %q, %v; want an error about the damage", files, err)
+		}
+		if files, _, err := f.fetch(m, task, control.FileQuery{Damaged: true}); err != nil || len(files) != 2 {
+			t.Errorf("what is left: got %q, %v; want both files", files, err)
+		}
+		if files, _, err := f.fetch(m, task, control.FileQuery{Path: "a"}); err != nil || files["a"] != "A" {
+			t.Errorf("the copied file: got %q, %v", files, err)
 		}
 	})
 }
