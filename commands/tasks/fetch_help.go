@@ -14,6 +14,8 @@ all tasks that ran on its member.
 hb writes a task's files to the disk a few seconds after the task has ended. If
 the machine loses power before that, hb says that the files may be damaged, and
 copies none. With --force it copies what is left of them, and still exits 66.
+If members have a whole copy of all that you ask for, hb uses that copy instead.
+So ask for the --fetch files alone to get them undamaged.
 
 You may fetch a task's files if you submitted the task (on any machine), if it
 ran as your user, or if you are an administrator. Other users get exit code 77.
@@ -82,14 +84,19 @@ or whose results arrived only in part. Before hb fetches a successful run of the
 same task, line or element to the same place, it removes those files, and says
 so. It also removes the directories that it has made for them, if they are empty
 then. So the results come from one run, even if their names differ from run to
-run. This applies to retries, and to the lines that hb run repeats.
+run. This applies to retries, and to the lines that hb run repeats. If a
+fetch of the earlier run was killed, hb also removes its temporary files.
 
 hb does not remove a file in these cases:
 
     1. You have changed it, or it has replaced a file of yours. hb names it.
-    2. Another line has the same file as its result.
+    2. Another line or task has the same file as its result.
     3. It comes from a successful run whose results have all arrived.
     4. It comes from a task that was submitted separately.
+
+When a fetch finds that a file already has the contents of its result, it
+updates the file's ctime. That is how the fetches of other tasks, and of other
+users, know that they must leave the file alone.
 
 If the new run has a file of the same name, that replaces an incomplete one
 without a backup, unless you have changed that.

@@ -35,7 +35,17 @@ func (a *arrival) discard() {
 	if a.file != nil {
 		a.file.Discard()
 	}
+	if a.entry.Mode.IsRegular() {
+		a.Journal.Forget(a.temporaryPlace())
+	}
 	a.dir.release()
+}
+
+// create starts the temporary file of a.
+func (a *arrival) create() (err error) {
+	a.noteTemporary()
+	a.file, err = replace.Create(a.dir.Root, path.Base(a.name), a.shown(a.name), a.entry.Mode.Perm())
+	return err
 }
 
 // receive writes an entry beside its place. It returns only errors that end the transfer.
@@ -52,7 +62,7 @@ func (x *transfer) receive(e *bundle.Entry, name, source string) error {
 	case e.SameAs != "":
 		done, err = a.hardLink()
 	case e.Mode.IsRegular():
-		if a.file, err = replace.Create(dir.Root, path.Base(name), x.shown(name), e.Mode.Perm()); err != nil {
+		if err = a.create(); err != nil {
 			break
 		}
 		if err := e.Save(a.file); err != nil { // the stream, or the disk
@@ -111,7 +121,7 @@ func (a *arrival) hardLink() (done bool, err error) {
 		return false, unwritable(a.shown(a.name), err)
 	}
 	defer func() { _ = from.Close() }() // nothing was written
-	if a.file, err = replace.Create(a.dir.Root, path.Base(a.name), a.shown(a.name), a.entry.Mode.Perm()); err != nil {
+	if err := a.create(); err != nil {
 		return false, err
 	}
 	if err := sparse.Copy(a.file.File, from); err != nil {
@@ -142,7 +152,7 @@ func (a *arrival) commit() error {
 			WithHint("--fetch PATH:TO gives each result a place of its own")
 	default:
 		c := a.conflict(old)
-		c.localOwn = a.isOwn(old, written)
+		c.localOwn = a.isOwn(old, written) && !a.isTouchedSinceListed(at, old)
 		e, isUnchanged := a.ownEntry(at, old)
 		c.superseded = isUnchanged && a.result.supersedes(e)
 		todo, why = c.decide()
@@ -157,7 +167,9 @@ func (a *arrival) commit() error {
 		a.notify("kept %s: %s (hb fetch --force replaces it)", shown, why)
 		return nil
 	case todo == keep:
-		a.noteFound(at, old, a.source)
+		if !a.noteFound(at, old, a.source) && earlier == (author{}) {
+			a.protect(at, old)
+		}
 	case a.file == nil:
 		var created bool
 		created, err = a.symlink(old, todo, why)
@@ -165,7 +177,7 @@ func (a *arrival) commit() error {
 			return err
 		}
 	default:
-		err = a.replace(old, todo, why)
+		err = a.replace(at, old, todo, why)
 	}
 	if err == nil && todo != keep {
 		a.noteArrival(at, old)
@@ -219,12 +231,15 @@ func (a *arrival) incompleteMark() string {
 // fileClockLag is how far the kernel's clock for files may be behind the real one.
 const fileClockLag = 10 * time.Millisecond
 
-func (a *arrival) replace(old fs.FileInfo, todo action, why string) error {
+func (a *arrival) replace(at place, old fs.FileInfo, todo action, why string) error {
 	_ = platform.SetFileTime(a.file.File, a.entry.Modified) // some file systems keep no such time
 	if a.result.Partial {
 		_ = a.file.Mark(a.incompleteMark()) // without the mark, a retry makes a backup
 	}
 	options := replace.Options{Group: a.group}
+	if old == nil {
+		options.BeforeRename = func() { a.notePending(at) }
+	}
 	if todo == backUp {
 		options.Backup = replace.NumberedBackup
 	}

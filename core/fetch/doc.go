@@ -7,6 +7,7 @@
 //	transfer.go    one bundle, on its way into the file system
 //	arrival.go     one file of it
 //	repetition.go  the removal of what an earlier run of the line has left; journal/ lists that
+//	shared.go      how a result that was there already is kept from that removal
 //	group.go       which files are synced together
 //	opendir.go     the directory of that file
 //	sender.go      what a task or a worker must not decide

@@ -1,15 +1,18 @@
 package fetch
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"syscall"
+	"time"
 
 	"hb/core"
 	"hb/core/fetch/journal"
+	"hb/core/files/replace"
 	"hb/core/linux/platform"
 )
 
@@ -49,40 +52,69 @@ func describes(e journal.Entry, info fs.FileInfo) bool {
 	if info.IsDir() {
 		return e.Stamp == dirStamp(info)
 	}
-	return e.Stamp == journal.StampOf(info)
+	stamp := journal.StampOf(info)
+	if e.Pending && time.Duration(stamp.Changed-e.Changed).Abs() <= fileClockLag {
+		stamp.Changed = e.Changed // the rename has set it
+	}
+	return e.Stamp == stamp
 }
 
 func dirStamp(info fs.FileInfo) journal.Stamp { return journal.Stamp{Inode: platform.Stat(info).Ino} }
 
 // noteWritten records that the file at a place, which info describes, now belongs to this run.
 func (x *transfer) noteWritten(at place, info fs.FileInfo, source string, readOnly, replaced bool) {
-	if x.result.Line == "" {
-		return
-	}
-	e := journal.Entry{
-		Place:    at.inJournal(),
-		Stamp:    journal.StampOf(info),
-		Line:     x.result.Line,
-		Run:      x.result.Task,
-		Source:   source,
-		Partial:  x.result.Partial,
-		Replaced: replaced,
-		ReadOnly: readOnly,
-	}
+	e := journal.Entry{Place: at.inJournal(), Stamp: journal.StampOf(info), Source: source, Replaced: replaced, ReadOnly: readOnly}
 	if info.IsDir() {
 		e.Stamp = dirStamp(info)
 	}
+	x.note(e)
+}
+
+// note adds an entry for this run to the journal.
+func (x *transfer) note(e journal.Entry) {
+	if x.result.Line == "" {
+		return
+	}
+	e.Line = x.result.Line
+	e.Run = x.result.Task
+	e.Partial = x.result.Partial
 	x.Journal.Add(e)
+}
+
+func (a *arrival) temporaryPlace() journal.Place {
+	return journal.Place{Dir: a.dir.inode, Name: replace.TempName(path.Base(a.name))}
+}
+
+// noteTemporary records the temporary file before it is created, in case this process is killed.
+func (a *arrival) noteTemporary() {
+	a.note(journal.Entry{Place: a.temporaryPlace(), Source: a.source, Temporary: true})
+}
+
+// notePending records a file that is about to get its name, in case this process is killed before noteArrival.
+func (a *arrival) notePending(at place) {
+	info, err := a.file.Stat()
+	if err != nil {
+		return // noteArrival records it
+	}
+	e := journal.Entry{Place: at.inJournal(), Stamp: journal.StampOf(info), Source: a.source, ReadOnly: a.readOnly, Pending: true}
+	e.Changed = time.Now().UnixNano()
+	a.note(e)
 }
 
 // noteFound records that a place already has this run's result, which is info. If hb has written it for
 // another line, both need it now, so neither may remove it. The caller holds the lock of the place.
-func (x *transfer) noteFound(at place, info fs.FileInfo, source string) {
-	if e, ok := x.ownEntry(at, info); ok {
+// It reports whether hb has written the result for this line.
+func (x *transfer) noteFound(at place, info fs.FileInfo, source string) bool {
+	e, isOwn := x.ownEntry(at, info)
+	if isOwn {
 		x.noteWritten(at, info, source, e.ReadOnly, e.Replaced)
 	} else if e.Line != x.result.Line {
 		x.Journal.Forget(at.inJournal())
 	}
+	if info.IsDir() {
+		x.protectDir(at)
+	}
+	return isOwn
 }
 
 // noteArrival records the file or link that has just got its name. Old is what it has replaced, or nil.
@@ -117,6 +149,61 @@ func (x *transfer) mkdir(name string, perm fs.FileMode) error {
 	return err
 }
 
+// locateTop returns the directory around the target's destination, and the place of the destination in it.
+// The caller must close the directory, unless ok is false.
+func (x *transfer) locateTop() (parent *os.Root, at place, ok bool) {
+	dir, name := filepath.Split(x.target.To)
+	parent, err := os.OpenRoot(cmp.Or(dir, "."))
+	if err != nil {
+		return nil, place{}, false
+	}
+	info, err := parent.Stat(".")
+	if err != nil {
+		_ = parent.Close() // it is only a handle
+		return nil, place{}, false
+	}
+	return parent, placeIn(info, name), true
+}
+
+// noteTop records that this run needs the directory at the target's destination, which it may have created.
+func (x *transfer) noteTop(created bool) {
+	parent, at, ok := x.locateTop()
+	if !ok {
+		return
+	}
+	defer func() { _ = parent.Close() }() // it is only a handle
+	_, unlock := x.lock(at)
+	defer unlock()
+	switch info, err := parent.Lstat(at.name); {
+	case err != nil || !info.IsDir():
+	case created:
+		x.noteWritten(at, info, x.target.Path, false, false)
+	default:
+		x.noteFound(at, info, x.target.Path)
+	}
+}
+
+// removeEarlierTop removes the directory, or else the file, that hb has written at the destination itself for an
+// earlier run. It is called if this run has the other kind there. With the same kind, nothing is in the way.
+func (x *transfer) removeEarlierTop(isDir bool) {
+	parent, at, ok := x.locateTop()
+	if !ok {
+		return
+	}
+	defer func() { _ = parent.Close() }() // it is only a handle
+	info, err := parent.Lstat(at.name)
+	if err != nil || info.IsDir() != isDir {
+		return
+	}
+	e, isOwn := x.ownEntry(at, info)
+	if !isOwn || e.Replaced || e.Source != x.target.Path {
+		return
+	}
+	if x.remove(parent, leftover{e, at.name, at, info}) == nil && !isDir {
+		x.notify("removed %s, which comes from an earlier, incomplete fetch", x.target.To)
+	}
+}
+
 // inReadOnlyDir reports whether the bundle gives no write permission for the directory around name.
 func (x *transfer) inReadOnlyDir(name string) bool { return x.dirs[path.Dir(name)].mode&0o200 == 0 }
 
@@ -140,11 +227,16 @@ func (x *transfer) removeEarlierRuns() (kept []leftover) {
 	}
 	top, err := os.OpenRoot(x.target.To)
 	if err != nil {
-		return nil // the target is absent, or is a file, which the new one replaces
+		return nil // the target is absent, or is a file, which the new one replaces or removeEarlierTop removes
 	}
 	defer func() { _ = top.Close() }() // it is only a handle
 	removed := 0
 	for _, l := range x.leftovers(top, entries) {
+		if l.Temporary {
+			replace.RemoveAbandoned(top, l.name)
+			x.Journal.Forget(l.Place)
+			continue
+		}
 		if l.Replaced || !describes(l.Entry, l.info) {
 			kept = append(kept, l)
 			continue
@@ -170,8 +262,11 @@ func (x *transfer) leftovers(top *os.Root, entries []journal.Entry) []leftover {
 	changed := map[uint64]int64{} // by inode
 	for _, e := range entries {
 		name, ok := below(x.target.Path, e.Source)
-		if !ok || name == "." || !x.result.supersedes(e) {
+		if !ok || !x.result.supersedes(e) {
 			continue
+		}
+		if name == "." || e.Temporary { // a target that is a file goes into a directory that has its name
+			name = path.Join(path.Dir(name), e.Name)
 		}
 		dir, dirErr := top.Lstat(path.Dir(name))
 		info, err := top.Lstat(name)
@@ -202,6 +297,9 @@ func (x *transfer) remove(top *os.Root, l leftover) (err error) {
 	if e, ok := x.Journal.Get(l.Place); !ok || !x.result.supersedes(e) {
 		return errNeeded
 	}
+	if isTouchedSince(top, l) {
+		return errNeeded
+	}
 	parent := path.Dir(l.name)
 	if dir, absent := top.Lstat(parent); absent == nil && l.ReadOnly && top.Chmod(parent, dir.Mode()|0o700) == nil {
 		defer func() { err = errors.Join(err, top.Chmod(parent, dir.Mode())) }()
@@ -221,7 +319,7 @@ func (x *transfer) reportKept(kept []leftover) {
 			continue
 		}
 		x.Journal.Forget(l.Place)
-		why := "it has changed here"
+		why := "it has changed here, or another task has the same result"
 		if describes(l.Entry, l.info) {
 			why = "a file of that name existed before"
 		}

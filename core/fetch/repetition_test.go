@@ -194,3 +194,53 @@ func TestARepetitionUndoesWhatOnlyTheFirstRunDidToASentFile(t *testing.T) {
 		wantFiles(t, map[string]string{"data/in": "sent"})
 	})
 }
+
+func TestAResultMayTurnFromADirectoryIntoAFileAndBack(t *testing.T) {
+	dir := map[string]string{"out/sub/a": "in a directory"}
+	file := map[string]string{"out": "a file"}
+	for _, runs := range [][]map[string]string{{dir, file}, {file, dir}, {dir, file, file}} {
+		inOneProcessAndInSeveral(t, nil, func(t *testing.T, b *batch) {
+			last := len(runs) - 1
+			for i, files := range runs {
+				r := b.run("1", files)
+				r.Partial = i < last
+				b.fetch(r, "out")
+			}
+			wantFiles(t, runs[last])
+		})
+	}
+}
+
+func TestTheUsersOwnDirectoryStillReceivesAFile(t *testing.T) {
+	inOneProcessAndInSeveral(t, nil, func(t *testing.T, b *batch) {
+		must(t, os.Mkdir("out", 0o755))
+		failed := b.run("1", map[string]string{"out/a": "1"})
+		failed.Partial = true
+		b.fetch(failed, "out")
+		b.fetch(b.run("1", map[string]string{"out": "2"}), "out")
+		wantFiles(t, map[string]string{"out/out": "2"})
+	})
+}
+
+// A kill can come after any line of the journal. The test restores the journal and the files as they were then.
+func TestWhatAKilledFetchHasLeftIsRemovedOrNamed(t *testing.T) {
+	for _, left := range []string{"out/.a.hb-0", "out/a"} {
+		t.Chdir(t.TempDir())
+		b := (&batch{t: t}).separate(filepath.Join(t.TempDir(), "journal"))
+		failed := b.run("1", map[string]string{"out/a": "1"})
+		failed.Partial = true
+		b.fetch(failed, "out")
+		text, err := os.ReadFile(b.journal)
+		must(t, err)
+		cut := bytes.LastIndex(text, []byte("\nadd")) // the file is renamed, but that is not recorded
+		if left != "out/a" {
+			cut = bytes.LastIndex(text[:cut], []byte("\nadd"))
+			must(t, os.Rename("out/a", left))
+		}
+		must(t, os.WriteFile(b.journal, text[:max(cut, 0)], 0o600))
+		b.fetch(b.run("1", map[string]string{"out/b": "2"}), "out")
+		if _, err := os.Stat(left); err == nil && !strings.Contains(b.said, "kept out/a") {
+			t.Errorf("%s is left, and hb says %q", left, b.said)
+		}
+	}
+}

@@ -41,6 +41,7 @@ type transfer struct {
 	slots   chan struct{}
 	commits sync.WaitGroup
 	small   smallFiles
+	touched sync.Map // the inodes with several names that have got a new ctime
 
 	mu     sync.Mutex
 	faults []error
@@ -137,6 +138,7 @@ func (x *transfer) entry(e *bundle.Entry) error {
 	case name == "." && !e.Mode.IsDir():
 		return x.onlyFile(e)
 	case x.top == nil:
+		x.removeEarlierTop(false)
 		if err := x.openTop(x.target.To, true); err != nil {
 			return err
 		}
@@ -158,6 +160,7 @@ func (x *transfer) onlyFile(e *bundle.Entry) error {
 		return core.Faultf(core.CodeBadInput, "%s is neither a file nor a directory", x.target.Path)
 	}
 	x.isFile = true
+	x.removeEarlierTop(true)
 	to := x.target.To
 	if info, err := os.Stat(to); err == nil && info.IsDir() {
 		// The user has not typed the name in the directory, so a link there is not followed.
@@ -218,6 +221,9 @@ func (x *transfer) openTop(dir string, fetched bool) (err error) {
 	}
 	if x.top, err = os.OpenRoot(dir); err != nil {
 		return unwritable(dir, err)
+	}
+	if fetched {
+		x.noteTop(d.created)
 	}
 	x.madeTop = d.created
 	x.topPath, x.dirs["."], x.opened, d.ready = dir, d, append(x.opened, d), true

@@ -5,7 +5,7 @@ import "fmt"
 // These are the formats of the lines in a journal's file. Quoting keeps names that are not UTF-8
 // intact. A line that was cut off lacks its last word, and is ignored.
 const (
-	entryFormat   = "add %d %q %d %d %d %d %q %q %q %t %t %t end"
+	entryFormat   = "add %d %q %d %d %d %d %q %q %q %t %t %t %t %t end"
 	removalFormat = "remove %d %q end"
 )
 
@@ -13,12 +13,12 @@ const (
 // that was cut off.
 func appendEntry(b []byte, e Entry) []byte {
 	return fmt.Appendf(b, "\n"+entryFormat,
-		e.Dir, e.Name, e.Inode, e.Size, e.Modified, e.Changed, e.Line, e.Run, e.Source, e.Partial, e.Replaced, e.ReadOnly)
+		e.Dir, e.Name, e.Inode, e.Size, e.Modified, e.Changed, e.Line, e.Run, e.Source, e.Partial, e.Replaced, e.ReadOnly, e.Temporary, e.Pending)
 }
 
 func parseEntry(line string) (e Entry, ok bool) {
 	_, err := fmt.Sscanf(line, entryFormat,
-		&e.Dir, &e.Name, &e.Inode, &e.Size, &e.Modified, &e.Changed, &e.Line, &e.Run, &e.Source, &e.Partial, &e.Replaced, &e.ReadOnly)
+		&e.Dir, &e.Name, &e.Inode, &e.Size, &e.Modified, &e.Changed, &e.Line, &e.Run, &e.Source, &e.Partial, &e.Replaced, &e.ReadOnly, &e.Temporary, &e.Pending)
 	return e, err == nil
 }
 

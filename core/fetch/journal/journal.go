@@ -54,6 +54,10 @@ type Entry struct {
 	Partial  bool   // the run had not succeeded
 	Replaced bool   // it has replaced a file that was not in the journal
 	ReadOnly bool   // the run has left the directory around it without write permission
+	// Temporary says that the place is that of the temporary file for Source. The entry has no stamp.
+	Temporary bool
+	// Pending says that the file was about to be renamed to its place, at the time Changed.
+	Pending bool
 
 	loaded bool // an earlier process has added it
 }
@@ -69,6 +73,9 @@ type Journal struct {
 	byLine  map[string]map[Place]bool // the keys of entries
 	file    *os.File                  // nil until a change is appended
 	broken  bool                      // a change could not be appended
+
+	readOthers sync.Once
+	others     map[Place][]*Journal // see Others
 }
 
 // PathFor returns the path for the journal of the task that was submitted at the given time. It returns ""
@@ -100,6 +107,31 @@ func (j *Journal) Get(p Place) (Entry, bool) {
 	defer j.mu.Unlock()
 	e, ok := j.entries[p]
 	return e, ok
+}
+
+// Others returns the journals of the user's other tasks that had an entry for a place at the first call.
+// A caller that changes one must close it.
+func (j *Journal) Others(p Place) []*Journal {
+	j.readOthers.Do(func() {
+		if j.Path == "" {
+			return
+		}
+		j.others = map[Place][]*Journal{}
+		dir, own := filepath.Split(j.Path)
+		files, _ := os.ReadDir(dir) // it may not exist
+		for _, file := range files {
+			if file.Name() == own {
+				continue
+			}
+			other := &Journal{Path: filepath.Join(dir, file.Name())}
+			other.lock()
+			for listed := range other.entries {
+				j.others[listed] = append(j.others[listed], other)
+			}
+			other.mu.Unlock()
+		}
+	})
+	return j.others[p]
 }
 
 // OfLine returns the entries of a line. What a directory contains comes before the directory.

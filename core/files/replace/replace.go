@@ -72,9 +72,8 @@ func (f *File) WriteAt(b []byte, offset int64) (int, error) {
 
 // createTemp creates the temporary file for a name.
 func createTemp(dir directory, name string, perm fs.FileMode) (file *os.File, temp string, err error) {
-	stem := strings.ToValidUTF8(name[:min(len(name), maxStem)], "")
 	for n := range maxTries {
-		temp = fmt.Sprintf(".%s.hb-%d", stem, n)
+		temp = tempName(name, n)
 		file, err = createLocked(dir, temp, perm)
 		if errors.Is(err, fs.ErrExist) && removeAbandoned(dir, temp) {
 			file, err = createLocked(dir, temp, perm)
@@ -85,6 +84,17 @@ func createTemp(dir directory, name string, perm fs.FileMode) (file *os.File, te
 	}
 	return file, temp, err
 }
+
+func tempName(name string, n int) string {
+	stem := strings.ToValidUTF8(name[:min(len(name), maxStem)], "")
+	return fmt.Sprintf(".%s.hb-%d", stem, n)
+}
+
+// TempName returns the name of the temporary file that Create uses for name, unless another writer has taken it.
+func TempName(name string) string { return tempName(name, 0) }
+
+// RemoveAbandoned removes the temporary file at a path below dir, unless a process is still writing it.
+func RemoveAbandoned(dir *os.Root, path string) { removeAbandoned(dir, path) }
 
 // createLocked creates a file and locks it, which tells other processes that it is in use.
 func createLocked(dir directory, name string, perm fs.FileMode) (*os.File, error) {
@@ -182,6 +192,8 @@ type Options struct {
 	Owner  *Owner       // nil: that of the old file, if this process may give files away
 	Backup Backup
 	Group  *Group // nil: the file is synced alone
+	// BeforeRename, unless nil, is called when the file is complete, just before it gets its name.
+	BeforeRename func()
 }
 
 // Result is what Commit has to tell the user.
@@ -213,6 +225,9 @@ func (f *File) Commit(o Options) (Result, error) {
 			return Result{}, core.Faultf(core.CodeIO, "cannot make a backup of %s: %v", f.shown, cause(err))
 		}
 		result.Backup = filepath.Join(filepath.Dir(f.shown), name)
+	}
+	if o.BeforeRename != nil {
+		o.BeforeRename()
 	}
 	if err := f.dir.Rename(f.temp, f.name); err != nil {
 		return Result{}, f.fault(err)
