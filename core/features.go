@@ -226,3 +226,7 @@ const FeaturesStopTurns Features = 16
 // FeaturesLeftResults is the level from which a member reads the copies that a leaving member has handed
 // over, and keeps them until their tasks expire.
 const FeaturesLeftResults Features = 16
+
+// FeaturesLateCopies is the level from which every member finds the only copy of a task's files, and the
+// leader parks the task while the member with that copy is down.
+const FeaturesLateCopies Features = 16

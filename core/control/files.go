@@ -150,7 +150,7 @@ func (s server) mayRetry(ctx context.Context, id core.TaskID) error {
 	}
 	_, err = f.Share(ctx, t.Spec)
 	var fault *core.Fault
-	if errors.As(err, &fault) && fault.Code == core.CodeUnheard {
+	if errors.As(err, &fault) && fault.Code == core.CodeUnheard && fault.Cause != core.CauseDown {
 		return core.Faultf(core.CodeUnheard, "the files that were sent with task %v are no longer kept", id).WithHint("submit the task again, with the files")
 	}
 	return err

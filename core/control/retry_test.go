@@ -44,6 +44,7 @@ func TestATaskIsRetriedWithItsFilesOrNot(t *testing.T) {
 	}{
 		"files are there":          {nil, false, Submit, http.StatusOK, "task"},
 		"files are gone":           {gone, false, Submit, http.StatusNotFound, "no longer kept"},
+		"their member is down":     {core.Faultf(core.CodeUnheard, "down: a").WithCause(core.CauseDown), false, Submit, http.StatusNotFound, "down: a"},
 		"an administrator's copy":  {nil, true, Submit, http.StatusForbidden, "an administrator submitted this copy of files"},
 		"by an administrator, too": {nil, true, Admin, http.StatusOK, "task"},
 	} {

@@ -121,7 +121,15 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 		stepped: func(now core.Instant) { p.step(now); d.slack.publish() },
 	}
 	l.step(node.Clock{Offset: wallOffset()}) // before anything has a time
-	fault := l.run(ctx)
+	stopping, stop := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer stop(nil)
+	defer context.AfterFunc(ctx, func() {
+		if !restarting(ctx) {
+			d.FinishCopies()
+		}
+		stop(context.Cause(ctx))
+	})()
+	fault := l.run(stopping)
 
 	d.herald.ended(fault)
 	for id := range l.clients {

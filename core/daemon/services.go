@@ -66,8 +66,8 @@ func (d *daemon) Release(ctx context.Context, q control.Release) (api.ResultSet,
 	}
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(q.Limit, math.MaxInt64))
 	defer cancel()
-	lines, unlisted := d.handover.Lines(ctx)
-	keepBlobs, err := d.PassOn(ctx, lines...)
+	ended, unlisted := d.handover.EndedBlobs(ctx)
+	keepBlobs, err := d.PassOn(ctx, ended...)
 	err = cmp.Or(err, unlisted)
 	if err != nil && sole.Count > 0 { // the caller names those results
 		sole.Why, err = sole.Why+"; also, "+err.Error(), nil

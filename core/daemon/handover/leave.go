@@ -151,23 +151,37 @@ func (s *Service) soleFences(ctx context.Context, self core.NodeID) (sole []uint
 	return sole, err
 }
 
-// Lines returns the blobs with the lines of all lists that have not expired, each once.
-func (s *Service) Lines(ctx context.Context) ([]blobs.ID, error) {
+// EndedBlobs returns the blobs that tasks need after their end and until they expire, each once. Those are
+// the lines of all lists, without which no result can be fetched, and all that a task needs for its retry
+// if it has not succeeded.
+func (s *Service) EndedBlobs(ctx context.Context) ([]blobs.ID, error) {
 	if s.worker || !s.files.HasBlobs() {
 		return nil, nil
 	}
 	found := map[blobs.ID]bool{}
-	isList := func(t *wire.Task) bool { return t.Spec.GetItems() != nil }
 	note := func(page []*wire.Task) error {
 		for _, t := range page {
-			if id := t.Spec.GetItems().GetId(); len(id) == len(blobs.ID{}) {
-				found[blobs.ID(id)] = true
+			for _, id := range endedBlobsOf(t) {
+				if len(id) == len(blobs.ID{}) {
+					found[blobs.ID(id)] = true
+				}
 			}
 		}
 		return ctx.Err()
 	}
-	err := s.searchBeforeRelease(ctx, func(ctx context.Context) error { return s.eachKept(ctx, isList, note) })
+	needsAny := func(t *wire.Task) bool { return len(endedBlobsOf(t)) > 0 }
+	err := s.searchBeforeRelease(ctx, func(ctx context.Context) error { return s.eachKept(ctx, needsAny, note) })
 	return slices.Collect(maps.Keys(found)), err
+}
+
+func endedBlobsOf(t *wire.Task) [][]byte {
+	switch {
+	case t.Status != ledger.Succeeded:
+		return slices.Collect(ledger.BlobsOf(t.Spec))
+	case t.Spec.GetItems() != nil:
+		return [][]byte{t.Spec.Items.Id}
+	}
+	return nil
 }
 
 // OtherFiles implements control.Results.

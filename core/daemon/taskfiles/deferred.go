@@ -26,6 +26,8 @@ const (
 	longPause  = 250 * time.Millisecond
 	shortPause = 20 * time.Millisecond
 	shortList  = 30 * time.Second
+	// stopLimit is how long a node that stops goes on with its deferred copies.
+	stopLimit = 30 * time.Second
 )
 
 // isDeferrable reports whether the copies of a task's blob may follow the submit. A small blob must be as
@@ -91,6 +93,20 @@ func (m *Manager) Secure(ctx context.Context) {
 	stay()
 }
 
+// FinishCopies gives the deferred copies up to stopLimit. The node calls it before an orderly stop, so that
+// the tasks of its callers can go on without it.
+func (m *Manager) FinishCopies() {
+	if m.deferred.isEmpty() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(m.o.Context, stopLimit)
+	defer cancel()
+	m.Secure(ctx)
+	if ctx.Err() == context.DeadlineExceeded {
+		m.o.Warn("this node stops before the files of an hb run have a safety copy, so that task waits until the node is back")
+	}
+}
+
 // deferredCopies decides which copies yield to other transfers. The zero value is ready for use.
 type deferredCopies struct {
 	mu      sync.Mutex
@@ -121,6 +137,12 @@ func (d *deferredCopies) add(task string, blob blobs.ID) (remove func()) {
 		defer d.mu.Unlock()
 		delete(d.copies, c)
 	}
+}
+
+func (d *deferredCopies) isEmpty() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.copies) == 0
 }
 
 // follow records a request of a task's caller until end is called.

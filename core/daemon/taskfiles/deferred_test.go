@@ -309,6 +309,10 @@ func TestAttemptsWaitForTheCallersMemberUntilItIsForgotten(t *testing.T) {
 		if !ok || len(away.Members) != 1 || away.Members[0].ID != b.origin.id {
 			t.Errorf("fetch = %v, want that it waits for the caller's member", away)
 		}
+		_, err := runner.Share(t.Context(), b.spec)
+		if fault, ok := errors.AsType[*core.Fault](err); !ok || fault.Cause != core.CauseDown {
+			t.Errorf("the files for a retry: %v, want that their member is down", err)
+		}
 		b.mu.Lock()
 		b.origin.isForgotten = true
 		b.mu.Unlock()
@@ -360,4 +364,30 @@ func TestTheOnlyCopyThatCountsIsSyncedBeforeTheSubmit(t *testing.T) {
 			t.Errorf("Share = %+v, %v; synced: %v", shared, err, synced)
 		}
 	})
+}
+
+func TestCopiesComeFirstWhileAMemberRunsTheLastRelease(t *testing.T) {
+	withBatch(t, 3, func(t *testing.T, b *batch) {
+		b.mu.Lock()
+		b.features = core.FeaturesLateCopies - 1
+		b.mu.Unlock()
+		shared, err := b.origin.node.Share(control.WithDeferredCopies(t.Context()), b.spec)
+		if err != nil || shared.Deferred || b.copies() != 2 {
+			t.Errorf("Share = %+v, %v, with %d copies; want 2", shared, err, b.copies())
+		}
+	})
+}
+
+func TestANodeThatStopsFinishesTheSafetyCopyIfThatIsQuick(t *testing.T) {
+	for rate, copies := range map[float64]int{batchRate: 2, batchRate / 100: 1} {
+		withBatch(t, 3, func(t *testing.T, b *batch) {
+			b.rate = rate
+			defer b.run()()
+			began := time.Now()
+			b.origin.node.FinishCopies()
+			if took := time.Since(began); b.copies() != copies || took > 30*time.Second {
+				t.Errorf("%v bytes a second: %d copies after %v, want %d within 30s", rate, b.copies(), took, copies)
+			}
+		})
+	}
 }

@@ -76,7 +76,7 @@ type Manager struct {
 	lastFetch atomic.Pointer[time.Time] // when this machine was last sending files of an attempt
 	deletions deletions
 	addresses addressBook
-	passing   atomic.Pointer[[]blobs.ID] // the lines that PassOn adds to the needed blobs
+	passing   atomic.Pointer[[]blobs.ID] // what PassOn adds to the needed blobs
 
 	deferred deferredCopies
 

@@ -33,6 +33,7 @@ type cluster struct {
 	members, voters int    // including those that are down
 	down            []Peer
 	isolated        bool
+	features        core.Features
 	roster          copies.Roster
 }
 
@@ -43,7 +44,7 @@ func (c cluster) largeCopies() int { return copies.Wanted(c.members, c.voters) }
 // cluster returns the current view. If agreed is set, it first waits for a quorum.
 func (m *Manager) cluster(ctx context.Context, agreed bool) (cluster, error) {
 	view, err := ask[status.MembersView](ctx, m, status.GetMembers{Agreed: agreed})
-	c := cluster{isolated: view.Isolated}
+	c := cluster{isolated: view.Isolated, features: view.Features}
 	hasLeader := m.o.Worker && !view.Isolated
 	for _, v := range view.Members {
 		p := PeerOf(v)
@@ -149,7 +150,7 @@ func (a *Away) Error() string {
 	for _, p := range a.Members {
 		names = append(names, p.name)
 	}
-	return "no member that is up has the files; down: " + hostlist.Some(names)
+	return "no member that is up has the task's files; down: " + hostlist.Some(names)
 }
 
 // search calls get with the sources of a blob. If the error is a *blobs.Absent, its Sure means that

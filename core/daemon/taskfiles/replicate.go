@@ -71,12 +71,18 @@ func (m *Manager) share(ctx context.Context, id blobs.ID, spec *wire.Spec) (cont
 	}
 	defer m.reportCopying(ctx, id, c.largeCopies()-1)()
 	if !m.store.Intact(ctx, id) {
-		if err := m.Fetcher.Fetch(ctx, id, c.sources(id)); err != nil {
+		err := m.search(c, id, func(sources []netip.AddrPort) error { return m.Fetcher.Fetch(ctx, id, sources) })
+		if away, ok := errors.AsType[*Away](err); ok {
+			return control.Shared{}, core.Faultf(core.CodeUnheard, "%v", away).WithCause(core.CauseDown).
+				WithHint("try again when those members are back, or submit the task again with its files")
+		}
+		if err != nil {
 			return control.Shared{}, core.Faultf(core.CodeUnheard, "this member does not have the files %v: %v", id, err).WithHint("send them first")
 		}
 	}
 	size, _ := m.store.Size(id) // if it has just gone, no copy succeeds
-	if control.DefersCopies(ctx) && isDeferrable(spec, size) && m.store.Last(id) == nil {
+	mayDefer := control.DefersCopies(ctx) && c.features >= core.FeaturesLateCopies
+	if mayDefer && isDeferrable(spec, size) && m.store.Last(id) == nil {
 		return control.Shared{Copies: 1, Deferred: true}, nil
 	}
 	defer m.deferred.hurry(id)()
@@ -236,15 +242,15 @@ func (m *Manager) keep(ctx context.Context, id blobs.ID, p Peer) error {
 func (m *Manager) HasBlobs() bool { return !m.store.Empty() }
 
 // PassOn copies the files of open tasks and schedules to other members before this one leaves. It also
-// copies lines, the blobs with the input of --each tasks, which are needed to fetch their results. It
+// copies the blobs in ended, which are needed to fetch the results of ended tasks or to retry them. It
 // fails if some are still only here. The caller calls stay if the member does not leave after all.
-func (m *Manager) PassOn(ctx context.Context, lines ...blobs.ID) (stay func(), err error) {
+func (m *Manager) PassOn(ctx context.Context, ended ...blobs.ID) (stay func(), err error) {
 	if m.store.Empty() || m.o.Worker {
 		return func() {}, nil
 	}
 	defer m.deferred.hurryAll()()
-	m.passing.Store(&lines)
-	defer m.passing.CompareAndSwap(&lines, nil)
+	m.passing.Store(&ended)
+	defer m.passing.CompareAndSwap(&ended, nil)
 	released, stay, err := m.copier.Release(ctx, true)
 	if err != nil {
 		released.Why = "the hand-over has not finished"

@@ -35,6 +35,7 @@ type sites struct {
 
 	ended    map[string]bool // the blobs of ended tasks that have a record
 	noQuorum bool
+	features core.Features
 	taskEnd  chan struct{} // closed when the task ends for which a node waits
 }
 
@@ -59,7 +60,7 @@ type site struct {
 }
 
 func newSites(t *testing.T, seed uint64, n int) *sites {
-	s := &sites{links: newLinks(seed), t: t, wanted: map[string]bool{}, voters: min(n, 3), taskEnd: make(chan struct{})}
+	s := &sites{links: newLinks(seed), t: t, wanted: map[string]bool{}, voters: min(n, 3), features: core.FeaturesNow, taskEnd: make(chan struct{})}
 	for i := range n {
 		at := netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)}), 7117)
 		s.all = append(s.all, &site{of: s, id: core.NodeID(i + 1), at: at, dir: t.TempDir()})
@@ -117,7 +118,7 @@ func (s *site) ask(ctx context.Context, q node.Request) <-chan node.Reply {
 	defer s.of.mu.Unlock()
 	switch q := q.(type) {
 	case status.GetMembers:
-		view := status.MembersView{}
+		view := status.MembersView{Features: s.of.features}
 		for _, one := range s.of.all {
 			if one.isForgotten || q.Of != nil && !slices.Contains(q.Of, one.id) {
 				continue

@@ -2,6 +2,7 @@ package blobs
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -209,7 +210,7 @@ func ask(c *http.Client, r *http.Request) (*http.Response, error) {
 	if answer.StatusCode == http.StatusNotFound {
 		return nil, fmt.Errorf("%v %w", r.URL.Host, errNot)
 	}
-	return nil, fmt.Errorf("%v: %s", r.URL.Host, why)
+	return nil, fmt.Errorf("%v: %s", r.URL.Host, bytes.TrimSpace(why))
 }
 
 // errNot is the answer of a member without a blob.

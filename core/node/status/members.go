@@ -46,6 +46,8 @@ type MembersView struct {
 	OpenTokens []string
 	// Isolated reports that this node hears no member, and therefore suspects none.
 	Isolated bool
+	// Features is the level of the cluster. It is 0 on a worker.
+	Features core.Features
 }
 
 // A MemberView describes one member as this node sees it.
@@ -208,6 +210,7 @@ func (p *Part) pending() (list []MemberView) {
 // Members describes the members with these IDs. It omits unknown ones.
 func (p *Part) Members(ids []core.NodeID) MembersView {
 	v := MembersView{Cluster: p.view.Self().Info(), Gone: map[core.NodeID]string{}, Isolated: p.view.Members().Isolated()}
+	v.Features = p.view.Ledger().Features()
 	v.Members = slices.Grow(v.Members, len(ids))
 	for _, id := range ids {
 		if m, ok := p.Member(id); ok {
