@@ -14,8 +14,7 @@ all tasks that ran on its member.
 hb writes a task's files to the disk a few seconds after the task has ended. If
 the machine loses power before that, hb says that the files may be damaged, and
 copies none. With --force it copies what is left of them, and still exits 66.
-If members have a whole copy of all that you ask for, hb uses that copy instead.
-So ask for the --fetch files alone to get them undamaged.
+If members have a whole copy of some of the files, hb takes those from the copy.
 
 You may fetch a task's files if you submitted the task (on any machine), if it
 ran as your user, or if you are an administrator. Other users get exit code 77.

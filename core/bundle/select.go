@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"math"
 	"path"
 	"slices"
 	"strconv"
@@ -23,6 +24,8 @@ type Part struct {
 	Filter Filter // with which it was packed
 	// Open is nil if the task has left nothing at Path.
 	Open func() (io.ReadCloser, error)
+	// Fallback says that the part gives only the files that no other part covers.
+	Fallback bool
 }
 
 // Covers reports whether the part has everything at the path name, apart from what its filter excludes
@@ -42,6 +45,13 @@ func (p Part) Overlaps(name string) bool {
 	}
 	_, below := p.Filter.TakesEntry(p.Path, name, false) // a filter takes a file wherever it takes a directory
 	return below
+}
+
+func (p Part) order() int {
+	if p.Fallback {
+		return math.MaxInt
+	}
+	return len(split(p.Path))
 }
 
 // isWithin reports whether a clean path is dir, or lies below it.
@@ -79,7 +89,7 @@ func Select(w io.Writer, parts []Part, s Selection) error {
 	x.renamed = map[string]string{}
 	x.packer.Results = &Results{Skip: s.Skip}
 	// Outer parts come first, so that each link in the path is met before anything is written.
-	x.parts = slices.SortedStableFunc(slices.Values(parts), func(a, b Part) int { return len(split(a.Path)) - len(split(b.Path)) })
+	x.parts = slices.SortedStableFunc(slices.Values(parts), func(a, b Part) int { return cmp.Compare(a.order(), b.order()) })
 	for range maxLinks + 1 {
 		if err := x.addParts(); !errors.Is(err, errFollowed) {
 			return err

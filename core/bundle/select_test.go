@@ -52,7 +52,7 @@ func packPath(t testing.TB, root *os.Root, at string, f Filter) []byte {
 }
 
 func partOf(at string, f Filter, packed []byte) Part {
-	return Part{at, f, func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(packed)), nil }}
+	return Part{Path: at, Filter: f, Open: func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(packed)), nil }}
 }
 
 // contentsOf describes each entry of a bundle, and counts its notes.

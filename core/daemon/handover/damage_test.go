@@ -178,12 +178,13 @@ func TestACopyOfSomeFilesDoesNotPassForAllOfADamagedDirectory(t *testing.T) {
 		m.Send(g)
 		servicetest.AwaitEvent[node.ResultsSent](t, m.events)
 		f.writeFile(filepath.Join(workdir.Dir(m.dataDir), ".mount"), []byte("an earlier boot"))
+		f.writeFile(path, nil)
 		task := (*f.records.Load())[0]
 		if files, _, err := f.fetch(m, task, control.FileQuery{}); err == nil || !strings.Contains(err.Error(), "damaged") {
 			t.Errorf("all files: got %q, %v; want an error about the damage", files, err)
 		}
-		if files, _, err := f.fetch(m, task, control.FileQuery{Damaged: true}); err != nil || len(files) != 2 {
-			t.Errorf("what is left: got %q, %v; want both files", files, err)
+		if files, _, err := f.fetch(m, task, control.FileQuery{Damaged: true}); err != nil || files["a"] != "A" || files["b"] != "B" {
+			t.Errorf("what is left: got %q, %v; want both files, and the whole copy of the first", files, err)
 		}
 		if files, _, err := f.fetch(m, task, control.FileQuery{Path: "a"}); err != nil || files["a"] != "A" {
 			t.Errorf("the copied file: got %q, %v", files, err)

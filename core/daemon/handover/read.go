@@ -85,6 +85,11 @@ func (s *Service) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (
 	}
 	body, noOriginal := s.files.Left(ctx, t, q)
 	switch {
+	case q.Damaged && noOriginal == nil && noCopy == nil: // no damaged file may stand in for a whole one
+		_ = body.Close() // it was not read
+		rest := bundle.Part{Path: path, Filter: q.Filter, Fallback: true}
+		rest.Open = func() (io.ReadCloser, error) { return s.files.Left(ctx, t, q) }
+		return src.selectFiles(path, q, taskfiles.ErrDamaged, rest)
 	case !isUnavailable(noOriginal):
 		return body, noOriginal
 	case noCopy != nil:
@@ -150,10 +155,9 @@ func (s *source) openSection(section archive.Files) (io.ReadCloser, error) {
 	return s.open(section.Extent), nil
 }
 
-// selectFiles makes the bundle of a path from the sections of other paths or filters. If they do not
-// have it, it returns noOriginal, the reason why the attempt's own machine cannot be asked.
-func (s *source) selectFiles(path string, q control.FileQuery, noOriginal error) (io.ReadCloser, error) {
-	var parts []bundle.Part
+// selectFiles makes the bundle of a path from the sections of other paths or filters, and from further
+// parts. If they do not have it, it returns noOriginal, the reason why the attempt's own machine cannot be asked.
+func (s *source) selectFiles(path string, q control.FileQuery, noOriginal error, parts ...bundle.Part) (io.ReadCloser, error) {
 	for _, section := range s.index.Files {
 		part := bundle.Part{Path: section.Path, Filter: bundle.Filter{Pattern: section.Pattern, Exclude: s.index.Exclude}}
 		if section.Size > 0 {
