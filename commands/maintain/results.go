@@ -49,7 +49,11 @@ func warnOfResults(c *call.Call, d *api.Departure, format string) {
 	}
 	set := d.Results
 	text := fmt.Sprintf(format, set.Names(namedTasks))
-	if set.Count == 0 {
+	switch {
+	case set.Count > 0:
+	case c.Command.Name == "leave": // the reason names sent files, whose loss nobody reports later
+		text = "files may be lost to the cluster"
+	default:
 		text = "it is not known yet whether results were only on that machine; hb status will report a loss"
 	}
 	if set.Away {

@@ -124,7 +124,8 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	stopping, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stop(nil)
 	defer context.AfterFunc(ctx, func() {
-		if !restarting(ctx) {
+		if !restarting(ctx) && d.HasDeferredCopies() {
+			d.queue.tell(node.Closing{})
 			d.FinishCopies()
 		}
 		stop(context.Cause(ctx))

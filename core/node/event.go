@@ -147,6 +147,10 @@ type (
 	// a restart: then the others are told to wait for it.
 	Shutdown struct{ Restart bool }
 
+	// Closing says that a Shutdown will follow after some work of the driver. The member offers no
+	// slots from now on, because it would have to interrupt the tasks that it got.
+	Closing struct{}
+
 	// Reconfigured says that the node's options are others from now on: how many
 	// tasks run here at once, and what it runs.
 	Reconfigured struct {
@@ -182,6 +186,7 @@ func (Taken) event()           {}
 func (FilesFetched) event()    {}
 func (ResultsSent) event()     {}
 func (Orphaned) event()        {}
+func (Closing) event()         {}
 func (Shutdown) event()        {}
 func (Reconfigured) event()    {}
 

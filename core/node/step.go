@@ -134,6 +134,8 @@ func (n *Node) outer(ev Event) {
 	case Taken:
 		n.tasks.OutputTaken(ev.ID, ev.Weight)
 		n.status.LogTaken(ev.ID, ev.Weight)
+	case Closing:
+		n.work.CloseSlots()
 	case Shutdown:
 		n.lifecycle.Shutdown(ev.Restart)
 	case Reconfigured:

@@ -93,17 +93,17 @@ func (m *Manager) Secure(ctx context.Context) {
 	stay()
 }
 
+// HasDeferredCopies reports whether a task lacks copies that CopyLater is to make.
+func (m *Manager) HasDeferredCopies() bool { return !m.deferred.isEmpty() }
+
 // FinishCopies gives the deferred copies up to stopLimit. The node calls it before an orderly stop, so that
 // the tasks of its callers can go on without it.
 func (m *Manager) FinishCopies() {
-	if m.deferred.isEmpty() {
-		return
-	}
 	ctx, cancel := context.WithTimeout(m.o.Context, stopLimit)
 	defer cancel()
 	m.Secure(ctx)
 	if ctx.Err() == context.DeadlineExceeded {
-		m.o.Warn("this node stops before the files of an hb run have a safety copy, so that task waits until the node is back")
+		m.o.Warn("this node stops before the files of an hb run have a safety copy, so what has not started of that task waits until the node is back")
 	}
 }
 

@@ -23,6 +23,7 @@ const (
 // loadState holds this machine's load.
 type loadState struct {
 	slots      int
+	isClosed   bool      // see CloseSlots
 	sample     core.Load // the driver's last measurement
 	reported   core.Load
 	reportedAt core.Instant
@@ -56,6 +57,12 @@ func (p *Part) AdvanceLoad() {
 // ReportLoad reports this machine's load at once.
 func (p *Part) ReportLoad() { p.sendLoad(p.currentLoad()) }
 
+// CloseSlots reports that this machine has no slots, until the node stops.
+func (p *Part) CloseSlots() {
+	p.load.isClosed = true
+	p.ReportLoad()
+}
+
 func (p *Part) reportLoadIfDue() {
 	if load := p.currentLoad(); p.load.due(p.view.Now(), load) {
 		p.sendLoad(load)
@@ -68,7 +75,8 @@ func (p *Part) currentLoad() core.Load {
 	load := p.load.sample
 	load.Slots, load.Running = uint16(p.load.slots), uint16(p.runner.Running())
 	load.Granted = p.runner.LastGrant()
-	if p.host.Obstacle() != "" || p.host.Leaving() || p.host.Stopping() {
+	isEnding := p.load.isClosed || p.host.Leaving() || p.host.Stopping()
+	if isEnding || p.host.Obstacle() != "" {
 		load.Slots = 0
 	}
 	return load

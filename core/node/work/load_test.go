@@ -71,3 +71,11 @@ func TestTheHistoryKeepsEachMinutesPeakForAnHour(t *testing.T) {
 		t.Errorf("%d minutes from %+v, want 60 from %+v", len(minutes), minutes[0], want)
 	}
 }
+
+func TestANodeThatIsAboutToStopReportsNoSlotsAtOnce(t *testing.T) {
+	f := newFixture(t, 2)
+	f.part.CloseSlots()
+	if want := []core.Load{{Slots: 2}, {}}; !slices.Equal(f.reports, want) {
+		t.Errorf("reports %+v, want %+v", f.reports, want)
+	}
+}
