@@ -119,6 +119,10 @@ func (w *Window) Observe(now time.Duration, o Observation) {
 	if w.size == 0 || now-w.active > Expiry+2*w.rival.peak {
 		*w = Window{size: firstSize, active: now, cycle: o.Wall.Truncate(cycle)}
 	}
+	if now-w.observed > Expiry {
+		// The sender was idle, so nobody has seen when these arrived. The bytes in flight may be others.
+		w.writes = nil
+	}
 	w.noteAcked(now, o.Acked)
 	if o.RTT >= shallowTrip || now >= w.shallow {
 		w.shallow = 0
