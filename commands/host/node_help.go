@@ -6,8 +6,8 @@ The node sends SIGTERM to its tasks, and SIGKILL to those that are still running
 30 s later. Finally it writes its data to disk and exits. The machine stays a
 member of the cluster. The interrupted tasks run again on other members. A task
 with --once is cancelled instead. If the files of an hb run still lack their
-safety copy, the node first goes on copying them for up to 30 s, and takes no
-new tasks meanwhile.
+safety copy, the node first goes on copying them for up to 30 s, and offers no
+slots meanwhile.
 
 A node reads hb.toml. It needs the credentials that hb init or hb join has
 written to its data directory. Without them it exits 78.

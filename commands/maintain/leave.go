@@ -37,11 +37,11 @@ you need those files, fetch them before you run hb leave.
 If the node has the only copy of a result and no member takes it, hb leave names
 the tasks and exits with status 1, and the node stays. The same happens while
 another member runs hb 0.12 or older, and so could not read the copies. With
---force, the node tries for ten seconds and then leaves, and hb names what is
-lost. If a command such as hb run is still reading results from the node, the
-node waits for that command. The node also stays if it has the only copy of
-the input lines of an --each task, or of a file that was sent with a schedule or
-with a task that has not succeeded, and no member takes it.
+--force, the node tries for ten seconds and then leaves, and hb names the tasks
+whose results are lost. If a command such as hb run is still reading results
+from the node, the node waits for that command. The node also stays if it has
+the only copy of the input lines of an --each task, or of a file that was sent
+with a schedule or with a task that has not succeeded, and no member takes it.
 
 If a task runs hb leave, the command returns once the other tasks have ended and
 the node has handed over its roles. The node leaves when that task has ended,

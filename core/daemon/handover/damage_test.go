@@ -186,6 +186,11 @@ func TestACopyOfSomeFilesDoesNotPassForAllOfADamagedDirectory(t *testing.T) {
 		if files, _, err := f.fetch(m, task, control.FileQuery{Damaged: true}); err != nil || files["a"] != "A" || files["b"] != "B" {
 			t.Errorf("what is left: got %q, %v; want both files, and the whole copy of the first", files, err)
 		}
+		matching := control.FileQuery{Damaged: true}
+		matching.Pattern = "[ab]"
+		if files, _, err := f.fetch(m, task, matching); err != nil || files["a"] != "A" || files["b"] != "B" {
+			t.Errorf("what is left of a pattern: got %q, %v; want both files", files, err)
+		}
 		if files, _, err := f.fetch(m, task, control.FileQuery{Path: "a"}); err != nil || files["a"] != "A" {
 			t.Errorf("the copied file: got %q, %v", files, err)
 		}

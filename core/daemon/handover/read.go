@@ -87,7 +87,7 @@ func (s *Service) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (
 	switch {
 	case q.Damaged && noOriginal == nil && noCopy == nil: // no damaged file may stand in for a whole one
 		_ = body.Close() // it was not read
-		rest := bundle.Part{Path: path, Filter: q.Filter, Fallback: true}
+		rest := bundle.Part{Path: path, Fallback: true} // without the filter, so that it covers the path
 		rest.Open = func() (io.ReadCloser, error) { return s.files.Left(ctx, t, q) }
 		return src.selectFiles(path, q, taskfiles.ErrDamaged, rest)
 	case !isUnavailable(noOriginal):
