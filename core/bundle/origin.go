@@ -132,6 +132,15 @@ func ParseManifest(b []byte) *Manifest {
 	return m
 }
 
+// HasSize reports whether a file was unpacked under this name, with this size. A nil Manifest has none.
+func (m *Manifest) HasSize(name string, size int64) bool {
+	if m == nil {
+		return false
+	}
+	sent, was := m.files[xxhash.Sum64String(name)]
+	return was && sent.size == size
+}
+
 // Unchanged reports whether a file was unpacked under this name, with this size and time.
 func (m *Manifest) Unchanged(name string, info fs.FileInfo) bool {
 	sent, was := m.files[xxhash.Sum64String(name)]
