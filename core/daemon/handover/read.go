@@ -86,7 +86,7 @@ func (s *Service) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (
 	body, noOriginal := s.files.Left(ctx, t, q)
 	switch {
 	case q.Damaged && noOriginal == nil && noCopy == nil: // no damaged file may stand in for a whole one
-		_ = body.Close() // it was not read
+		_ = body.Close()                                // it was not read
 		rest := bundle.Part{Path: path, Fallback: true} // without the filter, so that it covers the path
 		rest.Open = func() (io.ReadCloser, error) { return s.files.Left(ctx, t, q) }
 		return src.selectFiles(path, q, taskfiles.ErrDamaged, rest)
