@@ -25,8 +25,13 @@ type absence struct {
 }
 
 // noteAbsence records that a runner has found the files of a grant on no member but the awaited ones.
-// It ignores that unless those are down, because another runner may reach them.
+// It ignores that unless those are down, because another runner may reach them. It believes a worker only
+// about the tasks of the worker's own pool, so that no worker can keep a list from the members.
 func (m *Machine) noteAbsence(now core.Instant, g *grant, awaited []core.NodeID) {
+	runner, _ := m.opt.Ledger().Directory().Member(g.node)
+	if pool := runner.GetRow().GetPool(); pool != "" && pool != g.spec.Pool {
+		return
+	}
 	t, open := m.opt.Ledger().OpenGrant(g.fence)
 	members := slices.Compact(slices.Sorted(slices.Values(awaited)))
 	if open && len(members) > 0 && m.areDown(members) {

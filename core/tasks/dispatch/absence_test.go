@@ -73,3 +73,18 @@ func TestAMemberThatOnlyTheRunnerTakesToBeDownHoldsNoListBack(t *testing.T) {
 		}
 	}
 }
+
+func TestAWorkerHoldsBackOnlyTheListsOfItsOwnPool(t *testing.T) {
+	for pool, want := range map[string]bool{"spot": true, "": false} {
+		d := pooledWith(t, core.FeaturesNow, &wire.WorkerRights{Pool: "spot", AnyTask: true})
+		d.join(2, 1, "cpus=1")
+		d.join(3, 1, "cpus=1")
+		d.apply(down(3, 1))
+		d.add(1, &wire.Spec{Name: "job", Argv: []string{"job"}, Pool: pool, Array: 20})
+		line := d.state.OpenOn(2)[0]
+		d.do(Refused{Node: 2, Task: core.TaskID(line.Id), Fence: d.fenceOn(2), Reason: "no files", Awaits: []core.NodeID{3}})
+		if got := d.awaitsFiles(line); got != want {
+			t.Errorf("pool %q: the list waits: %v, want %v", pool, got, want)
+		}
+	}
+}

@@ -15,10 +15,15 @@ import (
 
 // pooled leads a cluster at a feature level, whose member 1 has 8 slots and 8 processors.
 func pooled(t *testing.T, level core.Features) *desk {
+	return pooledWith(t, level, &wire.WorkerRights{Pool: "spot"})
+}
+
+// pooledWith is like pooled, and gives the workers these rights.
+func pooledWith(t *testing.T, level core.Features, rights *wire.WorkerRights) *desk {
 	d := newDesk(t, 8)
 	key := bytes.Repeat([]byte{1}, 32)
 	d.state.Trust([]byte("ca"), &wire.Credential{Node: 1, Name: "web1", SignKey: key, WrapKey: key},
-		&wire.JoinToken{Id: []byte("token"), Hash: key, ExpiresNanos: math.MaxInt64, Worker: &wire.WorkerRights{Pool: "spot"}})
+		&wire.JoinToken{Id: []byte("token"), Hash: key, ExpiresNanos: math.MaxInt64, Worker: rights})
 	d.apply(
 		&wire.Command{Body: &wire.Command_MemberUp{MemberUp: &wire.MemberUp{Rows: []*wire.Row{levelled(1)}}}},
 		&wire.Command{Body: &wire.Command_RaiseFeatures{RaiseFeatures: &wire.RaiseFeatures{To: uint32(level)}}},
