@@ -83,8 +83,9 @@ or whose results arrived only in part. Before hb fetches a successful run of the
 same task, line or element to the same place, it removes those files, and says
 so. It also removes the directories that it has made for them, if they are empty
 then. So the results come from one run, even if their names differ from run to
-run. This applies to retries, and to the lines that hb run repeats. If a
-fetch of the earlier run was killed, hb also removes its temporary files.
+run. hb removes such files when you fetch the result of hb task retry, and when
+hb run repeats a line. If an earlier hb fetch was killed, hb also removes the
+temporary files which that fetch has left behind.
 
 hb does not remove a file in these cases:
 

@@ -79,7 +79,7 @@ type packer struct {
 	current  string     // the path of the file that is packed now
 	records  bool       // files is filled in
 	files    []fileSize // the entries so far
-	// lists has the parts of each sparse file, by its name, as the first pass has found them.
+	// lists maps the name of each sparse file to the extents that the first pass has found in it.
 	lists map[string][]sparse.Extent
 
 	Item // that is packed now

@@ -10,8 +10,8 @@ import (
 	"hb/core/fetch"
 )
 
-// openResults opens the bundle of a task's files. With Force, it takes files that a power cut may have
-// damaged, if no whole copy can be had, and remembers that for noteDamage.
+// openResults opens the bundle of a task's files. If a power cut may have damaged them and Force is set,
+// it opens what is left, and records that for noteDamage.
 func (d *Download) openResults(ctx context.Context, c *Client, task, path string, words url.Values) (io.ReadCloser, error) {
 	body, err := c.openBundle(ctx, task, path, words)
 	isLost := isCode(err, core.CodeUnheard) && errorCause(err) != core.CauseNoSuchFile

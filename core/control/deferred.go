@@ -36,8 +36,8 @@ func deferIfAsked(r *http.Request) *http.Request {
 	return r.WithContext(WithDeferredCopies(r.Context()))
 }
 
-// following returns a handler that calls Deferrer.Follow for requests with api.DeferHeader, if the route
-// of the pattern reads a task.
+// following wraps the handler of a route that reads a task. While it serves a request with api.DeferHeader,
+// the task counts as followed; see Deferrer.Follow. For other routes, following returns inner.
 func (s server) following(pattern string, inner http.Handler) http.Handler {
 	d, ok := s.backend.(Deferrer)
 	if !ok || !strings.HasPrefix(pattern, "GET /v1/tasks/{id}") {

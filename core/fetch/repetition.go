@@ -85,12 +85,14 @@ func (a *arrival) temporaryPlace() journal.Place {
 	return journal.Place{Dir: a.dir.inode, Name: replace.TempName(path.Base(a.name))}
 }
 
-// noteTemporary records the temporary file before it is created, in case this process is killed.
+// noteTemporary adds the temporary file to the journal before it is created, so that a later fetch can
+// remove it if this process is killed.
 func (a *arrival) noteTemporary() {
 	a.note(journal.Entry{Place: a.temporaryPlace(), Source: a.source, Temporary: true})
 }
 
-// notePending records a file that is about to get its name, in case this process is killed before noteArrival.
+// notePending adds a file to the journal just before it is renamed into place, so that it is listed even
+// if this process is killed before noteArrival.
 func (a *arrival) notePending(at place) {
 	info, err := a.file.Stat()
 	if err != nil {

@@ -120,7 +120,8 @@ func (w *Window) Observe(now time.Duration, o Observation) {
 		*w = Window{size: firstSize, active: now, cycle: o.Wall.Truncate(cycle)}
 	}
 	if now-w.observed > Expiry {
-		// The sender was idle, so nobody has seen when these arrived. The bytes in flight may be others.
+		// The sender was idle, so it is unknown when its last writes arrived. The bytes that are in flight
+		// now may belong to a new connection, and must not make those writes seem slow.
 		w.writes = nil
 	}
 	w.noteAcked(now, o.Acked)

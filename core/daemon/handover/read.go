@@ -86,8 +86,10 @@ func (s *Service) Left(ctx context.Context, t *wire.Task, q control.FileQuery) (
 	body, noOriginal := s.files.Left(ctx, t, q)
 	switch {
 	case q.Damaged && noOriginal == nil && noCopy == nil: // no damaged file may stand in for a whole one
-		_ = body.Close()                                // it was not read
-		rest := bundle.Part{Path: path, Fallback: true} // without the filter, so that it covers the path
+		_ = body.Close() // it was not read
+
+		// With the query's filter, the part would not count as covering the directory of a pattern.
+		rest := bundle.Part{Path: path, Fallback: true}
 		rest.Open = func() (io.ReadCloser, error) { return s.files.Left(ctx, t, q) }
 		return src.selectFiles(path, q, taskfiles.ErrDamaged, rest)
 	case !isUnavailable(noOriginal):
@@ -155,8 +157,9 @@ func (s *source) openSection(section archive.Files) (io.ReadCloser, error) {
 	return s.open(section.Extent), nil
 }
 
-// selectFiles makes the bundle of a path from the sections of other paths or filters, and from further
-// parts. If they do not have it, it returns noOriginal, the reason why the attempt's own machine cannot be asked.
+// selectFiles makes the bundle of a path from the given parts and from the sections of other paths or
+// filters. If none of them has the path, it returns noOriginal, the reason why the attempt's own machine
+// cannot be asked.
 func (s *source) selectFiles(path string, q control.FileQuery, noOriginal error, parts ...bundle.Part) (io.ReadCloser, error) {
 	for _, section := range s.index.Files {
 		part := bundle.Part{Path: section.Path, Filter: bundle.Filter{Pattern: section.Pattern, Exclude: s.index.Exclude}}

@@ -66,7 +66,7 @@ func (w workDisk) Outputs() ([]history.Output, bool, error) {
 	return w.outputs(func(r stored.Result) space.Amount { return r.Work })
 }
 
-// outputs implements Outputs, given a function that returns what a result takes on the disk in question.
+// outputs lists the results on a disk. The function size returns the space that a result takes there.
 func (o outputDisk) outputs(size func(stored.Result) space.Amount) ([]history.Output, bool, error) {
 	fences, known := o.live()
 	if !known {

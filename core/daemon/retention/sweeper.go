@@ -44,8 +44,8 @@ type Disk interface {
 	Drop(core.Fence) error
 }
 
-// A WorkDisk holds the directories of attempts. While it is apart from the Disk, each of the two lists all
-// outputs with what they take on it, and has its own share and reserve.
+// A WorkDisk is the disk with the directories of attempts. If it is another file system than the Disk, each
+// of the two has its own share and reserve, and lists every output with the space that it takes there.
 type WorkDisk interface {
 	Disk
 	IsApart() bool

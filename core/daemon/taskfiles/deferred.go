@@ -123,7 +123,8 @@ type deferredCopy struct {
 	followed time.Time // when the last of them ended
 }
 
-// add records a deferred copy until remove is called.
+// add records that a blob of a task lacks its copies. The caller calls remove when the copies have been
+// made or given up.
 func (d *deferredCopies) add(task string, blob blobs.ID) (remove func()) {
 	c := &deferredCopy{task: task, blob: blob, began: time.Now(), followed: time.Now()}
 	d.mu.Lock()
@@ -145,7 +146,7 @@ func (d *deferredCopies) isEmpty() bool {
 	return len(d.copies) == 0
 }
 
-// follow records a request of a task's caller until end is called.
+// follow records that the caller of a task has a request open, until end is called.
 func (d *deferredCopies) follow(task string) (end func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -154,7 +154,8 @@ func (a *Away) Error() string {
 }
 
 // search calls get with the sources of a blob. If the error is a *blobs.Absent, its Sure means that
-// every member has denied having the blob. If all have that are up, the error is an *Away.
+// every member has denied having the blob. If only the members that are up have denied it, and
+// others are down, the error is an *Away.
 func (m *Manager) search(c cluster, id blobs.ID, get func(sources []netip.AddrPort) error) error {
 	err := get(c.sources(id))
 	absent, ok := errors.AsType[*blobs.Absent](err)

@@ -56,7 +56,7 @@ func notBelow(path string) error {
 var (
 	// ErrGone means that the directory of an attempt was deleted.
 	ErrGone = core.Faultf(core.CodeUnheard, "the files of the task are no longer kept").WithHint("members keep them until the task expires, if their disks have room; hb status there says what was deleted early").WithCause(core.CauseOther)
-	// ErrDamaged means that it was not known to be on the disk when its machine lost power.
+	// ErrDamaged means that the directory of an attempt had not been synced when its machine went down.
 	ErrDamaged = core.Faultf(core.CodeUnheard, "the files of the task may be damaged, because their machine went down before hb had synced them; hb fetch --force copies what is left").WithCause(core.CauseOther)
 	// ErrLeft means that its machine is no longer in the cluster.
 	ErrLeft = core.Faultf(core.CodeUnheard, "the files were on a member that has left the cluster").WithCause(core.CauseOther)
@@ -124,7 +124,8 @@ func printable(r rune) rune {
 }
 
 // WriteResults writes the bundle of the files that an attempt has left on this machine.
-// It calls unreadable for each file that it skips because it cannot read it. The tally may be nil.
+// It skips the files that it cannot read, and calls unreadable for each. Unless tally is nil, it adds the
+// other files to tally.
 func (m *Manager) WriteResults(w io.Writer, fence core.Fence, q control.FileQuery, tally *bundle.Tally, unreadable func(error)) error {
 	items, err := m.findResults(fence, q)
 	if err != nil {

@@ -38,7 +38,7 @@ type Stamp struct {
 	Modified, Changed int64 // in Unix nanoseconds
 }
 
-// StampOf returns the stamp of a file.
+// StampOf returns the inode number, size and times of the file that info describes.
 func StampOf(info fs.FileInfo) Stamp {
 	stat := platform.Stat(info)
 	return Stamp{Inode: stat.Ino, Size: info.Size(), Modified: info.ModTime().UnixNano(), Changed: stat.Ctim.Nano()}
@@ -78,8 +78,9 @@ type Journal struct {
 	others     map[Place][]*Journal // see Others
 }
 
-// PathFor returns the path for the journal of the task that was submitted at the given time. It returns ""
-// if the time is zero, or if the user has no cache directory. Under sudo, HOME may be another user's.
+// PathFor returns the path of the journal for the task that was submitted at the given time. It returns ""
+// if the time is zero, or if the user has no cache directory. It also returns "" if that directory belongs
+// to another user, as it may under sudo.
 func PathFor(submitted time.Time) string {
 	cache, err := os.UserCacheDir()
 	if err != nil || submitted.IsZero() {

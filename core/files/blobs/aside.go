@@ -41,7 +41,8 @@ func (a *arrival) join(ctx context.Context) {
 	}
 }
 
-// traffic tracks the pieces that a member sends other than aside. The zero value is ready for use.
+// traffic tracks the pieces that a member sends, except those of copies that are made aside.
+// The zero value is ready for use.
 type traffic struct {
 	mu      sync.Mutex
 	sending int

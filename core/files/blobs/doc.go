@@ -8,7 +8,7 @@
 //	archive.go  blobs in a backup
 //	arrival.go  one that is on its way here
 //	fetch.go    where its pieces come from
-//	keep.go     having another member fetch one
+//	keep.go     asking another member to fetch a blob
 //	aside.go    a copy that yields to other transfers
 //	runs.go     how many of them are asked for at once
 //	index.go    the files in a blob, by their contents

@@ -407,7 +407,7 @@ func (d *download) readPiece(body io.Reader, from netip.AddrPort, piece int, buf
 	return b, nil
 }
 
-// begin makes a the arrival of a blob. It reports false if the blob has one already.
+// begin registers the arrival of a blob. It reports false if the blob is arriving already.
 func (s *Store) begin(id ID, a *arrival) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -437,7 +437,7 @@ func (s *Store) finish(id ID, a *arrival, err error) error {
 	return err
 }
 
-// known are the sums of a blob that is here, or arriving other than aside.
+// known returns the sums of a blob that is here or is arriving. A blob that arrives aside does not count.
 func (s *Store) known(id ID) (sums, error) {
 	s.mu.Lock()
 	a := s.arriving[id]

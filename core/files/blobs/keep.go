@@ -66,7 +66,7 @@ func (f *Fetcher) Abandon(ctx context.Context, id ID, member netip.AddrPort) err
 	return f.request(ctx, http.MethodDelete, member, id, "/part", http.Header{})
 }
 
-// IsAt reports whether a member has a blob, or is fetching it other than aside.
+// IsAt reports whether a member has a blob or is fetching it. A copy that it fetches aside does not count.
 func (f *Fetcher) IsAt(ctx context.Context, id ID, member netip.AddrPort) (bool, error) {
 	err := f.request(ctx, http.MethodHead, member, id, "", http.Header{})
 	if errors.Is(err, errNot) {

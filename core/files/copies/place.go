@@ -134,8 +134,8 @@ func (m *Machine) cancelPlacement(ticket uint64) {
 	}
 }
 
-// unneeded gives up the copies of a blob, which may be nil. If another task needs the blob, the
-// next scan begins them again.
+// unneeded stops making the copies of a blob, unless a caller waits for them. It does nothing if the item
+// is nil. If another task needs the blob, the next scan starts the copying again.
 func (m *Machine) unneeded(it *item) {
 	if it == nil || it.first != nil && len(it.first.tickets) > 0 || it.Absent || m.enough(it) {
 		return

@@ -113,7 +113,8 @@ func (c *compressor) encode(plain *http.Request) *http.Request {
 	return r
 }
 
-// An encodedBody is the body of an upload. Each read of the plain body becomes a frame at once.
+// An encodedBody encodes the body of an upload. It turns each read of the plain body into a frame at once,
+// so it holds no data back.
 type encodedBody struct {
 	io.ReadCloser
 	codec   *codec

@@ -24,7 +24,7 @@ import (
 	"hb/netutil"
 )
 
-// options are those of the command line, and what only this process knows.
+// options holds the arguments of the runner process, and the settings that only this process needs.
 type options struct {
 	runnerlink.Options
 	// Ready is called once, when a daemon can connect; nil is allowed.

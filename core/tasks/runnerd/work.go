@@ -31,7 +31,8 @@ func (a *attempt) sealWorkDir() error {
 // hasDir reports whether the attempt runs in a directory of its own.
 func (a *attempt) hasDir() bool { return a.exec.Cwd == workdir.Path(a.dataDir, a.fence) }
 
-// maxWithDirs is more attempts than end while the daemon syncs the directories of earlier ones.
+// maxWithDirs is how many ended attempts the runner remembers for markDirectories. Fewer than that end
+// between two of the daemon's own syncs.
 const maxWithDirs = 1 << 14
 
 // noteDirectory remembers an attempt that has ended for markDirectories. The attempt may be nil.

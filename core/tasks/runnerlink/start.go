@@ -40,7 +40,7 @@ type Options struct {
 // Word is the first argument of a runner process. The program must pass the others to runnerd.Main.
 const Word = "runner"
 
-// ReadyFD is where the process says that it is ready, or why it cannot be.
+// ReadyFD is the file descriptor on which a runner process reports that it is ready, or why it has failed.
 const ReadyFD = 3
 
 // Ready is what it writes there if it is ready.

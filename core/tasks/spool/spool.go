@@ -74,7 +74,8 @@ type Spool struct {
 // Dir returns the directory of all spools.
 func Dir(dataDir string) string { return filepath.Join(dataDir, "spool") }
 
-// Path returns the first file of an attempt's spool. An attempt that prints nothing has none.
+// Path returns the path of the first file of an attempt's spool. That file does not exist if the attempt
+// has printed nothing.
 func Path(dataDir string, f core.Fence) string { return filepath.Join(Dir(dataDir), f.String()) }
 
 // newSpool returns a spool that has no file yet.

@@ -146,8 +146,8 @@ func EachEntry(path string, visit func(fs.FileInfo)) error {
 	return cmp.Or(err, dir.Close())
 }
 
-// usage returns what a file takes on disk. Holes take nothing, and hard links share,
-// except that tmpfs counts an inode for each.
+// usage returns the space that a file takes on the disk, without its holes. The hard links to a file share
+// its blocks and its inode, except on tmpfs, which counts an inode for each link.
 func usage(info fs.FileInfo, tmpfs bool) Result {
 	stat := info.Sys().(*syscall.Stat_t)
 	left := Result{Bytes: 512 * stat.Blocks, Inodes: 1, Written: info.ModTime().UnixNano()}
