@@ -92,7 +92,7 @@ func New(o *Options, log func(bool, string)) Policy {
 	if !o.Dev && os.Geteuid() == 0 {
 		d.defaultUser = config.TaskUser
 	}
-	if d.allowExec && o.Config.Node.RunAs == config.RunAsSubmitter {
+	if d.allowExec && d.defaultUser != "" && o.Config.Node.RunAs == config.RunAsSubmitter {
 		d.submitters = newSubmitters(log)
 	}
 	for name, task := range o.Config.Tasks { // in any order
