@@ -11846,9 +11846,10 @@ type Submit struct {
 	Task  []byte                 `protobuf:"bytes,1,opt,name=task,proto3" json:"task,omitempty"` // 16 bytes, minted by the client
 	Spec  *Spec                  `protobuf:"bytes,2,opt,name=spec,proto3" json:"spec,omitempty"`
 	// What the proposer has found in its history, since feature level 6:
-	AbsentAt      uint64   `protobuf:"varint,950,opt,name=absent_at,json=absentAt,proto3" json:"absent_at,omitempty"` // up to this index there was no task with this ID; 0: not looked up
-	Met           [][]byte `protobuf:"bytes,951,rep,name=met,proto3" json:"met,omitempty"`                            // of after and after_ended, those that have ended as they should
-	Schedule      string   `protobuf:"bytes,1100,opt,name=schedule,proto3" json:"schedule,omitempty"`                 // of a retry: the schedule of the task that it repeats; since feature level 7
+	AbsentAt      uint64   `protobuf:"varint,950,opt,name=absent_at,json=absentAt,proto3" json:"absent_at,omitempty"`     // up to this index there was no task with this ID; 0: not looked up
+	Met           [][]byte `protobuf:"bytes,951,rep,name=met,proto3" json:"met,omitempty"`                                // of after and after_ended, those that have ended as they should
+	Schedule      string   `protobuf:"bytes,1100,opt,name=schedule,proto3" json:"schedule,omitempty"`                     // of a retry: the schedule of the task that it repeats; since feature level 7
+	NameGiven     bool     `protobuf:"varint,2910,opt,name=name_given,json=nameGiven,proto3" json:"name_given,omitempty"` // as in Task; since feature level 16
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11916,6 +11917,13 @@ func (x *Submit) GetSchedule() string {
 		return x.Schedule
 	}
 	return ""
+}
+
+func (x *Submit) GetNameGiven() bool {
+	if x != nil {
+		return x.NameGiven
+	}
+	return false
 }
 
 // Spec is what to run.
@@ -15652,8 +15660,11 @@ type Task struct {
 	FailureReportedOn []uint64 `protobuf:"fixed64,2450,rep,packed,name=failure_reported_on,json=failureReportedOn,proto3" json:"failure_reported_on,omitempty"` // those of reported_on where its command has failed; at level 14, all but the silent ones
 	Alarmed           bool     `protobuf:"varint,2800,opt,name=alarmed,proto3" json:"alarmed,omitempty"`                                                        // of a run: failed:NAME and its hook have fired before its end; since feature level 15
 	WaitReported      bool     `protobuf:"varint,2203,opt,name=wait_reported,json=waitReported,proto3" json:"wait_reported,omitempty"`                          // of a run: its wait for a machine was reported
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// Since feature level 16:
+	NameGiven     bool   `protobuf:"varint,2910,opt,name=name_given,json=nameGiven,proto3" json:"name_given,omitempty"` // its submitter chose its name, although that is also the name of its program
+	AboutJob      uint64 `protobuf:"fixed64,2911,opt,name=about_job,json=aboutJob,proto3" json:"about_job,omitempty"`   // of an alert about one owner's tasks of a name: that job, as in IncidentReport
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Task) Reset() {
@@ -15971,6 +15982,20 @@ func (x *Task) GetWaitReported() bool {
 		return x.WaitReported
 	}
 	return false
+}
+
+func (x *Task) GetNameGiven() bool {
+	if x != nil {
+		return x.NameGiven
+	}
+	return false
+}
+
+func (x *Task) GetAboutJob() uint64 {
+	if x != nil {
+		return x.AboutJob
+	}
+	return 0
 }
 
 // Circumstances are what may differ between two runs of a job. All but the schedule's are of the
@@ -18829,13 +18854,15 @@ const file_hb_proto_rawDesc = "" +
 	"\x10time_limit_nanos\x18\xd7\r \x01(\x03R\x0etimeLimitNanos\x12\"\n" +
 	"\fmemory_bytes\x18\xac\x02 \x01(\x04R\vmemoryBytes\x12 \n" +
 	"\vcpu_percent\x18\xad\x02 \x01(\rR\n" +
-	"cpuPercent\"\x88\x01\n" +
+	"cpuPercent\"\xa8\x01\n" +
 	"\x06Submit\x12\x12\n" +
 	"\x04task\x18\x01 \x01(\fR\x04task\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x1c\n" +
 	"\tabsent_at\x18\xb6\a \x01(\x04R\babsentAt\x12\x11\n" +
 	"\x03met\x18\xb7\a \x03(\fR\x03met\x12\x1b\n" +
-	"\bschedule\x18\xcc\b \x01(\tR\bschedule\"\xe1\f\n" +
+	"\bschedule\x18\xcc\b \x01(\tR\bschedule\x12\x1e\n" +
+	"\n" +
+	"name_given\x18\xde\x16 \x01(\bR\tnameGiven\"\xe1\f\n" +
 	"\x04Spec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04argv\x18\x02 \x03(\tR\x04argv\x12\x10\n" +
@@ -19211,7 +19238,8 @@ const file_hb_proto_rawDesc = "" +
 	"\fkeep_drained\x18\x01 \x01(\bR\vkeepDrained\x12\x1c\n" +
 	"\trebooting\x18\x02 \x01(\bR\trebooting\x12!\n" +
 	"\fcheck_paused\x18\x03 \x01(\bR\vcheckPaused\x12*\n" +
-	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\xcd\t\n" +
+	"\x11check_since_nanos\x18\x04 \x01(\x03R\x0fcheckSinceNanos\"\x8b\n" +
+	"\n" +
 	"\x04Task\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x1c\n" +
 	"\x04spec\x18\x02 \x01(\v2\b.hb.SpecR\x04spec\x12\x16\n" +
@@ -19260,7 +19288,10 @@ const file_hb_proto_rawDesc = "" +
 	"reportedOn\x12/\n" +
 	"\x13failure_reported_on\x18\x92\x13 \x03(\x06R\x11failureReportedOn\x12\x19\n" +
 	"\aalarmed\x18\xf0\x15 \x01(\bR\aalarmed\x12$\n" +
-	"\rwait_reported\x18\x9b\x11 \x01(\bR\fwaitReportedJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"\xcb\x01\n" +
+	"\rwait_reported\x18\x9b\x11 \x01(\bR\fwaitReported\x12\x1e\n" +
+	"\n" +
+	"name_given\x18\xde\x16 \x01(\bR\tnameGiven\x12\x1c\n" +
+	"\tabout_job\x18\xdf\x16 \x01(\x06R\baboutJobJ\x04\b0\x101J\x06\b\x9a\x01\x10\x9b\x01\"\xcb\x01\n" +
 	"\rCircumstances\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x12\x1e\n" +
 	"\n" +
