@@ -230,3 +230,6 @@ const FeaturesLeftResults Features = 16
 // FeaturesLateCopies is the level from which every member finds the only copy of a task's files, and the
 // leader parks the task while the member with that copy is down.
 const FeaturesLateCopies Features = 16
+
+// FeaturesMissingAccounts is the level from which a schedule fails as soon as a run waits for the account of its submitter.
+const FeaturesMissingAccounts Features = 16

@@ -52,13 +52,22 @@ type Node struct {
 	AllowSetuid bool
 	// MaxGrace bounds the --grace of commands.
 	MaxGrace time.Duration
-	// RunAs is whom such commands run as: RunAsShared or RunAsSubmitter.
+	// RunAs is whom such commands run as: RunAsShared, RunAsSubmitter, or "" for DefaultRunAs.
 	RunAs string
 	// RunOnce says that no task of the cluster is run a second time by itself, unless
 	// somebody has called it idempotent.
 	RunOnce bool
 	// Reboot is the command that reboots this machine; empty: hb does not.
 	Reboot []string
+}
+
+// DefaultRunAs returns what an empty Node.RunAs means: commands run as their submitters on a member whose
+// node runs as root, and nowhere else.
+func DefaultRunAs(isRootsMember bool) string {
+	if isRootsMember {
+		return RunAsSubmitter
+	}
+	return RunAsShared
 }
 
 // The values of Node.RunAs.

@@ -175,14 +175,14 @@ func TestGoodKeysAreRead(t *testing.T) {
 	c, _ := Parse("f", []byte(good))
 	want := &Config{
 		Node: Node{
-			Name: "web1", Data: "/srv/hb", Socket: "/srv/hb.sock", Slots: 8, AllowExec: true, RunAs: RunAsShared, RunOnce: true, Reboot: []string{"systemctl", "reboot"},
+			Name: "web1", Data: "/srv/hb", Socket: "/srv/hb.sock", Slots: 8, AllowExec: true, RunOnce: true, Reboot: []string{"systemctl", "reboot"},
 			Bind:      []string{"10.0.0.1:7117", "[::1]:0"},
 			Advertise: []string{"{{ GetPrivateIP }}", "10.0.0.1", "[fd00::1]:99"},
 			Interface: []string{"eth0", "br-1.5"},
 			Tags:      map[string]string{"disk": "big", "a.b": ""},
 			MaxGrace:  10 * time.Minute,
 		},
-		Socket:   Socket{Group: "ops", Read: []string{"*"}, Output: []string{"*"}, Submit: []string{"alice", "@web"}, Admin: []string{}},
+		Socket:   Socket{Group: "ops", Read: []string{"*"}, Output: []string{}, OwnersOnly: true, Submit: []string{"alice", "@web"}, Admin: []string{}},
 		Cluster:  Cluster{Name: "lab", Seeds: []string{"db1.example:7117", "10.0.0.2:7117", "[fd00::2]:7117"}},
 		Discover: Discover{Port: 7200},
 		Detector: Detector{Kind: "ring-bi", Spread: "unicast", Period: 250e6},

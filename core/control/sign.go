@@ -13,6 +13,13 @@ import (
 	"hb/core/wire"
 )
 
+// Accounts is a Backend that can ask the members for the account of a submitter.
+type Accounts interface {
+	// SearchAccount returns when the node knows whether a member can run a task as its submitter,
+	// or cannot find that out soon.
+	SearchAccount(context.Context, *wire.Spec)
+}
+
 // sign records in a spec who submits it, and with which rights. A task that is run again keeps
 // its submitter.
 func (s server) sign(ctx context.Context, spec *wire.Spec) error {
@@ -31,6 +38,9 @@ func (s server) sign(ctx context.Context, spec *wire.Spec) error {
 		return nil
 	}
 	spec.By, spec.Admin, spec.OwnersOnly = c.name(), c.Right >= Admin, c.OwnersOnly
+	if accounts, ok := s.backend.(Accounts); ok {
+		accounts.SearchAccount(ctx, spec)
+	}
 	if spec.Admin || c.InGroup == nil {
 		return nil
 	}

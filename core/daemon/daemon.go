@@ -15,6 +15,7 @@ import (
 	"hb/core/api"
 	"hb/core/consensus/store"
 	"hb/core/daemon/access"
+	"hb/core/daemon/accounts"
 	"hb/core/daemon/disk"
 	"hb/core/daemon/executor"
 	"hb/core/daemon/handover"
@@ -46,9 +47,10 @@ type daemon struct {
 	machine nodeMachine
 	queue   *queue
 	store   disk.Store
-	files   store.FS               // of store
-	policy  policy.Policy          // at the start
+	files   store.FS // of store
+	policy  atomic.Pointer[policy.Policy]
 	reloads chan chan api.Reloaded // the requests of clients, for keepReloading
+	lookups chan chan struct{}     // asks keepReloading to look for missing users now, and to close the channel then
 
 	// The services.
 	*taskfiles.Manager                       // implements control.Files
@@ -58,6 +60,7 @@ type daemon struct {
 	seeds              *transport.Seeds
 	writer             *disk.Writer
 	damage             *disk.Monitor
+	accounts           *accounts.Service
 	results            *results.Keeper
 	handover           *handover.Service
 	tasks              *executor.Executor
@@ -99,6 +102,7 @@ func (d *daemon) run(ctx context.Context) *core.Fault {
 	d.Routes(calls)
 	d.results.Start(d.Manager, calls, d.tasks.Printed())
 	d.handover.Routes(calls)
+	d.accounts.Routes(calls)
 	if !d.credentials.IsWorker() {
 		d.group.Go(d.handover.Run)
 	}
@@ -247,7 +251,7 @@ func (d *daemon) announce(ctx context.Context) {
 		d.herald.ready(line)
 		d.group.Go(func() { d.keepStatus(ctx, line) })
 	}
-	d.keepReloading(d.policy)
+	d.keepReloading(*d.policy.Load())
 }
 
 // settled is the status once the node is in its cluster, or has tried for a moment.

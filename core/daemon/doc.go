@@ -21,6 +21,7 @@
 //	handover    the copies of results that outlive their machine
 //	executor    attempts, and the runner process
 //	policy      what may run here, and as whom
+//	accounts    whether any member has the account of a submitter
 //	resources   the machine's size and load
 //	service     what they share, and their rules
 //

@@ -51,6 +51,9 @@ func (d *daemon) keepReloading(may policy.Policy) {
 		select {
 		case <-may.UserMissed():
 			d.lookAgain(&o, &may)
+		case done := <-d.lookups:
+			d.lookAgain(&o, &may)
+			close(done)
 		case <-wishes:
 			d.reload(&o, &may)
 		case answer := <-d.reloads:
@@ -168,11 +171,30 @@ func (d *daemon) lookAgain(o *Options, may *policy.Policy) {
 	_ = d.reconfigure(o.Config.Node.Slots, next) // it fails only when the node stops
 }
 
+// hasAccount implements accounts.Options.Has.
+func (d *daemon) hasAccount(ctx context.Context, user string) bool {
+	found, listed := d.policy.Load().LookUpSubmitter(user)
+	if found && !listed {
+		return true
+	}
+	if found == listed { // the offer is out of date
+		done := make(chan struct{})
+		select {
+		case d.lookups <- done:
+			<-done
+		case <-ctx.Done():
+		}
+	}
+	d.awaitOffer()
+	return found
+}
+
 // reconfigure gives the node what it may run, and returns when that holds.
 func (d *daemon) reconfigure(slots int, may policy.Policy) error {
 	taken := make(chan struct{})
 	d.queue.put(input{ev: node.Reconfigured{Slots: slots, Offer: may.Offer()}, done: func() {
 		d.tasks.SetPolicy(may)
+		d.policy.Store(&may)
 		close(taken)
 	}})
 	select {

@@ -14,6 +14,7 @@ import (
 	"hb/core/consensus/recovery"
 	"hb/core/control"
 	"hb/core/daemon/access"
+	"hb/core/daemon/accounts"
 	"hb/core/daemon/disk"
 	"hb/core/daemon/executor"
 	"hb/core/daemon/handover"
@@ -45,10 +46,14 @@ var _ interface {
 	control.Drainer
 	control.Results
 	control.Reloader
+	control.Accounts
 } = (*daemon)(nil)
 
 // Kept implements control.Keeper.
 func (d *daemon) Kept(ctx context.Context) *api.Kept { return d.results.Status(ctx) }
+
+// SearchAccount implements control.Accounts.
+func (d *daemon) SearchAccount(ctx context.Context, spec *wire.Spec) { d.accounts.Search(ctx, spec) }
 
 // Damage implements control.Keeper.
 func (d *daemon) Damage(hasLeader bool) string { return d.damage.Status(hasLeader) }
@@ -154,6 +159,7 @@ func (d *daemon) newPolicy(o *Options) policy.Policy {
 		d.logger.line(true, fmt.Sprintf("this node does not offer %d of the GPUs in its hb.toml: its CUDA_VISIBLE_DEVICES lists fewer", n))
 	}
 	options := policy.Options{Config: o.Config, Dev: o.Dev || o.Ephemeral, TellSocket: o.Ephemeral, Has: resources.Amounts(&o.Config), Boot: linux.BootHash(), Kernel: linux.KernelRelease()}
+	options.Worker = d.credentials.IsWorker()
 	return policy.New(&options, d.logger.line)
 }
 
@@ -163,7 +169,9 @@ func (d *daemon) openTasks(id core.NodeID, journalDamaged bool) *core.Fault {
 	if err != nil {
 		return service.DiskFault(err)
 	}
-	d.policy, d.Manager = d.newPolicy(o), d.newFiles(dir)
+	d.policy.Store(new(d.newPolicy(o)))
+	d.Manager = d.newFiles(dir)
+	d.accounts = accounts.New(d.env(), accounts.Options{Has: d.hasAccount, Call: d.Call})
 	name := o.Config.Node.Name
 	results := handover.Options{DataDir: dir, Worker: d.credentials.IsWorker(), Store: handover.OpenStore(dir), Files: d.Manager}
 	if d.credentials.IsWorker() {
@@ -179,7 +187,7 @@ func (d *daemon) openTasks(id core.NodeID, journalDamaged bool) *core.Fault {
 	d.results.SetCopies(d.handover)
 	d.tasks = executor.New(d.env(), executor.Options{
 		Runner: runnerlink.Options{DataDir: dir, Linger: lingering(o), Build: o.Version, Untuned: !tuned()},
-		Policy: d.policy, Name: name, ID: id, JournalDamaged: journalDamaged, Noop: o.Nothing, Files: d.Manager, MakeRoom: d.results.MakeRoom,
+		Policy: *d.policy.Load(), Name: name, ID: id, JournalDamaged: journalDamaged, Noop: o.Nothing, Files: d.Manager, MakeRoom: d.results.MakeRoom,
 		Worker:     d.credentials.IsWorker(),
 		MemoryLeft: resources.MemoryLeft,
 		OpenSecret: func(key string) ([]byte, *core.Fault) { return d.machine.Secret(key) },

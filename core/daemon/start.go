@@ -51,6 +51,7 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 	d = &daemon{options: o, queue: newQueue(), logger: newLogger(), credentials: credentials, herald: newHerald(o.Notify)}
 	d.ctx, d.quit = context.WithCancel(context.Background())
 	d.reloads = make(chan chan api.Reloaded)
+	d.lookups = make(chan chan struct{})
 	d.seeds = transport.NewSeeds(d.env(), o.Config.Node.Data, o.Config.Cluster.Seeds)
 	d.damage = disk.NewMonitor(d.env(), o.Config.Node.Data)
 	defer func() {
@@ -106,7 +107,7 @@ func open(ctx context.Context, o Options) (d *daemon, fault *core.Fault) {
 		return d, core.Faultf(core.CodeIO, "%v", err)
 	}
 	d.machine = d.newMachine(node.Options{
-		Name: conf.Node.Name, Version: o.Version, Addr: d.network.Addr(), Tags: conf.Node.Tags, Offer: d.policy.Offer(),
+		Name: conf.Node.Name, Version: o.Version, Addr: d.network.Addr(), Tags: conf.Node.Tags, Offer: d.policy.Load().Offer(),
 		Detector: conf.Detector.Kind, Spread: conf.Detector.Spread, Period: conf.Detector.Period, Slots: conf.Node.Slots, Unconfined: unconfined, Unlimited: confine.Unlimited(),
 		Overload: &d.slack.gauge, Boot: boot, Clock: lease.Clock(), Plain: d.credentials == nil, Vault: d.credentials.Vault(),
 		Notary: d.credentials.Notary(), CertifiedUntil: d.credentials.Expiry(), RenewBefore: pki.RenewBefore,

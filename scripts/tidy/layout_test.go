@@ -34,7 +34,7 @@ func allowedSideways() []sideways {
 		base      = "node/cluster node/requests node/commit"
 		parts     = "node/keys node/admission node/probe node/values node/replicas node/locks node/tasks node/work node/workers node/turns node/paths node/presence node/fitness node/lifecycle node/status"
 		subjects  = "commands/tasks commands/host commands/cluster commands/maintain commands/inspect commands/values commands/locks commands/demo"
-		services  = "daemon/access daemon/disk daemon/executor daemon/handover daemon/identity daemon/policy daemon/results daemon/transport daemon/workerlink"
+		services  = "daemon/access daemon/accounts daemon/disk daemon/executor daemon/handover daemon/identity daemon/policy daemon/results daemon/transport daemon/workerlink"
 		output    = "commands/console commands/render"
 	)
 	return []sideways{
@@ -90,7 +90,7 @@ func allowedSideways() []sideways {
 		{"client", "api locks/lease config/paths", "it uses those types, holds locks and finds the socket"},
 		{"client/clienttest", "client", "it returns one for each node"},
 		{"control", "api client", "it serves those types, and keeps aliases for older importers"},
-		{"daemon/executor daemon/handover daemon/results", "daemon/taskfiles", "it has the files of tasks, and calls other members"},
+		{"daemon/accounts daemon/executor daemon/handover daemon/results", "daemon/taskfiles", "it has the files of tasks, and calls other members"},
 		{services + " daemon/service/servicetest", "daemon/service", "a service sees the base package, and no other service"},
 		{"daemon/executor", "daemon/policy", "it runs only what that allows"},
 

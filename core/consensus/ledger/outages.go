@@ -16,6 +16,7 @@ import (
 //	restarts.go         a run that is due waits for an announced restart
 //	cluster_start.go    it also waits for machines that boot later than the majority
 //	outages_drain.go    a drain that refuses a run counts as an outage
+//	outages_accounts.go so does a missing account of its submitter
 //	outages_report.go   a run is reported if its machine stays away, or a part of it has failed
 //	runs_moved.go       a schedule that is moved or removed stops waiting
 //
@@ -130,7 +131,7 @@ func (g Outages) delayEnd(t *wire.Task) int64 {
 	return g.Of.delayEnd(t)
 }
 
-// Possible reports whether Due can become true before members, their health or schedules change, or a part of a run fails.
+// Possible reports whether Due can become true before members, their health, their offers or schedules change, or a part of a run fails.
 func (g Outages) Possible() bool {
 	s := g.Of
 	if !g.enabled() || len(s.schedules)+len(s.tasks.runs) == 0 {
@@ -143,7 +144,7 @@ func (g Outages) Possible() bool {
 	}
 	anyDown := slices.ContainsFunc(s.directory.MemberIDs(), isDown) || slices.ContainsFunc(s.directory.WorkerIDs(), isMissed)
 	anyAway := anyDown || len(g.Unavailable()) > 0
-	return anyAway || g.hasPartlyFailedRun()
+	return anyAway || g.hasPartlyFailedRun() || g.lacksAccounts()
 }
 
 // Due reports whether a Release with Outages and these unfit members has work at a Unix time, in nanoseconds.

@@ -74,17 +74,20 @@ func (g Outages) report(o *Outcome, run *entry, notice *wire.Task) {
 }
 
 // unreportedWait returns the reason to report a run that waits only for machines which have been away for a
-// minute, or "". It skips runs with --all, because the dispatcher ends their waiting elements sooner.
+// minute or lack its submitter's account, or "". It skips runs with --all, because the dispatcher ends their waiting elements sooner.
 func (g Outages) unreportedWait(run *entry, now int64, unfit []uint64) string {
 	t := run.task
 	if t.WaitReported || t.Spec.All || isActive(run) {
 		return ""
 	}
 	sc, known := g.Of.Schedule(t.Schedule)
-	if !known || !g.covers(sc, t.Spec) || !belongsTo(t, sc.Spec) {
+	if !known || sc.Paused || !belongsTo(t, sc.Spec) {
 		return ""
 	}
-	if sc.Paused || sc.OverdueAfterNanos != 0 { // OverdueAfterNanos sets its own limit on the wait
+	if why := g.missingAccount(t); why != "" {
+		return why
+	}
+	if !g.covers(sc, t.Spec) || sc.OverdueAfterNanos != 0 { // OverdueAfterNanos sets its own limit on the wait
 		return ""
 	}
 	machines := g.awaited(t.Spec, 0)

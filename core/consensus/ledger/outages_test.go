@@ -199,6 +199,27 @@ func TestRunsForAnUnfitMachineAreReportedAndDoNotPileUp(t *testing.T) {
 	})
 }
 
+func TestARunWithoutAnAccountIsReportedAtOnce(t *testing.T) {
+	beginsAt(t, 16, "no account", func(b *book) bool {
+		b.watchJob(onMachine("web2", func(sc *wire.Schedule) {
+			sc.Spec.On = ""
+			sc.Spec.By = "rita"
+			sc.Spec.OnFailure = ""
+		}))
+		lacks := func(node uint64) {
+			b.yes(&wire.Command{Proposer: node, Body: &wire.Command_Offer{Offer: &wire.Offer{Node: node, Free: true, UnknownUsers: []string{"rita"}}}})
+		}
+		b.jobIsDue()
+		lacks(1)
+		b.reviewAfter(time.Second)
+		b.wantAlarmsMade("")
+		lacks(2)
+		possible := Outages{b.State}.Possible()
+		b.reviewAfter(time.Second)
+		return possible && b.alarmsMade() == "failed failing"
+	})
+}
+
 func TestSomeWaitsAreNoFailure(t *testing.T) {
 	for _, change := range []func(*wire.Schedule){
 		func(sc *wire.Schedule) { sc.OverdueAfterNanos = int64(time.Hour) },

@@ -42,7 +42,7 @@ func TestNamedTasksTakeOnlyTheirStartersAndSenders(t *testing.T) {
 		spec *wire.Spec
 		hint string
 	}{
-		{&wire.Spec{Argv: []string{"id"}, By: "rita"}, "create the user rita"},
+		{&wire.Spec{Argv: []string{"id"}, By: "rita"}, "create the account rita"},
 		{&wire.Spec{Name: "report", By: "rita"}, ""},
 		{&wire.Spec{Name: "report", By: "sam", Files: files}, "accept_files = true"},
 		{&wire.Spec{Name: "report", By: "ada", Admin: true, Files: files}, ""},

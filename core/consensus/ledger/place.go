@@ -240,7 +240,12 @@ func remedy(spec *wire.Spec, near int) string {
 		return `in each member's hb.toml, under [node]: reboot = ["systemctl", "reboot"]` + thenReload
 	}
 	if near == userless {
-		return fmt.Sprintf(`its hb.toml has run_as = "submitter": create the user %s there; the member notices that within seconds`, spec.By)
+		account := "the account " + spec.By + " there"
+		if _, err := strconv.Atoi(spec.By); err == nil {
+			account = "an account for your user ID " + spec.By + " here, and one of the same name there,"
+		}
+		return "commands run as their submitter, so an administrator must create " + account + " in the group hb; " +
+			`with run_as = "shared" under [node] in its hb.toml, a member runs all commands as the user hb instead`
 	}
 	if near == incapable {
 		return "correct that; the member notices it within seconds, without a reload"

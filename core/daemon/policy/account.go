@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"hb/core/config"
 	"hb/core/daemon/service"
 	"hb/core/linux"
 	"hb/core/text/shellwords"
@@ -136,7 +137,7 @@ var ErrNoSubmitter = errors.New(`runs commands as their submitter (run_as = "sub
 // /etc/passwd, may take seconds.
 type submitters struct {
 	isLocal func(name string) bool
-	lookUp  func(name string) (as Account, system bool)
+	lookUp  func(name string) (as Account, shared bool)
 	log     func(warn bool, text string)
 	missed  chan struct{} // receives when a user turns out to be missing
 
@@ -147,25 +148,31 @@ type submitters struct {
 // submitterAccount is the last result of looking up a user.
 type submitterAccount struct {
 	as     Account
-	system bool          // its commands run as the shared user
+	shared bool          // its commands run as the shared user
 	at     time.Time     // of the result; zero before the first
 	asked  time.Time     // when the user was first asked for
 	done   chan struct{} // closed when the lookup in progress has ended; nil if there is none
 }
 
-func newSubmitters(log func(bool, string)) *submitters {
+// newSubmitters returns the submitters of a machine whose socket belongs to a group.
+func newSubmitters(group string, log func(bool, string)) *submitters {
 	return &submitters{
 		isLocal: func(name string) bool {
 			_, found := linux.LocalUser(name)
 			return found
 		},
-		lookUp: lookUpSubmitter, log: log, missed: make(chan struct{}, 1), byName: map[string]*submitterAccount{},
+		lookUp: func(name string) (Account, bool) { return lookUpSubmitter(name, group) },
+		log:    log, missed: make(chan struct{}, 1), byName: map[string]*submitterAccount{},
 	}
 }
 
 // lookUpSubmitter finds the user with exactly this name. A submitter whose own machine has no
-// name for it has a number instead, which may be somebody else's here.
-func lookUpSubmitter(name string) (as Account, system bool) {
+// name for it has a number instead, which may be somebody else's here. The result shared is true
+// for root and for the user of tasks, whose commands run as the latter.
+//
+// A system account counts only if it is in the given group. Otherwise a person who is called git or
+// postgres on one machine would get the account of a service on another.
+func lookUpSubmitter(name, group string) (as Account, shared bool) {
 	u, err := linux.FindUser(name)
 	if errors.Is(err, linux.ErrNoAnswer) {
 		return Account{Err: fmt.Errorf("%w, and %w", ErrNoSubmitter, linux.LookupError("user", name, err))}, false
@@ -173,13 +180,28 @@ func lookUpSubmitter(name string) (as Account, system bool) {
 	if err != nil || u.Username != name {
 		return Account{Err: fmt.Errorf("%w, and has no user %s", ErrNoSubmitter, name)}, false
 	}
-	if id, err := strconv.Atoi(u.Uid); err != nil || id < firstUserID || id == service.Nobody {
+	id, err := strconv.Atoi(u.Uid)
+	if err != nil || id == 0 || name == config.TaskUser {
 		return Account{}, true
 	}
-	if as = accountOf(name, u); as.Err != nil {
+	as = accountOf(name, u)
+	isSystem := id < firstUserID || id == service.Nobody
+	if as.User != nil && isSystem && !inGroup(as.User, group) {
+		as = Account{Err: fmt.Errorf("its system account %s is not in the group of hb's socket", name)}
+	}
+	if as.Err != nil {
 		as.Err = fmt.Errorf("%w, and %w", ErrNoSubmitter, as.Err)
 	}
 	return as, false
+}
+
+// inGroup reports whether a user is in the group with a name or number.
+func inGroup(u *wire.RunnerUser, group string) bool {
+	if g, err := linux.FindGroup(group); err == nil {
+		group = g.Gid
+	}
+	id, err := strconv.ParseUint(group, 10, 32)
+	return err == nil && (u.Gid == uint32(id) || slices.Contains(u.Groups, uint32(id)))
 }
 
 // account returns whom the commands of a submitter run as: that user, or else shared.
@@ -203,7 +225,7 @@ func (s *submitters) account(name string, shared Account) Account {
 			}}
 		}
 	}
-	if last.system {
+	if last.shared {
 		return shared
 	}
 	return last.as
@@ -231,7 +253,7 @@ func (s *submitters) refresh(name string) <-chan struct{} {
 	entry.done = done
 	go func() {
 		defer close(done)
-		as, system := s.lookUp(name)
+		as, shared := s.lookUp(name)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		as = as.orElse(entry.as)
@@ -242,7 +264,7 @@ func (s *submitters) refresh(name string) <-chan struct{} {
 			default:
 			}
 		}
-		*entry = submitterAccount{as: as, system: system, at: time.Now()}
+		*entry = submitterAccount{as: as, shared: shared, at: time.Now()}
 	}()
 	return done
 }
@@ -259,6 +281,18 @@ func (s *submitters) unknown() []string {
 		return s.last(name).as.Err == nil
 	})
 	return names[:min(len(names), maxUnknownUsers)]
+}
+
+// LookUpSubmitter reports whether the commands of a user can run here, and whether the offer lists that
+// user as unknown. It waits for the user database, so the loop must not call it.
+func (p *Policy) LookUpSubmitter(name string) (found, listed bool) {
+	if p.submitters == nil {
+		return true, false
+	}
+	if last := p.submitters.last(name); last.as.Err != nil || time.Since(last.at) > accountTTL {
+		<-p.submitters.refresh(name)
+	}
+	return p.submitters.last(name).as.Err == nil, slices.Contains(p.unknownUsers, name)
 }
 
 // UserMissed returns a channel that signals when a submitter turns out to have no account here.

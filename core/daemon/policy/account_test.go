@@ -13,7 +13,7 @@ import (
 func TestCommandsRunAsTheirSubmitter(t *testing.T) {
 	var samExists atomic.Bool
 	directory := make(chan struct{})
-	s := newSubmitters(func(bool, string) {})
+	s := newSubmitters("hb", func(bool, string) {})
 	s.isLocal = func(name string) bool { return name != "remote" }
 	s.lookUp = func(name string) (Account, bool) {
 		if name == "remote" {
@@ -22,7 +22,7 @@ func TestCommandsRunAsTheirSubmitter(t *testing.T) {
 		if name == "sam" && !samExists.Load() {
 			return Account{Err: ErrNoSubmitter}, false
 		}
-		return Account{User: &wire.RunnerUser{Uid: 2000}}, name == "postgres"
+		return Account{User: &wire.RunnerUser{Uid: 2000}}, name == "hb"
 	}
 	d := Policy{allowExec: true, submitters: s, defaultAccount: Account{User: &wire.RunnerUser{Uid: 990}}}
 	run := func(by string) (uint32, Account, error) {
@@ -30,7 +30,7 @@ func TestCommandsRunAsTheirSubmitter(t *testing.T) {
 		as, err := d.Apply(core.TaskID{}, e, &wire.Spec{Argv: []string{"id"}, By: by})
 		return e.GetUser().GetUid(), as, err
 	}
-	for by, want := range map[string]uint32{"sue": 2000, "root": 990, "postgres": 990, "": 990} {
+	for by, want := range map[string]uint32{"sue": 2000, "root": 990, "hb": 990, "": 990} {
 		if uid, _, err := run(by); uid != want || err != nil {
 			t.Errorf("a command of %q runs as %d, %v; want %d", by, uid, err, want)
 		}
@@ -55,10 +55,10 @@ func TestCommandsRunAsTheirSubmitter(t *testing.T) {
 }
 
 func TestNumericSubmitterMatchesNoUser(t *testing.T) {
-	if as, system := lookUpSubmitter("0"); system || !errors.Is(as.Err, ErrNoSubmitter) {
-		t.Errorf("got %+v, system account %v", as, system)
+	if as, shared := lookUpSubmitter("0", "hb"); shared || !errors.Is(as.Err, ErrNoSubmitter) {
+		t.Errorf("got %+v, shared account %v", as, shared)
 	}
-	if _, system := lookUpSubmitter("root"); !system {
-		t.Error("root is not taken for a system account")
+	if _, shared := lookUpSubmitter("root", "hb"); !shared {
+		t.Error("root's commands do not run as the shared user")
 	}
 }

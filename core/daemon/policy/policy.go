@@ -31,6 +31,7 @@ import (
 type Options struct {
 	Config config.Config
 	Dev    bool           // any command may run, as the node's user
+	Worker bool           // the node is no member
 	Has    []*wire.Amount // what tasks can reserve
 	// Boot and Kernel are as in wire.Offer.
 	Boot   uint64
@@ -92,8 +93,9 @@ func New(o *Options, log func(bool, string)) Policy {
 	if !o.Dev && os.Geteuid() == 0 {
 		d.defaultUser = config.TaskUser
 	}
-	if d.allowExec && d.defaultUser != "" && o.Config.Node.RunAs == config.RunAsSubmitter {
-		d.submitters = newSubmitters(log)
+	runAs := cmp.Or(o.Config.Node.RunAs, config.DefaultRunAs(d.defaultUser != "" && !o.Worker))
+	if d.allowExec && runAs == config.RunAsSubmitter {
+		d.submitters = newSubmitters(o.Config.Socket.Group, log)
 	}
 	for name, task := range o.Config.Tasks { // in any order
 		d.byName[name] = &definition{Task: task}
