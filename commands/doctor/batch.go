@@ -15,7 +15,8 @@ func (g *gathering) lookAtBatch(ctx context.Context) {
 	b := &g.facts.Batch
 	mounts, _ := os.ReadFile("/proc/self/mounts") // without it, there is nothing to report
 	b.CachingMounts = cachingMounts(string(mounts))
-	if g.Config.Node.RunAs != config.RunAsSubmitter {
+	isUser := func(name string) bool { return name != "root" && name != config.TaskUser }
+	if !g.runsAsSubmitter() || !slices.ContainsFunc(g.facts.Sharing.Submitters, isUser) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, nodeLimit)

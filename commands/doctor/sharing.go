@@ -1,11 +1,14 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 
+	"hb/core/api"
 	"hb/core/client"
+	"hb/core/config"
 	"hb/core/consensus/ledger"
 )
 
@@ -21,7 +24,7 @@ func (g *gathering) lookAtSharing(ctx context.Context) {
 	for _, name := range slices.Sorted(maps.Keys(g.Config.Tasks)) {
 		switch t := g.Config.Tasks[name]; {
 		case !t.OpenToFiles():
-		case t.AcceptFilesSet || g.Config.Node.AllowExec || !g.System:
+		case t.AcceptFilesSet || g.Config.Node.AllowExec && !g.runsAsSubmitter() || !g.System:
 			s.OpenToFiles = append(s.OpenToFiles, name)
 		default:
 			s.OpenByDefault = append(s.OpenByDefault, name)
@@ -48,4 +51,11 @@ func (g *gathering) lookAtSharing(ctx context.Context) {
 		}
 	}
 	s.Submitters = slices.Compact(slices.Sorted(slices.Values(s.Submitters)))
+}
+
+// runsAsSubmitter reports whether this machine runs commands under their submitters' accounts.
+func (g *gathering) runsAsSubmitter() bool {
+	isWorker := g.facts.Node != nil && g.facts.Node.Status != nil && g.facts.Node.Status.Role == api.RoleWorker
+	runAs := cmp.Or(g.Config.Node.RunAs, config.DefaultRunAs(g.System && !isWorker))
+	return g.Config.Node.AllowExec && runAs == config.RunAsSubmitter
 }

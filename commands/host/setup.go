@@ -86,9 +86,9 @@ If systemd has the unit hb.service, hb enables and starts it. If there is no
 such unit, or if you give --no-start, hb tells you on stderr how to start the
 node.
 
-If the node runs as root, tasks run as the user hb, unless hb.toml names another
-user. The hb packages create the user hb. If you have installed hb without a
-package, run useradd --system hb.`
+If the node runs as root, root's commands and named tasks run as the user hb.
+The hb packages create that user. If you have installed hb without a package,
+run useradd --system hb. On a member, other users' commands run as those users.`
 
 // newSetup reads hb.toml, if there is one, and the flags.
 func newSetup(c *call.Call) (*setup, error) {

@@ -17,15 +17,18 @@ HOW THE COMMAND RUNS
 A member runs arbitrary commands only if its hb.toml has allow_exec = true, or
 its node runs with --dev. If there is no such member, hb refuses CMD.
 
-CMD runs without a shell, in the directory /. If the node runs as root, CMD runs
-as the user hb. Otherwise CMD runs as the same user as the node. CMD does not
-get the environment of your shell. It gets PATH, HOME, USER, LOGNAME, SHELL,
-LANG, and whatever you set with --env. hb also sets HB_TASK_ID, HB_ATTEMPT,
-HB_FENCE (a fencing token), HB_NODE and HB_NODE_ID.
+CMD runs without a shell, in the directory /. It runs as you, so only a member
+that has your account takes it. Root's commands run as the user hb, and so do
+all commands on a worker. If a node does not run as root, commands run as the
+node's user there. The key run_as in hb.toml(5) changes these rules.
 
-Other users can see CMD. By default they can also see what you pass with --env,
---key and --script. Do not put a password in any of these. Store the password as
-a secret (see hb help set).
+CMD does not get the environment of your shell. It gets PATH, HOME, USER,
+LOGNAME, SHELL, LANG, and whatever you set with --env. hb also sets HB_TASK_ID,
+HB_ATTEMPT, HB_FENCE (a fencing token), HB_NODE and HB_NODE_ID.
+
+Other users can see CMD and your --key, so put no password in them. By default
+they cannot see your variables, script, input, output or files. See
+hb-security(7).
 
 If CMD leaves processes behind, hb stops them and tells you. They get SIGTERM,
 and then SIGKILL after the grace period. One of them may be a logger that has
@@ -70,9 +73,8 @@ To pass on any other variable, add --env NAME. If you give --here and
 fraction is rounded up, so cpus=1.5 gives 2.
 
 If your directory does not exist on the chosen member, hb tries up to three
-other members. By default tasks run as the user hb, who usually cannot write to
-your directory. To run them as yourself, set run_as = "submitter" in the
-members' hb.toml; see hb-batch(7).
+other members. Root's tasks run as the user hb, who usually cannot write to that
+directory, so root may need --user root.
 
 --here, --cwd, --env and --all-env apply to CMD, but not to the command that you
 give with --on-failure.

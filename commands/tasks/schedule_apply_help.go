@@ -55,9 +55,9 @@ group.
 A file with partial = true holds only a part of its group, so the rest stays.
 hb schedule show --toml writes that key if the group has other schedules.
 
-With owners_only = true in hb.toml, hb never removes the schedules of other
-users. hb refuses a file without any schedule, so you cannot empty a whole group
-by accident.
+hb never removes the schedules of other users, unless hb.toml has
+owners_only = false. hb refuses a file without any schedule, so you cannot empty
+a whole group by accident.
 
 If you import a crontab again, an unchanged job may get a new name, for example
 because you have added --group. The import therefore lists the job's possible

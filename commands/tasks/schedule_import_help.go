@@ -81,8 +81,9 @@ FILE. Copy that file to /etc/hb/hb.d on the members. Without --tasks, hb prints
 the definitions as comments at the end of its output.
 
 A personal crontab has no user field. With --user NAME, its jobs become named
-tasks that run as NAME. Without --user, they become plain commands that run as
-the user hb. Plain commands run only on members with allow_exec = true.
+tasks that run as NAME. Without --user, they become plain commands. These run
+as the user who applies the file, or as the user hb if that is root. Plain
+commands run only on members with allow_exec = true.
 
 With --keep-users, hb creates no named tasks. Each job becomes a plain command,
 and runs as the user that its line names. You then need not copy definitions to
@@ -93,10 +94,9 @@ user with --user.
 A job's variables and input may contain passwords. For a named task, hb writes
 the variables and input to the --tasks file, which only its owner can read. For
 other jobs, hb stores them in the schedule. With --keep-users, only
-administrators can read them there. If a job has no user, other users can too.
-To hide its variables from them, set owners_only = true in hb.toml(5).
-Whoever may read a task's output may also read its input. The key "output" under
-[socket] lists those users.
+administrators can read them there. If a job has no user, so can the user who
+applies the file. Other users can read them only if hb.toml says so, with the
+keys owners_only and output under [socket].
 
 BACKGROUND PROCESSES
 

@@ -11,7 +11,7 @@ type Sharing struct {
 	// Risks are the risky settings of hb.toml, each with its remedy.
 	Risks [][2]string
 	// OpenToFiles are the named tasks to which submitters may send files because hb.toml says
-	// so, or lets them run any command anyway. OpenByDefault are the others that take such files.
+	// so, or lets them run any command as the shared user anyway. OpenByDefault are the others that take such files.
 	OpenToFiles, OpenByDefault []string
 	// OwnersOnly are the members with owners_only = true.
 	OwnersOnly []string
@@ -50,14 +50,14 @@ func (f *Facts) owners() []Finding {
 			without = append(without, m.Name)
 		}
 	}
-	const remedy = "under [socket] in the hb.toml of every member: owners_only = true; then hb config reload; see hb-security(7)"
+	const remedy = "upgrade members older than 0.13; under [socket] in the hb.toml of the others: owners_only = true; then hb config reload; see hb-security(7)"
 	switch {
 	case len(without) == 0:
 	case len(f.Sharing.OwnersOnly) > 0:
 		return []Finding{warn("owners-only", "some members have owners_only = true, but not %s", hostlist.Some(without)).
 			because("there, every submitter may change the tasks, schedules, values and secrets of all others").mend(remedy)}
 	case len(f.Sharing.Submitters) > 1:
-		return []Finding{warn("owners-only", "several users submit tasks, and owners_only is not set: %s", hostlist.Some(f.Sharing.Submitters)).
+		return []Finding{warn("owners-only", "several users submit tasks, and owners_only is false: %s", hostlist.Some(f.Sharing.Submitters)).
 			because("each of them may change the tasks, schedules, values and secrets of the others").mend(remedy)}
 	}
 	return nil

@@ -24,7 +24,7 @@ func closedDirHint(t *api.Task) string {
 	if fromRoot(t) {
 		return asRootHint
 	}
-	return "run_as in the members' hb.toml chooses that user"
+	return `the task runs as you, except on workers and on members whose hb.toml has run_as = "shared"`
 }
 
 // startHint returns the hint for a task whose command could not start, or "". Most hints help only

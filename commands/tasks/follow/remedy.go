@@ -203,6 +203,6 @@ func (f failures) noteUser(c *console.Console, t *api.Task) {
 	case f.closedDir && len(t.Argv) > 0 && t.Progress != nil: // a single task's error has this hint
 		c.Hint(closedDirHint(t))
 	case f.denied && t.Here:
-		c.Notef(`hint: tasks have your rights only on members with run_as = "submitter" under [node] in hb.toml`)
+		c.Notef(`hint: tasks do not have your rights on workers, or on members whose hb.toml has run_as = "shared"`)
 	}
 }

@@ -64,13 +64,10 @@ func (conv *conversion) remark(e *cron.Entry, user string) {
 	if user != "" {
 		return
 	}
-	conv.noteAt(e, "runs as the user hb, unless you name another with --user NAME")
+	conv.noteAt(e, "runs as you, or as the user hb if you are root; --user NAME names another user")
 	conv.remarkOnUndefined(e)
 	if startsBackground(e) {
 		conv.noteAt(e, "the run lasts, and keeps its slot, until its background processes have ended; with --user they go on by themselves")
-	}
-	if _, private := splitVariables(e.Env); len(private) > 0 || e.Input != "" {
-		conv.noteAt(e, "other users of hb can read its variables and input; --user NAME --tasks FILE keeps them private")
 	}
 	if _, err := exec.LookPath(words[0]); err != nil && len(words) > 1 && config.ValidAccount(words[0]) && !slices.Contains(shellWords, words[0]) {
 		conv.noteAt(e, "this machine has no program %s; if that is a user, give --system", words[0])
