@@ -100,6 +100,10 @@ hb treats CMD as a service if you give --service, --address, --check, --ready or
 lock again. hb does exit when CMD exits by itself, or when a signal tells hb to
 stop. Each change of the holder appears in hb events, with the reason.
 
+The lock of a service belongs to the user who runs the service. Only that user
+and administrators may wait for it, unless hb.toml has owners_only = false. So
+run a service as the same user on all machines.
+
 A service never runs on without its lock. If CMD exits with code 0 within its
 first minute and leaves a daemon, as nginx and pg_ctl start do, the daemon is the
 service and keeps the lock. With --service, a background job takes that role if

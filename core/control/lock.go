@@ -32,7 +32,7 @@ func (s server) lock(r *http.Request) (node.Request, func(any) any, error) {
 	if want.Name == "" || len(want.Name) > locktable.MaxName {
 		return nil, nil, core.Faultf(core.CodeUsage, "lock %q: a name must have 1 to %d bytes", want.Name, locktable.MaxName)
 	}
-	return hold(r, want, false)
+	return s.hold(r, want, false)
 }
 
 // leaderRun streams how long a client may run because this node leads.
@@ -44,10 +44,10 @@ func (s server) leaderRun(r *http.Request) (node.Request, func(any) any, error) 
 	if want.Name != "" {
 		return nil, nil, core.Faultf(core.CodeUsage, "the lock for leadership takes no name: %q", want.Name)
 	}
-	return hold(r, want, true)
+	return s.hold(r, want, true)
 }
 
-func hold(r *http.Request, want NewLock, leader bool) (node.Request, func(any) any, error) {
+func (s server) hold(r *http.Request, want NewLock, leader bool) (node.Request, func(any) any, error) {
 	id, err := parseSession(want.Session)
 	if err != nil {
 		return nil, nil, err
@@ -73,6 +73,11 @@ func hold(r *http.Request, want NewLock, leader bool) (node.Request, func(any) a
 	}
 	if err := wire.CheckText(&wire.Lock{Name: want.Name}); err != nil {
 		return nil, nil, core.Faultf(core.CodeUsage, "the lock's %v", err)
+	}
+	if !leader {
+		if err := s.checkServiceOwner(r.Context(), ask); err != nil {
+			return nil, nil, err
+		}
 	}
 	return ask, line, nil
 }

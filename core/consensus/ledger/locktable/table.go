@@ -76,6 +76,9 @@ func (v *View) Session(id SessionID) (*wire.Lock, *wire.LockSession, bool) {
 	return l, l.Sessions[i], true
 }
 
+// Named returns the lock of a name, or nil.
+func (v *View) Named(name string) *wire.Lock { return v.find(name) }
+
 // HolderOf returns the first session that holds the lock of a name, or nil.
 func (v *View) HolderOf(name string) *wire.LockSession { return Holder(v.find(name)) }
 
