@@ -40,6 +40,13 @@ func TestMain(m *testing.M) {
 	if len(os.Args) == 5 && os.Args[1] == asTask {
 		os.Exit(beTask(os.Args[2], os.Args[3], os.Args[4]))
 	}
+	if len(os.Args) == 4 && os.Args[1] == asWalker {
+		if err := beWalker(os.Args[2], os.Args[3]); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
+	}
 	flag.Parse()
 	if *givenBinary != "" {
 		if !filepath.IsAbs(*givenBinary) {
