@@ -355,9 +355,12 @@ func (k *completer) members(ctx context.Context) (lines []string) {
 	return lines
 }
 
-// tasks returns recent tasks; for cancel, only those that have not ended.
+// tasks returns recent tasks; for cancel, only those that have not ended. With owners_only, it returns only the caller's.
 func (k *completer) tasks(ctx context.Context, command string) (lines []string) {
 	q := client.TaskQuery{Newest: completedTasks}
+	if caller, err := k.node().Caller(ctx); err == nil && caller.OwnersOnly {
+		q.By = caller.User
+	}
 	if command == "cancel" {
 		q.Status = []string{"queued", "held", "assigned", "running"}
 	}

@@ -70,7 +70,7 @@ func runFetch(c *call.Call) error {
 	return c.Interruptible(func(ctx context.Context) error {
 		task, err := cl.Task(ctx, id)
 		if err != nil {
-			if task, err = lastRun(ctx, cl, id, err); err != nil {
+			if task, err = findByName(ctx, c, cl, id, err); err != nil {
 				return err
 			}
 		}

@@ -4,7 +4,7 @@ const fetchHelp = `Copies files from a task's directory to this machine. A task 
 directory only if it was submitted with --send or --fetch (see hb help run). For
 any other task, hb exits 66. You get the files of the last attempt. They expire
 together with the task's output. If you give the name of a schedule, you get the
-files of its last run.
+files of its last run. The name of your own tasks stands for the last of them.
 
 Normally the machine that ran the task must be up. But if the task ran on a
 worker or had --replicate, members have a copy of its --fetch files. You can

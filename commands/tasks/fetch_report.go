@@ -85,6 +85,9 @@ func (r *fetchReporter) conclude(ctx context.Context, report client.DownloadRepo
 		r.note(fmt.Sprintf("the status of task %s is %s, so its files may be incomplete", r.id, report.Partial[0].Status))
 	}
 	faults, open, failed := r.faults(report, elements)
+	if refusal := refusalOf(report); refusal != nil {
+		return refusal
+	}
 	if report.Total == 1 && len(faults) == 1 && !elements {
 		return faults[0]
 	}
@@ -126,6 +129,20 @@ func (r *fetchReporter) conclude(ctx context.Context, report client.DownloadRepo
 		r.note(summary)
 	}
 	return nil
+}
+
+// refusalOf returns the error of a download if the node has refused all its results to the caller, and otherwise nil.
+func refusalOf(report client.DownloadReport) error {
+	if report.Fetched > 0 || len(report.Missing) == 0 {
+		return nil
+	}
+	first := report.Missing[0].Err
+	for _, m := range report.Missing {
+		if !errors.Is(m.Err, core.CodeError(core.CodeDenied)) || m.Err.Error() != first.Error() {
+			return nil
+		}
+	}
+	return first
 }
 
 // incomplete returns the error for the results of a task with elements that have not all succeeded.

@@ -34,8 +34,9 @@ task has --retries, its stdout comes only when it has ended. To see every
 attempt, and all output at once, give --all-attempts.
 
 Instead of an ID you can give the name of a schedule. hb then prints the output
-of the last run, and warns on stderr if that run failed. If no schedule has that
-name, hb prints the output of the last task with that name.
+of the last run, and warns on stderr if that run failed. You can also give the
+name of your own tasks, for the output of the last of them. hb help task show
+says which job counts if several have the name.
 
 If the task has --all or --array, hb prints the output of all elements, and
 labels each line with its element. For a list (--each), hb prints only the last

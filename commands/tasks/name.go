@@ -3,14 +3,16 @@ package tasks
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
 	"hb/commands/call"
-	"hb/commands/console"
+	"hb/commands/render"
 	"hb/core"
 	"hb/core/api"
 	"hb/core/client"
+	"hb/core/consensus/ledger"
 	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 )
@@ -22,7 +24,7 @@ func isTaskID(word string) bool {
 	return err == nil
 }
 
-// resolveName returns the ID of the last run of a schedule, or else of the last task with that name. It
+// resolveName returns the ID of the task that findByName finds. It
 // returns an ID, or a word that names nothing, as it is.
 func resolveName(c *call.Call, word string) (string, error) {
 	if isTaskID(word) {
@@ -54,19 +56,25 @@ func resolveOpenName(c *call.Call, word string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	caller, err := call.Ask(c, cl.Caller)
+	m, err := call.Ask(c, func(ctx context.Context) (meanings, error) { return meaningsOf(ctx, cl, word) })
 	if err != nil {
 		return "", err
 	}
-	own, err := openTasks(c, cl, client.TaskQuery{Name: word, By: caller.User})
+	ids, err := openTasks(c, cl, client.TaskQuery{Name: word, By: m.caller.User})
 	if err != nil {
 		return "", err
 	}
-	runs, err := openTasks(c, cl, client.TaskQuery{Schedule: word})
-	if err != nil {
-		return "", err
+	if m.own == nil { // otherwise the name means the caller's task, even if that has ended
+		runs, err := openTasks(c, cl, client.TaskQuery{Schedule: word})
+		if err != nil {
+			return "", err
+		}
+		ids = slices.Compact(slices.Sorted(slices.Values(append(ids, runs...))))
 	}
-	ids := slices.Compact(slices.Sorted(slices.Values(append(own, runs...))))
+	if len(ids) == 0 && m.own != nil && m.schedule != nil {
+		return "", core.Faultf(core.CodeUnheard, "your task %.80q has ended, and the schedule with that name is another user's", word).
+			WithHint("to cancel a run of the schedule, give its ID: %s lists them", shellwords.Join("hb", "schedule", "show", word))
+	}
 	switch len(ids) {
 	case 0:
 		return "", core.Faultf(core.CodeUnheard, "%.80q is no task ID, no open task of yours, and no schedule with an open run", word).
@@ -79,72 +87,95 @@ func resolveOpenName(c *call.Call, word string) (string, error) {
 }
 
 // findByName returns the task that a name stands for. unheard is the error of looking it up as an ID.
+//
+// A name means the caller's schedule, or else the caller's last task with that name, or else the schedule of another
+// user. Only without owners_only can it also mean another user's task.
 func findByName(ctx context.Context, c *call.Call, cl *client.Client, name string, unheard error) (*api.Task, error) {
-	task, err := lastRun(ctx, cl, name, unheard)
-	if errors.Is(err, client.ErrNotFound) {
-		return lastNamed(ctx, c, cl, name, err)
-	}
-	return task, err
-}
-
-// lastRun returns the last task of a schedule, if an argument that is no task's ID names one.
-func lastRun(ctx context.Context, cl *client.Client, name string, unheard error) (*api.Task, error) {
-	var fault *core.Fault
-	if !errors.As(unheard, &fault) || fault.Code != core.CodeUnheard {
+	fault, ok := errors.AsType[*core.Fault](unheard)
+	if !ok || fault.Code != core.CodeUnheard || name == "" {
 		return nil, unheard
 	}
-	schedule, err := cl.Schedule(ctx, name)
-	switch {
-	case isUnanswered(err):
+	m, err := meaningsOf(ctx, cl, name)
+	if err != nil {
 		return nil, err
-	case err != nil && fault.Cause == core.CauseNoSuchTask:
+	}
+	if m.own != nil {
+		if m.schedule != nil && !c.Quiet {
+			c.Console().Warn(fmt.Sprintf("%s means your own task, and not the schedule of %s", name, render.Text(m.schedule.By)),
+				"to list the runs of the schedule: "+shellwords.Join("hb", "schedule", "show", name))
+		}
+		return cl.Task(ctx, m.own.ID)
+	}
+	if m.schedule != nil {
+		if m.schedule.Task == nil {
+			return nil, core.Faultf(core.CodeUnheard, "the schedule %s has made no task yet", name)
+		}
+		return cl.Task(ctx, *m.schedule.Task)
+	}
+	other, err := newestTask(ctx, cl, client.TaskQuery{Name: name})
+	switch {
+	case err != nil:
+		return nil, err
+	case other == nil && fault.Cause == core.CauseNoSuchTask:
 		return nil, core.Faultf(core.CodeUnheard, "there is no task ID or schedule %q", name).
 			WithHint("%s lists the tasks with that name", shellwords.Join("hb", "tasks", "--name", name))
-	case err != nil:
+	case other == nil:
 		return nil, unheard
-	case schedule.Task == nil:
-		return nil, core.Faultf(core.CodeUnheard, "the schedule %s has made no task yet", name)
+	case m.caller.OwnersOnly:
+		return nil, core.Faultf(core.CodeUnheard, "you have no task with the name %q", name).
+			WithHint("the last task with that name is from %s; if you mean it, give its ID: %s", render.Text(other.By), other.ID)
 	}
-	return cl.Task(ctx, *schedule.Task)
+	return cl.Task(ctx, other.ID)
 }
 
-// lastNamed returns the last task with a name, or else notFound. A schedule of that name that has
-// made no task yet is not passed over.
-func lastNamed(ctx context.Context, c *call.Call, cl *client.Client, name string, notFound error) (*api.Task, error) {
-	_, err := cl.Schedule(ctx, name)
+// meanings are the jobs that a name can stand for.
+type meanings struct {
+	caller   *api.Caller
+	schedule *api.Schedule // of any user; nil if there is none
+	own      *api.TaskRow  // the caller's last task with the name; nil if there is none, or the schedule is the caller's
+}
+
+// meaningsOf looks up a name.
+func meaningsOf(ctx context.Context, cl *client.Client, name string) (m meanings, err error) {
+	if m.caller, err = cl.Caller(ctx); err != nil {
+		return m, err
+	}
+	schedule, err := cl.Schedule(ctx, name)
 	if isUnanswered(err) {
-		return nil, err
+		return m, err
 	}
-	if err == nil || name == "" {
-		return nil, notFound
+	if err == nil {
+		m.schedule = schedule
 	}
-	page, err := cl.TaskPage(ctx, client.TaskQuery{Name: name, Newest: 1})
-	if isUnanswered(err) {
-		return nil, err
+	if m.schedule != nil && ownsSchedule(m.caller, m.schedule) {
+		return m, nil
 	}
+	for _, user := range m.caller.Users() {
+		m.own, err = newestTask(ctx, cl, client.TaskQuery{Name: name, By: user})
+		if err != nil || m.own != nil {
+			break
+		}
+	}
+	if m.own != nil && render.Text(m.own.Schedule) == name { // the caller has started or retried a run of the schedule
+		m.own = nil
+	}
+	return m, err
+}
+
+// ownsSchedule reports whether a schedule counts as the caller's. Administrators share their schedules, and without
+// owners_only all users do.
+func ownsSchedule(caller *api.Caller, sc *api.Schedule) bool {
+	return !sc.Foreign || slices.Contains(caller.Users(), ledger.UserOf(render.Text(sc.By)))
+}
+
+// newestTask returns the last task that matches a query, or nil.
+func newestTask(ctx context.Context, cl *client.Client, q client.TaskQuery) (*api.TaskRow, error) {
+	q.Newest = 1
+	page, err := cl.TaskPage(ctx, q)
 	if err != nil || len(page.Tasks) == 0 {
-		return nil, notFound
+		return nil, err
 	}
-	warnOfNamesake(ctx, c.Console(), cl, name, &page.Tasks[0])
-	return cl.Task(ctx, page.Tasks[0].ID)
-}
-
-// warnOfNamesake warns if the newest task with a name is another user's, and the caller has one of that name, too.
-func warnOfNamesake(ctx context.Context, c *console.Console, cl *client.Client, name string, newest *api.TaskRow) {
-	if c.Quiet || newest.By == nil {
-		return
-	}
-	caller, err := cl.Caller(ctx)
-	if err != nil || strings.HasPrefix(*newest.By, caller.User+"@") {
-		return
-	}
-	own, err := cl.TaskPage(ctx, client.TaskQuery{Name: name, By: caller.User, Newest: 1})
-	if err != nil || len(own.Tasks) == 0 {
-		return
-	}
-	if id := own.Tasks[0].ID; id != newest.ID {
-		c.Warn(name+" means the newest task of that name, which belongs to "+*newest.By, "for your own, give its ID: "+id)
-	}
+	return &page.Tasks[0], nil
 }
 
 // isUnanswered reports whether err means that a lookup got no answer, so the name may still exist.

@@ -115,7 +115,10 @@ Examples:
 }
 
 const nameHelp = `Instead of an ID you can give the name of a schedule, which stands for its last
-run. If no schedule has that name, it stands for the last task with that name.`
+run, or a name of your own tasks, which stands for the last of them. If a name is
+both, your own schedule comes first, and another user's schedule last.
+Administrators share their schedules. A name means another user's task only if
+hb.toml has owners_only = false, and you have no task with that name.`
 
 // terminalTasks is how many tasks a terminal shows if no flag selects some.
 const terminalTasks = 200

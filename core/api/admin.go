@@ -93,4 +93,16 @@ type Caller struct {
 	Schema string `json:"schema"`
 	User   string `json:"user"`
 	Right  string `json:"right"` // read, submit or admin
+	// Submitter is the user who has submitted the task that the caller is part of, if there is such a task.
+	Submitter string `json:"submitter,omitempty"`
+	// OwnersOnly is true if this node has owners_only = true.
+	OwnersOnly bool `json:"owners_only,omitempty"`
+}
+
+// Users returns the users whose tasks are the caller's own: User, and then Submitter if that is another user.
+func (c *Caller) Users() []string {
+	if c.Submitter == "" || c.Submitter == c.User {
+		return []string{c.User}
+	}
+	return []string{c.User, c.Submitter}
 }

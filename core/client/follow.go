@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -273,6 +274,9 @@ const elementsAtOnce = 32
 // readElements reads the output of all elements concurrently. If that fails for some, it
 // still reads that of the others.
 func (s *taskStream) readElements(ctx context.Context) (*api.Task, error) {
+	if err := s.checkMayRead(ctx); err != nil {
+		return nil, err
+	}
 	task, err := s.awaitStart(ctx)
 	if err != nil {
 		return nil, err
@@ -305,6 +309,22 @@ func (s *taskStream) readElements(ctx context.Context) (*api.Task, error) {
 	}
 	task, err = s.Wait(whole)
 	return task, orSilent(whole, err)
+}
+
+// checkMayRead returns the refusal that the readers of the elements would get only when an element has started.
+// It leaves all other errors to these readers.
+func (s *taskStream) checkMayRead(ctx context.Context) error {
+	isOwn := s.record == nil // the handle is that of a submit
+	if isOwn || s.NoOutput || s.record.Ended != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	_, err := get[api.Output](ctx, s.client, taskPath(s.ID, "/output"))
+	if errors.Is(err, core.CodeError(core.CodeDenied)) {
+		return err
+	}
+	return nil
 }
 
 // readElement emits the events of one element.

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"bytes"
 	"context"
 	"strings"
 	"time"
@@ -20,6 +21,8 @@ import (
 // read as far as hb.toml lets them ([socket] output). The ID of what it brings is kept from
 // them: whoever knows that could have it given to a task of his own. A closed task (ledger.Closed)
 // belongs to administrators alone, whatever hb.toml says.
+//
+// An alert or a hook may also read what the task that has fired it has printed.
 
 // owns reports whether a caller may have all of a task.
 func (c Caller) owns(spec *wire.Spec) bool {
@@ -27,6 +30,31 @@ func (c Caller) owns(spec *wire.Spec) bool {
 		return c.Right >= Admin
 	}
 	return c.Right >= Admin || spec.GetBy() != "" && c.name() == spec.By || c.RunsAs != nil && c.RunsAs(spec)
+}
+
+// task returns the task that the caller is part of, or nil.
+func (c Caller) task() *wire.Task {
+	if c.Task == nil {
+		return nil
+	}
+	return c.Task()
+}
+
+// readsOutput reports whether a caller may read what a task prints.
+func (c Caller) readsOutput(t *wire.Task) bool {
+	if c.Right >= Admin || c.toward(t.GetSpec()).Output {
+		return true
+	}
+	own := c.task()
+	if ledger.MayReadTrigger(own, t) {
+		return true
+	}
+	// Any user can fire an administrator's alert and choose words in its variables, and the alert sends what it reads
+	// elsewhere. So it does not get the output of its owner's other tasks.
+	if ledger.IsAdminAlert(own) && !bytes.Equal(t.Id, own.Id) && !bytes.Equal(t.Parent, own.Id) {
+		return false
+	}
+	return c.owns(t.GetSpec())
 }
 
 // toward returns the caller with the settings of [socket] that hold for a task.
@@ -46,7 +74,8 @@ func notYours(t *wire.Task, what string) *core.Fault {
 	if owner == "" {
 		owner = "an unknown user"
 	}
-	return core.Faultf(core.CodeDenied, "you may not see what task %s has %s, because %s submitted it", taskID(t.Id), what, owner).
+	whole, _, _ := strings.Cut(ledger.Name(t), ".")
+	return core.Faultf(core.CodeDenied, "you may not see what task %s has %s, because %s submitted it", whole, what, owner).
 		WithHint("an administrator of this node may see it")
 }
 
@@ -57,7 +86,7 @@ func (s server) mayRead(ctx context.Context, id core.TaskID) error {
 		return nil
 	}
 	t, err := one[*wire.Task](ctx, s, tasks.Get{Task: id, SpecOnly: true})
-	if err == nil && !c.toward(t.GetSpec()).Output && !c.owns(t.GetSpec()) {
+	if err == nil && !c.readsOutput(t) {
 		err = notYours(t, "printed")
 	}
 	return err
@@ -72,12 +101,16 @@ func forCaller(ctx context.Context, t *wire.Task) *wire.Task {
 		t.Spec.Fetch = nil
 	}
 	c = c.toward(t.GetSpec())
-	if c.Right >= Admin || !c.hidesPartOf(t.GetSpec()) && (c.Output || t.GetResult() == nil) || c.owns(t.GetSpec()) {
+	hidesSpec := c.hidesPartOf(t.GetSpec()) && !c.owns(t.GetSpec())
+	hidesOutput := t.GetResult() != nil && !c.readsOutput(t)
+	if !hidesSpec && !hidesOutput {
 		return t
 	}
 	t = proto.CloneOf(t)
-	c.hide(t.Spec)
-	if !c.Output && t.Result != nil {
+	if hidesSpec {
+		c.hide(t.Spec)
+	}
+	if hidesOutput {
 		t.Result.StdoutTail, t.Result.StderrTail = nil, nil
 	}
 	return t

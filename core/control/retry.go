@@ -57,7 +57,7 @@ func (s server) retryChanged(ctx context.Context, id, as core.TaskID, want api.R
 	if want.Change != nil && c.Right < Admin && (owner == "" || owner != c.name()) {
 		return nil, core.Faultf(core.CodeDenied, "only the owner of task %v, %s, or an administrator may change its options", id, cmp.Or(owner, "an unknown user"))
 	}
-	again := tasks.Submit{Task: as, Admin: isAdmin(ctx)}
+	again := tasks.Submit{Task: as, Admin: isAdmin(ctx), NameGiven: t.NameGiven}
 	var fault *core.Fault
 	if want.Failed || len(want.Elements) > 0 {
 		if again.Spec, err = s.onlyFailed(ctx, t, want); err != nil {

@@ -54,6 +54,9 @@ type Caller struct {
 	// TaskOf returns who submitted the task that the caller is part of, if that runs as the user
 	// whom all submitters share. Otherwise it returns "", or is nil.
 	TaskOf func() string
+	// Task returns the task on this machine that the caller is part of, or nil. For an element, it returns
+	// the whole task. Task may be nil.
+	Task func() *wire.Task
 	// Attempt returns the attempt on this machine that the caller is part of, or 0. It may be nil.
 	Attempt func() core.Fence
 	// InGroup reports whether the caller is in the group of that name; nil: in none.
@@ -91,7 +94,13 @@ func isAdmin(ctx context.Context) bool { return callerOf(ctx).Right >= Admin }
 // describeCaller tells a client who it is here.
 func describeCaller(r *http.Request) (any, error) {
 	c := callerOf(r.Context())
-	return api.Caller{Schema: "hb.caller/1", User: c.name(), Right: c.Right.String()}, nil
+	return api.Caller{
+		Schema:     "hb.caller/1",
+		User:       c.name(),
+		Right:      c.Right.String(),
+		Submitter:  c.task().GetSpec().GetBy(),
+		OwnersOnly: c.OwnersOnly,
+	}, nil
 }
 
 // admit reports whether a request's caller has the right, and gives the request with what

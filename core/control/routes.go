@@ -188,7 +188,9 @@ func (s server) submit(r *http.Request) (any, error) {
 	if !want.KeepOrder {
 		s.weighLines(r.Context(), spec)
 	}
-	v, err := s.submitSpec(r.Context(), id, spec)
+	request := tasks.Submit{Task: id, Spec: spec, Admin: isAdmin(r.Context())}
+	request.NameGiven = len(want.Argv) > 0 && want.Name == ledger.ProgramName(want.Argv[0])
+	v, err := s.submitSpec(r.Context(), request)
 	if err != nil {
 		return nil, inWordsOf(want, err)
 	}
@@ -199,8 +201,8 @@ func (s server) submit(r *http.Request) (any, error) {
 // submitSpec submits a task. The log compares NoTruncate, too, when it asks whether a key belongs to the same
 // work. But that field only says whether the first submitter reads the output, as hb run does and hb submit
 // does not. So a refused task with a key is tried with the other value.
-func (s server) submitSpec(ctx context.Context, id core.TaskID, spec *wire.Spec) (tasks.Submitted, error) {
-	request := tasks.Submit{Task: id, Spec: spec, Admin: isAdmin(ctx)}
+func (s server) submitSpec(ctx context.Context, request tasks.Submit) (tasks.Submitted, error) {
+	spec := request.Spec
 	made, err := one[tasks.Submitted](ctx, s, request)
 	fault, ok := errors.AsType[*core.Fault](err)
 	if !ok || fault.Code != core.CodeBadInput || spec.Key == "" {

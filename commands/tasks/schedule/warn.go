@@ -126,6 +126,9 @@ func (c *Command) warnOfForeignJobs(wanted []*api.NewSchedule) {
 	}
 	for _, want := range wanted {
 		names := awaitedNames(want.Event)
+		if len(names) == 0 || ledger.HearsAllUsers(want.Event) && c.isAdmin() {
+			continue
+		}
 		var foreign []string
 		for _, sc := range there.Schedules {
 			taken := slices.ContainsFunc(wanted, func(w *api.NewSchedule) bool { return w.Name == sc.Name })
@@ -141,8 +144,14 @@ func (c *Command) warnOfForeignJobs(wanted []*api.NewSchedule) {
 			which += fmt.Sprintf(" and %d more", len(foreign)-1)
 		}
 		c.Warn(fmt.Sprintf("%s does not hear of other users' schedules, because of owners_only: %s", want.Name, which),
-			"hb check and hb events --kind schedule-failed,schedule-overdue cover all users")
+			"only an administrator's schedules for failing, failed, overdue and recovered hear all users")
 	}
+}
+
+// isAdmin reports whether the node treats the caller as an administrator.
+func (c *Command) isAdmin() bool {
+	caller, err := ask(c, c.Client.Caller)
+	return err == nil && caller.Right == "admin"
 }
 
 // awaitedNames are the tasks and schedules for whose end an event stands, or ledger.AnyJob.

@@ -119,7 +119,7 @@ func (o *Options) table() []group {
 			{name: "on-failure", field: &o.OnFailure, in: common, shown: places{240, 210, 230},
 				usage: "if it fails, run `COMMAND`; COMMAND is a program, a named task or a shell command, and gets the failed task's name, status and ID as $1, $2 and $3"},
 			{name: "key", field: &o.Key, in: Run | Submit, shown: places{40, 0, 0},
-				usage: "submit it only once: if a task with this `KEY` exists, use that task instead of creating another"},
+				usage: "submit it only once: if you have a task with this `KEY`, use that task instead of creating another"},
 		}},
 		{"Input, files and environment", []option{
 			{name: "here", field: &o.Here, in: Run | Submit, shown: places{275, 0, 0},

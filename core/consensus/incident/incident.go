@@ -30,7 +30,7 @@ const (
 // WholeJob stands in the place of a machine's ID for an incident that belongs to no machine.
 const WholeJob = 0
 
-// A Job identifies a schedule, or all tasks of one name that belong to no schedule.
+// A Job identifies a schedule, or the tasks of one name that belong to no schedule: those of one owner, or all.
 type Job uint64
 
 // JobOf returns the job of a task. The schedule may be empty.
@@ -39,6 +39,11 @@ func JobOf(schedule, taskName string) Job {
 		return Job(hash([]byte("schedule " + schedule)))
 	}
 	return Job(hash([]byte("task " + taskName)))
+}
+
+// OwnedJob returns the job of one owner's tasks with a name.
+func OwnedJob(taskName, owner string) Job {
+	return Job(hash([]byte("owner " + owner + "\x00" + taskName)))
 }
 
 func hash(data []byte) uint64 {
@@ -84,6 +89,17 @@ func (a Account) Report(job Job, machines []uint64, alert []byte) Account {
 		keepFrom--
 	}
 	return append(slices.Clone(a[keepFrom:]), &wire.IncidentReport{Job: uint64(job), Machines: machines, Alert: hash(alert)})
+}
+
+// Rename gives the incidents of one job to another.
+func (a Account) Rename(from, to Job) Account {
+	a = slices.Clone(a)
+	for i, r := range a {
+		if Job(r.Job) == from {
+			a[i] = &wire.IncidentReport{Job: uint64(to), Machines: r.Machines, Alert: r.Alert}
+		}
+	}
+	return a
 }
 
 // Withdraw removes the incidents that the task with the ID alert has failed to report.

@@ -112,6 +112,21 @@ func (b Outbox) Hasten(now int64) Outbox {
 	return b
 }
 
+// Rename gives the alerts about one job to another. If an alert waits for each of them, that of the job to stays.
+func (b Outbox) Rename(from, to Job) Outbox {
+	if b.Waiting(to) != nil {
+		b = b.Remove(b.Waiting(from))
+	}
+	b = slices.Clone(b)
+	for i, alert := range b {
+		if Job(alert.Job) == from {
+			b[i] = proto.CloneOf(alert)
+			b[i].Job = uint64(to)
+		}
+	}
+	return b
+}
+
 // HasTrue reports whether any alert is still true.
 func (b Outbox) HasTrue() bool {
 	return slices.ContainsFunc(b, func(alert *wire.OwedAlert) bool { return !IsStale(alert) })

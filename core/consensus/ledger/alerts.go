@@ -33,7 +33,12 @@ func eventKind(sc *wire.Schedule) string {
 
 func accountOf(sc *wire.Schedule) incident.Account { return sc.GetReports() }
 
-func (ev jobEvent) job() incident.Job { return incident.JobOf(ev.schedule, ev.task) }
+func (ev jobEvent) job() incident.Job {
+	if ev.owner != "" {
+		return incident.OwnedJob(ev.task, ev.owner)
+	}
+	return incident.JobOf(ev.schedule, ev.task)
+}
 
 // alerts tells the schedules for failing:NAME, overdue:NAME and recovered:NAME about the states of jobs, and
 // keeps their accounts. An account says only what its schedule has told. That of a schedule for recovered:NAME
@@ -51,9 +56,9 @@ func (a alerts) setAccount(i int, account incident.Account) {
 }
 
 // heeds reports whether the end of a task counts for a schedule.
-func heeds(sc *wire.Schedule, t *wire.Task) bool {
+func (a alerts) heeds(sc *wire.Schedule, t *wire.Task) bool {
 	ignored := Closed(sc.Spec) && isTainted(t)
-	return !ignored && !separated(sc.Spec, t.Spec)
+	return !ignored && audience{a.state}.mayHear(sc, t.Spec)
 }
 
 // tell brings all alerts in line with next, the state of the job of t after some news.
@@ -68,10 +73,10 @@ func (a alerts) tell(o *Outcome, t *wire.Task, news jobstate.News, old, next *wi
 		if len(sc.Reports)+len(sc.Owed) == 0 {
 			continue
 		}
-		if WaitsForFailing(sc) && len(worse) > 0 && !separated(sc.Spec, t.Spec) {
-			a.retract(i, jobOf(t), func(machine uint64) bool { return worse[machine] })
+		if WaitsForFailing(sc) && len(worse) > 0 && (audience{a.state}).mayHear(sc, t.Spec) {
+			a.retract(i, jobs{a.state}.of(t), func(machine uint64) bool { return worse[machine] })
 		}
-		if heeds(sc, t) {
+		if a.heeds(sc, t) {
 			a.retractUntrue(i, t, next, fails || news.Overdue)
 			a.cancelStale(o, i)
 		}
@@ -86,7 +91,7 @@ func (a alerts) tell(o *Outcome, t *wire.Task, news jobstate.News, old, next *wi
 
 // retractUntrue removes from the schedule at an index what the state of the job of t contradicts.
 func (a alerts) retractUntrue(i int, t *wire.Task, state *wire.JobState, hasNewProblem bool) {
-	job := jobOf(t)
+	job := jobs{a.state}.of(t)
 	if t.Final != 0 {
 		a.setOutbox(i, outboxOf(a.state.schedules[i]).JobDue(job))
 	}
@@ -142,7 +147,7 @@ func (a alerts) dropOverdue(job incident.Job) {
 // problem, these are all of them. Otherwise they are those that are new, or whose alert was cancelled or lost.
 func (a alerts) tellFailing(o *Outcome, t *wire.Task, news jobstate.News, state *wire.JobState) {
 	s := a.state
-	ev := endEvent(JobFailing, t)
+	ev := jobs{s}.event(JobFailing, t)
 	job := ev.job()
 	failing := jobstate.Machines(state, jobstate.Failed, jobstate.Away)
 	for i, sc := range s.schedules { // a record may be replaced meanwhile, and none is added
@@ -162,7 +167,7 @@ func (a alerts) tellFailing(o *Outcome, t *wire.Task, news jobstate.News, state 
 				run = asRun(t, p.Cause) // an earlier failure of the command says more
 				isAway = false
 			}
-			alert := newFailingAlert(o, run, untold)
+			alert := a.newFailingAlert(o, run, untold)
 			alert.Cause.Away = isAway
 			if task := a.sendFailing(o, i, alert, endEvent(JobFailing, run), t.Missing); task != nil {
 				a.setAccount(i, accountOf(s.schedules[i]).Report(job, untold, task))
@@ -208,7 +213,7 @@ func (a alerts) tellRecovered(o *Outcome, t *wire.Task, old *wire.JobState) {
 		if eventKind(sc) != JobRecovered || !a.awaitsRecovery(sc, t, old) {
 			continue
 		}
-		ev := endEvent(JobRecovered, t)
+		ev := jobs{s}.event(JobRecovered, t)
 		// Recoveries alone cannot go round in a circle, and that of one channel often proves that of another.
 		ev.chain = slices.DeleteFunc(slices.Clone(ev.chain), func(name string) bool { return name == sc.Name && t.Schedule != name })
 		if !accountOf(sc).Has(ev.job()) {
@@ -228,7 +233,7 @@ func (a alerts) tellRecovered(o *Outcome, t *wire.Task, old *wire.JobState) {
 // awaitsRecovery reports whether the success t is news for sc, a schedule for recovered:NAME. It always is if a
 // failure was reported. It also is if a schedule has had a problem, but the star leaves out the failures of alerts.
 func (a alerts) awaitsRecovery(sc *wire.Schedule, t *wire.Task, old *wire.JobState) bool {
-	if len(sc.Reports) > 0 && accountOf(sc).Has(jobOf(t)) {
+	if len(sc.Reports) > 0 && accountOf(sc).Has(jobs{a.state}.of(t)) {
 		return true
 	}
 	job, scheduled := a.state.Schedule(t.Schedule)
@@ -240,8 +245,8 @@ func (a alerts) awaitsRecovery(sc *wire.Schedule, t *wire.Task, old *wire.JobSta
 }
 
 // newFailingAlert returns the alert about the failures of a run on some machines.
-func newFailingAlert(o *Outcome, t *wire.Task, machines []uint64) *wire.OwedAlert {
-	alert := newAlert(o, endEvent(JobFailing, t))
+func (a alerts) newFailingAlert(o *Outcome, t *wire.Task, machines []uint64) *wire.OwedAlert {
+	alert := newAlert(o, jobs{a.state}.event(JobFailing, t))
 	alert.Machines = machines
 	if n := len(t.Attempts); n > 0 {
 		alert.Cause.RanOn = t.Attempts[n-1].Node
@@ -279,12 +284,13 @@ func (a alerts) sendFailing(o *Outcome, i int, alert *wire.OwedAlert, ev jobEven
 // expectRecovery enters the job of a failed run, which the schedule reporter has reported, in the
 // accounts of the schedules for recovered:NAME.
 func (a alerts) expectRecovery(t *wire.Task, reporter *wire.Schedule) {
-	ev := jobEvent{Event: Event{Kind: JobRecovered}, schedule: t.Schedule, task: t.Spec.Name, spec: t.Spec}
+	ev := jobEvent{Event: Event{Kind: JobRecovered}, schedule: t.Schedule, task: t.Spec.Name, spec: t.Spec, nameGiven: t.NameGiven}
+	ev.owner = jobs{a.state}.accountOwner(t)
 	for i, sc := range a.state.schedules {
 		if !a.state.waitsForJob(sc, ev) || accountOf(sc).Has(ev.job()) {
 			continue
 		}
-		if heeds(sc, t) && (ByAdmin(reporter.Spec) || !Closed(sc.Spec)) {
+		if a.heeds(sc, t) && (ByAdmin(reporter.Spec) || !Closed(sc.Spec)) {
 			a.setAccount(i, accountOf(sc).Report(ev.job(), []uint64{incident.WholeJob}, nil))
 		}
 	}

@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -59,7 +60,7 @@ func (a alerts) sentSince(late *wire.Task, own *wire.Schedule) map[string]*wire.
 		sc, _ := a.state.Schedule(run.Schedule)
 		switch {
 		case run.N > 0 || !a.isOlder(late, run) || !isAlertSchedule(sc) || !SameOwner(sc.Spec, late.Spec):
-		case !belongsTo(run, sc.Spec) || eventVariable(run.Spec, EnvEventName) != job:
+		case !belongsTo(run, sc.Spec) || eventVariable(run.Spec, EnvEventName) != job || run.AboutJob != late.AboutJob:
 		case (eventKind(sc) == JobRecovered) == (eventKind(own) == JobRecovered):
 			clear(sent)
 		default:
@@ -79,12 +80,15 @@ func (a alerts) stillTrue(sc *wire.Schedule, run *wire.Task) *wire.OwedAlert {
 		ByNonAdmin: isTainted(run),
 	}
 	cause.Detail, _, _ = strings.Cut(eventVariable(run.Spec, EnvEventDetail), detailNodes)
-	subject, scheduled := a.state.Schedule(cause.TaskName)
-	if scheduled {
+	var subject *wire.Schedule
+	if run.AboutJob == 0 {
+		subject, _ = a.state.Schedule(cause.TaskName)
+	}
+	if subject != nil {
 		cause.Schedule = subject.Name
 		cause.TaskName = subject.Spec.Name
 	}
-	job := incident.JobOf(cause.Schedule, cause.TaskName)
+	job := cmp.Or(incident.Job(run.AboutJob), incident.JobOf(cause.Schedule, cause.TaskName))
 	alert := &wire.OwedAlert{Job: uint64(job), Machines: []uint64{incident.WholeJob}, Cause: cause}
 	var holds bool
 	switch eventKind(sc) {

@@ -69,16 +69,22 @@ func newAlert(o *Outcome, ev jobEvent) *wire.OwedAlert {
 // It returns the ID of the task, or nil if none was made.
 func (a alerts) send(o *Outcome, i int, alert *wire.OwedAlert, ev jobEvent, env ...string) []byte {
 	s := a.state
+	job := incident.Job(alert.Job)
 	var task []byte
 	if !s.schedules[i].Paused {
+		hasOwner := audience{s}.enabled() && job != incident.JobOf(ev.schedule, ev.task)
+		if hasOwner { // the name in the task's variables does not identify the job
+			o.aboutJob = alert.Job
+		}
 		task = s.answerJobWith(o, s.schedules[i], ev, env...)
+		o.aboutJob = 0
 	}
 	sc := s.schedules[i]
 	if !a.owes() || !maySend(sc, alert.Cause) {
 		return task
 	}
 	old := outboxOf(sc)
-	outbox := old.Remove(old.Waiting(ev.job()))
+	outbox := old.Remove(old.Waiting(job))
 	if sc.Paused {
 		outbox = outbox.Hold(alert, s.wall)
 	} else {
@@ -153,7 +159,13 @@ func (a alerts) repeat(o *Outcome, i int, alert *wire.OwedAlert) {
 	sc := a.state.schedules[i]
 	cause := alert.Cause
 	// The job's spec is not kept. What matters about its owner is in cause.ByNonAdmin.
-	ev := jobEvent{Event{eventKind(sc), cause.Subject, cause.Detail}, cause.Schedule, cause.TaskName, sc.Spec, cause.Chain}
+	ev := jobEvent{
+		Event:    Event{eventKind(sc), cause.Subject, cause.Detail},
+		schedule: cause.Schedule,
+		task:     cause.TaskName,
+		spec:     sc.Spec,
+		chain:    cause.Chain,
+	}
 	o.origin = cause.Origin
 	o.byNonAdmin = cause.ByNonAdmin
 	if alert.Failures > 0 { // otherwise a pause has held up its first try
@@ -162,7 +174,7 @@ func (a alerts) repeat(o *Outcome, i int, alert *wire.OwedAlert) {
 	if !WaitsForFailing(sc) {
 		a.send(o, i, alert, ev)
 	} else if task := a.sendFailing(o, i, alert, ev, nil); task != nil {
-		a.setAccount(i, accountOf(a.state.schedules[i]).Report(ev.job(), alert.Machines, task))
+		a.setAccount(i, accountOf(a.state.schedules[i]).Report(incident.Job(alert.Job), alert.Machines, task))
 	}
 	o.origin = ""
 	o.byNonAdmin = false
@@ -305,5 +317,5 @@ func (a alerts) sameChannel(sc *wire.Schedule, job string) bool {
 		return false
 	}
 	other, _ := a.state.Schedule(job)
-	return isAlertSchedule(other) && sameWork(sc.Spec, other.Spec)
+	return isAlertSchedule(other) && sameWork(sc.Spec, other.Spec) && !audience{a.state}.apart(sc.Spec, other.Spec)
 }

@@ -93,20 +93,9 @@ type jobEvent struct {
 	task     string     // the task's name, if it is the end of one
 	spec     *wire.Spec // tells the owner
 	chain    []string   // the schedules that led to it
-}
 
-// waitsForJob reports whether a schedule makes a task of an event. AnyJob does not stand for
-// the waiting schedule itself.
-func (s *State) waitsForJob(sc *wire.Schedule, ev jobEvent) bool {
-	names, is := strings.CutPrefix(sc.Event, ev.Kind+":")
-	if !is || separated(sc.Spec, ev.spec) {
-		return false
-	}
-	if listHas(names, AnyJob) && s.features >= core.FeaturesJobState && ev.schedule != sc.Name &&
-		(ev.schedule != "" || len(ev.spec.Argv) == 0 && defines(s.Directory(), ev.task)) && !(alerts{s}).sameChannel(sc, ev.schedule) {
-		return true
-	}
-	return listHas(names, ev.task) || listHas(names, ev.schedule)
+	nameGiven bool   // as in wire.Task
+	owner     string // see jobs.accountOwner
 }
 
 // answerEvents makes the tasks of the schedules that wait for what a command has
@@ -166,7 +155,14 @@ func (s *State) answerEnd(o *Outcome, t *wire.Task) {
 }
 
 func endEvent(kind string, t *wire.Task) jobEvent {
-	return jobEvent{Event{kind, core.TaskID(t.Id).String(), endDetail(t)}, t.Schedule, t.Spec.Name, t.Spec, t.Chain}
+	return jobEvent{
+		Event:     Event{kind, core.TaskID(t.Id).String(), endDetail(t)},
+		schedule:  t.Schedule,
+		task:      t.Spec.Name,
+		spec:      t.Spec,
+		chain:     t.Chain,
+		nameGiven: t.NameGiven,
+	}
 }
 
 // answerJob makes the tasks of the schedules that wait for an event of a task or a schedule.
@@ -212,6 +208,8 @@ const madeByEvent = 1 << 63
 
 // answerEvent makes a schedule's task; chain is what led to the event.
 func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []string, env ...string) {
+	aboutJob := o.aboutJob
+	o.aboutJob = 0 // the events that this task causes are about other jobs
 	if s.holdsEvents() {
 		s.skip(o, sc, "the cluster is paused")
 		return
@@ -251,6 +249,7 @@ func (s *State) answerEvent(o *Outcome, sc *wire.Schedule, ev Event, chain []str
 	t := &wire.Task{Id: id[:], Spec: spec, Schedule: sc.Name, Cause: madeByEvent + o.made, Chain: s.chain(chain, sc), By: sc.By, Origin: o.origin}
 	t.ByNonAdmin = s.byNonAdmin(spec, o.byNonAdmin || sc.ResumedBy != "" || overlap.byNonAdmin)
 	t.NotBeforeNanos = s.jitter(sc, t.Id)
+	t.AboutJob = aboutJob
 	t.Circumstances = s.scheduleCircumstances(sc)
 	targets, missing = overlap.skipBusy(s, o, sc, targets, missing)
 	s.fired(o, sc, t)

@@ -35,7 +35,7 @@ func (s *State) raiseTo(level core.Features) {
 		s.seedJobState()
 	}
 	if !s.keepsProblems() && level >= core.FeaturesJobProblems {
-		s.features = level
+		s.features = core.FeaturesJobProblems
 		oldRules(s).migrate()
 	}
 	s.features = max(s.features, level)

@@ -58,10 +58,16 @@ func workOf(level core.Features, spec *wire.Spec) []byte {
 
 func heldKey(level core.Features, p *past, until int64) *wire.HeldKey {
 	name, id := hashOf([]byte(keyOf(p.spec))), p.id
+	if level < core.FeaturesUsersApart && p.spec.OwnersOnly && ByAdmin(p.spec) {
+		name = jointAdminKey(p.spec.Key)
+	}
 	return &wire.HeldKey{
 		Name: name[:], Task: id[:], Order: p.submitted.at, Work: workOf(level, p.spec), UntilNanos: until, By: p.spec.By, Admin: p.spec.Admin,
 	}
 }
+
+// jointAdminKey returns the name under which a private key of any administrator is held below core.FeaturesUsersApart.
+func jointAdminKey(key string) keyHash { return hashOf([]byte("root\xff" + key)) }
 
 // heldKeys are the keys of tasks that have moved.
 type heldKeys struct {
@@ -90,11 +96,16 @@ func (h *heldKeys) lapse(now int64) {
 }
 
 // find is index.withKey for held keys.
-func (h *heldKeys) find(spec *wire.Spec) *wire.HeldKey {
+func (h *heldKeys) find(level core.Features, spec *wire.Spec) *wire.HeldKey {
 	if own := h.byName[hashOf([]byte(privateKey(spec)))]; own != nil {
 		return own
 	}
-	if shared := h.byName[hashOf([]byte(spec.Key))]; shared != nil && !separated(&wire.Spec{By: shared.By, Admin: shared.Admin}, spec) {
+	if joint := h.byName[jointAdminKey(spec.Key)]; joint != nil && ByAdmin(spec) {
+		if level < core.FeaturesUsersApart || joint.By == spec.By {
+			return joint
+		}
+	}
+	if shared := h.byName[hashOf([]byte(spec.Key))]; shared != nil && sharesKeys(level, spec, &wire.Spec{By: shared.By, Admin: shared.Admin}) {
 		return shared
 	}
 	return nil
@@ -115,12 +126,12 @@ func (s *State) judgeKey(o *Outcome, spec *wire.Spec) (answered bool) {
 	if spec.Key == "" {
 		return false
 	}
-	first := s.tasks.withKey(spec)
+	first := s.tasks.withKey(s.features, spec)
 	var holder core.TaskID
 	same := false
 	if first != nil {
 		o.Task, holder, same = first.record(), first.id(), sameButTime(s.features, first.spec(), spec)
-	} else if held := s.archive.keys.find(spec); held != nil {
+	} else if held := s.archive.keys.find(s.features, spec); held != nil {
 		o.Earlier, holder, same = held, core.TaskID(held.Task), bytes.Equal(held.Work, workOf(s.features, spec))
 	} else {
 		o.Verdict = s.roomForKey(spec)

@@ -23,6 +23,7 @@ type index struct {
 	runs       map[string]*line         // the open runs of each schedule
 	runsByHand map[string]*line         // those of them that a user has started
 	keys       map[string]*entry
+	keyAdmins  map[string]bool // the administrators who have had a private key
 	all        line // by order
 	queued     line // by order
 	ended      line // by final; without elements
@@ -131,6 +132,7 @@ func newIndex() index {
 		runs:       map[string]*line{},
 		runsByHand: map[string]*line{},
 		keys:       map[string]*entry{},
+		keyAdmins:  map[string]bool{},
 		all:        line{key: (*entry).submitted},
 		queued:     line{key: (*entry).submitted},
 		ended:      line{key: (*entry).endedAt},
@@ -176,6 +178,9 @@ func (x *index) note(e *entry) {
 	spec := e.spec()
 	if spec.Key != "" && !e.isElement() {
 		x.keys[keyOf(spec)] = e
+		if spec.OwnersOnly && ByAdmin(spec) {
+			x.keyAdmins[spec.By] = true
+		}
 	}
 	if keep := spec.KeepNanos; keep > 0 && !e.isElement() {
 		x.keeps[keep]++

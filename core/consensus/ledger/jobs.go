@@ -64,6 +64,7 @@ type jobs struct{ state *State }
 // ended records the end of a task, and makes the tasks of the schedules that wait for it.
 func (j jobs) ended(o *Outcome, t *wire.Task) {
 	s := j.state
+	j.adopt(t)
 	j.reportOvertaken(o, t)
 	sc, scheduled := s.Schedule(t.Schedule)
 	news := j.newsOf(t)
@@ -206,7 +207,7 @@ func (j jobs) change(o *Outcome, t *wire.Task, news jobstate.News) {
 	}
 	alerts{s}.tell(o, t, news, old, next)
 	if _, scheduled := s.Schedule(t.Schedule); !scheduled && t.Schedule != "" {
-		alerts{s}.forget(jobOf(t)) // the failure of a removed schedule is tried once
+		alerts{s}.forget(j.of(t)) // the failure of a removed schedule is tried once
 	}
 }
 
@@ -224,23 +225,10 @@ func addStateEvents(o *Outcome, t *wire.Task, old, next *wire.JobState) {
 	}
 }
 
-func jobOf(t *wire.Task) incident.Job { return incident.JobOf(t.Schedule, t.Spec.Name) }
-
-// ownerOf returns whose tasks form one job with a task of the same name. Without owners_only, all do.
-func ownerOf(spec *wire.Spec) string {
-	switch {
-	case !spec.OwnersOnly:
-		return ""
-	case ByAdmin(spec):
-		return "root"
-	}
-	return spec.By
-}
-
 // load returns the state of the job of t.
 func (j jobs) load(t *wire.Task) *wire.JobState {
 	if t.Schedule == "" {
-		return j.state.taskJobs.Get(t.Spec.Name, ownerOf(t.Spec))
+		return j.state.taskJobs.Get(t.Spec.Name, j.ownerOf(t.Spec))
 	}
 	sc, _ := j.state.Schedule(t.Schedule)
 	return sc.GetState()
@@ -261,7 +249,7 @@ func (j jobs) store(t *wire.Task, old, next *wire.JobState) {
 	ev := endEvent(JobFailing, t)
 	waits := func(sc *wire.Schedule) bool { return s.waitsForJob(sc, ev) }
 	if t.Schedule == "" && (old != nil || slices.ContainsFunc(s.schedules, waits)) {
-		s.taskJobs = s.taskJobs.Put(t.Spec.Name, ownerOf(t.Spec), next)
+		s.taskJobs = s.taskJobs.Put(t.Spec.Name, j.ownerOf(t.Spec), next)
 	}
 }
 
@@ -310,6 +298,11 @@ func (j jobs) forgetUndefined(earlier *wire.Agreed) {
 		switch job := incident.JobOf("", d.Name); {
 		case defines(s.Directory(), d.Name):
 		case s.keepsProblems():
+			for _, state := range s.taskJobs {
+				if state.Name == d.Name {
+					alerts{s}.forget(incident.OwnedJob(d.Name, state.Owner))
+				}
+			}
 			s.taskJobs = s.taskJobs.Delete(d.Name)
 			alerts{s}.forget(job)
 		default:

@@ -87,6 +87,6 @@ func (a oldAlerts) hasOldReport(sc *wire.Schedule, t *wire.Task) bool {
 		return false // a schedule remembers by itself that it has failed
 	}
 	return slices.ContainsFunc(a.state.schedules, func(alert *wire.Schedule) bool {
-		return len(alert.Incidents) > 0 && alert.Spec.By == sc.Spec.By && heeds(alert, t) && isReported(alert, endEvent(JobFailing, t))
+		return len(alert.Incidents) > 0 && alert.Spec.By == sc.Spec.By && a.heeds(alert, t) && isReported(alert, endEvent(JobFailing, t))
 	})
 }

@@ -24,7 +24,7 @@ func (a oldAlerts) ended(o *Outcome, t *wire.Task, recovered bool) {
 	a.settle(t)
 	job := incident.JobOf(t.Schedule, t.Spec.Name)
 	for i, sc := range s.schedules {
-		if len(sc.Reports)+len(sc.Owed) == 0 || !heeds(sc, t) {
+		if len(sc.Reports)+len(sc.Owed) == 0 || !a.heeds(sc, t) {
 			continue
 		}
 		outbox := outboxOf(sc).JobDue(job)
@@ -119,7 +119,7 @@ func (a oldAlerts) failed(o *Outcome, t *wire.Task) {
 			s.forgetReport(i, ev)
 		default:
 			fresh = incident.Union(fresh, outboxOf(sc).Waiting(ev.job()).GetMachines())
-			alert = a.sendFailing(o, i, newFailingAlert(o, t, fresh), ev, t.Missing)
+			alert = a.sendFailing(o, i, a.newFailingAlert(o, t, fresh), ev, t.Missing)
 			if alert == nil {
 				if !removed && outboxOf(s.schedules[i]).Waiting(ev.job()) != nil {
 					a.expectRecovery(t, sc)

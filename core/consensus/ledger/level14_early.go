@@ -93,7 +93,7 @@ func (a oldAlerts) firesFailed(t *wire.Task) bool {
 func (a oldAlerts) withdrawSilence(i int, t *wire.Task) {
 	sc := a.state.schedules[i]
 	failed := a.realFailures(t)
-	if len(failed) == 0 || !heeds(sc, t) {
+	if len(failed) == 0 || !a.heeds(sc, t) {
 		return
 	}
 	outdated := map[uint64]bool{}

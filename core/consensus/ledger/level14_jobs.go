@@ -182,7 +182,7 @@ func (a oldAlerts) showsRecovery(t *wire.Task) bool {
 	// Only the alerts know the failures of named tasks, and those from before the upgrade.
 	job := incident.JobOf(t.Schedule, t.Spec.Name)
 	for _, sc := range a.state.schedules {
-		if WaitsForFailing(sc) && heeds(sc, t) {
+		if WaitsForFailing(sc) && a.heeds(sc, t) {
 			failing = append(failing, accountOf(sc).Machines(job)...)
 			failing = append(failing, outboxOf(sc).Waiting(job).GetMachines()...)
 		}

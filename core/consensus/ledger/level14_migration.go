@@ -83,7 +83,7 @@ func (a oldAlerts) migrate() {
 		for _, name := range a.taskNames(alert) {
 			if machines := a.toldMachines(incident.JobOf("", name), alert.Spec); len(machines) > 0 {
 				news := jobstate.News{Failed: machines, Cause: &wire.JobCause{}}
-				s.taskJobs = s.taskJobs.Put(name, ownerOf(alert.Spec), jobstate.Apply(nil, news))
+				s.taskJobs = s.taskJobs.Put(name, jobs{s}.ownerOf(alert.Spec), jobstate.Apply(nil, news))
 			}
 		}
 	}

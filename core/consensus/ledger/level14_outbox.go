@@ -75,7 +75,7 @@ func (a oldAlerts) dropJob(job incident.Job) {
 // dropRecovered drops the alerts which say that the job of a task has recovered.
 func (a oldAlerts) dropRecovered(o *Outcome, t *wire.Task) {
 	for i, sc := range a.state.schedules {
-		if len(sc.Owed) > 0 && eventKind(sc) == JobRecovered && heeds(sc, t) {
+		if len(sc.Owed) > 0 && eventKind(sc) == JobRecovered && a.heeds(sc, t) {
 			a.setRemaining(i, outboxOf(sc).DropJob(incident.JobOf(t.Schedule, t.Spec.Name)))
 			a.cancelStale(o, i)
 		}

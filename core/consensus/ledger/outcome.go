@@ -53,6 +53,7 @@ type Outcome struct {
 	origin     string // of the tasks that the event at hand makes; see wire.Task
 	byNonAdmin bool   // another user than an administrator has caused that event
 	repeating  string // the schedule that is repeating its alert about that event
+	aboutJob   uint64 // of the next task that an event makes; see wire.Task
 }
 
 // afterLastEntry returns an outcome for a change that no command makes. Its position follows those of

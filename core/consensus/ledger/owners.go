@@ -115,21 +115,40 @@ func keyOf(spec *wire.Spec) string {
 // privateKey cannot equal a shared key, because those are valid UTF-8.
 func privateKey(spec *wire.Spec) string {
 	if ByAdmin(spec) {
-		return "root\xff" + spec.Key
+		return adminKey(spec.By, spec.Key)
 	}
 	return spec.By + "\xff" + spec.Key
 }
 
+// adminKey returns the private key of an administrator.
+func adminKey(user, key string) string { return user + "\xfe" + key }
+
+// sharesKeys reports whether a spec finds the key of another spec. Below core.FeaturesUsersApart, all administrators
+// share their keys.
+func sharesKeys(level core.Features, spec, other *wire.Spec) bool {
+	if level < core.FeaturesUsersApart {
+		return !separated(spec, other)
+	}
+	return spec.By == other.By || !spec.OwnersOnly && !other.OwnersOnly
+}
+
 // withKey returns the task that already has the key of a spec, or nil. A submitter's own task is
 // found whether or not owners_only was set when it was submitted.
-func (x *index) withKey(spec *wire.Spec) *entry {
+func (x *index) withKey(level core.Features, spec *wire.Spec) *entry {
 	if spec.Key == "" {
 		return nil
 	}
 	if own := x.keys[privateKey(spec)]; own != nil {
 		return own
 	}
-	if shared := x.keys[spec.Key]; shared != nil && !separated(shared.spec(), spec) {
+	if level < core.FeaturesUsersApart && ByAdmin(spec) {
+		for admin := range x.keyAdmins { // in any order, because at most one of them has the key
+			if found := x.keys[adminKey(admin, spec.Key)]; found != nil {
+				return found
+			}
+		}
+	}
+	if shared := x.keys[spec.Key]; shared != nil && sharesKeys(level, spec, shared.spec()) {
 		return shared
 	}
 	return nil

@@ -44,6 +44,7 @@ func (s *State) submit(o *Outcome, c *wire.Submit) {
 		return
 	}
 	t := &wire.Task{Id: c.Task, Spec: c.Spec, By: o.By, ByNonAdmin: s.byNonAdmin(c.Spec, !o.Command.Admin)}
+	t.NameGiven = c.NameGiven
 	sc, known := s.Schedule(c.Schedule)
 	if known && SameOwner(sc.Spec, c.Spec) && (o.Command.Admin || !Closed(sc.Spec)) { // its name may have passed to another user
 		t.Schedule, t.Chain = sc.Name, s.chain(nil, sc)
@@ -367,6 +368,6 @@ func revise(t *wire.Task) *wire.Task {
 		KeepNanos: t.KeepNanos, Origin: t.Origin,
 		NotBeforeNanos: t.NotBeforeNanos, CutShort: t.CutShort, ByNonAdmin: t.ByNonAdmin, Circumstances: t.Circumstances,
 		Pinned: t.Pinned, GivenUpNanos: t.GivenUpNanos, ReportedOn: t.ReportedOn, WaitReported: t.WaitReported,
-		FailureReportedOn: t.FailureReportedOn, Alarmed: t.Alarmed,
+		FailureReportedOn: t.FailureReportedOn, Alarmed: t.Alarmed, NameGiven: t.NameGiven, AboutJob: t.AboutJob,
 	}
 }

@@ -26,17 +26,19 @@ func (s *Socket) identify(conn net.Conn) control.Caller {
 		return control.Caller{Who: "whoever the kernel does not name"} // the peer is gone
 	}
 	rights := s.rights.Load()
+	task := sync.OnceValue(func() *wire.Task { return s.taskOfProcess(peer.PID) })
 	submitter := sync.OnceValue(func() string {
 		if peer.UID != rights.taskUID() {
 			return ""
 		}
-		return s.submitterOfProcess(peer.PID)
+		return task().GetSpec().GetBy()
 	})
 	return control.Caller{
 		Right: rights.of(peer), Who: fmt.Sprintf("user %d", peer.UID), OwnersOnly: rights.ownersOnly,
 		Name:    sync.OnceValue(func() string { return linux.UserName(peer.UID) }),
 		Output:  rights.outputForAll || slices.ContainsFunc(rights.output, func(g grant) bool { return g.matches(peer) }),
 		TaskOf:  submitter,
+		Task:    task,
 		Attempt: func() core.Fence { return s.attemptOfProcess(peer.PID) },
 		RunsAs: func(spec *wire.Spec) bool {
 			if peer.UID == rights.taskUID() { // all submitters share this user
@@ -60,24 +62,27 @@ func (s *Socket) identify(conn net.Conn) control.Caller {
 
 func (s *Socket) audit(text string) { s.env.Log(false, "audit: "+text) }
 
-// submitterOfProcess returns who submitted the task that a process belongs to, or "" if it
-// belongs to none. The process's environment only says where to look: the task counts if the
+// taskOfProcess returns the task that a process belongs to, or nil. For an element, it returns the whole
+// task. The process's environment only says where to look: the task counts if the
 // process is in the session of its attempt, or descends from a process that is.
-func (s *Socket) submitterOfProcess(pid int) string {
+func (s *Socket) taskOfProcess(pid int) *wire.Task {
 	id, err := core.ParseTaskID(proc.Getenv(pid, "HB_TASK_ID"))
 	if err != nil {
 		if id, err = core.ParseTaskID(proc.Getenv(proc.Session(pid), "HB_TASK_ID")); err != nil {
-			return ""
+			return nil
 		}
 	}
 	t, _ := (<-s.env.Ask(s.env.Context, tasks.Get{Task: id})).Body.(*wire.Task)
 	if t == nil || ledger.OpenAttempt(t) == nil {
-		return ""
+		return nil
 	}
 	if leader := s.awaitPID(core.Fence(ledger.OpenAttempt(t).Fence)); leader == 0 || !proc.InSession(pid, leader) {
-		return ""
+		return nil
 	}
-	return t.Spec.GetBy()
+	if t.N > 0 {
+		t, _ = (<-s.env.Ask(s.env.Context, tasks.Get{Task: core.TaskID(t.Parent), SpecOnly: true})).Body.(*wire.Task)
+	}
+	return t
 }
 
 // attemptOfProcess returns the attempt of this node that a process belongs to, or 0.

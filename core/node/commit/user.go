@@ -18,6 +18,9 @@ func (p *Pipeline) WithUser(client uint64, c *wire.Command) *wire.Command {
 	if level < core.FeaturesOwners {
 		ledger.StripRights(c)
 	}
+	if level < core.FeaturesUsersApart {
+		ledger.PostponeOwnersOnly(p.view.Ledger().Directory(), c)
+	}
 	if level < core.FeaturesFetchPlan {
 		ledger.StripFetchPlan(c)
 	}

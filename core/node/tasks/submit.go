@@ -23,6 +23,13 @@ type Submit struct {
 	Schedule string
 	// Admin says that an administrator asks for it. The spec of a retry is that of its first submitter.
 	Admin bool
+	// NameGiven says that the submitter has chosen the name, although it is that of the program.
+	NameGiven bool
+}
+
+// command returns the request as the log has it.
+func (q Submit) command() *wire.Submit {
+	return &wire.Submit{Task: q.Task[:], Spec: q.Spec, Schedule: q.Schedule, NameGiven: q.NameGiven}
 }
 
 // Submitted identifies a task that is in the log.
@@ -47,6 +54,9 @@ func (p *Part) handleSubmit(id uint64, q Submit) {
 	}
 	if p.view.Ledger().Features() < core.FeaturesUser {
 		q.Admin = false
+	}
+	if p.view.Ledger().Features() < core.FeaturesUsersApart {
+		q.NameGiven = false
 	}
 	p.ifRunnable(id, q.Spec, func(spec *wire.Spec) {
 		if f := p.checkIDs(q.Task, spec); f != nil {
@@ -90,7 +100,7 @@ func (p *Part) checkIDs(task core.TaskID, spec *wire.Spec) *core.Fault {
 
 // proposeSubmit proposes a task whose spec has been checked.
 func (p *Part) proposeSubmit(id uint64, q Submit) {
-	c := &wire.Command{Admin: q.Admin, Body: &wire.Command_Submit{Submit: &wire.Submit{Task: q.Task[:], Spec: q.Spec, Schedule: q.Schedule}}}
+	c := &wire.Command{Admin: q.Admin, Body: &wire.Command_Submit{Submit: q.command()}}
 	p.commit.ProposeAs(id, c, func(r commit.Result) {
 		switch refusal := r.Err(); {
 		case refusal == nil:
@@ -156,7 +166,7 @@ func (p *Part) resubmit(client uint64, q Submit, refusal *core.Fault) {
 		p.clients.Reply(client, refusal)
 		return
 	}
-	c := &wire.Submit{Task: q.Task[:], Spec: q.Spec, Schedule: q.Schedule}
+	c := q.command()
 	p.addHistory(client, c, func(earlier *wire.Task) {
 		switch {
 		case earlier == nil && c.AbsentAt == 0 && len(c.Met) == 0:
@@ -232,7 +242,7 @@ func (p *Part) handleRetry(id uint64, q Retry, t *wire.Task) {
 		p.clients.Reply(id, fault)
 		return
 	}
-	p.handleSubmit(id, Submit{Task: q.As, Spec: spec, Schedule: t.Schedule, Admin: q.Admin})
+	p.handleSubmit(id, Submit{Task: q.As, Spec: spec, Schedule: t.Schedule, Admin: q.Admin, NameGiven: t.NameGiven})
 }
 
 // WholeRetrySpec is like [RetrySpec], but refuses a rolling run, which can only be continued.

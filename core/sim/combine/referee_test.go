@@ -58,6 +58,7 @@ func (r *referee) after(s *ledger.State, outcomes []ledger.Outcome) {
 		}
 		if r.level == core.FeaturesNow {
 			r.checkAnswer(s, o)
+			r.checkAudience(s, o)
 			checkDepartures(s, o)
 		}
 	}

@@ -58,7 +58,7 @@ func (w *world) playSchedules(m *model) {
 			}
 		}
 	}
-	// The name x is that of a schedule, of the program of all jobs, and of tasks without a schedule.
+	// The name x is that of a schedule, of the runs of all jobs, and of tasks without a schedule.
 	apply(w.drawAlert(firstAlert, "failing:x"), w.drawAlert(secondAlert, "failing:x,y,z"), w.drawAlert(allClear, "recovered:x,y,z"))
 	apply(w.drawAlert(lateAlert, "overdue:x,y,z"))
 	jobs := []*wire.Schedule{w.drawJob("x"), w.drawJob("y"), w.drawJob("z")}
@@ -106,7 +106,7 @@ func (w *world) drawJob(name string) *wire.Schedule {
 	sc := &wire.Schedule{Name: name, Event: "set:" + name, CatchUp: ledger.CatchUpOnce, JitterNanos: int64(OneOf(w.Generator, 0, 20*time.Second))}
 	sc.OverdueAfterNanos = int64(OneOf(w.Generator, 0, 20*time.Second, time.Minute))
 	sc.Overlap = OneOf(w.Generator, ledger.OverlapQueue, ledger.OverlapQueue, ledger.OverlapSkip, ledger.OverlapAllow)
-	sc.Spec = &wire.Spec{Name: "x", Argv: []string{"x"}, All: sc.Overlap != ledger.OverlapSkip && w.Chance(40)}
+	sc.Spec = &wire.Spec{Name: "x", Argv: []string{"job"}, All: sc.Overlap != ledger.OverlapSkip && w.Chance(40)}
 	if w.Chance(60) {
 		sc.Spec.Retries, sc.Spec.RetryDelayNanos = 1, int64(OneOf(w.Generator, 0, 15*time.Second, 15*time.Second))
 	}
@@ -121,7 +121,7 @@ func (w *world) drawJobRequest(job *wire.Schedule, step int) *wire.Command {
 	case n < 38:
 		return &wire.Command{Body: &wire.Command_Fire{Fire: &wire.Fire{Name: job.Name, Task: w.newID()}}}
 	case n < 44:
-		return submitCommand(&wire.Submit{Task: w.newID(), Spec: &wire.Spec{Name: "x", Argv: []string{"x"}}})
+		return submitCommand(&wire.Submit{Task: w.newID(), Spec: &wire.Spec{Name: "x", Argv: []string{"job"}}})
 	case n < 64:
 		return &wire.Command{Body: &wire.Command_PauseSchedule{PauseSchedule: &wire.PauseSchedule{Name: job.Name, On: n < 49}}}
 	case n < 66:

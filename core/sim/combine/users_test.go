@@ -81,6 +81,10 @@ func (w *world) drawTaskRequest() *wire.Command {
 		return w.submit(spec, t.Schedule)
 	}
 	spec := w.Spec()
+	if len(spec.Argv) > 0 && spec.Place == nil && w.Chance(20) { // it shares its name with a schedule
+		spec.Name = w.ScheduleName()
+		spec.Argv[0] = "/bin/" + OneOf(w.Generator, spec.Name, "other")
+	}
 	if w.state.Features() < core.FeaturesLineWeights { // as the node does
 		spec.LineWeights = nil
 	}
@@ -95,6 +99,7 @@ func (w *world) submit(s *wire.Spec, schedule string) *wire.Command {
 		return nil
 	}
 	c := &wire.Submit{Task: w.newID(), Spec: w.state.AtMostOnce(s), Schedule: schedule, AbsentAt: w.state.Applied()}
+	c.NameGiven = w.state.Features() >= core.FeaturesUsersApart && w.Chance(20)
 	for _, id := range s.AfterEnded {
 		if w.state.Archived(core.TaskID(id)) {
 			c.Met = append(c.Met, id)
