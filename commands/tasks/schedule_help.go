@@ -116,8 +116,11 @@ succeeds, and another run when job b succeeds. hb-jobs(7) shows how to wait for
 both. The name * matches every named task, and every schedule except this one.
 If you give a name that no schedule or task has yet, hb warns you.
 
-With owners_only = true in hb.toml, your schedules react only to your own jobs,
-even if you are an administrator.
+Your schedules react only to your own jobs, unless hb.toml has owners_only =
+false. But an administrator's schedule for failing, failed, overdue or recovered
+also hears the schedules and named tasks of all other users. If a schedule is
+called backup, a command does not fire the events of that name merely because
+its program is called backup, too.
 
 agreed-down fires when a member is down. It does not fire for a restart that
 takes less than five minutes. To react only to certain causes, list them, as in
@@ -166,5 +169,6 @@ was due in HB_SCHEDULED_TIME (in Unix seconds).
 With --event, the task gets HB_EVENT_KIND, HB_EVENT_SUBJECT and HB_EVENT_DETAIL
 instead of the time. For an event about a job, such as failed:backup,
 HB_EVENT_NAME holds the job's name. If the end of a task caused the event,
-HB_EVENT_SUBJECT holds that task's ID. For failing:NAME, HB_EVENT_NODES lists up
-to 200 machines on which the job has begun to fail, separated by commas.`
+HB_EVENT_SUBJECT holds that task's ID, and you can read its output with hb logs.
+For failing:NAME, HB_EVENT_NODES lists up to 200 machines on which the job has
+begun to fail, separated by commas.`

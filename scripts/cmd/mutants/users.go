@@ -37,4 +37,29 @@ var userBugs = []bug{
 		"total <= t.ceiling(limit) && own <= share\n",
 		"total <= t.ceiling(limit) && share >= 0\n",
 	}}}, "core/consensus/ledger.TestAFullQueueHasReserves"},
+	{mutant{"an administrator's alert misses a user's failure", []change{{
+		"core/consensus/ledger/audience.go",
+		"return oversees || !a.apart(sc.Spec, job)",
+		"return oversees && false || !a.apart(sc.Spec, job)",
+	}}}, "core/sim/combine.TestAllOptionsCombine"},
+	{mutant{"a user's success starts an administrator's chain", []change{{
+		"core/consensus/ledger/audience.go",
+		" && HearsAllUsers(sc.Event)\n",
+		"\n",
+	}}}, "core/sim/combine.TestAllOptionsCombine"},
+	{mutant{"a program poses as the schedule of its name", []change{{
+		"core/consensus/ledger/audience.go",
+		"case !ev.nameGiven && hasDerivedName(ev.spec):",
+		"case false:",
+	}}}, "core/sim/combine.TestAllOptionsCombine"},
+	{mutant{"one user's success is the recovery of another's job", []change{{
+		"core/consensus/ledger/alerts.go",
+		"\tif ev.owner != \"\" {\n",
+		"\tif false {\n",
+	}}}, "core/consensus/ledger.TestTheNamedTasksOfTwoUsersAreTwoJobs"},
+	{mutant{"a variable lets a task read another user's output", []change{{
+		"core/consensus/ledger/trigger.go",
+		"\t\tcase EnvSchedule:\n\t\t\treturn kind, subject\n",
+		"\t\tcase EnvSchedule:\n\t\t\tif kind != \"\" {\n\t\t\t\treturn kind, subject\n\t\t\t}\n",
+	}}}, "core/consensus/ledger.TestAnAlertMayReadOnlyTheTaskThatFiredIt"},
 }
