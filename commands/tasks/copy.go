@@ -11,6 +11,7 @@ import (
 	"hb/commands/call"
 	"hb/commands/tasks/follow"
 	"hb/commands/tasks/taskopt"
+	"hb/core"
 	"hb/core/api"
 	"hb/core/bundle"
 	"hb/core/client"
@@ -35,9 +36,21 @@ prints "kept" instead of "wrote". If the target is a symbolic link or a mount
 point, hb refuses to replace it.
 
 A replaced file keeps its ACL and its extended attributes. It also keeps its
-owner, unless you give --owner. But its permissions become those of your local
-FILE, or those that you give with --mode. hb tells you if the permissions have
-changed.
+owner, unless you give --owner.
+
+Without --mode, hb never makes a file more readable or writable than your local
+FILE or the file that it replaces. So a file of mode 600 stays private, even if
+your FILE has mode 644. If either version is executable, so is the result. A new
+file gets the permissions of your FILE. hb tells you if the permissions have
+changed, and it never sets the setuid or setgid bit.
+
+Your FILE may be readable by its group, but not by others, as with mode 640. The
+group on the member then keeps that right in two cases: it is the group of the
+node (usually root) and no ACL applies, or the old file was limited to that same
+group. For any other group, give --mode.
+
+While a member runs hb 0.12, hb copy needs --mode, unless only its owner can
+read your FILE.
 
 Each member downloads the data only once, from any member that already has it.
 
@@ -59,7 +72,7 @@ Examples:
 		}, []cli.Flag{
 			&cli.StringFlag{Name: "to", Usage: "the absolute `PATH` of a file or of an existing directory"},
 			&cli.StringFlag{Name: "owner", Usage: "make `USER[:GROUP]` the owner"},
-			&cli.StringFlag{Name: "mode", Usage: "set the permissions `MODE`, like 600 (default: those of your FILE)"},
+			&cli.StringFlag{Name: "mode", Usage: "set the permissions `MODE`, like 600 (default: those that both your FILE and the old file have)"},
 			&cli.BoolFlag{Name: "backup", Usage: "keep the file that is replaced, as NAME~"},
 			&cli.StringFlag{Name: "on", Usage: "copy only to `NODE` (a name, an ID, or @leader), or to a selection like web[1-3],db or 'web*,!web2'"},
 			&cli.StringFlag{Name: "pool", Usage: "copy to the workers of `POOL`, not to members"},
@@ -86,6 +99,9 @@ func runCopy(c *call.Call) error {
 	if err := c.CheckSelection(cl, job.Spec.On, job.Spec.Where); err != nil {
 		return err
 	}
+	if err := checkOlderMembers(c, cl, job); err != nil {
+		return err
+	}
 	if job.Spec.Parallel > 0 {
 		warnOfIgnoredOrder(c, cl, &job.Spec)
 	}
@@ -94,6 +110,25 @@ func runCopy(c *call.Call) error {
 	}
 	job.Spec.Task = new(api.MintTask().String())
 	return runJob(c, cl, job, follow.Options{Fold: c.Bool("fold")})
+}
+
+// checkOlderMembers returns an error if a member with hb 0.12 could make a private file readable.
+// That version gives the file the permissions with which it was sent.
+func checkOlderMembers(c *call.Call, cl *client.Client, job *client.Job) error {
+	if job.Spec.Place.Mode != 0 {
+		return nil
+	}
+	status, err := call.Ask(c, cl.Status)
+	if err != nil || status.Features.Cluster >= int(core.FeaturesCopyModes) {
+		return err
+	}
+	for _, file := range job.Send {
+		if info, err := os.Stat(file.Path); err == nil && info.Mode()&0o044 != 0 {
+			return core.Faultf(core.CodeConfig, "nothing was copied, because a member with an older hb would make a private file as readable as %s", file.Path).
+				WithHint("say which permissions you want, like --mode %03o or --mode 600; or upgrade all members", uint32(info.Mode().Perm()))
+		}
+	}
+	return nil
 }
 
 // copyHint returns the command line for arguments without --to. It translates a last argument in scp's form NODE:PATH.

@@ -13,9 +13,6 @@ import (
 	"hb/core/linux/platform"
 )
 
-// accessACL is the extended attribute that holds a file's POSIX ACL.
-const accessACL = "system.posix_acl_access"
-
 // IsPlanted reports whether old is another user's file in a directory like /tmp. Its replacement takes
 // nothing over from it, or that user could read and change the new contents.
 func IsPlanted(dir *os.Root, old fs.FileInfo) bool {
@@ -111,7 +108,7 @@ func (f *File) copyAttributes() (lost []string, err error) {
 		}
 	}
 	if slices.Contains(names, accessACL) {
-		err = copyAttribute(f.File, old, accessACL)
+		err = copyClosedACL(f.File, old)
 	} else if _, absent := platform.GetXattr(f.File, accessACL, nil); absent == nil {
 		err = platform.RemoveXattr(f.File, accessACL) // from the directory's default ACL
 	}

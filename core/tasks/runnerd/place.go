@@ -1,7 +1,6 @@
 package runnerd
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -23,7 +22,7 @@ type placing struct {
 	dir    string // the name of below, the directory that the files go into
 	uid    int    // -1: whose the file there is, or this process's own user's
 	gid    int
-	mode   fs.FileMode // 0: as it was sent
+	mode   fs.FileMode // 0 lets modeFor choose
 	backup bool
 }
 
@@ -145,8 +144,13 @@ func (p *placing) file(from, to string) (written bool, notes []string, err error
 	if !info.Mode().IsRegular() {
 		return false, nil, core.Faultf(core.CodeBadInput, "%s is not a file", from).WithHint("use hb run --send for directories")
 	}
-	mode := cmp.Or(p.mode, info.Mode().Perm())
-	if old, err := p.below.Lstat(to); err == nil && old.Mode().IsRegular() {
+	old, err := p.below.Lstat(to)
+	if err != nil || !old.Mode().IsRegular() {
+		old = nil // write reports what cannot be replaced
+	}
+	sent := info.Mode().Perm()
+	mode := p.modeFor(sent, to, old)
+	if old != nil {
 		was := old.Sys().(*syscall.Stat_t)
 		sameOwner := (p.uid < 0 || p.uid == int(was.Uid)) && (p.gid < 0 || p.gid == int(was.Gid))
 		if p.uid < 0 && replace.IsPlanted(p.below, old) {
@@ -158,6 +162,9 @@ func (p *placing) file(from, to string) (written bool, notes []string, err error
 		if oldMode := was.Mode & 0o7777; oldMode != uint32(mode) {
 			notes = append(notes, fmt.Sprintf("mode %03o, was %03o", uint32(mode), oldMode))
 		}
+	}
+	if p.mode == 0 && sent&^mode&0o444 != 0 {
+		notes = append(notes, fmt.Sprintf("less readable than your file; for mode %03o, give --mode", uint32(sent)))
 	}
 	lost, err := p.write(in, to, mode)
 	if len(lost) > 0 {

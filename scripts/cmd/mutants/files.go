@@ -34,7 +34,7 @@ var fileBugs = []bug{
 	}}}, "core/fetch.TestARepetitionRemovesNothingThatOthersHaveWrittenOrChanged"},
 	{mutant{"a replaced file loses its ACL", []change{{
 		"core/files/replace/inherit.go",
-		"		err = copyAttribute(f.File, old, accessACL)\n",
+		"		err = copyClosedACL(f.File, old)\n",
 		"		err = nil\n",
 	}}}, "core/files/replace.TestTheNewFileHasTheAttributesOfTheOld"},
 	{mutant{"a delta copies from another user", []change{{
