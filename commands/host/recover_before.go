@@ -23,7 +23,7 @@ type lossDoc struct {
 	Unreadable int              `json:"unreadable_entries"`
 	Removed    []machineDoc     `json:"machines_back"`
 	Joined     []machineDoc     `json:"machines_lost"`
-	Tokens     []string         `json:"tokens_back"`
+	Tokens     []string         `json:"tokens_back"` // always empty, because the recovery revokes all tokens
 	Repairs    []string         `json:"run_afterwards"`
 }
 
@@ -51,7 +51,7 @@ func lossDocOf(p *recovery.Plan) *lossDoc {
 		Unreadable: l.Unreadable,
 		Removed:    machineDocs(l.Removed),
 		Joined:     machineDocs(l.Joined),
-		Tokens:     append([]string{}, l.Tokens...),
+		Tokens:     []string{},
 		Repairs:    append([]string{}, p.Repairs()...),
 	}
 	for _, c := range l.Commands {

@@ -32,6 +32,10 @@ voter's disk was rolled back, for example to a VM snapshot. In that case, run hb
 recover --force before you start the node. Without that recovery, hb could reuse
 old fencing tokens, or run a task with --once a second time.
 
+If the recovered log may lack entries, hb revokes all join tokens, because one of
+those entries may have revoked a token. Machines that have joined keep working.
+hb names the pools that need a new token.
+
 TASKS AND SCHEDULES
 
 The recovered log may lack the latest entries, so a task that looks unfinished
@@ -83,9 +87,8 @@ single voter:
     hb recover --before 4711
 
 hb discards that entry and all later ones, and lists them. It keeps a copy of
-the old log. If a discarded entry had removed a machine or revoked a token, that
-machine or token comes back. hb prints the commands that remove or revoke it
-once more.
+the old log. If a discarded entry had removed a machine, that machine comes
+back. hb prints the command that removes it once more.
 
 Afterwards the cluster is paused, so that no task or schedule can trigger the
 bug again. Remove whatever caused the entry, such as a schedule, and then run hb

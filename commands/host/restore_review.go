@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 
@@ -13,7 +14,7 @@ import (
 	"hb/core/wire"
 )
 
-// reviewDoc is what a restore or a recovery does with work, in the shape hb.recovered/1.
+// reviewDoc is what a restore or a recovery does with work and join tokens, in the shape hb.recovered/1.
 // Tasks are listed by ID, schedules by name.
 type reviewDoc struct {
 	Run       []string `json:"tasks_to_run"`
@@ -21,6 +22,8 @@ type reviewDoc struct {
 	Cancelled []string `json:"tasks_cancelled"`
 	CatchUp   []string `json:"schedules_catching_up"`
 	Skip      []string `json:"schedules_skipping"`
+	Revoked   []string `json:"tokens_revoked"`
+	Pools     []string `json:"pools_needing_token"`
 }
 
 func reviewDocOf(r recovery.Review) reviewDoc {
@@ -31,9 +34,11 @@ func reviewDocOf(r recovery.Review) reviewDoc {
 		}
 		return list
 	}
+	revocation := cmp.Or(r.Revocation, &recovery.Revocation{})
 	return reviewDoc{
 		Run: ids(r.Run), Unknown: ids(r.Unknown), Cancelled: ids(r.Dependent),
 		CatchUp: append([]string{}, r.CatchUp...), Skip: append([]string{}, r.Skip...),
+		Revoked: append([]string{}, revocation.Tokens...), Pools: append([]string{}, revocation.Pools...),
 	}
 }
 

@@ -126,6 +126,13 @@ If the data directory holds older data of the same cluster, hb moves that data
 to a subdirectory such as before-1. If it holds data of another cluster, hb
 exits 65.
 
+A restore revokes all join tokens, because the snapshot does not know which of
+them you have revoked since. The machines in the snapshot keep working. A machine
+that joined later needs a new token, and so does a worker that is forgotten and
+wants to join again. hb names the pools that need a new token. A machine that you
+have removed since the snapshot belongs to the cluster again, so remove it again
+with hb forget.
+
 The restored cluster starts a new epoch, and refuses members that still have
 their old log. On each of these members, run hb recover --rejoin to move that
 log aside.
@@ -432,6 +439,9 @@ func finishRecovery(c *call.Call, dir, kept string, epoch core.Epoch, index uint
 	_, err := fmt.Fprintf(c.Stdout, "%s is of epoch %s, which begins at entry %d; start its node\n", render.Safe(dir), epoch, index)
 	if err == nil && kept != "" {
 		_, err = fmt.Fprintf(c.Stdout, "what it held is in %s\n", render.Safe(kept))
+	}
+	if err == nil && review.Revocation != nil {
+		_, err = fmt.Fprintf(c.Stdout, "%s\n", render.Safe(review.Revocation.Summary()))
 	}
 	if err == nil && began {
 		_, err = fmt.Fprint(c.Stdout, "the cluster has a new authority: every other machine joins again (hb token create here, hb join TOKEN there, with --replace on a new machine that gets the name of an old one)\n")

@@ -216,7 +216,7 @@ func bugStopsReplay(t *testing.T, buggy string) {
 	}
 	wantAll(t, c.recoverOn(voter, 65, "--force"), "hb recover --before "+entry)
 	said := c.recoverOn(voter, 0, "--before", entry)
-	wantAll(t, said, "belong to the cluster again: w2", "are valid again: ", "--new-authority", "hb forget --force --yes "+stolenID, "hb token revoke "+leaked,
+	wantAll(t, said, "belong to the cluster again: w2", "all join tokens are revoked", "--new-authority", "hb forget --force --yes "+stolenID,
 		"must join again with hb join TOKEN: n3", "runs one again): "+once)
 
 	c.start(voter)
@@ -227,6 +227,10 @@ func bugStopsReplay(t *testing.T, buggy string) {
 	}
 	c.recoverOn(member, 0, "--rejoin")
 	c.start(member)
+	if r := newcomer.run(t, "join", token, "--no-start"); !strings.Contains(r.err, "was revoked") {
+		t.Fatalf("hb join on n3 with a token from before the recovery: got exit %d and %q, want a refusal", r.code, r.err)
+	}
+	token = strings.TrimSpace(c.must(voter, "token", "create"))
 	if r := newcomer.run(t, "join", token, "--no-start"); r.code != 0 {
 		t.Fatalf("hb join on n3: got exit %d, want 0: %s", r.code, r.err)
 	}

@@ -265,12 +265,25 @@ func TestWorkersRunTasksAfterARestore(t *testing.T) {
 	c.must(member, "snapshot", "save", backup)
 	c.must(member, "submit", "--pool", "spot", "env", "--", "flock", lock, "sleep", "600")
 	nettest.Eventually(t, "the task runs", func() bool { _, err := os.Stat(lock); return err == nil })
-	c.addWorker(l, "later", token)
+	later := c.addWorker(l, "later", token)
 	c.halt(member)
-	if r := c.offline("snapshot", "restore", "--yes", "--data", member.Data(), backup); r.code != 0 {
-		t.Fatalf("hb snapshot restore: %+v", r)
+	r := c.offline("snapshot", "restore", "--yes", "--data", member.Data(), backup)
+	if r.code != 0 || !strings.Contains(r.out, "need a new one (hb token create --worker POOL): spot\n") {
+		t.Fatalf("hb snapshot restore: got %+v, want it to name the pool", r)
 	}
 	c.start(member)
+	c.must(member, "wait", "workers=1", "--timeout", "60s")
+
+	// The snapshot does not know the later worker, and the token that this worker has kept is revoked.
+	select {
+	case <-later.Ended():
+	case <-time.After(2 * time.Minute):
+		t.Fatal("the worker that joined after the snapshot still runs, want it to exit")
+	}
+	later.Cmd = nil
+	wantAll(t, later.Log.String(), "was revoked", "hb join TOKEN")
+	c.joinWorker(later, c.workerToken("--forget-after", "1h"))
+	c.start(later)
 	c.must(member, "wait", "workers=2", "--timeout", "60s")
 	c.must(member, "run", "--pool", "spot", "--all", "--timeout", "60s", "env", "--", "flock", lock, "true") // the earlier task has ended
 }

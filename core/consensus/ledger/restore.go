@@ -12,12 +12,16 @@ import (
 
 // A restored or recovered ledger lacks whatever was committed after its last entry.
 // A task that waits here may have run there. This file keeps the tasks that run at
-// most once from running again.
+// most once from running again, and revoked join tokens from working again.
 
 const (
 	reasonMayHaveRun         = "it may have run after the state that the cluster was restored from"
 	reasonCancelledByRestore = Cancelled + ": " + reasonMayHaveRun
 )
+
+// RevokeAllTokens revokes the join tokens, because a lost part of the log may have revoked any of
+// them, or used it up.
+func RevokeAllTokens(s *State) { s.authority.RevokeAllTokens() }
 
 // MayHaveRun returns the open --once tasks that a lost part of the log may have started
 // before the Unix time now, in nanoseconds, in the order of their submits. Elements

@@ -38,7 +38,7 @@ func NewPlanBefore(all []*Survivor, index uint64, now time.Time, r *rand.Rand) (
 	if err := from.replay(index); err != nil {
 		return nil, err
 	}
-	p.Loss = lossOf(from.Ledger, p.entriesFrom(from), index, now, later)
+	p.Loss = lossOf(from.Ledger, p.entriesFrom(from), index, later)
 	p.Loss.Authority = !bytes.Equal(from.Ledger.Authority().Certificate(), newest.Ledger.Authority().Certificate())
 	p.Older = slices.DeleteFunc(p.Older, func(s *Survivor) bool { return s == from })
 
@@ -82,11 +82,8 @@ func (p *Plan) wordsAccess() []string {
 	if len(p.Loss.Removed) > 0 {
 		words = append(words, "Machines that were forgotten or replaced, or had left, and belong to the cluster again: "+machineNames(p.Loss.Removed)+".")
 	}
-	if len(p.Loss.Tokens) > 0 && !p.succeeded() {
-		words = append(words, "Tokens that were revoked or used up, and are valid again: "+fullList(p.Loss.Tokens)+".")
-	}
 	if len(words) > 0 && len(p.From.Ledger.Authority().Certificate()) > 0 && !p.succeeded() {
-		words = append(words, "Security: whoever has one of these machines or tokens can enter the cluster from the moment that this node starts, "+
+		words = append(words, "Security: whoever has one of these machines can enter the cluster from the moment that this node starts, "+
 			"until you remove it again. A member controls the whole cluster. If you do not trust them, add --new-authority, which voids all certificates and tokens.")
 	}
 	isOwn := func(m Machine) bool { return uint64(m.ID) == p.Own.Identity.GetNode() }
@@ -96,18 +93,13 @@ func (p *Plan) wordsAccess() []string {
 	return words
 }
 
-// Repairs returns the commands that remove the machines and tokens which the plan brings back,
+// Repairs returns the commands that remove the machines which the plan brings back,
 // and replace the key if a rotation is given up. They are to be run once the node has started.
 func (p *Plan) Repairs() []string {
 	if p.Loss == nil {
 		return nil
 	}
 	var commands []string
-	if !p.succeeded() {
-		for _, id := range p.Loss.Tokens {
-			commands = append(commands, "hb token revoke "+id)
-		}
-	}
 	for _, m := range p.Loss.Removed {
 		if uint64(m.ID) != p.Own.Identity.Node {
 			commands = append(commands, "hb forget --force --yes "+m.ID.String())

@@ -145,7 +145,7 @@ func TestGoingBackEndsOnceTasksEvenWithTheLogsOfAllVoters(t *testing.T) {
 	}
 }
 
-func TestALossListsTheMachinesAndTokensThatComeBack(t *testing.T) {
+func TestALossListsTheMachinesThatComeBack(t *testing.T) {
 	key := func(b byte) []byte { return bytes.Repeat([]byte{b}, 32) }
 	token := func(b byte) []byte { return []byte{0, 0, 0, 0, b} }
 	create := func(b byte, uses uint32) *wire.Command {
@@ -175,16 +175,13 @@ func TestALossListsTheMachinesAndTokensThatComeBack(t *testing.T) {
 		admit(6, "brief", 5, false), forget(6, false),
 	}})
 	first, second := uint64(2), uint64(3)
-	loss := lossOf(state, []*raftpb.Entry{{Index: &first, Data: data}, {Index: &second, Data: []byte{0xff}}}, 2, written, nil)
+	loss := lossOf(state, []*raftpb.Entry{{Index: &first, Data: data}, {Index: &second, Data: []byte{0xff}}}, 2, nil)
 
 	if want := []Machine{{2, "stolen"}, {4, "replaced"}}; !reflect.DeepEqual(loss.Removed, want) {
 		t.Errorf("Removed is %v, want %v", loss.Removed, want)
 	}
 	if want := []Machine{{5, "replaced"}}; !reflect.DeepEqual(loss.Joined, want) {
 		t.Errorf("Joined is %v, want %v", loss.Joined, want)
-	}
-	if want := []string{"0000000001", "0000000002", "0000000003", "0000000005"}; !reflect.DeepEqual(loss.Tokens, want) {
-		t.Errorf("Tokens is %v, want %v", loss.Tokens, want)
 	}
 	words := strings.Join(loss.words(), "\n")
 	for _, want := range []string{"entries 2 to 3", "2 admit, 3 forget, 1 revoke_token", "1 entries that cannot be read", "revoke_token 0000000002 by root@"} {

@@ -38,6 +38,11 @@
 // They may also have granted locks and keys, so the new epoch grants none for one lease
 // (locktable.RestoreLock).
 //
+// # Join tokens
+//
+// The missing entries may have revoked any join token, or used it up. So the new epoch revokes
+// them all, unless the log is known to be complete. Machines that have joined need no token.
+//
 // # An entry that cannot be applied
 //
 // If a bug makes the ledger panic at an entry, every member stops there (node.Node.Abort), and

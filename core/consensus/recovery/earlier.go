@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 
@@ -9,7 +8,6 @@ import (
 
 	"hb/core"
 	"hb/core/consensus/ledger"
-	"hb/core/wire"
 )
 
 // A recovery starts its log with a snapshot, and keeps the old log beside it, as does a member that
@@ -51,20 +49,12 @@ func (p *Plan) entriesFrom(first *Survivor) []*raftpb.Entry {
 	return entries
 }
 
-// compareWith adds the machines that a later state has forgotten, and the tokens that it has revoked
-// or used up. The entries that did so may no longer be in any log.
+// compareWith adds the machines that a later state has forgotten. The entries that did so
+// may no longer be in any log.
 func (a *accessChanges) compareWith(later *ledger.State) {
 	for _, c := range a.state.Authority().AllAdmitted() {
 		if _, admitted := later.Authority().Admitted(core.NodeID(c.Node)); !admitted {
 			a.remove(core.NodeID(c.Node))
-		}
-	}
-	for _, t := range a.state.Authority().Tokens() {
-		stillValid := func(now *wire.JoinToken) bool {
-			return bytes.Equal(now.Id, t.Id) && !now.Revoked && (now.Uses == 0 || now.Used < now.Uses)
-		}
-		if !slices.ContainsFunc(later.Authority().Tokens(), stillValid) {
-			a.revoked[string(t.Id)] = true
 		}
 	}
 }

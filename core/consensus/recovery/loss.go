@@ -2,12 +2,10 @@ package recovery
 
 import (
 	"bytes"
-	"encoding/hex"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -30,8 +28,6 @@ type Loss struct {
 	Removed []Machine
 	// Joined are the machines that the cluster no longer knows.
 	Joined []Machine
-	// Tokens has the IDs of the tokens that were revoked or used up, and are valid again.
-	Tokens []string
 	// KeyRotated reports whether the key of datagrams and secrets was replaced.
 	KeyRotated bool
 	// Authority reports whether a recovery has replaced the certificate authority since. The old
@@ -55,9 +51,9 @@ type Machine struct {
 
 // lossOf describes the entries from the index first on. The state s is the one before them. Unless
 // later is nil, the entries span several epochs, and later is the state of the last.
-func lossOf(s *ledger.State, entries []*raftpb.Entry, first uint64, now time.Time, later *ledger.State) *Loss {
+func lossOf(s *ledger.State, entries []*raftpb.Entry, first uint64, later *ledger.State) *Loss {
 	l := &Loss{First: first}
-	access := accessChanges{state: s, joinedBy: map[core.NodeID][]byte{}, uses: map[string]uint32{}, revoked: map[string]bool{}}
+	access := accessChanges{state: s, admitted: map[core.NodeID]bool{}}
 	for _, raw := range entries {
 		if raw.GetIndex() < first {
 			continue
@@ -79,7 +75,6 @@ func lossOf(s *ledger.State, entries []*raftpb.Entry, first uint64, now time.Tim
 	}
 	l.Removed = access.removed
 	l.Joined = access.joined
-	l.Tokens = access.validAgain(now)
 	return l
 }
 
@@ -132,18 +127,14 @@ func machineNames(machines []Machine) string {
 type accessChanges struct {
 	state           *ledger.State // before the commands
 	removed, joined []Machine
-	joinedBy        map[core.NodeID][]byte // the tokens of joined
-	uses            map[string]uint32      // by token ID
-	revoked         map[string]bool        // by token ID
+	admitted        map[core.NodeID]bool // the machines that have joined, even if they were removed again
 }
 
 func (a *accessChanges) add(c *wire.Command) {
 	switch b := c.GetBody().(type) {
-	case *wire.Command_RevokeToken:
-		a.revoked[string(b.RevokeToken.GetId())] = true
 	case *wire.Command_Forget:
 		if !b.Forget.GetLapsed() {
-			a.forget(core.NodeID(b.Forget.GetNode()))
+			a.remove(core.NodeID(b.Forget.GetNode()))
 		}
 	case *wire.Command_MemberDown:
 		if b.MemberDown.GetReason() == directory.Left {
@@ -153,17 +144,6 @@ func (a *accessChanges) add(c *wire.Command) {
 		}
 	case *wire.Command_Admit:
 		a.admit(b.Admit)
-	}
-}
-
-// forget removes a machine, and revokes the token with which it joined.
-func (a *accessChanges) forget(id core.NodeID) {
-	a.remove(id)
-	if c, ok := a.state.Authority().Admitted(id); ok {
-		a.revoked[string(c.Token)] = true
-	}
-	if token, ok := a.joinedBy[id]; ok {
-		a.revoked[string(token)] = true
 	}
 }
 
@@ -179,13 +159,11 @@ func (a *accessChanges) remove(id core.NodeID) {
 func (a *accessChanges) admit(c *wire.Admit) {
 	id := core.NodeID(c.GetNode())
 	_, known := a.nameOf(id)
-	_, repeated := a.joinedBy[id]
-	if known || repeated || !a.mayAdmit(c) {
+	if known || a.admitted[id] || !a.mayAdmit(c) {
 		return
 	}
 	a.joined = append(a.joined, Machine{id, c.GetName()})
-	a.joinedBy[id] = c.GetToken()
-	a.uses[string(c.GetToken())]++
+	a.admitted[id] = true
 	if !c.GetReplace() {
 		return
 	}
@@ -213,19 +191,4 @@ func (a *accessChanges) nameOf(id core.NodeID) (string, bool) {
 	}
 	m, ok := a.state.Directory().Member(id)
 	return m.GetRow().GetName(), ok && m.State != directory.Left
-}
-
-// validAgain returns the IDs of the tokens that are valid in the state, but not after the commands.
-func (a *accessChanges) validAgain(now time.Time) []string {
-	var ids []string
-	for _, t := range a.state.Authority().Tokens() {
-		usedUp := func(more uint32) bool { return t.Uses > 0 && t.Used+more >= t.Uses }
-		if t.Revoked || usedUp(0) || t.ExpiresNanos <= now.UnixNano() {
-			continue
-		}
-		if a.revoked[string(t.Id)] || usedUp(a.uses[string(t.Id)]) {
-			ids = append(ids, hex.EncodeToString(t.Id))
-		}
-	}
-	return ids
 }

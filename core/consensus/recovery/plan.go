@@ -295,6 +295,7 @@ func (p *Plan) Carry(files store.FS, r *rand.Rand) (kept string, err error) {
 		ledger.Abandon(p.From.Ledger)
 	}
 	if !p.complete() {
+		ledger.RevokeAllTokens(p.From.Ledger)
 		if err := endMayHaveRun(p.From.Ledger, p.lostUntil().UnixNano()); err != nil {
 			return "", err
 		}

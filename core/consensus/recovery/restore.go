@@ -142,6 +142,7 @@ func (s *Snapshot) Restore(files store.FS, now time.Time, r *rand.Rand) (*Restor
 	out.Node = core.NodeID(id.Node)
 	s.Ledger.Begin(out.Epoch, out.Index, out.Node, core.RaftID(id.Raft))
 	ledger.Abandon(s.Ledger)
+	ledger.RevokeAllTokens(s.Ledger)
 	if err := endMayHaveRun(s.Ledger, now.UnixNano()); err != nil {
 		return nil, err
 	}

@@ -11,7 +11,7 @@ import (
 	"hb/core/wire"
 )
 
-// Review lists what a new epoch does with the work in a ledger.
+// Review lists what a new epoch does with the work and the join tokens in a ledger.
 type Review struct {
 	// Unknown are --once tasks that may have run. They are not started.
 	Unknown []*wire.Task
@@ -22,6 +22,8 @@ type Review struct {
 	// CatchUp are schedules that make up for times since the ledger's last entry, and Skip
 	// those that would, but have --once.
 	CatchUp, Skip []string
+	// Revocation is nil if the join tokens stay as they are, or the cluster has no credentials.
+	Revocation *Revocation
 }
 
 // review returns the review of a ledger; complete says that its log lacks nothing.
@@ -30,6 +32,7 @@ func review(s *ledger.State, now time.Time, complete bool) Review {
 	ends := map[core.TaskID]bool{}
 	if !complete {
 		r.Unknown = s.MayHaveRun(now.UnixNano())
+		r.Revocation = revocationOf(s, now)
 	}
 	for _, t := range r.Unknown {
 		ends[core.TaskID(t.Id)] = true
@@ -91,6 +94,7 @@ func (r Review) Words() (words []string) {
 	add("Tasks that are cancelled because they wait for those", taskNames(r.Dependent))
 	add("Schedules that catch up on missed times, again if they have run meanwhile", r.CatchUp)
 	add("Schedules with --once that skip the missed times, since they may have run meanwhile", r.Skip)
+	words = append(words, r.Revocation.words()...)
 	return append(words, fmt.Sprintf("Locks: for its first %v the cluster grants no lock, and starts no task with --exclusive or --at-most, "+
 		"because earlier holders may still be at work.", core.Lease+core.LeaseGrace))
 }

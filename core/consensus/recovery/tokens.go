@@ -64,8 +64,8 @@ func (r *Revocation) words() []string {
 	if r == nil {
 		return nil
 	}
-	words := []string{"Join tokens: all are revoked, because any of them may have been revoked meanwhile. Machines that have joined do not need them. " +
-		"A machine that was removed meanwhile belongs to the cluster again, until you remove it with hb forget NAME."}
+	words := []string{"Join tokens: all are revoked, because any of them may have been revoked meanwhile. Machines that had joined keep working, " +
+		"but those that joined meanwhile need a new token. A machine that was removed meanwhile belongs to the cluster again, until you remove it with hb forget NAME."}
 	if len(r.Pools) > 0 {
 		words = append(words, "Pools that need a new token before workers can join, or join again (hb token create --worker POOL; hb token list shows the old options): "+fullList(r.Pools)+".")
 	}

@@ -112,6 +112,13 @@ func (t *Table) RevokeToken(id []byte) *wire.Verdict {
 	return nil
 }
 
+// RevokeAllTokens makes every token unusable. The machines that they have admitted stay.
+func (t *Table) RevokeAllTokens() {
+	for _, token := range t.tokens {
+		t.editToken(token).Revoked = true
+	}
+}
+
 // editToken replaces a token with a copy, and returns that for the current command to modify.
 func (t *Table) editToken(old *wire.JoinToken) *wire.JoinToken {
 	token := proto.CloneOf(old)
