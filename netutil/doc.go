@@ -6,6 +6,7 @@
 //	backlog    which frames still wait in a sender's own queue
 //	proxy      connections through an HTTP proxy
 //	datagram   UDP, and beacons on chosen interfaces
+//	owner      which user has the other end of a connection on loopback
 //	address    the address to advertise, and floating addresses
 //	nettest    network namespaces for tests
 package netutil

@@ -83,6 +83,11 @@ func runNode(c *call.Call) error {
 		return err
 	}
 	defer clean()
+	if dev {
+		if err := refusePlanted(c, &o.Config.Node); err != nil {
+			return err
+		}
+	}
 	warnOfPlanted(c, &o.Config.Node)
 	if o.Notify, err = linux.TakeNotifier(); err != nil {
 		return core.Faultf(core.CodeConfig, "%v", err)

@@ -14,11 +14,16 @@ written to its data directory. Without them it exits 78.
 
 TRYING HB ON ONE MACHINE
 
-A node with --dev needs no credentials, and anyone who can connect to its port
-can run commands. It therefore listens on loopback only, and does not use
-broadcasts to find other nodes. It ignores the default hb.toml and the default
-paths. By default it keeps its data in a temporary directory, and listens on a
-free port.
+A node with --dev needs no credentials. It listens on loopback only, and does not
+use broadcasts to find other nodes. It ignores the default hb.toml and the
+default paths. By default it keeps its data in a temporary directory, and listens
+on a free port.
+
+A --dev node runs commands only for the user who started it. It asks the kernel
+who is at the other end of each connection, and talks only to that user's
+processes. It exits 77 if a seed belongs to another user, or if another user has
+made its data directory in a place like /tmp. Do not forward its port: whoever
+reaches it through a program of yours can run commands as you.
 
 A --dev node normally creates its own cluster. If you name a member with --seed,
 the node joins that member's cluster instead. If you restart the node with the

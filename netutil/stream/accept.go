@@ -42,7 +42,7 @@ func (a Arrival) Done() { a.quota.done(len(a.Frame)) }
 
 // Incoming says what to do with the frames of accepted streams.
 type Incoming struct {
-	// Guard seals the streams; nil: they have no TLS, and every Peer is 0.
+	// Guard seals the streams; nil: they have no TLS, must come from this user, and every Peer is 0.
 	Guard *Guard
 	// Deliver gets each frame, in order within a stream. While it blocks, the
 	// peer's sending stalls. False ends the stream.
@@ -121,6 +121,9 @@ func (in Incoming) serve(ctx context.Context, conn net.Conn, place *slot) error 
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	defer conn.Close()
 	if in.Guard == nil {
+		if err := checkCaller(conn); err != nil {
+			return err
+		}
 		_ = conn.SetReadDeadline(time.Now().Add(firstFrameLimit))
 		b, call, err := plainCall(conn)
 		switch {

@@ -26,7 +26,7 @@ func (g *Guard) Call(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		return tcp, nil
+		return g.checkCallee(tcp)
 	}
 	if g.Recall == nil {
 		return g.call(ctx, to, g.Calls, new(dialer))

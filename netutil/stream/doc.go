@@ -41,6 +41,11 @@
 // CONNECT on each leg). The ends run TLS inside it, so the relay can read and change nothing.
 // Either leg may be dialled back. The caller decides when to use a relay; see Pool.OnStall.
 //
+// # Without TLS
+//
+// Without a Guard, both ends must be processes of one user, on loopback. Each end asks the kernel
+// who has the other one, before it reads or writes anything.
+//
 // # TLS
 //
 // With a Guard, every stream begins with a TLS 1.3 handshake in which both sides present

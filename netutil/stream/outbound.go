@@ -91,7 +91,7 @@ func (p *Pool) connect(ctx context.Context, to netip.AddrPort, d *dialer) (net.C
 	if err != nil {
 		return nil, err
 	}
-	return tcp, nil
+	return p.guard.checkCallee(tcp)
 }
 
 // countingConn counts the bytes that are read of a connection.

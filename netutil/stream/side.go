@@ -85,7 +85,7 @@ func (p *Pool) connectAside(ctx context.Context, to netip.AddrPort, d *dialer) (
 	brief, cancel := context.WithTimeout(ctx, callAfter)
 	defer cancel()
 	if tcp, err := d.dial(brief, to); err == nil {
-		return tcp, nil
+		return p.guard.checkCallee(tcp)
 	}
 	return p.guard.connect(ctx, to, to, true)
 }

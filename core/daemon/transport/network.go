@@ -67,7 +67,11 @@ const refusalsKept = 10 * time.Minute
 // receive starts the goroutines that read the sockets.
 func (n *Network) receive(ctx context.Context, spawn func(func())) {
 	for _, udp := range n.udp {
-		spawn(func() { n.read(udp.Read, false) })
+		next := udp.Read
+		if n.guard == nil {
+			next = ownDatagrams(udp)
+		}
+		spawn(func() { n.read(next, false) })
 	}
 	for _, b := range n.beacons {
 		spawn(func() { b.read(ctx.Done(), func(next func() (datagram.Received, error)) { n.read(next, true) }) })

@@ -24,7 +24,7 @@ type Options struct {
 	Config config.Config // as at the start
 	Bind   []netip.AddrPort
 	Seeds  *Seeds
-	Guard  *stream.Guard        // nil means no TLS and no beacons
+	Guard  *stream.Guard        // nil means no TLS, no beacons, and only peers of this user
 	Slack  func() time.Duration // see stream.Guard
 	// ServeAnonymous serves a connection without a client certificate.
 	ServeAnonymous func(context.Context, netip.AddrPort, *tls.Conn) error
@@ -53,6 +53,11 @@ func Open(env service.Env, o Options) (*Network, *core.Fault) {
 }
 
 func (n *Network) openSockets() *core.Fault {
+	if n.guard == nil {
+		if fault := n.options.Seeds.requireOwnSeeds(); fault != nil {
+			return fault
+		}
+	}
 	if fault := n.listen(n.options.Bind); fault != nil {
 		return fault
 	}

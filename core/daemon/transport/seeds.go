@@ -27,6 +27,9 @@ type Seeds struct {
 	unresolved atomic.Pointer[string] // the last warning
 	proxy      *proxy.Proxy
 	names      atomic.Pointer[map[netip.AddrPort]string] // HOST:PORT of the addresses; nil without a proxy
+
+	ownOnly     bool // the seeds must belong to this user; it is set before Resolve is called
+	sawStranger atomic.Bool
 }
 
 // NewSeeds returns the seeds of a node.
@@ -159,6 +162,9 @@ func (s *Seeds) Resolve() {
 	}
 	if s.env.Context.Err() == nil {
 		s.logUnresolved(failed)
+	}
+	if s.ownOnly {
+		s.logStrangers(addrs)
 	}
 	s.env.Tell(node.Seeds{Addrs: addrs})
 }

@@ -1,0 +1,37 @@
+package stream
+
+import (
+	"errors"
+	"io"
+	"net"
+
+	"hb/netutil/owner"
+)
+
+// This file authenticates the connections that have no TLS.
+
+// checkCaller returns an error unless a process of this user has dialled an accepted connection.
+func checkCaller(conn net.Conn) error {
+	tcp, isTCP := conn.(*net.TCPConn)
+	if !isTCP { // a tunnel ends here, and each of its legs was checked
+		return nil
+	}
+	err := owner.CheckAccepted(tcp)
+	if errors.Is(err, owner.ErrGone) {
+		return io.EOF // the caller has hung up, which needs no report
+	}
+	return err
+}
+
+// checkCallee returns a dialled connection if g will authenticate it, or if a process of this user is at
+// its other end. Otherwise it closes the connection.
+func (g *Guard) checkCallee(tcp *net.TCPConn) (net.Conn, error) {
+	if g != nil {
+		return tcp, nil
+	}
+	if err := owner.CheckDialled(tcp); err != nil {
+		_ = tcp.Close()
+		return nil, err
+	}
+	return tcp, nil
+}
