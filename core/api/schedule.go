@@ -169,7 +169,7 @@ const MaxScheduleBatch = 768 << 10
 
 // ScheduleBatch is the body of POST /v1/schedules/apply: changes of which all are made, or none.
 type ScheduleBatch struct {
-	Remove []string      `json:"remove"` // names; those that no schedule has are ignored
+	Remove []string      `json:"remove"` // names; those that no schedule has are ignored, but events show an entry like *-5f0c1e in place of each removed name that ends so
 	Set    []NewSchedule `json:"set"`    // added or replaced after the removals
 	DryRun bool          `json:"dry_run"`
 }

@@ -48,6 +48,7 @@ func (s server) applySchedules(r *http.Request) (any, error) {
 		verb := "replaced"
 		if slices.Contains(changes.Drop, res.name) {
 			verb = "removed"
+			res.name = ledger.ShownName(changes, res.name)
 		}
 		caller.auditChange(verb, res)
 	}

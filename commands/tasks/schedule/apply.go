@@ -69,7 +69,7 @@ func (c *Command) Apply(path string, dryRun bool) error {
 			sc.Origin = file.originOf(name)
 		}
 	}
-	atomic, err := c.checkBatch(batchOf(changes, wanted), len(there.Schedules), len(staying)+len(wanted))
+	atomic, err := c.checkBatch(file.batchOf(changes, wanted), len(there.Schedules), len(staying)+len(wanted))
 	if err != nil {
 		return err
 	}
@@ -87,18 +87,21 @@ func (c *Command) Apply(path string, dryRun bool) error {
 			c.warnOfLongJitter(&change.Schedule)
 		}
 		c.warnOfNewOwner(&change)
-		c.warnOfLostPause(file, &change)
+		if file.successorOf(change.Schedule.Name) == "" {
+			c.warnOfLostPause(file, &change)
+		}
 		c.warnOfDuplicates(&change, staying)
+		c.warnOfConcealed(file, &change, staying, status)
 	}
 	slices.Sort(conditions)
 	c.WarnOfConditions(slices.Compact(conditions))
 	if dryRun {
-		if err := c.printChanges(changes, there.Schedules); err != nil || len(changes) == 0 {
+		if err := c.printChanges(file.concealed(changes), there.Schedules); err != nil || len(changes) == 0 {
 			return err
 		}
 		return console.Exit(1)
 	}
-	done, err := c.carryOut(changes, wanted, atomic)
+	done, err := c.carryOut(file, changes, wanted, atomic)
 	for _, change := range done {
 		if change.Change == removed {
 			c.tellCancelled(&change.Schedule)
@@ -116,7 +119,7 @@ func (c *Command) Apply(path string, dryRun bool) error {
 	if err == nil {
 		err = c.keepPaused(file, changes)
 	}
-	return errors.Join(c.printChanges(done, nil), err)
+	return errors.Join(c.printChanges(file.concealed(done), nil), err)
 }
 
 // checkCount refuses a file with far too many schedules, before hb checks and uploads each of them.
@@ -143,10 +146,10 @@ func (c *Command) checkCount(f *File) error {
 }
 
 // batchOf returns the request for changes.
-func batchOf(changes []api.ScheduleChange, wanted map[string]*api.NewSchedule) (b api.ScheduleBatch) {
+func (f *File) batchOf(changes []api.ScheduleChange, wanted map[string]*api.NewSchedule) (b api.ScheduleBatch) {
 	for _, change := range changes {
 		if name := change.Schedule.Name; change.Change == removed {
-			b.Remove = append(b.Remove, name)
+			b.Remove = append(b.Remove, f.removal(name)...)
 		} else {
 			b.Set = append(b.Set, *wanted[name])
 		}
@@ -183,12 +186,12 @@ func (f *File) has(sc api.Schedule) bool {
 	if sc.Group == nil {
 		// A group keeps the file apart from another machine's crontab that has the same line.
 		isApart := f.group != "" && sc.Origin != "" && sc.Origin != f.origin
-		return f.successors[sc.Name] != "" && !sc.Foreign && !isApart
+		return f.successorOf(sc.Name) != "" && !sc.Foreign && !isApart
 	}
-	if f.partial && f.successors[sc.Name] == "" {
+	if f.partial && f.successorOf(sc.Name) == "" {
 		return false
 	}
-	if f.successors[sc.Name] != "" && f.isSameCrontab(*sc.Group) {
+	if f.successorOf(sc.Name) != "" && f.isSameCrontab(*sc.Group) {
 		return !sc.Foreign
 	}
 	return *sc.Group == f.group && !sc.Foreign
@@ -203,7 +206,7 @@ func (f *File) isSameCrontab(group string) bool {
 // keepPaused pauses the schedules that have replaced paused ones of other names.
 func (c *Command) keepPaused(f *File, changes []api.ScheduleChange) (err error) {
 	for _, change := range changes {
-		if successor := f.successors[change.Schedule.Name]; change.Change == removed && change.Schedule.Paused && successor != "" {
+		if successor := f.successorOf(change.Schedule.Name); change.Change == removed && change.Schedule.Paused && successor != "" {
 			err = errors.Join(err, c.Change(successor, "pause"))
 		}
 	}
@@ -265,8 +268,8 @@ func (f *File) compareOne(c *Command, name string) (*api.NewSchedule, *api.Sched
 
 // carryOut makes the changes, and returns those that it has made. One by one, it begins with the
 // removals, so that there is room and no job runs twice.
-func (c *Command) carryOut(changes []api.ScheduleChange, wanted map[string]*api.NewSchedule, atomic bool) (done []api.ScheduleChange, err error) {
-	b := batchOf(changes, wanted)
+func (c *Command) carryOut(f *File, changes []api.ScheduleChange, wanted map[string]*api.NewSchedule, atomic bool) (done []api.ScheduleChange, err error) {
+	b := f.batchOf(changes, wanted)
 	if atomic {
 		_, err := ask(c, func(ctx context.Context) (*api.ScheduleBatchResult, error) { return c.Client.ApplySchedules(ctx, b) })
 		if fault, ok := errors.AsType[*core.Fault](err); ok && fault.Code == core.CodeTimeout {
@@ -279,6 +282,11 @@ func (c *Command) carryOut(changes []api.ScheduleChange, wanted map[string]*api.
 	for _, change := range slices.Concat(changes[len(b.Set):], changes[:len(b.Set)]) {
 		if name := change.Schedule.Name; change.Change != removed {
 			_, err = ask(c, func(ctx context.Context) (*api.Schedule, error) { return c.Client.AddSchedule(ctx, *wanted[name]) })
+		} else if f.conceals(name) {
+			removal := api.ScheduleBatch{Remove: f.removal(name)}
+			_, err = ask(c, func(ctx context.Context) (*api.ScheduleBatchResult, error) {
+				return c.Client.ApplySchedules(ctx, removal)
+			})
 		} else if err = c.Change(name, "remove"); errors.Is(err, client.ErrNotFound) {
 			err = nil // another user was faster
 		}

@@ -89,11 +89,7 @@ func (conv *conversion) add(e *cron.Entry) {
 		conv.failures = append(conv.failures, fmt.Sprintf("%s:%d: not converted: %v", conv.source, e.Line, e.Err))
 		return
 	}
-	name, former := conv.nameFor(e)
-	if conv.other != nil {
-		otherName, _ := conv.other.nameFor(e)
-		former = append(former, otherName)
-	}
+	name, former := conv.namesFor(e)
 	e.Env = conv.environment(e)
 	conv.remark(e, user)
 	s := &settingList{}
@@ -101,15 +97,17 @@ func (conv *conversion) add(e *cron.Entry) {
 	if zone := conv.zoneOf(e); zone != "UTC" && zone != "Etc/UTC" {
 		s.text("tz", zone)
 	}
-	env := slices.DeleteFunc(slices.Clone(e.Env), func(kv string) bool { return strings.HasPrefix(kv, "CRON_TZ=") })
+	job := withValuesMoved(e)
+	conv.remarkOnAssignments(job)
+	env := slices.DeleteFunc(slices.Clone(job.Env), func(kv string) bool { return strings.HasPrefix(kv, "CRON_TZ=") })
 	if user == "" || conv.keepUsers {
 		s.text("user", user)
-		s.text("command", jobScript(e, nil, false, conv.account(user).hasHome))
+		s.text("command", jobScript(job, nil, false, conv.account(user).hasHome))
 		s.text("stdin", e.Input)
 		s.list("env", env)
 	} else {
 		s.text("task", name)
-		conv.addTask(e, name, user, env)
+		conv.addTask(job, name, user, env, conv.lineSum(e))
 	}
 	overlap, key := conv.convertLock(e)
 	s.text("overlap", overlap)
@@ -131,7 +129,7 @@ func (conv *conversion) zoneOf(e *cron.Entry) string {
 
 // addTask writes the definition of a job that has a user. Input and variables that may be secret
 // stay out of its command, which every user can see in the list of processes.
-func (conv *conversion) addTask(e *cron.Entry, name, user string, env []string) {
+func (conv *conversion) addTask(e *cron.Entry, name, user string, env []string, lineSum string) {
 	public, private := splitVariables(env)
 	if e.Input != "" {
 		private = append(private, inputVariable+"="+e.Input)
@@ -143,5 +141,5 @@ func (conv *conversion) addTask(e *cron.Entry, name, user string, env []string) 
 	s.list("command", []string{"/bin/sh", "-c", jobScript(e, public, true, conv.account(user).hasHome)})
 	s.list("env", private)
 	conv.private = conv.private || len(private) > 0
-	fmt.Fprintf(&conv.tasks, "\n%s%s\n[tasks.%s]\n%s\n", lineMarker, conv.lineSum(e), name, strings.Join(s.lines, "\n"))
+	fmt.Fprintf(&conv.tasks, "\n%s%s\n[tasks.%s]\n%s\n", lineMarker, lineSum, name, strings.Join(s.lines, "\n"))
 }

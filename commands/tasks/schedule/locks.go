@@ -37,7 +37,14 @@ var (
 	})
 )
 
-const shellWord = `(?:\\.|'[^']*'|"(?:\\.|[^"\\])*"|\$\([^)]*\)|` + "`[^`]*`" + `|[^\s;&|()<>])+`
+// These patterns describe a word of the shell. Its expansions may be nested two deep.
+const (
+	escapedOrQuoted = `\\.|'[^']*'`
+	backquoted      = "`[^`]*`"
+	innerQuotes     = escapedOrQuoted + `|"(?:\\.|[^"\\])*"`
+	expansion       = `\$\((?:` + innerQuotes + `|\([^()]*\)|[^()'"])*\)|\$\{(?:` + innerQuotes + `|\{[^{}]*\}|[^{}'"])*\}|` + backquoted
+	shellWord       = `(?:` + escapedOrQuoted + `|"(?:\\.|` + expansion + `|[^"\\])*"|` + expansion + `|[^\s;&|()<>])+`
+)
 
 // wrappers are programs that only run the command in their arguments.
 // Each comes with those of its options whose value is the next word.

@@ -62,6 +62,45 @@ func (conv *conversion) keepNames(tasks string, entries []cron.Entry) {
 	}
 }
 
+// namesFor returns the name of a job, and the names of the schedules that it replaces. hb 0.12 and
+// earlier put a line's first assignment into these names, so for such a line only their checksums appear.
+func (conv *conversion) namesFor(e *cron.Entry) (name string, former []string) {
+	name, former = conv.nameFor(e)
+	if conv.other != nil {
+		otherName, _ := conv.other.nameFor(e)
+		former = append(former, otherName)
+	}
+	if _, isAssignment := firstWord(e.Command); !isAssignment || conv.numbersJobs() {
+		return name, former
+	}
+	former = append(former, name)
+	for i := range former {
+		former[i] = withoutProgram(former[i])
+	}
+	return name, former
+}
+
+// numbersJobs reports whether the jobs are named after their crontab, with numbers.
+func (conv *conversion) numbersJobs() bool { return conv.prefix != "" && !conv.keepUsers }
+
+// firstWord returns the first word of a line, or the one after && if the line begins with a test or
+// cd. It reports whether that word holds a part of an assignment.
+func firstWord(line string) (word string, isAssignment bool) {
+	words := strings.Fields(line)
+	first := 0
+	if i := slices.Index(words, "&&"); i >= 0 && i+1 < len(words) && slices.Contains([]string{"cd", "test", "["}, words[0]) {
+		first = i + 1
+	}
+	end := 0
+	for _, word = range words[:first+1] {
+		end += strings.Index(line[end:], word) + len(word)
+	}
+	return word, overlapsAssignment(line, end-len(word), end)
+}
+
+// withoutProgram returns an imported name with a star in place of all that stands before its checksum.
+func withoutProgram(name string) string { return "*" + name[len(importedProgram(name)):] }
+
 // nameFor returns the name of a job: that of its system crontab, or that of its program with a
 // checksum, because other crontabs run the same programs. former are the other names that an
 // import of the same line may have given: without --group, without trailing blanks, or with the
@@ -72,14 +111,14 @@ func (conv *conversion) nameFor(e *cron.Entry) (name string, former []string) {
 		conv.names.kept[sum] = kept[1:]
 		return kept[0], nil
 	}
-	if conv.prefix != "" && !conv.keepUsers { // numbers stay only with a file of tasks
+	if conv.numbersJobs() { // numbers stay only with a file of tasks
 		return conv.names.given.take(conv.prefix), nil
 	}
-	words := strings.Fields(e.Command)
-	if i := slices.Index(words, "&&"); i >= 0 && i+1 < len(words) && slices.Contains([]string{"cd", "test", "["}, words[0]) {
-		words = words[i+1:]
+	word, isAssignment := firstWord(e.Command)
+	if isAssignment {
+		word = programOf(e.Command)
 	}
-	program := plainName(cmp.Or(e.User, conv.user)+" "+path.Base(words[0])) + "-"
+	program := plainName(cmp.Or(e.User, conv.user)+" "+path.Base(word)) + "-"
 	if len(e.Env) > 0 {
 		former = append(former, conv.names.former.take(program+conv.lineSum(e, e.Env...)))
 	}

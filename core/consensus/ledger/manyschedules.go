@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"slices"
+	"strings"
 
 	"hb/core"
 	"hb/core/wire"
@@ -55,6 +56,9 @@ func tryChanges(s *State, o *Outcome) ([]*wire.Schedule, []Outcome, *wire.Verdic
 		if v := step(&wire.Command{Body: &wire.Command_DropSchedule{DropSchedule: &wire.DropSchedule{Name: name}}}); v != nil {
 			return nil, nil, v
 		}
+		if s.features >= core.FeaturesConcealedNames {
+			renameRemoval(&steps[len(steps)-1], ShownName(changes, name))
+		}
 	}
 	total := len(s.schedules)
 	for _, set := range changes.GetSet() {
@@ -71,6 +75,32 @@ func tryChanges(s *State, o *Outcome) ([]*wire.Schedule, []Outcome, *wire.Verdic
 		}
 	}
 	return s.schedules, steps, nil
+}
+
+// minShownBytes is how much of a name the audit trail always shows: the hyphen and checksum of an imported job.
+const minShownBytes = 7
+
+// ShownName returns what events and the audit trail call a schedule that changes remove. If the list of
+// removals also has an entry that is a star followed by the end of the name, that entry stands for the name.
+func ShownName(changes *wire.ChangeSchedules, name string) string {
+	for _, entry := range changes.GetDrop() {
+		end, isPattern := strings.CutPrefix(entry, "*")
+		if isPattern && len(end) >= minShownBytes && strings.HasSuffix(name, end) {
+			return entry
+		}
+	}
+	return name
+}
+
+// renameRemoval makes the outcome of a DropSchedule call its schedule by another name.
+func renameRemoval(o *Outcome, shown string) {
+	drop := o.Command.GetDropSchedule()
+	for i := range o.Events {
+		if o.Events[i].Subject == drop.Name {
+			o.Events[i].Subject = shown
+		}
+	}
+	drop.Name = shown
 }
 
 // TooManySchedules returns the refusal of changes that would leave total schedules.

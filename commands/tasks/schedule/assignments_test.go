@@ -1,0 +1,116 @@
+package schedule
+
+import (
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"hb/core/text/cron"
+)
+
+func nameOfLine(line string) (name string, former []string) {
+	conv := &conversion{names: newNamer()}
+	return conv.namesFor(&cron.Entry{When: "0 3 * * *", Command: line})
+}
+
+func TestAJobIsNeverNamedAfterAnAssignment(t *testing.T) {
+	for line, want := range map[string]string{
+		`A=hunter2 pg_dump shop`:                         "pg_dump",
+		`A='x hunter2' B="y hunter2" /usr/bin/pg_dump`:   "pg_dump",
+		`A=x\ hunter2 pg_dump`:                           "pg_dump",
+		`A=x/hunter2 pg_dump`:                            "pg_dump",
+		`A=$(cat hunter2) pg_dump`:                       "pg_dump",
+		`A="$(cat "x hunter2")" pg_dump`:                 "pg_dump",
+		`A=$(echo $(id) hunter2) pg_dump`:                "pg_dump",
+		`A=${B:-x hunter2} pg_dump`:                      "pg_dump",
+		"A=`cat hunter2` pg_dump":                        "pg_dump",
+		`A=hunter2; export A; pg_dump`:                   "pg_dump",
+		`cd /srv && A=hunter2 pg_dump`:                   "pg_dump",
+		`cd /srv; A="x && hunter2" pg_dump`:              "pg_dump",
+		`(A=hunter2 pg_dump)`:                            "pg_dump",
+		`true;A=hunter2 pg_dump`:                         "true",
+		`A=hunter2 nice -n 5 timeout 1h sudo -u x rsync`: "rsync",
+		`A=hunter2 flock -n /run/lock pg_dump`:           "flock",
+		`A=1 env "B=hunter2" pg_dump`:                    "job",
+		`A=(x hunter2) pg_dump`:                          "job",
+		`A=$'x\' hunter2' pg_dump`:                       "job",
+		`A=hunter2`:                                      "job",
+	} {
+		name, former := nameOfLine(line)
+		if importedProgram(name) != want || !slices.Equal(former, []string{"*" + strings.TrimPrefix(name, want)}) {
+			t.Errorf("%s: got the name %s, which replaces %v; want one of %s, which replaces those with its checksum", line, name, former, want)
+		}
+	}
+}
+
+func TestAJobKeepsANameThatShowsNoAssignment(t *testing.T) {
+	for line, want := range map[string]string{
+		`env A=hunter2 pg_dump`:           "env",
+		`export A=hunter2; pg_dump`:       "export",
+		`nice env A=hunter2 pg_dump`:      "nice",
+		`cd /srv && dd if=/dev/zero`:      "dd",
+		`/opt/version=2/pg_dump shop`:     "pg_dump",
+		`cd /srv; A=hunter2 true && sync`: "sync",
+	} {
+		if name, former := nameOfLine(line); importedProgram(name) != want || len(former) > 0 {
+			t.Errorf("%s: got the name %s, which replaces %v; want one of %s, which replaces nothing", line, name, former, want)
+		}
+	}
+}
+
+// shellOutput returns what the shell prints for a job.
+func shellOutput(t *testing.T, e *cron.Entry) string {
+	t.Helper()
+	shell := exec.Command("/bin/sh", "-c", e.Command)
+	shell.Env = append([]string{"PATH=/usr/bin:/bin", "HOME=/"}, e.Env...)
+	out, err := shell.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v: %s", e.Command, err, out)
+	}
+	return string(out)
+}
+
+func TestMovedValuesLeaveTheCommandAndChangeNoOutput(t *testing.T) {
+	for line, stays := range map[string]bool{
+		`A=hunter2 printenv A`:                                    false,
+		`A='x $y "hunter2' B="\"\$\x hunter2" printenv A B`:       false,
+		`A=x\ hunter2#* printenv A`:                               false,
+		`A=hunter2 printenv A | cat; echo "[$A]"`:                 false,
+		`A=hunter2 echo "[$A]"`:                                   false,
+		`env -i A=hunter2 'B=x hunter2' /usr/bin/printenv`:        false,
+		`export A=hunter2; printenv A`:                            false,
+		`cd / && >&2 A=hunter2 printenv A`:                        false,
+		`if true; then A=hunter2 printenv A; fi`:                  false,
+		`nice timeout 1h env A=hunter2 printenv A`:                false,
+		`B=$(echo "x;y=z") A=hunter2 printenv A B`:                false,
+		`CRON_VALUE_1=hunter2; A=hunter2 printenv A; echo x=y #z`: false,
+		`A=hunter2$HOME printenv A`:                               true,
+		`A=~/hunter2 printenv A`:                                  true,
+		`echo 'x; A=hunter2'`:                                     true,
+	} {
+		before := &cron.Entry{Command: line}
+		after := withValuesMoved(before)
+		if strings.Contains(after.Command, "hunter2") != stays {
+			t.Errorf("%s has become %s; the value should stay in it: %v", line, after.Command, stays)
+		}
+		if got, want := shellOutput(t, after), shellOutput(t, before); got != want {
+			t.Errorf("%s prints %q, but %s prints %q", after.Command, got, line, want)
+		}
+	}
+}
+
+func FuzzAQuotedValueIsMovedWhole(f *testing.F) {
+	f.Add(`x "y" $(z) && \`)
+	f.Fuzz(func(t *testing.T, text string) {
+		programOf(text)
+		withValuesMoved(&cron.Entry{Command: text})
+		if text == "" || strings.ContainsAny(text, "'\n") || strings.HasSuffix(text, "$") {
+			return
+		}
+		e := withValuesMoved(&cron.Entry{Command: "A='" + text + "' prog"})
+		if e.Command != `A="$CRON_VALUE_1" prog` || !slices.Equal(e.Env, []string{"CRON_VALUE_1=" + text}) {
+			t.Errorf("got the command %q with %q, want the value %q in a variable", e.Command, e.Env, text)
+		}
+	})
+}
