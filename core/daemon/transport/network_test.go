@@ -54,6 +54,7 @@ func listeningWith(t *testing.T, g *stream.Guard, bind ...string) (*Network, <-c
 	for _, b := range bind {
 		o.Bind = append(o.Bind, netip.MustParseAddrPort(b))
 	}
+	o.Seeds = NewSeeds(env, t.TempDir(), nil)
 	n, fault := Open(env, o)
 	if fault != nil {
 		t.Fatal(fault)
