@@ -65,6 +65,10 @@ old names in the key replaces = ["NAME"]. When you apply the file, hb removes
 the old schedule NAME, so that the job does not run twice. But hb keeps the old
 schedule if it belongs to another group.
 
+If an old name may hold a password, the import writes only its checksum, as in
+replaces = ["*-5f0c1e"]. That stands for every imported name with this checksum.
+The output and the events of the removal then show only the checksum, too.
+
 FILES FROM CRONTABS
 
 hb schedule import writes the name of its machine into the key "origin", and the

@@ -98,6 +98,12 @@ administrators can read them there. If a job has no user, so can the user who
 applies the file. Other users can read them only if hb.toml says so, with the
 keys owners_only and output under [socket].
 
+Every reader sees a job's command. So if a line has an assignment, as in
+PGPASSWORD=WORD pg_dump, hb moves the value into a variable, and writes
+PGPASSWORD="$CRON_VALUE_1" pg_dump. It does the same after env, export and sudo.
+A value stays in the command if the shell expands a part of it, or if the
+assignment is inside a quoted command, as with sh -c.
+
 BACKGROUND PROCESSES
 
 If a job becomes a named task, its background processes outlive it, as under
@@ -116,6 +122,11 @@ A job is named after its program and a checksum of its line, like rsync-5f0c1e.
 If the job has a user, the name begins with that user. If two crontabs contain
 the same line for the same machines, both imports give it the same name, so you
 get only one schedule. You may change the names before you apply the file.
+
+An assignment in front of the program never becomes part of the name. hb 0.12 and
+earlier named such a job after its assignment. To replace that schedule, import
+the unchanged line again, and apply the file. If the old name held a password,
+change the password afterwards, because earlier events and tasks still show it.
 
 If you edit a line and import the crontab again, the job gets a new name. The
 old schedule stays in the cluster, and hb warns about it when you apply the

@@ -13,10 +13,11 @@ import (
 
 // This file keeps the assignments in a crontab line, like PGPASSWORD=WORD, out of public view.
 
-// valueVariable, followed by a number, is the variable that brings a job the value of an assignment.
+// valueVariable is the start of the name of each variable that holds the value of an assignment. A number follows it.
 const valueVariable = "CRON_VALUE_"
 
 var (
+	// assignment matches the start of a word that sets a variable.
 	assignment = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^["']?[A-Za-z_]\w*\+?=`) })
 	// literalPart matches the first part of a word, if the shell expands nothing in that part.
 	literalPart = sync.OnceValue(func() *regexp.Regexp {

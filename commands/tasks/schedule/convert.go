@@ -128,7 +128,8 @@ func (conv *conversion) zoneOf(e *cron.Entry) string {
 }
 
 // addTask writes the definition of a job that has a user. Input and variables that may be secret
-// stay out of its command, which every user can see in the list of processes.
+// stay out of its command, which every user can see in the list of processes. lineSum
+// identifies the job's line in the crontab.
 func (conv *conversion) addTask(e *cron.Entry, name, user string, env []string, lineSum string) {
 	public, private := splitVariables(env)
 	if e.Input != "" {

@@ -37,6 +37,11 @@ var fileBugs = []bug{
 		"		err = copyClosedACL(f.File, old)\n",
 		"		err = nil\n",
 	}}}, "core/files/replace.TestTheNewFileHasTheAttributesOfTheOld"},
+	{mutant{"a copy opens a private file", []change{{
+		"core/tasks/runnerd/place_mode.go",
+		"	return commonMode(sent, was)\n",
+		"	return sent\n",
+	}}}, "core/tasks/runnerd.TestACopyIsNoMoreReadableThanEitherVersion"},
 	{mutant{"a delta copies from another user", []change{{
 		"core/files/blobs/upload.go",
 		"	return slices.Contains(s.large[id].senders, sender)\n",
