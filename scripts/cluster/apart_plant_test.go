@@ -145,6 +145,9 @@ long --replicate -- succeeds
 short --on-failure '/mnt/<hook>' -- fails
 long --array 1-2 -- fails
 hb submit --script '<script name>' --each lines -- fails
+printf '# \377\n# <short script>\nexit 1\n' >not-utf8
+failed=$(hb submit --script not-utf8 --env 'A=<variable>')
+hb task wait "$failed" || hb task retry "$failed"
 echo '<named input>' | hb submit --stdin named -- '<named argument>'
 echo '<line as program>' | hb submit --each - -- {}
 echo '<line as file>' | hb submit --each - --send {} --fetch {}.out -- false '<argument>'
@@ -199,14 +202,28 @@ chmod 700 '<lock reason>'
 hb lock '<lock name>' --check './<lock reason>' --check-interval 200ms --prefer n2 -- sleep 3600 >lock.log 2>&1 &
 `
 
-// plantAsRoot makes what only an administrator can make.
+// plantFirst is for root, before the others plant. A rolling run needs members without tasks, and
+// the alert about alice's schedule has to be there when that fails.
+var plantFirst = `
+echo '# <short script>' >rolling
+hb run --all --drain --script rolling --env 'A=<variable>'
+hb schedule add alert-about-alice --event failed:` + markedWord("alice", "schedule name") + ` -- sh -c 'cat; env'
+`
+
+// plantEavesdroppers is for bob. If these alerts were fired, his walks would read their output.
+var plantEavesdroppers = `
+hb schedule add bob-hears-all --event 'failed:*' -- sh -c 'cat; env'
+hb schedule add bob-hears-alice --event failed:` + markedWord("alice", "schedule name") + ` -- sh -c 'cat; env'
+`
+
+// plantAsRoot makes the other things that only an administrator can make.
 const plantAsRoot = `
 echo '<copied file>' >'<copied name>'
 chmod 600 '<copied name>'
 mkdir -m 700 '/mnt/<copy destination>'
 hb copy --on n2 --to '/mnt/<copy destination>/' '<copied name>'
 mkdir -p '/mnt/<copy destination>/taken/<copied name>/full'
-! hb copy --on n2 --to '/mnt/<copy destination>/taken/' '<copied name>'
+hb copy --on n2 --to '/mnt/<copy destination>/taken/' '<copied name>' && exit 1
 hb exec --script '<script name>' --env 'A=<variable>' --stdin -- succeeds <short-input
 hb submit --user root --script '<script name>' --env 'A=<variable>' --on-failure '/mnt/<hook>' -- fails
 `

@@ -47,7 +47,7 @@ var commandArguments = map[string][]string{
 	"log":                {"--from 1"},
 	"log append":         {"bob"},
 	"log status":         {""},
-	"logs":               {"{task}", "{schedule}", "--stale --all-attempts {name}"},
+	"logs":               {"{task}", "{schedule}", "--stale {name}"},
 	"members":            {"", "--all n1 n2"},
 	"node":               {""},
 	"probe":              {"--count 1 n1"},
@@ -190,6 +190,18 @@ var pathParameters = strings.NewReplacer(
 
 // things has the names of what the owners have made, by the words that stand for them in braces.
 type things map[string][]string
+
+// withThirdOfTasks returns the things with only every third task, beginning at the index first.
+func (all things) withThirdOfTasks(first int) things {
+	some := maps.Clone(all)
+	for _, kind := range []string{"task", "open task", "ended task", "failed task", "element"} {
+		some[kind] = nil
+		for i := first; i < len(all[kind]); i += 3 {
+			some[kind] = append(some[kind], all[kind][i])
+		}
+	}
+	return some
+}
 
 // expand returns a line once for each thing that its words in braces stand for.
 func (all things) expand(t *testing.T, line string) (lines []string) {

@@ -52,7 +52,9 @@ func TestUsersAreKeptApartByDefault(t *testing.T) {
 	routes := s.things.routeSteps(t, s.ask("root", "GET /v1/openapi.json"))
 	first, second := s.machines[0], s.machines[1]
 	t.Run("bob", func(t *testing.T) {
-		for _, w := range []struct {
+		// The node decides what bob gets. So each walk tries the routes on all tasks, but the commands,
+		// which take much longer, on a third of them and with one form of output.
+		for i, w := range []struct {
 			name    string
 			machine *machine
 			from    func(*machine) []string
@@ -68,7 +70,7 @@ func TestUsersAreKeptApartByDefault(t *testing.T) {
 		} {
 			t.Run(w.name, func(t *testing.T) {
 				t.Parallel()
-				steps := slices.Concat(s.things.commandSteps(t, w.form), routes, []step{{Search: true}})
+				steps := slices.Concat(s.things.withThirdOfTasks(i%3).commandSteps(t, w.form), routes, []step{{Search: true}})
 				seen := s.walk(t, w.machine, "bob", w.from, steps)
 				s.judge(t, seen, w.asHB)
 			})
@@ -129,9 +131,10 @@ func (s *sharedCluster) plant() {
 	nettest.Eventually(s.t, "both members take tasks", func() bool {
 		return output(s.t, m.command("root", "hb", "run", "--on", "n2", "--", "true")).code == 0
 	})
+	m.must("root", withWords(plantFirst, "root"))
+	m.must("bob", plantEavesdroppers)
 	for _, owner := range owners {
-		m.must(owner, withWords(plantTasks, owner))
-		m.must(owner, withWords(plantSchedules+plantData, owner))
+		m.must(owner, withWords(plantTasks+plantSchedules+plantData, owner))
 		state := base64.StdEncoding.EncodeToString([]byte(markedWord(owner, "state")))
 		s.ask(owner, withWords(`POST /v1/state-machines/<state machine>/batches {"writer":"1","number":"1","data":"`+state+`"}`, owner))
 		for kind, public := range isPublic {
@@ -214,6 +217,9 @@ func (s *sharedCluster) takeStock() {
 	var schedules api.Schedules
 	s.get("/v1/schedules", &schedules)
 	for _, schedule := range schedules.Schedules {
+		if strings.HasPrefix(schedule.Name, "bob-") {
+			continue
+		}
 		add("schedule", schedule.Name)
 		files[schedule.Name+".toml"] = fmt.Sprintf("[schedules.%q]\ncron = '@daily'\ncommand = 'true'\n", schedule.Name)
 	}
@@ -255,8 +261,11 @@ func (s *sharedCluster) belongings() map[string]string {
 		var answer map[string]json.RawMessage
 		s.get(list.path, &answer)
 		var records []map[string]json.RawMessage
-		if err := json.Unmarshal(answer[list.key], &records); err != nil || len(records) == 0 {
-			s.t.Fatalf("%s has no %s: %v", list.path, list.key, err)
+		if err := json.Unmarshal(answer[list.key], &records); err != nil {
+			s.t.Fatalf("%s has no list of %s: %v", list.path, list.key, err)
+		}
+		if len(records) == 0 {
+			s.t.Errorf("there are no %s", list.key)
 		}
 		for _, record := range records {
 			if bytes.HasPrefix(record["by"], []byte(`"bob`)) {
