@@ -157,10 +157,7 @@ func searchMachine() (seen []sight) {
 			return nil
 		}
 		s := sight{Where: "file " + path, Data: []byte(path + "\n"), Account: entry.Sys().(*syscall.Stat_t).Uid}
-		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() < 4<<20 {
-			content, _ := os.ReadFile(path) // Most files are closed to the user.
-			s.Data = append(s.Data, content...)
-		}
+		s.Data = append(s.Data, contentOf(path)...)
 		seen = append(seen, s)
 		return nil
 	}
@@ -169,6 +166,25 @@ func searchMachine() (seen []sight) {
 		filepath.WalkDir(root, visit)
 	}
 	return seen
+}
+
+// contentOf returns the start of a regular file, or nil if the user cannot read it.
+func contentOf(path string) []byte {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	// Another walker's descriptors lead to what that walker has found, which is judged there.
+	name, _ := os.Readlink(fmt.Sprint("/proc/self/fd/", f.Fd()))
+	if name != path && (strings.HasPrefix(name, "/mnt/walk") || strings.HasPrefix(name, "/proc/")) {
+		return nil
+	}
+	content, _ := io.ReadAll(io.LimitReader(f, 4<<20)) // A process may end meanwhile.
+	return content
 }
 
 // hiddenPaths is a file that lists what is in the directories that a user can enter but not list.
