@@ -28,6 +28,9 @@ func TestWaitingElementsShareOneRequest(t *testing.T) {
 					http.NotFound(w, r)
 					return
 				}
+				if r.URL.Path == "/v1/tasks/t/output" { // it only checks the caller's right, and a node answers it at once
+					return
+				}
 				waiting.Add(1)
 				<-slotsFree
 				switch path.Base(r.URL.Path) {

@@ -160,6 +160,27 @@ func TestAnUnsentAlertIsAboutOneUsersJob(t *testing.T) {
 	u.wantHeard()
 }
 
+func TestALateAlertIsCorrectedOnlyByNewsOfTheSameUsersJob(t *testing.T) {
+	for user, want := range map[string][]string{"sam": {"root recovered dump"}, "sue": nil} {
+		u := newUsers(t, core.FeaturesNow, true)
+		u.yes(upAt(2, "web2", uint32(core.FeaturesNow)))
+		u.listen("root", "failing:*", "recovered:*")
+		u.run(u.spec("sue", "dump"), 1)
+		u.wantHeard("root failing dump")
+		u.run(u.spec("sam", "dump"), 1)
+		id := core.TaskID(u.QueuedTasks()[0].Id)
+		fence := u.yes(assignTo(id, 1, 2, 1)).Fence
+		u.yes(down(Crash, 2, 1))
+		u.yes(&wire.Command{Body: &wire.Command_Requeue{Requeue: &wire.Requeue{Task: id[:], Fence: uint64(fence)}}})
+		u.yes(finishOf(id, u.yes(assignTo(id, 2, 1, 1)).Fence, exit(0)))
+		u.run(u.spec(user, "dump"), 0)
+		u.wantHeard("root recovered dump")
+		u.yes(finishOf(id, fence, exit(0)))
+		u.yes(&wire.Command{Body: &wire.Command_Release{Release: &wire.Release{}}})
+		u.wantHeard(want...)
+	}
+}
+
 func TestTheNameOfAScheduleIsNotThatOfACommand(t *testing.T) {
 	for _, ownersOnly := range []bool{true, false} {
 		u := newUsers(t, core.FeaturesNow, ownersOnly)
