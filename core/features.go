@@ -239,3 +239,7 @@ const FeaturesCopyModes Features = 16
 
 // FeaturesConcealedNames is the level from which events can omit most of the name of a removed schedule.
 const FeaturesConcealedNames Features = 16
+
+// FeaturesUsersApart is the level from which an administrator's alerts hear the jobs of all users, each user's
+// tasks of one name are a job of their own, and the name of a schedule is not shared with commands.
+const FeaturesUsersApart Features = 16

@@ -4,6 +4,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"testing"
+	"time"
 
 	"hb/core"
 	"hb/core/consensus/ledger"
@@ -11,6 +13,47 @@ import (
 )
 
 // This file judges who hears of whose jobs, by the rules under WHO IS TOLD in hb-alerts(7).
+
+// TestSchedulesHearWhomTheyMay lets users draw their jobs and events from the same few names. When all options
+// are drawn, the jobs and events of different users seldom meet.
+func TestSchedulesHearWhomTheyMay(t *testing.T) {
+	for seed := *firstSeed; seed < *firstSeed+20; seed++ {
+		w := newWorld(seed, coverage{})
+		if err := catch(w.playNamesakes); err != nil {
+			t.Fatalf("seed %d, entry %d: %v", seed, w.state.Applied(), err)
+		}
+	}
+}
+
+func (w *world) playNamesakes() {
+	w.foundPlain(1, 2, 3)
+	for range 100 {
+		w.pass(time.Second)
+		w.leader.tick()
+		entry := w.leader.take()
+		for _, t := range w.state.OpenGrants() {
+			entry = append(entry, finishCommand(t.Id, ledger.OpenAttempt(t).Fence, &wire.Result{Exit: int32(w.Rand.IntN(2))}))
+		}
+		w.apply(append(entry, w.drawNamesakeRequest())...)
+	}
+}
+
+// drawNamesakeRequest draws a task, a schedule or a run by hand. Its names and its program are all names of schedules.
+func (w *world) drawNamesakeRequest() *wire.Command {
+	user := OneOf(w.Generator, w.Users...)
+	spec := &wire.Spec{Name: w.ScheduleName(), By: user, Admin: user == "root", OwnersOnly: w.Chance(70)}
+	spec.Argv = []string{"/bin/" + OneOf(w.Generator, spec.Name, w.ScheduleName())}
+	switch w.Rand.IntN(4) {
+	case 0:
+		event := OneOf(w.Generator, "failed:", "succeeded:") + OneOf(w.Generator, "*", w.ScheduleName())
+		c := setCommand(&wire.Schedule{Name: w.ScheduleName(), Event: event, Overlap: ledger.OverlapAllow, CatchUp: ledger.CatchUpOnce, Spec: spec})
+		c.GetSetSchedule().Replace = true
+		return by(user, false, c)
+	case 1:
+		return by("root", false, &wire.Command{Body: &wire.Command_Fire{Fire: &wire.Fire{Name: w.ScheduleName(), Task: w.newID()}}})
+	}
+	return by(user, false, submitCommand(&wire.Submit{Task: w.newID(), Spec: spec, NameGiven: w.Chance(30)}))
+}
 
 // checkAudience checks the events of jobs that one command has caused.
 func (r *referee) checkAudience(s *ledger.State, o *ledger.Outcome) {
@@ -79,9 +122,14 @@ func (r *referee) checkMayHear(s *ledger.State, run *wire.Task) {
 	}
 }
 
+// isAlarm reports whether a run tells of the state of a job. If such a run is a repetition, its failure fires nothing.
+func isAlarm(run *wire.Task) bool {
+	return slices.Contains([]string{"failing", "overdue", "recovered"}, lastVariable(run, "HB_EVENT_KIND"))
+}
+
 // checkAdministratorsHear checks that each of root's schedules for failed:* has answered the failure of a scheduled run.
 func (r *referee) checkAdministratorsHear(s *ledger.State, run *wire.Task) {
-	if run.Schedule == "" || run.Alarmed || len(run.Chain) > 0 {
+	if run.Schedule == "" || run.Alarmed || isAlarm(run) {
 		return
 	}
 	for _, sc := range r.schedules {

@@ -41,17 +41,17 @@ var userBugs = []bug{
 		"core/consensus/ledger/audience.go",
 		"return oversees || !a.apart(sc.Spec, job)",
 		"return oversees && false || !a.apart(sc.Spec, job)",
-	}}}, "core/sim/combine.TestAllOptionsCombine"},
+	}}}, "core/sim/combine.TestSchedulesHearWhomTheyMay"},
 	{mutant{"a user's success starts an administrator's chain", []change{{
 		"core/consensus/ledger/audience.go",
 		" && HearsAllUsers(sc.Event)\n",
 		"\n",
-	}}}, "core/sim/combine.TestAllOptionsCombine"},
+	}}}, "core/sim/combine.TestSchedulesHearWhomTheyMay"},
 	{mutant{"a program poses as the schedule of its name", []change{{
 		"core/consensus/ledger/audience.go",
 		"case !ev.nameGiven && hasDerivedName(ev.spec):",
 		"case false:",
-	}}}, "core/sim/combine.TestAllOptionsCombine"},
+	}}}, "core/sim/combine.TestSchedulesHearWhomTheyMay"},
 	{mutant{"one user's success is the recovery of another's job", []change{{
 		"core/consensus/ledger/alerts.go",
 		"\tif ev.owner != \"\" {\n",
