@@ -11,7 +11,6 @@ import (
 	"hb/commands/call"
 	"hb/commands/tasks/follow"
 	"hb/commands/tasks/taskopt"
-	"hb/core"
 	"hb/core/api"
 	"hb/core/bundle"
 	"hb/core/client"
@@ -50,7 +49,7 @@ node (usually root) and no ACL applies, or the old file was limited to that same
 group. For any other group, give --mode.
 
 While a member runs hb 0.12, hb copy needs --mode, unless only its owner can
-read your FILE.
+read your FILE. With --pool, the same holds while a worker of that pool does.
 
 Each member downloads the data only once, from any member that already has it.
 
@@ -99,7 +98,7 @@ func runCopy(c *call.Call) error {
 	if err := c.CheckSelection(cl, job.Spec.On, job.Spec.Where); err != nil {
 		return err
 	}
-	if err := checkOlderMembers(c, cl, job); err != nil {
+	if err := checkOlderMachines(c, cl, job); err != nil {
 		return err
 	}
 	if job.Spec.Parallel > 0 {
@@ -110,25 +109,6 @@ func runCopy(c *call.Call) error {
 	}
 	job.Spec.Task = new(api.MintTask().String())
 	return runJob(c, cl, job, follow.Options{Fold: c.Bool("fold")})
-}
-
-// checkOlderMembers returns an error if a member with hb 0.12 could make a private file readable.
-// That version gives the file the permissions with which it was sent.
-func checkOlderMembers(c *call.Call, cl *client.Client, job *client.Job) error {
-	if job.Spec.Place.Mode != 0 {
-		return nil
-	}
-	status, err := call.Ask(c, cl.Status)
-	if err != nil || status.Features.Cluster >= int(core.FeaturesCopyModes) {
-		return err
-	}
-	for _, file := range job.Send {
-		if info, err := os.Stat(file.Path); err == nil && info.Mode()&0o044 != 0 {
-			return core.Faultf(core.CodeConfig, "nothing was copied, because a member with an older hb would make a private file as readable as %s", file.Path).
-				WithHint("say which permissions you want, like --mode %03o or --mode 600; or upgrade all members", uint32(info.Mode().Perm()))
-		}
-	}
-	return nil
 }
 
 // copyHint returns the command line for arguments without --to. It translates a last argument in scp's form NODE:PATH.

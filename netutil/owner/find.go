@@ -3,7 +3,6 @@ package owner
 import (
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"net"
 	"net/netip"
 	"sync"
@@ -27,23 +26,16 @@ func find(q query) (socket, error) {
 	if !q.local.Addr().IsLoopback() { // a listener on 0.0.0.0 would seem to have any machine's address
 		return socket{}, ErrGone
 	}
-	f, err := chosenFinder()
-	if err != nil {
-		return socket{}, err
-	}
-	return f(q)
+	return chosenFinder()(q)
 }
 
 // chosenFinder returns the fastest finder that works here. Some kernels and sandboxes lack
 // sock_diag, and then answer as if there were no such socket.
-var chosenFinder = sync.OnceValues(func() (finder, error) {
+var chosenFinder = sync.OnceValue(func() finder {
 	if try(findByNetlink) == nil {
-		return findByNetlink, nil
+		return findByNetlink
 	}
-	if err := try(findInProc); err != nil {
-		return nil, fmt.Errorf("neither sock_diag nor /proc/net shows who owns a socket: %w", err)
-	}
-	return findInProc, nil
+	return findInProc
 })
 
 // try returns an error unless f finds two sockets of this process.

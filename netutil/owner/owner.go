@@ -106,8 +106,10 @@ func Available() error {
 			return errors.New("in this user namespace, all other users have the same ID as this process")
 		}
 	}
-	_, err := chosenFinder()
-	return err
+	if err := try(chosenFinder()); err != nil {
+		return fmt.Errorf("neither sock_diag nor /proc/net shows who owns a socket on loopback: %w", err)
+	}
+	return nil
 }
 
 func otherEnd(conn *net.TCPConn) (socket, error) {

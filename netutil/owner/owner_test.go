@@ -32,12 +32,12 @@ func forEachCase(t *testing.T, test func(t *testing.T, address string, uid int, 
 	chosen := chosenFinder
 	defer func() { chosenFinder = chosen }()
 	for name, f := range map[string]finder{"netlink": findByNetlink, "proc": findInProc} {
-		chosenFinder = func() (finder, error) { return f, nil }
+		chosenFinder = func() finder { return f }
 		for _, address := range []string{"127.0.0.1:0", "[::1]:0"} {
 			t.Run(name+" "+address, func(t *testing.T) {
 				l, err := net.Listen("tcp", address)
 				if err != nil {
-					t.Skip(err)
+					t.Skip("SKIPPED: without this address, the owners of its sockets are NOT tested: ", err)
 				}
 				l.Close()
 				test(t, address, os.Geteuid(), nil)

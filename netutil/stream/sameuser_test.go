@@ -14,7 +14,7 @@ import (
 
 func TestNothingWithoutTLSIsSentToAnotherUser(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("only root can open a socket as another user")
+		t.Skip("SKIPPED: without root, the listeners of other users are NOT tested")
 	}
 	stranger := owner.Stranger{UID: 54321}
 	runtime.LockOSThread()

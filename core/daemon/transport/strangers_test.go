@@ -13,7 +13,7 @@ import (
 
 func TestTheDatagramsOfAnotherUserAreSkipped(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("only root can open a socket as another user")
+		t.Skip("SKIPPED: without root, the datagrams of other users are NOT tested")
 	}
 	listenAs := func(uid int) *datagram.UDP {
 		runtime.LockOSThread()

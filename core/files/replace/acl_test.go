@@ -24,7 +24,7 @@ func TestTheOldACLDoesNotOpenTheTemporaryFile(t *testing.T) {
 	}
 	defer old.Close()
 	if err := platform.SetXattr(old, accessACL, []byte(acl)); err != nil {
-		t.Skip("this file system has no ACLs: ", err)
+		t.Skip("SKIPPED: this file system has no ACLs, so they are NOT tested: ", err)
 	}
 	next, err := Create(dir, "conf", "conf", 0o600)
 	if err != nil {

@@ -74,7 +74,7 @@ func TestACopyIsNoMoreReadableThanEitherVersion(t *testing.T) {
 
 func TestACopyGivesNoRightToAnotherGroup(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("only root can give files to other groups")
+		t.Skip("SKIPPED: without root, the files of other groups are NOT tested")
 	}
 	const other = 1
 	for name, c := range map[string]struct {
@@ -116,7 +116,7 @@ func TestACopyGivesNoRightThroughADefaultACL(t *testing.T) {
 		"\x04\x00\x00\x00" + none + "\x10\x00\x04\x00" + none + "\x20\x00\x00\x00" + none
 	to := oldFile(t, 0)
 	if err := unix.Setxattr(filepath.Dir(to), "system.posix_acl_default", []byte(acl), 0); err != nil {
-		t.Skip("this file system has no ACLs: ", err)
+		t.Skip("SKIPPED: this file system has no ACLs, so they are NOT tested: ", err)
 	}
 	if got, _ := copyWithMode(t, 0o640, &wire.Place{To: to}); got != 0o600 {
 		t.Errorf("got %v, want mode 600, because the group bits would let user 1 read the file", got)
