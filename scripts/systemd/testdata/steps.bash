@@ -69,6 +69,12 @@ ended() {
 	hb tasks --name "$1" --status succeeded -o plain | cut -f1 | xargs -rn1 hb logs
 }
 
+# heard NAME LINE… fails unless these lines are, in any order, all that the tasks of that name have printed.
+heard() { same "$(printf '%s\n' "${@:2}" | sort)" "$(ended "$1" | sort)"; }
+
+# upgraded fails while the cluster waits for a member's upgrade.
+upgraded() { hb status --json | jq -e '.features.cluster == .features.here'; }
+
 # start UNIT… starts units now and at each boot of a test machine.
 start() {
 	systemctl -q add-wants hb-test.target "$@"
