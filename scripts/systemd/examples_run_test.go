@@ -29,6 +29,22 @@ func TestExamplesRun(t *testing.T) {
 	if *examplesDeb == "" {
 		t.Skip("SKIPPED: the manual's examples take long, so they are NOT run here; scripts/soak examples runs them")
 	}
+	files := prepareFiles(t)
+	for _, p := range pages {
+		t.Run(p.name, func(t *testing.T) {
+			sections := p.sections(t)
+			l := newLab(t, files)
+			// The first section sets the machines up for all others.
+			l.runSection(t, sections[0])
+			for _, s := range sections[1:] {
+				t.Run(s.name, func(t *testing.T) { l.runSection(t, s) })
+			}
+		})
+	}
+}
+
+// prepareFiles returns a directory with the packages and other files that the machines of a lab need.
+func prepareFiles(t *testing.T) string {
 	if os.Geteuid() != 0 {
 		t.Fatal("the machines need root")
 	}
@@ -51,17 +67,7 @@ func TestExamplesRun(t *testing.T) {
 	if out, err := prepare.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	for _, p := range pages {
-		t.Run(p.name, func(t *testing.T) {
-			sections := p.sections(t)
-			l := newLab(t, files)
-			// The first section sets the machines up for all others.
-			l.runSection(t, sections[0])
-			for _, s := range sections[1:] {
-				t.Run(s.name, func(t *testing.T) { l.runSection(t, s) })
-			}
-		})
-	}
+	return files
 }
 
 // A lab is the machines web1, web2 and web3 on a network of their own.

@@ -14,13 +14,11 @@ func TestARollingUpgradeKeepsTheSchedulesAndAlertsOfUsers(t *testing.T) {
 	if *examplesDeb == "" {
 		t.Skip("SKIPPED: the upgrade of packages takes long, so it is NOT run here; scripts/soak examples runs it")
 	}
-	files := t.TempDir()
+	files := prepareFiles(t)
 	prepare := exec.Command("bash", "-ec", `
-		cp "$2" "$1/hb.deb"
-		cp testdata/steps.bash "$1"
-		git -C ../.. archive "$3" | tar -x -C "$4"
-		ARCH=$(go env GOARCH) "$4/scripts/release"
-		cp "$4"/dist/*.deb "$1/old.deb"`, "bash", files, *examplesDeb, released.Last(t).Commit, t.TempDir())
+		git -C ../.. archive "$2" | tar -x -C "$3"
+		ARCH=$(go env GOARCH) "$3/scripts/release"
+		cp "$3"/dist/*.deb "$1/old.deb"`, "bash", files, released.Last(t).Commit, t.TempDir())
 	if out, err := prepare.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
