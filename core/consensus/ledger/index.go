@@ -24,10 +24,10 @@ type index struct {
 	runsByHand map[string]*line         // those of them that a user has started
 	keys       map[string]*entry
 	keyAdmins  map[string]bool // the administrators who have had a private key
-	all        line // by order
-	queued     line // by order
-	ended      line // by final; without elements
-	delayed    line // by order: the queued elements for which hasDelay holds
+	all        line            // by order
+	queued     line            // by order
+	ended      line            // by final; without elements
+	delayed    line            // by order: the queued elements for which hasDelay holds
 	granted    map[core.Fence]*entry
 	holders    map[string]*entry // by exclusive key: who has an open grant
 	on         map[core.NodeID]map[core.Fence]*entry
