@@ -136,6 +136,7 @@
 // Where to look: the commands are in apply.go, members.go, admission.go and
 // tasks.go; who waits for whom in order.go; the order and the delays of a schedule's runs in runs.go;
 // what an outage does to them in outages.go; the state of a job in jobs.go; alerts in alerts.go;
+// who hears of whose jobs in audience.go;
 // the rules that only older logs need in level*.go;
 // the indexes in index.go; Check says what always holds.
 package ledger

@@ -159,7 +159,9 @@ func checkGrants(s *ledger.State) {
 			if other != t && t.Spec.Exclusive != "" && other.Spec.Exclusive == t.Spec.Exclusive {
 				failf("tasks %s and %s both hold %q", ledger.Name(t), ledger.Name(other), t.Spec.Exclusive)
 			}
-			if !same && queuedRunOf(s, t) != "" && queuedRunOf(s, t) == queuedRunOf(s, other) {
+			// If a name has passed to another user, the old runs are those of another schedule.
+			otherRun := !same && other.Spec.By == t.Spec.By
+			if otherRun && queuedRunOf(s, t) != "" && queuedRunOf(s, t) == queuedRunOf(s, other) {
 				failf("the runs %s and %s of a schedule with --overlap queue overlap", ledger.Name(t), ledger.Name(other))
 			}
 		}
