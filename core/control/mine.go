@@ -142,28 +142,37 @@ func logRecordFor(ctx context.Context, v status.LogRecord) status.LogRecord {
 		return v
 	}
 	for _, command := range v.Commands {
-		if spec := command.GetSubmit().GetSpec(); hasScript(spec) && c.toward(spec).OwnersOnly && !c.owns(spec) {
+		spec := command.GetSubmit().GetSpec()
+		if script := scriptIndex(spec); script > 0 && c.toward(spec).OwnersOnly && !c.owns(spec) {
 			// With the words before it, so that one script cannot match a part of another.
-			before := strings.Join(spec.Argv[:scriptWord], " ") + " "
+			before := strings.Join(spec.Argv[:script], " ") + " "
 			before = taskID(command.GetSubmit().Task) + ": " + before
-			v.Text = strings.Replace(v.Text, before+spec.Argv[scriptWord], before+hidden, 1)
+			v.Text = strings.Replace(v.Text, before+spec.Argv[script], before+hidden, 1)
 		}
 	}
 	return v
 }
 
-const (
-	scriptWord = 4          // the index of SCRIPT
-	hidden     = "[hidden]" // replaces what the caller may not see
-)
+// hidden replaces what the caller may not see.
+const hidden = "[hidden]"
 
-func hasScript(spec *wire.Spec) bool {
-	return len(spec.GetArgv()) > scriptWord && strings.HasPrefix(spec.Argv[2], ScriptPrefix)
+// firstScriptPrefix is api.ScriptPrefix in the schedules that hb 0.1 has stored. Their script has no name before it.
+const firstScriptPrefix = `f=$(mktemp) && printf '%s' "$0" >"$f"`
+
+// scriptIndex returns the index of the text of a short --script in the command of a spec, or 0 if it has none.
+func scriptIndex(spec *wire.Spec) int {
+	switch argv := spec.GetArgv(); {
+	case len(argv) > 4 && strings.HasPrefix(argv[2], ScriptPrefix):
+		return 4
+	case len(argv) > 3 && strings.HasPrefix(argv[2], firstScriptPrefix):
+		return 3
+	}
+	return 0
 }
 
 // hidesPartOf reports whether hide would change a spec.
 func (c Caller) hidesPartOf(spec *wire.Spec) bool {
-	return bringsAny(spec) || !c.Output && len(spec.GetStdin()) > 0 || c.OwnersOnly && (len(spec.GetEnv()) > 0 || hasScript(spec))
+	return bringsAny(spec) || !c.Output && len(spec.GetStdin()) > 0 || c.OwnersOnly && (len(spec.GetEnv()) > 0 || scriptIndex(spec) > 0)
 }
 
 // hide removes from another user's spec what the caller may not see. The sizes of files and the
@@ -185,7 +194,7 @@ func (c Caller) hide(spec *wire.Spec) {
 			spec.Env[i] = name + "=" + hidden
 		}
 	}
-	if hasScript(spec) {
-		spec.Argv[scriptWord] = hidden
+	if script := scriptIndex(spec); script > 0 {
+		spec.Argv[script] = hidden
 	}
 }

@@ -226,6 +226,17 @@ func TestInputEnvironmentAndScriptsAreHiddenFromOthers(t *testing.T) {
 	}
 }
 
+func TestAScriptOfTheFirstReleaseIsHiddenFromOthers(t *testing.T) {
+	const launcher = `f=$(mktemp) && printf '%s' "$0" >"$f" && exec 3<"$f" && rm -f "$f" || exit 125; exec "$@"`
+	spec := &wire.Spec{Argv: []string{"/bin/sh", "-c", launcher, "SCRIPT", "/bin/sh", "/dev/fd/3"}}
+	for user, want := range map[string]bool{"alice": true, "bob": false} {
+		answer := callRoute(alices(spec, new(int)), Caller{Right: Read, Name: goesBy(user), OwnersOnly: true}, "GET /v1/schedules").Body.String()
+		if strings.Contains(answer, "SCRIPT") != want {
+			t.Errorf("%s gets %s", user, answer)
+		}
+	}
+}
+
 func TestWhoHoldsForRetriesAndSchedules(t *testing.T) {
 	for _, pattern := range []string{"POST /v1/tasks/{id}/retry", "POST /v1/schedules/{name}/run"} {
 		for _, spec := range []*wire.Spec{{Name: "backup"}, {Argv: []string{"false"}, OnFailure: "backup"}} {
