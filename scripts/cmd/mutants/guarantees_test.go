@@ -44,6 +44,7 @@ var guarantees = map[string][]string{
 	"A --once task that may have run": {"a restore starts --once", "a disk that was put back"},
 	"No lock is granted":              {"a restore does not wait for leases", "a restore takes no fences"},
 	"Only its holder":                 {"a user releases another's lock"},
+	"By default, a user cannot":       {"a user's command runs as the shared user", "a variable lets a task read", "an administrator's alert misses"},
 	"A worker gets nothing":           {"link: a worker", "link: a renewal makes", "link: a restore makes", "worker: it joins again as a member"},
 }
 

@@ -7,6 +7,11 @@ var userBugs = []bug{
 		"		if LeadsOut(name, target) {\n",
 		"		if false {\n",
 	}}}, "core/bundle.FuzzUnpackStaysInside"},
+	{mutant{"a user's command runs as the shared user", []change{{
+		"core/daemon/policy/policy.go",
+		"		case p.submitters != nil:\n",
+		"		case false:\n",
+	}}}, "core/daemon/policy.TestCommandsRunAsTheirSubmitter"},
 	{mutant{"a user releases another's lock", []change{{
 		"core/control/owned.go",
 		"	case res.kind == kindLock:\n",
