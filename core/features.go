@@ -234,9 +234,6 @@ const FeaturesLateCopies Features = 16
 // FeaturesMissingAccounts is the level from which a schedule fails as soon as a run waits for the account of its submitter.
 const FeaturesMissingAccounts Features = 16
 
-// FeaturesCopyModes is the level from which hb copy makes no file more readable than it was.
-const FeaturesCopyModes Features = 16
-
 // FeaturesConcealedNames is the level from which events can omit most of the name of a removed schedule.
 const FeaturesConcealedNames Features = 16
 

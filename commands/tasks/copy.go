@@ -48,9 +48,6 @@ group on the member then keeps that right in two cases: it is the group of the
 node (usually root) and no ACL applies, or the old file was limited to that same
 group. For any other group, give --mode.
 
-While a member runs hb 0.12, hb copy needs --mode, unless only its owner can
-read your FILE. With --pool, the same holds while a worker of that pool does.
-
 Each member downloads the data only once, from any member that already has it.
 
 A member can list directories under [copy] in its hb.toml(5). Users who may
@@ -96,9 +93,6 @@ func runCopy(c *call.Call) error {
 		return err
 	}
 	if err := c.CheckSelection(cl, job.Spec.On, job.Spec.Where); err != nil {
-		return err
-	}
-	if err := checkOlderMachines(c, cl, job); err != nil {
 		return err
 	}
 	if job.Spec.Parallel > 0 {
