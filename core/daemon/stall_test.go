@@ -13,6 +13,7 @@ import (
 	"hb/core"
 	"hb/core/api"
 	"hb/core/control"
+	"hb/core/daemon/accounts"
 	"hb/core/node"
 	"hb/core/node/locks"
 	"hb/core/node/tasks"
@@ -63,6 +64,7 @@ func (r *stallRig) post(path, body string) *net.UnixConn {
 }
 
 func (r *stallRig) serve() {
+	r.accounts = accounts.New(r.env(), accounts.Options{})
 	routes := control.NewServer(r.daemon)
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		routes.ServeHTTP(w, request)
