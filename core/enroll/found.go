@@ -168,9 +168,9 @@ func (f Founding) establish(cluster core.ClusterID, node core.NodeID, keys *pki.
 		return nil, nil, err
 	}
 	return &wire.Credential{
-			Node: uint64(id.Node), Name: f.Name, SignKey: public.Sign, WrapKey: public.Wrap,
-			Certificate: cert, UntilNanos: out.Credentials.Identity.Expiry.UnixNano(), Authority: sealed,
-		}, &wire.JoinToken{
-			Id: out.Token.RawID(), Hash: out.Token.Hash(), CreatedNanos: f.Now.UnixNano(), ExpiresNanos: out.Token.Expiry.UnixNano(),
-		}, nil
+		Node: uint64(id.Node), Name: f.Name, SignKey: public.Sign, WrapKey: public.Wrap,
+		Certificate: cert, UntilNanos: out.Credentials.Identity.Expiry.UnixNano(), Authority: sealed,
+	}, &wire.JoinToken{
+		Id: out.Token.RawID(), Hash: out.Token.Hash(), CreatedNanos: f.Now.UnixNano(), ExpiresNanos: out.Token.Expiry.UnixNano(),
+	}, nil
 }
