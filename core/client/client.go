@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"io"
 	"math/rand/v2"
@@ -101,20 +103,24 @@ func post[T any](ctx context.Context, c *Client, path string, body any) (*T, err
 // encode writes a request. Text that is not UTF-8 is refused: the encoder would change
 // it, and two keys might become one.
 func encode(body any) ([]byte, error) {
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false) // six bytes for each < or & could make a valid task too big to send
-	if err := encoder.Encode(said(reflect.ValueOf(body))); err != nil {
-		return nil, core.Faultf(core.CodeInternal, "%v", err)
+	b, err := jsonv2.Marshal(said(reflect.ValueOf(body)), requestOptions)
+	if bad, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		field := strings.TrimPrefix(string(bad.JSONPointer), "/")
+		return nil, core.Faultf(core.CodeBadInput, "the text for %q is not UTF-8, as names, keys and tags must be", field)
 	}
-	b := bytes.TrimSuffix(text.Bytes(), []byte("\n"))
-	// That is how the encoder writes a wrong byte; a U+FFFD that was there stays as it is.
-	if at := bytes.Index(bytes.ReplaceAll(b, []byte(`\\`), []byte("--")), []byte(`\ufffd`)); at >= 0 {
-		begin := bytes.LastIndexByte(b[:at], '"') + 1
-		return nil, core.Faultf(core.CodeBadInput, "%s... is not UTF-8, as names, keys and tags must be", b[begin:at])
+	if err != nil {
+		return nil, core.Faultf(core.CodeInternal, "%v", err)
 	}
 	return b, nil
 }
+
+// requestOptions do not escape for HTML, because six bytes for each < or & could make a valid task too big to send.
+var requestOptions = jsonv2.JoinOptions(
+	json.DefaultOptionsV1(),
+	json.ReportErrorsWithLegacySemantics(false),
+	jsontext.AllowInvalidUTF8(false),
+	jsontext.EscapeForHTML(false),
+)
 
 // said is a request without the fields that say nothing. A node refuses a field that it
 // does not know, and may be of an older version than this program: it runs on while the
