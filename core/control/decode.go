@@ -1,7 +1,9 @@
 package control
 
 import (
+	"bytes"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -19,8 +21,7 @@ import (
 
 const (
 	// maxBody bounds a body in JSON. A task's spec has 64 KiB, which escapes make
-	// longer. A little less than a power of two, it lets the decoder's
-	// memory, which doubles, be enough for it.
+	// longer.
 	maxBody = 256<<10 - 1<<10
 	// maxValues bounds the values in it: a word that says nothing takes three
 	// bytes here, and sixteen in a list.
@@ -30,25 +31,25 @@ const (
 // decode reads a JSON body. A field that this version does not know is
 // refused: it may mean that the task must not run as this version would.
 //
-// With the body it takes up to nine times maxBody: twice that for the bytes, because the
-// decoder's memory doubles, as much for text with escapes, and the rest for lists of
-// short words, which double, too. Four times is not to be had with this decoder.
+// It allocates up to nine times maxBody, for the body, for text with escapes, and for lists of
+// short words.
 func decode(r *http.Request, into any) error { return decodeFrom(r.Body, into, maxValues) }
+
+var decodeOptions = jsonv2.JoinOptions(json.DefaultOptionsV1(), jsonv2.RejectUnknownMembers(true))
 
 // decodeFrom is decode for a body with up to the given number of values.
 func decodeFrom(from io.Reader, into any, values int) error {
 	// Text in another encoding is refused: the decoder would change it.
-	body := transform.NewReader(from, unicode.BOMOverride(encoding.UTF8Validator))
-	d := json.NewDecoder(&lists{from: body, values: values})
-	d.DisallowUnknownFields()
-	switch err := d.Decode(into); {
-	case err == io.EOF: // nothing is {}
-		return nil
-	case err != nil:
+	text := transform.NewReader(from, unicode.BOMOverride(encoding.UTF8Validator))
+	body, err := io.ReadAll(&lists{from: text, values: values})
+	if err != nil {
 		return notUnderstood(err)
 	}
-	if _, err := d.Token(); err != io.EOF {
-		return core.Faultf(core.CodeUsage, "the request has text after its JSON document")
+	if len(bytes.TrimSpace(body)) == 0 { // nothing is {}
+		return nil
+	}
+	if err := jsonv2.Unmarshal(body, into, decodeOptions); err != nil {
+		return notUnderstood(err)
 	}
 	return nil
 }

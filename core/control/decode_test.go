@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"hb/core/wire/alloctest"
 )
@@ -48,14 +47,13 @@ func TestABodyOfTooManyValuesIsRefused(t *testing.T) {
 			"too long":            {words(2, `"`+strings.Repeat("a", maxBody)+`"`), 413, "at most 261120 bytes fit"},
 			"a null in text":      {`{"argv":["a","[null,null","\",null"],"on":null}`, 200, ""},
 			"nothing":             {"", 400, "the task has no command"},
-			"a part":              {`{"argv":[`, 400, "does not understand the request: unexpected EOF"},
-			"something behind it": {`{"argv":["a"]} {}`, 400, "text after its JSON document"},
+			"a part":              {`{"argv":[`, 400, "does not understand the request: unexpected end of JSON input"},
+			"something behind it": {`{"argv":["a"]} {}`, 400, "after top-level value"},
 		} {
 			if code, said := raw(t, backend(example), "POST", "/v1/tasks", c.body); code != c.code || !strings.Contains(said, c.says) {
 				t.Errorf("%s: HTTP %d, %.200s", name, code, said)
 			}
 		}
-		<-time.After(time.Second) // net/http lingers after a body that it has not read
 	})
 }
 

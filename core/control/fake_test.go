@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -75,13 +76,24 @@ func serve(t *testing.T, h http.Handler) string {
 // synctest.Test, all timeouts and pauses then pass in virtual time.
 func connect(t *testing.T, h http.Handler) *Client {
 	l := nettest.ListenInMemory()
-	s := &http.Server{Handler: h}
+	var open atomic.Int32
+	s := &http.Server{Handler: h, ConnState: func(_ net.Conn, state http.ConnState) {
+		switch state {
+		case http.StateNew:
+			open.Add(1)
+		case http.StateClosed, http.StateHijacked:
+			open.Add(-1)
+		}
+	}}
 	go s.Serve(l)
 	c := NewClient()
 	c.Dial = l.Dial
 	t.Cleanup(func() {
 		s.Close()
 		c.Close()
+		for open.Load() > 0 { // net/http lingers after a body that it has not read
+			<-time.After(time.Millisecond)
+		}
 	})
 	return c
 }

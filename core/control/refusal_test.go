@@ -46,6 +46,7 @@ func TestEveryRouteChecksTheRightBeforeItWaits(t *testing.T) {
 	for pattern, route := range (server{}).routes() {
 		for _, scene := range []string{"a full node", "a body that does not come", "a task that the node cannot look up"} {
 			synctest.Test(t, func(t *testing.T) {
+				t.Cleanup(func() { <-time.After(time.Second) }) // net/http lingers after a body that it has not read
 				caller := Caller{Right: route.right - 1, Who: "user 1000", Name: goesBy("bob")}
 				var wantWait time.Duration
 				head := strings.NewReplacer("{id}", taskID(exampleTask().Id), "{name}", "x").Replace(pattern) + " HTTP/1.1\r\nHost: hb\r\n"

@@ -71,7 +71,7 @@ func TestBadRequestsAreRefusedByName(t *testing.T) {
 		"no ID to wait for":       {"GET", "/v1/tasks/whatever/wait", "", 404, `"code":66`},
 		"no ID with output":       {"GET", "/v1/tasks/whatever/output", "", 404, `"code":66`},
 		"no JSON":                 {"POST", "/v1/tasks", "argv", 400, `"code":64`},
-		"two JSONs":               {"POST", "/v1/tasks", `{"argv":["true"]} {}`, 400, "after its JSON document"},
+		"two JSONs":               {"POST", "/v1/tasks", `{"argv":["true"]} {}`, 400, "after top-level value"},
 		"a later version's field": {"POST", "/v1/tasks", `{"argv":["true"],"not_yet_thought_of":"x"}`, 400, "not_yet_thought_of"},
 		"nothing to run":          {"POST", "/v1/tasks", `{}`, 400, "has no command"},
 		"an empty word to run":    {"POST", "/v1/tasks", `{"argv":[""]}`, 400, "command is empty"},
