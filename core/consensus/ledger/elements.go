@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"hb/core"
 	"hb/core/consensus/ledger/directory"
@@ -89,6 +90,9 @@ func (s *State) splitAmong(spec *wire.Spec, awaited func(*wire.Agreed) bool) (ta
 			targets = append(targets, id)
 			names[id] = m.Row.Name
 			continue
+		}
+		if why == lacksUser(spec) && s.features >= core.FeaturesMissingAccounts {
+			why = noAccount + spec.By
 		}
 		failure := m.State == directory.Down && Requires(spec, id)
 		missing = append(missing, &wire.Missing{Node: uint64(id), Name: m.Row.Name, Why: why, SinceNanos: m.SinceNanos, Failure: failure})
@@ -224,8 +228,8 @@ func (s *State) cancelQueued(o *Outcome, e *entry, p *wire.Task, why string) {
 func (s *State) endParent(o *Outcome, e *entry, p *wire.Task) {
 	if p.Done == p.Elements {
 		status, reason := Succeeded, ""
-		missing := slices.DeleteFunc(slices.Clone(p.Missing), isBusy)
-		unreached := len(missing) > 0 && !p.Spec.SkipDown
+		missing := slices.DeleteFunc(slices.Clone(p.Missing), func(m *wire.Missing) bool { return isExcused(p, m) })
+		unreached := len(missing) > 0
 		fails := Runs{s}.failsAlthoughCutShort(e, p, unreached)
 		switch {
 		case p.Status == Cancelling && !fails:
@@ -256,6 +260,15 @@ func (s *State) endParent(o *Outcome, e *entry, p *wire.Task) {
 	if IsFinal(p.Status) {
 		s.afterFailure(o, p)
 	}
+}
+
+// noAccount begins the reason for a machine that lacks the submitter's account.
+const noAccount = "has no account for "
+
+// isExcused reports whether a task for all machines can succeed without a machine. A missing account
+// does not pass by itself as an outage does, so --skip-down does not excuse it.
+func isExcused(t *wire.Task, m *wire.Missing) bool {
+	return isBusy(m) || t.Spec.SkipDown && !strings.HasPrefix(m.Why, noAccount)
 }
 
 func hasSucceeded(e *entry) bool { return e.status() == Succeeded }

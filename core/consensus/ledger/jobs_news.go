@@ -114,7 +114,7 @@ func isAbsentPart(e *wire.Task, level core.Features) bool {
 
 // isMissed reports whether a machine that a run lacks is a problem.
 func isMissed(t *wire.Task, m *wire.Missing) bool {
-	return m.Why == whySilent || !t.Spec.SkipDown && !isBusy(m)
+	return m.Why == whySilent || !isExcused(t, m)
 }
 
 // hasFailedPart reports whether the command of an element has failed, and will not be tried again.
