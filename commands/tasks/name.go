@@ -60,9 +60,13 @@ func resolveOpenName(c *call.Call, word string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	ids, err := openTasks(c, cl, client.TaskQuery{Name: word, By: m.caller.User})
-	if err != nil {
-		return "", err
+	var ids []string
+	for _, user := range m.caller.Users() {
+		own, err := openTasks(c, cl, client.TaskQuery{Name: word, By: user})
+		if err != nil {
+			return "", err
+		}
+		ids = append(ids, own...)
 	}
 	if m.own == nil { // otherwise the name means the caller's task, even if that has ended
 		runs, err := openTasks(c, cl, client.TaskQuery{Schedule: word})
@@ -151,15 +155,23 @@ func meaningsOf(ctx context.Context, cl *client.Client, name string) (m meanings
 		return m, nil
 	}
 	for _, user := range m.caller.Users() {
-		m.own, err = newestTask(ctx, cl, client.TaskQuery{Name: name, By: user})
-		if err != nil || m.own != nil {
-			break
+		task, err := newestTask(ctx, cl, client.TaskQuery{Name: name, By: user})
+		if err != nil {
+			return m, err
+		}
+		if task != nil && (m.own == nil || isNewer(task, m.own)) {
+			m.own = task
 		}
 	}
 	if m.own != nil && render.Text(m.own.Schedule) == name { // the caller has started or retried a run of the schedule
 		m.own = nil
 	}
-	return m, err
+	return m, nil
+}
+
+// isNewer reports whether a is known to have been submitted after b.
+func isNewer(a, b *api.TaskRow) bool {
+	return a.Submitted != nil && b.Submitted != nil && a.Submitted.After(*b.Submitted)
 }
 
 // ownsSchedule reports whether a schedule counts as the caller's. Administrators share their schedules, and without

@@ -99,8 +99,12 @@ type Caller struct {
 	OwnersOnly bool `json:"owners_only,omitempty"`
 }
 
-// Users returns the users whose tasks are the caller's own: User, and then Submitter if that is another user.
+// Users returns the users whose tasks are the caller's own: User, and Submitter if that is another user.
+// Root also has those of the user hb, because its own tasks submit under that name.
 func (c *Caller) Users() []string {
+	if c.User == "root" {
+		return []string{"root", "hb"}
+	}
 	if c.Submitter == "" || c.Submitter == c.User {
 		return []string{c.User}
 	}

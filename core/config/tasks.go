@@ -7,12 +7,13 @@ import (
 	"strings"
 	"time"
 
+	"hb/core/consensus/ledger"
 	"hb/core/consensus/ledger/valuetable"
 	"hb/core/wire"
 )
 
 // TaskUser is whom tasks run as that name no user, where root runs the node.
-const TaskUser = "hb"
+const TaskUser = ledger.TaskUser
 
 // Task is a section [tasks.NAME]: what may be run here by that name.
 type Task struct {

@@ -29,6 +29,9 @@ func (c Caller) owns(spec *wire.Spec) bool {
 	if ledger.Closed(spec) {
 		return c.Right >= Admin
 	}
+	if spec.GetBy() == "root" && c.servesRoot() {
+		return true
+	}
 	return c.Right >= Admin || spec.GetBy() != "" && c.name() == spec.By || c.RunsAs != nil && c.RunsAs(spec)
 }
 
@@ -131,7 +134,7 @@ func scheduleFor(ctx context.Context, sc *wire.Schedule, zones cron.Zones) Sched
 			out.Spec.Fetch = fetchPlanOf(hideDestinations(sc.GetSpec().GetFetch()))
 		}
 	}
-	out.Foreign = c.OwnersOnly && !ledger.SameOwner(sc.GetSpec(), &wire.Spec{By: c.name(), Admin: c.Right >= Admin})
+	out.Foreign = c.OwnersOnly && !ledger.SameParty(sc.GetSpec(), c.signature())
 	return out
 }
 

@@ -5,6 +5,8 @@ import (
 	"net/http"
 
 	"hb/core"
+	"hb/core/consensus/ledger"
+	"hb/core/wire"
 )
 
 // This file decides who a task is when it calls hb. All submitters share the user that tasks run
@@ -37,6 +39,22 @@ func (c Caller) actsFor() string {
 		return user
 	}
 	return ""
+}
+
+// servesRoot reports whether the caller is one of root's tasks, or a task that these have submitted. It may then
+// change what belongs to root, but has no further rights. Alerts do not count, because any user can fire them.
+// Nor does any task on a node where the commands of other users have the same account, and could take it over.
+func (c Caller) servesRoot() bool {
+	if !c.AsSubmitters || c.asItself || c.taskOf() == "" {
+		return false
+	}
+	own := c.task()
+	return (own.GetSpec().GetBy() == "root" || ledger.ByRootsTask(own.GetSpec())) && !ledger.IsAdminAlert(own)
+}
+
+// signature returns a spec with only the fields that say who the caller is.
+func (c Caller) signature() *wire.Spec {
+	return &wire.Spec{By: c.name(), Admin: c.Right >= Admin, OwnersOnly: c.OwnersOnly && !c.servesRoot()}
 }
 
 // asItself returns a handler under which a task acts as the user that it runs as. Sessions of

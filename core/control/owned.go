@@ -47,6 +47,10 @@ const unaudited = ""
 // restricted reports whether the caller may change only what the caller owns.
 func (c Caller) restricted() bool { return c.OwnersOnly && c.Right < Admin }
 
+// restrictedInLog reports whether the log is to repeat checkOwner for a value or a schedule. It knows the
+// caller only by name, so it would refuse root's tasks what belongs to root.
+func (c Caller) restrictedInLog() bool { return c.restricted() && !c.servesRoot() }
+
 // checkOwner returns an error unless the caller may change a resource. A lock is its holder's
 // even without owners_only.
 func (c Caller) checkOwner(res *resource) error {
@@ -60,6 +64,8 @@ func (c Caller) checkOwner(res *resource) error {
 	case res.kind == kindLock:
 		return core.Faultf(core.CodeDenied, "this session of lock %s belongs to %s", res.name, res.owner).
 			WithHint("only its holder or an administrator may release a lock")
+	case res.owner == "root" && c.servesRoot():
+		return nil
 	case c.OwnersOnly:
 		return ledger.NotOwner(res.kind+" "+res.name, res.owner)
 	}

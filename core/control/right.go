@@ -63,6 +63,8 @@ type Caller struct {
 	InGroup func(group string) bool
 	// OwnersOnly is the node's [socket] owners_only.
 	OwnersOnly bool
+	// AsSubmitters says that the node runs the commands of users other than root under their own accounts.
+	AsSubmitters bool
 	// Audit writes a line about the caller to the node's journal; nil: there is none.
 	Audit func(refusal bool, text string)
 

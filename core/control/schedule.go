@@ -200,7 +200,7 @@ func (s server) changeSchedule(r *http.Request, c *wire.Command) (any, error) {
 // scheduleRequest returns the request for a command, with the rights of its caller.
 func scheduleRequest(r *http.Request, c *wire.Command) tasks.ChangeSchedule {
 	caller := callerOf(r.Context())
-	c.Admin, c.OwnersOnly = caller.Right >= Admin, caller.restricted()
+	c.Admin, c.OwnersOnly = caller.Right >= Admin, caller.restrictedInLog()
 	return tasks.ChangeSchedule{Command: c}
 }
 

@@ -37,7 +37,10 @@ func (s server) sign(ctx context.Context, spec *wire.Spec) error {
 	if spec.By != "" {
 		return nil
 	}
-	spec.By, spec.Admin, spec.OwnersOnly = c.name(), c.Right >= Admin, c.OwnersOnly
+	signature := c.signature()
+	spec.By = signature.By
+	spec.Admin = signature.Admin
+	spec.OwnersOnly = signature.OwnersOnly
 	if accounts, ok := s.backend.(Accounts); ok {
 		accounts.SearchAccount(ctx, spec)
 	}

@@ -55,7 +55,7 @@ func (s server) setValue(r *http.Request) (any, error) {
 
 func (s server) changeValue(r *http.Request, c *wire.SetValue, secret bool) (any, error) {
 	caller := callerOf(r.Context())
-	ask := values.Set{Command: c, Secret: secret, Admin: caller.Right >= Admin, OwnersOnly: caller.restricted()}
+	ask := values.Set{Command: c, Secret: secret, Admin: caller.Right >= Admin, OwnersOnly: caller.restrictedInLog()}
 	return valuesOf(one[values.View](r.Context(), s, ask))
 }
 

@@ -50,7 +50,7 @@ func (f *Facts) owners() []Finding {
 			without = append(without, m.Name)
 		}
 	}
-	const remedy = "upgrade members older than 0.13; under [socket] in the hb.toml of the others: owners_only = true; then hb config reload; see hb-security(7)"
+	const remedy = "under [socket] in the hb.toml of every member: owners_only = true; then hb config reload; see hb-security(7)"
 	switch {
 	case len(without) == 0:
 	case len(f.Sharing.OwnersOnly) > 0:

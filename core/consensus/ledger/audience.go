@@ -51,6 +51,9 @@ func allHaveOwnersOnly(d *directory.View) bool {
 
 // apart reports whether two specs have different owners, whom owners_only keeps apart.
 func (a audience) apart(x, y *wire.Spec) bool {
+	if a.enabled() && SameParty(x, y) {
+		return false
+	}
 	return !SameOwner(x, y) && (x.GetOwnersOnly() || a.isPrivate(y))
 }
 
@@ -92,12 +95,12 @@ func (a audience) knowsByTaskName(sc *wire.Schedule, ev jobEvent) bool {
 	switch {
 	case !exists || len(ev.spec.Argv) == 0:
 		return true
-	case !ByAdmin(namesake.Spec) && a.apart(namesake.Spec, ev.spec):
+	case !isAdminsWork(namesake.Spec) && a.apart(namesake.Spec, ev.spec):
 		return true // or any user could silence the jobs of others by adding a schedule
 	case !ev.nameGiven && hasDerivedName(ev.spec):
 		return false
 	}
-	return SameOwner(ev.spec, namesake.Spec) || SameOwner(ev.spec, sc.Spec)
+	return SameParty(ev.spec, namesake.Spec) || SameParty(ev.spec, sc.Spec)
 }
 
 // ProgramName returns the name that a command gets if its submitter chooses none.

@@ -100,6 +100,9 @@ func (h *heldKeys) find(level core.Features, spec *wire.Spec) *wire.HeldKey {
 	if own := h.byName[hashOf([]byte(privateKey(spec)))]; own != nil {
 		return own
 	}
+	if roots := h.byName[hashOf([]byte(adminKey("root", spec.Key)))]; roots != nil && level >= core.FeaturesUsersApart && ByRootsTask(spec) {
+		return roots
+	}
 	if joint := h.byName[jointAdminKey(spec.Key)]; joint != nil && ByAdmin(spec) {
 		if level < core.FeaturesUsersApart || joint.By == spec.By {
 			return joint

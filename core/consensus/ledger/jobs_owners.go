@@ -13,7 +13,7 @@ func (j jobs) ownerOf(spec *wire.Spec) string {
 	switch {
 	case !(audience{j.state}).isPrivate(spec):
 		return ""
-	case ByAdmin(spec):
+	case isAdminsWork(spec):
 		return "root"
 	}
 	return spec.By
@@ -57,12 +57,12 @@ func (j jobs) adopt(t *wire.Task) {
 	// The owner's alerts may also list an incident whose state is not shared, or whose latest failure is another user's.
 	// But that other user's incident remains a matter for the alerts of administrators.
 	concernsOwner := own != nil || t.Status == Succeeded
-	isOthers := shared != nil && ByAdmin(t.Spec)
+	isOthers := shared != nil && isAdminsWork(t.Spec)
 	for i, sc := range s.schedules {
 		if len(sc.Reports)+len(sc.Owed) == 0 {
 			continue
 		}
-		isOwn := SameOwner(sc.Spec, t.Spec) && concernsOwner && !isOthers
+		isOwn := SameParty(sc.Spec, t.Spec) && concernsOwner && !isOthers
 		if isOwn || takesShared && (audience{s}).mayHear(sc, t.Spec) {
 			from := incident.JobOf("", name)
 			to := incident.OwnedJob(name, owner)
@@ -77,7 +77,7 @@ func (j jobs) adopt(t *wire.Task) {
 func (j jobs) hasCaused(t *wire.Task, state *wire.JobState) bool {
 	if len(state.Problems) > 0 {
 		if failed := j.state.lookup(state.Problems[0].Cause.GetTask()); failed != nil {
-			return SameOwner(failed.spec(), t.Spec)
+			return SameParty(failed.spec(), t.Spec)
 		}
 	}
 	return state.ByNonAdmin != ByAdmin(t.Spec)

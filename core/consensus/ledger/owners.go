@@ -129,7 +129,7 @@ func sharesKeys(level core.Features, spec, other *wire.Spec) bool {
 	if level < core.FeaturesUsersApart {
 		return !separated(spec, other)
 	}
-	return spec.By == other.By || !spec.OwnersOnly && !other.OwnersOnly
+	return spec.By == other.By || !spec.OwnersOnly && !other.OwnersOnly || spec.By == "root" && ByRootsTask(other)
 }
 
 // withKey returns the task that already has the key of a spec, or nil. A submitter's own task is
@@ -140,6 +140,9 @@ func (x *index) withKey(level core.Features, spec *wire.Spec) *entry {
 	}
 	if own := x.keys[privateKey(spec)]; own != nil {
 		return own
+	}
+	if roots := x.keys[adminKey("root", spec.Key)]; roots != nil && level >= core.FeaturesUsersApart && ByRootsTask(spec) {
+		return roots
 	}
 	if level < core.FeaturesUsersApart && ByAdmin(spec) {
 		for admin := range x.keyAdmins { // in any order, because at most one of them has the key

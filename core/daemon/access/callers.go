@@ -35,11 +35,12 @@ func (s *Socket) identify(conn net.Conn) control.Caller {
 	})
 	return control.Caller{
 		Right: rights.of(peer), Who: fmt.Sprintf("user %d", peer.UID), OwnersOnly: rights.ownersOnly,
-		Name:    sync.OnceValue(func() string { return linux.UserName(peer.UID) }),
-		Output:  rights.outputForAll || slices.ContainsFunc(rights.output, func(g grant) bool { return g.matches(peer) }),
-		TaskOf:  submitter,
-		Task:    task,
-		Attempt: func() core.Fence { return s.attemptOfProcess(peer.PID) },
+		AsSubmitters: rights.asSubmitters,
+		Name:         sync.OnceValue(func() string { return linux.UserName(peer.UID) }),
+		Output:       rights.outputForAll || slices.ContainsFunc(rights.output, func(g grant) bool { return g.matches(peer) }),
+		TaskOf:       submitter,
+		Task:         task,
+		Attempt:      func() core.Fence { return s.attemptOfProcess(peer.PID) },
 		RunsAs: func(spec *wire.Spec) bool {
 			if peer.UID == rights.taskUID() { // all submitters share this user
 				return spec.GetBy() != "" && spec.By == submitter()

@@ -33,6 +33,7 @@ type Rights struct {
 	output       []grant // who may read the output of others' tasks
 	outputForAll bool
 	ownersOnly   bool
+	asSubmitters bool // as in control.Caller
 	log          func(warn bool, text string)
 }
 
@@ -55,6 +56,7 @@ func NewRights(o *Options, log func(bool, string)) (Rights, *core.Fault) {
 	}
 	if g.owner == 0 {
 		g.taskUID = taskUser()
+		g.asSubmitters = o.Config.Node.RunAs != config.RunAsShared // the socket of a worker takes no tasks
 	}
 	if fault := g.findGroup(o.Config.Socket.Group); fault != nil {
 		return g, fault

@@ -1,0 +1,19 @@
+package ledger
+
+import "hb/core/wire"
+
+// Root's commands run as the user hb, so what they submit is signed by that user and has none of root's rights.
+// But it is still root's work. It shares root's keys, and the schedules of administrators hear it.
+
+// TaskUser is the user whom root's commands run as.
+const TaskUser = "hb"
+
+// ByRootsTask reports whether one of root's tasks has submitted a spec. A node that keeps users apart leaves out
+// owners_only for no other process of TaskUser.
+func ByRootsTask(spec *wire.Spec) bool { return spec.GetBy() == TaskUser && !spec.OwnersOnly }
+
+// isAdminsWork reports whether an administrator or one of root's tasks has submitted a spec.
+func isAdminsWork(spec *wire.Spec) bool { return ByAdmin(spec) || ByRootsTask(spec) }
+
+// SameParty is like SameOwner, but counts root's tasks among the administrators.
+func SameParty(a, b *wire.Spec) bool { return SameOwner(a, b) || isAdminsWork(a) && isAdminsWork(b) }
