@@ -78,6 +78,8 @@ func lockRows(c *call.Call, l *api.LockRecord) (rows [][]string) {
 			waiters = append(waiters, x.Node)
 		case *x.Ready:
 			waiters = append(waiters, x.Node+"(ready)")
+		case l.LastHolder == "" && x.User != "": // the lock needs no readiness, so this is another user
+			waiters = append(waiters, x.Node+"("+x.User+")")
 		default:
 			waiters = append(waiters, x.Node+"(not ready)")
 		}

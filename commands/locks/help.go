@@ -100,9 +100,12 @@ hb treats CMD as a service if you give --service, --address, --check, --ready or
 lock again. hb does exit when CMD exits by itself, or when a signal tells hb to
 stop. Each change of the holder appears in hb events, with the reason.
 
-The lock of a service belongs to the user who runs the service. Only that user
-and administrators may wait for it, unless hb.toml has owners_only = false. So
-run a service as the same user on all machines.
+Any user may wait for a lock, and take it when it is free. But a waiter counts
+as a standby only if it belongs to the holder's user or to an administrator. The
+holder does not hand the lock to another user's waiter for --prefer. Such a
+waiter is never ready, rolling runs and hb check ignore it, and a --move to it
+needs --force. So run a service as the same user on all machines. On a member
+with owners_only = false in its hb.toml, every waiter counts as a standby.
 
 A service never runs on without its lock. If CMD exits with code 0 within its
 first minute and leaves a daemon, as nginx and pg_ctl start do, the daemon is the

@@ -102,7 +102,8 @@ type LockSession struct {
 	User    string    `json:"user,omitempty"`
 	// Addresses are those that the client takes with the lock, as ADDRESS/BITS@INTERFACE.
 	Addresses []string `json:"addresses,omitempty"`
-	// Ready says whether a waiter may take over, if the lock goes to ready waiters only.
+	// Ready says whether a waiter may take over, if the lock goes to ready waiters only. With owners_only,
+	// it is false on any lock for a waiter of an ordinary user other than the holder's, which is no standby.
 	Ready *bool `json:"ready,omitempty"`
 	// Moved says that an administrator has moved the lock to this client, or that it has skipped
 	// the queue as the preferred member.

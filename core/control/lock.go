@@ -32,7 +32,7 @@ func (s server) lock(r *http.Request) (node.Request, func(any) any, error) {
 	if want.Name == "" || len(want.Name) > locktable.MaxName {
 		return nil, nil, core.Faultf(core.CodeUsage, "lock %q: a name must have 1 to %d bytes", want.Name, locktable.MaxName)
 	}
-	return s.hold(r, want, false)
+	return hold(r, want, false)
 }
 
 // leaderRun streams how long a client may run because this node leads.
@@ -44,10 +44,10 @@ func (s server) leaderRun(r *http.Request) (node.Request, func(any) any, error) 
 	if want.Name != "" {
 		return nil, nil, core.Faultf(core.CodeUsage, "the lock for leadership takes no name: %q", want.Name)
 	}
-	return s.hold(r, want, true)
+	return hold(r, want, true)
 }
 
-func (s server) hold(r *http.Request, want NewLock, leader bool) (node.Request, func(any) any, error) {
+func hold(r *http.Request, want NewLock, leader bool) (node.Request, func(any) any, error) {
 	id, err := parseSession(want.Session)
 	if err != nil {
 		return nil, nil, err
@@ -62,6 +62,7 @@ func (s server) hold(r *http.Request, want NewLock, leader bool) (node.Request, 
 		return nil
 	}
 	ask := locks.Hold{Session: id, Name: want.Name, Wait: want.Wait, Leader: leader, Lease: time.Duration(want.Lease * float64(time.Second))}
+	ask.OwnersOnly = callerOf(r.Context()).restricted()
 	if ask.Confirm, err = yesNo(r, "confirm"); err != nil {
 		return nil, nil, err
 	}
@@ -73,11 +74,6 @@ func (s server) hold(r *http.Request, want NewLock, leader bool) (node.Request, 
 	}
 	if err := wire.CheckText(&wire.Lock{Name: want.Name}); err != nil {
 		return nil, nil, core.Faultf(core.CodeUsage, "the lock's %v", err)
-	}
-	if !leader {
-		if err := s.checkServiceOwner(r.Context(), ask); err != nil {
-			return nil, nil, err
-		}
 	}
 	return ask, line, nil
 }

@@ -46,8 +46,12 @@ func (s server) moveLock(r *http.Request) (any, error) {
 	return one[api.Empty](r.Context(), s, locks.Move{Name: want.Name, To: want.To, Force: want.Force, Forget: want.Forget})
 }
 
-// isReady reports whether a waiter may take over; nil if the lock does not ask for that.
+// isReady reports whether a waiter may take over; nil if the lock does not ask for that. A stranger
+// is never ready, so that no client takes it for a standby, not even one of hb 0.12.
 func isReady(l *wire.Lock, x *wire.LockSession) *bool {
+	if x.Fence == 0 && locktable.IsStranger(x, locktable.Holder(l)) {
+		return new(false)
+	}
 	if l.Succession == nil || x.Fence != 0 {
 		return nil
 	}

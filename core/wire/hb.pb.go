@@ -6237,7 +6237,7 @@ type Command struct {
 	Id         uint64                 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`                                     // its request, to be answered when applied; 0: nobody waits
 	User       string                 `protobuf:"bytes,3,opt,name=user,proto3" json:"user,omitempty"`                                  // who asked the proposer for it, as its kernel says; empty: nobody did; since feature level 5
 	Admin      bool                   `protobuf:"varint,620,opt,name=admin,proto3" json:"admin,omitempty"`                             // that user is an administrator there; since feature level 6
-	OwnersOnly bool                   `protobuf:"varint,621,opt,name=owners_only,json=ownersOnly,proto3" json:"owners_only,omitempty"` // refused if it would change another user's schedule or value; since feature level 6
+	OwnersOnly bool                   `protobuf:"varint,621,opt,name=owners_only,json=ownersOnly,proto3" json:"owners_only,omitempty"` // refused if it would change another user's schedule or value, and kept in a LockSession; since feature level 6
 	// Types that are valid to be assigned to Body:
 	//
 	//	*Command_MemberUp
@@ -14811,8 +14811,9 @@ type LockSession struct {
 	SinceNanos    int64                  `protobuf:"varint,5,opt,name=since_nanos,json=sinceNanos,proto3" json:"since_nanos,omitempty"` // when it got it, or began to wait
 	LeaseNanos    int64                  `protobuf:"varint,6,opt,name=lease_nanos,json=leaseNanos,proto3" json:"lease_nanos,omitempty"` // as in AcquireLock
 	Service       *LockService           `protobuf:"bytes,320,opt,name=service,proto3" json:"service,omitempty"`
-	Moved         bool                   `protobuf:"varint,321,opt,name=moved,proto3" json:"moved,omitempty"` // it got the lock by a MoveLock
-	User          string                 `protobuf:"bytes,620,opt,name=user,proto3" json:"user,omitempty"`    // who asked for it, as its member calls that user; since feature level 6
+	Moved         bool                   `protobuf:"varint,321,opt,name=moved,proto3" json:"moved,omitempty"`                             // it got the lock by a MoveLock
+	User          string                 `protobuf:"bytes,620,opt,name=user,proto3" json:"user,omitempty"`                                // who asked for it, as its member calls that user; since feature level 6
+	OwnersOnly    bool                   `protobuf:"varint,621,opt,name=owners_only,json=ownersOnly,proto3" json:"owners_only,omitempty"` // that user is no administrator, and its member has owners_only; since feature level 16
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -14908,6 +14909,13 @@ func (x *LockSession) GetUser() string {
 		return x.User
 	}
 	return ""
+}
+
+func (x *LockSession) GetOwnersOnly() bool {
+	if x != nil {
+		return x.OwnersOnly
+	}
+	return false
 }
 
 // Tombstone keeps the IDs of a forgotten member from coming back.
@@ -19156,7 +19164,7 @@ const file_hb_proto_rawDesc = "" +
 	"\n" +
 	"Succession\x12\x12\n" +
 	"\x04last\x18\x01 \x01(\x06R\x04last\x12\x14\n" +
-	"\x05ready\x18\x02 \x03(\x06R\x05ready\"\x83\x02\n" +
+	"\x05ready\x18\x02 \x03(\x06R\x05ready\"\xa5\x02\n" +
 	"\vLockSession\x12\x18\n" +
 	"\asession\x18\x01 \x01(\fR\asession\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\x06R\x04node\x12\x16\n" +
@@ -19168,7 +19176,9 @@ const file_hb_proto_rawDesc = "" +
 	"leaseNanos\x12*\n" +
 	"\aservice\x18\xc0\x02 \x01(\v2\x0f.hb.LockServiceR\aservice\x12\x15\n" +
 	"\x05moved\x18\xc1\x02 \x01(\bR\x05moved\x12\x13\n" +
-	"\x04user\x18\xec\x04 \x01(\tR\x04user\"\xb9\x01\n" +
+	"\x04user\x18\xec\x04 \x01(\tR\x04user\x12 \n" +
+	"\vowners_only\x18\xed\x04 \x01(\bR\n" +
+	"ownersOnly\"\xb9\x01\n" +
 	"\tTombstone\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04raft\x18\x02 \x01(\x06R\x04raft\x12\x12\n" +

@@ -43,7 +43,7 @@ var commandArguments = map[string][]string{
 	"leader run":         {"-- true"},
 	"leader transfer":    {"n2"},
 	"leave":              {"--yes --force"},
-	"lock":               {"--list", "-n {lock} -- true", "{lock} --move n2 --force", "{lock} --forget", "{lock} -w 3 -- true"},
+	"lock":               {"--list", "-n {lock} -- true", "{lock} --move n2 --force", "{lock} --forget", "{lock} -w 3 -- true", "{lock} --ready true -w 1 -- true"},
 	"log":                {"--from 1"},
 	"log append":         {"bob"},
 	"log status":         {""},

@@ -77,6 +77,8 @@ func TestUsersAreKeptApartByDefault(t *testing.T) {
 		}
 	})
 
+	s.checkThatBobWaitsInVain(second)
+
 	after := s.belongings()
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		if after[name] != before[name] {
@@ -87,6 +89,25 @@ func TestUsersAreKeptApartByDefault(t *testing.T) {
 	for name, state := range after {
 		t.Errorf("bob has made %s: %s", name, state)
 	}
+}
+
+// checkThatBobWaitsInVain has bob wait for the owners' locks on the member that their holders prefer.
+// He may wait, but he must not get a lock. It returns once his sessions have ended.
+func (s *sharedCluster) checkThatBobWaitsInVain(preferred *machine) {
+	for _, name := range s.things["lock"] {
+		// The holder looks for the preferred member every two seconds.
+		r := output(s.t, preferred.command("bob", "hb", "lock", name, "-w", "4", "-E", "42", "--", "true"))
+		if r.code != 42 {
+			s.t.Errorf("bob's wait for the lock %s: exit %d, want 42 for a timeout; %s", name, r.code, r.err)
+		}
+	}
+	nettest.Eventually(s.t, "bob waits for no lock", func() bool {
+		var locks api.Locks
+		s.get("/v1/locks", &locks)
+		return !slices.ContainsFunc(locks.Locks, func(l api.LockRecord) bool {
+			return slices.ContainsFunc(l.Sessions, func(x api.LockSession) bool { return x.User == "bob" && !x.Held })
+		})
+	})
 }
 
 // walk has a user carry out steps on a machine, and returns what they have shown.
@@ -254,7 +275,7 @@ func (s *sharedCluster) belongings() map[string]string {
 		{"/v1/schedules", "schedules", "name", "by set cron group paused fired spec"},
 		{"/v1/values", "values", "key", "by index value"},
 		{"/v1/state-machines", "state_machines", "name", "by position checkpoint replica_stopped"},
-		{"/v1/locks", "locks", "name", "sessions"},
+		{"/v1/locks", "locks", "name", "sessions last_holder"},
 		{"/v1/members", "members", "name", "role tags drained"},
 		{"/v1/tokens", "tokens", "id", "revoked"},
 	} {

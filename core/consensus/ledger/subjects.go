@@ -31,6 +31,8 @@ func (s *State) context(o *Outcome) subject.Context {
 		User:     o.Command.GetUser(),
 		Admin:    o.Command.GetAdmin(),
 		NameOf:   s.directory.NameOf,
+
+		OwnersOnly: o.Command.GetOwnersOnly(),
 	}
 }
 

@@ -90,6 +90,9 @@ type (
 		Confirm bool          // the client must renew once, within a lease of the grant
 		Service *wire.LockService
 		Prefer  string // see Machine.Preferred
+
+		// OwnersOnly is as in wire.LockSession.
+		OwnersOnly bool
 	}
 
 	// Heard says that a client has renewed, and whether it is ready to take over.

@@ -38,6 +38,9 @@ func (m *Machine) ReportReady(now core.Instant, id []byte) {
 	if !known || l.Succession == nil || x.Fence != 0 || locktable.Holder(l) == nil {
 		return
 	}
+	if locktable.IsStranger(x, locktable.Holder(l)) {
+		return
+	}
 	key := standby{locktable.Holder(l).Fence, l.Name, x.Node}
 	r := m.keeper.ready[key]
 	r.reported = now

@@ -12,7 +12,6 @@ import (
 type List struct {
 	request
 	Session *locktable.SessionID // if set, only the lock of this session
-	Name    string               // if set, only the lock of this name
 }
 
 // A ListView holds the locks of the ledger, sorted by name.
@@ -22,19 +21,11 @@ type ListView struct {
 }
 
 func (p *Part) list(q List) (v ListView) {
-	table := p.view.Ledger().Locks()
-	switch {
-	case q.Session != nil:
-		if l, _, known := table.Session(*q.Session); known {
-			v.Locks = []*wire.Lock{l}
-		}
-	case q.Name != "":
-		if l := table.Named(q.Name); l != nil {
-			v.Locks = []*wire.Lock{l}
-		}
-	default:
-		v.Locks = table.All()
+	if q.Session == nil {
+		v.Locks = p.view.Ledger().Locks().All()
 		v.Vacant = p.vacant()
+	} else if l, _, known := p.view.Ledger().Locks().Session(*q.Session); known {
+		v.Locks = []*wire.Lock{l}
 	}
 	return v
 }

@@ -26,6 +26,9 @@ type Hold struct {
 	Prefer  string // the member that gets the lock after an End, if it waits and is ready
 	Wait    bool   // queue for a lock that is taken, instead of failing with core.CodeNo
 	Leader  bool   // ignore Name, and hold the lock while this node leads
+
+	// OwnersOnly is as in wire.LockSession.
+	OwnersOnly bool
 }
 
 // A View is the state of a client's session.
@@ -52,6 +55,9 @@ func (p *Part) handleHold(id uint64, q Hold) {
 	level := p.view.Ledger().Features()
 	if level >= core.FeaturesServices {
 		open.Service = q.Service
+	}
+	if level >= core.FeaturesUsersApart {
+		open.OwnersOnly = q.OwnersOnly
 	}
 	if level < core.FeaturesShortLease {
 		open.Lease = 0 // the next leader may know only core.Lease
@@ -181,7 +187,7 @@ func (p *Part) nameSuccessor(holder lock.Session) {
 		return
 	}
 	place := slices.IndexFunc(l.Sessions, func(x *wire.LockSession) bool {
-		return p.view.Name(core.NodeID(x.Node)) == preferred
+		return p.view.Name(core.NodeID(x.Node)) == preferred && !locktable.IsStranger(x, session)
 	})
 	if place <= 1 { // it does not wait, or is next anyway
 		return

@@ -37,7 +37,8 @@ func (m *Machine) watchWaiters(now core.Instant) {
 func (m *Machine) serviceObjection(now core.Instant, task core.TaskID, node core.NodeID) string {
 	l := m.opt.Ledger()
 	for _, lock := range l.Locks().All() {
-		if !slices.ContainsFunc(lock.Sessions, func(x *wire.LockSession) bool { return x.Node == uint64(node) && x.Service != nil }) {
+		sessions := locktable.WithoutStrangers(lock)
+		if !slices.ContainsFunc(sessions, func(x *wire.LockSession) bool { return x.Node == uint64(node) && x.Service != nil }) {
 			continue
 		}
 		var others []uint64
@@ -45,7 +46,7 @@ func (m *Machine) serviceObjection(now core.Instant, task core.TaskID, node core
 			others = slices.Clone(lock.Expected)
 		}
 		returning := len(others)
-		for _, x := range lock.Sessions {
+		for _, x := range sessions {
 			others = append(others, x.Node)
 		}
 		for i, other := range others {
@@ -68,14 +69,15 @@ func (m *Machine) serviceObjection(now core.Instant, task core.TaskID, node core
 
 // standbyObjection says why a member could not take a lock over now; empty: it could.
 func (m *Machine) standbyObjection(now core.Instant, lock *wire.Lock, node uint64, hadTurn bool) string {
-	i := slices.IndexFunc(lock.Sessions, func(x *wire.LockSession) bool { return x.Node == node && x.Service != nil })
+	sessions := locktable.WithoutStrangers(lock)
+	i := slices.IndexFunc(sessions, func(x *wire.LockSession) bool { return x.Node == node && x.Service != nil })
 	switch {
 	case i < 0 && hadTurn:
 		return "does not wait for it again yet"
 	case i < 0:
 	case lock.Succession != nil && !slices.Contains(lock.Succession.Ready, node):
 		return "is not ready to take it over"
-	case hadTurn && now.Sub(m.settling[string(lock.Sessions[i].Session)]) < settleFor:
+	case hadTurn && now.Sub(m.settling[string(sessions[i].Session)]) < settleFor:
 		return fmt.Sprintf("has been back for less than %v", settleFor)
 	}
 	return ""

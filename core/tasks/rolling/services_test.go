@@ -160,3 +160,17 @@ func TestACheckIsRepeatedForAMinute(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherUsersWaiterIsNoStandby(t *testing.T) {
+	c := newCrew(t, 4, 1) // n2 has its turn already; n3, n4 and n1 follow
+	c.serve(1, 4, false)
+	c.serve(2, 3, false)
+	c.works()
+	c.works()
+	c.unserve(2) // n3 has its turn, and its service restarts
+	c.apply(&wire.Command{User: "sam", OwnersOnly: true, Body: &wire.Command_AcquireLock{AcquireLock: &wire.AcquireLock{
+		Name: "db", Session: append(make([]byte, 15), 3), Node: 3, Wait: true, Service: &wire.LockService{},
+	}}})
+	c.pass(2 * time.Minute)
+	c.wantWait(task, "n4 is needed for the lock db, since n3 does not wait for it again yet")
+}

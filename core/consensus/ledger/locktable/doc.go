@@ -10,6 +10,9 @@
 // The lock of a replicated service has a succession. It passes only to a member that was ready when
 // the last tenure ended, or else back to its last holder, and it is remembered while nobody holds it.
 //
+// Under owners_only, a waiter of an ordinary user other than the holder's is a stranger. A stranger
+// gets the lock in its turn, but is no standby: it has no say in moves, readiness or rolling runs.
+//
 //	table.go       the data and its readers
 //	sessions.go    acquiring and releasing
 //	grant.go       who gets a lock after a change

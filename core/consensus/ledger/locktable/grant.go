@@ -12,7 +12,7 @@ import (
 // table. Every change ends here, so no session waits that could hold its lock.
 func (t *Table) store(u *update, l *wire.Lock) {
 	// A move lapses when its target stops waiting or being ready, so that it cannot surprise anybody later.
-	if target := l.Move.GetNode(); !waitsOn(l, target) || !movesTo(l, target) {
+	if target := l.Move.GetNode(); !mayMoveTo(l, target, l.Move.GetForce()) || !movesTo(l, target) {
 		l.Move = nil
 	}
 	if Holder(l) == nil {
@@ -36,7 +36,7 @@ func (t *Table) store(u *update, l *wire.Lock) {
 
 // grantToSuccessor grants a lock that nobody holds, if a waiter may take it over.
 func (u *update) grantToSuccessor(l *wire.Lock) {
-	i := successor(l)
+	i := successor(l, u.released)
 	if i < 0 {
 		return
 	}
@@ -45,7 +45,7 @@ func (u *update) grantToSuccessor(l *wire.Lock) {
 	u.grant(s)
 	s.Moved = movesTo(l, s.Node) // reads the move and the readiness, which are reset next
 	l.Move = nil
-	if l.Succession != nil {
+	if l.Succession != nil || startsSuccession(l) {
 		l.Succession = &wire.Succession{Last: s.Node} // nobody has the new holder's data yet
 	}
 	if s.Service == nil {
@@ -56,6 +56,12 @@ func (u *update) grantToSuccessor(l *wire.Lock) {
 		detail += ", with " + strings.Join(s.Service.Addresses, ", ")
 	}
 	u.emit(EventAcquired, l, detail)
+}
+
+// startsSuccession reports whether a session that may have been a stranger to the last holder asks
+// for a succession, and is none to the new holder.
+func startsSuccession(l *wire.Lock) bool {
+	return slices.ContainsFunc(WithoutStrangers(l), func(s *wire.LockSession) bool { return s.OwnersOnly && s.Service.GetNeedsReady() })
 }
 
 // grantToSharers grants a lock to the waiters that share it with its holders. None of them passes
@@ -92,10 +98,30 @@ func mayHold(l *wire.Lock, i int) bool {
 
 // successor returns the index of the waiter that gets a lock which nobody holds, or -1. The target
 // of a move comes first, then the first waiter that is ready, and then the last holder.
-func successor(l *wire.Lock) int {
-	for _, qualifies := range []func(*wire.Lock, uint64) bool{movesTo, mayTakeOver, heldLast} {
+// released is the holder that has just left, or nil.
+func successor(l *wire.Lock, released *wire.LockSession) int {
+	// Moves and readiness name members, but are meant for the holder's standbys there. So strangers
+	// come last, unless the queue alone decides.
+	if l.Move != nil || l.Succession != nil {
+		if i := firstQualified(l, released, movesTo); i >= 0 {
+			return i
+		}
+		if i := firstQualified(l, nil, movesTo); i >= 0 { // an administrator has forced the move
+			return i
+		}
+		if i := firstQualified(l, released, mayTakeOver, heldLast); i >= 0 {
+			return i
+		}
+	}
+	return firstQualified(l, nil, mayTakeOver, heldLast)
+}
+
+// firstQualified returns the index of the first session whose member passes the earliest of the
+// tests that any passes, or -1. It skips the strangers to holder, which may be nil.
+func firstQualified(l *wire.Lock, holder *wire.LockSession, tests ...func(*wire.Lock, uint64) bool) int {
+	for _, qualifies := range tests {
 		for i, s := range l.Sessions {
-			if qualifies(l, s.Node) {
+			if !IsStranger(s, holder) && qualifies(l, s.Node) {
 				return i
 			}
 		}
@@ -121,4 +147,20 @@ func heldLast(l *wire.Lock, node uint64) bool { return node == l.Succession.GetL
 // waitsOn reports whether a lock has a waiter on a member.
 func waitsOn(l *wire.Lock, node uint64) bool {
 	return slices.ContainsFunc(l.Sessions, func(s *wire.LockSession) bool { return s.Node == node && s.Fence == 0 })
+}
+
+// hasStandbyOn reports whether a lock has a waiter on a member that is no stranger to its holder.
+func hasStandbyOn(l *wire.Lock, node uint64) bool {
+	holder := Holder(l)
+	return slices.ContainsFunc(l.Sessions, func(s *wire.LockSession) bool {
+		return s.Node == node && s.Fence == 0 && !IsStranger(s, holder)
+	})
+}
+
+// mayMoveTo reports whether a member has a waiter for a move. Only a forced move goes to a stranger.
+func mayMoveTo(l *wire.Lock, node uint64, force bool) bool {
+	if force {
+		return waitsOn(l, node)
+	}
+	return hasStandbyOn(l, node)
 }

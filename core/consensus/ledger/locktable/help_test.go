@@ -17,6 +17,7 @@ type book struct {
 	Table
 	features core.Features
 	applied  uint64
+	user     string // the ordinary user who gives the commands under owners_only; empty for an administrator
 }
 
 type outcome struct {
@@ -32,6 +33,8 @@ func (b *book) do(command proto.Message) outcome {
 	b.applied++
 	o := outcome{Fence: core.NewFence(b.applied, 0)}
 	x := subject.Context{Features: b.features, Fence: o.Fence, NameOf: func(id core.NodeID) string { return fmt.Sprint("web", uint64(id)) }}
+	x.User = b.user
+	x.OwnersOnly = b.user != ""
 	switch c := command.(type) {
 	case *wire.AcquireLock:
 		o.Changes, o.Verdict = b.Acquire(x, c)

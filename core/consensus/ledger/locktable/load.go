@@ -51,7 +51,7 @@ func (v *View) Check(applied uint64) error {
 
 func (v *View) checkLock(l *wire.Lock, applied uint64) error {
 	held := Holder(l) != nil
-	reserved := l.Succession != nil && successor(l) < 0
+	reserved := l.Succession != nil && successor(l, nil) < 0
 	if !held && !reserved {
 		return fmt.Errorf("lock %q is held by nobody", l.Name)
 	}

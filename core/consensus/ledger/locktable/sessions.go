@@ -34,7 +34,11 @@ func (t *Table) Acquire(x subject.Context, c *wire.AcquireLock) (Changes, *wire.
 	if x.Features >= core.FeaturesServices {
 		s.Service = c.Service
 	}
-	if s.Service.GetNeedsReady() && l.Succession == nil {
+	if x.Features >= core.FeaturesUsersApart {
+		s.OwnersOnly = x.OwnersOnly
+	}
+	// A succession would shut out the holder's standbys, so a stranger starts none while it waits.
+	if s.Service.GetNeedsReady() && l.Succession == nil && !IsStranger(s, Holder(l)) {
 		l.Succession = &wire.Succession{Last: Holder(l).GetNode()}
 	}
 	// The session joins the copy before the checks, because it may be the successor itself.
@@ -94,7 +98,7 @@ func checkAvailable(x subject.Context, l *wire.Lock) *wire.Verdict {
 	switch {
 	case holder != nil && !mayHold(l, len(l.Sessions)-1):
 		return subject.Refuse(core.CodeNo, "lock %q is held, behind %s", l.Name, x.NameOf(core.NodeID(holder.Node)))
-	case holder == nil && successor(l) < 0:
+	case holder == nil && successor(l, nil) < 0:
 		return subject.Refuse(core.CodeNo, "lock %q is reserved: %s", l.Name, describeReservation(x, l))
 	}
 	return nil
@@ -135,9 +139,11 @@ func (t *Table) Release(x subject.Context, c *wire.ReleaseLock) (Changes, *wire.
 	l = proto.CloneOf(l)
 	u := update{Context: x}
 	wasHolder := s.Fence != 0
+	standbyQuits := !c.Lost && !IsStranger(s, Holder(l))
 	if wasHolder {
+		u.released = s
 		u.emitRelease(l, s, c) // before the successor's event
-	} else if tracksReadiness(l) && !c.Lost {
+	} else if tracksReadiness(l) && standbyQuits {
 		// A standby that quits stops replicating. One whose lease has expired may have lost its
 		// power together with the holder, and then it still has all data.
 		dropReady(l, s.Node)

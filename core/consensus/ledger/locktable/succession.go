@@ -22,7 +22,7 @@ func (t *Table) SetReady(x subject.Context, c *wire.SetLockReady) (Changes, *wir
 	}
 	l = proto.CloneOf(l)
 	dropReady(l, c.Node)
-	if c.Ready && waitsOn(l, c.Node) {
+	if c.Ready && hasStandbyOn(l, c.Node) {
 		l.Succession.Ready = append(l.Succession.Ready, c.Node)
 	}
 	u := update{Context: x}
@@ -56,6 +56,8 @@ func (t *Table) Move(x subject.Context, c *wire.MoveLock) (Changes, *wire.Verdic
 		l.Move = nil
 	case !waitsOn(l, c.Node):
 		return Changes{}, subject.Refuse(core.CodeNo, "nobody on %s waits for lock %q", target, l.Name)
+	case !mayMoveTo(l, c.Node, c.Force):
+		return Changes{}, subject.Refuse(core.CodeNo, "only other users than %s wait for lock %q on %s, so the move needs --force", Holder(l).User, l.Name, target)
 	case !c.Force && !mayTakeOver(l, c.Node):
 		return Changes{}, subject.Refuse(core.CodeNo, "%s is not ready to take over lock %q, and may lack data", target, l.Name)
 	default:
@@ -75,7 +77,7 @@ func (t *Table) ExpectBack(x subject.Context, c *wire.Drain) Changes {
 	u := update{Context: x}
 	isService := func(s *wire.LockSession) bool { return s.Node == c.Node && s.Service != nil }
 	for _, l := range t.All() {
-		if !slices.ContainsFunc(l.Sessions, isService) {
+		if !slices.ContainsFunc(WithoutStrangers(l), isService) {
 			continue
 		}
 		l = proto.CloneOf(l)

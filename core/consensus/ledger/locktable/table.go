@@ -56,6 +56,7 @@ type Changes struct {
 type update struct {
 	subject.Context
 	Changes
+	released *wire.LockSession // the holder whose session the command ends, or nil
 }
 
 func (u *update) emit(kind string, l *wire.Lock, detail string) {
@@ -76,9 +77,6 @@ func (v *View) Session(id SessionID) (*wire.Lock, *wire.LockSession, bool) {
 	return l, l.Sessions[i], true
 }
 
-// Named returns the lock of a name, or nil.
-func (v *View) Named(name string) *wire.Lock { return v.find(name) }
-
 // HolderOf returns the first session that holds the lock of a name, or nil.
 func (v *View) HolderOf(name string) *wire.LockSession { return Holder(v.find(name)) }
 
@@ -88,6 +86,18 @@ func Holder(l *wire.Lock) *wire.LockSession {
 		return nil
 	}
 	return l.Sessions[0]
+}
+
+// IsStranger reports whether owners_only keeps a session from counting as a standby of a holder,
+// because it belongs to another ordinary user. The holder may be nil, and then has no strangers.
+func IsStranger(s, holder *wire.LockSession) bool {
+	return holder != nil && s.OwnersOnly && s.User != holder.User
+}
+
+// WithoutStrangers returns the sessions of a lock, except for the strangers to its holder.
+func WithoutStrangers(l *wire.Lock) []*wire.LockSession {
+	holder := Holder(l)
+	return slices.DeleteFunc(slices.Clone(l.Sessions), func(s *wire.LockSession) bool { return IsStranger(s, holder) })
 }
 
 // find returns the lock of a name, or nil.

@@ -24,6 +24,9 @@ type Context struct {
 	User     string     // who asked for the command; empty if hb itself did
 	Admin    bool       // that user is an administrator
 
+	// OwnersOnly means that owners_only restricts that user, who is no administrator.
+	OwnersOnly bool
+
 	// NameOf returns the name of a member, for verdicts and events.
 	NameOf func(core.NodeID) string
 }
