@@ -1,6 +1,7 @@
 package tasks
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -11,9 +12,12 @@ import (
 	"hb/commands/call"
 	"hb/commands/tasks/follow"
 	"hb/commands/tasks/taskopt"
+	"hb/core"
 	"hb/core/api"
 	"hb/core/bundle"
 	"hb/core/client"
+	"hb/core/files/replace"
+	"hb/core/linux"
 	"hb/core/text/hostlist"
 	"hb/core/text/shellwords"
 )
@@ -37,11 +41,16 @@ point, hb refuses to replace it.
 A replaced file keeps its ACL and its extended attributes. It also keeps its
 owner, unless you give --owner.
 
-Without --mode, hb never makes a file more readable or writable than your local
-FILE or the file that it replaces. So a file of mode 600 stays private, even if
-your FILE has mode 644. If either version is executable, so is the result. A new
-file gets the permissions of your FILE. hb tells you if the permissions have
-changed, and it never sets the setuid or setgid bit.
+Without --mode, hb never makes a file more readable than your local FILE or the
+file that it replaces. So a file of mode 600 stays private, even if your FILE
+has mode 644. The owner may write to the result if your FILE allows that, and
+the group and others may if both versions do. If either version is executable,
+so is the result. A new file gets the permissions of your FILE. hb tells you if
+the permissions have changed, and it never sets the setuid or setgid bit.
+
+hb does not copy the ACL of your FILE, and drops each permission that would give
+somebody more than that ACL does. So a file of mode 600 that an ACL opens to one
+more user arrives with mode 600, although ls shows 640 for it.
 
 Your FILE may be readable by its group, but not by others, as with mode 640. The
 group on the member then keeps that right in two cases: it is the group of the
@@ -68,7 +77,7 @@ Examples:
 		}, []cli.Flag{
 			&cli.StringFlag{Name: "to", Usage: "the absolute `PATH` of a file or of an existing directory"},
 			&cli.StringFlag{Name: "owner", Usage: "make `USER[:GROUP]` the owner"},
-			&cli.StringFlag{Name: "mode", Usage: "set the permissions `MODE`, like 600 (default: those that both your FILE and the old file have)"},
+			&cli.StringFlag{Name: "mode", Usage: "set the permissions `MODE`, like 600 (default: those of your FILE, limited by those of the old file)"},
 			&cli.BoolFlag{Name: "backup", Usage: "keep the file that is replaced, as NAME~"},
 			&cli.StringFlag{Name: "on", Usage: "copy only to `NODE` (a name, an ID, or @leader), or to a selection like web[1-3],db or 'web*,!web2'"},
 			&cli.StringFlag{Name: "pool", Usage: "copy to the workers of `POOL`, not to members"},
@@ -143,7 +152,11 @@ func copySpec(c *call.Call) (*client.Job, error) {
 		if info, err := os.Stat(file); err == nil && info.IsDir() { // refuse it before uploading its contents
 			return nil, call.Usagef("%s is a directory, but hb copy copies only files", file).WithHint("name the files in it, like %s/*, or send the directory to a command with hb run --send", shellwords.Quote(strings.TrimSuffix(file, "/")))
 		}
-		job.Send = append(job.Send, bundle.Item{Path: file, Name: filepath.Base(file)})
+		withheld, err := withheldByACL(file)
+		if err != nil {
+			return nil, err
+		}
+		job.Send = append(job.Send, bundle.Item{Path: file, Name: filepath.Base(file), Withheld: withheld})
 	}
 	if len(job.Send) > 1 && !strings.HasSuffix(to, "/") {
 		to += "/" // it must be a directory
@@ -158,4 +171,22 @@ func copySpec(c *call.Call) (*client.Job, error) {
 		Place: &api.Target{To: to, Owner: c.String("owner"), Mode: uint32(mode), Backup: c.Bool("backup")},
 	}
 	return job, nil
+}
+
+// withheldByACL returns the permission bits that a file must lose, because its ACL is not copied.
+// It ignores a file that cannot be sent, because the upload reports that.
+func withheldByACL(path string) (fs.FileMode, error) {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return 0, nil
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return 0, nil
+	}
+	defer file.Close()
+	withheld, err := replace.WithheldByACL(file)
+	if err != nil {
+		return 0, core.Faultf(core.CodeIO, "cannot read the ACL of %s: %v", path, linux.Errno(err))
+	}
+	return withheld, nil
 }

@@ -32,6 +32,8 @@ type Item struct {
 	// Checkout leaves out what git does not keep, so that every checkout of the same gives
 	// the same bytes: times, and all of modes but whether a file can be run.
 	Checkout bool
+	// Withheld are permission bits that nothing of the item has when it arrives.
+	Withheld fs.FileMode
 	// User, unless 0, is the ID of the user for whom root packs. A file that this user does not
 	// own is refused unless everybody may read it: it may have been linked or moved there.
 	User int
@@ -190,7 +192,7 @@ func (p *packer) refuse(err error) error {
 // add packs what is at a path below a directory. Shown is how the user knows it.
 func (p *packer) add(in source, at, shown, name string, info fs.FileInfo) error {
 	p.record(shown, info)
-	h := &tar.Header{Name: name, Mode: int64(info.Mode().Perm()), ModTime: info.ModTime()}
+	h := &tar.Header{Name: name, Mode: int64(info.Mode().Perm() &^ p.Withheld), ModTime: info.ModTime()}
 	if info.Mode()&fs.ModeSticky != 0 {
 		h.Mode |= syscall.S_ISVTX
 	}

@@ -3,6 +3,7 @@ package replace
 import (
 	"encoding/binary"
 	"errors"
+	"io/fs"
 	"os"
 	"slices"
 	"syscall"
@@ -19,10 +20,13 @@ const (
 // The attribute has a header and then entries. Each entry begins with a tag and the permissions,
 // which are 16 bits each, little endian (linux/posix_acl_xattr.h).
 const (
-	aclHeaderSize = 4
-	aclEntrySize  = 8
-	aclMask       = 0x10
-	aclOther      = 0x20
+	aclHeaderSize  = 4
+	aclEntrySize   = 8
+	aclUser        = 0x02
+	aclOwningGroup = 0x04
+	aclGroup       = 0x08
+	aclMask        = 0x10
+	aclOther       = 0x20
 )
 
 // HasACL reports whether the file called name in dir has an ACL. It also returns true if it cannot tell.
@@ -39,6 +43,43 @@ func mayHaveAttribute(dir *os.Root, name, attribute string) bool {
 	defer func() { _ = file.Close() }() // nothing was written
 	_, err = platform.GetXattr(file, attribute, nil)
 	return !errors.Is(err, syscall.ENODATA) && !errors.Is(err, syscall.ENOTSUP)
+}
+
+// WithheldByACL returns the permission bits that a copy of a file must lack if it has no ACL, or it
+// would give somebody a new right. The group bits of a file with an ACL are only the mask of its
+// entries, and an entry may give a user less than the others have. Without an ACL, the result is 0.
+func WithheldByACL(file *os.File) (fs.FileMode, error) {
+	acl, err := readAttribute(func(b []byte) (int, error) { return platform.GetXattr(file, accessACL, b) })
+	if errors.Is(err, syscall.ENODATA) || errors.Is(err, syscall.ENOTSUP) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	if len(acl)%aclEntrySize != aclHeaderSize {
+		return 0, syscall.EINVAL
+	}
+	var withheld, byMask fs.FileMode
+	hasNames := false
+	for entry := range slices.Chunk(acl[aclHeaderSize:], aclEntrySize) {
+		lacks := fs.FileMode(^binary.LittleEndian.Uint16(entry[2:]) & 0o7)
+		switch binary.LittleEndian.Uint16(entry) {
+		case aclOwningGroup:
+			withheld |= lacks << 3
+		case aclUser: // without the entry, this user is in the file's group or among the others
+			withheld |= lacks<<3 | lacks
+			hasNames = true
+		case aclGroup:
+			withheld |= lacks
+			hasNames = true
+		case aclMask:
+			byMask = lacks
+		}
+	}
+	if hasNames { // the mask limits each of these entries
+		withheld |= byMask
+	}
+	return withheld, nil
 }
 
 // copyClosedACL copies an ACL, but with an empty mask and no rights for others. An ACL also sets the

@@ -53,20 +53,24 @@ func (p *placing) hasOwnGroup() bool {
 	return gid == os.Getegid()
 }
 
-// limitGroup returns mode if the group is trusted. Otherwise the group and all others get only
-// the rights that both have, so that no user gains a right if the file's group changes.
+// limitGroup returns mode if the group is trusted, or if it does not decide who can read the file.
+// Otherwise the group and all others get only the rights that both have, so that no user becomes
+// a reader if the file's group changes.
 func limitGroup(mode fs.FileMode, isTrusted bool) fs.FileMode {
-	if isTrusted {
+	groupReads := mode&0o040 != 0
+	othersRead := mode&0o004 != 0
+	if isTrusted || groupReads == othersRead {
 		return mode
 	}
 	both := mode & (mode >> 3) & 0o007
 	return mode&0o700 | both<<3 | both
 }
 
-// commonMode returns the rights that two modes both give. If either mode lets a class of users
-// execute the file, that class keeps the right as long as it may read the file.
-func commonMode(a, b fs.FileMode) fs.FileMode {
-	both := a & b
+// commonMode returns the rights that the sent and the old file both give. If either mode lets a class
+// of users execute the file, that class keeps the right as long as it may read the file. The owner
+// may write if the sent file says so, because an owner can change the mode anyway.
+func commonMode(sent, old fs.FileMode) fs.FileMode {
+	both := sent & old
 	readers := both & 0o444 >> 2
-	return both | (a|b)&readers
+	return both | (sent|old)&readers | sent&0o200
 }

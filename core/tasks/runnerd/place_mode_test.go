@@ -52,7 +52,11 @@ func TestACopyIsNoMoreReadableThanEitherVersion(t *testing.T) {
 		{0o644, 0o600, 0o600},
 		{0o644, 0o640, 0o640},
 		{0o640, 0o604, 0o600},
-		{0o440, 0o644, 0o440},
+		{0o440, 0o644, 0o640},
+		{0o444, 0o644, 0o644},
+		{0o644, 0o444, 0o444},
+		{0o664, 0o664, 0o664},
+		{0, 0o664, 0o664},
 		{0o644, 0o666, 0o644},
 		{0o644, 0o755, 0o755},
 		{0o755, 0o644, 0o755},
@@ -88,6 +92,9 @@ func TestACopyGivesNoRightToAnotherGroup(t *testing.T) {
 		"all could read both":         {old: 0o644, sent: 0o644, want: 0o644, changesGroup: true},
 		"the old group was no limit":  {old: 0o644, sent: 0o640, want: 0o600, oldGroup: other},
 		"a new file of another group": {sent: 0o750, want: 0o700, changesGroup: true},
+		"all can read a new file":     {sent: 0o664, want: 0o664, changesGroup: true},
+		"the group goes on writing":   {old: 0o664, sent: 0o664, want: 0o664, oldGroup: other},
+		"another group writes":        {old: 0o664, sent: 0o664, want: 0o664, changesGroup: true},
 	} {
 		p := &wire.Place{To: oldFile(t, c.old)}
 		if err := os.Chown(p.To, -1, c.oldGroup); err != nil && c.old != 0 {
@@ -106,6 +113,9 @@ func TestACopyGivesNoRightToAnotherGroup(t *testing.T) {
 	}
 	if got, said := copyWithMode(t, 0o640, &wire.Place{To: to}); got != 0o600 || !strings.Contains(said, "for mode 640, give --mode") {
 		t.Errorf("in a directory with the setgid bit: got %v and %q, want mode 600 and a remark", got, said)
+	}
+	if got, _ := copyWithMode(t, 0o664, &wire.Place{To: to + ".new"}); got != 0o664 {
+		t.Errorf("in a directory with the setgid bit: got %v, want mode 664", got)
 	}
 }
 
