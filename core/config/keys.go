@@ -59,7 +59,7 @@ type section struct{ name, doc string }
 func sections() []section {
 	return []section{
 		{"node", "This machine."},
-		{"socket", "Who may use hb's commands and its local API on this machine. Root and the user who runs the node have every right. On a --dev node, only the user who started the node may use the socket. Even so, a --dev node is not safe: any local user can join its cluster through the network port, and take control."},
+		{"socket", "Who may use hb's commands and its local API on this machine. Root and the user who runs the node have every right. On a --dev node, only the user who started the node may use the socket. Its network port also talks only to that user's processes, so do not forward that port."},
 		{"cluster", "The cluster that this node belongs to."},
 		{"discover", "How members find each other when no addresses are configured."},
 		{"detector", "How members notice that another member has failed."},
