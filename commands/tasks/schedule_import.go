@@ -47,6 +47,9 @@ func runScheduleImport(c *call.Call) error {
 	if err := placeImport(c, &o); err != nil {
 		return err
 	}
+	if o.Tasks != "" {
+		o.Schedules = scheduleNames(c)
+	}
 	return schedule.Import(c.Console(), c.Words[0], o)
 }
 
@@ -98,4 +101,21 @@ func ownNode(c *call.Call) (*api.Status, error) {
 		return nil, err
 	}
 	return call.Ask(c, cl.LocalStatus)
+}
+
+// scheduleNames returns the names of the cluster's schedules. It returns nil if no node answers,
+// because an import needs none.
+func scheduleNames(c *call.Call) (names []string) {
+	cl, err := c.Client()
+	if err != nil {
+		return nil
+	}
+	list, err := call.Ask(c, cl.Schedules)
+	if err != nil {
+		return nil
+	}
+	for _, sc := range list.Schedules {
+		names = append(names, sc.Name)
+	}
+	return names
 }

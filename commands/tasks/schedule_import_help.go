@@ -102,7 +102,8 @@ Every reader sees a job's command. So if a line has an assignment, as in
 PGPASSWORD=WORD pg_dump, hb moves the value into a variable, and writes
 PGPASSWORD="$CRON_VALUE_1" pg_dump. It does the same after env, export and sudo.
 A value stays in the command if the shell expands a part of it, or if the
-assignment is inside a quoted command, as with sh -c.
+assignment is inside a quoted command, as with sh -c. It also stays if it has
+the quotes $'...'. hb warns if the name of such a variable suggests a secret.
 
 BACKGROUND PROCESSES
 
@@ -123,16 +124,27 @@ If the job has a user, the name begins with that user. If two crontabs contain
 the same line for the same machines, both imports give it the same name, so you
 get only one schedule. You may change the names before you apply the file.
 
-An assignment in front of the program never becomes part of the name. hb 0.12 and
-earlier named such a job after its assignment. To replace that schedule, import
-the unchanged line again, and apply the file. If the old name held a password,
-change the password afterwards, because earlier events and tasks still show it.
+An assignment in front of the program never becomes part of the name. Nor does
+the checksum cover a value that hb has moved into a variable. So if you change a
+password and import the crontab again, the job keeps its name, and replaces its
+schedule. Lines of one crontab that differ only in such values get numbers in
+their order, like pg_dump-5f0c1e and pg_dump-5f0c1e-2. If such lines are in
+separate crontabs, give each crontab a --group, or one job replaces the other.
 
-If you edit a line and import the crontab again, the job gets a new name. The
-old schedule stays in the cluster, and hb warns about it when you apply the
-file. To have old schedules removed automatically, use the same --group each
-time you import that crontab. Give each crontab its own group. With separate
-groups, a line that is in two crontabs becomes two schedules.
+The checksum of a line without such a value covers the text after a %. So keep
+passwords out of that text, because a reader could use the name to test guesses.
+
+hb 0.12 and earlier put assignments into a job's name and its checksum. To
+replace such a schedule, import the unchanged line again, and apply the file.
+With --tasks, name the same file as before, or import where a node runs. If the
+line held a password, change the password afterwards, because earlier events and
+tasks still show it.
+
+If you edit anything else in a line and import the crontab again, the job gets a
+new name. The old schedule stays in the cluster, and hb warns about it when you
+apply the file. To have old schedules removed automatically, use the same
+--group each time you import that crontab. Give each crontab its own group. With
+separate groups, a line that is in two crontabs becomes two schedules.
 
 The jobs of a system crontab are named after the file and their machine. For
 example, the jobs of /etc/cron.d/db on web1 are called db-web1, db-web1-2, and

@@ -27,7 +27,7 @@ var (
 	quotedEscape = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\\(["\\$` + "`" + `])`) })
 	// secretAssignment matches an assignment whose name suggests a secret, and whose value is in the line.
 	secretAssignment = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`(?i)\b(\w*(?:PASS|PWD|SECRET|TOKEN|KEY)\w*)=["']?[^"'$\s` + "`" + `]`)
+		return regexp.MustCompile(`(?i)\b(\w*(?:PASS|PWD|SECRET|TOKEN|KEY)\w*)\+?=(?:\$?["'])?[^"'$\s` + "`" + `]`)
 	})
 )
 

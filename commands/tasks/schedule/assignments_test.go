@@ -14,6 +14,11 @@ func nameOfLine(line string) (name string, former []string) {
 	return conv.namesFor(&cron.Entry{When: "0 3 * * *", Command: line})
 }
 
+// oldChecksum returns the entry of the key replaces for the name that hb 0.12 gave to a line.
+func oldChecksum(line string) string { return "*-" + checksum("0 3 * * *", "", "", line, "", "") }
+
+func showsProgram(former string) bool { return importedProgram(former) != "*" }
+
 func TestAJobIsNeverNamedAfterAnAssignment(t *testing.T) {
 	for line, want := range map[string]string{
 		`A=hunter2 pg_dump shop`:                         "pg_dump",
@@ -27,18 +32,22 @@ func TestAJobIsNeverNamedAfterAnAssignment(t *testing.T) {
 		"A=`cat hunter2` pg_dump":                        "pg_dump",
 		`A=hunter2; export A; pg_dump`:                   "pg_dump",
 		`cd /srv && A=hunter2 pg_dump`:                   "pg_dump",
-		`cd /srv; A="x && hunter2" pg_dump`:              "pg_dump",
+		`cd /srv; A="x && hunter2" pg_dump`:              "cd",
 		`(A=hunter2 pg_dump)`:                            "pg_dump",
 		`true;A=hunter2 pg_dump`:                         "true",
 		`A=hunter2 nice -n 5 timeout 1h sudo -u x rsync`: "rsync",
 		`A=hunter2 flock -n /run/lock pg_dump`:           "flock",
-		`A=1 env "B=hunter2" pg_dump`:                    "job",
+		`A=1 env "B=hunter2" pg_dump`:                    "pg_dump",
 		`A=(x hunter2) pg_dump`:                          "job",
 		`A=$'x\' hunter2' pg_dump`:                       "job",
+		`env A=hunter2 pg_dump`:                          "env",
+		`export A=hunter2; pg_dump`:                      "export",
+		`nice env A=hunter2 pg_dump`:                     "nice",
+		`cd /srv; A=hunter2 true && sync`:                "sync",
 		`A=hunter2`:                                      "job",
 	} {
 		name, former := nameOfLine(line)
-		if importedProgram(name) != want || !slices.Equal(former, []string{"*" + strings.TrimPrefix(name, want)}) {
+		if importedProgram(name) != want || !slices.Contains(former, oldChecksum(line)) || slices.ContainsFunc(former, showsProgram) {
 			t.Errorf("%s: got the name %s, which replaces %v; want one of %s, which replaces those with its checksum", line, name, former, want)
 		}
 	}
@@ -46,15 +55,78 @@ func TestAJobIsNeverNamedAfterAnAssignment(t *testing.T) {
 
 func TestAJobKeepsANameThatShowsNoAssignment(t *testing.T) {
 	for line, want := range map[string]string{
-		`env A=hunter2 pg_dump`:           "env",
-		`export A=hunter2; pg_dump`:       "export",
-		`nice env A=hunter2 pg_dump`:      "nice",
-		`cd /srv && dd if=/dev/zero`:      "dd",
-		`/opt/version=2/pg_dump shop`:     "pg_dump",
-		`cd /srv; A=hunter2 true && sync`: "sync",
+		`env TZ=UTC pg_dump`:           "env",
+		`export A=$HOME; pg_dump`:      "export",
+		`nice env LANG=C pg_dump`:      "nice",
+		`cd /srv && dd if=/dev/zero`:   "dd",
+		`/opt/version=2/pg_dump shop`:  "pg_dump",
+		`cd /srv; TZ=UTC true && sync`: "sync",
 	} {
-		if name, former := nameOfLine(line); importedProgram(name) != want || len(former) > 0 {
+		if name, former := nameOfLine(line); name != want+oldChecksum(line)[1:] || len(former) > 0 {
 			t.Errorf("%s: got the name %s, which replaces %v; want one of %s, which replaces nothing", line, name, former, want)
+		}
+	}
+}
+
+// publicText converts lines for a user's tasks, and returns the file of schedules and the notes.
+func publicText(schedules []string, lines ...string) (string, []note) {
+	conv := &conversion{user: "root", names: newNamer(), accounts: map[string]account{}}
+	conv.other = conv.otherChoice("", "web1")
+	conv.limitFormerNames(schedules, "")
+	entries, _ := cron.ParseTable("SHELL=/bin/bash\n0 3 * * * "+strings.Join(lines, "\n0 3 * * * ")+"\n", false)
+	for i := range entries {
+		conv.add(&entries[i])
+	}
+	return conv.schedules.String(), conv.notes
+}
+
+func TestNothingPublicDependsOnAMovedValue(t *testing.T) {
+	for _, line := range []string{
+		`A=hunter2 pg_dump`,
+		`A=hunter2 pg_dump  `,
+		`A=hunter2 psql%hunter2`,
+		`env A=hunter2 pg_dump`,
+		`export A=hunter2; pg_dump`,
+		`nice env A=hunter2 pg_dump`,
+		`cd /srv; A=hunter2 true && sync`,
+		`A=hunter2 run-one pg_dump`,
+		`A=hunter2 flock -n $UNSET/lock pg_dump`,
+	} {
+		got, _ := publicText(nil, line)
+		if want, _ := publicText(nil, strings.ReplaceAll(line, "hunter2", "other")); got != want {
+			t.Errorf("%s gives\n%s\nbut with another value it gives\n%s", line, got, want)
+		}
+	}
+}
+
+func TestLinesThatDifferOnlyInAValueGetTwoNames(t *testing.T) {
+	conv := &conversion{names: newNamer()}
+	first, _ := conv.namesFor(&cron.Entry{Command: "DB=shop backup"})
+	if second, _ := conv.namesFor(&cron.Entry{Command: "DB=blog backup"}); second != first+"-2" {
+		t.Errorf("got the names %s and %s, want the same name with a number", first, second)
+	}
+}
+
+func TestATaskReplacesAnExistingScheduleWithTheChecksumOfItsValue(t *testing.T) {
+	const line = "A=hunter2 pg_dump"
+	sum := checksum("0 3 * * *", "", "root", line, "", "")
+	if got, _ := publicText([]string{"root-A-hunter2-" + sum}, line); !strings.Contains(got, `"*-`+sum+`"`) {
+		t.Errorf("got\n%s\nwant a schedule that replaces *-%s", got, sum)
+	}
+}
+
+func TestASecretThatStaysInTheCommandIsNoted(t *testing.T) {
+	for line, want := range map[string]bool{
+		`PGPASSWORD=$'hunter2' pg_dump`:  true,
+		`PGPASSWORD=$"hunter2" pg_dump`:  true,
+		`PGPASSWORD=hunter2$x pg_dump`:   true,
+		`PGPASSWORD=hunter2 pg_dump`:     false,
+		`PGPASSWORD=$(cat file) pg_dump`: false,
+		`PGPASSWORD="$PASSWORD" pg_dump`: false,
+	} {
+		_, notes := publicText(nil, line)
+		if got := slices.ContainsFunc(notes, func(n note) bool { return strings.Contains(n.text, "value of PGPASSWORD") }); got != want {
+			t.Errorf("%s: got the notes %v; want one about the password: %v", line, notes, want)
 		}
 	}
 }

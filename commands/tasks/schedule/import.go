@@ -33,6 +33,8 @@ type ImportOptions struct {
 	All, KeepUsers               bool
 	// Origin is the name of this machine. Pool is the pool of On, if that is a worker.
 	Origin, Pool string
+	// Schedules are the names of the cluster's schedules, if Tasks is set and a node has answered.
+	Schedules []string
 }
 
 // Import prints the crontab at path, or the standard input for "-", as a file for Apply.
@@ -52,10 +54,16 @@ func Import(c *console.Console, path string, o ImportOptions) error {
 	if len(entries) > ledger.MaxSchedules {
 		c.Warn(fmt.Sprintf("hb schedule apply will refuse these %d jobs, because a cluster holds %d schedules", len(entries), ledger.MaxSchedules), "")
 	}
-	if conv.prefix != "" && o.Tasks != "" {
+	if o.Tasks != "" {
+		var earlier []byte
 		if info, err := os.Stat(o.Tasks); err == nil && info.Mode().IsRegular() {
-			earlier, _ := textfile.Read(o.Tasks, maxScheduleFile) // without it, the jobs are numbered anew
+			earlier, _ = textfile.Read(o.Tasks, maxScheduleFile) // without it, the jobs are numbered anew
+		}
+		if conv.prefix != "" {
 			conv.keepNames(string(earlier), entries)
+		}
+		if conv.system || conv.user != "" { // the values go into the tasks, so nobody takes the output for a secret
+			conv.limitFormerNames(o.Schedules, string(earlier))
 		}
 	}
 	for i := range entries {

@@ -63,21 +63,50 @@ func (conv *conversion) keepNames(tasks string, entries []cron.Entry) {
 }
 
 // namesFor returns the name of a job, and the names of the schedules that it replaces. hb 0.12 and
-// earlier put a line's first assignment into these names, so for such a line only their checksums appear.
+// earlier put a line's assignments into these names, so for such a line only their checksums appear.
 func (conv *conversion) namesFor(e *cron.Entry) (name string, former []string) {
+	name, former = conv.namesOfLine(e)
+	public := withValuesMoved(e)
+	hasPrivateValues := public.Command != e.Command
+	_, isAssignment := firstWord(e.Command)
+	if conv.numbersJobs() || !isAssignment && !hasPrivateValues {
+		return name, former
+	}
+	former = withoutPrograms(append(former, name))
+	if !hasPrivateValues {
+		return name, former
+	}
+	// A checksum of the whole line would let a reader confirm a guessed password. So the job gets
+	// the name of the line that readers see, and only replaces the schedules with such a checksum.
+	if conv.earlierSums != nil {
+		former = slices.DeleteFunc(former, func(sum string) bool { return !conv.earlierSums[sum] })
+	}
+	public.Env = nil
+	public.Input = ""
+	name, publicFormer := conv.namesOfLine(public)
+	return name, append(former, withoutPrograms(append(publicFormer, name))...)
+}
+
+// namesOfLine is nameFor, but former also has the name that the other choice of machines gives.
+func (conv *conversion) namesOfLine(e *cron.Entry) (name string, former []string) {
 	name, former = conv.nameFor(e)
 	if conv.other != nil {
 		otherName, _ := conv.other.nameFor(e)
 		former = append(former, otherName)
 	}
-	if _, isAssignment := firstWord(e.Command); !isAssignment || conv.numbersJobs() {
-		return name, former
-	}
-	former = append(former, name)
-	for i := range former {
-		former[i] = withoutProgram(former[i])
-	}
 	return name, former
+}
+
+// limitFormerNames lets the file of schedules have a checksum of a private value only if that is public
+// already: in one of the names of schedules, or in tasks, the file that an earlier import wrote.
+func (conv *conversion) limitFormerNames(schedules []string, tasks string) {
+	conv.earlierSums = nameSet{}
+	for _, name := range schedules {
+		conv.earlierSums[withoutProgram(name)] = true
+	}
+	for _, m := range regexp.MustCompile(`(?m)^\[tasks\.([\w-]+)\]$`).FindAllStringSubmatch(tasks, -1) {
+		conv.earlierSums[withoutProgram(m[1])] = true
+	}
 }
 
 // numbersJobs reports whether the jobs are named after their crontab, with numbers.
@@ -100,6 +129,14 @@ func firstWord(line string) (word string, isAssignment bool) {
 
 // withoutProgram returns an imported name with a star in place of all that stands before its checksum.
 func withoutProgram(name string) string { return "*" + name[len(importedProgram(name)):] }
+
+// withoutPrograms applies withoutProgram to each of the names, in place, and returns them.
+func withoutPrograms(names []string) []string {
+	for i, name := range names {
+		names[i] = withoutProgram(name)
+	}
+	return names
+}
 
 // nameFor returns the name of a job: that of its system crontab, or that of its program with a
 // checksum, because other crontabs run the same programs. former are the other names that an
