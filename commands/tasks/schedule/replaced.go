@@ -24,12 +24,15 @@ func (f *File) successorOf(name string) string {
 // in the file, because the file's group also loses the schedule of a line that has changed.
 func (f *File) conceals(name string) bool {
 	program := importedProgram(name)
+	if program == "" || !f.replacesByChecksum("") {
+		return false
+	}
 	for other := range f.schedules { // the answer is the same in any order
 		if importedProgram(other) == program {
 			return false
 		}
 	}
-	return program != "" && f.replacesByChecksum("")
+	return true
 }
 
 // replacesByChecksum reports whether a schedule of the file refers to another by a checksum. If
