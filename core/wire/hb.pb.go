@@ -16099,7 +16099,8 @@ type Missing struct {
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	Why           string                 `protobuf:"bytes,3,opt,name=why,proto3" json:"why,omitempty"`
 	SinceNanos    int64                  `protobuf:"varint,4,opt,name=since_nanos,json=sinceNanos,proto3" json:"since_nanos,omitempty"`
-	Failure       bool                   `protobuf:"varint,1979,opt,name=failure,proto3" json:"failure,omitempty"` // it counts towards max_failures of the machines after it; since feature level 13
+	Failure       bool                   `protobuf:"varint,1979,opt,name=failure,proto3" json:"failure,omitempty"`                      // it counts towards max_failures of the machines after it; since feature level 13
+	NoAccount     bool                   `protobuf:"varint,2690,opt,name=no_account,json=noAccount,proto3" json:"no_account,omitempty"` // it lacks the account of the submitter; since feature level 16
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -16165,6 +16166,13 @@ func (x *Missing) GetSinceNanos() int64 {
 func (x *Missing) GetFailure() bool {
 	if x != nil {
 		return x.Failure
+	}
+	return false
+}
+
+func (x *Missing) GetNoAccount() bool {
+	if x != nil {
+		return x.NoAccount
 	}
 	return false
 }
@@ -19310,14 +19318,16 @@ const file_hb_proto_rawDesc = "" +
 	"\x04boot\x18\x03 \x01(\x06R\x04boot\x12\x16\n" +
 	"\x06kernel\x18\x04 \x01(\tR\x06kernel\x12,\n" +
 	"\x12schedule_set_nanos\x18\x05 \x01(\x03R\x10scheduleSetNanos\x12&\n" +
-	"\x0fschedule_set_by\x18\x06 \x01(\tR\rscheduleSetBy\"\x7f\n" +
+	"\x0fschedule_set_by\x18\x06 \x01(\tR\rscheduleSetBy\"\x9f\x01\n" +
 	"\aMissing\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\x06R\x04node\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x10\n" +
 	"\x03why\x18\x03 \x01(\tR\x03why\x12\x1f\n" +
 	"\vsince_nanos\x18\x04 \x01(\x03R\n" +
 	"sinceNanos\x12\x19\n" +
-	"\afailure\x18\xbb\x0f \x01(\bR\afailure\"\x89\x04\n" +
+	"\afailure\x18\xbb\x0f \x01(\bR\afailure\x12\x1e\n" +
+	"\n" +
+	"no_account\x18\x82\x15 \x01(\bR\tnoAccount\"\x89\x04\n" +
 	"\aAttempt\x12\f\n" +
 	"\x01n\x18\x01 \x01(\rR\x01n\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x12\n" +
