@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"hb/core"
 	"hb/core/consensus/ledger/directory"
@@ -91,11 +90,12 @@ func (s *State) splitAmong(spec *wire.Spec, awaited func(*wire.Agreed) bool) (ta
 			names[id] = m.Row.Name
 			continue
 		}
-		if why == lacksUser(spec) && s.features >= core.FeaturesMissingAccounts {
-			why = noAccount + spec.By
+		noAccount := m.State == directory.Up && s.lacksAccount(spec, m)
+		if noAccount { // even if it is drained, too
+			why = "has no account for " + spec.By
 		}
 		failure := m.State == directory.Down && Requires(spec, id)
-		missing = append(missing, &wire.Missing{Node: uint64(id), Name: m.Row.Name, Why: why, SinceNanos: m.SinceNanos, Failure: failure})
+		missing = append(missing, &wire.Missing{Node: uint64(id), Name: m.Row.Name, Why: why, SinceNanos: m.SinceNanos, Failure: failure, NoAccount: noAccount})
 	}
 	if s.features >= core.FeaturesTurnOrder {
 		sortTargets(spec, targets, names)
@@ -262,13 +262,10 @@ func (s *State) endParent(o *Outcome, e *entry, p *wire.Task) {
 	}
 }
 
-// noAccount begins the reason for a machine that lacks the submitter's account.
-const noAccount = "has no account for "
-
 // isExcused reports whether a task for all machines can succeed without a machine. A missing account
 // does not pass by itself as an outage does, so --skip-down does not excuse it.
 func isExcused(t *wire.Task, m *wire.Missing) bool {
-	return isBusy(m) || t.Spec.SkipDown && !strings.HasPrefix(m.Why, noAccount)
+	return isBusy(m) || t.Spec.SkipDown && !m.NoAccount
 }
 
 func hasSucceeded(e *entry) bool { return e.status() == Succeeded }

@@ -41,3 +41,9 @@ func (g Outages) missingAccount(t *wire.Task) string {
 	}
 	return why
 }
+
+// lacksAccount reports whether a machine would run a command if it had the account of the submitter.
+func (s *State) lacksAccount(spec *wire.Spec, m *wire.Agreed) bool {
+	_, near := unfit(spec, m.Offer)
+	return near == userless && s.features >= core.FeaturesMissingAccounts
+}

@@ -148,7 +148,7 @@ func unlike(spec *wire.Spec, o *wire.Offer) (why string, near int) {
 		case !free(o):
 			return NoCommands, foreign
 		case slices.Contains(o.GetUnknownUsers(), spec.GetBy()):
-			return lacksUser(spec), userless
+			return "cannot run commands as the user " + spec.By, userless
 		}
 		return "", 0
 	}
@@ -172,9 +172,6 @@ func unlike(spec *wire.Spec, o *wire.Offer) (why string, near int) {
 	}
 	return "does not define " + spec.GetName(), foreign
 }
-
-// lacksUser returns Unfit's words for a member without the account of the submitter.
-func lacksUser(spec *wire.Spec) string { return "cannot run commands as the user " + spec.GetBy() }
 
 // Hopeless says why no member, up or down, could ever begin a task; nil: one may.
 // Whatever tags it asks for is looked at elsewhere, unless members that have them

@@ -8,6 +8,7 @@ package accounts
 import (
 	"context"
 	"fmt"
+	"iter"
 	"net/http"
 	"net/url"
 	"slices"
@@ -25,7 +26,7 @@ import (
 const (
 	// searchLimit bounds a search. If it runs out, the command is accepted and waits for a member.
 	searchLimit = 3 * time.Second
-	// atOnce is how many members a search asks at the same time, if the first one lacks the account.
+	// atOnce is how many members a search asks at the same time.
 	atOnce = 32
 	// foundFor is how long a search that has found the account is not repeated.
 	foundFor = 10 * time.Minute
@@ -65,7 +66,7 @@ func (s *Service) Routes(mux *http.ServeMux) {
 	})
 }
 
-// An answer says whether a member has an account. A greater answer outweighs a lesser one.
+// An answer says whether a member has an account.
 type answer int
 
 const (
@@ -74,24 +75,24 @@ const (
 	found
 )
 
-// Search asks the members that could run a command for its submitter's account, until one has it. When it
-// returns, this node's log has the offers of those that it has asked.
+// Search asks the members that could run a command for its submitter's account, until one has it. For a
+// task with --all, it asks them all. When it returns, this node's log has the offers of those that lack the account.
 func (s *Service) Search(ctx context.Context, spec *wire.Spec) {
 	asSubmitter := len(spec.Argv) > 0 && spec.By != "root" && !ledger.Closed(spec) && spec.Pool == ""
 	if !asSubmitter {
 		return
 	}
-	key := fmt.Sprintf("%q %q %q", spec.By, spec.On, spec.Where)
+	key := fmt.Sprintf("%q %q %q %t", spec.By, spec.On, spec.Where, spec.All)
 	if !s.isDue(key) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, searchLimit)
 	defer cancel()
-	members := s.candidates(ctx, spec)
-	result := missing
-	for n := 1; len(members) > 0 && result != found; n = min(atOnce, len(members)) {
-		result = max(result, s.askAll(ctx, members[:n], spec.By))
-		members = members[n:]
+	var result answer
+	if spec.All {
+		result = s.askEach(ctx, s.candidates(ctx, spec), spec.By)
+	} else {
+		result = s.findOne(ctx, s.candidates(ctx, spec), spec.By)
 	}
 	switch result {
 	case found:
@@ -117,22 +118,51 @@ func (s *Service) candidates(ctx context.Context, spec *wire.Spec) []status.Memb
 	return members
 }
 
-// askAll asks several members at once, and returns the greatest answer as soon as that is certain.
-func (s *Service) askAll(ctx context.Context, members []status.MemberView, user string) answer {
-	answers := make(chan answer, len(members))
-	for _, m := range members {
-		go func() { answers <- s.ask(ctx, m, user) }()
-	}
+// findOne asks the first member, and then the others until one has the account. It returns the greatest answer.
+func (s *Service) findOne(ctx context.Context, members []status.MemberView, user string) answer {
 	result := missing
-	for i := 0; i < len(members) && result != found; i++ {
-		select {
-		case a := <-answers:
+	for _, batch := range [][]status.MemberView{members[:min(1, len(members))], members[min(1, len(members)):]} {
+		for a := range s.answers(ctx, batch, user) {
+			if a == found {
+				return found
+			}
 			result = max(result, a)
-		case <-ctx.Done():
-			return undecided
 		}
 	}
 	return result
+}
+
+// askEach asks all members, and returns the least answer.
+func (s *Service) askEach(ctx context.Context, members []status.MemberView, user string) answer {
+	result := found
+	for a := range s.answers(ctx, members, user) {
+		result = min(result, a)
+	}
+	return result
+}
+
+// answers asks members, atOnce of them at a time, and yields their answers as they arrive. If ctx
+// ends first, the last answer is undecided.
+func (s *Service) answers(ctx context.Context, members []status.MemberView, user string) iter.Seq[answer] {
+	return func(yield func(answer) bool) {
+		arrived := make(chan answer, atOnce)
+		for batch := range slices.Chunk(members, atOnce) {
+			for _, m := range batch {
+				go func() { arrived <- s.ask(ctx, m, user) }()
+			}
+			for range batch {
+				select {
+				case a := <-arrived:
+					if !yield(a) {
+						return
+					}
+				case <-ctx.Done():
+					yield(undecided)
+					return
+				}
+			}
+		}
+	}
 }
 
 func (s *Service) ask(ctx context.Context, m status.MemberView, user string) answer {

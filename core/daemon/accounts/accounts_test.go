@@ -77,6 +77,14 @@ func TestOnlyASearchThatAllMembersDenyIsRepeated(t *testing.T) {
 	}
 }
 
+func TestATaskForAllMachinesAsksEachMember(t *testing.T) {
+	f := &fleet{states: "yyn"}
+	f.service(t).Search(t.Context(), &wire.Spec{Argv: []string{"id"}, By: "sam & sue", All: true})
+	if f.asked.Load() != 3 || f.waits.Load() != 1 {
+		t.Errorf("%d members were asked, and the log was awaited %d times; want 3 and 1", f.asked.Load(), f.waits.Load())
+	}
+}
+
 func TestTasksThatDoNotRunAsTheirSubmitterNeedNoSearch(t *testing.T) {
 	f := &fleet{states: "nn"}
 	s := f.service(t)
