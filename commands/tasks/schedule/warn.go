@@ -126,7 +126,7 @@ func (c *Command) warnOfForeignJobs(wanted []*api.NewSchedule) {
 	}
 	for _, want := range wanted {
 		names := awaitedNames(want.Event)
-		if len(names) == 0 || ledger.HearsAllUsers(want.Event) && c.isAdmin() {
+		if len(names) == 0 || ledger.HearsAllUsers(want.Event) && c.hearsAllUsers() {
 			continue
 		}
 		var foreign []string
@@ -148,10 +148,10 @@ func (c *Command) warnOfForeignJobs(wanted []*api.NewSchedule) {
 	}
 }
 
-// isAdmin reports whether the node treats the caller as an administrator.
-func (c *Command) isAdmin() bool {
+// hearsAllUsers reports whether the caller is an administrator, or one of root's tasks.
+func (c *Command) hearsAllUsers() bool {
 	caller, err := ask(c, c.Client.Caller)
-	return err == nil && caller.Right == "admin"
+	return err == nil && (caller.Right == "admin" || caller.User == ledger.TaskUser && caller.Submitter == "root")
 }
 
 // awaitedNames are the tasks and schedules for whose end an event stands, or ledger.AnyJob.

@@ -59,7 +59,7 @@ func (a audience) apart(x, y *wire.Spec) bool {
 
 // mayHear reports whether a schedule may hear of any job of the owner of a spec.
 func (a audience) mayHear(sc *wire.Schedule, job *wire.Spec) bool {
-	oversees := a.enabled() && ByAdmin(sc.Spec) && HearsAllUsers(sc.Event)
+	oversees := a.enabled() && isAdminsWork(sc.Spec) && HearsAllUsers(sc.Event)
 	return oversees || !a.apart(sc.Spec, job)
 }
 

@@ -33,11 +33,11 @@ func firedBy(run *wire.Task) (kind, subject string) {
 	return "", ""
 }
 
-// IsAdminAlert reports whether the event failing, failed, overdue or recovered has made a task for an administrator.
-// The task may be nil, and must not be an element.
+// IsAdminAlert reports whether the event failing, failed, overdue or recovered has made a task for an administrator,
+// or for one of root's tasks. The task may be nil, and must not be an element.
 func IsAdminAlert(t *wire.Task) bool {
 	kind, _ := firedBy(t)
-	return isJobAlarm(kind) && ByAdmin(t.Spec)
+	return isJobAlarm(kind) && isAdminsWork(t.Spec)
 }
 
 // MayReadTrigger reports whether target is the task whose end has made the task reader, or an element of that task,
@@ -54,7 +54,7 @@ func MayReadTrigger(reader, target *wire.Task) bool {
 	case EndSucceeded:
 		return SameOwner(reader.Spec, target.Spec) && isPartOf(target, subject)
 	case EndFailed, JobFailing, JobRecovered:
-		return (ByAdmin(reader.Spec) || SameOwner(reader.Spec, target.Spec)) && isPartOf(target, subject)
+		return (ByAdmin(reader.Spec) || SameParty(reader.Spec, target.Spec)) && isPartOf(target, subject)
 	}
 	return false // the subject is a name, which a user may have chosen to look like an ID
 }
