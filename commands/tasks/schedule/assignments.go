@@ -25,6 +25,10 @@ var (
 	})
 	// quotedEscape matches a character that a backslash protects between double quotes.
 	quotedEscape = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\\(["\\$` + "`" + `])`) })
+	// secretValue matches an assignment whose name suggests a secret, or whose value has a login or a password in it.
+	secretValue = sync.OnceValue(func() *regexp.Regexp {
+		return regexp.MustCompile(`(?is)^\w*(?:PASS|PW|SECRET|TOKEN|KEY|AUTH|CRED|HOOK)|=.*(?::.*@|(?:PASS|PWD|SECRET|TOKEN|KEY)\w*=)`)
+	})
 	// secretAssignment matches an assignment whose name suggests a secret, and whose value is in the line.
 	secretAssignment = sync.OnceValue(func() *regexp.Regexp {
 		return regexp.MustCompile(`(?i)\b(\w*(?:PASS|PWD|SECRET|TOKEN|KEY)\w*)\+?=(?:\$?["'])?[^"'$\s` + "`" + `]`)
@@ -84,6 +88,15 @@ func overlapsAssignment(line string, start, end int) bool {
 // private, unlike the command. The assignments stay in their places, so each reaches the same programs
 // as before. Values that the shell expands stay in the command.
 func withValuesMoved(e *cron.Entry) *cron.Entry {
+	return moveValues(e, func(string) bool { return true })
+}
+
+// withSecretsMoved is like withValuesMoved, but moves only the values that look like secrets. A job's
+// checksum covers the other values, because they tell jobs apart, as in DB=shop backup and DB=blog backup.
+func withSecretsMoved(e *cron.Entry) *cron.Entry { return moveValues(e, secretValue().MatchString) }
+
+// moveValues moves the values of those assignments that match.
+func moveValues(e *cron.Entry, matches func(assignment string) bool) *cron.Entry {
 	moved := *e
 	shell, _ := e.Getenv("SHELL")
 	if shell != "" && !slices.Contains([]string{"sh", "bash", "dash", "ash", "ksh", "zsh"}, path.Base(shell)) {
@@ -97,7 +110,7 @@ func withValuesMoved(e *cron.Entry) *cron.Entry {
 		text, isLiteral := literalValue(e.Command[at[0]:at[1]])
 		_, private := splitVariables([]string{text})
 		name, value, _ := strings.Cut(text, "=")
-		if !isLiteral || value == "" || len(private) == 0 {
+		if !isLiteral || value == "" || len(private) == 0 || !matches(text) {
 			continue
 		}
 		var variable string

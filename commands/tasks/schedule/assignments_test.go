@@ -21,30 +21,30 @@ func showsProgram(former string) bool { return importedProgram(former) != "*" }
 
 func TestAJobIsNeverNamedAfterAnAssignment(t *testing.T) {
 	for line, want := range map[string]string{
-		`A=hunter2 pg_dump shop`:                         "pg_dump",
-		`A='x hunter2' B="y hunter2" /usr/bin/pg_dump`:   "pg_dump",
-		`A=x\ hunter2 pg_dump`:                           "pg_dump",
-		`A=x/hunter2 pg_dump`:                            "pg_dump",
-		`A=$(cat hunter2) pg_dump`:                       "pg_dump",
-		`A="$(cat "x hunter2")" pg_dump`:                 "pg_dump",
-		`A=$(echo $(id) hunter2) pg_dump`:                "pg_dump",
-		`A=${B:-x hunter2} pg_dump`:                      "pg_dump",
-		"A=`cat hunter2` pg_dump":                        "pg_dump",
-		`A=hunter2; export A; pg_dump`:                   "pg_dump",
-		`cd /srv && A=hunter2 pg_dump`:                   "pg_dump",
-		`cd /srv; A="x && hunter2" pg_dump`:              "cd",
-		`(A=hunter2 pg_dump)`:                            "pg_dump",
-		`true;A=hunter2 pg_dump`:                         "true",
-		`A=hunter2 nice -n 5 timeout 1h sudo -u x rsync`: "rsync",
-		`A=hunter2 flock -n /run/lock pg_dump`:           "flock",
-		`A=1 env "B=hunter2" pg_dump`:                    "pg_dump",
-		`A=(x hunter2) pg_dump`:                          "job",
-		`A=$'x\' hunter2' pg_dump`:                       "job",
-		`env A=hunter2 pg_dump`:                          "env",
-		`export A=hunter2; pg_dump`:                      "export",
-		`nice env A=hunter2 pg_dump`:                     "nice",
-		`cd /srv; A=hunter2 true && sync`:                "sync",
-		`A=hunter2`:                                      "job",
+		`PW=hunter2 pg_dump shop`:                         "pg_dump",
+		`A='x hunter2' B="y hunter2" /usr/bin/pg_dump`:    "pg_dump",
+		`A=x\ hunter2 pg_dump`:                            "pg_dump",
+		`A=x/hunter2 pg_dump`:                             "pg_dump",
+		`A=$(cat hunter2) pg_dump`:                        "pg_dump",
+		`A="$(cat "x hunter2")" pg_dump`:                  "pg_dump",
+		`A=$(echo $(id) hunter2) pg_dump`:                 "pg_dump",
+		`A=${B:-x hunter2} pg_dump`:                       "pg_dump",
+		"A=`cat hunter2` pg_dump":                         "pg_dump",
+		`PW=hunter2; export PW; pg_dump`:                  "pg_dump",
+		`cd /srv && PW=hunter2 pg_dump`:                   "pg_dump",
+		`cd /srv; PW="x && hunter2" pg_dump`:              "cd",
+		`(PW=hunter2 pg_dump)`:                            "pg_dump",
+		`true;PW=hunter2 pg_dump`:                         "true",
+		`PW=hunter2 nice -n 5 timeout 1h sudo -u x rsync`: "rsync",
+		`PW=hunter2 flock -n /run/lock pg_dump`:           "flock",
+		`A=1 env "PW=hunter2" pg_dump`:                    "pg_dump",
+		`A=(x hunter2) pg_dump`:                           "job",
+		`A=$'x\' hunter2' pg_dump`:                        "job",
+		`env PW=hunter2 pg_dump`:                          "env",
+		`export PW=hunter2; pg_dump`:                      "export",
+		`nice env PW=hunter2 pg_dump`:                     "nice",
+		`cd /srv; PW=hunter2 true && sync`:                "sync",
+		`PW=hunter2`:                                      "job",
 	} {
 		name, former := nameOfLine(line)
 		if importedProgram(name) != want || !slices.Contains(former, oldChecksum(line)) || slices.ContainsFunc(former, showsProgram) {
@@ -80,17 +80,19 @@ func publicText(schedules []string, lines ...string) (string, []note) {
 	return conv.schedules.String(), conv.notes
 }
 
-func TestNothingPublicDependsOnAMovedValue(t *testing.T) {
+func TestNothingPublicDependsOnASecret(t *testing.T) {
 	for _, line := range []string{
-		`A=hunter2 pg_dump`,
-		`A=hunter2 pg_dump  `,
-		`A=hunter2 psql%hunter2`,
-		`env A=hunter2 pg_dump`,
-		`export A=hunter2; pg_dump`,
-		`nice env A=hunter2 pg_dump`,
-		`cd /srv; A=hunter2 true && sync`,
-		`A=hunter2 run-one pg_dump`,
-		`A=hunter2 flock -n $UNSET/lock pg_dump`,
+		`PW=hunter2 pg_dump`,
+		`PW=hunter2 pg_dump  `,
+		`PW=hunter2 psql%hunter2`,
+		`env PW=hunter2 pg_dump`,
+		`export PW=hunter2; pg_dump`,
+		`nice env PW=hunter2 pg_dump`,
+		`cd /srv; PW=hunter2 true && sync`,
+		`PW=hunter2 run-one pg_dump`,
+		`DB=shop URL=postgres://app:hunter2@db/shop migrate`,
+		`CONN="host=db password=hunter2" migrate`,
+		`PW=hunter2 flock -n $UNSET/lock pg_dump`,
 	} {
 		got, _ := publicText(nil, line)
 		if want, _ := publicText(nil, strings.ReplaceAll(line, "hunter2", "other")); got != want {
@@ -99,16 +101,25 @@ func TestNothingPublicDependsOnAMovedValue(t *testing.T) {
 	}
 }
 
-func TestLinesThatDifferOnlyInAValueGetTwoNames(t *testing.T) {
+func TestLinesThatDifferOnlyInASecretGetTwoNames(t *testing.T) {
 	conv := &conversion{names: newNamer()}
-	first, _ := conv.namesFor(&cron.Entry{Command: "DB=shop backup"})
-	if second, _ := conv.namesFor(&cron.Entry{Command: "DB=blog backup"}); second != first+"-2" {
+	first, _ := conv.namesFor(&cron.Entry{Command: "PW=one backup"})
+	if second, _ := conv.namesFor(&cron.Entry{Command: "PW=two backup"}); second != first+"-2" {
 		t.Errorf("got the names %s and %s, want the same name with a number", first, second)
 	}
 }
 
+func TestAJobWithAnOrdinaryValueKeepsItsNameWhenItsNeighbourGoes(t *testing.T) {
+	conv := &conversion{names: newNamer()}
+	shop, _ := conv.namesFor(&cron.Entry{When: "0 3 * * *", Command: "DB=shop backup"})
+	blog, _ := conv.namesFor(&cron.Entry{When: "0 3 * * *", Command: "DB=blog backup"})
+	if alone, _ := nameOfLine("DB=blog backup"); alone != blog || alone == shop {
+		t.Errorf("beside %s, the job is called %s, and alone %s", shop, blog, alone)
+	}
+}
+
 func TestATaskReplacesAnExistingScheduleWithTheChecksumOfItsValue(t *testing.T) {
-	const line = "A=hunter2 pg_dump"
+	const line = "PW=hunter2 pg_dump"
 	sum := checksum("0 3 * * *", "", "root", line, "", "")
 	if got, _ := publicText([]string{"root-A-hunter2-" + sum}, line); !strings.Contains(got, `"*-`+sum+`"`) {
 		t.Errorf("got\n%s\nwant a schedule that replaces *-%s", got, sum)

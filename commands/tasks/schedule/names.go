@@ -66,7 +66,7 @@ func (conv *conversion) keepNames(tasks string, entries []cron.Entry) {
 // earlier put a line's assignments into these names, so for such a line only their checksums appear.
 func (conv *conversion) namesFor(e *cron.Entry) (name string, former []string) {
 	name, former = conv.namesOfLine(e)
-	public := withValuesMoved(e)
+	public := withSecretsMoved(e)
 	hasPrivateValues := public.Command != e.Command
 	_, isAssignment := firstWord(e.Command)
 	if conv.numbersJobs() || !isAssignment && !hasPrivateValues {
@@ -77,7 +77,7 @@ func (conv *conversion) namesFor(e *cron.Entry) (name string, former []string) {
 		return name, former
 	}
 	// A checksum of the whole line would let a reader confirm a guessed password. So the job gets
-	// the name of the line that readers see, and only replaces the schedules with such a checksum.
+	// the name of the line without its secrets, and only replaces the schedules with such a checksum.
 	if conv.earlierSums != nil {
 		former = slices.DeleteFunc(former, func(sum string) bool { return !conv.earlierSums[sum] })
 	}
