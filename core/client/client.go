@@ -103,7 +103,12 @@ func post[T any](ctx context.Context, c *Client, path string, body any) (*T, err
 // encode writes a request. Text that is not UTF-8 is refused: the encoder would change
 // it, and two keys might become one.
 func encode(body any) ([]byte, error) {
-	b, err := jsonv2.Marshal(said(reflect.ValueOf(body)), requestOptions)
+	b, err := jsonv2.Marshal(said(reflect.ValueOf(body)),
+		json.DefaultOptionsV1(),
+		json.ReportErrorsWithLegacySemantics(false),
+		jsontext.AllowInvalidUTF8(false),
+		jsontext.EscapeForHTML(false), // six bytes for each < or & could make a valid task too big to send
+	)
 	if bad, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		field := strings.TrimPrefix(string(bad.JSONPointer), "/")
 		return nil, core.Faultf(core.CodeBadInput, "the text for %q is not UTF-8, as names, keys and tags must be", field)
@@ -113,14 +118,6 @@ func encode(body any) ([]byte, error) {
 	}
 	return b, nil
 }
-
-// requestOptions do not escape for HTML, because six bytes for each < or & could make a valid task too big to send.
-var requestOptions = jsonv2.JoinOptions(
-	json.DefaultOptionsV1(),
-	json.ReportErrorsWithLegacySemantics(false),
-	jsontext.AllowInvalidUTF8(false),
-	jsontext.EscapeForHTML(false),
-)
 
 // said is a request without the fields that say nothing. A node refuses a field that it
 // does not know, and may be of an older version than this program: it runs on while the

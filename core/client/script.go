@@ -33,7 +33,7 @@ func (j *Job) readScript() error {
 		return err
 	}
 	s, name := &j.Spec, filepath.Base(j.Script)
-	s.Name = cmp.Or(s.Name, name)
+	s.Name = cmp.Or(s.Name, strings.ToValidUTF8(name, "\uFFFD"))
 	bare := lacksTools(s.Env)
 	// Every user of a machine can see a command line. No machine that knows hb exec runs the launcher,
 	// and a file would not reach one whose disk is full.

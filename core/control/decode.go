@@ -3,6 +3,7 @@ package control
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
@@ -35,8 +36,6 @@ const (
 // short words.
 func decode(r *http.Request, into any) error { return decodeFrom(r.Body, into, maxValues) }
 
-var decodeOptions = jsonv2.JoinOptions(json.DefaultOptionsV1(), jsonv2.RejectUnknownMembers(true))
-
 // decodeFrom is decode for a body with up to the given number of values.
 func decodeFrom(from io.Reader, into any, values int) error {
 	// Text in another encoding is refused: the decoder would change it.
@@ -48,7 +47,9 @@ func decodeFrom(from io.Reader, into any, values int) error {
 	if len(bytes.TrimSpace(body)) == 0 { // nothing is {}
 		return nil
 	}
-	if err := jsonv2.Unmarshal(body, into, decodeOptions); err != nil {
+	// An escape for half of a surrogate pair would be changed, too.
+	err = jsonv2.Unmarshal(body, into, json.DefaultOptionsV1(), jsonv2.RejectUnknownMembers(true), jsontext.AllowInvalidUTF8(false))
+	if err != nil {
 		return notUnderstood(err)
 	}
 	return nil

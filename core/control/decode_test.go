@@ -46,6 +46,8 @@ func TestABodyOfTooManyValuesIsRefused(t *testing.T) {
 			"too many":            {words(maxValues+1, `"a"`), 409, "at most 8192 values fit"},
 			"too long":            {words(2, `"`+strings.Repeat("a", maxBody)+`"`), 413, "at most 261120 bytes fit"},
 			"a null in text":      {`{"argv":["a","[null,null","\",null"],"on":null}`, 200, ""},
+			"half a pair":         {`{"argv":["caf\udce9"]}`, 400, "surrogate"},
+			"a whole pair":        {`{"argv":["\ud83d\ude00"]}`, 200, ""},
 			"nothing":             {"", 400, "the task has no command"},
 			"a part":              {`{"argv":[`, 400, "does not understand the request: unexpected end of JSON input"},
 			"something behind it": {`{"argv":["a"]} {}`, 400, "after top-level value"},

@@ -9,7 +9,7 @@ import (
 	"net/netip"
 	"path/filepath"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"testing"
 	"time"
 
@@ -76,13 +76,13 @@ func serve(t *testing.T, h http.Handler) string {
 // synctest.Test, all timeouts and pauses then pass in virtual time.
 func connect(t *testing.T, h http.Handler) *Client {
 	l := nettest.ListenInMemory()
-	var open atomic.Int32
+	var open sync.WaitGroup
 	s := &http.Server{Handler: h, ConnState: func(_ net.Conn, state http.ConnState) {
 		switch state {
 		case http.StateNew:
 			open.Add(1)
 		case http.StateClosed, http.StateHijacked:
-			open.Add(-1)
+			open.Done()
 		}
 	}}
 	go s.Serve(l)
@@ -91,9 +91,7 @@ func connect(t *testing.T, h http.Handler) *Client {
 	t.Cleanup(func() {
 		s.Close()
 		c.Close()
-		for open.Load() > 0 { // net/http lingers after a body that it has not read
-			<-time.After(time.Millisecond)
-		}
+		open.Wait() // net/http lingers after a body that it has not read
 	})
 	return c
 }
