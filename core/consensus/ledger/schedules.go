@@ -97,7 +97,7 @@ func (s *State) Changes(c *wire.SetSchedule) (string, *wire.Verdict) {
 		return "", refuse(core.CodeBusy, "schedule %q: not every member's hb supports the origin of a schedule yet", want.Name)
 	}
 	old, known := s.Schedule(want.Name)
-	same := known && sameSchedule(readAs(old, want.Reading), want)
+	same := known && sameSchedule(readAs(old, want.Reading), want) && !(c.Replace && s.reclaims(want, old))
 	switch {
 	case c.Edits != 0 && c.Edits != old.GetOrder() && !same:
 		return "", wire.VerdictOf(EditConflict(want.Name))
