@@ -125,17 +125,16 @@ the same line for the same machines, both imports give it the same name, so you
 get only one schedule. You may change the names before you apply the file.
 
 An assignment in front of the program never becomes part of the name. Nor does
-the checksum cover a value that looks like a secret: one that holds a login like
-USER:WORD@HOST, or whose variable has PASS, PW, SECRET, TOKEN, KEY, AUTH, CRED
-or HOOK in its name. So if you change a password and import the crontab again,
-the job keeps its name, and replaces its schedule. Lines of one crontab that
-differ only in such values get numbers in their order, like pg_dump-5f0c1e and
+the checksum cover a secret in an assignment: the password in a URL, or the value
+of a name that ends in PASS, PASSWORD, PASSWD, PASSPHRASE, PW, PWD, SECRET, TOKEN,
+KEY or AUTH. So if you change a password and import the crontab again, the job
+keeps its name, and replaces its schedule. Lines of one crontab that differ only
+in a secret get numbers in their order, like pg_dump-5f0c1e and
 pg_dump-5f0c1e-2. If such lines are in separate crontabs, give each crontab a
 --group, or one job replaces the other.
 
-The checksum covers all other values, and the text after a % in a line without
-a secret. So keep passwords out of these, because a reader could use the name to
-test guesses.
+The checksum covers all other values, and the text after a %. So keep passwords
+out of these, because a reader could use the name to test guesses.
 
 hb 0.12 and earlier put assignments into a job's name and its checksum. To
 replace such a schedule, import the unchanged line again, and apply the file.

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"hb/core/text/cron"
+	"hb/core/text/shellwords"
 )
 
 // This file keeps the assignments in a crontab line, like PGPASSWORD=WORD, out of public view.
@@ -25,9 +26,10 @@ var (
 	})
 	// quotedEscape matches a character that a backslash protects between double quotes.
 	quotedEscape = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\\(["\\$` + "`" + `])`) })
-	// secretValue matches an assignment whose name suggests a secret, or whose value has a login or a password in it.
-	secretValue = sync.OnceValue(func() *regexp.Regexp {
-		return regexp.MustCompile(`(?is)^\w*(?:PASS|PW|SECRET|TOKEN|KEY|AUTH|CRED|HOOK)|=.*(?::.*@|(?:PASS|PWD|SECRET|TOKEN|KEY)\w*=)`)
+	// secretPart matches a secret in an assignment. Its groups hold the text before and after it.
+	secretPart = sync.OnceValue(func() *regexp.Regexp {
+		const name = `(?:PASS|PASSWORD|PASSWD|PASSPHRASE|PWD?|SECRET|TOKEN|KEY|AUTH)=`
+		return regexp.MustCompile(`(?is)^(\w*` + name + `).*|(://[^:/@]*:)[^@]*(@)|(` + name + `)[^\s;&]*`)
 	})
 	// secretAssignment matches an assignment whose name suggests a secret, and whose value is in the line.
 	secretAssignment = sync.OnceValue(func() *regexp.Regexp {
@@ -88,15 +90,6 @@ func overlapsAssignment(line string, start, end int) bool {
 // private, unlike the command. The assignments stay in their places, so each reaches the same programs
 // as before. Values that the shell expands stay in the command.
 func withValuesMoved(e *cron.Entry) *cron.Entry {
-	return moveValues(e, func(string) bool { return true })
-}
-
-// withSecretsMoved is like withValuesMoved, but moves only the values that look like secrets. A job's
-// checksum covers the other values, because they tell jobs apart, as in DB=shop backup and DB=blog backup.
-func withSecretsMoved(e *cron.Entry) *cron.Entry { return moveValues(e, secretValue().MatchString) }
-
-// moveValues moves the values of those assignments that match.
-func moveValues(e *cron.Entry, matches func(assignment string) bool) *cron.Entry {
 	moved := *e
 	shell, _ := e.Getenv("SHELL")
 	if shell != "" && !slices.Contains([]string{"sh", "bash", "dash", "ash", "ksh", "zsh"}, path.Base(shell)) {
@@ -110,7 +103,7 @@ func moveValues(e *cron.Entry, matches func(assignment string) bool) *cron.Entry
 		text, isLiteral := literalValue(e.Command[at[0]:at[1]])
 		_, private := splitVariables([]string{text})
 		name, value, _ := strings.Cut(text, "=")
-		if !isLiteral || value == "" || len(private) == 0 || !matches(text) {
+		if !isLiteral || value == "" || len(private) == 0 {
 			continue
 		}
 		var variable string
@@ -121,6 +114,20 @@ func moveValues(e *cron.Entry, matches func(assignment string) bool) *cron.Entry
 	}
 	moved.Command = command.String() + e.Command[copied:]
 	return &moved
+}
+
+// withoutSecrets returns a line whose assignments lack what looks like a secret. The other values
+// stay, because they tell jobs apart, as in DB=shop backup and DB=blog backup.
+func withoutSecrets(line string) string {
+	for _, at := range slices.Backward(findAssignments(line)) {
+		text, isLiteral := literalValue(line[at[0]:at[1]])
+		public := secretPart().ReplaceAllString(text, "$1$2$3$4")
+		if isLiteral && public != text {
+			name, value, _ := strings.Cut(public, "=")
+			line = line[:at[0]] + name + "=" + shellwords.Quote(value) + line[at[1]:]
+		}
+	}
+	return line
 }
 
 // freeVariable returns the first valueVariable after a number that a job does not use, and its number.

@@ -84,7 +84,7 @@ func TestNothingPublicDependsOnASecret(t *testing.T) {
 	for _, line := range []string{
 		`PW=hunter2 pg_dump`,
 		`PW=hunter2 pg_dump  `,
-		`PW=hunter2 psql%hunter2`,
+		`PW=hunter2 psql%vacuum`,
 		`env PW=hunter2 pg_dump`,
 		`export PW=hunter2; pg_dump`,
 		`nice env PW=hunter2 pg_dump`,
@@ -109,12 +109,23 @@ func TestLinesThatDifferOnlyInASecretGetTwoNames(t *testing.T) {
 	}
 }
 
-func TestAJobWithAnOrdinaryValueKeepsItsNameWhenItsNeighbourGoes(t *testing.T) {
-	conv := &conversion{names: newNamer()}
-	shop, _ := conv.namesFor(&cron.Entry{When: "0 3 * * *", Command: "DB=shop backup"})
-	blog, _ := conv.namesFor(&cron.Entry{When: "0 3 * * *", Command: "DB=blog backup"})
-	if alone, _ := nameOfLine("DB=blog backup"); alone != blog || alone == shop {
-		t.Errorf("beside %s, the job is called %s, and alone %s", shop, blog, alone)
+func TestLinesThatDifferInMoreThanASecretHaveNamesOfTheirOwn(t *testing.T) {
+	for _, line := range []string{
+		`DB=shop backup`,
+		`KEYSPACE=shop backup`,
+		`REPO=ssh://git@host/shop backup`,
+		`REPO=sftp:me@host:/shop backup`,
+		`URL=postgres://app:hunter2@db/shop backup`,
+		`CONN="password=hunter2 dbname=shop" backup`,
+		`PASSWORD_FILE=/etc/shop backup`,
+		`PW=hunter2 psql%vacuum shop`,
+	} {
+		got, _ := publicText(nil, line)
+		other, _ := publicText(nil, strings.ReplaceAll(line, "shop", "blog"))
+		name, _, _ := strings.Cut(strings.TrimSpace(got), "]")
+		if strings.Contains(other, name) {
+			t.Errorf("%s gives %s] for another job, too", line, name)
+		}
 	}
 }
 

@@ -66,14 +66,15 @@ func (conv *conversion) keepNames(tasks string, entries []cron.Entry) {
 // earlier put a line's assignments into these names, so for such a line only their checksums appear.
 func (conv *conversion) namesFor(e *cron.Entry) (name string, former []string) {
 	name, former = conv.namesOfLine(e)
-	public := withSecretsMoved(e)
-	hasPrivateValues := public.Command != e.Command
+	public := new(*e)
+	public.Command = withoutSecrets(e.Command)
+	hasSecrets := public.Command != e.Command
 	_, isAssignment := firstWord(e.Command)
-	if conv.numbersJobs() || !isAssignment && !hasPrivateValues {
+	if conv.numbersJobs() || !isAssignment && !hasSecrets {
 		return name, former
 	}
 	former = withoutPrograms(append(former, name))
-	if !hasPrivateValues {
+	if !hasSecrets {
 		return name, former
 	}
 	// A checksum of the whole line would let a reader confirm a guessed password. So the job gets
@@ -82,7 +83,6 @@ func (conv *conversion) namesFor(e *cron.Entry) (name string, former []string) {
 		former = slices.DeleteFunc(former, func(sum string) bool { return !conv.earlierSums[sum] })
 	}
 	public.Env = nil
-	public.Input = ""
 	name, publicFormer := conv.namesOfLine(public)
 	return name, append(former, withoutPrograms(append(publicFormer, name))...)
 }

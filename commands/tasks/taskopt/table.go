@@ -193,7 +193,7 @@ func (o *Options) table() []group {
 			{name: "rerun", field: &o.Rerun, in: common, shown: places{140, 100, 220},
 				usage: "if its result is unknown, run it again, even with --on or --all, or with run_once in hb.toml"},
 			{name: "skip-down", field: &o.SkipDown, in: common, shown: places{120, 80, 210},
-				usage: "with --all: skip members that are down, drained or take no tasks, and do not count them as failures; at least one member must remain"},
+				usage: "with --all: skip members that are down, drained or take no tasks, and do not count them as failures; at least one member must remain, and one that lacks your account still fails"},
 			{name: "last-attempt", field: &o.Follow.LastAttempt, in: Run | Submit,
 				usage: "print only the stdout of the last attempt, once it has ended, even on a terminal or without --retries"},
 			{name: "all-attempts", field: &o.Follow.AllAttempts, in: Run | Submit,
