@@ -280,7 +280,7 @@ func (a alerts) inherit(sc, old *wire.Schedule) {
 		sc.Reports = old.Reports
 	}
 	kind, names, _ := strings.Cut(sc.Event, ":")
-	if kind != eventKind(old) || !SameOwner(sc.Spec, old.Spec) {
+	if kind != eventKind(old) || !SameOwner(sc.Spec, old.Spec) && !a.state.reclaims(sc, old) {
 		return
 	}
 	for _, alert := range old.Owed {
