@@ -125,13 +125,13 @@ the same line for the same machines, both imports give it the same name, so you
 get only one schedule. You may change the names before you apply the file.
 
 An assignment in front of the program never becomes part of the name. Nor does
-the checksum cover a secret in an assignment: the password in a URL, or the value
-of a name that ends in PASS, PASSWORD, PASSWD, PASSPHRASE, PW, PWD, SECRET, TOKEN,
-KEY or AUTH. So if you change a password and import the crontab again, the job
-keeps its name, and replaces its schedule. Lines of one crontab that differ only
-in a secret get numbers in their order, like pg_dump-5f0c1e and
-pg_dump-5f0c1e-2. If such lines are in separate crontabs, give each crontab a
---group, or one job replaces the other.
+the checksum cover a password in an assignment. That is the password in a URL,
+or the value of a variable like PGPASSWORD, MYSQL_PWD or DB_PASS. So if you
+change a password and import the crontab again, the job keeps its name, and
+replaces its schedule. Lines of one crontab that differ only in a password get
+numbers in their order, like pg_dump-5f0c1e and pg_dump-5f0c1e-2. If such lines
+are in separate crontabs, give each crontab a --group, or one job replaces the
+other.
 
 The checksum covers all other values, and the text after a %. So keep passwords
 out of these, because a reader could use the name to test guesses.

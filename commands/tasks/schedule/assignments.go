@@ -26,10 +26,11 @@ var (
 	})
 	// quotedEscape matches a character that a backslash protects between double quotes.
 	quotedEscape = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\\(["\\$` + "`" + `])`) })
-	// secretPart matches a secret in an assignment. Its groups hold the text before and after it.
-	secretPart = sync.OnceValue(func() *regexp.Regexp {
-		const name = `(?:PASS|PASSWORD|PASSWD|PASSPHRASE|PWD?|SECRET|TOKEN|KEY|AUTH)=`
-		return regexp.MustCompile(`(?is)^(\w*` + name + `).*|(://[^:/@]*:)[^@]*(@)|(` + name + `)[^\s;&]*`)
+	// password matches a password in an assignment, but no path. Its groups hold the text before and after it.
+	// Tokens and keys need no such care, because nobody can guess them.
+	password = sync.OnceValue(func() *regexp.Regexp {
+		const name = `(?:\w*(?:PASSWORD|PASSWD|PASSPHRASE|_PWD)|SSHPASS|(?:\w*_)?(?:PASS|PW))=`
+		return regexp.MustCompile(`(?is)^(` + name + `)[^/].*|(://[^:/@]*:)[^/?@]*(@)|\b(password=)[^\s;&]*`)
 	})
 	// secretAssignment matches an assignment whose name suggests a secret, and whose value is in the line.
 	secretAssignment = sync.OnceValue(func() *regexp.Regexp {
@@ -116,12 +117,12 @@ func withValuesMoved(e *cron.Entry) *cron.Entry {
 	return &moved
 }
 
-// withoutSecrets returns a line whose assignments lack what looks like a secret. The other values
+// withoutPasswords returns a line whose assignments lack their passwords. The other values
 // stay, because they tell jobs apart, as in DB=shop backup and DB=blog backup.
-func withoutSecrets(line string) string {
+func withoutPasswords(line string) string {
 	for _, at := range slices.Backward(findAssignments(line)) {
 		text, isLiteral := literalValue(line[at[0]:at[1]])
-		public := secretPart().ReplaceAllString(text, "$1$2$3$4")
+		public := password().ReplaceAllString(text, "$1$2$3$4")
 		if isLiteral && public != text {
 			name, value, _ := strings.Cut(public, "=")
 			line = line[:at[0]] + name + "=" + shellwords.Quote(value) + line[at[1]:]

@@ -80,7 +80,7 @@ func publicText(schedules []string, lines ...string) (string, []note) {
 	return conv.schedules.String(), conv.notes
 }
 
-func TestNothingPublicDependsOnASecret(t *testing.T) {
+func TestNothingPublicDependsOnAPassword(t *testing.T) {
 	for _, line := range []string{
 		`PW=hunter2 pg_dump`,
 		`PW=hunter2 pg_dump  `,
@@ -90,6 +90,7 @@ func TestNothingPublicDependsOnASecret(t *testing.T) {
 		`nice env PW=hunter2 pg_dump`,
 		`cd /srv; PW=hunter2 true && sync`,
 		`PW=hunter2 run-one pg_dump`,
+		`PGPASSWORD=hunter2 MYSQL_PWD=hunter2 DB_PASS=hunter2 dump`,
 		`DB=shop URL=postgres://app:hunter2@db/shop migrate`,
 		`CONN="host=db password=hunter2" migrate`,
 		`PW=hunter2 flock -n $UNSET/lock pg_dump`,
@@ -101,7 +102,7 @@ func TestNothingPublicDependsOnASecret(t *testing.T) {
 	}
 }
 
-func TestLinesThatDifferOnlyInASecretGetTwoNames(t *testing.T) {
+func TestLinesThatDifferOnlyInAPasswordGetTwoNames(t *testing.T) {
 	conv := &conversion{names: newNamer()}
 	first, _ := conv.namesFor(&cron.Entry{Command: "PW=one backup"})
 	if second, _ := conv.namesFor(&cron.Entry{Command: "PW=two backup"}); second != first+"-2" {
@@ -109,7 +110,7 @@ func TestLinesThatDifferOnlyInASecretGetTwoNames(t *testing.T) {
 	}
 }
 
-func TestLinesThatDifferInMoreThanASecretHaveNamesOfTheirOwn(t *testing.T) {
+func TestLinesThatDifferInMoreThanAPasswordHaveNamesOfTheirOwn(t *testing.T) {
 	for _, line := range []string{
 		`DB=shop backup`,
 		`KEYSPACE=shop backup`,
@@ -118,6 +119,12 @@ func TestLinesThatDifferInMoreThanASecretHaveNamesOfTheirOwn(t *testing.T) {
 		`URL=postgres://app:hunter2@db/shop backup`,
 		`CONN="password=hunter2 dbname=shop" backup`,
 		`PASSWORD_FILE=/etc/shop backup`,
+		`DB_PASS=/etc/shop backup`,
+		`URL='http://localhost:8080/shop?to=ops@example.com' backup`,
+		`SSH_KEY=shop backup`,
+		`BYPASS=shop backup`,
+		`PWD=shop backup`,
+		`OPTS='sort_key=shop' backup`,
 		`PW=hunter2 psql%vacuum shop`,
 	} {
 		got, _ := publicText(nil, line)

@@ -65,7 +65,7 @@ func (conv *conversion) keyFor(e *cron.Entry, lock *tryLock, program string) str
 	user := cmp.Or(e.User, owner)
 	file := lock.path(e, user)
 	if file == "" {
-		return "lock/" + program + "-" + checksum(group, owner, user, strings.TrimSpace(withoutSecrets(e.Command)))
+		return "lock/" + program + "-" + checksum(group, owner, user, strings.TrimSpace(withoutPasswords(e.Command)))
 	}
 	return "lock/" + plainName(path.Base(file)) + "-" + checksum(group, owner, file)
 }

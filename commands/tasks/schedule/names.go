@@ -67,18 +67,18 @@ func (conv *conversion) keepNames(tasks string, entries []cron.Entry) {
 func (conv *conversion) namesFor(e *cron.Entry) (name string, former []string) {
 	name, former = conv.namesOfLine(e)
 	public := new(*e)
-	public.Command = withoutSecrets(e.Command)
-	hasSecrets := public.Command != e.Command
+	public.Command = withoutPasswords(e.Command)
+	hasPasswords := public.Command != e.Command
 	_, isAssignment := firstWord(e.Command)
-	if conv.numbersJobs() || !isAssignment && !hasSecrets {
+	if conv.numbersJobs() || !isAssignment && !hasPasswords {
 		return name, former
 	}
 	former = withoutPrograms(append(former, name))
-	if !hasSecrets {
+	if !hasPasswords {
 		return name, former
 	}
 	// A checksum of the whole line would let a reader confirm a guessed password. So the job gets
-	// the name of the line without its secrets, and only replaces the schedules with such a checksum.
+	// the name of the line without its passwords, and only replaces the schedules with such a checksum.
 	if conv.earlierSums != nil {
 		former = slices.DeleteFunc(former, func(sum string) bool { return !conv.earlierSums[sum] })
 	}
