@@ -253,6 +253,7 @@ func (p *Pool) run(o *outgoing) {
 			idle.Reset(p.idle)
 			continue
 		case !more:
+			s.linger(p.ctx)
 			return
 		}
 		select {

@@ -192,6 +192,28 @@ func TestCloseSendsWhatIsQueued(t *testing.T) {
 	}
 }
 
+func TestCloseWaitsForAPeerThatAcceptsLate(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	p, _ := pool(t)
+	p.Send(l.Addr().(*net.TCPAddr).AddrPort(), []byte("farewell"))
+	go p.Close(nettest.Timeout)
+	conn, err := l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if _, err := io.ReadAll(conn); err != nil {
+		t.Fatal(err)
+	}
+	if err := checkCaller(conn); err != nil {
+		t.Errorf("after the last frame, the sender fails the check of its owner: %v", err)
+	}
+}
+
 func TestAnOversizedFrameEndsTheStreamAndIsReported(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net"
@@ -34,4 +35,17 @@ func (g *Guard) checkCallee(tcp *net.TCPConn) (net.Conn, error) {
 		return nil, err
 	}
 	return tcp, nil
+}
+
+// linger ends a stream without TLS for writing, and waits until the other side has ended it, or ctx
+// is done. The other side drops the frames of a socket that is closed before it has checked the owner.
+func (s *outbound) linger(ctx context.Context) {
+	tcp, isPlain := s.conn.(*net.TCPConn)
+	if !isPlain || tcp.CloseWrite() != nil {
+		return
+	}
+	select {
+	case <-s.ended:
+	case <-ctx.Done():
+	}
 }
