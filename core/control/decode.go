@@ -40,10 +40,16 @@ func decode(r *http.Request, into any) error { return decodeFrom(r.Body, into, m
 func decodeFrom(from io.Reader, into any, values int) error {
 	// Text in another encoding is refused: the decoder would change it.
 	text := transform.NewReader(from, unicode.BOMOverride(encoding.UTF8Validator))
-	body, err := io.ReadAll(&lists{from: text, values: values})
+	size := bytes.MinRead
+	if buffered, ok := from.(interface{ Len() int }); ok {
+		size += buffered.Len()
+	}
+	buffer := bytes.NewBuffer(make([]byte, 0, size))
+	_, err := buffer.ReadFrom(&lists{from: text, values: values})
 	if err != nil {
 		return notUnderstood(err)
 	}
+	body := buffer.Bytes()
 	if len(bytes.TrimSpace(body)) == 0 { // nothing is {}
 		return nil
 	}
