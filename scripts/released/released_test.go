@@ -136,6 +136,13 @@ func onlyValueDiffers(problem string, records any) bool {
 	return false
 }
 
+// newDefaults gives the recorded output of hb config show the defaults that hb 0.13 has changed.
+var newDefaults = strings.NewReplacer(
+	`run_as = "shared"`, `run_as = ""`,
+	`output = ["*"]`, `output = []`,
+	`owners_only = false`, `owners_only = true`,
+)
+
 func compareAnswers(t *testing.T, release string, text []byte) {
 	t.Helper()
 	var then [2][]answer
@@ -144,7 +151,7 @@ func compareAnswers(t *testing.T, release string, text []byte) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		then[i] = answers(t, text)
+		then[i] = answers(t, []byte(newDefaults.Replace(string(text))))
 	}
 	now := answers(t, text)
 	if len(then[0]) < 90 || len(then[1]) != len(then[0]) || len(now) != len(then[0]) {
