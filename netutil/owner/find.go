@@ -165,8 +165,10 @@ func readTable(q query) (procfs.NetIPSocket, error) {
 		table, err := read()
 		return procfs.NetIPSocket(table), err
 	}
+	//lint:ignore SA1019 Its replacement is netlink, which does not work where this function is used.
 	read := proc.NetTCP6
 	if q.local.Addr().Is4() {
+		//lint:ignore SA1019 The same holds here.
 		read = proc.NetTCP
 	}
 	table, err := read()

@@ -23,7 +23,7 @@ func asUser[T interface{ Close() error }](t *testing.T, uid int, open func() (T,
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { opened.Close() })
+	t.Cleanup(func() { _ = opened.Close() })
 	return opened
 }
 
@@ -39,7 +39,7 @@ func forEachCase(t *testing.T, test func(t *testing.T, address string, uid int, 
 				if err != nil {
 					t.Skip("SKIPPED: without this address, the owners of its sockets are NOT tested: ", err)
 				}
-				l.Close()
+				_ = l.Close()
 				test(t, address, os.Geteuid(), nil)
 				if os.Geteuid() == 0 {
 					test(t, address, strangerID, Stranger{strangerID})
@@ -63,7 +63,7 @@ func TestTheDiallerLearnsWhoListens(t *testing.T) {
 		conn := asUser(t, os.Geteuid(), func() (net.Conn, error) { return net.Dial("tcp", l.Addr().String()) })
 		wantVerdict(t, "before the connection is accepted", CheckDialled(conn.(*net.TCPConn)), want)
 		asUser(t, uid, l.Accept)
-		l.Close()
+		_ = l.Close()
 		wantVerdict(t, "after it was accepted", CheckDialled(conn.(*net.TCPConn)), want)
 	})
 }
@@ -74,7 +74,7 @@ func TestTheListenerLearnsWhoHasDialled(t *testing.T) {
 		dialled := asUser(t, uid, func() (net.Conn, error) { return net.Dial("tcp", l.Addr().String()) })
 		conn := asUser(t, os.Geteuid(), l.Accept).(*net.TCPConn)
 		wantVerdict(t, "an open connection", CheckAccepted(conn), want)
-		dialled.Close() // the kernel may now show the socket as root's
+		_ = dialled.Close() // the kernel may now show the socket as root's
 		wantVerdict(t, "a closed connection", CheckAccepted(conn), ErrGone)
 	})
 }

@@ -93,8 +93,8 @@ func (m *machine) boot(netns, shared string) {
 		m.t.Fatal(err)
 	}
 	m.t.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
 	})
 	m.init = cmd.Process.Pid
 	nettest.Eventually(m.t, m.Name+" has booted", func() bool {

@@ -57,7 +57,7 @@ func beWalker(plan, results string) error {
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
+	defer func() { _ = os.RemoveAll(dir) }()
 	seen := make([][]sight, len(steps))
 	var running sync.WaitGroup
 	turns := make(chan struct{}, 8)
@@ -163,7 +163,7 @@ func searchMachine() (seen []sight) {
 	}
 	hidden, _ := os.ReadFile(hiddenPaths)
 	for _, root := range append(roots, strings.Fields(string(hidden))...) {
-		filepath.WalkDir(root, visit)
+		_ = filepath.WalkDir(root, visit) // visit skips what the user may not read
 	}
 	return seen
 }

@@ -58,7 +58,7 @@ func (a alerts) setAccount(i int, account incident.Account) {
 // heeds reports whether the end of a task counts for a schedule.
 func (a alerts) heeds(sc *wire.Schedule, t *wire.Task) bool {
 	ignored := Closed(sc.Spec) && isTainted(t)
-	return !ignored && audience{a.state}.mayHear(sc, t.Spec)
+	return !ignored && audience(a).mayHear(sc, t.Spec)
 }
 
 // tell brings all alerts in line with next, the state of the job of t after some news.
@@ -73,8 +73,8 @@ func (a alerts) tell(o *Outcome, t *wire.Task, news jobstate.News, old, next *wi
 		if len(sc.Reports)+len(sc.Owed) == 0 {
 			continue
 		}
-		if WaitsForFailing(sc) && len(worse) > 0 && (audience{a.state}).mayHear(sc, t.Spec) {
-			a.retract(i, jobs{a.state}.of(t), func(machine uint64) bool { return worse[machine] })
+		if WaitsForFailing(sc) && len(worse) > 0 && audience(a).mayHear(sc, t.Spec) {
+			a.retract(i, jobs(a).of(t), func(machine uint64) bool { return worse[machine] })
 		}
 		if a.heeds(sc, t) {
 			a.retractUntrue(i, t, next, fails || news.Overdue)
@@ -91,7 +91,7 @@ func (a alerts) tell(o *Outcome, t *wire.Task, news jobstate.News, old, next *wi
 
 // retractUntrue removes from the schedule at an index what the state of the job of t contradicts.
 func (a alerts) retractUntrue(i int, t *wire.Task, state *wire.JobState, hasNewProblem bool) {
-	job := jobs{a.state}.of(t)
+	job := jobs(a).of(t)
 	if t.Final != 0 {
 		a.setOutbox(i, outboxOf(a.state.schedules[i]).JobDue(job))
 	}
@@ -233,7 +233,7 @@ func (a alerts) tellRecovered(o *Outcome, t *wire.Task, old *wire.JobState) {
 // awaitsRecovery reports whether the success t is news for sc, a schedule for recovered:NAME. It always is if a
 // failure was reported. It also is if a schedule has had a problem, but the star leaves out the failures of alerts.
 func (a alerts) awaitsRecovery(sc *wire.Schedule, t *wire.Task, old *wire.JobState) bool {
-	if len(sc.Reports) > 0 && accountOf(sc).Has(jobs{a.state}.of(t)) {
+	if len(sc.Reports) > 0 && accountOf(sc).Has(jobs(a).of(t)) {
 		return true
 	}
 	job, scheduled := a.state.Schedule(t.Schedule)
@@ -246,7 +246,7 @@ func (a alerts) awaitsRecovery(sc *wire.Schedule, t *wire.Task, old *wire.JobSta
 
 // newFailingAlert returns the alert about the failures of a run on some machines.
 func (a alerts) newFailingAlert(o *Outcome, t *wire.Task, machines []uint64) *wire.OwedAlert {
-	alert := newAlert(o, jobs{a.state}.event(JobFailing, t))
+	alert := newAlert(o, jobs(a).event(JobFailing, t))
 	alert.Machines = machines
 	if n := len(t.Attempts); n > 0 {
 		alert.Cause.RanOn = t.Attempts[n-1].Node
@@ -285,7 +285,7 @@ func (a alerts) sendFailing(o *Outcome, i int, alert *wire.OwedAlert, ev jobEven
 // accounts of the schedules for recovered:NAME.
 func (a alerts) expectRecovery(t *wire.Task, reporter *wire.Schedule) {
 	ev := jobEvent{Event: Event{Kind: JobRecovered}, schedule: t.Schedule, task: t.Spec.Name, spec: t.Spec, nameGiven: t.NameGiven}
-	ev.owner = jobs{a.state}.accountOwner(t)
+	ev.owner = jobs(a).accountOwner(t)
 	for i, sc := range a.state.schedules {
 		if !a.state.waitsForJob(sc, ev) || accountOf(sc).Has(ev.job()) {
 			continue

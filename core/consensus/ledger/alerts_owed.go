@@ -317,5 +317,5 @@ func (a alerts) sameChannel(sc *wire.Schedule, job string) bool {
 		return false
 	}
 	other, _ := a.state.Schedule(job)
-	return isAlertSchedule(other) && sameWork(sc.Spec, other.Spec) && !audience{a.state}.apart(sc.Spec, other.Spec)
+	return isAlertSchedule(other) && sameWork(sc.Spec, other.Spec) && !audience(a).apart(sc.Spec, other.Spec)
 }

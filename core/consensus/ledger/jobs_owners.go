@@ -11,7 +11,7 @@ import (
 // ownerOf returns whose tasks form one job with a task of the same name. Without owners_only, all do.
 func (j jobs) ownerOf(spec *wire.Spec) string {
 	switch {
-	case !(audience{j.state}).isPrivate(spec):
+	case !audience(j).isPrivate(spec):
 		return ""
 	case isAdminsWork(spec):
 		return "root"

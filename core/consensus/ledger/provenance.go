@@ -127,7 +127,7 @@ func (p provenance) judgeKeysOf(spec *wire.Spec) *wire.Verdict {
 		if !reserved || !known {
 			continue
 		}
-		if Closed(sc.Spec) || (audience{p.state}).apart(sc.Spec, spec) {
+		if Closed(sc.Spec) || audience(p).apart(sc.Spec, spec) {
 			return refuse(core.CodeDenied, "the key %q belongs to the schedule %s of %s", key, name, sc.Spec.By)
 		}
 	}

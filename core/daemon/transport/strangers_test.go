@@ -24,7 +24,7 @@ func TestTheDatagramsOfAnotherUserAreSkipped(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() { udp.Close() })
+		t.Cleanup(func() { _ = udp.Close() })
 		return udp
 	}
 	node, own, stranger := listenAs(0), listenAs(0), listenAs(54321)
