@@ -253,7 +253,7 @@ func (p *Pool) run(o *outgoing) {
 			idle.Reset(p.idle)
 			continue
 		case !more:
-			s.linger(p.ctx)
+			_ = s.linger(p.ctx) // the stream ends in any case
 			return
 		}
 		select {

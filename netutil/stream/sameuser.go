@@ -39,13 +39,19 @@ func (g *Guard) checkCallee(tcp *net.TCPConn) (net.Conn, error) {
 
 // linger ends a stream without TLS for writing, and waits until the other side has ended it, or ctx
 // is done. The other side drops the frames of a socket that is closed before it has checked the owner.
-func (s *outbound) linger(ctx context.Context) {
+// It returns what has ended the wait.
+func (s *outbound) linger(ctx context.Context) error {
 	tcp, isPlain := s.conn.(*net.TCPConn)
-	if !isPlain || tcp.CloseWrite() != nil {
-		return
+	if !isPlain {
+		return nil
+	}
+	if err := tcp.CloseWrite(); err != nil {
+		return err
 	}
 	select {
-	case <-s.ended:
+	case err := <-s.ended:
+		return err
 	case <-ctx.Done():
+		return ctx.Err()
 	}
 }
